@@ -49,13 +49,13 @@ type activeRule struct {
 	last   []chan struct{} // one for each lasting hit, the oldest first; closed to end it
 }
 
-// isFinished reports whether the rule will not act again and has no pending or lasting hits.
+// isFinished reports whether the fault rule will not act again, and all faults that it has triggered are carried out and over.
 func (r *activeRule) isFinished() bool {
 	return r.undone == 0 && r.Lasting == 0 && (r.Rule.AtOnce() || r.isSpent())
 }
 
-// isSpent reports whether the rule has used up its times= and acts on no later request. A rule with per= is never
-// spent, because a new client or partition may always appear.
+// isSpent reports whether the fault rule has acted as often as its times= option allows, and so acts on no later
+// request. A rule that counts separately with per= is never spent, because a new client or partition may always appear.
 func (r *activeRule) isSpent() bool {
 	together := r.Rule.Per == "" || r.Rule.Per == "all"
 	return together && r.Rule.Times > 0 && r.isExhausted(r.counts[""]+1)
@@ -90,15 +90,15 @@ type Hit struct {
 	next chan struct{} // closed by Set.Next; nil until it lasts
 }
 
-// Tell makes the set emit an event to r for each future hit.
+// Tell makes the set emit an event to r for each future hit, that is, whenever one of its fault rules has acted.
 func (s *Set) Tell(r *event.Ring) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.events = r
 }
 
-// Add activates a rule and returns its ID. A finished rule stays in the set, so that its hits can be queried, until its
-// place is needed. Add returns an error if the set has MaxRules unfinished rules.
+// Add activates a fault rule and returns its ID. A finished rule stays in the set, so that the faults it triggered can
+// be queried, until its place is needed. Add returns an error if the set has MaxRules unfinished rules.
 func (s *Set) Add(r Rule) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,15 +123,15 @@ func (s *Set) Add(r Rule) (string, error) {
 	return id, nil
 }
 
-// hitLocked returns a new, pending hit of the rule r on the event e.
+// hitLocked returns a new Hit, the record that the fault rule r acts on the event e, and counts it as pending in r.
 func (s *Set) hitLocked(r *activeRule, e Event) *Hit {
 	s.serial++
 	r.undone++
 	return &Hit{N: s.serial, At: time.Now(), RuleID: r.ID, Rule: r.Rule, Act: r.Rule.Act, API: e.API(), Matched: r.Matched, Event: e, set: s, rule: r}
 }
 
-// AtOnce blocks until an immediate rule, which needs no request, has a hit, and returns it. The caller, usually a
-// proxy, must carry it out. It returns an error if ctx ends first.
+// AtOnce blocks until an immediate fault rule, which needs no request, has triggered, and returns the fault as a Hit.
+// The caller, usually a proxy, must carry it out. It returns an error if ctx ends first.
 func (s *Set) AtOnce(ctx context.Context) (*Hit, error) {
 	for {
 		s.mu.Lock()
@@ -151,7 +151,7 @@ func (s *Set) AtOnce(ctx context.Context) (*Hit, error) {
 	}
 }
 
-// changedLocked returns a channel that is closed at the next change.
+// changedLocked returns a channel that is closed the next time a fault of the set is queued or done, or a rule is removed.
 func (s *Set) changedLocked() <-chan struct{} {
 	if s.moved == nil {
 		s.moved = make(chan struct{})
@@ -176,8 +176,8 @@ func (s *Set) Remove(id string) error {
 // ErrNoRule is returned if no active rule has the given ID.
 var ErrNoRule = errors.New("no such rule")
 
-// Next ends the oldest lasting fault of the rule id; for Hold, it releases the request that has waited longest. The
-// rule stays active. The error wraps ErrNoRule or ErrNothingLasts.
+// Next ends the oldest fault of the rule id that is still in effect; for Hold, it releases the request that has waited
+// longest. The rule stays active. The error wraps ErrNoRule or ErrNothingLasts.
 func (s *Set) Next(id string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -197,7 +197,7 @@ func (s *Set) Next(id string) error {
 // ErrNothingLasts is returned by Next if the rule has no lasting fault or held request.
 var ErrNothingLasts = errors.New("it has no lasting fault to end, and no request to release")
 
-// Clear removes all rules. Their hits remain available.
+// Clear removes all fault rules, which ends their lasting faults. Hits still returns the faults that they triggered.
 func (s *Set) Clear() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -237,7 +237,7 @@ func (s *Set) List() []Standing {
 	return list
 }
 
-// Hits returns the most recent completed hits of the rule id, or of all rules if id is "".
+// Hits returns the most recent completed hits (triggered faults) of the rule id, or of all rules if id is "".
 func (s *Set) Hits(id string) []Hit {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -250,7 +250,8 @@ func (s *Set) Hits(id string) []Hit {
 	return hits
 }
 
-// Wait blocks until the rule id has n completed hits. It returns an error if the rule does not exist or ctx ends first.
+// Wait blocks until the fault rule id has at least n completed hits (triggered faults). It returns an error if the rule
+// does not exist or ctx ends first.
 func (s *Set) Wait(ctx context.Context, id string, n int64) error {
 	for {
 		s.mu.Lock()
@@ -281,8 +282,8 @@ func (s *Set) Wants(key int16) bool {
 	})
 }
 
-// Decide counts e in all rules that match it, and returns the hit of the first rule that acts on it, or nil. Later
-// rules count the event but do not act on it. The caller carries out the hit and then calls its Done.
+// Decide counts e in all fault rules that match it, and returns the fault to inject for the first rule that acts on it,
+// or nil. Later rules count the event but do not act on it. The caller carries out the Hit and then calls its Done.
 func (s *Set) Decide(e Event) *Hit {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,7 +9,7 @@ type alarm struct {
 	timer        *time.Timer
 }
 
-// wakeBy records a deadline, so that the timer fires no later.
+// wakeBy makes deadline the alarm's next deadline, unless it has an earlier one. It does not set the timer.
 func (a *alarm) wakeBy(deadline time.Time) {
 	if a.nextDeadline.IsZero() || deadline.Before(a.nextDeadline) {
 		a.nextDeadline = deadline

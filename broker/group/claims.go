@@ -15,7 +15,7 @@ import (
 // ClaimsOfGroup returns the members of a group of any type, each with the partitions that it may be fetching. It is for
 // the broker's internal use.
 //
-// Errors: those of the shard.
+// Errors: those of the shard (the group's partition of __consumer_offsets), such as NotCoordinator.
 func (c *Coordinator) ClaimsOfGroup(ctx context.Context, id string) (claims []fetching.Claim, err error) {
 	s, err := c.partitionOf(id)
 	if err != nil {
@@ -35,7 +35,7 @@ func (c *Coordinator) ClaimsOfGroup(ctx context.Context, id string) (claims []fe
 // ClaimsOfClients returns the members whose client id is in clients, with their partitions, from all groups that this
 // node coordinates. It is for the broker's internal use.
 //
-// Errors: those of the shard while one of its partitions loads.
+// Errors: those of a shard (a partition of __consumer_offsets) while it loads.
 func (c *Coordinator) ClaimsOfClients(ctx context.Context, clients map[string]bool) (claims []fetching.Claim, err error) {
 	wanted := func(client string) bool { return clients[client] }
 	for _, s := range c.allServed() {

@@ -55,7 +55,7 @@ func tooLong(s string, limit int) bool {
 	return len(s) > math.MaxInt16 || len(s) > limit && len(utf16.Encode([]rune(s))) > limit
 }
 
-// ofMember returns the committing member and the partitions in the form that a group of the new protocol validates.
+// ofMember returns the committing member and the commit's partitions in the form that a KIP-848 consumer group validates.
 func (b *commit) ofMember(memberID string, instance *string, epoch int32, version int16) consumer.Commit {
 	c := consumer.Commit{MemberID: memberID, InstanceID: instance, Epoch: epoch, Version: version}
 	for i, p := range b.partitions {
@@ -188,8 +188,8 @@ func (c *Coordinator) topic(name string, id [16]byte, byID bool) (string, [16]by
 	return name, id, count, nil
 }
 
-// update calls decide under the view lock and appends the records that it returns for a group. It waits at most
-// OffsetCommitTimeout for other writers of the same group.
+// update calls decide with the locked state of the group's partition of __consumer_offsets, and appends the records
+// that it returns there. It waits at most OffsetCommitTimeout for other writers of the same group.
 func (c *Coordinator) update(ctx context.Context, group string, decide func(v *view, now time.Time) (shard.Write, error)) error {
 	s, err := c.partitionOf(group)
 	if err != nil {
@@ -253,8 +253,8 @@ func (c *Coordinator) txnCommit(ctx context.Context, req *kmsg.TxnOffsetCommitRe
 // response and the append.
 const maxVerifications = 3
 
-// verifiedCommit verifies the transaction with its coordinator once, validates the member, and appends the offsets as a
-// transactional batch.
+// verifiedCommit makes one attempt at a TxnOffsetCommit: it verifies the transaction with its coordinator, validates
+// the member, and appends the offsets as a transactional batch.
 func (c *Coordinator) verifiedCommit(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, b *commit, s *servedPartition) error {
 	if err := s.shard.Answer(ctx, func(*view) {}); err != nil { // only a leader can issue a guard
 		return err

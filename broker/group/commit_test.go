@@ -127,7 +127,8 @@ func TestCommitRefusals(t *testing.T) {
 	})
 }
 
-// kafkajs commits -2 or -1 when its position is out of range, and fetches that offset when it restarts.
+// Negative offsets can be committed, also in a transaction, and are fetched unchanged, also after a restart. kafkajs
+// commits -2 or -1 when its position is out of range, and fetches that offset when it restarts.
 func TestNegativeOffsetsAreStored(t *testing.T) {
 	bubble(t, Config{}, func(w *world) {
 		c := w.client()
@@ -292,8 +293,9 @@ func TestTxnOffsetCommitRefusals(t *testing.T) {
 	})
 }
 
-// As recorded from Apache Kafka 4.4.0: version 6 identifies topics by id, and has its own errors for an unknown group
-// and a stale member epoch (KIP-1319). Classic members get the same errors as before.
+// TxnOffsetCommit v6, which identifies topics by id, returns GroupIDNotFound for an unknown group and StaleMemberEpoch
+// for a wrong member epoch, where v5 returns IllegalGeneration (KIP-1319). Classic members get IllegalGeneration in
+// both. Recorded from Apache Kafka 4.4.0.
 func TestTxnOffsetCommitByTopicID(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		w.config.Verify = verifyAny

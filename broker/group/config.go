@@ -84,7 +84,7 @@ type ShareStart struct {
 	Anew   bool // reset the state even if the group has already started there
 }
 
-// settings returns the effective settings of a group of the new protocol or, if share is set, of a share group.
+// settings returns the effective settings of the KIP-848 consumer group id or, if share is set, of the share group id.
 func (c *Config) settings(id string, share bool) consumer.Config {
 	of := c.Consumer.Settings
 	if share {

@@ -9,8 +9,8 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// env returns the time, topics and settings for a decision about a group of the new protocol or a share group. g is nil
-// for a new group, which gets the settings of the new protocol.
+// env returns the time, topics and settings needed to compute a change to a KIP-848 consumer group or a share group. g
+// is nil for a new group, which gets the settings of a consumer group.
 func (c *Coordinator) env(id string, g *consumerGroup, now time.Time) consumer.Env {
 	e := consumer.Env{Now: now, Topics: c.config.Consumer.Topics(), Config: c.config.settings(id, g != nil && g.Share)}
 	e.TopicsChanged = g == nil || g.topicsVersion != e.Topics.Version()
@@ -21,10 +21,11 @@ func (c *Coordinator) env(id string, g *consumerGroup, now time.Time) consumer.E
 // runs under the view lock. The records in before are stored ahead of the outcome's.
 type consumerDecision func(v *view, g *consumerGroup, env consumer.Env) (before []record.Record, out consumer.Outcome, err error)
 
-// changeConsumer runs decide on a group and stores the resulting records. It then starts the follow-up work (resolving
-// regular expressions, starting a downgraded classic group) and emits events.
+// changeConsumer calls decide to compute a change to the KIP-848 consumer group or share group id, and appends the
+// resulting records to the log. It then starts the follow-up work (resolving regular expressions, starting a downgraded
+// classic group) and emits events.
 //
-// Errors: those of the decision and of the shard.
+// Errors: those of decide and of the shard (this partition of __consumer_offsets).
 func (s *servedPartition) changeConsumer(ctx context.Context, id string, decide consumerDecision) error {
 	var at *view
 	var out consumer.Outcome
@@ -68,7 +69,8 @@ func (s *servedPartition) changeConsumer(ctx context.Context, id string, decide 
 	return nil
 }
 
-// noteTopics records the metadata version for which the group's topic hash is up to date, if the decision has compared them.
+// noteTopics records env's metadata version as the one for which the group's topic hash is up to date, if out says that
+// the two were compared. g may be nil.
 func (g *consumerGroup) noteTopics(out consumer.Outcome, env consumer.Env) {
 	if g != nil && out.TopicsCompared {
 		g.topicsVersion = env.Topics.Version()
@@ -110,7 +112,8 @@ func (s *servedPartition) setConsumerTimerLocked(v *view, g *consumerGroup) {
 // retryRemoval is the delay before a failed removal of members is retried.
 const retryRemoval = time.Second
 
-// removeOverdue removes the members of a group whose deadlines have passed.
+// removeOverdue removes the members of g whose session or rebalance deadlines have passed, and sets the group's timer
+// again. at is the state of the partition in which the timer was set.
 func (s *servedPartition) removeOverdue(at *view, g *consumerGroup) {
 	err := s.changeConsumer(s.c.ctx, g.ID, func(_ *view, now *consumerGroup, env consumer.Env) ([]record.Record, consumer.Outcome, error) {
 		if now != g {

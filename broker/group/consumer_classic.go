@@ -17,8 +17,8 @@ import (
 // This file serves the requests of classic members in groups of the new protocol. The group may become a classic group
 // at any moment; the member must then rejoin.
 
-// joinConsumer handles the JoinGroup of a classic member in a group of the new protocol. If the group is empty, it
-// becomes a classic group, which the member then joins.
+// joinConsumer handles the JoinGroup of a classic member in a KIP-848 consumer group. If the group is empty, it becomes
+// a classic group, which the member then joins.
 func (s *servedPartition) joinConsumer(
 	ctx context.Context, client ClientInfo, req *kmsg.JoinGroupRequest,
 ) (result kmsg.JoinGroupResponse, err error) {
@@ -74,8 +74,8 @@ func (s *servedPartition) joinConsumer(
 // errNoConsumerGroup means that the group has meanwhile become a classic group or was deleted.
 var errNoConsumerGroup = fmt.Errorf("the group has changed its protocol: %w", kerr.RebalanceInProgress)
 
-// viewConsumer runs fn on a group of the new protocol under the view lock. It returns the error of the shard or of fn,
-// or errNoConsumerGroup if there is no such group.
+// viewConsumer calls fn with a KIP-848 consumer group and the current time, while the partition's state is locked. It
+// returns the error of reading that state or of fn, or errNoConsumerGroup if there is no such group.
 func (s *servedPartition) viewConsumer(ctx context.Context, group string, fn func(*consumerGroup, time.Time) error) error {
 	result := errNoConsumerGroup
 	err := s.shard.Answer(ctx, func(v *view) {
@@ -87,7 +87,7 @@ func (s *servedPartition) viewConsumer(ctx context.Context, group string, fn fun
 	return cmp.Or(err, result)
 }
 
-// heartbeatConsumer handles the Heartbeat of a classic member in a group of the new protocol, and renews its session.
+// heartbeatConsumer handles the Heartbeat of a classic member in a KIP-848 consumer group, and renews its session.
 func (s *servedPartition) heartbeatConsumer(ctx context.Context, req *kmsg.HeartbeatRequest) error {
 	return s.viewConsumer(ctx, req.Group, func(g *consumerGroup, now time.Time) error {
 		err := g.ClassicHeartbeat(req)
@@ -99,7 +99,7 @@ func (s *servedPartition) heartbeatConsumer(ctx context.Context, req *kmsg.Heart
 	})
 }
 
-// syncConsumer handles the SyncGroup of a classic member in a group of the new protocol, and returns its assignment.
+// syncConsumer handles the SyncGroup of a classic member in a KIP-848 consumer group, and returns its assignment.
 func (s *servedPartition) syncConsumer(ctx context.Context, req *kmsg.SyncGroupRequest) (result kmsg.SyncGroupResponse, err error) {
 	err = s.viewConsumer(ctx, req.Group, func(g *consumerGroup, now time.Time) (err error) {
 		if result, err = g.Sync(req, s.c.config.Consumer.Topics()); err == nil {
@@ -123,8 +123,8 @@ func (g *consumerGroup) awaitJoin(memberID string, err error, now time.Time) err
 	return err
 }
 
-// leaveConsumer handles a LeaveGroup for a group of the new protocol. It removes members of either protocol and returns
-// a result for each.
+// leaveConsumer handles a LeaveGroup for a KIP-848 consumer group. It removes members of either protocol and returns a
+// result for each.
 func (s *servedPartition) leaveConsumer(
 	ctx context.Context, group string, members []kmsg.LeaveGroupRequestMember,
 ) (results []kmsg.LeaveGroupResponseMember, err error) {

@@ -14,8 +14,8 @@ type consumerReport struct {
 	notes    []consumer.Note
 }
 
-// startReportLocked returns the first part of the report for a decision: the group's current state and the notes about
-// its members. It must be called before the decision is applied.
+// startReportLocked begins to collect the data for the events about the change out to the group id: the group's current
+// state and notes on how its members are affected. It must be called before the change is applied.
 func (c *Coordinator) startReportLocked(v *view, id string, out consumer.Outcome, env consumer.Env) (s consumerReport) {
 	s.from = stateOf(v, id)
 	old := v.groups[id]
@@ -31,7 +31,7 @@ func (c *Coordinator) startReportLocked(v *view, id string, out consumer.Outcome
 	return s
 }
 
-// endLocked completes the report with the group's state and epoch after the change.
+// endLocked completes the data for the events about a change to the group id with the group's state and epoch after that change.
 func (s *consumerReport) endLocked(v *view, id string) {
 	s.to = stateOf(v, id)
 	if g := v.consumers[id]; g != nil {

@@ -48,7 +48,7 @@ type memberDeadlines struct {
 	sync    time.Time // for a classic member, unless it sends SyncGroup
 }
 
-// each calls f for every deadline that is set, with the reason for the removal.
+// each calls f for each of a member's deadlines that is set, with the reason to give if the member is removed for missing it.
 func (d *memberDeadlines) each(f func(deadline time.Time, reason string)) {
 	for _, one := range []struct {
 		deadline time.Time
@@ -198,7 +198,8 @@ func (g *consumerGroup) deletion(now time.Time) (records []record.Record) {
 	return records
 }
 
-// appendConsumer encodes the records of a decision as log records with the timestamp now, and appends them to the slice to.
+// appendConsumer encodes the records of a change to a consumer or share group as log records with the timestamp now,
+// and appends them to the slice to.
 func appendConsumer(to []record.Record, records []consumer.Record, now time.Time) ([]record.Record, error) {
 	to = slices.Grow(to, len(records))
 	var encoder consumer.Encoder

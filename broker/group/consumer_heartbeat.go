@@ -76,8 +76,9 @@ type memberHeartbeat struct {
 	decide func(*consumer.Group, consumer.Env) (consumer.Outcome, error)
 }
 
-// serveHeartbeat processes a heartbeat, from memory if possible and otherwise by storing its records, and renews the
-// member's session. It returns when the response may be sent.
+// serveHeartbeat processes the heartbeat of a member of a KIP-848 consumer group or a share group, from memory if
+// possible and otherwise by storing its records, and renews the member's session. It returns when the response may be
+// sent.
 func (s *servedPartition) serveHeartbeat(ctx context.Context, h memberHeartbeat) error {
 	if h.epoch > 0 {
 		if done, err := s.tryHeartbeat(ctx, h); done || err != nil {
@@ -105,9 +106,9 @@ func (s *servedPartition) serveHeartbeat(ctx context.Context, h memberHeartbeat)
 	return err
 }
 
-// afterReset replaces GroupIDNotFound with UnknownMemberID if the cluster has been reset, and returns other errors
-// unchanged. Kafka never deletes a group that has members, so clients treat the first error as fatal. After the second,
-// they rejoin.
+// afterReset replaces GroupIDNotFound with UnknownMemberID if a reset has deleted the cluster's data, and returns other
+// errors unchanged. Kafka never deletes a group that has members, so clients treat the first error as fatal. After the
+// second, they rejoin.
 func (c *Coordinator) afterReset(err error) error {
 	if errors.Is(err, kerr.GroupIDNotFound) && c.config.WasReset() {
 		return fmt.Errorf("a reset has deleted the group; the member must join again: %w", kerr.UnknownMemberID)
@@ -115,7 +116,7 @@ func (c *Coordinator) afterReset(err error) error {
 	return err
 }
 
-// newUUID returns a random id in Kafka's form.
+// newUUID returns a random id in Kafka's form: 16 bytes in unpadded URL-safe base64.
 func newUUID() string {
 	var u [16]byte
 	rand.Read(u[:]) // never fails, by its contract
@@ -145,8 +146,8 @@ func (s *servedPartition) tryHeartbeat(ctx context.Context, h memberHeartbeat) (
 	return done, errors.Join(failed, err)
 }
 
-// renewConsumerSession records a heartbeat and restarts the session timeout of a member of a share group or a group of
-// the new protocol.
+// renewConsumerSession records a heartbeat and restarts the session timeout of a member of a share group or a KIP-848
+// consumer group.
 func (s *servedPartition) renewConsumerSession(ctx context.Context, group, memberID string) {
 	_ = s.shard.View(ctx, func(v *view) { // if it fails, the next coordinator starts new sessions
 		if g := v.consumers[group]; g != nil && g.Member(memberID) != nil {
@@ -200,7 +201,8 @@ func (v *view) notFound(id, kind string) error {
 	return fmt.Errorf(why+": %w", protocol.Shorten(id, math.MaxInt8), kerr.GroupIDNotFound)
 }
 
-// viewGroup runs fn under the view lock on the group with the given id and kind (consumerType or shareType).
+// viewGroup calls fn with the group of the given id and kind (consumerType or shareType), while the state of its
+// partition of __consumer_offsets is locked.
 //
 // Errors: InvalidGroupID, GroupIDNotFound, also for a group of another type, and those of the shard.
 func (c *Coordinator) viewGroup(ctx context.Context, id, kind string, fn func(*consumer.Group)) error {
@@ -222,7 +224,7 @@ func (c *Coordinator) viewGroup(ctx context.Context, id, kind string, fn func(*c
 	return cmp.Or(err, absent)
 }
 
-// ConsumerGroupDescribe describes groups of the new protocol.
+// ConsumerGroupDescribe describes KIP-848 consumer groups.
 //
 // Errors, per group: InvalidGroupID, GroupIDNotFound, also for a classic group, and those of the shard.
 func (c *Coordinator) ConsumerGroupDescribe(

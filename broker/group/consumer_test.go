@@ -31,7 +31,7 @@ func (t consumerTopics) Racks(consumer.Topic, int32) []string { return nil }
 
 func (t consumerTopics) Version() int64 { return 1 }
 
-// newProtocol runs f in a bubble whose coordinator serves the new protocol.
+// newProtocol runs f in a synctest bubble, with a group coordinator that serves the KIP-848 consumer protocol.
 func newProtocol(t *testing.T, f func(w *world)) {
 	t.Helper()
 	bubble(t, Config{}, func(w *world) {
@@ -63,7 +63,8 @@ type modern struct {
 
 func (w *world) modern(id string) *modern { return &modern{w: w, id: id} }
 
-// beat sends a heartbeat, which includes the member's partitions if they have changed.
+// beat sends a ConsumerGroupHeartbeat, which includes the member's partitions if they have changed. It records the
+// epoch and assignment of the response, and returns its error code.
 func (c *modern) beat() *kerr.Error {
 	req, resp := kmsg.NewPtrConsumerGroupHeartbeatRequest(), kmsg.NewPtrConsumerGroupHeartbeatResponse()
 	req.Version = 1
@@ -118,7 +119,7 @@ func (w *world) members() []kmsg.ConsumerGroupDescribeResponseGroupMember {
 	return w.describeConsumer().Members
 }
 
-// wantConsumer checks the state, epoch and number of members of group g.
+// wantConsumer fails the test unless the KIP-848 consumer group "g" has the given state, epoch and number of members.
 func (w *world) wantConsumer(state consumer.State, epoch int32, members int) {
 	w.t.Helper()
 	if g := w.describeConsumer(); g.ErrorCode != 0 || g.State != state.String() || g.Epoch != epoch || len(g.Members) != members {
@@ -197,7 +198,8 @@ func TestFailedAppendChangesNothing(t *testing.T) {
 	})
 }
 
-// A classic group is upgraded when the first member of the new protocol joins, and downgraded when that member leaves.
+// A classic group is upgraded when the first KIP-848 member joins, and downgraded when that member leaves. Its classic
+// member and its offsets survive both changes.
 func TestGroupChangesItsProtocolAndBack(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		old, a := w.consumer(), w.modern("a")
@@ -227,8 +229,8 @@ func TestGroupChangesItsProtocolAndBack(t *testing.T) {
 	})
 }
 
-// While an upgrade is being stored, one classic member joins and another leaves. The first must rejoin, and the second
-// is no longer a member.
+// While the upgrade of a classic group to the KIP-848 protocol is being stored, one classic member joins and another
+// leaves. The first gets RebalanceInProgress, and the second is no longer a member.
 func TestClassicMembersMoveDuringAnUpgrade(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		stays := w.consumer()
@@ -255,8 +257,8 @@ func TestClassicMembersMoveDuringAnUpgrade(t *testing.T) {
 	})
 }
 
-// A static member takes over its place in the classic group. Its session starts then, so it is not mistaken for a
-// classic member that has left.
+// A static KIP-848 member that upgrades a classic group by taking over its own place in it gets a fresh session, so it
+// is not removed as if it were a classic member that has left.
 func TestStaticMemberUpgradesItsGroup(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		old := w.consumer()
@@ -298,7 +300,8 @@ func TestStaticMemberUpgradesItsGroup(t *testing.T) {
 	})
 }
 
-// Offsets of topics without subscribers expire, and an empty group expires with them.
+// A KIP-848 consumer group keeps an offset past the retention time while a member subscribes to its topic. After the
+// member leaves, the offset and the group expire.
 func TestConsumerGroupExpires(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		a := w.modern("a")
@@ -322,7 +325,7 @@ func TestConsumerGroupExpires(t *testing.T) {
 	})
 }
 
-// 500 members that join together get their partitions within three heartbeat intervals.
+// 500 members that join a KIP-848 consumer group together get their partitions within three heartbeat intervals.
 func TestManyMembersSettle(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		w.topics.partitions = 1000
@@ -347,8 +350,9 @@ func TestManyMembersSettle(t *testing.T) {
 	})
 }
 
-// A classic member's protocol metadata is validated last: first it gets a member id, or an error if it is unknown or
-// fenced. The response to a rejected member contains no member id.
+// When a classic member joins a KIP-848 consumer group with invalid protocol metadata, MemberIDRequired,
+// UnknownMemberID and FencedInstanceID take precedence over InconsistentGroupProtocol. The response to a rejected
+// member contains no member id.
 func TestRefusedClassicMember(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		want(t, "a member of the new protocol", w.modern("m").beat(), nil)

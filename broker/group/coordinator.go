@@ -53,7 +53,8 @@ type servedPartition struct {
 	shard *shard.Shard[*view]
 }
 
-// New returns a coordinator without partitions; see Lead.
+// New returns a group coordinator and starts its periodic removal of expired offsets. It serves no partition of
+// __consumer_offsets until Lead is called.
 func New(config Config) (*Coordinator, error) {
 	config, err := config.withDefaults()
 	if err != nil {
@@ -142,10 +143,10 @@ func (c *Coordinator) partitionOf(group string) (*servedPartition, error) {
 	return nil, fmt.Errorf("this broker does not lead partition %d of __consumer_offsets: %w", index, kerr.NotCoordinator)
 }
 
-// now returns the current time on the cluster's clock.
+// now returns the current time on the cluster's clock, which tests can move ahead.
 func (c *Coordinator) now() time.Time { return time.Now().Add(c.config.Ahead()) }
 
-// allServed returns the partitions that are currently served, sorted by index.
+// allServed returns the partitions of __consumer_offsets that are currently served, sorted by index.
 func (c *Coordinator) allServed() []*servedPartition {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -168,7 +169,8 @@ func (c *Coordinator) runCleanup() {
 	}
 }
 
-// logSweepError logs the error of a sweep that runs in the background.
+// logSweepError logs the failure of a background removal of offsets, unless err is nil or is caused by shutdown or a
+// change of coordinator.
 func (s *servedPartition) logSweepError(err error) {
 	s.logBackgroundError("offsets could not be removed", err, "partition", s.index)
 }

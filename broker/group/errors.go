@@ -16,8 +16,8 @@ var errNewProtocol = errors.New("the group uses the new protocol")
 // errShareGroup means that a classic member's request addresses a share group.
 var errShareGroup = fmt.Errorf("the group is a share group: %w", kerr.UnknownMemberID)
 
-// otherProtocol returns errShareGroup or errNewProtocol if id is a group of that type, and nil if it is a classic group
-// or does not exist.
+// otherProtocol returns errShareGroup if id is a share group, errNewProtocol if it is a KIP-848 consumer group, and nil
+// if it is a classic group or does not exist.
 func (v *view) otherProtocol(id string) error {
 	switch g := v.consumers[id]; {
 	case g == nil:
@@ -48,8 +48,9 @@ func appendError(err error) *kerr.Error {
 	}
 }
 
-// clientError maps err to the error code for a response, like appendError. It logs unexpected errors, because the
-// client does not receive their text.
+// clientError maps err to the Kafka error code for a group response; for example, a timeout becomes
+// CoordinatorNotAvailable and lost leadership NotCoordinator. It logs unexpected errors, because the client does not
+// receive their text.
 func (c *Coordinator) clientError(err error) *kerr.Error {
 	var known *kerr.Error
 	ended := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, shard.ErrBusy)
@@ -59,7 +60,8 @@ func (c *Coordinator) clientError(err error) *kerr.Error {
 	return appendError(err)
 }
 
-// refusal is like clientError, but returns err itself, with its text, if the error code is unchanged.
+// refusal maps err to the Kafka error for a group response, using clientError. If that leaves the error code unchanged,
+// it returns err itself, so that its text is kept.
 func (c *Coordinator) refusal(err error) error {
 	known := c.clientError(err)
 	if errors.Is(err, known) {
@@ -68,8 +70,8 @@ func (c *Coordinator) refusal(err error) error {
 	return known
 }
 
-// commitError is like clientError, for OffsetCommit and TxnOffsetCommit: it returns InvalidCommitOffsetSize if the
-// offsets do not fit into one batch.
+// commitError maps err to the error code for an OffsetCommit or TxnOffsetCommit response: InvalidCommitOffsetSize if
+// the offsets do not fit into one batch, and otherwise the general mapping of clientError.
 func (c *Coordinator) commitError(err error) *kerr.Error {
 	if errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) {
 		return kerr.InvalidCommitOffsetSize

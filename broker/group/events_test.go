@@ -15,7 +15,8 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// The commit of a consumer that hung for longer than its session is rejected, and the events show what happened to it meanwhile.
+// The offset commit of a classic consumer that hung for longer than its session timeout is rejected, and the
+// coordinator's events about its removal and the rejection match a golden file.
 func TestTheStoryOfAConsumerThatHangsIsTold(t *testing.T) {
 	ring := event.NewRing(0)
 	bubble(t, Config{Events: ring.Sink(1), InitialRebalanceDelay: -1}, func(w *world) {
@@ -43,7 +44,8 @@ func TestTheStoryOfAConsumerThatHangsIsTold(t *testing.T) {
 	})
 }
 
-// In a group of the new protocol, the events show which partitions move between which members.
+// As members join and leave a KIP-848 consumer group, the coordinator's events, which show how partitions move between
+// them, match a golden file.
 func TestTheStoryOfAGroupOfTheNewProtocolIsTold(t *testing.T) {
 	ring := event.NewRing(0)
 	newProtocol(t, func(w *world) {

@@ -95,9 +95,10 @@ type sweep struct {
 	groups  bool
 }
 
-// tombstonesLocked returns up to about maxTombstoneBytes of tombstones for the offsets of g that sw removes, and for
-// the group itself if it expires. more reports whether more remain. An offset does not expire while a transaction has a
-// pending offset for its partition, and so the group stays too. Source: OffsetMetadataManager.cleanupExpiredOffsets.
+// tombstonesLocked returns up to about maxTombstoneBytes of tombstones for the offsets of g that sw selects for
+// removal, and for the group itself if it expires. more reports whether more remain. An offset does not expire while a
+// transaction has a pending offset for its partition, and so the group stays too. Source:
+// OffsetMetadataManager.cleanupExpiredOffsets.
 func (sw sweep) tombstonesLocked(v *view, g offsetGroup, now time.Time) (records []record.Record, more bool) {
 	size, left := 0, false
 	for p, c := range v.offsets.all(g.groupID()) {
@@ -141,8 +142,9 @@ func (g *group) deletion(now time.Time) []record.Record {
 // vacant reports whether the group has no members and none is about to join.
 func (g *group) vacant() bool { return g.state == Empty && len(g.pendingJoin) == 0 }
 
-// sweep applies sw to every group of the partition. It handles one group at a time, so that it does not hold the view
-// lock for long.
+// sweep deletes the offsets that sw selects from every group of the partition and, if sw.groups is set, the empty
+// groups that are left without offsets. It handles one group at a time, so that it does not hold the lock on the
+// partition's state for long.
 func (s *servedPartition) sweep(ctx context.Context, sw sweep) error {
 	var ids []string
 	err := s.shard.View(ctx, func(v *view) {

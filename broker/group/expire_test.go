@@ -81,7 +81,8 @@ func TestOffsetsExpireAfterTheGroupIsEmpty(t *testing.T) {
 	})
 }
 
-// An open transaction keeps the group and the offsets of its own partitions. The other offsets expire.
+// An open transaction with pending offsets keeps its group, and the committed offsets of the same partitions, from
+// expiring. The group's other offsets expire.
 func TestPendingOffsetsKeepAGroup(t *testing.T) {
 	moved(t, Config{}, func(w movedWorld) {
 		c := w.client()
@@ -117,8 +118,8 @@ func TestGroupsThatNeverWereAreForgotten(t *testing.T) {
 	})
 }
 
-// Replaying the log gives the same state as the running coordinator had: a group that only held offsets is gone with
-// the last of them.
+// A group that only held offsets is gone once the last of them has expired, and stays gone when the coordinator
+// restarts and replays the log.
 func TestStandaloneGroupIsGoneAfterARestart(t *testing.T) {
 	bubble(t, Config{OffsetsRetentionCheckInterval: time.Hour}, func(w *world) {
 		want(t, "commit", w.client().commit(0, 5), nil)

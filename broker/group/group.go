@@ -54,7 +54,8 @@ type rebalanceTimer struct {
 	remaining time.Duration // how much longer the initial delay may grow
 }
 
-// newGroup returns an Empty group without a protocol type.
+// newGroup returns an Empty classic group without a protocol type. stateSince is when it became empty, in Unix ms, or
+// -1 if that is unknown.
 func newGroup(id string, stateSince int64) *group {
 	return &group{
 		id:          id,

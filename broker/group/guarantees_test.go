@@ -12,7 +12,8 @@ func TestCommitBeyondTheLogEnd(t *testing.T) {
 	})
 }
 
-// A rejected commit leaves the offset unchanged, and an accepted one survives a restart.
+// An offset commit from an old generation or an unknown member is rejected and leaves the offset unchanged. An accepted
+// commit, even of a lower offset, survives a restart.
 func TestOffsetsMoveOnlyWhenAsked(t *testing.T) {
 	bubble(t, Config{InitialRebalanceDelay: -1}, func(w *world) {
 		m := w.client()

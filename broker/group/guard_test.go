@@ -30,8 +30,8 @@ func (g *guarded) Append(ctx context.Context, b record.Batch, o shard.AppendOpti
 	return g.Partition.Append(ctx, b, o)
 }
 
-// If a marker arrives between the coordinator's response and the append, a KIP-890 client is verified again. An older
-// client gets an error.
+// If a transaction marker arrives between the verification of a TxnOffsetCommit and its append, the commit of a KIP-890
+// client (v5) is verified again, a limited number of times. An older client gets an error.
 func TestGuardGoneBeforeTheAppend(t *testing.T) {
 	for _, c := range []struct {
 		name     string

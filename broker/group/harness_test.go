@@ -31,7 +31,8 @@ func verifyAny(_ context.Context, req *kmsg.TxnOffsetCommitRequest, _ int32, gua
 	return guard(req.ProducerID), nil
 }
 
-// bubble runs f with a fresh world in virtual time.
+// bubble runs f in a synctest bubble, with a new group coordinator that has the given config and leads one in-memory
+// partition of __consumer_offsets.
 func bubble(t *testing.T, config Config, f func(w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -47,7 +48,7 @@ func bubble(t *testing.T, config Config, f func(w *world)) {
 	})
 }
 
-// start creates a coordinator that leads the partition, with its existing log.
+// start creates a group coordinator that leads the test's partition of __consumer_offsets and replays its existing log.
 func (w *world) start() {
 	w.t.Helper()
 	c, err := New(w.config)
@@ -67,7 +68,7 @@ func (w *world) restart() {
 	w.start()
 }
 
-// settle waits until every goroutine of the bubble is blocked.
+// settle waits until every other goroutine of the synctest bubble is blocked.
 func (w *world) settle() { synctest.Wait() }
 
 // A topics is the cluster metadata of a test. The topic "orders" has three partitions.
@@ -158,7 +159,7 @@ func subscription(topic string) []byte {
 // A result delivers the error of an asynchronous request, or nil for success.
 type result <-chan *kerr.Error
 
-// later runs f in a new goroutine, and returns its result.
+// later runs f in a new goroutine, and returns a channel that delivers its result.
 func later(f func() *kerr.Error) result {
 	ch := make(chan *kerr.Error, 1)
 	go func() { ch <- f() }()
@@ -243,7 +244,8 @@ func (c *client) sync() (assignment string, err *kerr.Error) {
 	return string(resp.MemberAssignment), errOf(resp.ErrorCode)
 }
 
-// enter joins and syncs, and checks the assignment. It returns the first error.
+// enter sends JoinGroup and SyncGroup, and returns the first error. It fails the test if the client gets another
+// assignment than c.gives specifies.
 func (c *client) enter() *kerr.Error {
 	if err := c.join(); err != nil {
 		return err
@@ -283,7 +285,7 @@ func (c *client) leave() *kerr.Error {
 	return errOf(resp.Members[0].ErrorCode)
 }
 
-// commit commits one offset of orders.
+// commit sends an OffsetCommit of offset for partition index of the topic "orders", and returns the partition's error.
 func (c *client) commit(index int32, offset int64) *kerr.Error {
 	req, resp := kmsg.NewPtrOffsetCommitRequest(), kmsg.NewPtrOffsetCommitResponse()
 	req.Version = 9
@@ -303,12 +305,14 @@ func (c *client) commit(index int32, offset int64) *kerr.Error {
 	return errOf(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
-// commitInTxn commits one offset of orders in a producer's transaction.
+// commitInTxn sends a TxnOffsetCommit v5 of offset for partition index of the topic "orders" in a producer's
+// transaction, and returns the partition's error.
 func (c *client) commitInTxn(producerID int64, epoch int16, index int32, offset int64) *kerr.Error {
 	return c.commitInTxnAt(5, producerID, epoch, index, offset)
 }
 
-// commitInTxnAt is like commitInTxn, with the given version of TxnOffsetCommit.
+// commitInTxnAt sends a TxnOffsetCommit with the given version, of offset for partition index of the topic "orders",
+// and returns the partition's error.
 func (c *client) commitInTxnAt(version int16, producerID int64, epoch int16, index int32, offset int64) *kerr.Error {
 	req, resp := kmsg.NewPtrTxnOffsetCommitRequest(), kmsg.NewPtrTxnOffsetCommitResponse()
 	req.Version = version
@@ -334,12 +338,14 @@ func (c *client) commitInTxnAt(version int16, producerID int64, epoch int16, ind
 	return errOf(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
-// mark ends a producer's transaction, as the transaction coordinator does.
+// mark ends a producer's transaction by appending a commit or abort marker to the partition of __consumer_offsets, as
+// the transaction coordinator does.
 func (w *world) mark(producerID int64, epoch int16, commit bool) {
 	w.p.Put(record.NewMarker(producerID, epoch, record.Control{Commit: commit}, time.Now().UnixMilli()))
 }
 
-// fetch returns a group's committed offset for a partition of orders. stable sets RequireStable.
+// fetch returns a group's committed offset for partition index of the topic "orders", and the error of the OffsetFetch.
+// stable sets RequireStable.
 func (w *world) fetch(group string, index int32, stable bool) (int64, *kerr.Error) {
 	w.t.Helper()
 	req, resp := kmsg.NewPtrOffsetFetchRequest(), kmsg.NewPtrOffsetFetchResponse()
@@ -360,7 +366,8 @@ func (w *world) fetch(group string, index int32, stable bool) (int64, *kerr.Erro
 	return p.Offset, errOf(p.ErrorCode)
 }
 
-// wantFetch checks the offset and the error that fetch returns.
+// wantFetch fails the test unless an OffsetFetch of group for partition index of the topic "orders" returns offset and
+// err. stable sets RequireStable.
 func (w *world) wantFetch(group string, index int32, stable bool, offset int64, err *kerr.Error) {
 	w.t.Helper()
 	if got, gotErr := w.fetch(group, index, stable); got != offset || gotErr != err {
@@ -378,7 +385,7 @@ func (w *world) describe(group string) kmsg.DescribeGroupsResponseGroup {
 	return resp.Groups[0]
 }
 
-// wantState checks the state and number of members of group g.
+// wantState fails the test unless the classic group "g" has the given state and number of members.
 func (w *world) wantState(state State, members int) {
 	w.t.Helper()
 	g := w.describe("g")
@@ -387,7 +394,7 @@ func (w *world) wantState(state State, members int) {
 	}
 }
 
-// want checks a protocol error.
+// want fails the test unless the protocol error got is want. what labels the failure.
 func want(t *testing.T, what string, got, want *kerr.Error) {
 	t.Helper()
 	if !errors.Is(got, want) {
@@ -395,13 +402,13 @@ func want(t *testing.T, what string, got, want *kerr.Error) {
 	}
 }
 
-// wantResult waits for a result and checks it.
+// wantResult waits for the asynchronous request a, and fails the test unless its error is wanted. what labels the failure.
 func wantResult(t *testing.T, what string, a result, wanted *kerr.Error) {
 	t.Helper()
 	want(t, what, <-a, wanted)
 }
 
-// wantNone checks that a result has not arrived yet.
+// wantNone waits until all goroutines are blocked, and fails the test if the asynchronous request a has completed.
 func wantNone(t *testing.T, what string, a result) {
 	t.Helper()
 	synctest.Wait()
@@ -412,7 +419,8 @@ func wantNone(t *testing.T, what string, a result) {
 	}
 }
 
-// stable brings clients into one stable generation.
+// stable makes the clients join and sync concurrently, so that they form one stable generation. It fails the test if
+// one of them gets an error.
 func (w *world) stable(clients ...*client) {
 	w.t.Helper()
 	results := make([]result, len(clients))

@@ -77,7 +77,8 @@ func (t transition) joinUnknown(req *kmsg.JoinGroupRequest, client ClientInfo, w
 	return nil
 }
 
-// joinKnown handles a JoinGroup with a member id, which is either newly issued or that of a current member.
+// joinKnown handles a JoinGroup with a member id, which is either newly issued or that of a current member. The
+// response is sent on wait. It returns the group metadata record to append, if any.
 func (t transition) joinKnown(req *kmsg.JoinGroupRequest, client ClientInfo, wait chan<- kmsg.JoinGroupResponse) *pendingRecord {
 	if _, ok := t.pendingJoin[req.MemberID]; ok && req.InstanceID == nil {
 		return t.addMember(req.MemberID, req, client, wait)
@@ -99,7 +100,8 @@ func (t transition) joinKnown(req *kmsg.JoinGroupRequest, client ClientInfo, wai
 	return t.rebalanceOrComplete("member " + m.id + " joins again" + reasonOf(req))
 }
 
-// addMember adds a new member whose JoinGroup waits on wait, and starts a rebalance or completes the current join phase if it can.
+// addMember adds a new member whose JoinGroup waits on wait, and starts a rebalance or completes the current join phase
+// if it can. It returns the group metadata record to append, if any.
 func (t transition) addMember(id string, req *kmsg.JoinGroupRequest, client ClientInfo, wait chan<- kmsg.JoinGroupResponse) *pendingRecord {
 	m := &member{
 		liveness:         liveness{joined: fetching.Now()},

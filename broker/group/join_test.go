@@ -75,7 +75,8 @@ func TestJoinRefusals(t *testing.T) {
 	})
 }
 
-// From version 5 on, SyncGroup must name the member's protocol (KIP-559).
+// From version 5 on, a SyncGroup that omits the protocol type or protocol, or names other ones than the member joined
+// with, fails with InconsistentGroupProtocol (KIP-559).
 func TestSyncNamesItsProtocol(t *testing.T) {
 	bubble(t, Config{}, func(w *world) {
 		c := w.client()

@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// forUpgrade returns the classic group in the form that consumer.Upgrade converts to the new protocol.
+// forUpgrade returns the classic group in the form that consumer.Upgrade converts to a KIP-848 consumer group.
 func (g *group) forUpgrade() consumer.ClassicGroup {
 	old := consumer.ClassicGroup{ID: g.id, ProtocolType: g.protocolType, Generation: g.generation}
 	if g.protocol != nil {
@@ -31,7 +31,8 @@ func (g *group) forUpgrade() consumer.ClassicGroup {
 	return old
 }
 
-// classicRecord returns the group metadata record for the classic group that results from a downgrade.
+// classicRecord returns the group metadata record for next, the classic group that results from the downgrade of a
+// KIP-848 consumer group.
 func classicRecord(next *consumer.ClassicGroup, now time.Time) (record.Record, error) {
 	v := kmsg.NewGroupMetadataValue()
 	v.Version = groupMetadataValueVersion

@@ -43,7 +43,7 @@ type syncing struct {
 
 func (m *modelled) transition() transition { return transition{m.g, &m.config, m.now} }
 
-// did queues the record that a transition returns, if any.
+// did queues s, the record that a change of the group's state wants appended, for a later simulated append. It ignores nil.
 func (m *modelled) did(s *pendingRecord) {
 	if s != nil {
 		m.stores = append(m.stores, s)
@@ -127,7 +127,8 @@ func (m *modelled) pass(*rapid.T) {
 	}
 }
 
-// appended completes a random pending append, not necessarily the oldest. It may fail.
+// appended completes a random pending append of a group record, not necessarily the oldest, and sometimes with a
+// simulated disk error.
 func (m *modelled) appended(*rapid.T) {
 	if len(m.stores) == 0 {
 		return
@@ -149,7 +150,8 @@ func (m *modelled) finish(i int, err error) {
 	m.did(m.transition().recordAppended(s, err))
 }
 
-// check verifies the invariants that must hold after every step.
+// check fails the test unless the classic group is consistent: its member indexes and counts, leader, protocol and
+// deadlines must agree with its members and its state.
 func (m *modelled) check(*rapid.T) {
 	m.collect()
 	g := m.g
@@ -203,7 +205,8 @@ func (m *modelled) noEarlier(what string, deadline time.Time) {
 	}
 }
 
-// collect receives the responses that have arrived.
+// collect receives the JoinGroup and SyncGroup responses that have arrived, and remembers the issued member ids. It
+// fails the test if an assignment belongs to another generation.
 func (m *modelled) collect() {
 	var joins []*joining
 	for _, j := range m.joins {

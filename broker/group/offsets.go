@@ -42,7 +42,7 @@ func newOffsets() offsets {
 	}
 }
 
-// commit installs a stable offset.
+// commit stores c as the group's stable (visible) offset for p.
 func (o offsets) commit(group string, p partition, c committed) {
 	if o.stable[group] == nil {
 		o.stable[group] = perPartition{}

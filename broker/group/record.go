@@ -84,8 +84,9 @@ func keyVersion(key []byte) (int16, error) {
 	return int16(binary.BigEndian.Uint16(key)), nil
 }
 
-// checkValue rejects a value whose version is above newest, and a committed offset that claims more tagged fields than
-// it can contain, because kmsg would loop over up to 2^32 of them.
+// checkValue returns an error for a record value of __consumer_offsets that is cut short or whose version is above
+// newest. It also rejects a committed offset that claims more tagged fields than it can contain, because kmsg would
+// loop over up to 2^32 of them.
 func checkValue(value []byte, newest int16) error {
 	if len(value) < 2 {
 		return fmt.Errorf("value of %d bytes", len(value))

@@ -122,7 +122,8 @@ func TestReplayIsRobust(t *testing.T) {
 	}
 }
 
-// Decoding rejects a value that claims 2^32 tags, which would take long to iterate, and a value of a newer version.
+// Decoding a record of __consumer_offsets rejects a value that is truncated, has a newer version, or claims 2^32 tags,
+// which would take long to iterate.
 func TestValuesThatAreRefused(t *testing.T) {
 	now := time.UnixMilli(1)
 	r, err := offsetRecord("g", partition{"t", 1}, committed{offset: 7, metadata: "of mine", expireMs: -1}, now)
@@ -158,7 +159,8 @@ func TestValuesThatAreRefused(t *testing.T) {
 	}
 }
 
-// kmsg encodes an oversized value as nil, which would be a tombstone.
+// offsetRecord and metadataRecord return ErrTooLong for a string that is too long to encode. kmsg would encode the
+// value as nil, which is a tombstone.
 func TestWhatDoesNotFitDeletesNothing(t *testing.T) {
 	now, long := time.UnixMilli(1), strings.Repeat("x", math.MaxInt16+1)
 	if r, err := offsetRecord("g", partition{"t", 1}, committed{metadata: long, expireMs: -1}, now); !errors.Is(err, protocol.ErrTooLong) {

@@ -61,9 +61,9 @@ func (s *servedPartition) stopCoordinatingLocked(v *view, epoch int32) {
 	s.c.logger.Debug("group coordinator unloaded", "partition", s.index, "leader_epoch", epoch)
 }
 
-// runTransition runs step on a classic group under the view lock, and then appends the record that step returns. If
-// create is set, it creates a group that does not exist. The returned channel is closed when this node no longer
-// coordinates the group.
+// runTransition runs step on a classic group while the partition's state is locked, and then appends the group metadata
+// record that step returns, if any. If create is set, it creates a group that does not exist. The returned channel is
+// closed when this node no longer coordinates the group.
 //
 // Errors: errNewProtocol, errShareGroup, UnknownMemberID if there is no group, and those of the shard.
 func (s *servedPartition) runTransition(
@@ -101,8 +101,9 @@ func (s *servedPartition) runTransition(
 	return at.stopped, nil
 }
 
-// appendPending appends next and any records that the resulting transitions return. It does not use a client's context:
-// a client that disconnects has still joined.
+// appendPending appends next, a metadata record of the classic group id, reports the result to the group, and repeats
+// that for each further record that the group then needs. at is the partition state in which next was created. It does
+// not use a client's context: a client that disconnects has still joined.
 func (s *servedPartition) appendPending(at *view, id string, next *pendingRecord) {
 	for next != nil {
 		next = s.appendOnce(at, id, next)
@@ -158,8 +159,9 @@ func (s *servedPartition) handleDeadlines(at *view, g *group) {
 // viewRetry is the delay before a failed access to the view is retried.
 const viewRetry = 250 * time.Millisecond
 
-// whileServed runs fn once under the view lock, retrying until it can access the view. It returns false without running
-// fn if at is no longer this node's active view; the next coordinator starts fresh sessions.
+// whileServed runs fn once with the partition's state locked, retrying until it can access that state, and returns
+// true. It returns false without running fn if at is no longer the current state, because this node has stopped being
+// the coordinator; the next one starts fresh sessions.
 func (s *servedPartition) whileServed(at *view, fn func(v *view)) bool {
 	for {
 		found := false

@@ -61,9 +61,9 @@ func (s *servedPartition) initializeFor(ctx context.Context, req *kmsg.ShareGrou
 	})
 }
 
-// withoutState returns the partitions whose state must be initialized for a member, with their start offsets. A
-// partition that was added to a topic that the group already reads starts at offset 0, regardless of
-// share.auto.offset.reset. Source: GroupMetadataManager.buildInitializeShareGroupStateRequest.
+// withoutState returns the partitions whose share state must be initialized for the sender of a heartbeat, with their
+// start offsets (-1 leaves the choice to share.auto.offset.reset). A partition that was added to a topic that the group
+// already reads starts at offset 0. Source: GroupMetadataManager.buildInitializeShareGroupStateRequest.
 func (v *view) withoutState(req *kmsg.ShareGroupHeartbeatRequest, topics consumer.Topics, now time.Time) (starts []ShareStart) {
 	g, err := v.shareGroup(req.GroupID, req.MemberEpoch == 0)
 	if err != nil {
@@ -157,8 +157,9 @@ func (s *servedPartition) deleteAllStates(ctx context.Context, id string) error 
 	return cmp.Or(err, failed.any())
 }
 
-// finish records in the log that the partitions whose entry in errs is nil have reached step, and returns the errors of
-// the other partitions.
+// finish completes the initialization or deletion of a share group's state. errs has the share coordinator's result for
+// each of partitions. finish records in the log that the successful ones have reached step, and returns the errors of
+// the others.
 func (s *servedPartition) finish(
 	ctx context.Context, id string, step consumer.StateStep, partitions []consumer.Partition, errs []error,
 ) (stateErrors, error) {
@@ -177,8 +178,9 @@ func (s *servedPartition) finish(
 	return failed, s.noteStates(ctx, id, step, func(*consumer.Group) ([]consumer.Partition, error) { return done, nil })
 }
 
-// noteStates records in the log that the partitions returned by choose have reached step. The first step, StateStoring,
-// creates the group if necessary.
+// noteStates records in the log of the share group id that the share state of the partitions returned by choose has
+// reached step, a stage of its initialization or deletion. The first step, StateStoring, creates the group if
+// necessary.
 func (s *servedPartition) noteStates(
 	ctx context.Context, id string, step consumer.StateStep, choose func(*consumer.Group) ([]consumer.Partition, error),
 ) error {

@@ -53,7 +53,8 @@ func (h *heldStates) Delete(_ context.Context, _ string, partitions []consumer.P
 	return errs
 }
 
-// shareGroups runs f in a bubble whose coordinator serves share groups.
+// shareGroups runs f in a synctest bubble, with a group coordinator that serves share groups. states is its in-memory
+// share coordinator.
 func shareGroups(t *testing.T, f func(w *world, states *heldStates)) {
 	t.Helper()
 	newProtocol(t, func(w *world) {
@@ -105,7 +106,7 @@ func (c *sharer) leave() *kerr.Error {
 	return c.beat()
 }
 
-// wantShare checks the state and number of members of the share group g.
+// wantShare fails the test unless the share group "g" has the given state and number of members.
 func (w *world) wantShare(state string, members int) {
 	w.t.Helper()
 	req, resp := kmsg.NewPtrShareGroupDescribeRequest(), kmsg.NewPtrShareGroupDescribeResponse()
@@ -185,7 +186,8 @@ func TestShareGroupIsThereAfterARestart(t *testing.T) {
 	})
 }
 
-// Members that join together wait for the partitions' state, which only one of them stores.
+// When several members join a share group together, all succeed, and the share coordinator is asked only once to
+// initialize the partitions' state.
 func TestStateIsStoredOnceForAllMembers(t *testing.T) {
 	shareGroups(t, func(w *world, states *heldStates) {
 		states.slow = time.Second
@@ -203,7 +205,8 @@ func TestStateIsStoredOnceForAllMembers(t *testing.T) {
 	})
 }
 
-// Without a share coordinator, members stay in the group and get their partitions later.
+// While the share coordinator is unavailable, a member stays in its share group without partitions. It gets them once a
+// later attempt to initialize their state succeeds.
 func TestMembersWaitForTheShareCoordinator(t *testing.T) {
 	shareGroups(t, func(w *world, states *heldStates) {
 		states.failed = kerr.CoordinatorNotAvailable
@@ -222,7 +225,8 @@ func TestMembersWaitForTheShareCoordinator(t *testing.T) {
 	})
 }
 
-// The share coordinator's state is deleted with the group, or with the topic.
+// Deleting a topic or an empty share group deletes its state in the share coordinator. The group's deletion fails while
+// it has members or the share coordinator fails.
 func TestStateIsDeletedWithItsGroupOrTopic(t *testing.T) {
 	shareGroups(t, func(w *world, states *heldStates) {
 		a := w.sharer("a")
@@ -249,7 +253,8 @@ func TestStateIsDeletedWithItsGroupOrTopic(t *testing.T) {
 	})
 }
 
-// The types of groups do not mix.
+// A share group rejects classic members, KIP-848 consumers and offset commits, and a KIP-848 consumer group rejects
+// share consumers.
 func TestShareGroupTakesNoOtherMembers(t *testing.T) {
 	shareGroups(t, func(w *world, _ *heldStates) {
 		want(t, "a joins", w.sharer("a").beat(), nil)

@@ -143,8 +143,8 @@ func TestSecondProcessOfAStaticMemberFencesTheFirst(t *testing.T) {
 	})
 }
 
-// A static member of the new protocol that leaves temporarily (epoch -2) keeps its place for its session timeout, even
-// if it had to revoke partitions within a shorter time.
+// A static member of a KIP-848 consumer group that leaves temporarily (epoch -2) keeps its place for its session
+// timeout, even if it had to revoke partitions within a shorter time.
 func TestStaticMemberStopsWhileItRevokes(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		instance := "i"

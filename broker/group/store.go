@@ -37,8 +37,8 @@ type replacement struct {
 	sessionTimeout   time.Duration
 }
 
-// isOutdated reports whether the group has changed since s was created, so that s must not be written. A later
-// generation writes its own record.
+// isOutdated reports whether the group has changed since the pending metadata record s was created, so that s must not
+// be written. A later generation writes its own record.
 func (t transition) isOutdated(s *pendingRecord) bool {
 	if t.generation != s.generation {
 		return true
@@ -80,8 +80,9 @@ func (t transition) groupMetadata(s *pendingRecord) kmsg.GroupMetadataValue {
 	return v
 }
 
-// recordAppended finishes the step that waited for s, responding to the waiting members. err is the result of the
-// append. It returns the next record to append, if any.
+// recordAppended handles the result err of appending the group metadata record s. On success it installs the assignment
+// or confirms the static member's new id; on failure it starts a rebalance or restores the old id. It responds to the
+// waiting members, and returns the next record to append, if any.
 func (t transition) recordAppended(s *pendingRecord, err error) *pendingRecord {
 	if t.isOutdated(s) {
 		return nil

@@ -10,8 +10,8 @@ import (
 )
 
 // FollowClock immediately processes everything that is due after the cluster's clock was moved (Config.Ahead). Members
-// whose clients have disconnected are removed, and offsets and groups expire. Live members stay: see liveness.
-// Rebalances continue, because the missing members need time to rejoin.
+// whose clients have disconnected are removed, and offsets and groups expire. Connected members get time for another
+// heartbeat. Rebalances continue, because the missing members need time to rejoin.
 func (c *Coordinator) FollowClock(ctx context.Context) error {
 	var errs []error
 	for _, s := range c.allServed() {
@@ -30,8 +30,9 @@ func (c *Coordinator) FollowClock(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// followClockLocked advances a view's clock to that of the cluster and adjusts the deadlines. It returns functions that
-// handle the expired deadlines, which the caller must run after releasing the lock.
+// followClockLocked advances the clock of v, the partition's state, to that of the cluster and adjusts the groups'
+// deadlines. It returns functions that handle the expired deadlines, which the caller must run after releasing the
+// lock.
 func (s *servedPartition) followClockLocked(v *view) (late []func()) {
 	d := s.c.config.Ahead() - v.ahead
 	if d <= 0 {
@@ -81,8 +82,9 @@ func (s *servedPartition) moveSession(v *view, p *liveness, end *time.Time, d ti
 	}
 }
 
-// watchConnection expires a member's session and calls remove if its connection closes. It returns once the client has
-// sent a heartbeat or the extended session has ended.
+// watchConnection watches a member whose session was extended after a clock move. If its connection closes, it sets
+// *end, the end of the session, to now and calls remove. It returns once the client has sent a heartbeat or the
+// extended session has ended.
 func (s *servedPartition) watchConnection(at *view, p *liveness, end *time.Time, remove func()) {
 	for {
 		var gone <-chan struct{}

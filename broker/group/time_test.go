@@ -40,7 +40,8 @@ func (w movedWorld) connected() (*client, context.CancelFunc) {
 	return c, end
 }
 
-// Live members stay in their generation, however far the clock jumps and however short their sessions are.
+// Group members that are connected and send heartbeats stay in their stable generation when the coordinator's clock
+// repeatedly jumps far past their session timeouts.
 func TestMembersThatAreAliveStay(t *testing.T) {
 	for _, silence := range []time.Duration{0, 3 * time.Second} { // since they have joined
 		moved(t, Config{}, func(w movedWorld) {
@@ -59,8 +60,9 @@ func TestMembersThatAreAliveStay(t *testing.T) {
 	}
 }
 
-// A member whose process has died is removed immediately, even if the broker only notices that after the jump. A member
-// that hangs gets two heartbeat intervals.
+// When the coordinator's clock jumps past the session timeout, a group member whose connection has closed is removed
+// immediately, even if it closes only after the jump. A member that is connected but silent is removed after two
+// heartbeat intervals.
 func TestMembersThatAreGoneAreRemoved(t *testing.T) {
 	moved(t, Config{}, func(w movedWorld) {
 		dead, kill := w.connected()
@@ -88,8 +90,8 @@ func TestMembersThatAreGoneAreRemoved(t *testing.T) {
 	})
 }
 
-// The offsets of a group whose last member has died expire as if its session had ended on time, and the group expires
-// with them. A group with a member keeps its offsets.
+// When the clock jumps, the offsets of a group whose last member has died expire as if its session had ended on time,
+// and the group expires with them. A group with a member keeps its offsets.
 func TestOffsetsExpireWithTheClock(t *testing.T) {
 	moved(t, Config{}, func(w movedWorld) {
 		dead, kill := w.connected()
@@ -113,7 +115,8 @@ func TestOffsetsExpireWithTheClock(t *testing.T) {
 	})
 }
 
-// The offsets of a group whose members hang expire as if their sessions had ended on time, unless a member has been active since.
+// When the clock jumps past the retention time, the offsets of a group whose members hang expire as if their sessions
+// had ended on time, unless a member has sent a heartbeat or left since the jump.
 func TestOffsetsOfMembersThatHangExpireWithTheClock(t *testing.T) {
 	for _, test := range []struct {
 		name string

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// A session expires on time although a read of the log failed at that moment.
+// A group member's session still expires, within a second, if the coordinator's read of __consumer_offsets fails at its deadline.
 func TestSessionOutlivesAFailedRead(t *testing.T) {
 	bubble(t, Config{InitialRebalanceDelay: -1}, func(w *world) {
 		c := w.client()
@@ -25,8 +25,8 @@ func TestSessionOutlivesAFailedRead(t *testing.T) {
 	})
 }
 
-// Only a leader issues guards. A TxnOffsetCommit right after a start is verified once the partition is loaded, instead
-// of failing as if its transaction had ended.
+// A TxnOffsetCommit that arrives right after a leader election waits until the partition is ready, and is then verified
+// and succeeds. Only a ready leader issues verification guards.
 func TestTxnOffsetCommitIsVerifiedUnderALeader(t *testing.T) {
 	var w *world
 	verify := func(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, index int32, guard func(int64) shard.Guard) (shard.Guard, error) {

@@ -33,7 +33,7 @@ func (t transition) setSessionDeadline(m *member, timeout time.Duration) {
 	t.noteSessionEnd(m.deadline)
 }
 
-// noteSessionEnd raises g.sessionsEnd to end, a time until which some member is in the group.
+// noteSessionEnd raises g.sessionsEnd, the latest time until which some member is in the group, to end if that is later.
 func (g *group) noteSessionEnd(end time.Time) {
 	if end.After(g.sessionsEnd) {
 		g.sessionsEnd = end
@@ -41,7 +41,7 @@ func (g *group) noteSessionEnd(end time.Time) {
 }
 
 // rebalanceOrComplete starts a rebalance after a membership change or, if one is being prepared, completes its join
-// phase if all members have joined.
+// phase if all members have joined. It returns the group metadata record to append, if any.
 func (t transition) rebalanceOrComplete(reason string) *pendingRecord {
 	if t.state.mayEnter(PreparingRebalance) {
 		return t.prepareRebalance(reason)
@@ -49,7 +49,8 @@ func (t transition) rebalanceOrComplete(reason string) *pendingRecord {
 	return t.maybeCompleteJoin()
 }
 
-// maybeCompleteJoin ends the join phase if all members have joined. A group that was empty still waits for its initial delay.
+// maybeCompleteJoin ends the join phase if all members have joined. A group that was empty still waits for its initial
+// delay. It returns the group metadata record to append, if any.
 func (t transition) maybeCompleteJoin() *pendingRecord {
 	if t.state != PreparingRebalance || t.previous == Empty || !t.allJoined() {
 		return nil
@@ -58,7 +59,7 @@ func (t transition) maybeCompleteJoin() *pendingRecord {
 }
 
 // prepareRebalance starts a rebalance. Members learn of it from their heartbeats, and must rejoin within the longest of
-// their rebalance timeouts.
+// their rebalance timeouts. It returns a record to append if the group has become empty.
 func (t transition) prepareRebalance(reason string) *pendingRecord {
 	if t.state == CompletingRebalance {
 		t.resetAssignment(kerr.RebalanceInProgress)
@@ -248,7 +249,8 @@ func (t transition) handleDeadlines() (last *pendingRecord) {
 	return last
 }
 
-// expireSession removes a member whose session has timed out and rebalances the group, unless the member is waiting for a response.
+// expireSession removes a member whose session has timed out and rebalances the group, unless the member is waiting for
+// a response. It returns a record to append if the group has become empty.
 func (t transition) expireSession(m *member) *pendingRecord {
 	if m.isWaiting() {
 		m.deadline = time.Time{} // the response restarts the session
@@ -260,7 +262,8 @@ func (t transition) expireSession(m *member) *pendingRecord {
 	return t.afterRemoval("session of member " + m.id + " expired")
 }
 
-// afterRemoval starts a rebalance after a member was removed, or completes the join phase if all remaining members have joined.
+// afterRemoval starts a rebalance after a member was removed, or completes the join phase if all remaining members have
+// joined. It returns a record to append if the group has become empty.
 func (t transition) afterRemoval(reason string) *pendingRecord {
 	switch {
 	case t.state == Stable || t.state == CompletingRebalance:
@@ -272,7 +275,8 @@ func (t transition) afterRemoval(reason string) *pendingRecord {
 	}
 }
 
-// dropPendingMember drops a member id that was issued but never used, and completes the join phase if all members have now joined.
+// dropPendingMember drops a member id that was issued but never used, and completes the join phase if all members have
+// now joined. It returns a record to append if the group has become empty.
 func (t transition) dropPendingMember(id string) *pendingRecord {
 	t.remove(id)
 	if t.state == PreparingRebalance && t.allJoined() {
@@ -282,7 +286,7 @@ func (t transition) dropPendingMember(id string) *pendingRecord {
 }
 
 // expireSync removes members that joined but did not send SyncGroup within the rebalance timeout, and starts a
-// rebalance (KAFKA-13337).
+// rebalance (KAFKA-13337). It returns a record to append if the group has become empty.
 func (t transition) expireSync() *pendingRecord {
 	t.syncDeadline = time.Time{}
 	if len(t.pendingSync) == 0 || t.state != CompletingRebalance && t.state != Stable {
@@ -296,7 +300,8 @@ func (t transition) expireSync() *pendingRecord {
 	return t.prepareRebalance("members did not sync in time")
 }
 
-// expireRebalance ends the join phase, or extends the initial delay while new members keep arriving, up to the rebalance timeout.
+// expireRebalance ends the join phase, or extends the initial delay while new members keep arriving, up to the
+// rebalance timeout. It returns a record to append if the group has become empty.
 func (t transition) expireRebalance() *pendingRecord {
 	r := t.rebalance
 	if !r.initial || !t.newMember || r.remaining == 0 {

@@ -40,7 +40,8 @@ func newView(logger *slog.Logger) *view {
 	}
 }
 
-// Apply installs a committed batch. See shard.View.
+// Apply updates the offsets and groups from a committed batch of __consumer_offsets. A transaction marker commits or
+// discards its producer's pending offsets, and records of unknown types are skipped. It implements shard.View.
 func (v *view) Apply(b shard.Batch) error {
 	if b.Control != nil {
 		v.offsets.endTransaction(b.ProducerID, b.Control.Commit)
@@ -75,7 +76,7 @@ func (v *view) Apply(b shard.Batch) error {
 // now returns the current time on the cluster's clock.
 func (v *view) now() time.Time { return time.Now().Add(v.ahead) }
 
-// isConsumerRecord reports whether a record belongs to a group of the new protocol or a share group.
+// isConsumerRecord reports whether a record belongs to a KIP-848 consumer group or a share group.
 func isConsumerRecord(r record.Record) bool {
 	kind, err := keyVersion(r.Key)
 	return err == nil && consumer.Kind(kind).Knows()
@@ -120,9 +121,9 @@ func (v *view) find(id string) offsetGroup {
 	return nil
 }
 
-// applyGroup applies a classic group's metadata record or tombstone. In a live view, memory is ahead of the log: a
-// record then only marks an existing group as stored, and a tombstone deletes the group unless a member has joined
-// meanwhile. upgrade is true if a group of the new protocol replaces it in the same batch.
+// applyGroup applies a classic group's metadata record or tombstone. While this node is the coordinator, memory is
+// ahead of the log: a record then only marks an existing group as stored, and a tombstone deletes the group unless a
+// member has joined meanwhile. upgrade is true if a KIP-848 consumer group replaces it in the same batch.
 func (v *view) applyGroup(r record.Record, upgrade bool) error {
 	id, stored, err := decodeGroup(r)
 	if err != nil {
@@ -150,7 +151,8 @@ func (v *view) applyGroup(r record.Record, upgrade bool) error {
 // onlyHoldsOffsets reports whether no member is known to have ever joined the group.
 func (g *group) onlyHoldsOffsets() bool { return g.protocolType == "" && g.vacant() }
 
-// applyConsumer installs a record of a group of the new protocol, which replaces a classic group, or of a share group.
+// applyConsumer applies a log record of a KIP-848 consumer group or a share group, creating or deleting the group as
+// necessary. A new group replaces a classic group with the same id.
 func (v *view) applyConsumer(decoder *consumer.Decoder, r record.Record) error {
 	one, err := decoder.Decode(r.Key, r.Value)
 	if err != nil {
@@ -179,7 +181,7 @@ func (v *view) applyConsumer(decoder *consumer.Decoder, r record.Record) error {
 	return nil
 }
 
-// endSessionsOfDeparted expires the sessions of classic members that left their group after its upgrade to the new
+// endSessionsOfDeparted expires the sessions of classic members that left their group after its upgrade to the KIP-848
 // protocol was decided, but before the batch was applied. It examines the members after the whole batch, because a
 // static member that joins with the new protocol starts as a copy of the classic member that it replaces.
 func (v *view) endSessionsOfDeparted() {
@@ -199,8 +201,8 @@ func (v *view) endSessionsOfDeparted() {
 	v.wake(g)
 }
 
-// newConsumerGroup creates and registers a group of the new protocol. It discards a classic group with the same id,
-// whose waiting members get REBALANCE_IN_PROGRESS.
+// newConsumerGroup creates and registers a KIP-848 consumer group. It discards a classic group with the same id, whose
+// waiting members get REBALANCE_IN_PROGRESS.
 func (v *view) newConsumerGroup(id string) *consumerGroup {
 	if old := v.groups[id]; old != nil {
 		old.each(func(m *member) {
@@ -215,7 +217,7 @@ func (v *view) newConsumerGroup(id string) *consumerGroup {
 	return g
 }
 
-// discard stops a classic group's timer, marks it Dead and removes it from the view.
+// discard stops a classic group's timer, marks it Dead and removes it from the coordinator's memory.
 func (v *view) discard(g *group) {
 	g.stop()
 	g.enterState(Dead, g.stateSince)

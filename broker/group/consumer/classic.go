@@ -11,8 +11,9 @@ import (
 // protocolType is the protocol type of consumers, the only one that these groups accept.
 const protocolType = "consumer"
 
-// Join decides the JoinGroup of a classic member. The response is immediate and does not wait for other members. The
-// request must have a member id; joins is true if that id was generated for this request.
+// Join handles the JoinGroup of a classic member in a KIP-848 consumer group. It returns the records to store and the
+// response, which does not wait for other members, and does not modify g. The request must have a member id; joins is
+// true if that id was generated for this request.
 //
 // Errors: InconsistentGroupProtocol, and those of Heartbeat. Source:
 // GroupMetadataManager.classicGroupJoinToConsumerGroup.
@@ -198,8 +199,9 @@ func (g *Group) ClassicHeartbeat(req *kmsg.HeartbeatRequest) error {
 	return nil
 }
 
-// Leave decides a LeaveGroup. It returns the outcome that removes the members, and a result for each. Static members
-// may be identified by their instance ids alone. Source: GroupMetadataManager.classicGroupLeaveToConsumerGroup.
+// Leave handles a LeaveGroup without modifying g. It returns the outcome with the records that remove the members, and
+// a result for each member. Static members may be identified by their instance ids alone. Source:
+// GroupMetadataManager.classicGroupLeaveToConsumerGroup.
 func (g *Group) Leave(members []kmsg.LeaveGroupRequestMember, env Env) (Outcome, []kmsg.LeaveGroupResponseMember) {
 	results := make([]kmsg.LeaveGroupResponseMember, 0, len(members))
 	gone := map[string]string{}

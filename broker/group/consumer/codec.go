@@ -63,7 +63,7 @@ func appendKeyString(b []byte, s string) []byte {
 	return append(binary.BigEndian.AppendUint16(b, uint16(len(s))), s...)
 }
 
-// Knows reports whether the key version k belongs to a record of a group of the new protocol or of a share group.
+// Knows reports whether the key version k belongs to a record of a KIP-848 consumer group or of a share group.
 func (k Kind) Knows() bool {
 	return k >= KindGroup && k <= KindCurrent || k >= firstShareKind && k <= KindPattern
 }

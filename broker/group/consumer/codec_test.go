@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// recorded returns keys and values that Apache Kafka 4.3.1 has written.
+// recorded returns the key and value of each group record in a testdata file, as Apache Kafka 4.3.1 wrote them to
+// __consumer_offsets.
 func recorded(t testing.TB) (records [][2][]byte) {
 	text, err := os.ReadFile("testdata/records/kafka-4.3.1.txt")
 	if err != nil {
@@ -47,7 +48,7 @@ func TestRecordsAreThoseOfKafka(t *testing.T) {
 	}
 }
 
-// Decoding arbitrary bytes never panics, and a decoded record can be encoded again.
+// Decoding arbitrary bytes as a group record never panics. A decoded record can be applied to a group, encoded, and decoded again.
 func FuzzDecode(f *testing.F) {
 	for _, r := range recorded(f) {
 		f.Add(r[0], r[1])

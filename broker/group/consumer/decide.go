@@ -78,7 +78,8 @@ type change struct {
 	out    Outcome
 }
 
-// put adds a record to the outcome and applies it to a private copy of the group. A nil v makes it a tombstone.
+// put adds a group record to those that the change will store, and applies it to a private copy of the group. name is
+// the member id or regular expression in the record's key, or "". A nil v makes it a tombstone.
 func (c *change) put(kind Kind, name string, v Value) {
 	if !c.copied {
 		c.Group, c.copied = c.clone(), true
@@ -95,7 +96,7 @@ func (c *change) bumpEpoch(hash int64, reason string) {
 	c.out.Reason = reason
 }
 
-// Heartbeat decides a ConsumerGroupHeartbeat of a member that joins, stays or leaves. It returns the records to store
+// Heartbeat handles a ConsumerGroupHeartbeat of a member that joins, stays or leaves. It returns the records to store
 // and the response, and does not modify g. The request must have passed CheckHeartbeat and have a member id.
 //
 // Errors: GroupMaxSizeReached, UnknownMemberID, FencedMemberEpoch, UnreleasedInstanceID,

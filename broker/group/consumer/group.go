@@ -66,7 +66,7 @@ type Group struct {
 	subscribers map[string]int
 }
 
-// New returns a group without members and records. Source: ModernGroup,
+// New returns a KIP-848 consumer group without members and records, at epoch 1. Source: ModernGroup,
 // TargetAssignmentMetadata.INITIAL.
 func New(id string) *Group {
 	return &Group{ID: id, Epoch: 1, AssignmentEpoch: 1}
@@ -232,7 +232,8 @@ const (
 // String returns the state's name on the wire.
 func (s State) String() string { return [...]string{"Empty", "Assigning", "Reconciling", "Stable"}[s] }
 
-// State computes the group's state.
+// State computes the group's state from its members and epochs: Empty, Assigning, Reconciling or Stable. A share group
+// with members is always Stable.
 func (g *Group) State() State {
 	switch {
 	case len(g.members) == 0:

@@ -36,7 +36,7 @@ func (h Holdings) partitions() []Partition {
 	return list
 }
 
-// split returns the holdings for which keep is true, and the others.
+// split divides the partitions in h into those for which keep is true, and the others.
 func (h Holdings) split(keep func(Partition) bool) (kept, others Holdings) {
 	for _, held := range h {
 		if keep(held.Partition) {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// leave decides the heartbeat of a leaving member. It removes the member, except that a static member that intends to
+// leave handles the heartbeat of a leaving member. It removes the member, except that a static member that intends to
 // return keeps its assignment.
 //
 // Errors: UnknownMemberID, FencedInstanceID. Source: GroupMetadataManager.consumerGroupLeave.
@@ -53,8 +53,8 @@ func (g *Group) checkInstance(id, instance string) (*Member, error) {
 	return m, nil
 }
 
-// Remove returns the outcome that removes members from the group. why maps their ids to the reasons, such as an expired
-// session. Ids that are no longer in the group are ignored.
+// Remove returns the outcome with the records that remove members from the group; it does not modify g. why maps their
+// ids to the reasons, such as an expired session. Ids that are no longer in the group are ignored.
 func (g *Group) Remove(why map[string]string, env Env) Outcome {
 	c := &change{Group: g, env: env}
 	c.removeMembers(why)

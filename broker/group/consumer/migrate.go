@@ -31,8 +31,8 @@ type ClassicMember struct {
 	Assignment []byte // encoded as in SyncGroup
 }
 
-// Upgrade converts a classic group to a group of the new protocol, in which the members keep their assignments. It
-// returns the new group and its records, which the caller stores after a tombstone for the classic group.
+// Upgrade converts a classic group to a KIP-848 consumer group, in which the members keep their assignments. It returns
+// the new group and its records, which the caller stores after a tombstone for the classic group.
 //
 // Errors: GroupIDNotFound if the settings forbid it, or the group cannot be converted. Source:
 // GroupMetadataManager.convertToConsumerGroup, ConsumerGroup.fromClassicGroup.

@@ -34,7 +34,7 @@ type modelMember struct {
 	away     bool               // a static member that will come back
 }
 
-// anyone draws a member. If the group is empty, a member joins first.
+// anyone returns a random member of the simulated group. If the group is empty, a member joins first.
 func (m *modelled) anyone() *modelMember {
 	if len(m.members) == 0 {
 		m.enter(m.T)
@@ -61,7 +61,8 @@ func (m *modelled) enter(*rapid.T) {
 	m.beat(one)
 }
 
-// beat sends a member's heartbeat, or rejoins if it is a classic member.
+// beat sends a simulated member's heartbeat and records the epoch and assignment of the response, or fails the test. A
+// classic member rejoins instead, and a static member that has left temporarily does nothing.
 func (m *modelled) beat(one *modelMember) {
 	if one.away {
 		return
@@ -181,8 +182,8 @@ func (m *modelled) subscribe(*rapid.T) {
 	}
 }
 
-// leave removes a random member, as if it had left or timed out. The last member of the new protocol stays, so that the
-// group is not downgraded.
+// leave removes a random member, as if it had left or timed out. The last KIP-848 member stays while classic members
+// remain, so that the group is not downgraded.
 func (m *modelled) leave(*rapid.T) {
 	one := m.anyone()
 	others := 0
@@ -198,7 +199,8 @@ func (m *modelled) leave(*rapid.T) {
 	m.w.commit(m.w.group.Remove(map[string]string{one.id: "it is gone"}, m.w.env()))
 }
 
-// depart makes a static member leave temporarily, or return under a new member id.
+// depart picks a random member and, if it is a static KIP-848 member, makes it leave temporarily or, if it has left,
+// return under a new member id.
 func (m *modelled) depart(*rapid.T) {
 	one := m.anyone()
 	if one.instance == nil || one.classic {
@@ -242,7 +244,8 @@ func (m *modelled) grow(*rapid.T) {
 	}
 }
 
-// check verifies the invariants.
+// check fails the test if two members read or own the same partition, if the group's index of owners disagrees with the
+// assignments, or if a member's epoch has decreased.
 func (m *modelled) check(*rapid.T) {
 	reads := map[Partition]string{}
 	for _, one := range m.members {
@@ -267,7 +270,8 @@ func (m *modelled) check(*rapid.T) {
 	}
 }
 
-// holders returns the member that owns each partition, or has not released it yet.
+// holders returns the id of the member that is assigned, or is still revoking, each partition. It fails the test if a
+// partition has two.
 func (m *modelled) holders() map[Partition]string {
 	has := map[Partition]string{}
 	for _, member := range m.w.group.Members() {
@@ -281,7 +285,8 @@ func (m *modelled) holders() map[Partition]string {
 	return has
 }
 
-// finish runs all members until the group is stable, and checks that exactly one subscriber reads each subscribed partition.
+// finish runs all members for a fixed number of heartbeats. It then fails the test unless the group is stable and
+// exactly one subscriber reads each subscribed partition.
 func (m *modelled) finish() {
 	for _, one := range m.members {
 		if one.away {
@@ -342,7 +347,8 @@ func TestGroupModel(t *testing.T) {
 	})
 }
 
-// The members' partition counts differ by at most one, and each member keeps as many of its partitions as possible.
+// assignUniformly gives each partition to exactly one subscriber. With equal subscriptions, the members' partition
+// counts differ by at most one, and members keep their partitions up to the smaller count.
 func TestUniformAssignment(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(t.Fatalf)

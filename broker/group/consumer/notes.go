@@ -16,8 +16,8 @@ type Note struct {
 	Text     string // a human-readable description
 }
 
-// Notes describes the effects of the outcome out on the members: removals, replacements and assignment changes. It must
-// be called before the outcome is applied to g.
+// Notes returns human-readable descriptions of how the change out affects the members: removals, replacements and
+// assignment changes. It must be called before out is applied to g.
 func (g *Group) Notes(out Outcome, topics Topics) []Note {
 	var notes []Note
 	for _, id := range slices.Sorted(maps.Keys(out.Removed)) {

@@ -28,7 +28,8 @@ const (
 
 // updatePattern handles a change of a member's regular expression from was to now; the new subscription is already
 // stored. It validates a new expression, deletes an unused one, and lists in the outcome the expressions to resolve.
-// Matching happens later, outside the decision, because it can be slow.
+// The caller matches them later, because that can be slow. The result says whether the expression is unchanged, new and
+// unresolved, or needs no resolving.
 //
 // Errors: InvalidRegularExpression. Source: GroupMetadataManager.maybeUpdateRegularExpressions.
 func (c *change) updatePattern(was, now string) (patternChange, error) {
@@ -90,8 +91,9 @@ func Match(patterns []string, topics []string, version int64, now time.Time) map
 	return found
 }
 
-// Resolve returns the outcome that stores the results of Match, and that bumps the group epoch if the matched topics or
-// their metadata have changed. Source: GroupMetadataManager.handleRegularExpressionsResult.
+// Resolve returns the outcome with the records that store found, the topics that each regular expression matches. It
+// also bumps the group epoch if the matched topics or their metadata have changed. Source:
+// GroupMetadataManager.handleRegularExpressionsResult.
 func (g *Group) Resolve(found map[string]Resolved, env Env) Outcome {
 	c := &change{Group: g, env: env}
 	changed := false

@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// CheckHeartbeat validates the fields of a request, without looking at the group. assignors lists the supported assignors.
+// CheckHeartbeat validates the fields of a ConsumerGroupHeartbeat request, without looking at the group. assignors
+// lists the supported assignors.
 //
 // Errors: InvalidRequest, UnsupportedAssignor. Source:
 // GroupCoordinatorService.throwIfConsumerGroupHeartbeatRequestIsInvalid.

@@ -19,9 +19,9 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// TestScenarios runs testdata/*.txt. A file is a list of steps: a command, a line "----", and the expected response and
-// records. Kafka's responses to the same commands are in broker/testdata/groups. The group of share.txt is a share
-// group.
+// TestScenarios applies the commands in testdata/*.txt to a KIP-848 consumer group, and compares the responses and
+// stored records with those in the file. A file is a list of steps: a command, a line "----", and the expected output.
+// Kafka's responses to the same commands are in broker/testdata/groups. The group of share.txt is a share group.
 //
 //	topic NAME PARTITIONS                  creates a topic, or adds partitions
 //	beat MEMBER epoch=0 topics=a,b         a heartbeat; has=a:0,1 pattern= instance= assignor=

@@ -14,7 +14,7 @@ func NewShare(id string) *Group {
 	return g
 }
 
-// CheckShareHeartbeat validates the fields of a request, without looking at the group.
+// CheckShareHeartbeat validates the fields of a ShareGroupHeartbeat request, without looking at the group.
 //
 // Errors: InvalidRequest. Source: GroupCoordinatorService.throwIfShareGroupHeartbeatRequestIsInvalid.
 func CheckShareHeartbeat(req *kmsg.ShareGroupHeartbeatRequest) error {
@@ -33,7 +33,7 @@ func CheckShareHeartbeat(req *kmsg.ShareGroupHeartbeatRequest) error {
 	return nil
 }
 
-// ShareHeartbeat decides a ShareGroupHeartbeat of a member that joins, stays or leaves. It returns the records to store
+// ShareHeartbeat handles a ShareGroupHeartbeat of a member that joins, stays or leaves. It returns the records to store
 // and the response, and does not modify g. The request must have passed CheckShareHeartbeat.
 //
 // Errors: GroupMaxSizeReached, UnknownMemberID, FencedMemberEpoch. Source: GroupMetadataManager.shareGroupHeartbeat.
@@ -123,8 +123,9 @@ const (
 	StateDeleted
 )
 
-// NoteStates returns the outcome that records that the share state of partitions has reached step. It bumps the group
-// epoch if the group has members and more partitions can now be assigned.
+// NoteStates returns the outcome with the records to store when the share state of partitions has reached step, a stage
+// of its initialization or deletion. It bumps the group epoch if the group has members and more partitions can now be
+// assigned.
 func (g *Group) NoteStates(partitions []Partition, step StateStep, env Env) Outcome {
 	c := &change{Group: g, env: env}
 	partitions = sortedPartitions(partitions)

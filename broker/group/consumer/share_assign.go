@@ -41,8 +41,8 @@ type sharing struct {
 	holders      []int // number of takers of each partition
 }
 
-// share distributes the sorted partitions among the takers. Takers first keep their previous partitions, up to their
-// quota; the rest go to the least loaded.
+// share distributes the sorted partitions among s.takers, the share group members that subscribe to them. Members first
+// keep their previous partitions, up to their quota; the rest go to the least loaded.
 func (s *sharing) share(partitions []Partition) {
 	if len(partitions) == 0 || len(s.takers) == 0 {
 		return
@@ -71,7 +71,8 @@ func (s *sharing) share(partitions []Partition) {
 	}
 }
 
-// give assigns p, the partition with index at, to a taker, unless the taker has reached its quota or p has enough holders.
+// give assigns p, the partition with index at, to the subscribing member with index taker, unless that member has
+// reached its quota or p already has enough members.
 func (s *sharing) give(taker int, p Partition, at int) {
 	switch load := s.load[taker]; {
 	case s.holders[at] == s.times || load > s.quota || load == s.quota && s.extra == 0:
@@ -85,8 +86,8 @@ func (s *sharing) give(taker int, p Partition, at int) {
 	s.targets[i] = append(s.targets[i], p)
 }
 
-// leastLoaded returns the taker with the fewest partitions that does not have p, or -1 if all have it. If each
-// partition goes to only one taker, the caller must ensure that p is unassigned.
+// leastLoaded returns the index in s.takers of the subscribing member with the fewest partitions that does not have p,
+// or -1 if all have it. If each partition goes to only one member, the caller must ensure that p is unassigned.
 func (s *sharing) leastLoaded(p Partition) int {
 	best := -1
 	for taker, i := range s.takers {

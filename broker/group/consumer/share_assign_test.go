@@ -7,8 +7,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Members with the same topics have the same number of partitions, and a partition has no more members than are needed
-// to give each member one.
+// assignShared balances partitions among share group members with the same topics, and gives a partition no more
+// members than are needed to give each member one. Repeating the assignment changes nothing.
 func TestSharedAssignmentIsFair(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		partitions := sharedPartitions(t)
@@ -67,7 +67,8 @@ func checkShared(t *rapid.T, members []assignee, partitions []Partition) {
 	}
 }
 
-// If members subscribe to different topics, each topic is assigned separately.
+// If the members of a share group subscribe to different topics, assignShared distributes each topic separately among
+// its subscribers.
 func TestSharedAssignmentOfDifferentTopics(t *testing.T) {
 	a, b := Topic{ID: TopicID{1}, Partitions: 2}, Topic{ID: TopicID{2}, Partitions: 1}
 	members := []assignee{{topics: []Topic{a}}, {topics: []Topic{a, b}}, {topics: []Topic{b}}, {}}

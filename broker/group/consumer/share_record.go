@@ -95,7 +95,8 @@ type States struct {
 	names       map[TopicID]string
 }
 
-// All returns the sorted partitions that may have a state: the initialized and the unsure ones.
+// All returns the sorted partitions that may have a state in the share coordinator: the initialized ones, and those
+// whose initialization or deletion has not completed.
 func (v States) All() []Partition { return sortedPartitions(v.Unsure, v.Initialized) }
 
 func (v States) applyTo(g *Group, _ string) { g.states = v }

@@ -74,7 +74,8 @@ func (w *world) env() Env {
 	return Env{Now: w.now, Topics: w.topics, Config: w.config, TopicsChanged: w.seen != w.topics.version}
 }
 
-// commit encodes the records of an outcome, decodes them, and applies them to the group.
+// commit encodes the records of an outcome, decodes them, and applies them to the group. It appends descriptions of the
+// changes to w.news, and fails the test if the encoding or decoding fails.
 func (w *world) commit(out Outcome) {
 	if out.TopicsCompared {
 		w.seen = w.topics.version
@@ -106,7 +107,7 @@ func (w *world) commit(out Outcome) {
 	}
 }
 
-// show formats a record.
+// show formats a group record or tombstone as one line of text for golden files.
 func (w *world) show(r Record) string {
 	name := map[Kind]string{
 		KindGroup:   "group",
@@ -165,7 +166,8 @@ func (w *world) partitions(list []Partition) string {
 	return strings.Join(parts, ";")
 }
 
-// heartbeat validates and handles a heartbeat, and commits its outcome.
+// heartbeat validates and handles a ConsumerGroupHeartbeat, applies the resulting records to the test's group, and
+// returns the response.
 func (w *world) heartbeat(req *kmsg.ConsumerGroupHeartbeatRequest) (kmsg.ConsumerGroupHeartbeatResponse, error) {
 	req.Group, req.Version = "g", 1
 	if err := CheckHeartbeat(req, w.config.Assignors); err != nil {

@@ -37,7 +37,8 @@ func message(state tls.ConnectionState) ([]byte, error) {
 	return append([]byte(label), material...), err
 }
 
-// Make returns the proof that the client of a connection has the key of a certificate.
+// Make returns a DER-encoded proof that the client of a TLS connection has the key of certificate: the certificate
+// chain and a signature that is valid only on that connection.
 func Make(state tls.ConnectionState, certificate tls.Certificate) ([]byte, error) {
 	signed, err := message(state)
 	if err != nil {

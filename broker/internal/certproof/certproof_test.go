@@ -25,7 +25,7 @@ func selfSigned(t *testing.T, key crypto.Signer, usage x509.ExtKeyUsage) tls.Cer
 	return tls.Certificate{Certificate: [][]byte{raw}, PrivateKey: key}
 }
 
-// connect returns the states of both ends of a new connection.
+// connect performs a TLS handshake over a pipe, with certificate as the server's, and returns the states of both ends.
 func connect(t *testing.T, certificate tls.Certificate) (client, server tls.ConnectionState) {
 	t.Helper()
 	one, other := net.Pipe()

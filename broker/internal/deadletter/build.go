@@ -47,9 +47,9 @@ const (
 	damaged  = "the record is damaged"
 )
 
-// Build reads the original records from l and returns one batch of dead letters for the first records of due, which
-// must be sorted and not empty. It covers at least one offset. The batch exceeds t.MaxBytes only if the headers of one
-// dead letter do.
+// Build reads the original records from l and returns one batch of dead letters (records for a share group's
+// dead-letter topic) for the first offsets of due, which must be sorted and not empty. It covers at least one offset.
+// The batch exceeds t.MaxBytes only if the headers of one dead letter do.
 //
 // Errors: the transient errors of log.View.Read.
 func (r *Reader) Build(l Log, s Source, t Target, due []Span, o Options) (Letters, error) {
@@ -106,7 +106,8 @@ func (b *builder) add(one Span, o original) bool {
 	return true
 }
 
-// addPart appends next to b.parts, or merges it into the last part if it is adjacent and alike.
+// addPart appends next, a range of offsets that the batch of dead letters covers, to b.parts. It merges next into the
+// last range if they are adjacent and have the same attributes.
 func (b *builder) addPart(next Part) {
 	if n := len(b.parts); n > 0 {
 		last := &b.parts[n-1]

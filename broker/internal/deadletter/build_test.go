@@ -39,7 +39,8 @@ func batchAt(base int64, codec int8, values ...string) record.Batch {
 	return b.Build()
 }
 
-// describe lists the offset and the value of each dead letter, and then the parts.
+// describe formats a batch of dead letters: the original offset and the start of the value of each, and then the offset
+// ranges that the batch covers. It fails the test on a malformed record.
 func describe(t *testing.T, l Letters) string {
 	var all []string
 	for r, err := range l.Batch.Records(nil) {
@@ -87,7 +88,8 @@ func TestBuild(t *testing.T) {
 	}
 }
 
-// After a transient read error, the dead letter must not be written without its value.
+// Build returns a transient read error of the log instead of writing a dead letter without its value. For a corrupt
+// log, it writes the dead letter without a value.
 func TestBuildWithALogThatFails(t *testing.T) {
 	build := func(err error) (Letters, error) {
 		return new(Reader).Build(fakeLog{err: err}, Source{}, Target{MaxBytes: 1000, Copy: true}, []Span{{}}, Options{})
@@ -100,7 +102,8 @@ func TestBuildWithALogThatFails(t *testing.T) {
 	}
 }
 
-// Each of these records needs a batch of dead letters of its own.
+// When each record of a large compressed batch needs its own batch of dead letters, successive calls of Build
+// decompress it only once, as measured by their allocations.
 func TestALargeBatchIsDecompressedOnce(t *testing.T) {
 	const records, size = 40, fullBytes
 	source := fakeLog{batches: []record.Batch{batchAt(0, record.CodecZstd, slices.Repeat([]string{strings.Repeat("a", size)}, records)...)}}

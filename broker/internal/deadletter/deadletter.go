@@ -62,7 +62,7 @@ type Refusal struct {
 
 func (r *Refusal) Error() string { return r.Reason }
 
-// AsRefusal returns the Refusal in err, or nil.
+// AsRefusal returns the Refusal (a permanent failure to write dead letters) in err's chain, or nil.
 func AsRefusal(err error) *Refusal {
 	var r *Refusal
 	errors.As(err, &r)

@@ -38,7 +38,8 @@ type Reader struct {
 	current record.Record // the last one that next has returned
 }
 
-// at returns the record at an offset, which must be larger than that of the last call.
+// at returns the log's content at an offset: a record, a transaction marker, or the reason why the record is missing.
+// The offset must be larger than that of the last call.
 func (r *Reader) at(offset int64) (original, error) {
 	if r.isStale || len(r.batch) == 0 || offset > r.batch.LastOffset() {
 		if missing, err := r.readBatch(offset); missing != "" || err != nil {

@@ -20,7 +20,9 @@ func claimOf(group string, joined float64, p Partition) Claim {
 	return Claim{Group: group, Member: "m", Client: "c", Joined: at(joined), Partitions: []Partition{p}}
 }
 
-// The member joined at 10 s and got its partitions at 11 s. It is 20 s now.
+// For each set of observed fetches and other members with the same client id, Judge returns the expected verdict on
+// whether a group member fetches its partition. The member joined at 10 s and got its partitions at 11 s; it is 20 s
+// now.
 func TestJudge(t *testing.T) {
 	rival := func(joined float64) []Claim { return []Claim{claimOf("other", joined, orders)} }
 	gone := rival(5)
@@ -126,7 +128,9 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 }
 
-// Collecting the evidence takes time, especially while the coordinators load.
+// After a reset, MayRelease keeps withholding a partition from a fetch that arrived before its member rejoined the
+// group, and releases it for a later fetch. The member can rejoin while the evidence is being collected, especially
+// while the coordinators load.
 func TestAFetchFromBeforeTheRejoinStaysHeld(t *testing.T) {
 	e := NewEvidence(View{Now: at(20), Claims: []Claim{claimOf("billing", 19, orders)}, Survivors: []string{"c"}})
 	if e.MayRelease(&Fetch{Client: "c", at: at(18)}, orders) || !e.MayRelease(&Fetch{Client: "c", at: at(19.5)}, orders) {

@@ -40,7 +40,8 @@ type evidenceKey struct {
 	Partition
 }
 
-// NewEvidence indexes the view of a whole cluster.
+// NewEvidence indexes v, the fetches and group members of a whole cluster, by client id and partition, so that fetches
+// can be attributed to members.
 func NewEvidence(v View) *Evidence {
 	e := &Evidence{v.Now, v.Changed, map[evidenceKey][]Stream{}, map[evidenceKey][]*Claim{}, map[evidenceKey]bool{}, v.Survivors}
 	for _, s := range v.Streams {
@@ -64,7 +65,8 @@ func NewEvidence(v View) *Evidence {
 	return e
 }
 
-// Judge decides whether a member fetches a partition.
+// Judge decides whether a group member fetches a partition. It returns Fetches, Silent (it does not), Polling (a long
+// poll from before the assignment still waits) or Unclear.
 //
 // A Fetch request names no member, only a client id, which many consumers share. So a member fetches only if the other
 // members with its client id, in all groups, cannot account for all connections that fetch the partition.
@@ -104,8 +106,8 @@ func (e *Evidence) Judge(member Claim, p Partition) Verdict {
 	return Silent
 }
 
-// matches returns how many members, given their join times, can each be paired with a distinct stream that began after
-// they joined. It sorts its arguments.
+// matches returns how many members, given their join times, can each be paired with a distinct fetching connection that
+// began to fetch after they joined. It sorts its arguments.
 func matches(joined, began []Stamp) (count int) {
 	slices.SortFunc(joined, Stamp.compare)
 	slices.SortFunc(began, Stamp.compare)
@@ -117,16 +119,17 @@ func matches(joined, began []Stamp) (count int) {
 	return count
 }
 
-// IsNewReader reports whether a fetch cannot be continuing from a deleted partition: its connection is new since the
-// reset, and no other connection with its client id has fetched that partition. A client that follows a partition to a
-// new leader keeps its old connection.
+// IsNewReader reports whether a fetch cannot be continuing from a partition that a cluster reset has deleted: its
+// connection is new since the reset, and no other connection with its client id has fetched that partition. A client
+// that follows a partition to a new leader keeps its old connection.
 func (e *Evidence) IsNewReader(f *Fetch, p Partition) bool {
 	return f.New && !e.former[evidenceKey{f.Client, p}]
 }
 
-// MayRelease reports whether a held partition may be served: no member with the client id has outlived the reset, or the partition is
-// assigned to as many members with this id as there are connections that fetch it.
-// A member that has joined since the fetch arrived does not count: the fetch still has its old offset.
+// MayRelease reports whether a partition that is withheld from a fetch after a cluster reset may be served: no group
+// member with the client id has outlived the reset, or the partition is assigned to as many members with this id as
+// there are connections that fetch it. A member that has joined since the fetch arrived does not count: the fetch still
+// has its old offset.
 func (e *Evidence) MayRelease(f *Fetch, p Partition) bool {
 	client := f.Client
 	if !slices.Contains(e.survivors, client) {

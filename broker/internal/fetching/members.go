@@ -119,7 +119,7 @@ func (t *Tracker) NoteReset() {
 	}
 }
 
-// WasReset reports whether NoteReset was called.
+// WasReset reports whether a reset that deleted all groups has been recorded with NoteReset.
 func (t *Tracker) WasReset() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

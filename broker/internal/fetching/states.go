@@ -11,8 +11,9 @@ type Reading struct {
 	Client, State string
 }
 
-// SetState records the state in which events show a partition of this connection. If the state is new, it passes the old one to
-// allow, and keeps the old one unless allow returns true. It reports whether the state has changed.
+// SetState records state as the last reading state that the broker's events reported for partition p on the fetch's
+// connection. If it differs from the old state, SetState changes it only if allow, called with the old one, returns
+// true. It reports whether the state has changed.
 func (f *Fetch) SetState(p Partition, state string, allow func(old string) bool) bool {
 	c := f.connection
 	c.mu.Lock()
@@ -33,14 +34,16 @@ func (f *Fetch) SetState(p Partition, state string, allow func(old string) bool)
 	return true
 }
 
-// HasStates reports whether SetState has ever changed a state of this connection.
+// HasStates reports whether SetState has ever recorded a reading state, as reported in events, for a partition of the
+// fetch's connection.
 func (f *Fetch) HasStates() bool {
 	f.connection.mu.Lock()
 	defer f.connection.mu.Unlock()
 	return f.connection.hasStates
 }
 
-// Abandoned returns the partitions with a state that the connection no longer fetches, and clears their states.
+// Abandoned returns the partitions that the connection has not fetched for abandonTime and for which events have
+// reported a reading state. It clears those states.
 func (f *Fetch) Abandoned() []Reading {
 	c := f.connection
 	c.mu.Lock()
@@ -48,7 +51,8 @@ func (f *Fetch) Abandoned() []Reading {
 	return c.takeReadingsLocked(func(s *stream) bool { return f.at.At-s.Until.At > int64(abandonTime) })
 }
 
-// takeReadingsLocked returns the streams with a state for which ended returns true, and clears their states.
+// takeReadingsLocked returns the connection's partitions for which events have reported a reading state and ended
+// returns true, and clears their states.
 func (c *Connection) takeReadingsLocked(ended func(*stream) bool) (readings []Reading) {
 	for _, s := range c.streams {
 		if s.state != "" && ended(s) {
@@ -59,7 +63,8 @@ func (c *Connection) takeReadingsLocked(ended func(*stream) bool) (readings []Re
 	return readings
 }
 
-// close returns all streams with a state. No stream gets a state afterwards.
+// close marks the connection as closed, so that no further reading states are recorded. It returns the partitions for
+// which events have reported one, and clears their states.
 func (c *Connection) close() []Reading {
 	c.mu.Lock()
 	defer c.mu.Unlock()

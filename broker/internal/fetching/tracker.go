@@ -99,8 +99,8 @@ func (t *Tracker) Begin(connection int64, client string, maxWait time.Duration) 
 // Add records one partition of the request; valid is true if its offset lies in the log. Only the first fetch of a
 // partition on a connection allocates memory.
 //
-// It reports whether the partition is held: the offset may stem from a topic that a reset has deleted. A held partition does not
-// count as fetched until the caller calls Release, or HoldTime has passed.
+// It reports whether the partition is held, so that no records may be served: the offset may stem from a topic that a
+// reset has deleted. A held partition does not count as fetched until the caller calls Release, or HoldTime has passed.
 func (f *Fetch) Add(p Partition, topicID [16]byte, valid bool) (held bool) {
 	c, key := f.connection, streamKey{p, f.Group}
 	c.mu.Lock()
@@ -127,8 +127,8 @@ func (s *stream) record(at Stamp, valid bool) {
 	}
 }
 
-// Release ends the hold of a partition for which Add has returned true, and records the fetch. valid is true if its
-// offset lies in the log.
+// Release stops withholding a partition that Add has reported as held after a reset, and records the fetch. valid is
+// true if its offset lies in the log.
 func (f *Fetch) Release(p Partition, valid bool) {
 	f.connection.mu.Lock()
 	defer f.connection.mu.Unlock()
@@ -160,7 +160,8 @@ func (f *Fetch) End(partitions int) {
 	}
 }
 
-// Poll records that the request waits until timer fires. The caller must not reuse timer. On the zero Fetch, Poll does nothing.
+// Poll records that the fetch request waits for records until timer fires, so that EndPolls can end the wait early. The
+// caller must not reuse timer. On the zero Fetch, Poll does nothing.
 func (f *Fetch) Poll(timer *time.Timer) {
 	if c := f.connection; c != nil {
 		c.mu.Lock()
@@ -185,7 +186,8 @@ func (t *Tracker) EndPolls(clients map[string]bool) {
 	}
 }
 
-// Forget removes a connection that the client has closed, and returns its partitions that have a state.
+// Forget removes a connection that the client has closed, and returns its partitions for which events have reported a
+// reading state.
 func (t *Tracker) Forget(connection int64) []Reading {
 	t.mu.Lock()
 	c := t.connections[connection]
@@ -212,7 +214,7 @@ func (t *Tracker) NoteChange(client string) {
 	t.changed[maphash.String(seed, client)] = now
 }
 
-// Streams returns the streams of the given client ids, on all connections.
+// Streams returns a summary of the fetches of the given client ids, with one Stream for each connection and partition.
 func (t *Tracker) Streams(clients map[string]bool) (streams []Stream) {
 	t.mu.Lock()
 	connections := maps.Clone(t.connections)
@@ -229,7 +231,8 @@ func (t *Tracker) Streams(clients map[string]bool) (streams []Stream) {
 	return streams
 }
 
-// Changes returns, for each of the given client ids, when NoteChange was last called for it, or a later time if that was forgotten.
+// Changes returns, for each of the given client ids, when a group member with that id last joined, left, or gained or
+// lost partitions, or a later time if that was forgotten.
 func (t *Tracker) Changes(clients map[string]bool) map[string]Stamp {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -14,7 +14,7 @@ type Stamp struct {
 
 var sequence atomic.Int64
 
-// Now returns the current time.
+// Now returns the current time, with a sequence number that orders equal times.
 func Now() Stamp { return Stamp{time.Now().UnixNano(), sequence.Add(1)} }
 
 func (s Stamp) compare(o Stamp) int {
@@ -69,8 +69,9 @@ type View struct {
 	Survivors []string // the client ids of the members from before the last reset that have not left
 }
 
-// Merge adds to v the view of another broker, given the local times at which it was requested and received. If that
-// broker's clock differs from the local one by more than this round trip, its times are converted.
+// Merge adds to v the fetches and group members that another broker reports, given the local times at which its report
+// was requested and received. If that broker's clock differs from the local one by more than this round trip, its times
+// are converted.
 func (v *View) Merge(other View, requested, received Stamp) {
 	by := int64(0)
 	if other.Now.At < requested.At || other.Now.At > received.At {

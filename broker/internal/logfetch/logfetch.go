@@ -54,7 +54,8 @@ type Aborts struct {
 	current map[int64]bool // producers whose current transaction was aborted
 }
 
-// AbortsOf returns the Aborts of a response, positioned before its first batch.
+// AbortsOf returns an Aborts that identifies the aborted batches of a read_committed response, positioned before its
+// first batch. It sorts the response's aborted transactions in place.
 func AbortsOf(response *kmsg.FetchResponseTopicPartition) *Aborts {
 	ahead := response.AbortedTransactions
 	slices.SortFunc(ahead, func(a, b abortedTransaction) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })

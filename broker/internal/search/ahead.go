@@ -18,7 +18,9 @@ type readAhead struct {
 	err      error
 }
 
-// startAhead starts the fetch for the partition on top of q or, if q is empty, for the chunk before the current one.
+// startAhead starts to fetch, in the background, the chunk of records that the backward search will probably read next:
+// that of the partition on top of q or, if q is empty, the one before current. It does nothing if read-ahead is off,
+// already running or not worthwhile.
 func (r *Run) startAhead(ctx context.Context, q queue, current *fetch) {
 	if !r.Limits.ReadAhead || r.ahead != nil || !r.matcher.filters() || !current.hasBatch() {
 		return
@@ -41,7 +43,8 @@ func (r *Run) startAhead(ctx context.Context, q queue, current *fetch) {
 	r.ahead = ahead
 }
 
-// takeAhead returns the fetch of p's next chunk, with its result, if it was started ahead. Otherwise it returns nil.
+// takeAhead waits for and returns the fetch of p's next chunk of records, with its result, if a read-ahead has started
+// it. Otherwise it returns nil.
 func (r *Run) takeAhead(p *partition) *fetch {
 	ahead := r.ahead
 	if ahead == nil || ahead.fetch.partition != p {

@@ -60,8 +60,8 @@ type chunk struct {
 
 var bufferPool = sync.Pool{New: func() any { return new(record.Buffers) }}
 
-// read fetches and searches the chunk's batches, starting with the fetch f, and collects the matches. It may stop early
-// at a size limit; c.reached is then where it stopped.
+// read fetches and searches the batches in the chunk's range of offsets, starting with the fetch f, and collects the
+// matching records. It may stop early at a size limit; c.reached is then where it stopped.
 func (c *chunk) read(ctx context.Context, f *fetch) error {
 	buffers := bufferPool.Get().(*record.Buffers)
 	defer bufferPool.Put(buffers)
@@ -181,7 +181,8 @@ func (c *chunk) readMarker(b record.Batch) {
 // matchOverhead is about the memory of a match, and headerOverhead that of a header, without their bytes.
 const matchOverhead, headerOverhead = 500, 100
 
-// pass folds the timestamp of a non-matching record into the merge order of the preceding match, or into c.oldest if there is none.
+// pass accounts for a record that does not match the search. It lowers the timestamp by which the preceding match is
+// sorted to the record's, if that is lower. Without a preceding match, it lowers c.oldest instead.
 func (c *chunk) pass(one *record.Record) {
 	switch {
 	case len(c.matches) > 0:
@@ -226,8 +227,8 @@ func (c *chunk) keep(m *match) {
 	}
 }
 
-// decide sets the state of the matches in open transactions to committed or aborted if their marker lies after the
-// chunk. It reads the later batches if necessary.
+// decide sets the transaction state of the chunk's matching records from open to committed or aborted if their marker
+// lies after the chunk's range of offsets. It reads the later batches if necessary.
 func (c *chunk) decide(ctx context.Context) error {
 	if len(c.undecided) == 0 {
 		return nil
@@ -243,7 +244,8 @@ func (c *chunk) decide(ctx context.Context) error {
 	return nil
 }
 
-// event returns the event that reports the match. live is true for a record that was written after the run started.
+// event returns the event that reports the matching record, with its transaction state. live is true for a record that
+// was written after the search started.
 func (m *match) event(live bool) Event {
 	m.record.State = *m.state
 	return Event{Record: m.record, Live: live}

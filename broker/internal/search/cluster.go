@@ -134,9 +134,10 @@ func (r *Run) findOffsets(ctx context.Context, partitions []*partition) {
 // A table that starts at a time reads this many offsets beyond it: in total, and at least in each partition.
 const lookAhead, minLookAhead = 20_000, 100
 
-// seekTime restricts the run to records with a timestamp of at most millis. ListOffsets finds only the first later
-// record, or a marker, and records with earlier timestamps may follow it. So a search still reads from the end of the
-// log, while an unfiltered table, which must appear quickly, starts a limited number of offsets after that record.
+// seekTime restricts the search to records with a timestamp of at most millis. ListOffsets finds only the first later
+// record, or a marker, and records with earlier timestamps may follow it. So a query with a filter still reads from the
+// end of the log, while an unfiltered listing, which must appear quickly, starts a limited number of offsets after that
+// record.
 func (r *Run) seekTime(ctx context.Context, millis int64) {
 	if r.until = &millis; r.matcher.filters() {
 		return

@@ -33,7 +33,7 @@ func (t *topic) hash() topicHash {
 	return topicHash(sum[:])
 }
 
-// cursor encodes the current position of the run as the cursor for the next page.
+// cursor encodes the search's current offset in each partition as the cursor for the next page of results.
 func (r *Run) cursor() string {
 	out := []byte{0}
 	if r.omitted {
@@ -67,7 +67,8 @@ func (r *Run) cursor() string {
 	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(out, crc32.ChecksumIEEE(out)))
 }
 
-// parseCursor decodes a cursor into a position. It returns nil for an empty text, and ErrQuery for an invalid one.
+// parseCursor decodes the cursor of a page of search results into the offsets at which the search continues. It returns
+// nil for an empty text, and ErrQuery for an invalid one.
 func parseCursor(text string) (*position, error) {
 	if text == "" {
 		return nil, nil
@@ -114,8 +115,8 @@ func parseCursor(text string) (*position, error) {
 	return at, nil
 }
 
-// resume moves the partitions to the position of a cursor. Partitions that it omits have been read completely, or are
-// newer than the first page.
+// resume moves the search's partitions to the offsets at, which come from the cursor of the previous page. Partitions
+// that it omits have been read completely, or are newer than the first page, and are skipped.
 func (r *Run) resume(at *position) {
 	r.until, r.skipped = at.until, at.skipped
 	if at.omitted {

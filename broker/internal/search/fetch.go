@@ -54,7 +54,8 @@ func (r *Run) request(ctx context.Context, node int32, request kmsg.Request) (km
 	return response, nil
 }
 
-// prepareRetry waits, and updates the leaders of partitions that have failed. It reports whether to try again.
+// prepareRetry waits, and updates the leaders of partitions that have failed. It reports whether to try again: not if
+// the time for retries is used up, ctx has ended, or all their topics were deleted.
 func (r *Run) prepareRetry(ctx context.Context, failed []*partition) bool {
 	began := time.Now()
 	again := r.retried < retryTime && sleep.For(ctx, retryPause)
@@ -165,8 +166,9 @@ func (f *fetch) hasBatch() bool {
 	return err == nil
 }
 
-// complete resends f alone, retrying errors, until its response has a whole batch. It returns false if the partition
-// has no batch from f's offset up to the offset to. It moves f's offset past records that were deleted meanwhile.
+// complete resends the fetch f alone, retrying errors, until its response has a whole batch. It returns false if the
+// partition has no batch from f's offset up to the offset to. It moves f's offset past records that were deleted
+// meanwhile.
 func (r *Run) complete(ctx context.Context, f *fetch, to int64) (found bool, err error) {
 	p := f.partition
 	for empty := 0; !f.hasBatch(); {
@@ -213,9 +215,9 @@ const (
 	open      = "open"
 )
 
-// batches fetches the batches from f's offset up to the offset to, and calls each for them until it returns false. The
-// state of a batch is empty outside transactions, and open if only a later marker can decide it. f may already have its
-// response.
+// batches fetches the batches from f's offset up to the offset to, and calls each for them until it returns false.
+// state is "" outside transactions, and otherwise committed, aborted, or open if only a later marker can decide it. f
+// may already have its response.
 func (r *Run) batches(ctx context.Context, f *fetch, to int64, each func(b record.Batch, state string) bool) error {
 	for f.offset < to {
 		if found, err := r.complete(ctx, f, to); !found {
@@ -252,7 +254,7 @@ func (r *Run) batches(ctx context.Context, f *fetch, to int64, each func(b recor
 	return nil
 }
 
-// outcomeOf returns the state that a batch gives to the transaction of its producer, or "" if it is not a marker.
+// outcomeOf returns "committed" or "aborted" if b is a transaction marker, and "" otherwise.
 func outcomeOf(b record.Batch) string {
 	control, isMarker, err := b.Control()
 	switch {

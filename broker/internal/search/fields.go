@@ -29,7 +29,8 @@ type field struct {
 // A depths has bit n set if the last n names that lead to a JSON value are the first n names of the path. Bit 0 is always set.
 type depths uint64
 
-// parseField parses name=value, and "name": value as it is copied from formatted JSON. It returns nil for other text.
+// parseField parses a search for a field's value, written as name=value, or as "name": value as it is copied from
+// formatted JSON. It returns nil for other text.
 func parseField(text string) *field {
 	text = strings.TrimSpace(text)
 	name, value, found := strings.Cut(text, "=")
@@ -70,8 +71,8 @@ func newField(name, value string) *field {
 	return f
 }
 
-// enter returns the depths after descending from at into the JSON member with the given name, that is, which prefixes
-// of the field's path then match. The name may itself contain dots.
+// enter returns which prefixes of the searched field's path match after descending into the JSON member with the given
+// name. at holds those that matched before; both are bit sets of prefix lengths. The name may itself contain dots.
 func (f *field) enter(at depths, name []byte) depths {
 	next := depths(1)
 	if len(name) > 4*len(f.path) {
@@ -91,7 +92,8 @@ func (f *field) enter(at depths, name []byte) depths {
 
 func (f *field) reached(at depths) bool { return at>>(len(f.starts)-1) != 0 }
 
-// find returns the index in c.text at which the field's value ends, or -1 if c has no such field.
+// find looks in c, a record's key, value or header, for the searched field with the searched value. It returns the
+// index in c.text at which that value ends, or -1 if there is no match.
 func (f *field) find(c *content) int {
 	if c.format == protobufFormat {
 		f = f.protobuf
@@ -110,7 +112,8 @@ func (f *field) find(c *content) int {
 	return f.findInJSON(c.text, at, c.format, maxNesting)
 }
 
-// isWhole reports whether all of the content is the field's value.
+// isWhole reports whether c, a record's key, value or header, as a whole equals the searched value, as text, in
+// hexadecimal or as a binary integer. A null c equals "null".
 func (f *field) isWhole(c *content) bool {
 	if c.stored == nil {
 		return f.value.equals([]byte("null"))
@@ -122,8 +125,9 @@ func (f *field) equalsHex(data []byte) bool {
 	return f.bytes != nil && bytes.Equal(data, f.bytes) && !isText(data)
 }
 
-// equalsNumber reports whether a literal of JSON is the field's number. Numbers with an exponent are compared only if the
-// literal was decoded. All others are compared by their digits, because a float64 cannot tell large ids apart.
+// equalsNumber reports whether a JSON number literal equals the searched value. Numbers with an exponent are compared
+// only if decoded is set, which means that the JSON was decoded with a schema. All others are compared by their digits,
+// because a float64 cannot tell large ids apart.
 func (f *field) equalsNumber(literal []byte, decoded bool) bool {
 	switch {
 	case f.number == nil:
@@ -145,13 +149,14 @@ func trimFraction(number []byte) []byte {
 	return bytes.TrimSuffix(bytes.TrimRight(number, "0"), []byte("."))
 }
 
-// mayBeIn reports whether a record without escapes and schemas can have the field's value.
+// mayBeIn reports whether the encoded bytes of a record without escapes and schemas might contain the searched field
+// value. It is a quick check that can give false positives.
 func (f *field) mayBeIn(encoded []byte) bool {
 	return string(f.value.folded) == "null" || f.stem.inPlain(encoded) || f.integer.mayBeIn(encoded) ||
 		f.bytes != nil && bytes.Contains(encoded, f.bytes)
 }
 
-// mayBeInPayload reports whether a field of type bytes in Avro or Protobuf data can have the field's value.
+// mayBeInPayload reports whether a field of type bytes in the Avro or Protobuf data payload might contain the searched value.
 func (f *field) mayBeInPayload(payload []byte) bool {
 	return payload != nil && (f.stem.in(payload) || f.bytes != nil && bytes.Contains(payload, f.bytes))
 }

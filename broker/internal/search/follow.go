@@ -51,7 +51,8 @@ type tail struct {
 	down   bool // its offsets could not be listed since then
 }
 
-// miss marks a partition from which the page could read nothing, so that checkReturn reports when it is available again.
+// miss marks a followed partition from which the search's first page of results could read nothing, so that checkReturn
+// reports when it is available again.
 func (t *tail) miss() {
 	t.next = unknownEnd
 	t.missed, t.down = true, true
@@ -67,8 +68,9 @@ type follower struct {
 	warned, failed []string        // the warnings and the failures of the last poll, which are not repeated
 }
 
-// Follow reports the matches among the records that were written after the run started, oldest first, until report or ctx
-// returns an error. It also reports the end of transactions, deletions, progress and warnings. The caller must call Page first.
+// Follow reports the matching records that were written after the search started, oldest first, until report or ctx
+// returns an error. It also reports the end of transactions, deletions, progress and warnings. The caller must call
+// Page first.
 func (r *Run) Follow(ctx context.Context, report func(Event) error) error {
 	f := &follower{Run: r, report: report, warned: r.warnings.list(), unlisted: map[string]bool{}}
 	for _, t := range r.topics {
@@ -101,7 +103,8 @@ func (r *Run) Follow(ctx context.Context, report func(Event) error) error {
 	}
 }
 
-// warningEvents returns how the warnings of a poll differ from those of the last one.
+// warningEvents returns events for the warnings and temporary failures that are new since the last poll for new
+// records, and for the failures that have ended. It remembers the current ones for the next poll.
 func (f *follower) warningEvents() (events []Event) {
 	without := func(texts, others []string) []string {
 		return slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return slices.Contains(others, text) })
@@ -220,8 +223,8 @@ func (f *follower) updateTopics(topics []*topic) error {
 	return nil
 }
 
-// checkReturn reports an Outdated event if a partition that the page could not read is available again, and follows it
-// from its end.
+// checkReturn reports an Outdated event if a partition that the search's page of results could not read is available
+// again. If its end was unknown, it is followed from its current end.
 func (f *follower) checkReturn(t *tail) error {
 	if t.down = t.down || t.err != nil; !t.missed || !t.down || t.err != nil {
 		return nil
@@ -258,8 +261,8 @@ func (f *follower) checkStart(t *tail) error {
 	return f.report(Event{Deleted: &Deleted{t.topic.name, &t.number, &start}})
 }
 
-// advance reads one chunk from each of the first tails in behind, and reports the events. It returns the number of
-// tails that it read.
+// advance reads a chunk of new records from each of the first few partitions in behind, and reports the resulting
+// events. It returns the number of partitions that it read.
 func (f *follower) advance(ctx context.Context, behind []*tail) (count int, err error) {
 	events, count, err := f.readNew(ctx, behind)
 	for _, e := range events {
@@ -309,7 +312,8 @@ func (f *follower) readNew(ctx context.Context, behind []*tail) (events []Event,
 	return events, count, ctx.Err()
 }
 
-// markerEvents returns the markers of a chunk that decide records which may have been reported as open.
+// markerEvents returns events for the transaction markers in c that end transactions whose records may have been
+// reported as open. It also remembers the producers whose transactions are still open after c.
 func (t *tail) markerEvents(c *chunk) (events []Event) {
 	for _, m := range c.markers {
 		if t.open[m.ProducerID] || t.firstEnd > 0 {

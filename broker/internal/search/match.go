@@ -61,7 +61,8 @@ func (m *matcher) mayMatch(one *record.Record, encoded []byte) bool {
 	return m.text.inPlain(encoded) || m.bytes != nil && bytes.Contains(encoded, m.bytes) || m.field != nil && m.field.mayBeIn(encoded)
 }
 
-// matches reports whether a record matches the query. It warns if the record might match after decoding.
+// matches reports whether a record matches the search query. If it does not, and its key or value could not be decoded,
+// matches adds a warning.
 func (r *Run) matches(ctx context.Context, p *partition, one *record.Record) bool {
 	m := r.matcher
 	if !m.filters() {
@@ -90,7 +91,8 @@ func (r *Run) matches(ctx context.Context, p *partition, one *record.Record) boo
 	return false
 }
 
-// findIn reports whether a key or value contains the text, as it is or unpacked. It sets c.err if a part could not be searched.
+// findIn reports whether the key or value c contains the search text, directly or after decompression or conversion
+// from UTF-16. It sets c.err if a part could not be searched.
 func (r *Run) findIn(ctx context.Context, t *topic, c *content) bool {
 	const maxLayers = 3
 	inner := *c
@@ -122,7 +124,8 @@ func (r *Run) warnOfUndecoded(p *partition, offset int64, c *content) {
 
 func isHex(text string) bool { return len(text)%2 == 0 && strings.Trim(text, "0123456789abcdef") == "" }
 
-// equals reports whether the content is stored or shown as the text.
+// equals reports whether text equals the key or value c: its stored bytes, its decoded JSON or, for binary data, its
+// hexadecimal form. A null c equals nothing.
 func (c *content) equals(text string) bool {
 	if c.stored == nil {
 		return false
@@ -145,7 +148,7 @@ func (m *matcher) containsHeader(h record.Header) bool {
 	return m.text.in([]byte(h.Key)) || m.contains(&content{name: headersName, header: h.Key, stored: h.Value, text: h.Value})
 }
 
-// locate returns the index in c.text at which the first match ends, or 0.
+// locate returns the index in c.text at which the first match of the search query ends, or 0 if there is none.
 func (m *matcher) locate(c *content) int {
 	if m.text == nil {
 		return 0

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
-// selects reports whether a record passes the quick check of its encoded bytes, and then matches.
+// selects reports whether the search selects a record: it must pass both the quick check of its encoded bytes and the full match.
 func (r *Run) selects(t *testing.T, one *record.Record) bool {
 	builder := record.NewBuilder(record.NoProducer())
 	builder.Append(*one)
@@ -136,7 +136,7 @@ func TestAWholeRecordIsBounded(t *testing.T) {
 	}
 }
 
-// Any text is found in itself, and no value or query makes the walker panic.
+// A search for valid UTF-8 text matches every record whose value contains that text, and no value or query makes the matcher panic.
 func FuzzMatch(f *testing.F) {
 	f.Add("a.b=1", `{"a":[{"b":1},"\"x\\",{}],"c":"[1, {\"a\":1}]"}`)
 	f.Add(`"":`, `"\ud83d"`)

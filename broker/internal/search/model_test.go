@@ -124,7 +124,8 @@ func (h *history) read() map[partitionName][]row {
 	}
 }
 
-// merge is the model of the table: it repeatedly takes the newest of the partitions' last records.
+// merge returns the search results that the model expects: it repeatedly takes the newest of the partitions' last
+// records, and includes those for which keep is true.
 func merge(logs map[partitionName][]row, keep func(row) bool) (table []row) {
 	var left [][]row
 	for _, log := range logs {
@@ -147,7 +148,8 @@ func merge(logs map[partitionName][]row, keep func(row) bool) (table []row) {
 	}
 }
 
-// pages returns the rows of all pages. It calls between after each page but the last.
+// pages runs the search q, following its cursors, and returns the records of all pages. It calls between after each
+// page but the last, and fails the test on a warning or an inconsistent page summary.
 func (h *history) pages(q Query, between func()) (rows []row) {
 	for {
 		records, end := h.page(q)
@@ -174,7 +176,8 @@ func (h *history) compare(q Query, got, want []row) {
 	}
 }
 
-// checkQuery compares one random query with the model.
+// checkQuery runs one random search with random limits, and fails the test unless its results and counts equal those
+// computed from logs, the records of each partition.
 func (h *history) checkQuery(logs map[partitionName][]row) {
 	h.Limits = Limits{Chunk: pick(h.random, 300, 5000, 1<<20), Pending: pick(h.random, 1, 20_000, 1<<20), Batch: 1 << 20}
 	h.Limits.ReadAhead = h.random.IntN(2) == 0
@@ -213,7 +216,8 @@ func (h *history) checkQuery(logs map[partitionName][]row) {
 	}
 }
 
-// Tables and searches return what a naive model does, with any limits, through transactions, compaction and deleted records.
+// Paged listings and searches return the same records as a naive model does, with any limits, on logs with
+// transactions, compaction and deleted records.
 func TestPagesAreThoseOfTheModel(t *testing.T) {
 	seed := testseed.Get(t)
 	compacted := false

@@ -13,7 +13,8 @@ import (
 // progressTime is the time between two reports of progress.
 const progressTime = 200 * time.Millisecond
 
-// order returns an upper bound for the order of the partition's next match.
+// order returns an upper bound for the timestamp by which the partition's next matching record is merged with those of
+// other partitions.
 func (p *partition) order() int64 {
 	if n := len(p.pending); n > 0 {
 		return p.pending[n-1].order
@@ -52,8 +53,9 @@ func (q *queue) add(p *partition) {
 	}
 }
 
-// Page reports the matches, newest first, and the progress. It ends at the query's limit, at the start of the logs, or with an
-// error of report or ctx. The End is valid in all cases.
+// Page searches for one page of results, and passes the matching records, newest first, and the progress to report. It
+// ends at the query's limit, at the start of the logs, or with an error of report or ctx. The returned summary is valid
+// in all cases.
 func (r *Run) Page(ctx context.Context, report func(Event) error) (End, error) {
 	defer r.stopAhead()
 	offsets := r.unread()
@@ -125,7 +127,8 @@ func (r *Run) acquire(ctx context.Context) (release func(), err error) {
 	}
 }
 
-// step reads one chunk of the partition on top of the queue. Partitions that follow it share its Fetch request if they are small.
+// step searches the next older chunk of offsets of the partition on top of q, and puts the partition back with its
+// matches. Partitions that follow it share its Fetch request and are searched too if their chunks are small.
 func (r *Run) step(ctx context.Context, q *queue) error {
 	release, err := r.acquire(ctx)
 	if err != nil {
@@ -157,7 +160,8 @@ func (r *Run) step(ctx context.Context, q *queue) error {
 	return ctx.Err()
 }
 
-// fetchNext removes the partitions of one step from the queue, and returns their first fetches.
+// fetchNext removes the top partition from q, along with the following ones whose next chunks of offsets fit into the
+// same request size. It fetches those chunks, or uses the read-ahead, and returns the fetches with their results.
 func (r *Run) fetchNext(ctx context.Context, q *queue) (fetches []*fetch) {
 	if f := r.takeAhead((*q)[0]); f != nil {
 		heap.Pop(q)
@@ -176,8 +180,9 @@ func (r *Run) fetchNext(ctx context.Context, q *queue) (fetches []*fetch) {
 	return fetches
 }
 
-// take accepts a chunk that was read: its matches become the partition's pending matches, and the partition's position
-// moves back past it. It also chooses the size of the next chunk; for an abandoned chunk it only reduces that size.
+// take accepts a chunk of offsets that was searched: its matches become the partition's pending matches, and the
+// partition's position moves back past it. It also chooses the size of the next chunk. If c was abandoned as too large,
+// it only reduces that size.
 func (r *Run) take(c *chunk) {
 	p := c.partition
 	fitting := max(int64(float64(r.Limits.Chunk)/p.perOffset), 1)

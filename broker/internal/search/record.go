@@ -63,7 +63,8 @@ type Part struct {
 	Base64   *string `json:"base64,omitempty"` // the stored bytes, in the form Whole
 }
 
-// recordOf converts a record of a batch to the query's form. The result shares no memory with the batch.
+// recordOf converts a record of a batch to a search result, with as much detail as the query's Form asks for. The
+// result shares no memory with the batch.
 func (r *Run) recordOf(ctx context.Context, p *partition, b record.Batch, one *record.Record) *Record {
 	out := &Record{
 		Topic: p.topic.name, Partition: p.number, Offset: one.Offset, Timestamp: one.Timestamp,
