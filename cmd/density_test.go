@@ -24,7 +24,8 @@ const oldDenseLines = "testdata/dense_lines.txt"
 
 var lower = flag.Bool("lower", false, "write the present numbers to "+oldDenseLines+", if their sum is not higher")
 
-// TestOneStatementALine finds dense lines: they are hard to read, and a diff shows all of such a line for any change in it.
+// TestOneStatementALine checks that each source file has exactly as many dense lines (too long, or with three or more
+// assignments) as oldDenseLines allows. Such lines are hard to read, and a diff shows all of one for any change in it.
 func TestOneStatementALine(t *testing.T) {
 	found := map[string][]string{}
 	for _, name := range linted(t) {
@@ -132,7 +133,8 @@ func TestDenseLines(t *testing.T) {
 	}
 }
 
-// readDenseLines returns the allowed number of dense lines for each file listed in oldDenseLines.
+// readDenseLines returns, for each file listed in oldDenseLines, the allowed number of dense lines (too long, or with
+// too many assignments).
 func readDenseLines(t *testing.T) map[string]int {
 	t.Helper()
 	content, err := os.ReadFile(oldDenseLines)
@@ -150,8 +152,9 @@ func readDenseLines(t *testing.T) map[string]int {
 	return old
 }
 
-// lowerDenseLines writes the current counts to oldDenseLines and returns them. A single count may rise, as when code
-// moves to another file. If the sum rises, it fails the test and returns old.
+// lowerDenseLines writes the number of dense (overlong or crowded) lines found in each file to the allowlist
+// oldDenseLines, and returns these counts. A single count may rise, as when code moves to another file. If the sum
+// rises, it fails the test and returns old.
 func lowerDenseLines(t *testing.T, old map[string]int, found map[string][]string) map[string]int {
 	t.Helper()
 	now := map[string]int{}

@@ -101,7 +101,9 @@ func files(t *testing.T, extensions ...string) []string {
 	return filesBelow(t, ".", extensions...)
 }
 
-// filesBelow is like files, but returns only the files below dir.
+// filesBelow returns the repository's files below dir that have one of the extensions, as slash paths relative to the
+// root. It skips build output, node_modules, hidden directories and, unless it is dir, tools. It fails the test if it
+// finds none.
 func filesBelow(t *testing.T, dir string, extensions ...string) (names []string) {
 	t.Helper()
 	skipped := []string{"tools", "out", "dist"}
@@ -155,7 +157,8 @@ func under(name, prefix string) bool {
 	return name == prefix || strings.HasPrefix(name, prefix+"/")
 }
 
-// part returns the longest key of layers that dir lies under.
+// part returns the architectural layer of the package in dir: the longest key of layers that dir equals or lies below.
+// It returns false if there is none.
 func part(dir string) (string, bool) {
 	best := ""
 	for name := range layers {
@@ -224,7 +227,8 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// The top level is fixed, so that a new package goes into one of the layers.
+// Every Go file one or two directories below the repository's root lies in a directory listed in layers, or in tools or
+// build output. A new package must go into one of the layers.
 func TestTopLevelHasNoOtherPackages(t *testing.T) {
 	for _, pattern := range []string{"../*/*.go", "../*/*/*.go"} {
 		files, err := filepath.Glob(pattern)

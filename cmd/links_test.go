@@ -44,7 +44,8 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-// readPage returns the text of a page without its code, and the anchors that GitHub gives to its headings.
+// readPage returns the text of the named Markdown file without its fenced code blocks, and the anchors that GitHub
+// gives to its headings.
 func readPage(t *testing.T, name string) (text string, headings []string) {
 	t.Helper()
 	content, err := os.ReadFile(filepath.Join("..", filepath.FromSlash(name)))

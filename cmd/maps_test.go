@@ -38,7 +38,8 @@ func TestPackageCommentsNameFilesThatExist(t *testing.T) {
 // numberedHandler matches the files that handle one API key, such as 00_produce.go.
 var numberedHandler = regexp.MustCompile(`^[0-9]+_`)
 
-// TestBrokerCommentNamesEveryFile keeps the file map in broker/doc.go complete. The numbered handlers share one entry.
+// TestBrokerCommentNamesEveryFile checks that the package comment in broker/doc.go names every non-test Go file of the
+// package. The numbered handlers share one entry.
 func TestBrokerCommentNamesEveryFile(t *testing.T) {
 	dir := filepath.Join("..", "broker")
 	doc, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, "doc.go"), nil, parser.PackageClauseOnly|parser.ParseComments)

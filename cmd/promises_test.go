@@ -33,7 +33,7 @@ var (
 	promiseHead = regexp.MustCompile(`^([^*]+)\*\* \(([^)]+)\)\. `)
 )
 
-// promises returns the entries of the page, in their order.
+// promises parses docs/promises.md and returns the documented guarantees in order, each with its conditions and tests.
 func promises(t *testing.T) (rows []promise) {
 	t.Helper()
 	page, err := os.ReadFile(promisesPage)
@@ -115,7 +115,8 @@ type testedPackage struct {
 	cases     map[string]bool // ids of the conformance suite
 }
 
-// has reports whether the named test exists. A subtest exists if the package has a string literal or a scenario file with its name.
+// has reports whether the named test exists in p, the package in folder. A subtest exists if the package has a string
+// literal or a scenario file with its name. In the folder conformance, test is the id of a case.
 func (p *testedPackage) has(folder, test string) bool {
 	if folder == "conformance" {
 		return p.cases[test]

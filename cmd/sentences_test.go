@@ -35,8 +35,8 @@ var matching = []string{
 	"Split", "SplitAfter", "SplitN", "SplitSeq", "Replace",
 }
 
-// TestNoCodeReadsSentences finds code that depends on the wording of a human-readable message, and would break if the
-// message were improved. Use a field or a typed error instead.
+// TestNoCodeReadsSentences fails if non-test code, outside the files listed in readers, compares or searches a
+// human-readable message. Such code would break if the message were improved. Use a field or a typed error instead.
 func TestNoCodeReadsSentences(t *testing.T) {
 	unused := map[string]bool{}
 	for name := range readers {
@@ -88,7 +88,8 @@ func isNamed(e ast.Expr, name string) bool {
 	return ok && id.Name == name
 }
 
-// isSentence reports whether e is x.Reason, err.Error() or similar. A scanner's Text() call does not count.
+// isSentence reports whether e is a human-readable message: a call of Error, or a field listed in messageFields, such
+// as x.Reason. A scanner's Text() call does not count.
 func isSentence(e ast.Expr) bool {
 	if call, ok := e.(*ast.CallExpr); ok {
 		method, ok := call.Fun.(*ast.SelectorExpr)

@@ -17,7 +17,8 @@ var british = regexp.MustCompile(`(?i)\b\w*(recognis|initialis|serialis|normalis
 // recorded lists names of conformance checks that keep their spelling, because the recordings of Apache Kafka use them.
 var recorded = []string{`"cancelled, though it does not move"`, `"cancelled afterwards"`}
 
-// TestTextsAreInAmericanEnglish checks the spelling of the documentation, the page, and the strings of all programs.
+// TestTextsAreInAmericanEnglish checks that the documentation, the HTML and JavaScript files, and the string literals
+// of non-test Go code have no British spellings.
 func TestTextsAreInAmericanEnglish(t *testing.T) {
 	for _, name := range files(t, ".md", ".html", ".js", ".go") {
 		if strings.HasSuffix(name, "_test.go") || strings.Contains(name, "/testdata/") {
@@ -37,7 +38,8 @@ func TestTextsAreInAmericanEnglish(t *testing.T) {
 	}
 }
 
-// literals returns the string literals of a Go file, one per line, without those in recorded.
+// literals returns the string literals of a Go file, one per line. It omits those in recorded, which are exempt from
+// the spelling check.
 func literals(source []byte) string {
 	var all strings.Builder
 	var s scanner.Scanner

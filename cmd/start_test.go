@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// TestNoRegexpIsCompiledAtTheStart finds package-level regular expressions, which would slow down every start of the program.
+// TestNoRegexpIsCompiledAtTheStart fails if non-test code calls regexp.MustCompile at package level, which would slow
+// down every start of the program.
 func TestNoRegexpIsCompiledAtTheStart(t *testing.T) {
 	for _, name := range files(t, ".go") {
 		if strings.HasSuffix(name, "_test.go") || under(name, "examples") {

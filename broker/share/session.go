@@ -52,7 +52,7 @@ const (
 	finalEpoch = -1
 )
 
-// IsFinal reports whether a request with this epoch ends the session.
+// IsFinal reports whether a request with the given share session epoch ends the session.
 func IsFinal(epoch int32) bool { return epoch == finalEpoch }
 
 // A Caller identifies the client and connection that sent a request.
@@ -141,7 +141,7 @@ func (l *Leader) ReturnSession(s *Session) {
 	s.busy, s.stop = nil, nil
 }
 
-// Add adds a partition, unless the session has it.
+// Add adds a partition to the share session, unless it is already there. The next response must include a new partition.
 func (s *Session) Add(topic [16]byte, partition int32) {
 	if s.find(topic, partition) < 0 {
 		s.index[partitionKey{topic, partition}] = len(s.Partitions)
@@ -149,7 +149,7 @@ func (s *Session) Add(topic [16]byte, partition int32) {
 	}
 }
 
-// Remove removes a partition.
+// Remove removes a partition from the share session, if it is there.
 func (s *Session) Remove(topic [16]byte, partition int32) {
 	i := s.find(topic, partition)
 	if i < 0 {
@@ -161,8 +161,8 @@ func (s *Session) Remove(topic [16]byte, partition int32) {
 	delete(s.index, partitionKey{topic, partition})
 }
 
-// Turns starts a new response and returns the partitions in round-robin order: those that have gone longest without
-// delivering records come first. No partition starves, however few records the member requests.
+// Turns starts a new response and returns the session's partitions in round-robin order: those that have gone longest
+// without delivering records come first. No partition starves, however few records the member requests.
 func (s *Session) Turns() []SessionPartition {
 	s.responses++
 	clear(s.index)
@@ -194,8 +194,8 @@ func (l *Leader) CloseSession(group, member string) {
 	l.closeSessions(func(s *Session) bool { return s.key == sessionKey{group, member} }, delivery.Left)
 }
 
-// EndConnection ends the sessions that were started on a connection. If their group has no other members, it counts as
-// gone: see closeIdle.
+// EndConnection ends the share sessions that were started on a connection and releases their records. If their group
+// has no other members here, its idle partitions close and forget a start offset that was never used.
 func (l *Leader) EndConnection(conn int64) {
 	l.mu.Lock()
 	group, reads := l.conns[conn]
@@ -212,8 +212,9 @@ func (l *Leader) EndConnection(conn int64) {
 	}
 }
 
-// closeSessions ends the sessions that match and releases their records. A partition may close only after all members
-// have released their records; otherwise their delivery counts would be lost.
+// closeSessions ends the sessions that satisfy is, releases their records with the reason by, and closes the partitions
+// that become idle. A partition may close only after all members have released their records; otherwise their delivery
+// counts would be lost.
 func (l *Leader) closeSessions(is func(*Session) bool, by delivery.Action) {
 	for _, ended := range l.removeSessions(is) {
 		var read []*Partition

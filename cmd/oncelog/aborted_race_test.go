@@ -41,7 +41,8 @@ type abortedRace struct {
 	withoutList   atomic.Int64 // those of withRecords that did not list their transaction
 }
 
-// Each round aborts 900 KB, lets three clients fetch them with read_committed in a loop, and removes them.
+// A read_committed Fetch response with aborted records lists their transaction as aborted, even while DeleteRecords or
+// retention removes them. Each round aborts 900 KB, lets three clients fetch them in a loop, and removes them.
 func TestAbortedRecordsComeWithTheirList(t *testing.T) {
 	if testing.Short() {
 		t.Skip("races real clients against a real broker for some seconds")
@@ -90,7 +91,9 @@ func (r *abortedRace) must(err error) {
 	}
 }
 
-// run runs all rounds. It calls remove to remove the records of a round, and restore once they are gone.
+// run repeatedly aborts records and fetches them while remove removes them; it calls restore once they are gone. It
+// fails the test if a response omitted the aborted transaction from its list, or if too few responses overlapped a
+// removal.
 func (r *abortedRace) run(remove, restore func(context.Context)) {
 	failed := 0
 	for range *abortedRounds {
@@ -137,7 +140,8 @@ func (r *abortedRace) round(remove, restore func(context.Context)) {
 	restore(ctx)
 }
 
-// fetchUntilRemoved fetches one offset until that fails. It calls gotRecords for each response with records.
+// fetchUntilRemoved repeatedly fetches offset with read_committed, and returns the first error. It calls gotRecords for
+// each response with records, and counts those that do not list their transaction as aborted.
 func (r *abortedRace) fetchUntilRemoved(ctx context.Context, client *kgo.Client, offset int64, gotRecords func()) error {
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.FetchOffset, partition.PartitionMaxBytes = offset, 1<<20

@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 )
 
-// If TLS or the login fails, the command prints what to do, and the broker logs one line for it.
+// If TLS or the login fails, oncelog topic list fails with a hint on how to connect, and the broker logs one line with the cause.
 func TestClientsLearnHowToConnect(t *testing.T) {
 	dir, open := t.TempDir(), start(t, "dev", "--port", "0", "--headless")
 	secure := start(t, "dev", "--port", "0", "--headless", "--log-dirs", dir, "--tls", "--user", "alice:secret")
@@ -58,7 +58,9 @@ func TestClientsLearnHowToConnect(t *testing.T) {
 	}
 }
 
-// Go's client does not present a certificate from a CA that the broker does not name, but it does present an expired one.
+// For a TLS alert about an expired certificate, accessHint says that the broker does not accept the client's
+// certificate. Go's client does not present a certificate from a CA that the broker does not name, but it does present
+// an expired one.
 func TestClientsLearnThatTheirCertificateIsRefused(t *testing.T) {
 	if got := accessHint(errors.New("remote error: tls: expired certificate")); !strings.Contains(got, "does not accept the certificate of --tls-cert") {
 		t.Errorf("hint %q", got)

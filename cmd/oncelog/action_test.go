@@ -44,7 +44,8 @@ func newActionRun(t *testing.T) actionRun {
 
 func (r actionRun) file(name string) string { return filepath.Join(r.dir, name) }
 
-// step runs the action with an input such as TRY=..., and returns what it prints.
+// step runs tools/action.sh, the GitHub Action, with input (such as TRY=...) added to its environment, and returns its
+// combined output.
 func (r actionRun) step(t *testing.T, input string) (string, error) {
 	t.Helper()
 	script, err := filepath.Abs(filepath.Join("..", "..", "tools", "action.sh"))
@@ -95,7 +96,8 @@ func TestActionStartsABroker(t *testing.T) {
 	}
 }
 
-// The flags are those that docs/install.md shows.
+// The GitHub Action runs oncelog try with the flags that docs/install.md shows, and writes the output to the job
+// summary. If the program cannot start, the step fails and the summary says why.
 func TestActionTriesAProgram(t *testing.T) {
 	long(t)
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "install.md"))
@@ -123,7 +125,7 @@ func TestActionTriesAProgram(t *testing.T) {
 	}
 }
 
-// withProgram installs a shell script in place of oncelog.
+// withProgram installs a shell script in place of oncelog in the simulated GitHub job.
 func (r actionRun) withProgram(t *testing.T, script string) {
 	t.Helper()
 	if err := os.MkdirAll(r.file("oncelog"), 0o700); err != nil {

@@ -73,7 +73,8 @@ func isDialError(err error) bool {
 	return errors.As(err, &network) && network.Op == "dial"
 }
 
-// withoutAddress returns the cause of a network error, for messages that name the address themselves.
+// withoutAddress returns the cause of a *net.OpError or *url.Error in err, for messages that name the address
+// themselves. It returns other errors unchanged.
 func withoutAddress(err error) error {
 	if network := new(net.OpError); errors.As(err, &network) {
 		return network.Err

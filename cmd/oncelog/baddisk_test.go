@@ -195,7 +195,7 @@ func value(n int) []byte {
 	return append([]byte(text), bytes.Repeat([]byte{'x'}, n*7919%30_000)...)
 }
 
-// produce sends one record after another until ctx ends.
+// produce sends one record after another and notes the offset of each that is acknowledged, until ctx ends or a record fails.
 func (d *badDisk) produce(ctx context.Context, client *kgo.Client) error {
 	for n := 0; ; n++ {
 		record, err := client.ProduceSync(ctx, &kgo.Record{Value: value(n)}).First()

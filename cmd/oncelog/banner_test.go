@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// The page and the banner suggest commands that people can paste.
+// commandName keeps a bare or relative program name and turns an absolute path into "oncelog", so that people can paste
+// the commands that the console page and the startup banner suggest.
 func TestCommandsAreNamedAsTheyWereTyped(t *testing.T) {
 	for started, want := range map[string]string{
 		"oncelog":     "oncelog",

@@ -10,8 +10,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/bench"
 )
 
-// TestBench runs each benchmark as a command, decodes what it prints, and
-// compares two of them.
+// TestBench checks that each oncelog bench subcommand succeeds and prints one valid JSON report, that bench compare and
+// the table output work, and that no topic is left behind.
 func TestBench(t *testing.T) {
 	addr := inProcess(t)
 	files := map[string]string{}

@@ -29,7 +29,8 @@ func newChanger(t *testing.T, args ...string) changer {
 	return changer{t, start(t, append([]string{"dev", "--port", "0", "--console-port", "0", "--set", rebalanceDelay + "=0"}, args...)...)}
 }
 
-// call sends a request such as "POST /api/record", and checks the status and a part of the response.
+// call sends an HTTP request such as "POST /api/record" to the console page and returns the response body. It fails the
+// test unless the response has the given status and contains want.
 func (c changer) call(request, body string, status int, want string) []byte {
 	c.Helper()
 	method, target, _ := strings.Cut(request, " ")
@@ -121,7 +122,9 @@ func TestThePageSendsARecordAsGiven(t *testing.T) {
 	}
 }
 
-// Both Protobuf messages have the same fields, so only the stored record determines the message type of an edited record.
+// A Protobuf record that is edited and sent through the console page's API keeps the message type of the original,
+// although both types of the schema have the same fields. The API also rejects an unknown field and the deletion of
+// _schemas, and a reset to a copy of the topic leaves the records decodable.
 func TestAnEditedRecordKeepsItsProtobufMessage(t *testing.T) {
 	c := newChanger(t, "--topic", "events:1", "--topic", "again:1", "--schema-registry=127.0.0.1:0")
 	file := filepath.Join(t.TempDir(), "events.proto")

@@ -22,7 +22,7 @@ type replicaReport struct {
 }
 
 // compareReplicas compares the replicas of every partition in the data directories of the stopped brokers below dir,
-// and returns the totals and the differences (promise 23).
+// and returns the totals and the differences (promise 23 in docs/promises.md).
 func compareReplicas(ctx context.Context, dir string) (r replicaReport, err error) {
 	dirs, err := brokerDirs(dir)
 	if err != nil {

@@ -85,7 +85,8 @@ func TestUnreachableBrokerIsNamed(t *testing.T) {
 	}
 }
 
-// TestDataCommands exercises the commands for records, transactions and groups against a broker in a separate process.
+// TestDataCommands checks the output of the produce, consume, txn, log dump, group and topic commands against a broker
+// in a separate process, with committed, aborted and open transactions.
 func TestDataCommands(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:2")
@@ -161,7 +162,8 @@ func awaitMarkers(t *testing.T, p *process, id string) {
 	untilLed(t, p, &found, func() bool { return strings.HasPrefix(found[0].State, "Complete") }, "txn", "describe", id)
 }
 
-// txnPartition finds the partition that holds the records of a transactional id.
+// txnPartition returns, as text, the number of the __transaction_state partition that holds the records of a
+// transactional id. ok runs an oncelog command with the given stdin and arguments, and returns its output.
 func txnPartition(t *testing.T, ok func(string, ...string) string, id string) string {
 	t.Helper()
 	var partitions []partitionRow
@@ -215,8 +217,8 @@ func TestDevRemovesItsFolder(t *testing.T) {
 	}
 }
 
-// A broker killed by a fault restarts with its data, even if another dev has started meanwhile and removed the
-// directories of earlier runs.
+// A broker of oncelog dev --faults that was killed restarts with its data, even if another oncelog dev has started
+// meanwhile and removed the directories of earlier runs.
 func TestDevLeavesTheFolderOfAKilledBroker(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	p := start(t, "dev", "--faults", "--port", "0", "--console-port", "0")
@@ -260,7 +262,8 @@ func stopCleanly(t *testing.T, p *process) {
 	}
 }
 
-// Wrappers such as npx forward a signal that the program has already received from the terminal.
+// oncelog dev exits with code 0 after two SIGTERMs in a row. Wrappers such as npx forward a signal that the program has
+// already received from the terminal.
 func TestTheSameSignalTwiceEndsCleanly(t *testing.T) {
 	p := start(t, "dev", "--headless", "--port", "0")
 	for range 2 {
@@ -281,7 +284,8 @@ func TestOneProcessForOneFolder(t *testing.T) {
 	}
 }
 
-// A directory that cannot be written, such as one mounted into a container, is not reported as in use by another process.
+// If the lock file of a data directory cannot be written, as in a mount into a container, oncelog serve fails and names
+// the directory, but does not report it as in use by another process.
 func TestFolderThatCannotBeLocked(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, ".lock"), 0o700); err != nil {
@@ -293,7 +297,8 @@ func TestFolderThatCannotBeLocked(t *testing.T) {
 	}
 }
 
-// TestDumpOffline reads the files of a broker that was killed.
+// TestDumpOffline checks that oncelog log dump shows the records and the COMMIT and ABORT markers in the files of a
+// broker that was killed.
 func TestDumpOffline(t *testing.T) {
 	dir := t.TempDir()
 	p := start(t, "dev", "--headless", "--port", "0", "--log-dirs", dir)
@@ -330,7 +335,7 @@ func TestPortInUseIsTheCallers(t *testing.T) {
 	}
 }
 
-// A group commits the offset after the last record printed, not after the last record fetched.
+// With a group, oncelog consume commits the offset after the last record printed, not after the last record fetched.
 func TestConsumeCommitsWhatItPrinted(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
@@ -346,7 +351,8 @@ func TestConsumeCommitsWhatItPrinted(t *testing.T) {
 	}
 }
 
-// With a group, --exit-at-end continues from the group's offsets, commits and leaves, even if there is nothing left to read.
+// With a group, oncelog consume --exit-at-end continues from the group's offsets, commits and leaves, even if there is
+// nothing left to read.
 func TestConsumeReadsToTheEndAsAMember(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:2")
@@ -371,7 +377,7 @@ func TestConsumeReadsToTheEndAsAMember(t *testing.T) {
 	}
 }
 
-// Records that could not be printed are delivered again.
+// If oncelog consume cannot write its output, it fails without committing, so the group gets the records again.
 func TestConsumeCommitsNothingThatItCouldNotPrint(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--headless")
 	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", p.Bootstrap); code != exitOK {
@@ -387,7 +393,7 @@ func TestConsumeCommitsNothingThatItCouldNotPrint(t *testing.T) {
 	}
 }
 
-// A read_committed consumer prints which open transaction blocks it.
+// With read_committed, oncelog consume reports which open transaction blocks it, and how many records wait.
 func TestConsumeTellsWhichTransactionHoldsRecords(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")

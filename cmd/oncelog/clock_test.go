@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// In every mode of oncelog dev the clock can be advanced, and a reset sets it back.
+// In every mode of oncelog dev, oncelog clock advances the broker's clock so that old records expire, and rejects
+// invalid times. oncelog reset sets the clock back.
 func TestClock(t *testing.T) {
 	t.Parallel()
 	for _, args := range []string{"--brokers 1", "--brokers 3", "--brokers 3 --processes", "--faults"} {

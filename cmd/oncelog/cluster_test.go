@@ -29,7 +29,8 @@ func TestStatusCountsWhatIsInTrouble(t *testing.T) {
 	}
 }
 
-// The status also lists fenced brokers, and each broker's role in the quorum.
+// addFenced and addQuorum extend the cluster status with the fenced brokers, and with each broker's role and lag in the
+// metadata quorum.
 func TestStatusTellsTheQuorum(t *testing.T) {
 	s := clusterStatus{Brokers: []clusterBroker{{ID: 1}, {ID: 3}}, replicas: map[int32]int{2: 4}}
 	s.addFenced([]kmsg.DescribeClusterResponseBroker{{NodeID: 1}, {NodeID: 2, Host: "b", Port: 9, IsFenced: true}, {NodeID: 3}})
@@ -44,7 +45,8 @@ func TestStatusTellsTheQuorum(t *testing.T) {
 	}
 }
 
-// Replicas move to the broker that has the fewest and has no replica of the partition yet.
+// drainOf moves each replica of a broker to the least loaded broker that has no replica of the partition yet. It takes
+// reassignments in progress into account, and fails if there are too few brokers.
 func TestDrain(t *testing.T) {
 	partition := func(i int32, replicas ...int32) kadm.PartitionDetail {
 		return kadm.PartitionDetail{Topic: "orders", Partition: i, Replicas: replicas}

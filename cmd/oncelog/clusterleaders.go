@@ -65,8 +65,9 @@ func confirmPartitions(ctx context.Context, client *kgo.Client, meta kadm.Metada
 	return slices.DeleteFunc(meta.Brokers.NodeIDs(), func(id int32) bool { return second[id] != nil })
 }
 
-// confirmPartition returns a partition as its leader describes it in the second round. A replica counts as in sync only if its own
-// broker knew a leader in the first round.
+// confirmPartition returns p with the leader and in-sync replicas that its leader itself reports. first and second are
+// the responses to two successive Metadata queries of all brokers. The leader's report comes from second; a replica
+// counts as in sync only if its own broker knew a leader in first.
 func confirmPartition(p kadm.PartitionDetail, first, second brokerViews) kadm.PartitionDetail {
 	name := partitionName{p.Topic, p.Partition}
 	if second[p.Leader] != nil {

@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The first broker that status queried reports that broker 1 is the leader and that all replicas are in sync.
+// confirmPartition corrects stale metadata: it takes the leader and the in-sync replicas from the newest leader's own
+// response, and drops the replicas whose brokers do not respond or know no leader.
 func TestStatusCountsOnlyConfirmedReplicas(t *testing.T) {
 	all := []int32{1, 2, 3}
 	view := func(leader, epoch int32, inSync ...int32) map[partitionName]kmsg.MetadataResponseTopicPartition {

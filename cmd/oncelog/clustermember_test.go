@@ -52,7 +52,8 @@ func TestABrokerIsAddedAndAnotherRemoved(t *testing.T) {
 	}
 }
 
-// A drain includes reassignments that are already in progress, however long they take: here the target broker is paused.
+// removal.reassignments, on which a broker's drain relies, lists a reassignment in progress with its added and removed
+// replicas. The target broker is paused so that the move cannot finish.
 func TestDrainFindsWhatMoves(t *testing.T) {
 	r := newProcesses(t)
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(r.p.Bootstrap, ",")...))
@@ -81,9 +82,10 @@ func TestDrainFindsWhatMoves(t *testing.T) {
 	}
 }
 
-// removeMeanwhile drains and removes broker 3, whose replicas have no target until a fourth broker connects. It calls
-// arrive to start that broker once the command has printed a line. This simulates a broker that has just joined and is
-// not yet known to all others.
+// removeMeanwhile runs cluster remove --drain for broker 3, whose replicas have no target until a fourth broker
+// connects, and calls arrive to start that broker once the command has printed a line. This simulates a broker that has
+// just joined and is not yet known to all others. It fails the test unless the command succeeds, moves at least three
+// replicas and prints its progress.
 func removeMeanwhile(t *testing.T, p *process, arrive func()) {
 	t.Helper()
 	remove := command(t, "cluster", "remove", "3", "--drain", "--drain-timeout", "1m", "-o", "json", "-b", p.Bootstrap)
@@ -113,7 +115,8 @@ func removeMeanwhile(t *testing.T, p *process, arrive func()) {
 	}
 }
 
-// runJSON runs a command once against p and decodes its JSON output into into.
+// runJSON runs an oncelog command once against the broker p and decodes its JSON output into into. It fails the test if
+// either fails.
 func runJSON(t *testing.T, p *process, into any, args ...string) {
 	t.Helper()
 	code, out, errOut := execute(t, "", append(args, "-o", "json", "-b", p.Bootstrap)...)

@@ -58,8 +58,8 @@ func (a *app) completeOn(cmd *cobra.Command) error {
 	return failed
 }
 
-// listerFor returns the lister that completes a placeholder of cmd's usage line, such as TOPIC. It returns nil for a
-// file or a new name.
+// listerFor returns the function that lists the shell completions for word, a placeholder of cmd's usage line such as
+// TOPIC. It returns nil for a file or a new name.
 func (a *app) listerFor(cmd *cobra.Command, word string) lister {
 	switch {
 	case strings.Contains(word, "TOPIC:PARTITION"):
@@ -104,7 +104,7 @@ func complete(cmd *cobra.Command, list lister) ([]string, cobra.ShellCompDirecti
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// names returns a lister that connects to the cluster and calls list with an admin client.
+// names returns a source of shell completions that connects to the cluster and calls list with an admin client.
 func (a *app) names(list func(context.Context, *kadm.Client) ([]string, error)) lister {
 	return func(ctx context.Context) (names []string, err error) {
 		err = a.admin(ctx, func(ctx context.Context, admin *kadm.Client) (err error) {

@@ -27,8 +27,8 @@ func runClusterSuite(t *testing.T, options brokertest.Options, filter ...string)
 	return results
 }
 
-// TestConformanceOfACluster runs the rules that need several brokers, and those about dead letters, on three brokers in racks.
-// tools/kafka/cluster.sh starts Apache Kafka in the same way.
+// TestConformanceOfACluster checks that three brokers in racks pass the conformance rules that need several brokers,
+// and those about dead letters. tools/kafka/cluster.sh starts Apache Kafka in the same way.
 func TestConformanceOfACluster(t *testing.T) {
 	filter := []string{"deadletter", "share/added"}
 	for _, c := range conformance.Cases() {
@@ -43,7 +43,8 @@ func TestConformanceOfACluster(t *testing.T) {
 	}
 }
 
-// A rule whose requirements the brokers do not meet is skipped with the reason, and does not pass.
+// A conformance rule whose requirements the brokers do not meet (racks, a replica selector, a feature level) is skipped
+// with the reason, and does not pass.
 func TestConformanceSkipsWhatAClusterLacks(t *testing.T) {
 	noSelector := map[string]string{"replica.selector.class": "org.apache.kafka.common.replica.ReplicaSelector$LeaderSelector"}
 	for _, tt := range []struct {

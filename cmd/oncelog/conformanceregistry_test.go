@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// The built-in schema registry passes the registry rules of the suite.
+// The built-in schema registry passes the registry rules of the conformance suite, which leaves no subjects behind. An
+// invalid --registry-url is a usage error.
 func TestRegistryConforms(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--schema-registry=localhost:0")

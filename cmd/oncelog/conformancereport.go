@@ -195,7 +195,8 @@ Exit code 1: the broker broke a rule; the recording says which.`,
 	return cmd
 }
 
-// writeRecording writes a recording to the named file. If the file exists, it merges the new recording into the old one.
+// writeRecording writes a broker's recorded responses to the conformance cases to the named file, as JSON. If the file
+// exists, it merges the new recording into the old one.
 func writeRecording(name string, recording conformance.Recording) error {
 	switch file, err := os.Open(name); {
 	case err == nil:

@@ -15,7 +15,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// opened requests the printed URL of a page, which includes its token, and returns the URL without the token.
+// opened requests the printed URL of a console page and returns the URL without its token. It fails the test unless the
+// URL has a token and the status is 200.
 func opened(t *testing.T, printed string) string {
 	t.Helper()
 	response, err := http.Get(printed)
@@ -47,7 +48,8 @@ func getJSON(t *testing.T, url string, into any) {
 	}
 }
 
-// shows polls the state of a page until ok returns true, and fails the test on timeout.
+// shows polls /api/state of the console page at the URL page until ok returns true. On timeout it fails the test, with
+// what as the description of the expected state.
 func shows(t *testing.T, page string, what string, ok func(console.State) bool) {
 	t.Helper()
 	ticker := time.NewTicker(20 * time.Millisecond)
@@ -72,7 +74,8 @@ func recordsOf(s console.State, topic string) (records int64) {
 	return records
 }
 
-// Every broker of dev serves the same page, which shows all brokers. oncelog console shows only what any client can find out.
+// Every broker of oncelog dev serves a console page that shows all brokers, replicas and events. The page of oncelog
+// console shows the brokers and records too, but is read-only and not live.
 func TestEachNodeServesThePageOfAll(t *testing.T) {
 	p := start(t, "dev", "--brokers", "3", "--port", "0", "--console-port", "0", "--topic", "orders:3")
 	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", p.Bootstrap); code != exitOK {
@@ -103,7 +106,8 @@ func TestEachNodeServesThePageOfAll(t *testing.T) {
 	stopCleanly(t, p)
 }
 
-// With --processes, the parent's page shows the state and the events of each broker process.
+// With oncelog dev --processes, the parent's console page shows the events of each broker process, and whether it is
+// up, paused, isolated or down.
 func TestThePageOfProcesses(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	r := &driven{T: t, dir: dir, p: start(t, "dev", "--brokers", "3", "--processes", "--port", "0", "--console-port", "0", "--log-dirs", dir, "--topic", "orders:3")}

@@ -18,7 +18,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A demo started from the page runs on the brokers that the page shows, and reports its steps.
+// The console page lists all demos and marks those that it can run. A demo started from it reports its results and
+// stores its records on the brokers that the page shows.
 func TestThePagePlaysADemo(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0")
 	var all []web.Demo
@@ -41,7 +42,8 @@ func TestThePagePlaysADemo(t *testing.T) {
 	})
 }
 
-// plays runs the named demo to its end through the page's API, and checks that it reported record counts.
+// plays runs the named demo to its end through the API of the console page at the URL page. It fails the test if a step
+// fails or none reports record counts.
 func plays(t *testing.T, page, name string) {
 	t.Helper()
 	response, err := http.Post(page+"/api/demos/"+name+"?pace=fast", "", nil)
@@ -68,7 +70,8 @@ func plays(t *testing.T, page, name string) {
 	}
 }
 
-// The page and its demos work with brokers that accept only TLS and logins, including the demos that inject broker faults.
+// The console page can send and read records and run demos, including those that inject broker faults, with brokers
+// that accept only TLS and logins.
 func TestThePageLogsIn(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -215,8 +215,8 @@ func (f *consumeFlags) commit(ctx context.Context, client *kgo.Client) error {
 	return client.CommitUncommittedOffsets(ctx)
 }
 
-// poll fetches records and prints them to out until --count or ends is reached, or until ctx is done, which is not an
-// error. In a group, it commits after each poll.
+// poll fetches records and prints them to out until --count or the end offsets in ends (if not nil) are reached, or
+// until ctx is done, which is not an error. In a group, it commits after each poll.
 func (f *consumeFlags) poll(ctx context.Context, client *kgo.Client, out *bufio.Writer, ends *remaining) error {
 	printed := 0
 	for !ends.reached() {

@@ -54,8 +54,8 @@ func (a *app) placeShareGroup(ctx context.Context, f *consumeFlags) error {
 	})
 }
 
-// warnNotAccepted prints a warning for each partition whose acknowledgment failed, because its printed records may be
-// delivered again.
+// warnNotAccepted prints a warning for each partition whose share group acknowledgment failed, because its printed
+// records may be delivered again.
 func (a *app) warnNotAccepted(_ *kgo.Client, results kgo.ShareAckResults) {
 	for _, r := range results {
 		if r.Err != nil {

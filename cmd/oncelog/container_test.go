@@ -43,7 +43,8 @@ func TestForwardedConnectionsOfAContainer(t *testing.T) {
 	}
 }
 
-// A process that uses the host's network is not treated as a container, since clients dial its own addresses.
+// containerIn returns nil outside a container, and in one that uses the host's network (a hardware or bridge interface
+// is visible), since clients then dial its own addresses.
 func TestHostsAreNoContainers(t *testing.T) {
 	for name, change := range map[string]func(fstest.MapFS){
 		"no container":                     func(files fstest.MapFS) { delete(files, ".dockerenv") },

@@ -38,7 +38,7 @@ type crash struct {
 }
 
 // TestKilledUnderLoad repeatedly kills a broker under idempotent and transactional load, and checks all responses that
-// clients got against the data that remains (semantics: promises 1, 2, 3, 5, 6, 8, 9, 10, 14, 15, 16, 17, 19).
+// clients got against the data that remains (docs/promises.md: 1, 2, 3, 5, 6, 8, 9, 10, 14, 15, 16, 17, 19).
 func TestKilledUnderLoad(t *testing.T) {
 	long(t)
 	seed := *crashSeed
@@ -55,7 +55,8 @@ func TestKilledUnderLoad(t *testing.T) {
 	c.finish(load, *crashRounds)
 }
 
-// newCrash starts a broker on dir, or on a new temporary directory if dir is empty.
+// newCrash starts a broker process on dir, or on a new temporary directory if dir is empty, and returns the harness
+// that kills and restarts it. seed determines the timing of the kills.
 func newCrash(t *testing.T, seed uint64, dir string) *crash {
 	t.Helper()
 	c := &crash{T: t, random: rand.New(rand.NewPCG(seed, 0)), recorder: verify.NewRecorder(), dir: dir, port: strconv.Itoa(freePorts(t, 1)[0])}
@@ -70,7 +71,7 @@ func newCrash(t *testing.T, seed uint64, dir string) *crash {
 	return c
 }
 
-// load starts the clients.
+// load starts the idempotent and transactional clients that load the broker and record their history, and returns them.
 func (c *crash) load(seed uint64) *verify.Load {
 	c.Helper()
 	load, err := verify.Start(c.Context(), c.recorder, verify.Options{
@@ -82,7 +83,8 @@ func (c *crash) load(seed uint64) *verify.Load {
 	return load
 }
 
-// finish stops the load and checks its history.
+// finish stops the clients and fails the test if their history has an anomaly, or too little activity for the given
+// number of kill rounds.
 func (c *crash) finish(load *verify.Load, rounds int) {
 	c.Helper()
 	began := time.Now()
@@ -93,7 +95,8 @@ func (c *crash) finish(load *verify.Load, rounds int) {
 	c.judge(rounds)
 }
 
-// round waits for progress, stops the broker in one of several ways and restarts it. One start in four uses fsync=always.
+// round runs kill cycle n: it waits for the clients to make progress, stops the broker with SIGKILL or SIGTERM,
+// sometimes kills it again during recovery, and restarts it. One start in four uses fsync=always.
 func (c *crash) round(n int) {
 	c.Helper()
 	began := time.Now()
@@ -115,7 +118,8 @@ func (c *crash) round(n int) {
 }
 
 // awaitProgress blocks until the clients have made enough new progress and a random number of events has occurred, so
-// that the kill comes at an arbitrary moment.
+// that the broker is killed at an arbitrary moment. It fails the test on timeout; n is the round number for that
+// message.
 func (c *crash) awaitProgress(n int) {
 	c.Helper()
 	before, more := c.recorder.Tally(), c.random.IntN(1000)
@@ -179,7 +183,8 @@ func (c *crash) killStart(after time.Duration) {
 	c.recorder.Add(verify.Event{Kind: verify.Kill})
 }
 
-// judge fails the test on an anomaly, and on a run that did too little to count.
+// judge fails the test if the clients' recorded history has an anomaly, or too little activity for the given number of
+// kill rounds to be conclusive.
 func (c *crash) judge(rounds int) {
 	c.Helper()
 	verdict := verify.Judge(c.recorder.History(), verify.Floors{
@@ -201,8 +206,8 @@ func (c *crash) judge(rounds int) {
 	c.Logf("%+v", verdict.Figures)
 }
 
-// keep saves the history and leaves the directory for inspection if the test failed or -keep is set. Otherwise it
-// removes the directory.
+// keep saves the clients' history in the broker's data directory and leaves it for inspection if the test failed or
+// -keep is set. Otherwise it removes the directory.
 func (c *crash) keep() {
 	if !c.Failed() && !*crashKeep {
 		if err := os.RemoveAll(c.dir); err != nil {

@@ -73,8 +73,8 @@ func raceDetector() bool {
 	return slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
 
-// TestCrowdFigures prints the latency of an active client and the broker's memory, alternately without and with a
-// crowd. make idle runs it.
+// TestCrowdFigures prints the latency of an active client and the broker's memory, alternately without and with many
+// idle and slow connections. It asserts no limits and is skipped without -crowd; make idle runs it.
 func TestCrowdFigures(t *testing.T) {
 	if *crowdTime == 0 {
 		t.Skip("measures for a time that -crowd says: make idle")
@@ -110,7 +110,8 @@ func ratio(a, b []float64) float64 {
 	return a[len(a)/2] / b[len(b)/2]
 }
 
-// measure produces a thousand records a second, and prints and returns one row of results. Latencies count from the
+// measure produces a thousand records a second to p for the -crowd duration. It prints a line labeled row, and returns
+// the acknowledgment latency percentiles in ms and the broker's peak resident memory in MiB. Latencies count from the
 // time each record was due.
 func measure(t *testing.T, p *process, row string) (p50, p99, peak float64) {
 	t.Helper()
@@ -157,7 +158,8 @@ func work(t *testing.T, client *kgo.Client, records int) {
 	}
 }
 
-// gather opens the connections of a crowd. Each first sends ApiVersions, as every client does.
+// gather opens crowdIdle idle connections to the broker p, and crowdSlow that announce a huge request to be sent byte
+// by byte. Each first sends ApiVersions, as every client does.
 func gather(t *testing.T, p *process) *crowd {
 	t.Helper()
 	c := &crowd{T: t}
@@ -202,7 +204,7 @@ func (c *crowd) hello(peer net.Conn) {
 	}
 }
 
-// sendByte sends one more byte on each slow connection.
+// sendByte sends one more byte of the unfinished request on each slow connection to the broker.
 func (c *crowd) sendByte() {
 	c.Helper()
 	for _, peer := range c.slow {
@@ -212,7 +214,7 @@ func (c *crowd) sendByte() {
 	}
 }
 
-// sendBytes calls sendByte every second until stop is called.
+// sendBytes sends one more byte on each slow connection every second, in the background, until stop is called or the test ends.
 func (c *crowd) sendBytes() (stop func()) {
 	ctx, cancel := context.WithCancel(c.Context())
 	var sending sync.WaitGroup
@@ -236,7 +238,7 @@ func (c *crowd) sendBytes() (stop func()) {
 	return stop
 }
 
-// leave closes all connections of the crowd.
+// leave closes all idle and slow connections to the broker.
 func (c *crowd) leave() {
 	c.Helper()
 	for _, peer := range slices.Concat(c.idle, c.slow) {

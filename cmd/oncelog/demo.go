@@ -309,7 +309,8 @@ func (n *narrator) printOutcomes(header []string, table [][]string, rows []demo.
 	return nil
 }
 
-// scenes prints a table that compares the lost and duplicated records of the scenes. It prints nothing for fewer than two scenes.
+// scenes prints a table that compares the lost and duplicated records of a demo's scenes (its separately counted runs).
+// It prints nothing for fewer than two scenes.
 func (n *narrator) scenes(all []demo.SceneResult) error {
 	if len(all) < 2 {
 		return nil
@@ -322,8 +323,8 @@ func (n *narrator) scenes(all []demo.SceneResult) error {
 	return n.app.print(nil, []string{"  SCENE", "RECORDS", "LOST", "DOUBLED"}, rows)
 }
 
-// end prints the result of the demo: the comparison of its scenes, its lessons, and any failed expectations. If short
-// is set, it prints only a verdict line and the failures.
+// end prints the result of the demo: a table of lost and duplicated records, its lessons, and any failed expectations.
+// If short is set, it prints only a verdict line and the failures. With JSON output, it prints r instead.
 func (n *narrator) end(r *demo.Result, short bool) error {
 	if n.app.format == "json" {
 		return n.app.printJSON(r)

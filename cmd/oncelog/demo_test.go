@@ -7,7 +7,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/demo"
 )
 
-// TestDemoRun checks the command that runs demos. TestDemos in package demo runs all the demos themselves.
+// TestDemoRun checks that oncelog demo run --assert-only succeeds for one demo, and that the name "all" selects every
+// demo. TestDemos in package demo runs all the demos themselves.
 func TestDemoRun(t *testing.T) {
 	t.Parallel()
 	code, out, errOut := execute(t, "", "demo", "run", "payments", "--assert-only")

@@ -194,8 +194,8 @@ func (a *app) dev(ctx context.Context, f *devFlags, portGiven bool) error {
 	})
 }
 
-// ready creates the given topics, waits until all brokers serve, stores the users and the client files of security, and
-// prints the banner.
+// ready creates the given topics, waits until all brokers serve, stores the users of security and writes its client
+// configuration files, and prints the startup banner.
 func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, topics []broker.NewTopic, security *devSecurity) error {
 	first := r.Brokers()[0]
 	for _, t := range topics {

@@ -74,7 +74,8 @@ func (f *devFlags) setCommon(properties map[string]string, dir string) error {
 	return nil
 }
 
-// setRacks checks --racks, and sets the selector that sends consumers to their rack. The plan gives each broker its rack.
+// setRacks checks --racks and, if it was given, sets the default replica selector in properties to the one that sends
+// consumers to their rack. It does not set broker.rack; the cluster's plan gives each broker its rack.
 func (f *devFlags) setRacks(properties map[string]string) error {
 	if f.racks == nil {
 		return nil

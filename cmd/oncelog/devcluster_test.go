@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// Three brokers in one process form a cluster that keeps its data across a restart.
+// oncelog dev --brokers 3 forms a replicated cluster in one process that keeps its id and data across a restart. Its
+// directory cannot be used by a second process, or with another number of brokers.
 func TestDevCluster(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	args := []string{"dev", "--brokers", "3", "--port", "0", "--console-port", "0", "--log-dirs", dir, "--topic", "orders:3"}
@@ -111,7 +112,7 @@ func TestDevGivesEachBrokerItsRack(t *testing.T) {
 	}
 }
 
-// If one broker's port is in use, the whole start fails.
+// If one broker's port is in use, oncelog dev --brokers 3 fails with a usage error that suggests another port.
 func TestDevClusterOnATakenPort(t *testing.T) {
 	taken := start(t, "dev", "--headless", "--port", "0")
 	code, _, errOut := execute(t, "", "dev", "--brokers", "3", "--headless", "--port", taken.port())
@@ -120,8 +121,8 @@ func TestDevClusterOnATakenPort(t *testing.T) {
 	}
 }
 
-// TestPageIsBesideTheBroker checks that the page's port is derived from the broker's, so that two development brokers
-// do not collide.
+// TestPageIsBesideTheBroker checks that consolePort puts the console page 1000 above the broker's port, so that two
+// development brokers do not collide. For port 0 or one too high, it returns 0.
 func TestPageIsBesideTheBroker(t *testing.T) {
 	for port, want := range map[int]int{9092: 10092, 9093: 10093, 0: 0, 64535: 65535, 64536: 0} {
 		if got := consolePort(port); got != want {

@@ -30,7 +30,8 @@ func newFaulty(t *testing.T, args ...string) *faulty {
 	return &faulty{t, p, p.Control}
 }
 
-// fault runs oncelog fault and decodes its JSON output into into.
+// fault runs oncelog fault with args against the running brokers and decodes its JSON output into into. It fails the
+// test if either fails.
 func (f *faulty) fault(into any, args ...string) {
 	f.Helper()
 	code, out, errOut := execute(f.T, "", append(append([]string{"fault"}, args...), "-b", f.control, "-o", "json")...)
@@ -49,8 +50,8 @@ func (f *faulty) produce(value string, args ...string) {
 	}
 }
 
-// With one broker and with three, no record is lost or duplicated after a lost response and after the leader is killed
-// and restarts.
+// In oncelog dev --faults with one broker and with three, no record is lost or duplicated after a lost response and
+// after the leader is killed and restarts.
 func TestDevFaults(t *testing.T) {
 	for _, brokers := range []string{"1", "3"} {
 		t.Run(brokers, func(t *testing.T) {
@@ -83,7 +84,8 @@ func TestDevFaults(t *testing.T) {
 	}
 }
 
-// With --processes, fault rules do what oncelog cluster does, and other broker faults are rejected.
+// With oncelog dev --processes, fault rules kill, pause and isolate broker processes as oncelog cluster does, and
+// events report it. A slow-disk rule is rejected.
 func TestDevFaultsOfProcesses(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	f := newFaulty(t, "--brokers", "3", "--processes", "--log-dirs", dir)
@@ -136,7 +138,7 @@ func TestDevFaultsOfProcesses(t *testing.T) {
 	nodes.stop()
 }
 
-// lasted blocks until the rule id has no lasting fault in effect.
+// lasted blocks until the fault rule id has no lasting fault, such as a killed or paused broker, in effect.
 func (f *faulty) lasted(id string) {
 	f.Helper()
 	untilLed(f.T, &process{banner: banner{Bootstrap: f.control}}, new(json.RawMessage), func() bool {
@@ -151,7 +153,7 @@ func (f *faulty) lasted(id string) {
 	}, "fault", "list")
 }
 
-// Rules can be given as command-line arguments or in a file.
+// oncelog fault add takes rules as command-line arguments or from a file. Neither, both, or a missing file is a usage error.
 func TestFaultsAreAdded(t *testing.T) {
 	f := newFaulty(t)
 	file := filepath.Join(t.TempDir(), "rules")
@@ -194,7 +196,7 @@ func TestDevFaultsThatCannotBe(t *testing.T) {
 	}
 }
 
-// Brokers serve even if the control file for oncelog cluster cannot be written, as on a full disk.
+// oncelog dev --faults warns and still serves if the control file for oncelog cluster cannot be written, as on a full disk.
 func TestDevFaultsWithoutControlFile(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, local.ControlFile+".new"), 0o700); err != nil {

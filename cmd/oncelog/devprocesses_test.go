@@ -56,7 +56,8 @@ func states(now local.Now) string {
 	return strings.Join(all, " ")
 }
 
-// The cluster commands have the same effect on brokers in one process as on brokers in separate processes.
+// The oncelog cluster commands that kill, pause, restart and partition brokers have the same effect on brokers in one
+// process as on brokers in separate processes.
 func TestClusterCommandsOnEachKindOfCluster(t *testing.T) {
 	for _, kind := range []string{"--faults", "--processes", "--processes --faults"} {
 		t.Run(kind, func(t *testing.T) {
@@ -87,7 +88,8 @@ func TestClusterCommandsOnEachKindOfCluster(t *testing.T) {
 	}
 }
 
-// Cluster commands and fault rules act on the same broker state: a command can end a fault that a rule started.
+// oncelog cluster and fault rules act on the same broker state: the command can restart or resume a broker that a rule
+// killed or paused.
 func TestCommandsAndRulesMeet(t *testing.T) {
 	for _, kind := range []string{"--faults", "--processes --faults"} {
 		t.Run(kind, func(t *testing.T) {
@@ -158,7 +160,8 @@ func (r *driven) stop() {
 	}
 }
 
-// A broker that is isolated from the others loses all its leaderships.
+// After oncelog cluster isolate cuts a broker off from the others, they take over all its partition leaderships.
+// oncelog cluster heal restores all links.
 func TestAnIsolatedBrokerIsReplaced(t *testing.T) {
 	r := newProcesses(t)
 	if got := r.do("isolate", "1").Links; strings.Join(got, " ") != "1->2 cut 1->3 cut 2->1 cut 3->1 cut" {
@@ -183,7 +186,7 @@ func TestAnIsolatedBrokerIsReplaced(t *testing.T) {
 	r.stop()
 }
 
-// The broker processes exit when their parent does, even if it is killed.
+// The broker processes of oncelog dev --processes exit when their parent is killed.
 func TestProcessesEndWithTheirParent(t *testing.T) {
 	r := newProcesses(t)
 	now := r.do("heal")
@@ -244,7 +247,7 @@ func TestFaultsSayWhatIsWrong(t *testing.T) {
 	stopCleanly(t, r.p)
 }
 
-// The node id of a broker that is down is not given to a new broker.
+// oncelog cluster add does not give the node id of a broker that is down to a new broker.
 func TestNodeIDOfABrokerThatIsDownIsNotGiven(t *testing.T) {
 	r := newProcesses(t)
 	r.do("kill", "3")
@@ -257,7 +260,8 @@ func TestNodeIDOfABrokerThatIsDownIsNotGiven(t *testing.T) {
 	}
 }
 
-// A restarted broker keeps its certificate and users, and its command line contains no secrets.
+// A restarted broker of oncelog dev --processes keeps its certificate and users. No broker's command line contains a
+// secret, and the files with passwords are removed at the end.
 func TestProcessesKeepTheirLogins(t *testing.T) {
 	r := newProcesses(t, "--tls", "--user", "alice:"+secret+"plain")
 	r.do("kill", "2")

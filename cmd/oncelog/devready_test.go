@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Programs that start a broker for their tests rely on the banner: from then on a produce
-// succeeds at the first attempt.
+// Once oncelog dev has printed its startup banner, a produce succeeds at the first attempt. Programs that start a
+// broker for their tests rely on that.
 func TestBannerMeansReady(t *testing.T) {
 	for name, args := range map[string][]string{
 		"one broker":              {},
@@ -31,8 +31,9 @@ func TestBannerMeansReady(t *testing.T) {
 	}
 }
 
-// producesAtOnce starts brokers and checks that the first produce attempt succeeds. It returns false if the attempt
-// failed because the leader changed after the banner, which makes the result inconclusive.
+// producesAtOnce runs oncelog dev with args and fails the test unless the first produce attempt after the startup
+// banner succeeds. It returns false, without failing, only if the attempt failed because the leader changed, which
+// makes the result inconclusive.
 func producesAtOnce(t *testing.T, args []string) bool {
 	t.Helper()
 	p := start(t, append([]string{"dev"}, args...)...)

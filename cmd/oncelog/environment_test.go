@@ -69,7 +69,8 @@ func TestPasswordsInFilesAreEscapedLikeVariables(t *testing.T) {
 	}
 }
 
-// The start fails if ignoring a setting would leave the broker unreachable or open to everyone.
+// environmentProperties or checkDecisive returns an error with advice for a container variable that, if ignored, would
+// leave the broker unreachable or open to everyone. Harmless unknown settings pass.
 func TestIgnoredListenersAndSecurityStopTheStart(t *testing.T) {
 	for variable, want := range map[string]string{
 		"ALLOW_PLAINTEXT_LISTENER=no":                 "a listener is PLAINTEXT",
@@ -150,7 +151,8 @@ func TestTopicsToCreate(t *testing.T) {
 	}
 }
 
-// The image starts with no setting but its directory, creates topics, and logs the line that tools wait for.
+// oncelog serve --container starts with minimal settings, creates the topics in KAFKA_CREATE_TOPICS, logs the line that
+// Testcontainers waits for, and reports ready.
 func TestServeInAContainer(t *testing.T) {
 	t.Setenv("KAFKA_CREATE_TOPICS", "orders:3:1:compact")
 	t.Setenv("KAFKA_BROKER_ID", "7")

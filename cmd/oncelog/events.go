@@ -36,8 +36,8 @@ func (f *eventFlags) on(cmd *cobra.Command) {
 	f.tokenFlag.on(cmd, "that they need beyond their own machine")
 }
 
-// addresses returns the consoles to query: those that the user named, or else the confirmed consoles of the brokers.
-// missing explains why some brokers have none.
+// addresses returns the addresses of the console pages to query for events: those that the user named, or else the
+// confirmed pages of the brokers. missing explains why some brokers have none.
 func (f *eventFlags) addresses(ctx context.Context, client *kgo.Client) (found, missing []string, err error) {
 	if len(f.consoles) > 0 {
 		return f.consoles, nil, nil

@@ -98,7 +98,8 @@ ssl.keystore.key=${strimzisecrets:kafka/broker-0:broker-0.key}
 `},
 }
 
-// Brokers start from users' existing configurations and are reachable by their clients, or an error names the unsupported setting.
+// With the example configurations of Apache Kafka, Confluent, Bitnami, wurstmeister and Strimzi, oncelog serve
+// --container either starts and serves their clients, or fails with an error that names the unsupported setting.
 func TestExamplesOfOthersStart(t *testing.T) {
 	folder := t.TempDir()
 	for _, name := range []string{"cafirst.jks", "trust.jks", "server.p12", "trust.p12"} {
@@ -153,7 +154,8 @@ func TestExamplesOfOthersStart(t *testing.T) {
 	}
 }
 
-// By default, Kafka's images listen on their advertised listeners.
+// The JAAS file named in KAFKA_OPTS also configures a SASL listener that appears only in KAFKA_ADVERTISED_LISTENERS. By
+// default, Kafka's images listen on their advertised listeners.
 func TestALoginFileAppliesToListenersThatAreOnlyAdvertised(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "jaas.conf")
 	saveFile(t, file, "KafkaServer { "+plainLogin+"user_alice=\"wonder\"; };\n")

@@ -50,7 +50,8 @@ func failed(code int, format string, args ...any) error {
 	return &exitError{code, fmt.Errorf(format, args...)}
 }
 
-// report prints err, if any, and returns the exit code for it.
+// report prints err, if any, on standard error with advice on connection problems, and returns the exit code for it. It
+// prints nothing for an interrupt.
 func (a *app) report(ctx context.Context, err error) int {
 	if err == nil {
 		return exitOK

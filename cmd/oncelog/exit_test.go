@@ -41,7 +41,8 @@ func TestExitCodesTellFilesFromBrokers(t *testing.T) {
 	}
 }
 
-// Commands report it if they are given the page's port, which is easily mistaken for the broker's.
+// Given the console page's port instead of the broker's, an easy mistake, client commands exit with exitUnreachable and
+// point it out.
 func TestThePageIsNoBroker(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -55,7 +56,7 @@ func TestThePageIsNoBroker(t *testing.T) {
 	}
 }
 
-// A schema registry that does not respond is not reported as a missing broker.
+// For a schema registry that does not respond, app.report returns exitUnreachable and does not blame a missing broker.
 func TestASilentRegistryIsNoMissingBroker(t *testing.T) {
 	var told strings.Builder
 	a := &app{err: &told}

@@ -161,7 +161,8 @@ func (c *trio) ledBy(client *kgo.Client, topic string) map[int32]int {
 // An ack holds the times at which a record was sent and acknowledged.
 type ack struct{ began, at time.Time }
 
-// produce sends the records 0, 1, 2 ... one at a time until ctx is done, and then closes acks.
+// produce sends the records 0, 1, 2 ... one at a time, and reports the send and acknowledgment time of each on acks. It
+// closes acks when ctx is done or a record fails, which fails the test.
 func (c *trio) produce(ctx context.Context, client *kgo.Client, topic string, acks chan<- ack) {
 	defer close(acks)
 	for n := 0; ctx.Err() == nil; n++ {
@@ -288,7 +289,8 @@ func retriable(err error) bool {
 	return errors.As(err, &code) && code.Retriable
 }
 
-// A node that cannot join its cluster reports the reason when it starts.
+// oncelog serve refuses to start, with the reason and the right exit code, if its cluster settings are invalid, its
+// port is in use, or its data directory belongs to another node or cluster.
 func TestServeRefusesWhatIsNoCluster(t *testing.T) {
 	ports := freePorts(t, 3)
 	voters := fmt.Sprintf("1@127.0.0.1:%d,2@127.0.0.1:%d,3@127.0.0.1:%d", ports[0], ports[1], ports[2])

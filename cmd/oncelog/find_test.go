@@ -22,7 +22,8 @@ type findEnd struct {
 	Warnings []string
 }
 
-// findOnPage returns one page of /api/find.
+// findOnPage requests /api/find with query from the console page at the URL page. It returns one batch of results, and
+// the final event with the totals and the next cursor.
 func findOnPage(t *testing.T, page string, query url.Values) (records []console.FoundRecord, end findEnd) {
 	t.Helper()
 	response, err := http.Get(strings.TrimSuffix(page, "/") + "/api/find?" + query.Encode())
@@ -126,7 +127,8 @@ func TestFindInDecodedValues(t *testing.T) {
 	}
 }
 
-// A search must not report "no match" for topics that its user may not read, or even list.
+// oncelog find exits with exitIncomplete and names the missing permission, instead of reporting "no match", for topics
+// that its user may not read or even list.
 func TestFindReportsMissingPermissions(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

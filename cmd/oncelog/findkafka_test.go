@@ -55,7 +55,7 @@ func (s *findSite) client(options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// until polls until ok returns true, and fails the test on timeout.
+// until polls until ok returns true. On timeout it fails the test, with what as the description of the awaited state.
 func (s *findSite) until(what string, ok func() bool) {
 	s.Helper()
 	for deadline, ticks := time.Now().Add(hangs), time.Tick(50*time.Millisecond); !ok(); <-ticks {
@@ -94,7 +94,9 @@ func (s *findSite) endOf(topic string, partition int32) int64 {
 	return end.Offset
 }
 
-// fill writes the same records at the same offsets on each broker. One transaction stays open, and later ones end behind it.
+// fill creates three topics and writes seeded random records with every codec, so that each broker under comparison
+// gets the same records at the same offsets. Transactions commit or abort; one stays open, and later ones end behind
+// it.
 func (s *findSite) fill() {
 	_, err := s.admin.CreateTopics(s.Context(), 3, 1, nil, "plain", "paid")
 	s.must(err)
@@ -129,7 +131,8 @@ func (s *findSite) fill() {
 	s.must(err)
 }
 
-// compact starts a new segment, and waits until the earlier ones have one record for each key.
+// compact starts a new segment of the topic "compacted", and waits until compaction has left one record for each key in
+// the earlier ones.
 func (s *findSite) compact() {
 	rolled := time.Now().Add(2 * time.Second)
 	s.until("the age of a segment", func() bool { return time.Now().After(rolled) })
@@ -138,7 +141,8 @@ func (s *findSite) compact() {
 	s.until("compaction", func() bool { return len(s.rows("topic=compacted&limit=2000")) == 51 })
 }
 
-// rows returns all pages of a query, without the producer ids, which brokers choose differently.
+// rows returns all records that the console's /api/find yields for the URL query text, following its cursors. It clears
+// the producer ids, which brokers choose differently, and fails the test on a warning or an incomplete search.
 func (s *findSite) rows(text string) (rows []console.FoundRecord) {
 	query, err := url.ParseQuery(text)
 	s.must(err)
@@ -157,7 +161,8 @@ func (s *findSite) rows(text string) (rows []console.FoundRecord) {
 	}
 }
 
-// The table, the search and the command give the same results on Apache Kafka and on oncelog. make find-kafka runs it.
+// The console's /api/find and the oncelog find command give the same results on Apache Kafka and on oncelog for the
+// same data. make find-kafka runs it.
 func TestFindOnKafka(t *testing.T) {
 	if *findKafka == "" {
 		t.Skip("make find-kafka runs it")

@@ -63,7 +63,8 @@ func requestPages(ctx context.Context, address string, broker kmsg.Requestor) (*
 	return b, nil
 }
 
-// wanted returns the pages to look for. For a broker that cannot list them, that is one page without an id.
+// wanted returns the console pages to look for: those that the broker listed or, for a broker that cannot list them,
+// one page without an id.
 func (b *brokerPages) wanted() []pages.Page {
 	if b.metadata != nil {
 		return []pages.Page{{}}
@@ -71,7 +72,7 @@ func (b *brokerPages) wanted() []pages.Page {
 	return b.pages
 }
 
-// candidates returns the addresses at which the page may be reachable. The last is the default distance above the
+// candidates returns the addresses at which a console page may be reachable. The last is the default distance above the
 // broker's port: it serves containers whose ports are mapped with the same shift, and brokers that cannot list their
 // pages.
 func (b *brokerPages) candidates(page pages.Page) (all []string) {
@@ -91,7 +92,8 @@ func (b *brokerPages) candidates(page pages.Page) (all []string) {
 	return all
 }
 
-// locate returns the first candidate address at which the page is confirmed. timeout applies to each address.
+// locate returns the first of the console page's possible addresses at which the server proves to be that page, or an
+// error that lists all failures. timeout applies to each address.
 func (b *brokerPages) locate(ctx context.Context, page pages.Page, timeout time.Duration) (string, error) {
 	var failures []string
 	for _, address := range b.candidates(page) {
@@ -107,7 +109,8 @@ func (b *brokerPages) locate(ctx context.Context, page pages.Page, timeout time.
 	return "", errors.New(strings.Join(failures, "; "))
 }
 
-// confirm returns nil if the server at an address is the given page of the broker. It sends no token.
+// confirm returns nil if the server at address is the given console page of the broker: it has the page's id or, for a
+// broker that cannot list its pages, shows the same cluster. It sends no token.
 func (b *brokerPages) confirm(ctx context.Context, page pages.Page, address string, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -124,7 +127,7 @@ func (b *brokerPages) confirm(ctx context.Context, page pages.Page, address stri
 	return nil
 }
 
-// confirmID returns nil if the server at an address has the given id.
+// confirmID returns nil if the HTTP server at address reports id as the identity of its console page. It sends no token.
 func confirmID(ctx context.Context, address, id string) error {
 	var found pages.Identity
 	if err := getWithoutToken(ctx, address, pages.Path, &found); err != nil {
@@ -160,8 +163,8 @@ var errNoPage = errors.New("no page")
 // probes is an HTTP client that follows no redirects, because the target's identity proves nothing about the redirecting server.
 var probes = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
-// getWithoutToken sends a GET request for path to a server that is not yet confirmed, without a token, and decodes the
-// JSON response into the value that into points to.
+// getWithoutToken sends a GET request for path to a server that is not yet known to be the broker's console page,
+// without a token or redirects, and decodes the JSON response into the value that into points to.
 func getWithoutToken(ctx context.Context, address, path string, into any) error {
 	page, _, err := locatePage(address)
 	if err != nil {

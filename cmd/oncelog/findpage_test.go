@@ -36,7 +36,7 @@ var pageCommands = []struct{ name, args string }{
 	{"fault clear", ""}, {"clock", "+1h"}, {"reset", ""},
 }
 
-// A new command that takes the token of a page must be added to pageCommands.
+// Every oncelog command with the flag --token-file, except those that serve a console page themselves, is listed in pageCommands.
 func TestPageCommandsAreComplete(t *testing.T) {
 	serving := []string{"serve", "console", "proxy"} // their token is that of their own server
 	var check func(*cobra.Command)
@@ -59,7 +59,8 @@ type bystander struct {
 	seen    lines
 }
 
-// serveBystander serves the page of another broker on a listener. Commands can find a token for it.
+// serveBystander serves the console page of the broker other on l, through a proxy that records all requests. It stores
+// a token for that address, where commands can find it.
 func serveBystander(t *testing.T, l net.Listener, other *process) *bystander {
 	t.Helper()
 	target, err := url.Parse(other.Console)
@@ -85,7 +86,8 @@ func serveBystander(t *testing.T, l net.Listener, other *process) *bystander {
 	return b
 }
 
-// mustBeUntouched fails if the page got anything but requests for its identity without a token.
+// mustBeUntouched fails the test if the unrelated broker's console page got any request but GET /identity or GET
+// /api/state without a token.
 func (b *bystander) mustBeUntouched(t *testing.T) {
 	t.Helper()
 	for line := range strings.Lines(b.seen.String()) {
@@ -95,8 +97,8 @@ func (b *bystander) mustBeUntouched(t *testing.T) {
 	}
 }
 
-// withPortAbove calls open to start brokers until the default page port of one is free. It returns that broker's
-// address and a listener on that port.
+// withPortAbove calls open, which starts a broker and returns its address, up to five times until the broker's default
+// console page port is free. It returns that broker's address and a listener on that port.
 func withPortAbove(t *testing.T, open func() string) (address string, above net.Listener) {
 	t.Helper()
 	for range 5 {
@@ -112,7 +114,8 @@ func withPortAbove(t *testing.T, open func() string) (address string, above net.
 	return "", nil
 }
 
-// embed opens a broker in this process and returns its address. If list is nil, the broker responds like an earlier release.
+// embed opens a broker in this process and returns its address. The broker reports the console pages in list; if list
+// is nil, it cannot report any, like an earlier release.
 func embed(t *testing.T, list *pages.List) string {
 	t.Helper()
 	b, err := broker.Open(t.Context(), broker.Config{FS: vfs.NewMem(), Pages: list, Properties: map[string]string{
@@ -164,7 +167,9 @@ func (i *interrupter) Write(p []byte) (int, error) {
 	return i.lines.Write(p)
 }
 
-// runPageCommand runs a command against a broker, with a token if it takes one, and returns all that it has printed.
+// runPageCommand runs the oncelog command name with args against the broker at address, with a console page token if it
+// takes one, and returns its exit code and all that it has printed. It interrupts demo run and monitor at their first
+// output.
 func runPageCommand(t *testing.T, name, args, address string) (code int, printed string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), hangs)
@@ -192,7 +197,8 @@ func runPageCommand(t *testing.T, name, args, address string) (code int, printed
 	return code, out.String()
 }
 
-// Commands do not touch another broker that has the same cluster id and serves its page on the named broker's default page port.
+// Commands that use a console page send no token and no change to another broker that has the same cluster id and
+// serves its page on the named broker's default page port.
 func TestCommandsLeaveAnotherBrokerAlone(t *testing.T) {
 	t.Parallel()
 	other := start(t, "dev", "--port", "0", "--console-port", "0", "--faults", "--set", "cluster.id=same", "--topic", "kept")
@@ -286,8 +292,8 @@ func TestClusterCommandsLeaveAnotherClusterAlone(t *testing.T) {
 	bystander.mustBeUntouched(t)
 }
 
-// Commands find a page 1000 above the named port if the broker reports no port or, in a container, one that is
-// unreachable from outside.
+// oncelog reset finds the console page 1000 above the broker's port if the broker reports no page or, in a container,
+// one that is unreachable from outside.
 func TestCommandsFindThePageAtItsDefaultPort(t *testing.T) {
 	t.Parallel()
 	for name, list := range map[string]*pages.List{"earlier release": nil, "mapped ports": new(pages.List)} {
@@ -313,7 +319,8 @@ func TestCommandsFindThePageAtItsDefaultPort(t *testing.T) {
 	}
 }
 
-// Commands without Kafka credentials find the page of a broker with TLS and logins, also for another user of the system.
+// Commands without Kafka credentials find the console page of a broker with TLS and logins. Another user of the system
+// can use it too, but only with the page's token.
 func TestCommandsFindThePageWithoutALogin(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--tls", "--user", "alice:secret", "--faults")
 	_, token, _ := strings.Cut(p.Console, "?token=")
@@ -335,7 +342,8 @@ func TestCommandsFindThePageWithoutALogin(t *testing.T) {
 	must(exitOK, "fault clear", "--token-file", file)
 }
 
-// A broker that requires a client certificate cannot be queried for its page, so only the user who runs it can name it with -b.
+// A broker that requires a client certificate cannot be queried for its console page, so oncelog reset -b with its
+// address works only for the user who runs it. Another user is told to pass the page's address.
 func TestCommandsWithoutACertificate(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--tls", "--set", "ssl.client.auth=required")
 	if code, _, errOut := execute(t, "", "reset", "-b", p.Bootstrap); code != exitOK {
@@ -348,7 +356,8 @@ func TestCommandsWithoutACertificate(t *testing.T) {
 	}
 }
 
-// Rules for the address of a proxy go to the proxy, and a reset to the broker behind it.
+// With the address of an oncelog proxy as -b, fault add sends its rule to the proxy's control port, and reset reaches
+// the broker behind it.
 func TestCommandsFindTheControlPortOfAProxy(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0")
@@ -363,7 +372,8 @@ func TestCommandsFindTheControlPortOfAProxy(t *testing.T) {
 	}
 }
 
-// -b must not be ignored in favor of the only cluster that has a temporary directory.
+// oncelog cluster acts on the cluster that -b names. If that has no temporary directory, it asks for --dir and leaves
+// alone the only cluster that has one.
 func TestClusterCommandsFindTheClusterOfTheNamedBroker(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	temporary := start(t, "dev", "--port", "0", "--console-port", "0", "--faults")

@@ -58,8 +58,8 @@ func medianTime(do func()) time.Duration {
 	return times[2]
 }
 
-// findsOne runs a program that must print one line, and returns its peak memory. It polls /proc, because the peak of
-// getrusage includes that of the parent.
+// findsOne runs a program that must succeed and print exactly one line, and returns its peak resident memory in bytes.
+// It polls /proc, because the peak of getrusage includes that of the parent.
 func findsOne(t *testing.T, cmd *exec.Cmd) (peak int64) {
 	var out, said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &said
@@ -93,7 +93,8 @@ type searchCost struct {
 	peak int64
 }
 
-// searchCosts searches a topic for its oldest record through the route and with the command.
+// searchCosts searches a topic of count records for its oldest one, through GET /api/find and with oncelog find. It
+// returns the median time and the peak memory of each, by name.
 func searchCosts(t *testing.T, p *process, topic string, count int) map[string]searchCost {
 	var route, program searchCost
 	route.time = medianTime(func() {
@@ -109,7 +110,8 @@ func searchCosts(t *testing.T, p *process, topic string, count int) map[string]s
 	return map[string]searchCost{"GET /api/find": route, "oncelog find": program}
 }
 
-// With ten times the data, a search needs about the same memory and at most about ten times as long. make find-scale runs it.
+// With ten times the data, a record search (GET /api/find or oncelog find) needs about the same memory and at most 15
+// times as long. make find-scale runs it.
 func TestFindScales(t *testing.T) {
 	if *findMB == 0 {
 		t.Skip("make find-scale runs it")

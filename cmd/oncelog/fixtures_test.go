@@ -13,7 +13,8 @@ import (
 	"github.com/oncelog/oncelog/broker/fixture"
 )
 
-// postFixture resets the broker of a page, and returns the status and the text of the response.
+// postFixture sends POST /api/reset with the fixture in body to the console page of p, and returns the status and the
+// text of the response.
 func postFixture(t *testing.T, p *process, token string, body io.Reader) (int, string) {
 	t.Helper()
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, strings.SplitN(p.Console, "/?", 2)[0]+"/api/reset", body)
@@ -33,7 +34,8 @@ func postFixture(t *testing.T, p *process, token string, body io.Reader) (int, s
 	return response.StatusCode, string(text)
 }
 
-// The broker loads a fixture as a client of its own listener. If it cannot log in, it says what to set and deletes nothing.
+// A reset with a fixture succeeds only if the broker can log in to its own listener, through which it loads the data.
+// Otherwise the response says what to set, and that nothing was deleted.
 func TestAResetNeedsTheLoginOfTheBroker(t *testing.T) {
 	t.Parallel()
 	const (

@@ -54,7 +54,8 @@ func (c floodCase) String() string {
 	return name
 }
 
-// floodCases returns the cases for each array of each key. Of cases whose requests are equal, only the first is returned.
+// floodCases returns the test cases that flood a broker with a request in which one array has very many elements, for
+// each array of each API key in keys. Of cases whose requests are equal, only the first is returned.
 func floodCases(w *floodWorld, keys []kmsg.ApiVersionsResponseApiKey) (cases []floodCase) {
 	seen := map[string]bool{}
 	for _, key := range keys {
@@ -70,8 +71,9 @@ func floodCases(w *floodWorld, keys []kmsg.ApiVersionsResponseApiKey) (cases []f
 	return cases
 }
 
-// variants returns the cases for an array, in the newest version that has it. The full form combines all subjects with
-// all other variants, and adds the oldest version.
+// variants returns the test requests that inflate c's array, with existing or unknown names and with or without other
+// arrays, in the newest version that has it. If floodFull is set, it combines every group and config resource with all
+// other variants, and adds the oldest version.
 func (c floodCase) variants(w *floodWorld, key kmsg.ApiVersionsResponseApiKey) (all []floodCase) {
 	versions := c.versions(w, key)
 	if len(versions) == 0 {
@@ -97,7 +99,8 @@ func (c floodCase) variants(w *floodWorld, key kmsg.ApiVersionsResponseApiKey) (
 	return all
 }
 
-// versions returns the versions that have the array, newest first. In these, another element makes the request longer.
+// versions returns the served versions of c's request that have the array to be inflated, newest first. It detects them
+// by whether another element makes the request longer.
 func (c floodCase) versions(w *floodWorld, key kmsg.ApiVersionsResponseApiKey) (all []int16) {
 	if kmsg.Key(c.key) == kmsg.Produce {
 		key.MinVersion = max(key.MinVersion, 3) // older ones are advertised, but close the connection
@@ -110,7 +113,7 @@ func (c floodCase) versions(w *floodWorld, key kmsg.ApiVersionsResponseApiKey) (
 	return all
 }
 
-// arraysOf returns the paths to all arrays in a type.
+// arraysOf returns the field names that lead to each array in the type t, including nested arrays. Each list starts with path.
 func arraysOf(t reflect.Type, path []string) (arrays [][]string) {
 	switch {
 	case t.Kind() == reflect.Pointer:
@@ -129,14 +132,15 @@ func isArray(t reflect.Type) bool {
 	return t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8
 }
 
-// fit returns how many elements, up to count, a request has space for.
+// fit returns how many elements, up to count, the inflated array of c's request can have while the request stays below
+// maxFloodBytes.
 func (c floodCase) fit(w *floodWorld, count int) int {
 	each := (len(c.encode(w, 101))-len(c.encode(w, 1)))/100 + 1
 	return min(count, (maxFloodBytes-10_000)/each)
 }
 
-// frame returns the request with count elements. Zeros follow its last field: the broker ignores them, and without them it
-// would refuse some requests as too dense before the handler sees them.
+// frame returns c's encoded request with count elements in its inflated array. Zeros follow its last field: the broker
+// ignores them, and without them it would refuse some requests as too dense before the handler sees them.
 func (c floodCase) frame(w *floodWorld, count int) []byte {
 	frame := c.encode(w, count)
 	frame = append(frame, make([]byte, max(0, min(count*24, maxFloodBytes)-len(frame)))...)
@@ -160,7 +164,9 @@ type floodFiller struct {
 	number int // the unknown object that the current element names, or -1 for the large object
 }
 
-// fill sets v, which is the named field or one of its elements. If onTheWay is set, rest is the path from v to the flooded array.
+// fill recursively sets v, the named field of a request or one of its elements, to values that pass the handler's first
+// checks. If onTheWay is set, v leads to the array that gets very many elements, and rest is the remaining path of
+// field names.
 func (f floodFiller) fill(v reflect.Value, name string, rest []string, onTheWay bool) {
 	switch t := v.Type(); {
 	case isArray(t):
@@ -299,7 +305,8 @@ func (f floodFiller) integer(name string, otherwise int64) int64 {
 	return otherwise
 }
 
-// adjust corrects the structures whose fields depend on each other.
+// adjust corrects a generated part of a request whose fields depend on each other, such as the partition count and the
+// replica assignment of CreateTopics. It leaves other types unchanged.
 func (f floodFiller) adjust(filled any) {
 	switch s := filled.(type) {
 	case *kmsg.DeleteTopicsRequestTopic:

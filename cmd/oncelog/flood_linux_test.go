@@ -35,7 +35,8 @@ const (
 	floodCrowd     = 8 // clients that send the same request concurrently
 )
 
-// TestFloods sends, for each array of each request that the broker serves, a request with very many elements.
+// TestFloods sends, for each array of each request that the broker serves, a request with very many elements. The
+// broker's memory must stay bounded, its CPU time must grow about linearly, and it must keep serving another client.
 // docs/limits.md describes the method.
 func TestFloods(t *testing.T) {
 	long(t)
@@ -91,8 +92,10 @@ type floodResult struct {
 	failed   bool
 }
 
-// judge runs a case with all elements, and with a tenth of them. A case that grows too much is measured again: other load adds
-// CPU time, and only the mean of ten small requests contains their share of the garbage collection.
+// judge sends c's request with all array elements and, if that was costly, with a tenth of them. It fails the test if
+// the broker's CPU time grows more than floodMaxGrowth times, and returns the cost of the large request. A case that
+// grows too much is measured again: other load adds CPU time, and only the mean of ten small requests contains their
+// share of the garbage collection.
 func (f *flood) judge(c floodCase) floodResult {
 	count := c.fit(f.world, f.count)
 	large := f.run(c, count)
@@ -122,7 +125,9 @@ func (f *flood) judge(c floodCase) floodResult {
 	return large
 }
 
-// run sends one request, and checks the bounds that do not depend on another run.
+// run sends c's request with count array elements and returns what it cost the broker. It fails the test on a timeout,
+// if another client is not served meanwhile, or if up to f.count elements take more than floodMaxMemory. It replaces
+// the broker after a failure, or if the request changed the test data.
 func (f *flood) run(c floodCase, count int) floodResult {
 	w, r := f.world, floodResult{floodCase: c}
 	conn := w.connect(c)
@@ -158,7 +163,8 @@ func (f *flood) run(c floodCase, count int) floodResult {
 	return r
 }
 
-// meanwhile calls work, and checks that another client is served while work runs and afterwards.
+// meanwhile calls work, and produces a record as another client every 50 ms while work runs and once afterwards. It
+// returns an error if work or a produce fails.
 func (f *flood) meanwhile(work func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- work() }()
@@ -176,7 +182,8 @@ func (f *flood) meanwhile(work func() error) error {
 	}
 }
 
-// serveOther writes a record to another topic.
+// serveOther produces a record to the topic "other", as a client that is unrelated to the oversized request, and notes
+// the longest latency. It returns an error unless that succeeds within floodOtherWait.
 func (f *flood) serveOther() error {
 	began := time.Now()
 	response, err := f.world.conn.ask(floodProduce("other", 0, f.world.batch), floodOtherWait)
@@ -190,7 +197,8 @@ func (f *flood) serveOther() error {
 	return nil
 }
 
-// largest sends about as many elements as the broker accepts, but only with -flood. The broker must survive.
+// largest sends c's request with about as many array elements as the broker accepts, and notes the peak memory. The
+// broker must survive. It does nothing without -flood.
 func (f *flood) largest(c floodCase) {
 	for _, count := range []int{125_000, 250_000} { // an element may contain another one
 		if *floodFull {
@@ -199,7 +207,9 @@ func (f *flood) largest(c floodCase) {
 	}
 }
 
-// crowd has several clients send the request concurrently. Then they send it again, read nothing, and the broker must stop in time.
+// crowd has several clients send c's oversized request concurrently, and then send it again without reading the
+// response. It fails the test unless another client is served meanwhile and the broker then stops in time. It starts a
+// new broker afterwards.
 func (f *flood) crowd(c floodCase) {
 	w := f.world
 	frame := c.frame(w, c.fit(w, f.count))

@@ -92,7 +92,7 @@ func (w *floodWorld) dial() floodConn {
 	return floodConn{c}
 }
 
-// lastLines returns the end of the broker's log, or where it crashed.
+// lastLines returns the start of the fatal error in the broker's log if it crashed, and otherwise the last 1000 bytes of the log.
 func (w *floodWorld) lastLines() string {
 	said := w.errs.String()
 	if at := strings.Index(said, "fatal error"); at >= 0 {
@@ -132,7 +132,8 @@ func (c floodConn) ask(r kmsg.Request, timeout time.Duration) (kmsg.Response, er
 	return response, response.ReadFrom(body)
 }
 
-// setUp sends a request that must succeed. code returns the error code of the response.
+// setUp sends r to the broker and returns the response. It fails the test if the request fails or code, which extracts
+// the response's error code, returns nonzero.
 func setUp[R kmsg.Response](w *floodWorld, r kmsg.Request, code func(R) int16) R {
 	w.t.Helper()
 	response, err := w.conn.ask(r, hangs)
@@ -189,7 +190,8 @@ func (w *floodWorld) createTransaction() {
 	}, func(r *kmsg.AddPartitionsToTxnResponse) int16 { return r.Topics[0].Partitions[0].ErrorCode })
 }
 
-// commitOffsets commits all partitions for a group without members.
+// commitOffsets commits an offset with 1000 bytes of metadata for each partition of the large test topic, for a group
+// without members.
 func (w *floodWorld) commitOffsets(group string) {
 	topic := kmsg.OffsetCommitRequestTopic{Topic: largeName}
 	metadata := strings.Repeat("m", 1000)
@@ -200,7 +202,8 @@ func (w *floodWorld) commitOffsets(group string) {
 		func(r *kmsg.OffsetCommitResponse) int16 { return r.Topics[0].Partitions[0].ErrorCode })
 }
 
-// createClassicGroup gets all member ids first, so that the second rebalance waits for all members.
+// createClassicGroup creates a classic consumer group with largeMembers members and committed offsets. It gets all
+// member ids first, so that the second rebalance waits for all members.
 func (w *floodWorld) createClassicGroup() {
 	w.commitOffsets(largeClassic)
 	joins := make([]kmsg.JoinGroupRequest, largeMembers)
@@ -243,7 +246,8 @@ func (w *floodWorld) createOtherGroups() {
 	}
 }
 
-// join lets a member join the consumer group and the share group, or join them again. Requests then name this member.
+// join makes the member id join, or rejoin, the test's consumer group and share group with a subscription to topics.
+// Requests generated afterwards use its id and epochs.
 func (w *floodWorld) join(id string, topics []string) {
 	consumer := setUp(w, &kmsg.ConsumerGroupHeartbeatRequest{
 		Version: 1, Group: largeConsumer, MemberID: id, RebalanceTimeoutMillis: 1_800_000, SubscribedTopicNames: topics,
@@ -254,7 +258,8 @@ func (w *floodWorld) join(id string, topics []string) {
 	w.members[largeConsumer], w.members[largeShare] = floodMember{id, consumer.MemberEpoch}, floodMember{id, share.MemberEpoch}
 }
 
-// connect returns a connection for a case, with the member and the share session that its request needs.
+// connect returns a new connection for c's request. If the request needs them, it first rejoins the groups and opens a
+// share session.
 func (w *floodWorld) connect(c floodCase) floodConn {
 	w.t.Helper()
 	conn, request := w.dial(), reflect.ValueOf(kmsg.RequestForKey(c.key)).Elem()
@@ -293,7 +298,8 @@ func (w *floodWorld) createEntries() {
 	setUp(w, users, func(r *kmsg.AlterUserSCRAMCredentialsResponse) int16 { return r.Results[0].ErrorCode })
 }
 
-// describe returns the sizes of responses that describe the large objects.
+// describe returns the sizes in bytes of the responses that describe the broker's large test objects: topics, groups, a
+// transaction, ACLs, quotas and users.
 func (w *floodWorld) describe() (sizes []int) {
 	w.t.Helper()
 	for _, r := range []kmsg.Request{
@@ -315,7 +321,8 @@ func (w *floodWorld) describe() (sizes []int) {
 	return sizes
 }
 
-// isIntact reports whether the large objects still have about their initial size.
+// isIntact reports whether the descriptions of the broker's large test objects (topics, groups, ACLs and so on) still
+// have between 90% and 150% of their initial size.
 func (w *floodWorld) isIntact() bool {
 	return slices.EqualFunc(w.describe(), w.sizes, func(now, first int) bool { return now > first*9/10 && now < first*3/2 })
 }

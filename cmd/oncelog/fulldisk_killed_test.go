@@ -22,7 +22,7 @@ var (
 
 // TestKilledOnAFullDisk fills the disks of brokers, kills them and restarts them, in different orders and with each
 // fsync policy. Once space is freed, they must recover without another restart: a producer's records are acknowledged,
-// and all records acknowledged earlier can be read (promise 26).
+// and all records acknowledged earlier can be read (promise 26 in docs/promises.md).
 func TestKilledOnAFullDisk(t *testing.T) {
 	long(t)
 	for _, brokers := range []int{1, 3} {
@@ -150,7 +150,8 @@ func (d *fullDisk) fill(i int) {
 	}
 }
 
-// freeSpace removes the ballast files and starts the brokers that are down. Running brokers must recover by themselves.
+// freeSpace removes the files that fill the disks, starts the brokers that are down, and waits until all affected
+// brokers serve. Running brokers must recover by themselves.
 func (d *fullDisk) freeSpace(ctx context.Context) {
 	d.Helper()
 	for _, i := range d.victims {

@@ -64,7 +64,7 @@ func smallDisk(t *testing.T, dir string) string {
 	return dir
 }
 
-// fill writes a file until the disk is full.
+// fill writes a file in dir until the disk is full, and returns the file's path.
 func fill(t *testing.T, dir string) (name string) {
 	t.Helper()
 	name = filepath.Join(dir, "ballast")

@@ -75,7 +75,8 @@ type filling struct {
 	recorder *verify.Recorder
 }
 
-// round blocks until the clients have made enough new progress, and checks that all brokers are still running.
+// round blocks until the clients have had roundAcked more records acknowledged and ended roundEnded more transactions.
+// It fails the test on timeout or if a broker has exited. when labels the phase in messages.
 func (c *filling) round(when string) {
 	c.Helper()
 	c.recorder.Add(verify.Event{Kind: verify.Round})
@@ -133,7 +134,7 @@ func (c *filling) keepFull(ballast string) (giveUp func()) {
 	}
 }
 
-// await polls until so returns true, and fails the test on timeout.
+// await polls until so returns true. On timeout it fails the test, with what as the description of the expected state.
 func (c *filling) await(what string, so func() bool) {
 	c.Helper()
 	ticker := time.NewTicker(100 * time.Millisecond)

@@ -199,7 +199,8 @@ func (a *app) groupSeek() *cobra.Command {
 	return cmd
 }
 
-// refusedAs returns refusal if err is an error code of the broker. Other errors, such as of the network, keep their own exit code.
+// refusedAs returns refusal if err is a Kafka error code from the broker, other than an authorization error. It returns
+// other errors, such as of the network, unchanged, so that they keep their own exit code.
 func refusedAs(err, refusal error) error {
 	if errors.As(err, new(*kerr.Error)) && !errors.As(err, new(*kadm.AuthError)) {
 		return refusal

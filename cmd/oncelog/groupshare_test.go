@@ -17,7 +17,8 @@ import (
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 )
 
-// A share group worker accepts the records that it prints, and the other commands show and change the remaining ones.
+// oncelog consume --share accepts exactly the records that it prints, and oncelog group describe, list, seek and delete
+// show and change the share group's state.
 func TestShareGroupOnTheTerminal(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1")
 	run := func(input string, args ...string) string {
@@ -61,7 +62,8 @@ func TestShareGroupOnTheTerminal(t *testing.T) {
 	}
 }
 
-// lockFour writes six records to orders, and returns a worker of the share group packers with the first four.
+// lockFour writes six records to the topic orders, and returns a consumer of the share group packers and the first four
+// records, which it has acquired but not acknowledged.
 func lockFour(t *testing.T, p *process) (*kgo.Client, []*kgo.Record) {
 	t.Helper()
 	if code, _, errOut := execute(t, "0\n1\n2\n3\n4\n5\n", "produce", "orders", "-b", p.Bootstrap); code != exitOK {
@@ -92,7 +94,8 @@ func lockFour(t *testing.T, p *process) (*kgo.Client, []*kgo.Record) {
 	return worker, got.Records()
 }
 
-// describePackers runs group describe, and joins the columns with one space.
+// describePackers runs oncelog group describe for the group packers, which must succeed. It returns standard output,
+// with runs of spaces collapsed, and standard error.
 func describePackers(t *testing.T, p *process, flags ...string) (out, errOut string) {
 	t.Helper()
 	code, out, errOut := execute(t, "", append([]string{"group", "describe", "packers", "-b", p.Bootstrap}, flags...)...)
@@ -136,7 +139,8 @@ func TestDescribeShowsTheRecordsInFlight(t *testing.T) {
 	mustMatch(t, out, `Stable orders 0 1 6 4 worker-1`, `MEMBER\npackers orders 0 1 available again 1 - - -\npackers orders 0 3 locked 1 `)
 }
 
-// With --processes, the console that dev prints does not run in a broker's process, so describe must query the brokers' consoles.
+// oncelog group describe shows a share group's records in flight also with dev --processes. The console that dev prints
+// then runs in no broker's process, so the command must query the brokers' consoles.
 func TestDescribeAsksTheConsolesOfProcesses(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--brokers", "3", "--processes", "--port", "0", "--console-port", "0", "--topic", "orders:1")
@@ -207,7 +211,8 @@ func TestDescribeNeedsNoConsole(t *testing.T) {
 	mustMatch(t, errOut, `shows another cluster`)
 }
 
-// consume rejects flags for choices that a share group makes itself: where it starts and which records it delivers.
+// oncelog consume --share rejects --group, --exit-at-end, --read-uncommitted and a numeric --offset with a usage error,
+// because a share group itself decides where it starts and which records it delivers.
 func TestConsumeRefusesWhatAShareGroupDecides(t *testing.T) {
 	for flag, want := range map[string]string{
 		"--group=billing":    "--group cannot be used with --share",

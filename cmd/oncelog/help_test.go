@@ -16,7 +16,8 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 )
 
-// Help fits a terminal, and describes the security flags once, not for every command.
+// The help of every command fits into 80 columns, except for examples. Only oncelog help connection describes the
+// security flags; the other commands refer to it.
 func TestHelpFitsATerminal(t *testing.T) {
 	var check func(*cobra.Command)
 	check = func(cmd *cobra.Command) {
@@ -43,7 +44,8 @@ func TestHelpFitsATerminal(t *testing.T) {
 	}
 }
 
-// A template for help or the version would link text/template, which makes the linker keep every method of every type.
+// No file of the package sets a cobra template for help, usage or the version. That would link text/template, which
+// makes the linker keep every method of every type.
 func TestHelpNeedsNoTemplates(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) == 0 {

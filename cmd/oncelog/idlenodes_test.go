@@ -73,14 +73,14 @@ func TestIdleNodes(t *testing.T) {
 	})
 }
 
-// idleArguments returns the arguments of dev that both forms share. Leader rebalancing is off, because it would count
-// as an election.
+// idleArguments returns the command line of oncelog dev for three idle brokers with their data in dir. Leader
+// rebalancing is off, because it would count as an election.
 func idleArguments(dir string) []string {
 	return []string{"dev", "--brokers", "3", "--headless", "--port", "0", "--log-dirs", dir, "--set", "auto.leader.rebalance.enable=false", "-o", "json"}
 }
 
-// idleInOneProcess runs the nodes in the test's process, where the test can force a garbage collection. Each node is
-// charged a third of the CPU time.
+// idleInOneProcess starts three brokers with many idle partitions in the test's process, where the test can force a
+// garbage collection. Each is charged a third of the CPU time.
 func idleInOneProcess(t *testing.T) *idleTrio {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
@@ -109,7 +109,7 @@ func idleInOneProcess(t *testing.T) *idleTrio {
 	})
 }
 
-// idleInProcesses runs each node in its own process.
+// idleInProcesses starts three brokers with many idle partitions, each in its own process, with their data in dir.
 func idleInProcesses(t *testing.T, dir string) *idleTrio {
 	t.Helper()
 	p := start(t, append(idleArguments(dir), "--processes")...)
@@ -131,7 +131,8 @@ func idleInProcesses(t *testing.T, dir string) *idleTrio {
 	})
 }
 
-// newIdleTrio connects to the nodes and creates the topic.
+// newIdleTrio connects to three running brokers and creates a topic with idlePartitions partitions on them. said is
+// their log, and cpu returns the CPU time that each has used.
 func newIdleTrio(t *testing.T, bootstrap string, said *lines, cpu func() [3]time.Duration) *idleTrio {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...))
@@ -162,8 +163,9 @@ func (c *idleTrio) fault(dir string, args ...string) {
 	}
 }
 
-// rows measures, prints and checks the CPU use and the elections in each row. disturb returns the nodes that may lose
-// their leaderships because of it.
+// rows measures each node's CPU use and the elections in idleRows successive intervals, and prints a line labeled form
+// for each. It calls disturb in one interval; the result is the nodes that may lose their leaderships. It fails the
+// test on any other election, or on too much CPU use in an undisturbed interval.
 func (c *idleTrio) rows(form string, disturb func() map[int32]bool) {
 	c.Helper()
 	settled := c.leaders()
@@ -199,8 +201,8 @@ func (c *idleTrio) rows(form string, disturb func() map[int32]bool) {
 // A led is the leader and the leader epoch of a partition.
 type led struct{ leader, epoch int32 }
 
-// leaders returns the leader of each partition, and fails the test if one has none. Such a partition keeps its previous
-// entry, since its metadata says nothing about elections.
+// leaders returns the leader and leader epoch of each partition of the idle topic, and fails the test if one has no
+// leader. Such a partition keeps its previous entry, since its metadata says nothing about elections.
 func (c *idleTrio) leaders() map[int32]led {
 	c.Helper()
 	meta, err := c.admin.Metadata(c.Context(), "idle")
@@ -243,7 +245,8 @@ func sameEpochs(a, b map[int32]led) bool {
 	return len(a) == len(b) && elections == 0
 }
 
-// moved returns the number of elections between two snapshots, and how many of them were in partitions whose leader is not in may.
+// moved returns the number of elections between two snapshots of each partition's leader epoch. wrong counts those in
+// partitions whose earlier leader is not in may, the nodes that may be replaced.
 func moved(before, after map[int32]led, may map[int32]bool) (elections, wrong int) {
 	for partition, was := range before {
 		n := int(after[partition].epoch - was.epoch)

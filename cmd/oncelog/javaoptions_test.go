@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The error names a password or users file that cannot be read.
+// If a file is invalid text or too long, the error of readSmallFile names its path.
 func TestSmallFilesAreNamedInErrors(t *testing.T) {
 	for name, content := range map[string]string{"utf16": "a\x00", "long": strings.Repeat("a", maxSmallFile+1)} {
 		path := filepath.Join(t.TempDir(), name)

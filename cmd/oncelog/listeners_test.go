@@ -75,8 +75,8 @@ var visitors = []visitor{
 	{name: "a broker", certificate: "broker", passwords: []string{betweenListener, controllerListener}, token: true},
 }
 
-// passes reports whether listener should admit v: v must have all credentials that the listener requires and, with an
-// authorizer, be identified as a broker.
+// passes reports whether the named listener should admit the test client v: v must have all credentials that the
+// listener requires and, with an authorizer, be identified as a broker.
 func (m listenerMix) passes(v visitor, listener string) bool {
 	kind := m.kinds[listener]
 	if kind.needsPassword() && !slices.Contains(v.passwords, listener) || kind.needsCertificate() && v.certificate == "" {
@@ -92,9 +92,10 @@ func (m listenerMix) passes(v visitor, listener string) bool {
 	}
 }
 
-// admits reports whether v should have access to the inter-broker port, the registry and the page. Between brokers, the
-// rules of both listeners apply; the registry follows the client listener. The page requires its token if it has
-// credentials, or if a port for clients rejects a stranger or a client.
+// admits reports whether the test client v should have access to the inter-broker port, the schema registry and the
+// console page. Between brokers, the rules of the inter-broker and controller listeners both apply; the registry
+// follows the client listener. The page requires its token if the broker has credentials, or if a port for clients
+// rejects a client without any.
 func (m listenerMix) admits(v visitor) (between, registry, page bool) {
 	stranger := visitors[0]
 	open := !m.kinds[clientListener].encrypts() && m.passes(stranger, clientListener) && m.passes(stranger, betweenListener) &&
@@ -102,7 +103,8 @@ func (m listenerMix) admits(v visitor) (between, registry, page bool) {
 	return m.passes(v, betweenListener) && m.passes(v, controllerListener), m.passes(v, clientListener), open || v.token
 }
 
-// listenerMixes returns every combination with -listeners, and otherwise a sample.
+// listenerMixes returns combinations of security settings for a broker's three listeners, with and without an
+// authorizer: all of them with -listeners, and otherwise a sample.
 func listenerMixes() (mixes []listenerMix) {
 	n, every := len(listenerKinds), 29
 	switch {
@@ -174,7 +176,8 @@ func (a *testAuthority) client(t *testing.T, name string) *tls.Config {
 
 const withAuthorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
-// arguments returns the command line of a single-node cluster with these listeners.
+// arguments returns the oncelog serve command line of a single-node cluster whose listeners have m's security settings.
+// controller is the address of the controller listener.
 func (m listenerMix) arguments(dir, controller string) []string {
 	var protocols []string
 	settings := []string{
@@ -214,7 +217,7 @@ func serveHere(t *testing.T, args ...string) (said []byte, log *lines) {
 	return said, log
 }
 
-// bannerIn decodes the first line of a broker's output.
+// bannerIn decodes said, the JSON line with its addresses that a broker prints at startup.
 func bannerIn(t *testing.T, said []byte) (b banner) {
 	t.Helper()
 	if err := json.Unmarshal(said, &b); err != nil {
@@ -223,7 +226,8 @@ func bannerIn(t *testing.T, said []byte) (b banner) {
 	return b
 }
 
-// joins reports whether any greeting of a visitor is accepted on the listener between brokers.
+// joins reports whether the inter-broker listener at address accepts any of the handshakes that the test client v can
+// attempt with its passwords and the TLS configuration secure.
 func (m listenerMix) joins(t *testing.T, v visitor, secure *tls.Config, address string) bool {
 	var known [][]byte
 	for _, listener := range []string{betweenListener, controllerListener} {
@@ -257,7 +261,8 @@ func (m listenerMix) joins(t *testing.T, v visitor, secure *tls.Config, address 
 	return admitted.Load()
 }
 
-// greet makes one call to a broker, as another broker does.
+// greet connects to the inter-broker listener at address as node 9, with the secrets in config and with TLS if secure
+// is not nil, and makes one call. It returns nil if the broker accepts it.
 func greet(t *testing.T, config transport.Config, secure *tls.Config, address string) error {
 	config.NodeID, config.ClusterID = 9, "mix"
 	config.Receive = func(int32, transport.Group, any) transport.Wait { return nil }
@@ -277,7 +282,8 @@ func greet(t *testing.T, config transport.Config, secure *tls.Config, address st
 	return err
 }
 
-// reads reports whether v can GET url. It sends token if v has it and it is not empty, and otherwise v's password.
+// reads reports whether a GET of url by the test client v returns 200. It sends token if v may use it and it is not
+// empty, and otherwise v's client password, if any.
 func reads(t *testing.T, v visitor, secure *tls.Config, url, token string) bool {
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, strings.Replace(url, "localhost", "127.0.0.1", 1), nil)
 	if err != nil {
@@ -297,7 +303,8 @@ func reads(t *testing.T, v visitor, secure *tls.Config, url, token string) bool 
 	return response.StatusCode == http.StatusOK
 }
 
-// Each visitor tries the listener between brokers, the registry and the page of brokers with each mix of listeners.
+// For each mix of listener security settings, the inter-broker listener, the schema registry and the console page admit
+// only the clients whose credentials those settings allow.
 func TestNoListenerIsMoreOpenThanItsSettings(t *testing.T) {
 	t.Parallel()
 	authority := newTestAuthority(t)

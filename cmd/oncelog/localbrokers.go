@@ -160,7 +160,7 @@ func (s *localBrokers) configs(f *brokerFlags) (all []broker.Config, err error) 
 }
 
 // listen opens the listener of an HTTP server and returns its actual address. own handles one broker's own routes, and
-// may be nil. listen also chooses the page's id and, if the page requires one, its token.
+// may be nil. listen also chooses the console page's id and, if the page requires one, its token.
 func (s *localBrokers) listen(address string, own http.Handler, flag *tokenFlag, page httpaccess.Server) (string, error) {
 	l, err := protocol.Listen(net.Listen, address)
 	if err != nil {
@@ -213,8 +213,8 @@ func (s *localBrokers) serve(config console.Config, demos, breakable bool) error
 	return nil
 }
 
-// recordPages writes the temporary files in which other commands of this system user find the token of the page at the
-// given addresses, and find the page while a broker cannot report it.
+// recordPages writes the temporary files in which other commands of this system user find the token of the console page
+// at the addresses in names, and find the page while a broker cannot report it. A failure is only logged.
 func (s *localBrokers) recordPages(names []string) {
 	var brokers []string
 	for _, n := range s.cluster.Nodes {
@@ -229,7 +229,8 @@ func (s *localBrokers) recordPages(names []string) {
 	}
 }
 
-// record writes a page record to a temporary file for other commands of this system user. The file is removed when s is closed.
+// record writes what, the addresses or token of a console page, to a temporary file for other commands of this system
+// user. The file is removed when s is closed.
 func (s *localBrokers) record(what pageRecord) error {
 	forget, err := recordPage(what)
 	if err == nil {
@@ -238,8 +239,8 @@ func (s *localBrokers) record(what pageRecord) error {
 	return err
 }
 
-// publish makes the brokers controllable by oncelog cluster: it writes the control file with the address of the page
-// or, if there is no page, of a separate server that it starts.
+// publish makes the brokers controllable by oncelog cluster: it writes the control file with the address of the console
+// page or, if there is no page, of a separate server that it starts.
 func (s *localBrokers) publish() error {
 	if s.console != nil {
 		s.writeControlFile("http://"+s.servers[0].listener.Addr().String()+"/api/cluster", s.token)
@@ -265,8 +266,8 @@ func (s *localBrokers) writeControlFile(url, token string) {
 	}
 }
 
-// close stops the console page, the HTTP servers and the other services around the brokers, and removes their records.
-// It does not stop the brokers.
+// close stops the console page, the HTTP servers and the other services around the brokers, and removes the temporary
+// files that point to them. It does not stop the brokers.
 func (s *localBrokers) close() error {
 	if s.console != nil {
 		s.console.Close()

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// net/http does not notice that a connection was closed while the body of its request is unread.
+// The stop function of serveOn cancels a request whose body is unread, and returns. net/http alone does not notice that
+// the connection of such a request was closed.
 func TestStopEndsARequestWithAnUnreadBody(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Whether a program resolves localhost to ::1 or 127.0.0.1, it reaches the page and every broker there, including those
-// in the first broker's metadata.
+// Whether a program resolves localhost to ::1 or 127.0.0.1, it reaches the HTTP port and every broker of oncelog dev
+// there, and the metadata names the brokers by the same address.
 func TestDevListensOnBothLoopbackAddresses(t *testing.T) {
 	hosts := []string{"127.0.0.1", "::1"}
 	if l, err := net.Listen("tcp", "[::1]:0"); err != nil {

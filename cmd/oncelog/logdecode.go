@@ -55,8 +55,8 @@ func (d *dumper) selectDecoder(topic string) error {
 // A stored is a kmsg type for a key or value of an internal topic.
 type stored interface{ ReadFrom([]byte) error }
 
-// decoded parses raw with into and returns it as one line of JSON. It returns nil for nil input, and a description of
-// the error with a hex dump if it fails.
+// decoded parses raw, a key or value of an internal topic, with into and returns it as one line of JSON. It returns nil
+// for nil input, and a description of the error with a hex dump if it fails.
 func decoded(raw []byte, into stored) any {
 	if raw == nil {
 		return nil

@@ -214,7 +214,8 @@ func (d *dumper) watermarks(e logread.Ends) error {
 	return err
 }
 
-// batch prints one batch unless it lies before --from.
+// batch prints one record batch, as a table row or JSON, unless it lies before --from. With --deep it includes the
+// records. file and position, a byte offset, give its location.
 func (d *dumper) batch(b record.Batch, file string, position int64) error {
 	if b.LastOffset() < d.flags.from {
 		return nil

@@ -30,7 +30,8 @@ func TestUsersOfStorageFormat(t *testing.T) {
 	}
 }
 
-// The settings that dev prints can be pasted into a client that runs in another directory.
+// The client settings that oncelog dev --tls prints list all brokers in each client's syntax and name the CA file by
+// its absolute path, so that they can be pasted into a client that runs in another directory.
 func TestSettingsAreReadyToPaste(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := devSecurity{Setup: login.Setup{TLS: true, Users: []login.User{{Name: "alice", Password: "secret"}}}}
@@ -49,7 +50,8 @@ func TestSettingsAreReadyToPaste(t *testing.T) {
 	}
 }
 
-// With TLS and users, commands log in with the file that dev wrote, and clients without credentials are rejected.
+// With oncelog dev --tls or --user, commands connect with the client settings that dev provides, under Java's or
+// librdkafka's names, and a client without TLS and credentials is rejected.
 func TestDevAcceptsOnlyLogins(t *testing.T) {
 	for name, flags := range map[string][]string{
 		"TLS and users": {"--tls", "--user", `alice:s"e\cret`, "--user", "bob:b"},

@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// command returns a command that runs the program as a child process of the test.
+// command returns an unstarted command that runs oncelog with args as a child process, by re-executing the test binary.
 func command(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
 	self, err := os.Executable()
@@ -89,7 +89,7 @@ func (l *lines) String() string {
 	return l.b.String()
 }
 
-// start runs a broker and waits for its banner.
+// start runs oncelog with args in a child process until the test ends, and waits for its banner, the JSON line with its addresses.
 func start(t *testing.T, args ...string) *process {
 	t.Helper()
 	p := launch(t, args...)
@@ -97,7 +97,8 @@ func start(t *testing.T, args ...string) *process {
 	return p
 }
 
-// awaitBanner waits until the broker has printed its banner.
+// awaitBanner waits for the JSON line with its addresses that the broker prints once it serves, and decodes it into
+// p.banner. It fails the test if the process exits first or the line is invalid.
 func (p *process) awaitBanner(t *testing.T) {
 	t.Helper()
 	if line, ok := <-p.said; !ok {
@@ -109,13 +110,15 @@ func (p *process) awaitBanner(t *testing.T) {
 	}
 }
 
-// launch starts a broker without waiting for its banner.
+// launch starts oncelog with args and -o json in a child process, without waiting until it serves. The process is
+// stopped when the test ends.
 func launch(t *testing.T, args ...string) *process {
 	t.Helper()
 	return launchWith(t, nil, args...)
 }
 
-// launchWith is like launch, but connects in to the broker's standard input.
+// launchWith starts oncelog with args and -o json in a child process whose standard input is in, without waiting until
+// it serves. The process is stopped when the test ends.
 func launchWith(t *testing.T, in io.Reader, args ...string) *process {
 	t.Helper()
 	cmd := command(t, append(args, "-o", "json")...)
@@ -123,7 +126,8 @@ func launchWith(t *testing.T, in io.Reader, args ...string) *process {
 	return launchCommand(t, cmd)
 }
 
-// launchCommand starts a command that runs a broker with -o json.
+// launchCommand starts cmd, which must run a broker with -o json, and captures its first output line and its log. It
+// does not wait until the broker serves, and stops it when the test ends.
 func launchCommand(t *testing.T, cmd *exec.Cmd) *process {
 	t.Helper()
 	p := &process{cmd: cmd, errs: &lines{}, said: make(chan []byte, 1), done: make(chan struct{})}
@@ -176,7 +180,7 @@ func (p *process) port() string { return p.Bootstrap[strings.LastIndexByte(p.Boo
 // faults takes most of a minute on a busy machine.
 const hangs = 4 * time.Minute
 
-// execute runs one command line inside the test and returns what it printed.
+// execute runs one oncelog command line in the test's process, and returns its exit code, standard output and standard error.
 func execute(t *testing.T, stdin string, args ...string) (code int, out, errOut string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), hangs)
@@ -186,8 +190,8 @@ func execute(t *testing.T, stdin string, args ...string) (code int, out, errOut 
 	return code, o.String(), e.String()
 }
 
-// untilLed repeats a command, decoding its JSON output into into, until it succeeds and ok returns true. It fails the
-// test on timeout.
+// untilLed repeats the oncelog command args against the broker p, decoding its JSON output into into, until it succeeds
+// and ok returns true. It fails the test on timeout.
 func untilLed(t *testing.T, p *process, into any, ok func() bool, args ...string) {
 	t.Helper()
 	args = append(args, "-o", "json", "-b", p.Bootstrap)

@@ -22,7 +22,7 @@ type Ack struct {
 	Types       []int8
 }
 
-// Each calls fn for each range of records that have the same acknowledge type.
+// Each calls fn for each range of consecutive offsets in a that have the same acknowledge type.
 func (a *Ack) Each(fn func(first, last int64, typ int8)) {
 	if len(a.Types) == 1 {
 		fn(a.First, a.Last, a.Types[0])
@@ -149,9 +149,9 @@ const (
 // actions maps acknowledge types to actions.
 var actions = [...]Action{Gap: "gap", Accept: "accept", Release: "release", Reject: "reject"}
 
-// begin marks the records from first to last that satisfy is as being stored, and appends their new state to changes.
-// Records that have reached the delivery limit are archived instead of becoming available. With l.DeadLetters, archived
-// records other than gaps become Archiving first.
+// begin starts moving the records from first to last that satisfy is to state, for the reason by. It marks them as
+// being stored, and returns changes with their new state appended. Records that have reached the delivery limit are
+// archived instead of becoming available. With l.DeadLetters, archived records other than gaps become Archiving first.
 func (p *Partition) begin(
 	changes []Change, first, last int64, is func(*run) bool, state RecordState, by Action, l Limits,
 ) []Change {

@@ -35,8 +35,8 @@ type Plan struct {
 // IsEmpty reports whether there is nothing to deliver.
 func (p Plan) IsEmpty() bool { return p.From >= p.To }
 
-// Plan selects the first available records within the limits of d. It does not lock them, so other members may acquire
-// them before Acquire is called.
+// Plan returns the offset range to read for a fetch: the first available records within the limits of d. It does not
+// lock them, so other members may acquire them before Acquire is called.
 func (p *Partition) Plan(d Demand) Plan {
 	plan := Plan{Exact: d.Exact}
 	planned, limit := int64(0), d.Records

@@ -5,9 +5,9 @@ const DeadLetter Action = "dead-letter"
 
 func (r *run) isArchiving() bool { return r.state == Archiving && !r.storing }
 
-// Archiving returns the first records whose dead letters are to be written, at most limit of them. Their Action is
-// "reject", or DeadLetter if they have reached the delivery limit. For records that an earlier leader gave up, only the
-// delivery count is known.
+// Archiving returns the first records that are to be written to the dead-letter topic, at most limit of them. Their
+// Action is "reject", or DeadLetter if they have reached the delivery limit. For records that an earlier leader gave
+// up, only the delivery count is known.
 func (p *Partition) Archiving(l Limits, limit int64) (due []Change) {
 	for i := 0; i < len(p.runs) && limit > 0; i++ {
 		r := &p.runs[i]

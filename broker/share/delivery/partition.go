@@ -75,13 +75,13 @@ func New(s Snapshot, leaderEpoch int32) (*Partition, error) {
 	return p, nil
 }
 
-// IsUnused reports whether the group has not yet used its start offset: see Snapshot.IsUnused.
+// IsUnused reports whether the group's start offset was chosen by share.auto.offset.reset and no change was stored since.
 func (p *Partition) IsUnused() bool { return p.unused }
 
 // Start returns the offset of the first incomplete record.
 func (p *Partition) Start() int64 { return p.start }
 
-// end returns the first offset that was never delivered.
+// end returns the offset after the last tracked record. No record from there on was ever delivered.
 func (p *Partition) end() int64 {
 	if len(p.runs) == 0 {
 		return p.start
@@ -89,20 +89,22 @@ func (p *Partition) end() int64 {
 	return p.runs[len(p.runs)-1].last + 1
 }
 
-// cover extends the runs with available, never delivered records up to and including last.
+// cover extends the tracked offset ranges up to and including last, with records that are available and were never delivered.
 func (p *Partition) cover(last int64) {
 	if end := p.end(); end <= last {
 		p.runs = append(p.runs, run{first: end, last: last})
 	}
 }
 
-// find returns the index of the first run that ends at or after offset.
+// find returns the index of the first run (a range of records in the same state) that ends at or after offset, or
+// len(p.runs) if there is none.
 func (p *Partition) find(offset int64) int {
 	i, _ := slices.BinarySearchFunc(p.runs, offset, func(r run, offset int64) int { return cmp.Compare(r.last, offset) })
 	return i
 }
 
-// update calls change for the records from first to last whose run satisfies is. Runs that extend beyond the range are split first.
+// update calls change for each run (a range of records in the same state) that satisfies is and overlaps the offsets
+// from first to last. Runs that extend beyond these offsets are split first.
 func (p *Partition) update(first, last int64, is func(*run) bool, change func(*run)) {
 	for i := p.find(first); i < len(p.runs) && p.runs[i].first <= last; i++ {
 		if is(&p.runs[i]) {
@@ -112,7 +114,7 @@ func (p *Partition) update(first, last int64, is func(*run) bool, change func(*r
 	}
 }
 
-// cut splits run i so that its records from first to last form a separate run, and returns that run's index.
+// cut splits the offset range p.runs[i] so that its records from first to last form a separate run, and returns that run's index.
 func (p *Partition) cut(i int, first, last int64) int {
 	whole := p.runs[i]
 	if last < whole.last {
@@ -131,7 +133,8 @@ func (p *Partition) cut(i int, first, last int64) int {
 	return i
 }
 
-// tidy advances the start past complete records, merges adjacent equal runs, and drops a trailing run that was never delivered.
+// tidy advances the start offset past complete records, merges adjacent runs (offset ranges) in the same state, and
+// drops a trailing run that was never delivered.
 func (p *Partition) tidy() {
 	kept := p.runs[:0]
 	for i := range p.runs {

@@ -19,9 +19,10 @@ type judge struct {
 
 var members = []string{"anna", "bert", "carl"}
 
-// TestNoRecordIsLost runs random histories with failing stores and leader changes. No record is locked by two members,
-// none is delivered after it was completed, delivery counts only rise, and in the end all records are complete. With a
-// dead-letter topic, a record that is given up is archived only after that intention was stored.
+// TestNoRecordIsLost runs random histories of a share partition with failing stores and leader changes. It checks that
+// no record is locked by two members, none is delivered after it was completed, delivery counts only rise, and in the
+// end all records are complete. With a dead-letter topic, a record that is given up is archived only after that
+// intention was stored.
 func TestNoRecordIsLost(t *testing.T) {
 	for seed := range uint64(300) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -67,7 +68,8 @@ func (j *judge) step() {
 	}
 }
 
-// check verifies the batches that a member has acquired.
+// check fails the test if a record that member has acquired in got is already locked, complete or Archiving, or if its
+// delivery count did not rise by one. It records the new locks in the model.
 func (j *judge) check(member string, got []Batch) {
 	for _, b := range got {
 		for offset := b.First; offset <= b.Last; offset++ {
@@ -84,7 +86,8 @@ func (j *judge) check(member string, got []Batch) {
 	}
 }
 
-// acknowledge sends random acknowledgements for some of the records that a member holds.
+// acknowledge sends random acknowledgements for some of the records that a member holds. It fails the test if a
+// rejected request changes the state.
 func (j *judge) acknowledge(member string) {
 	var acks []Ack
 	for _, r := range j.p.Ranges() {
@@ -119,7 +122,8 @@ func (j *judge) settleOldest(ok bool) {
 	j.settle(changes, ok)
 }
 
-// note checks stored changes, and records them in the model.
+// note records stored changes in the model. It fails the test if a delivery count falls, a complete record changes, or
+// a record is archived without the dead letter that it needs.
 func (j *judge) note(changes []Change) {
 	for _, b := range changes {
 		for offset := b.First; offset <= b.Last; offset++ {
@@ -135,7 +139,7 @@ func (j *judge) note(changes []Change) {
 	}
 }
 
-// failover switches to a new leader. All locks are lost, and the oldest pending change may or may not be stored.
+// failover simulates a new leader of the partition. All locks are lost, and the oldest pending change may or may not be stored.
 func (j *judge) failover() {
 	if j.IntN(2) == 0 {
 		j.settleOldest(true)

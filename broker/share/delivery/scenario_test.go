@@ -15,8 +15,8 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// TestScenarios runs testdata/*.txt. Each command is followed by the response to the member, the stored changes, and
-// the state of all records that have been delivered.
+// TestScenarios runs the commands in testdata/*.txt against a Partition. After each, the response to the member, the
+// stored changes, and the state of all delivered records must match the file.
 //
 //	log 0-9 10-19!              adds batches; ! marks one of an aborted transaction
 //	limits deliveries=5 locks=2000   letters=on: the group has a dead-letter topic

@@ -46,7 +46,7 @@ func (w *world) lead() {
 	w.p, w.held = p, nil
 }
 
-// change stores changes, or queues them if holds is set.
+// change records changes for the scenario's output and stores them, or queues them as pending if w.holds is set.
 func (w *world) change(changes []Change) {
 	if len(changes) == 0 {
 		return
@@ -74,7 +74,8 @@ func (w *world) settle(changes []Change, ok bool) {
 	w.p.Settle(changes, ok)
 }
 
-// fetch repeatedly plans, reads and acquires batches, until the member's demand is met or nothing is left.
+// fetch repeatedly plans, reads and acquires batches, until the member's demand is met or nothing is left. It returns
+// the acquired ranges.
 func (w *world) fetch(member string, d Demand) (all []Batch) {
 	d.Limits, d.Below = w.limits, w.below
 	for d.Records > 0 {

@@ -20,7 +20,8 @@ const resumeInterval = 2 * time.Second
 
 func isArchiving(b delivery.Batch) bool { return b.State == delivery.Archiving }
 
-// noteArchiving updates v.archiving after a record was installed.
+// noteArchiving updates v.archiving, the set of keys with records that wait for dead letters, after s was applied to v.
+// If s.Key is in the set, it may call v.wake.
 func (v *view) noteArchiving(s *Stored) {
 	if s.Update != nil && !v.archiving[s.Key] && !slices.ContainsFunc(s.Update.Batches, isArchiving) {
 		return
@@ -35,14 +36,15 @@ func (v *view) noteArchiving(s *Stored) {
 	}
 }
 
-// newView returns an empty view that wakes resumeArchiving.
+// newView returns an empty in-memory state of a __share_group_state partition for the given leader epoch. It wakes
+// resumeArchiving when records wait for their dead letters.
 func (c *Coordinator) newView(epoch int32) *view {
 	v := newView(epoch)
 	v.wake = c.wakeResume
 	return v
 }
 
-// wakeResume signals resumeArchiving to check for waiting records. It does not block.
+// wakeResume signals resumeArchiving to check for records that wait for their dead letters. It does not block.
 func (c *Coordinator) wakeResume() {
 	select {
 	case c.resume <- struct{}{}:
@@ -85,7 +87,8 @@ func (c *Coordinator) archivingKeys() (keys []delivery.Key, complete bool) {
 	return keys, complete
 }
 
-// droppedBy returns the records that wait for their dead letters, if a change of this kind deletes or replaces the state.
+// droppedBy returns the records in e that wait for their dead letters, if a request of the given kind deletes or
+// replaces the state. Otherwise it returns nil.
 func (e *entry) droppedBy(kind Kind) []delivery.Batch {
 	if e == nil || kind != Initialize && kind != Reset && kind != Delete {
 		return nil

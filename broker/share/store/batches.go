@@ -66,7 +66,8 @@ func haveSameState(a, b delivery.Batch) bool {
 // parts is a sorted list of batches.
 type parts []delivery.Batch
 
-// add appends the offsets of b that lie from first to last, if there are any.
+// add appends the part of b from offset first to last, if there is any. It extends the last batch instead if that is
+// adjacent and has the same state.
 func (p *parts) add(b delivery.Batch, first, last int64) {
 	b.First, b.Last = max(b.First, first), min(b.Last, last)
 	n := len(*p)

@@ -8,7 +8,8 @@ import (
 	"github.com/oncelog/oncelog/broker/share/delivery"
 )
 
-// After any updates in any order, each offset has its latest state, and the list stays merged and sorted.
+// After apply has merged random updates into a share partition's snapshot, each offset has its latest state, and the
+// batches stay merged and sorted.
 func TestLatestFateCounts(t *testing.T) {
 	type fate struct {
 		state      delivery.RecordState

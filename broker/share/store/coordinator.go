@@ -102,7 +102,7 @@ type partition struct {
 // DeleteRecords advances the log start offset of a partition to before, and returns the new log start offset.
 type DeleteRecords func(ctx context.Context, before int64) (int64, error)
 
-// New returns a coordinator that leads no partitions. It starts no goroutines until Lead is called.
+// New returns a share coordinator that leads no partitions. It starts no goroutines until Lead is called.
 func New(cfg Config) *Coordinator {
 	c := &Coordinator{cfg: cfg.withDefaults(), resume: make(chan struct{}, 1), partitions: map[int32]*partition{}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -159,7 +159,7 @@ func (c *Coordinator) Partition(key delivery.Key) int32 {
 	return shard.PartitionFor(key.String(), c.cfg.Partitions())
 }
 
-// Do executes a request. Only Read and Summary return a state.
+// Do executes a request to read or change the stored state of a share partition. Only Read and Summary return a state.
 //
 // Errors: those of share.Store; NotCoordinator, CoordinatorLoadInProgress and other transient errors while a coordinator moves.
 func (c *Coordinator) Do(ctx context.Context, r Request) (delivery.Snapshot, error) {
@@ -184,7 +184,8 @@ func (c *Coordinator) Do(ctx context.Context, r Request) (delivery.Snapshot, err
 	return resp, err
 }
 
-// find returns the local partition that serves the key with the given name, or NotCoordinator if there is none.
+// find returns the local __share_group_state partition that serves the key whose string form is name. It returns
+// NotCoordinator if there is none, and InvalidRequest if name is too long.
 func (c *Coordinator) find(name string) (*partition, error) {
 	if len(name) > math.MaxInt16 { // a longer group id does not fit into a record's key
 		return nil, fmt.Errorf("the group id is too long for the state of a share group: %w", kerr.InvalidRequest)
@@ -198,7 +199,8 @@ func (c *Coordinator) find(name string) (*partition, error) {
 	return nil, fmt.Errorf("this broker does not lead partition %d of __share_group_state: %w", number, kerr.NotCoordinator)
 }
 
-// update decides a request and stores the resulting change. name is r.Key.String(). For a Read, it returns the state.
+// update validates r against the share partition's state and stores the resulting change, if any. name is
+// r.Key.String(). For a Read, it returns the state.
 func (p *partition) update(ctx context.Context, name string, r Request) (resp delivery.Snapshot, err error) {
 	var dropped []delivery.Batch
 	_, err = p.shard.Update(ctx, name, func(v *view, _ int32) (shard.Write, error) {

@@ -72,8 +72,8 @@ func decideInitialize(e *entry, r Request, now int64) (*Stored, error) {
 	return e.nextSnapshot(r.Key, s), nil
 }
 
-// decideForget returns a snapshot without the start offset that a leader has chosen. It returns nil if the group has
-// used the start, the state was replaced, or another leader has read it.
+// decideForget returns the snapshot to store for a Forget request, which discards the start offset that a leader has
+// chosen. It returns nil if the group has used the start, the state was replaced, or another leader has read it.
 func decideForget(e *entry, r Request, now int64) *Stored {
 	if e == nil || r.Created != e.Created || r.LeaderEpoch != e.LeaderEpoch || !e.IsUnused() {
 		return nil

@@ -12,8 +12,8 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-// An acknowledged change is in every later response, whatever happens to the coordinator. A change that failed is
-// applied completely or not at all.
+// A successful Write to the share coordinator is visible to every later Read, despite restarts, pruning and log faults.
+// A Write that failed is applied completely or not at all.
 func TestAnsweredChangesStay(t *testing.T) {
 	key := delivery.Key{Group: "workers"}
 	rapid.Check(t, func(r *rapid.T) {

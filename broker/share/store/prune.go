@@ -19,7 +19,7 @@ import (
 // spareRecords is the number of obsolete records that may stay in a partition, however few records are live.
 const spareRecords = 1000
 
-// pruneRegularly prunes all partitions every PruneInterval, until Close.
+// pruneRegularly deletes the obsolete records of all local __share_group_state partitions every PruneInterval, until Close.
 func (c *Coordinator) pruneRegularly() {
 	ticker := time.NewTicker(c.cfg.PruneInterval)
 	defer ticker.Stop()
@@ -79,7 +79,8 @@ func (v *view) outdated(deleted func(topicID [16]byte) bool) (changes []Request)
 	return changes
 }
 
-// firstNeeded returns the offset of the first record that a new coordinator must read.
+// firstNeeded returns the offset of the first record of __share_group_state that a new coordinator must read: the
+// oldest current snapshot, or the end of the log if there is none.
 func (v *view) firstNeeded() int64 {
 	first := v.next
 	for _, e := range v.entries {

@@ -19,7 +19,8 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// TestScenarios runs testdata/*.txt in virtual time. Each command is followed by the response and the stored records.
+// TestScenarios runs the commands in testdata/*.txt against a share coordinator in virtual time. The response and the
+// stored records of each must match the file.
 func TestScenarios(t *testing.T) {
 	scenario.Run(t, "testdata/*.txt", *golden, func(t *testing.T, steps []*scenario.Step) {
 		synctest.Test(t, func(t *testing.T) {
@@ -72,8 +73,8 @@ var kinds = map[string]Kind{
 	"initialize": Initialize, "reset": Reset, "forget": Forget, "read": Read, "write": Write, "delete": Delete, "summary": Summary,
 }
 
-// run executes one command, and returns the response. Its first arguments are the group and the topic, whose first
-// letter is its id.
+// run executes one scenario command, and returns the response as text. The first arguments of a request are the group
+// and the topic, whose first letter is its id.
 func (w *world) run(command string) string {
 	name, args := scenario.Args(command)
 	if kind, ok := kinds[name]; ok {
@@ -115,8 +116,8 @@ func (w *world) run(command string) string {
 	return "done"
 }
 
-// request builds a request. A leader's request refers to the state that the leader last read, and an administrative one
-// to the current state.
+// request builds a coordinator request from the arguments of a scenario command. A leader's request refers to the state
+// that the leader last read, and an administrative one to the current state.
 func (w *world) request(kind Kind, args map[string]string) Request {
 	r := Request{Kind: kind, Key: delivery.Key{Group: args["0"], Topic: topicID(args["1"])}}
 	r.StateEpoch = int32(w.number(args, "state", 0))
@@ -184,7 +185,7 @@ func (w *world) batches(text string) (all []delivery.Batch) {
 	return all
 }
 
-// news returns the records stored and the calls of Resume and Dropped since the last call.
+// news returns a line of text for each record stored, and each call of Config.Resume or Config.Dropped, since news was last called.
 func (w *world) news() (lines []string) {
 	for _, b := range w.p.Batches() {
 		for r, err := range b.Records(new(record.Buffers)) {

@@ -169,7 +169,7 @@ func readBatches(r *kbin.Reader) (batches []delivery.Batch, complete int32) {
 	return batches, complete
 }
 
-// readTags calls read for each tagged field.
+// readTags reads a tagged-field section of Kafka's flexible encoding from r, and calls read with the tag and value of each field.
 func readTags(r *kbin.Reader, read func(tag uint32, value kbin.Reader)) {
 	for range r.Uvarint() {
 		tag := r.Uvarint()

@@ -58,7 +58,8 @@ func TestStoredFormIsKafkas(t *testing.T) {
 	}
 }
 
-// A key maps to the same one of 50 partitions as in Kafka 4.3.1 (ShareCoordinatorService.partitionFor).
+// The key of a share partition maps to the same one of the 50 __share_group_state partitions as in Kafka 4.3.1
+// (ShareCoordinatorService.partitionFor).
 func TestPartitionIsKafkas(t *testing.T) {
 	other := delivery.Key{Group: "g", Topic: someKey.Topic}
 	c := New(Config{})
@@ -68,7 +69,8 @@ func TestPartitionIsKafkas(t *testing.T) {
 	}
 }
 
-// Decoding arbitrary bytes returns either an error or a record that can be encoded again.
+// Decoding arbitrary bytes as a record of __share_group_state returns either an error or a value that survives another
+// encode and Decode unchanged.
 func FuzzDecode(f *testing.F) {
 	for _, value := range []string{kafkaSnapshot, kafkaUpdate, ""} {
 		for _, kind := range []string{"0000", "0001", "0002"} {
@@ -95,7 +97,9 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// Release 4ee7413 rejects state 3 and skips tagged fields, so it reads a record that waits for its dead letter as available.
+// A share batch in the state Archiving is encoded as Available with a tagged field, and decodes as Archiving again.
+// Release 4ee7413 rejects state 3 and skips tagged fields, so it reads a record that waits for its dead letter as
+// available.
 func TestArchivingIsStoredAsAvailableWithATag(t *testing.T) {
 	waiting := delivery.Batch{First: 1, Last: 2, State: delivery.Archiving, Deliveries: 5}
 	s := Stored{Update: &delivery.Update{Complete: -1, Batches: []delivery.Batch{waiting}}}

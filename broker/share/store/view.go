@@ -34,7 +34,8 @@ func newView(int32) *view {
 	return &view{entries: map[delivery.Key]*entry{}, archiving: map[delivery.Key]bool{}}
 }
 
-// Apply applies a committed batch to the view.
+// Apply applies a committed batch of __share_group_state to the in-memory states of the share partitions. It fails on a
+// record that cannot be decoded.
 func (v *view) Apply(b shard.Batch) error {
 	for _, r := range b.Records {
 		s, err := Decode(r)
@@ -69,8 +70,8 @@ func (e *entry) copied() delivery.Snapshot {
 	return s
 }
 
-// summary returns the state of a partition without its batches. As in Kafka, the start offset is reported only after
-// the group has used it.
+// summary returns the state of a share partition without its batches, or Uninitialized if there is none. As in Kafka,
+// the start offset is reported only after the group has used it.
 func (v *view) summary(key delivery.Key) delivery.Snapshot {
 	e := v.entries[key]
 	if e == nil {
