@@ -40,7 +40,7 @@ const busyTopics, busyGroups = 100, 20
 
 func busyTopic(i int) string { return fmt.Sprintf("%s-%d", topicKinds[i%len(topicKinds)].name, i) }
 
-// write writes one record to each topic, always with the same key.
+// write produces one record with value to each of the cluster's 100 test topics, always with the same key.
 func (b *busyCluster) write(value string) {
 	b.Helper()
 	var all []*kgo.Record
@@ -128,8 +128,9 @@ func (b *busyCluster) addGroup(name string) {
 	b.members[name] = member
 }
 
-// check verifies the cluster's groups, transactional ids, committed offsets and record counts. staying is the expected
-// count for a topic whose records are kept, and expiring for a topic whose records expire.
+// check fails the test unless the cluster lists exactly groups and txids (transactional ids), the live groups still
+// have their committed offsets, and each topic has the expected number of records: staying if its configuration keeps
+// records, expiring if they expire. when labels the failures.
 func (b *busyCluster) check(when string, groups, txids []string, staying, expiring int64) {
 	b.Helper()
 	starts, err := b.admin.ListStartOffsets(b.Context())
@@ -167,7 +168,8 @@ func (b *busyCluster) check(when string, groups, txids []string, staying, expiri
 	}
 }
 
-// openTransaction starts a transaction after the clock was advanced, and checks the start time that clients see.
+// openTransaction starts a transaction after the cluster's clock was advanced, and asserts that DescribeTransactions
+// reports a start time within the last second of the client's clock.
 func (b *busyCluster) openTransaction() {
 	b.Helper()
 	producer := clusterClient(b.T, b.c, kgo.TransactionalID("pay-late"))
@@ -184,7 +186,8 @@ func (b *busyCluster) openTransaction() {
 	}
 }
 
-// After the clock advances by 8 days, everything that Kafka would have deleted is gone, and nothing else.
+// After the cluster's clock advances by 8 days, the records, groups and transactional ids that Kafka would have expired
+// are gone. The others remain, and live groups do not rebalance.
 func TestAWeekGoesByAtOnce(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		client := clusterClient(t, c)

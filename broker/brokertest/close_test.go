@@ -9,7 +9,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A controller whose followers respond but cannot write neither commits a change nor steps down. It must still close.
+// A killed controller closes within a second even while a metadata change is pending that cannot commit, because its
+// followers respond but cannot write.
 func TestBrokerClosesWhileAChangeOfTheMetadataWaits(t *testing.T) {
 	t.Parallel()
 	for node := int32(1); node <= 3; node++ { // one of them is the controller

@@ -10,8 +10,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// A coordinator has lost its majority, so its pending write can neither commit nor fail. A broker that is killed waits
-// neither for that write nor for the client.
+// A killed transaction coordinator closes within 2 s even if it has lost its majority and has a pending write that can
+// neither commit nor fail. It waits neither for that write nor for the client.
 func TestAKilledCoordinatorWaitsForNoMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})

@@ -86,8 +86,8 @@ func TestProduceWaitsForTheNextTransactionCoordinator(t *testing.T) {
 	})
 }
 
-// The transaction coordinator is created on first use. A Produce request also creates it, so that a producer from an
-// earlier run of the broker gets the correct error.
+// A Produce request creates the transaction coordinator if nothing has used it yet, so that a transactional producer
+// from an earlier run of the broker gets INVALID_PRODUCER_ID_MAPPING.
 func TestProduceIsTheFirstToNeedATransactionCoordinator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{})

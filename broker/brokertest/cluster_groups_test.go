@@ -42,7 +42,9 @@ func (o *owners) change(member string, has []int32) error {
 	return nil
 }
 
-// takePart runs a member of the consumer group protocol until ctx is done, and then leaves the group.
+// takePart runs a member called name with the consumer group protocol until ctx is done, and then leaves the group. It
+// records its assignments in o, and fails the test if the member is fenced, its epoch decreases, or it gets a partition
+// that another member owns.
 func takePart(ctx context.Context, t *testing.T, c *kgo.Client, name string, o *owners) {
 	r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	r.Group, r.MemberID, r.RebalanceTimeoutMillis, r.SubscribedTopicNames = "g", name, 60_000, []string{"orders"}
@@ -85,8 +87,8 @@ func takePart(ctx context.Context, t *testing.T, c *kgo.Client, name string, o *
 	}
 }
 
-// The brokers are killed in rotation, one every 10 s, while members join and leave. No member is fenced, and no
-// partition has two owners.
+// While the brokers are killed in rotation, one every 10 s, and members join and leave a consumer group, no member is
+// fenced and no partition has two owners.
 func TestGroupWhileBrokersDie(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})

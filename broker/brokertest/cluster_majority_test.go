@@ -81,7 +81,7 @@ func TestTheLastBrokerServesWhatIsCommitted(t *testing.T) {
 	})
 }
 
-// fetchAt fetches partition 0 of orders from the seed broker, starting at offset.
+// fetchAt fetches partition 0 of the topic "orders", whose id is id, from the client's seed broker, starting at offset.
 func fetchAt(t *testing.T, client *kgo.Client, id kadm.TopicID, offset int64) kmsg.FetchResponseTopicPartition {
 	t.Helper()
 	fetch := kmsg.NewPtrFetchRequest()

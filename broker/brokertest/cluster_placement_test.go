@@ -11,7 +11,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// New topics are placed on responsive brokers, and on unresponsive ones only if there are too few others. They serve immediately.
+// New topics are placed on responsive brokers, and on unresponsive ones only if there are too few others. The topics
+// accept records immediately.
 func TestNewTopicsAvoidSilentBrokers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 4, brokertest.Options{})

@@ -18,7 +18,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// reassign moves partitions to the target replicas, and waits until no reassignment is in progress.
+// reassign moves each partition in targets to the replicas listed for it, and waits until no reassignment is in progress.
 func reassign(t *testing.T, client *kgo.Client, topic string, targets map[int32][]int32) {
 	t.Helper()
 	var req kadm.AlterPartitionAssignmentsReq
@@ -78,8 +78,8 @@ func countPartitionDirs(t *testing.T, c *brokertest.Cluster, node int32, id kadm
 	return n
 }
 
-// A partition that was never used has no files. A reassignment bootstraps it, so that it survives a restart of the
-// brokers at any time.
+// A partition that was never used has no files. After a reassignment it has a directory on each new replica, and
+// accepts records even if all brokers are killed and restarted.
 func TestReassignUnusedPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -117,7 +117,7 @@ func TestReassignUnusedPartitions(t *testing.T) {
 	})
 }
 
-// Partitions move to other brokers with all their records, and the former replicas keep no files.
+// Reassigned partitions move to their new brokers with all their records, and the former replicas keep no files.
 func TestReassignPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 5, brokertest.Options{})
@@ -168,8 +168,9 @@ func TestReassignPartitions(t *testing.T) {
 	})
 }
 
-// A replica is removed by one reassignment and added again by the next. It ends up as a voter, even if its vote was
-// already removed and the controller, which waits for another partition's leader, has not recorded that yet.
+// A replica that one reassignment removes and the next adds again ends up as an in-sync Raft voter. That holds even if
+// its vote was already removed and the controller, which waits for another partition's leader, has not recorded that
+// yet.
 func TestReplicasThatAreWantedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 4, brokertest.Options{})

@@ -37,8 +37,8 @@ func newConfirming(t *testing.T, cluster *brokertest.Cluster) *confirming {
 	return m
 }
 
-// work accepts records until ctx is done. It adds a record to confirmed when a broker confirms its acceptance, and
-// fails the test if such a record is delivered again.
+// work polls and accepts records as a share group member until ctx is done. It adds a record's value to confirmed when
+// a broker confirms its acceptance, and fails the test if such a record is delivered again.
 func (m *confirming) work(ctx context.Context, t *testing.T, confirmed *sync.Map) {
 	for ctx.Err() == nil {
 		records := m.client.PollRecords(ctx, 20).Records()
@@ -116,8 +116,8 @@ func TestShareGroupOutlivesBrokers(t *testing.T) {
 	})
 }
 
-// An acknowledgement can wait indefinitely for a replica that min.insync.replicas requires. It must not keep the broker
-// from closing.
+// A killed broker closes even while a share group's acknowledgement waits for an unreachable replica that
+// min.insync.replicas requires.
 func TestBrokerClosesWhileShareStateWaitsForAReplica(t *testing.T) {
 	t.Parallel()
 	settings := map[string]string{"share.coordinator.state.topic.min.isr": "3"}

@@ -25,20 +25,21 @@ func clusterClient(t *testing.T, c *brokertest.Cluster, options ...kgo.Opt) *kgo
 	return client
 }
 
-// A transaction across partitions with different leaders is atomic, whichever of the three brokers coordinates it, even
-// while the brokers are killed one after the other.
+// Transactions across partitions with different leaders stay atomic while the three brokers are killed and restarted
+// one after the other, whichever of them is the coordinator.
 func TestTransactionsOnThreeBrokers(t *testing.T) {
 	transactWhile(t, func(*brokertest.Cluster, int32) {})
 }
 
-// The disks of three brokers are wiped one after the other. Each broker recovers everything from the others, including
-// the metadata and the coordinators' logs.
+// When the disks of three brokers are wiped one after the other, each broker recovers from the others, including the
+// metadata and the coordinators' logs: transactions continue, and no committed record is lost.
 func TestEveryDiskEmptiedInTurn(t *testing.T) {
 	transactWhile(t, func(c *brokertest.Cluster, node int32) { c.Wipe(node) })
 }
 
-// transactWhile kills and restarts each of three brokers between transactions, and checks that all transactions are
-// atomic. It calls meanwhile while the broker is down.
+// transactWhile kills and restarts each of three brokers between transactions, and asserts that a read_committed
+// consumer then gets exactly the committed records, in order. It calls meanwhile with the node id of each broker while
+// that broker is down.
 func transactWhile(t *testing.T, meanwhile func(*brokertest.Cluster, int32)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

@@ -75,9 +75,9 @@ func ending(t *testing.T, admin *kadm.Client) (end kadm.ListedOffset, detail kad
 	return end, meta.Topics["orders"].Partitions[0]
 }
 
-// If the topic allows it, a partition that lost two of its three replicas continues from the third one's log, in a much
-// higher leader epoch, and loses the records that this log lacks. The other two return, copy that log, and all accept
-// appends.
+// With unclean.leader.election.enable, a partition that lost two of its three replicas continues from the third one's
+// log, in a much higher leader epoch, and loses the records that this log lacks. When the other two return, they copy
+// that log and rejoin the ISR.
 func TestUncleanRecovery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, client, admin := uncleanCluster(t, "true")
@@ -109,7 +109,8 @@ func TestUncleanRecovery(t *testing.T) {
 	})
 }
 
-// If the topic does not allow unclean recovery, no record is discarded until a client requests an unclean election.
+// Without unclean.leader.election.enable, a partition that lost its majority rejects writes and discards no record. It
+// accepts writes again once a client requests an unclean election.
 func TestUncleanElectionIsAskedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, client, admin := uncleanCluster(t, "false")

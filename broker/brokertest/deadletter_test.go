@@ -28,8 +28,8 @@ type deadLetterScene struct {
 	admin *kadm.Client
 }
 
-// withLetters runs story on five brokers. Broker 1 leads t, which has the records a, b and c, and broker 2 is the share
-// coordinator. The dead-letter topic is on the given replicas.
+// withLetters runs the test function story on five brokers. Broker 1 leads topic t, which has the records a, b and c,
+// and broker 2 is the share coordinator. The dead-letter topic of share group g is on the given replicas.
 func withLetters(t *testing.T, replicas []int32, story func(l *deadLetterScene)) {
 	t.Parallel()
 	settings := map[string]string{"oncelog.fsync": "always", "oncelog.events": "1000"}
@@ -52,8 +52,8 @@ func withLetters(t *testing.T, replicas []int32, story func(l *deadLetterScene))
 	})
 }
 
-// rejectB fetches the three records from broker 1 as a member. It then calls before, rejects b, accepts the others, and
-// closes the session.
+// rejectB joins the share group and fetches the records a, b and c from broker 1. It then calls before, rejects b,
+// accepts the others, and closes the share session.
 func (l *deadLetterScene) rejectB(before func()) {
 	l.Helper()
 	join := kmsg.NewPtrShareGroupHeartbeatRequest()
@@ -86,7 +86,7 @@ func (l *deadLetterScene) rejectB(before func()) {
 	l.must(kerr.ErrorForCode(acked.Topics[0].Partitions[0].ErrorCode))
 }
 
-// wantLag checks the number of records that the group has not finished.
+// wantLag asserts that the share group's lag, the number of records that it has not finished, is want.
 func (l *deadLetterScene) wantLag(want int64) {
 	l.Helper()
 	groups, err := l.admin.DescribeShareGroupOffsets(l.Context(), "g")
@@ -102,7 +102,8 @@ func (l *deadLetterScene) wantLag(want int64) {
 	}
 }
 
-// wantLetterOfB waits without any member, and checks that the topic has dead letters for b and for nothing else.
+// wantLetterOfB waits a minute without any share group member, and asserts that the group's lag is 0 and that the
+// dead-letter topic has copies of the rejected record b and of no other.
 func (l *deadLetterScene) wantLetterOfB() {
 	l.Helper()
 	time.Sleep(time.Minute)
@@ -122,7 +123,9 @@ func (l *deadLetterScene) wantLetterOfB() {
 	}
 }
 
-// The dead-letter topic is down while b is rejected, and for two minutes. Meanwhile other brokers fail, and no member comes back.
+// A record that a share group rejects while the dead-letter topic is down reaches that topic when it returns two
+// minutes later, even if the partition's leader, the share coordinator or all brokers fail meanwhile and no member
+// comes back.
 func TestDeadLetterOutlivesAFailover(t *testing.T) {
 	for name, fail := range map[string]func(l *deadLetterScene){
 		"of nothing else":    func(*deadLetterScene) {},
@@ -153,7 +156,8 @@ func TestDeadLetterOutlivesAFailover(t *testing.T) {
 	}
 }
 
-// The leader of the dead-letter topic stores the dead letter, but cannot replicate it, and never comes back.
+// A record that a share group rejects still reaches the dead-letter topic if that topic's leader stores it, cannot
+// replicate it, and never comes back.
 func TestDeadLetterOutlivesTheLeaderOfItsTopic(t *testing.T) {
 	withLetters(t, []int32{4, 5, 3}, func(l *deadLetterScene) {
 		l.rejectB(func() {
@@ -189,7 +193,8 @@ func TestShareVersionIsRaisedOnlyWithAllBrokers(t *testing.T) {
 	})
 }
 
-// The brokers write dead letters over their own connections, so the member needs no permission on the topic.
+// On a cluster with SASL and ACLs, records that a share group member rejects reach the dead-letter topic although the
+// member has no permission on it, because the brokers write them over their own connections.
 func TestDeadLettersWithLoginsAndACLs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -233,7 +238,8 @@ func TestDeadLettersWithLoginsAndACLs(t *testing.T) {
 	})
 }
 
-// A delay is reported, and so are the pending dead letters of a topic that is deleted.
+// The brokers emit an event when a write to a share group's dead-letter topic is delayed, and another when they drop
+// the pending dead letters because the source topic is deleted.
 func TestDroppedDeadLettersAreReported(t *testing.T) {
 	withLetters(t, []int32{4}, func(l *deadLetterScene) {
 		l.rejectB(func() { l.must(l.Kill(4)) })

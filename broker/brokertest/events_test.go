@@ -23,7 +23,8 @@ func eventsOf(ring *event.Ring, topic string, kinds ...event.Kind) []event.Event
 	return slices.DeleteFunc(all[:n], func(e event.Event) bool { return e.Topic != topic || !slices.Contains(kinds, e.Kind) })
 }
 
-// The event of a batch names its sender, and precedes the event that advances the log's offsets. The same order holds for a marker.
+// A committed transaction emits the expected events in order. The event of its batch names the sender. The events of
+// the batch and of the commit marker each precede the event that advances the log's offsets.
 func TestATransactionIsToldFromItsBatchToItsMarker(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -51,7 +52,7 @@ func TestATransactionIsToldFromItsBatchToItsMarker(t *testing.T) {
 	})
 }
 
-// The event of a rejected batch names the batch, its sender and the reason.
+// When a broker rejects an oversized batch, it emits one Refused event that names the batch, its sender and the reason.
 func TestARefusedBatchIsToldWithItsReason(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

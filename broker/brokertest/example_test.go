@@ -12,7 +12,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// The broker uses no ports or files. The client connects through the broker's in-memory network.
+// This example produces and consumes a record on a broker that uses no ports or files. The client connects through the
+// broker's in-memory network.
 func Example() {
 	ctx := context.Background()
 	s, err := brokertest.Open(ctx, brokertest.Options{})
@@ -39,8 +40,8 @@ func Example() {
 	// Output: orders-0@0: one order
 }
 
-// In a synctest bubble, time is virtual, so a transaction's timeout passes instantly. The broker and the client must be
-// started inside the bubble.
+// This example lets a transaction time out in a synctest bubble, where time is virtual and the timeout passes
+// instantly. The broker and the client must be started inside the bubble.
 func ExampleStart() {
 	_ = func(t *testing.T) { // in a test file: func TestTimeout(t *testing.T)
 		synctest.Test(t, func(t *testing.T) {

@@ -15,7 +15,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// The readers that wait, why and save use treat the end of a response as the end of the log, so a follower must not serve them.
+// logread.Records and logread.Batches fail with NOT_LEADER_OR_FOLLOWER at a former leader, and succeed once it leads
+// again. The commands wait, why and save treat the end of a response as the end of the log, so a follower must not
+// serve them.
 func TestLogreadDoesNotReadFromAFormerLeader(t *testing.T) {
 	inRacks(t, threeReplicas, func(s rackScene) {
 		client := clusterClient(s.T, s.Cluster)
@@ -41,14 +43,15 @@ func TestLogreadDoesNotReadFromAFormerLeader(t *testing.T) {
 	})
 }
 
-// isFetching reports whether the broker sees the only member of a group fetch. If it does not, the call takes 5 s.
+// isFetching reports whether broker 1 sees that the only member of group is fetching. If it does not, the call takes 5 s.
 func (s *scene) isFetching(group string) bool {
 	began := time.Now()
 	s.must(s.Servers[0].WaitForMembers(s.Context(), group, 1))
 	return time.Since(began) < 5*time.Second
 }
 
-// Two groups each have one member, with the same client id. One member fetches from a follower, and the other does not fetch.
+// WaitForMembers counts a consumer that fetches from a follower as one fetching member: its group is ready, but another
+// group, whose member has the same client id and does not fetch, is not.
 func TestMemberAtAFollowerCountsOnce(t *testing.T) {
 	inRacks(t, threeReplicas, func(s rackScene) {
 		idle := clusterClient(s.T, s.Cluster, kgo.ConsumerGroup("idle"), kgo.ConsumeTopics("t"))

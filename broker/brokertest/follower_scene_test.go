@@ -24,7 +24,8 @@ type rackScene struct {
 	events *event.Ring
 }
 
-// inRacks runs test with the partition on the given replicas. The cluster has one broker beyond the highest replica.
+// inRacks runs test on a cluster whose brokers 1, 2, 3... are in the racks a, b, c..., with a partition on the given
+// replicas that holds the record "first". The cluster has one broker beyond the highest replica.
 func inRacks(t *testing.T, replicas []int32, test func(s rackScene)) {
 	t.Parallel()
 	brokers, ring := int(slices.Max(replicas))+1, event.NewRing(0)
@@ -80,7 +81,7 @@ func (s *scene) connect(node int32, version int16) *kgo.Broker {
 	return clusterClient(s.T, s.Cluster, options...).SeedBrokers()[0]
 }
 
-// fetch sends one Fetch to a broker, and describes the response.
+// fetch sends the Fetch request c to broker node, and returns the response's records or error as text, such as "[0=first]".
 func (s *scene) fetch(node int32, c fetchCall) string {
 	resp, err := s.fetchRequest(c).RequestWith(s.Context(), s.connect(node, c.version))
 	if err != nil {
@@ -89,7 +90,9 @@ func (s *scene) fetch(node int32, c fetchCall) string {
 	return describeFetch(resp, c)
 }
 
-// describeFetch returns the error or the records of a response, followed by the preferred replica if there is one.
+// describeFetch formats the response to the request c as text: its error name, "diverging", or its records as
+// "[offset=value ...]", followed by ", go to N" if it names a preferred read replica. It returns "left out" if the
+// response has no topic.
 func describeFetch(resp *kmsg.FetchResponse, c fetchCall) string {
 	if len(resp.Topics) == 0 {
 		return "left out"
@@ -125,7 +128,8 @@ func (s *scene) wantFetch(node int32, c fetchCall, want string) {
 	}
 }
 
-// startFetch starts a long poll, and returns a function that waits for its response.
+// startFetch sends the Fetch request c to broker node in the background and sleeps 2 s. The returned function waits for
+// the response, and returns its records or error as text.
 func (s *scene) startFetch(node int32, c fetchCall) (result func() string) {
 	done := make(chan string, 1)
 	go func() { done <- s.fetch(node, c) }()
@@ -133,7 +137,8 @@ func (s *scene) startFetch(node int32, c fetchCall) (result func() string) {
 	return func() string { return <-done }
 }
 
-// readerEvents lists the Reader events as "node state replica".
+// readerEvents lists the brokers' Reader events, which tell where consumers read or are redirected to, each as "node
+// state replica".
 func (s rackScene) readerEvents() (all []string) {
 	for _, e := range s.events.Kept() {
 		if e.Kind == event.Reader {
@@ -143,7 +148,8 @@ func (s rackScene) readerEvents() (all []string) {
 	return all
 }
 
-// lastReading returns the newest event that shows a consumer reading.
+// lastReading returns the newest event that shows a consumer reading from a leader or follower, as "node state
+// replica", or "" if there is none.
 func (s rackScene) lastReading() (last string) {
 	for _, e := range s.readerEvents() {
 		if strings.Contains(e, "follower") || strings.Contains(e, "leader") {
@@ -190,7 +196,7 @@ func (c *rackConsumer) read() []string {
 	return slices.Clone(c.values)
 }
 
-// wantRead sleeps for within in virtual time, and checks the values that the consumer has read by then.
+// wantRead sleeps for within in virtual time, and asserts that c has read exactly the values want by then.
 func (s *scene) wantRead(c *rackConsumer, within time.Duration, want ...string) {
 	s.Helper()
 	time.Sleep(within)

@@ -95,7 +95,7 @@ func TestUnknownSelectorIsLoggedAndIgnored(t *testing.T) {
 	})
 }
 
-// Only two of five replicas have a record, so it is not committed. The follower serves it only after the commit.
+// A follower does not serve consumers a record that only two of five replicas have. It serves the record once it is committed.
 func TestFollowerServesNothingAboveItsHighWatermark(t *testing.T) {
 	inRacks(t, []int32{1, 2, 3, 4, 5}, func(s rackScene) {
 		for _, node := range []int32{3, 4, 5} {
@@ -148,7 +148,8 @@ func TestFollowerNeverJudgesAnOffset(t *testing.T) {
 	})
 }
 
-// Without a request from the leader, an idle follower would learn of a commit after one or two seconds.
+// Consumers that read from followers get new records and committed transactions within 100 ms. Without a request from
+// the leader, an idle follower would learn of a commit only after one or two seconds.
 func TestCommitsAndMarkersReachAFollowerWithReadersAtOnce(t *testing.T) {
 	inRacks(t, threeReplicas, func(s rackScene) {
 		producer := clusterClient(s.T, s.Cluster, kgo.TransactionalID("x"))
@@ -241,7 +242,8 @@ func TestUselessFollowerSendsItsConsumersToTheLeader(t *testing.T) {
 	}
 }
 
-// The follower still hears its leader, but the other three replicas have elected another one.
+// A follower that still hears its old leader, after the other three replicas have elected a new one, ends a consumer's
+// long poll with NOT_LEADER_OR_FOLLOWER within 5 s.
 func TestFollowerOfADeposedLeaderStopsServing(t *testing.T) {
 	inRacks(t, []int32{1, 2, 3, 4, 5}, func(s rackScene) {
 		consumer := s.startConsumer("b")
@@ -263,7 +265,8 @@ func TestFollowerOfADeposedLeaderStopsServing(t *testing.T) {
 	})
 }
 
-// After a power failure, the follower accepts no records until both other replicas have reported their terms.
+// After a power failure, a follower sends consumers back to the leader, and serves them only once it has caught up. It
+// accepts no records until both other replicas have reported their terms.
 func TestForgetfulFollowerServesOnlyOnceItHasCaughtUp(t *testing.T) {
 	inRacks(t, threeReplicas, func(s rackScene) {
 		s.Crash(2, vfs.Lost, 1)
@@ -297,7 +300,9 @@ func TestConsumerInARackOutlivesEachBroker(t *testing.T) {
 	})
 }
 
-// An idle follower learns of a commit late, and a new log start does not move the high watermark.
+// Right after DeleteRecords, an idle follower sends a consumer that asks for a deleted offset back to the leader, and
+// serves the remaining record. That is not trivial: an idle follower learns of a commit late, and a new log start does
+// not move the high watermark.
 func TestFollowerServesNoDeletedRecordUnderANewLease(t *testing.T) {
 	inRacks(t, threeReplicas, func(s rackScene) {
 		s.write("second", 1)

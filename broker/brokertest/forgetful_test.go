@@ -14,8 +14,9 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// One of three replicas loses power soon after the partition grew from one replica while a producer wrote. It must not
-// revert to the configuration in which it was the only voter.
+// No acknowledged record is lost if a partition grows from one replica to three while a producer writes, and the
+// original replica then loses power. That replica must not revert to the Raft configuration in which it was the only
+// voter.
 func TestGrownPartitionSurvivesAPowerFailure(t *testing.T) {
 	inScene(t, 3, []int32{1}, func(s *scene) {
 		s.write("old", 1)
@@ -37,8 +38,8 @@ func TestGrownPartitionSurvivesAPowerFailure(t *testing.T) {
 	})
 }
 
-// lagging writes a record to brokers 1 and 2 while 3 is down, then stops 2, kills 1 and starts 3. Brokers 4 and 5 keep
-// the metadata available.
+// lagging leaves broker 3 as the only running replica, and without an acknowledged record: it writes the record to
+// brokers 1 and 2 while 3 is down, then stops 2, kills 1 and starts 3. Brokers 4 and 5 keep the metadata available.
 func lagging(s *scene) {
 	s.write("on all", 1)
 	time.Sleep(3 * time.Second)
@@ -49,7 +50,8 @@ func lagging(s *scene) {
 	s.must(s.Start(s.Context(), 3))
 }
 
-// An operator removes the directory of one damaged partition, as is common with Kafka. The replica's term and vote remain.
+// A replica whose partition directory an operator has removed, as is common with Kafka, does not help to elect a
+// lagging replica, so no acknowledged record is lost. Its Raft term and vote survive the removal.
 func TestReplicaWithoutItsDirectoryDoesNotVote(t *testing.T) {
 	inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
 		lagging(s)
@@ -60,7 +62,8 @@ func TestReplicaWithoutItsDirectoryDoesNotVote(t *testing.T) {
 	})
 }
 
-// On a new disk, the first attempt to create the directory fails. The second must not treat the partition as new.
+// A replica on a new disk does not help to elect a lagging replica, so no acknowledged record is lost. That holds even
+// if the first attempt to create its directory fails: the second must not treat the partition as new.
 func TestReplicaOnANewDiskDoesNotVoteAfterAFailedOpen(t *testing.T) {
 	for _, fails := range []bool{false, true} {
 		t.Run(fmt.Sprint(fails), func(t *testing.T) {
@@ -79,7 +82,8 @@ func TestReplicaOnANewDiskDoesNotVoteAfterAFailedOpen(t *testing.T) {
 	}
 }
 
-// A broker with a new disk reaches only a leader that the others have replaced.
+// A replica on a new disk that reaches only a leader that the others have replaced does not give it a majority, so no
+// acknowledged record is lost.
 func TestReplicaOnANewDiskRefusesADeposedLeader(t *testing.T) {
 	inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
 		s.write("on all", 1)
@@ -100,7 +104,8 @@ func TestReplicaOnANewDiskRefusesADeposedLeader(t *testing.T) {
 	})
 }
 
-// Two brokers lose power. The third has every record, and starts ten seconds after them.
+// No acknowledged record is lost if two of three brokers lose power and restart ten seconds before the third, which has
+// every record.
 func TestPowerFailureWaitsForTheCompleteLog(t *testing.T) {
 	inScene(t, 3, []int32{1, 2, 3}, func(s *scene) {
 		s.write("on all", 1)
@@ -117,7 +122,8 @@ func TestPowerFailureWaitsForTheCompleteLog(t *testing.T) {
 	})
 }
 
-// Broker 2 runs but cannot write its replica. kafka-topics --describe must show that, whichever broker it queries.
+// If a follower runs but cannot write its replica, DescribeTopicPartitions (kafka-topics --describe) leaves it out of
+// the ISR, even at a broker that is not the leader.
 func TestEveryBrokerDescribesTheLeadersInSyncReplicas(t *testing.T) {
 	inScene(t, 3, []int32{1, 2, 3}, func(s *scene) {
 		s.Faults(2).SetRules(vfs.Rule{Op: vfs.OpWrite, Pattern: "*.log", Error: vfs.ENOSPC})

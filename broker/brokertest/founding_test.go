@@ -31,7 +31,7 @@ func (s *scene) grow() {
 	s.write("of the first producer", 1, 2, 3)
 }
 
-// startProducer gets a producer id from a broker, for the next record.
+// startProducer gets a new producer id from broker node, with which the test's next record is written.
 func (s *scene) startProducer(node int32) {
 	s.Helper()
 	resp, err := s.ask(node, kmsg.NewPtrInitProducerIDRequest())
@@ -43,7 +43,7 @@ func (s *scene) startProducer(node int32) {
 	s.as = record.BuilderOptions{ProducerID: given.ProducerID}
 }
 
-// wantView checks how many brokers and which topics each of the brokers lists.
+// wantView asserts that the Metadata response of each of nodes matches want, which has the form "3 brokers, topics [t]".
 func (s *scene) wantView(want string, nodes ...int32) {
 	s.Helper()
 	for _, node := range nodes {
@@ -89,7 +89,8 @@ func TestFirstBrokerWithANewDiskJoinsItsCluster(t *testing.T) {
 	}
 }
 
-// The broker remembers its cluster, so it does not bootstrap a new one even though it cannot reach the others.
+// A cluster's first broker that has lost its metadata but remembers its cluster does not bootstrap a new one while it
+// cannot reach the others. It waits, and then rejoins them with no record lost.
 func TestFirstBrokerThatKnowsOthersFoundsNoCluster(t *testing.T) {
 	for name, lose := range map[string]func(s *scene){
 		"its metadata directory was removed": func(s *scene) {
@@ -171,7 +172,8 @@ func TestSecondClusterStopsServingWhenTheOlderOneReachesIt(t *testing.T) {
 	})
 }
 
-// Broker 2 alone could be the remainder of an abandoned cluster, so it must not stop the second cluster.
+// If broker 1 bootstraps a second cluster on a new disk, a remaining broker of the first cluster that has no majority
+// does not make it stop serving, because a lone broker could be the remainder of an abandoned cluster.
 func TestClusterWithoutAControllerStopsNoOtherCluster(t *testing.T) {
 	inScene(t, 1, []int32{1}, func(s *scene) {
 		s.grow()
@@ -270,7 +272,8 @@ func TestOnlyAnEmptyBrokerWithoutPeersWaitsForItsCluster(t *testing.T) {
 	}
 }
 
-// The first leader may keep a first batch that was never committed, while the others commit their own.
+// Three new brokers form a single cluster even if one is cut off at any point of their first start. The first leader
+// may then keep a first metadata batch that was never committed, while the others commit their own.
 func TestInterruptedFirstStartFoundsOneCluster(t *testing.T) {
 	for cutAfter := 200 * time.Millisecond; cutAfter < 800*time.Millisecond; cutAfter += 30 * time.Millisecond {
 		t.Run(cutAfter.String(), func(t *testing.T) {

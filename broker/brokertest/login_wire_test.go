@@ -50,8 +50,9 @@ func readFrame(c net.Conn) ([]byte, error) {
 // steps lists a client's actions on one connection, with the expected results.
 type steps []struct{ do, want string }
 
-// run performs a step and describes its result. A step is "handshake VERSION MECHANISM", "authenticate TOKEN", "token
-// TOKEN", "wait DURATION", "versions", "metadata" or "groups". In tokens, | stands for a zero byte.
+// run performs one client action, step, on the connection c, and returns the outcome as text, such as "ok", an error
+// name or "closed". step is "handshake VERSION MECHANISM", "authenticate TOKEN", "token TOKEN", "wait DURATION",
+// "versions", "metadata" or "groups". In tokens, | stands for a zero byte.
 func run(c net.Conn, step string) string {
 	word, rest, _ := strings.Cut(step, " ")
 	token := strings.ReplaceAll(rest, "|", "\x00")
@@ -125,7 +126,8 @@ func run(c net.Conn, step string) string {
 	return "ok"
 }
 
-// The expected responses are those of Apache Kafka 4.3.1 to the same bytes.
+// The broker answers valid and invalid sequences of SASL requests with the same errors, messages and disconnects as
+// Apache Kafka 4.3.1.
 func TestLoginsOnTheWireAreKafkas(t *testing.T) {
 	const (
 		right   = "authenticate |alice|alice-secret"
@@ -156,7 +158,8 @@ func TestLoginsOnTheWireAreKafkas(t *testing.T) {
 	}
 }
 
-// Clients must reauthenticate before connections.max.reauth.ms expires (KIP-368).
+// The broker closes a connection that sends a request after connections.max.reauth.ms without reauthenticating
+// (KIP-368). It rejects a reauthentication that comes too soon after the last, or changes the user or mechanism.
 func TestClientsLogInAgain(t *testing.T) {
 	const (
 		alice   = "authenticate |alice|alice-secret"

@@ -61,7 +61,8 @@ func (l *load) run(ctx context.Context) error {
 	}
 }
 
-// finish stops the load, and fails the test if a record is lost or duplicated.
+// finish stops the background producer and reads its topic back. It fails the test if a write failed, nothing was
+// written, or a record is lost or duplicated.
 func (l *load) finish(t *testing.T, c *brokertest.Cluster) {
 	t.Helper()
 	close(l.stop)
@@ -147,7 +148,8 @@ func TestAFourthBrokerComesAndGoes(t *testing.T) {
 	})
 }
 
-// A broker requests to join, but the responses arrive too late. It is then a member that does not know the other members yet.
+// A new broker whose join requests are answered too late, so that it is a member that does not know the other members
+// yet, finishes starting within seconds after the delay ends.
 func TestABrokerJoinsWithoutAnAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -167,7 +169,7 @@ func TestABrokerJoinsWithoutAnAnswer(t *testing.T) {
 	})
 }
 
-// heldBy counts the replicas on a node.
+// heldBy returns the number of partition replicas that Metadata assigns to node.
 func heldBy(t *testing.T, admin *kadm.Client, node int32) (held int) {
 	t.Helper()
 	meta, err := admin.Metadata(t.Context())
@@ -184,8 +186,8 @@ func heldBy(t *testing.T, admin *kadm.Client, node int32) (held int) {
 	return held
 }
 
-// One of the initial brokers is removed. A broker that joined later replaces it as a voter, so that the cluster still
-// tolerates a failure.
+// When one of the initial brokers is removed, a broker that joined later replaces it as a voter of the metadata quorum,
+// so that the cluster still tolerates a failure.
 func TestAFounderLeaves(t *testing.T) {
 	for founder := int32(1); founder <= 3; founder++ {
 		synctest.Test(t, func(t *testing.T) {
@@ -216,7 +218,7 @@ func TestAFounderLeaves(t *testing.T) {
 	}
 }
 
-// changeMetadata makes a change that needs a majority of the metadata's voters.
+// changeMetadata alters a cluster-wide broker config, which succeeds only if the metadata quorum has a majority.
 func changeMetadata(t *testing.T, admin *kadm.Client) error {
 	t.Helper()
 	value := "1000000"
@@ -227,7 +229,8 @@ func changeMetadata(t *testing.T, admin *kadm.Client) error {
 	return answers[0].Err
 }
 
-// All brokers stop and restart, including a voter that joined later.
+// After all brokers have stopped, an initial broker and one that became a metadata voter later find each other and
+// start, since they are a majority.
 func TestRestartOfAllWithOneThatJoined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})

@@ -8,7 +8,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A move would remove a replica while the remaining follower is down.
+// A reassignment does not delete a replica while the follower that is to remain is down. The partition accepts records
+// meanwhile, and loses none.
 func TestMoveWaitsForTheReplicasThatStay(t *testing.T) {
 	inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
 		s.write("on all", 1)
@@ -28,8 +29,9 @@ func TestMoveWaitsForTheReplicasThatStay(t *testing.T) {
 	})
 }
 
-// A partition moves away and back while its old leader is cut off. That leader must not report the move back as complete.
-// It races with Raft's next attempt to reach a follower, so it is tried twenty times.
+// No acknowledged record is lost if a partition is reassigned away and back while its old leader is cut off: that
+// leader must not report the move back as complete. It races with Raft's next attempt to reach a follower, so the test
+// runs twenty times.
 func TestDeposedLeaderCannotEndAMove(t *testing.T) {
 	for attempt := range 20 {
 		t.Run(fmt.Sprint(attempt), func(t *testing.T) {
@@ -71,7 +73,7 @@ func TestShrinkWaitsForEveryReplicaThatStays(t *testing.T) {
 	})
 }
 
-// wantLeader checks that one of the brokers accepts a record, and that no acknowledged record is lost.
+// wantLeader asserts that one of nodes accepts a record within 30 s, and that no acknowledged record is lost.
 func (s *scene) wantLeader(nodes ...int32) {
 	s.Helper()
 	if s.offer("later", nodes...) == 0 {
@@ -80,7 +82,8 @@ func (s *scene) wantLeader(nodes ...int32) {
 	s.judge()
 }
 
-// Broker 3 misses a move, so its log does not list the new replica on broker 4, which needs its vote.
+// A replica that was down during a reassignment, so that its log does not list the new replica, still takes part in an
+// election with it when the leader dies. No record is lost.
 func TestReplicaThatMissedAMoveVotes(t *testing.T) {
 	inScene(t, 5, []int32{2, 1, 3}, func(s *scene) {
 		s.write("on all", 2)
@@ -92,7 +95,8 @@ func TestReplicaThatMissedAMoveVotes(t *testing.T) {
 	})
 }
 
-// A partition has two replicas, perhaps after moves. One gets a new disk, which takes two minutes.
+// A partition with two replicas, reassigned before or not, has a leader and all its records after one replica returns
+// from two minutes of downtime with an empty disk.
 func TestLeaderAfterOneOfTwoDisksIsReplaced(t *testing.T) {
 	for _, moved := range []bool{false, true} {
 		t.Run(fmt.Sprint(moved), func(t *testing.T) {
@@ -112,7 +116,8 @@ func TestLeaderAfterOneOfTwoDisksIsReplaced(t *testing.T) {
 	}
 }
 
-// All replicas lose power after a move has begun, but before it has changed anything. Their logs had never been synced.
+// A partition elects a leader after all its replicas, whose logs were never synced, lose power when its first
+// reassignment has begun but has not changed anything.
 func TestPowerFailureAtTheStartOfTheFirstMove(t *testing.T) {
 	for _, replicas := range [][]int32{{1}, {1, 2}} {
 		t.Run(fmt.Sprint(replicas), func(t *testing.T) {
@@ -130,7 +135,8 @@ func TestPowerFailureAtTheStartOfTheFirstMove(t *testing.T) {
 	}
 }
 
-// Both voters run, and the leader is intact. The target of a move is down and has never been a member.
+// A partition with two replicas accepts records again after its follower loses power and restarts during a reassignment
+// to a broker that is down and has never been a member.
 func TestPowerFailureDuringAMoveToADeadBroker(t *testing.T) {
 	inScene(t, 5, []int32{1, 2}, func(s *scene) {
 		s.write("a", 1)
@@ -144,8 +150,9 @@ func TestPowerFailureDuringAMoveToADeadBroker(t *testing.T) {
 	})
 }
 
-// The leader is cut off while the partition moves. When it returns, the voters that it knows no longer have a replica,
-// so it cannot learn the newer term from them. It is still needed for a majority.
+// A leader that was cut off while its partition was reassigned helps to elect a new leader within 30 s when it returns
+// and is needed for a majority. The voters that it knows no longer have a replica, so it cannot learn the newer term
+// from them.
 func TestDeposedLeaderDoesNotDelayAnElection(t *testing.T) {
 	inScene(t, 5, []int32{1, 4, 5}, func(s *scene) {
 		s.write("on all", 1)
@@ -159,7 +166,8 @@ func TestDeposedLeaderDoesNotDelayAnElection(t *testing.T) {
 	})
 }
 
-// Broker 2 is to get a replica, but the move waits for broker 3. Clients that ask broker 2 must still find the leader.
+// A broker that is to get a replica in a stalled reassignment, and is not yet in the partition's Raft group, still
+// names the leader in its Metadata response.
 func TestNewReplicaNamesTheLeaderBeforeItIsAMember(t *testing.T) {
 	inScene(t, 5, []int32{1}, func(s *scene) {
 		s.write("old", 1)

@@ -81,13 +81,15 @@ func newGuardedCluster(t *testing.T) *guardedCluster {
 
 const superNodes = "User:admin;User:CN=broker1;User:CN=broker2;User:CN=broker3"
 
-// connect opens a mesh that poses as the broker with node id as, and connects with the given TLS configuration.
+// connect opens an inter-broker transport that poses as the broker with node id as, of the cluster with id cluster, and
+// dials with the given TLS configuration.
 func (g *guardedCluster) connect(t *testing.T, as int32, cluster string, config *tls.Config) *transport.Mesh {
 	t.Helper()
 	return g.connectWith(t, as, cluster, config, nil)
 }
 
-// connectWith is like connect, but also presents the brokers' secret.
+// connectWith opens an inter-broker transport that poses as the broker with node id as, of the cluster with id cluster.
+// It dials with the given TLS configuration and presents secret, if any, as the brokers' credential.
 func (g *guardedCluster) connectWith(t *testing.T, as int32, cluster string, config *tls.Config, secret []byte) *transport.Mesh {
 	t.Helper()
 	mesh, err := transport.Open(transport.Config{
@@ -109,7 +111,8 @@ func (g *guardedCluster) connectWith(t *testing.T, as int32, cluster string, con
 	return mesh
 }
 
-// visit sends an inter-broker call to broker 1 as the node as, and returns its error.
+// visit sends an inter-broker call to broker 1, posing as the node with id as of the cluster with id cluster, and
+// returns the call's error.
 func (g *guardedCluster) visit(t *testing.T, as int32, cluster string, config *tls.Config) error {
 	t.Helper()
 	mesh := g.connect(t, as, cluster, config)
@@ -118,7 +121,8 @@ func (g *guardedCluster) visit(t *testing.T, as int32, cluster string, config *t
 	return err
 }
 
-// refuses checks that the inter-broker listener rejects peers that are not brokers, and that the log identifies them.
+// refuses asserts that the inter-broker listener rejects peers with a client's certificate, none, or one of another CA.
+// The error and the log must identify the peer, and the error must not reveal the cluster id.
 func (g *guardedCluster) refuses(t *testing.T) {
 	t.Helper()
 	alice := g.ca.client(pkix.Name{CommonName: "alice"})
@@ -148,7 +152,8 @@ func (g *guardedCluster) refuses(t *testing.T) {
 	}
 }
 
-// The inter-broker listener accepts requests only from brokers, as Kafka's does.
+// The inter-broker listener accepts only peers with the ClusterAction permission, as Kafka's does, and closes the
+// connection of a peer that loses it.
 func TestNodesNeedClusterAction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGuardedCluster(t)
@@ -179,7 +184,8 @@ func TestNodesNeedClusterAction(t *testing.T) {
 	})
 }
 
-// A new cluster does not form if its brokers lack the permission, and the error names the setting to change.
+// A new cluster does not form if its brokers lack the ClusterAction permission, and the error names their principal and
+// super.users.
 func TestNewClusterNeedsThePermission(t *testing.T) {
 	for name, c := range map[string]struct {
 		settings map[string]string
@@ -205,8 +211,8 @@ func TestNewClusterNeedsThePermission(t *testing.T) {
 	}
 }
 
-// The brokers of a cluster from an earlier release lack the permission. They are admitted without it until all of them
-// have it. Other peers are rejected.
+// In a cluster created by an earlier release, brokers that lack the ClusterAction permission are admitted with a
+// warning, while other peers are rejected. Once all brokers have the permission, each records that it is required.
 func TestClusterFromAnEarlierRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGuardedCluster(t)

@@ -27,7 +27,8 @@ var passwordAndTLS = map[string]string{
 	"sasl.mechanism.controller.protocol": "PLAIN", controllerLogin: nodeLogin, "authorizer.class.name": "",
 }
 
-// asOf4ee7413 writes the format file of release 4ee7413 to each disk.
+// asOf4ee7413 writes to each broker's disk the oncelog.json that the earlier release 4ee7413 left, so that the brokers
+// start as an upgraded cluster.
 func (g *guardedCluster) asOf4ee7413(t *testing.T) {
 	t.Helper()
 	for i, disk := range g.disks {
@@ -45,7 +46,7 @@ func (g *guardedCluster) asOf4ee7413(t *testing.T) {
 	}
 }
 
-// restart starts one broker again with other settings.
+// restart stops broker node if it runs, and starts it on the same disk with the additional settings in more.
 func (g *guardedCluster) restart(t *testing.T, node int, more map[string]string) (err error) {
 	t.Helper()
 	if s := g.servers[node-1]; s != nil {
@@ -63,7 +64,9 @@ func (g *guardedCluster) restart(t *testing.T, node int, more map[string]string)
 	return err
 }
 
-// Without the password in its settings, a broker of an upgraded cluster uses the handshake of release 4ee7413.
+// In a cluster upgraded from release 4ee7413, brokers can add the controller listener's password to the inter-broker
+// listener's TLS in a rolling restart. A peer that is not a broker is rejected without the password, and once all
+// brokers have it, none starts without it.
 func TestUpgradedClusterRequiresBothListenersWhenAllBrokersMeetThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGuardedCluster(t)
@@ -101,7 +104,9 @@ func TestUpgradedClusterRequiresBothListenersWhenAllBrokersMeetThem(t *testing.T
 	})
 }
 
-// The controller listener has its own CA, and the connection has the certificates of the other listener.
+// If the controller listener and the inter-broker listener trust different CAs, a broker starts only if its controller
+// certificate is from the controller listener's CA, although the connection itself uses the other listener's
+// certificates.
 func TestBrokersShowTheCertificatesOfBothListeners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGuardedCluster(t)
@@ -130,7 +135,8 @@ func TestBrokersShowTheCertificatesOfBothListeners(t *testing.T) {
 	})
 }
 
-// A broker that requires the second password sends nothing to a peer that cannot prove that it knows the password.
+// A new broker that requires the controller listener's password in addition to TLS does not join a cluster that uses
+// only TLS: it sends nothing to a peer that cannot prove that it knows the password.
 func TestNewBrokerDoesNotFallBackToOneListener(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGuardedCluster(t)
@@ -212,7 +218,9 @@ func TestNewClusterNamesTheLoginThatDiffers(t *testing.T) {
 	})
 }
 
-// The brokers' certificates have the permission of the second listener only because the cluster has no ACLs.
+// In an upgraded cluster whose brokers' certificates are authorized only by allow.everyone.if.no.acl.found, a peer with
+// the inter-broker password still needs a certificate. Once that setting is off and the brokers are super users, an
+// unauthorized certificate is rejected too.
 func TestUpgradedClusterRequiresCertificatesOfBrokersThatAreNoSuperUsers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGuardedCluster(t)

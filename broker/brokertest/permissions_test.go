@@ -34,7 +34,8 @@ const permissionsFile = "testdata/permissions.txt"
 // everything stands for the permissions of a super user.
 const everything = "everything"
 
-// For each request, a user who lacks a permission gets the same response as from Kafka.
+// For each request in testdata/permissions.txt, users with various ACLs get the responses that the file records:
+// Kafka's, apart from the listed differences.
 func TestPermissions(t *testing.T) {
 	scenario.Run(t, permissionsFile, *permissionsFrom != "", func(t *testing.T, steps []*scenario.Step) {
 		if *permissionsFrom != "" {
@@ -58,7 +59,8 @@ func TestPermissions(t *testing.T) {
 	})
 }
 
-// startGuarded starts a broker with the users of tools/kafka/permissions.sh.
+// startGuarded starts a broker with SASL/PLAIN, an authorizer, and the users admin and u0 to u599, as
+// tools/kafka/permissions.sh does for Kafka.
 func startGuarded(t *testing.T) *brokertest.Server {
 	t.Helper()
 	jaas := `org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="secret"`
@@ -112,8 +114,8 @@ type permissionCluster struct {
 	topics map[[16]byte]string
 }
 
-// answers sends the request of each step as each of its users. For each step, it returns one "permissions -> response"
-// line per user.
+// answers prepares the broker, and sends the request of each scenario step once for each set of permissions that the
+// step lists, as a user with those ACLs. For each step, it returns one "permissions -> response" line per user.
 func (c *permissionCluster) answers(t *testing.T, steps []*scenario.Step) [][]string {
 	t.Helper()
 	admin := c.login(t, "admin")
@@ -236,7 +238,7 @@ func (c *permissionCluster) prepare(t *testing.T, admin net.Conn) {
 	c.values = strings.NewReplacer(values...)
 }
 
-// ready sends FindCoordinator until a coordinator is available.
+// ready sends FindCoordinator until key has a coordinator. kind is the coordinator type: 0 for a group, 1 for a transactional id.
 func (c *permissionCluster) ready(t *testing.T, admin net.Conn, kind int8, key string) {
 	t.Helper()
 	c.until(t, func() int16 {
@@ -310,7 +312,8 @@ var shownFields = map[string]bool{
 	"Partition": true, "AuthorizedOperations": true, "ClusterAuthorizedOperations": true, "Principal": true, "NumPartitions": true,
 }
 
-// show formats a response, omitting the fields that vary between runs.
+// show formats the error codes and selected fields of the Kafka response struct v as text, omitting the fields that
+// vary between runs.
 func (c *permissionCluster) show(v reflect.Value) string {
 	var all []string
 	for i := range v.NumField() {
@@ -373,7 +376,8 @@ func grantsOf(t *testing.T, text, principal string) (all []kmsg.CreateACLsReques
 	return all
 }
 
-// countSettings counts the settings of a response, without the one that is newer than the recorded Kafka.
+// countSettings returns the number of entries in a response's Configs slice, not counting
+// errors.deadletterqueue.group.enable, which is newer than the Kafka whose responses were recorded.
 func countSettings(configs reflect.Value) (n int) {
 	for i := range configs.Len() {
 		if name := configs.Index(i).FieldByName("Name"); !name.IsValid() || name.String() != "errors.deadletterqueue.group.enable" {

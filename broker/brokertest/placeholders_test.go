@@ -20,7 +20,8 @@ const (
 	adminJAAS       = "listener.name.sasl_plaintext.plain.sasl.jaas.config"
 )
 
-// The text of a placeholder is not a valid password, so reading server.properties is not enough to log in.
+// A config provider placeholder such as ${file:...} in a JAAS setting is resolved, at startup and in a config change.
+// Its text is not a valid password, so reading server.properties is not enough to log in.
 func TestPlaceholdersAreNoPasswords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		files := vfs.NewMem()

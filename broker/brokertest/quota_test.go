@@ -19,13 +19,14 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// limit sets the default quota of an entity type, such as "client-id" or "ip".
+// limit sets the default value of the quota key for the entity type typ, such as "client-id" or "ip".
 func limit(t *testing.T, admin *kadm.Client, typ, key string, value float64) {
 	t.Helper()
 	limitOne(t, admin, typ, nil, key, value)
 }
 
-// limitOne sets the quota of one client or address, or the default quota if name is nil.
+// limitOne sets the quota key to value for the named entity of type typ, such as "client-id" or "ip", or for that
+// type's default if name is nil.
 func limitOne(t *testing.T, admin *kadm.Client, typ string, name *string, key string, value float64) {
 	t.Helper()
 	answers, err := admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
@@ -69,7 +70,8 @@ func TestByteRates(t *testing.T) {
 	})
 }
 
-// The response contains the throttle time, and the broker does not read from the connection for that long.
+// A Produce response to a client over its quota contains a throttle time, and the broker answers no further request on
+// the connection for that long.
 func TestThrottledConnectionIsMuted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{})
@@ -124,7 +126,7 @@ func TestMutationRate(t *testing.T) {
 	})
 }
 
-// Only work counts for request_percentage, not the wait for records.
+// The request_percentage quota throttles a client for processing time, but not for the time that a Fetch waits for records.
 func TestRequestPercentage(t *testing.T) {
 	const fetch = `Fetch v12 {"MaxWaitMillis":5000,"MinBytes":1,"MaxBytes":1000000,"SessionEpoch":-1,"Topics":[{"Topic":"a","Partitions":[{"CurrentLeaderEpoch":-1,"LastFetchedEpoch":-1,"LogStartOffset":-1,"PartitionMaxBytes":1000,"HighWatermark":9223372036854775807}]}]}`
 	ask := func(t *testing.T, percentage float64) (told int32, took time.Duration) {

@@ -21,7 +21,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// deleteRecords deletes the records below an offset; -1 deletes all.
+// deleteRecords deletes the test partition's records before the offset below; -1 deletes all.
 func (s *scene) deleteRecords(client *kgo.Client, below int64) {
 	s.Helper()
 	var upTo kadm.Offsets
@@ -44,7 +44,7 @@ func (s *scene) configure(client *kgo.Client, configs ...string) {
 	s.must(altered[0].Err)
 }
 
-// transact writes one record in a transaction.
+// transact writes a record with value to the test topic in a new transaction, which it commits or aborts according to end.
 func (s *scene) transact(client *kgo.Client, value string, end kgo.TransactionEndTry) {
 	s.Helper()
 	s.must(client.BeginTransaction())
@@ -123,7 +123,8 @@ var removals = map[string]func(s *scene, producer *kgo.Client){
 	},
 }
 
-// A disk read is slow, and the records that it reads are removed meanwhile.
+// A read_committed reader (Fetch, ShareFetch or logread) never gets an aborted record, even if DeleteRecords, retention
+// or compaction removes it during a slow disk read.
 func TestAbortedRecordsStayHiddenWhileTheyAreRemoved(t *testing.T) {
 	for reader, read := range committedReaders {
 		for removal, remove := range removals {

@@ -81,7 +81,7 @@ func (c liveConsumer) commitAs(group, member string, generation int32) error {
 	return kerr.ErrorForCode(c.request(r).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
 }
 
-// receives reports whether a fetch returns records or an error.
+// receives reports whether a Fetch of the topic "orders" at offset returns records or an error code, rather than an empty response.
 func (c liveConsumer) receives(offset int64) bool {
 	c.Helper()
 	detail := c.topic()
@@ -113,7 +113,8 @@ func resetToOrders(t *testing.T, s *brokertest.Server) {
 	}
 }
 
-// Clients treat GROUP_ID_NOT_FOUND as fatal, and join again after UNKNOWN_MEMBER_ID.
+// After a broker reset, heartbeats and commits of former group members get UNKNOWN_MEMBER_ID, after which clients join
+// again, and not GROUP_ID_NOT_FOUND, which they treat as fatal.
 func TestMembersAreToldToRejoinAfterAReset(t *testing.T) {
 	for _, brokers := range []int{1, 3} {
 		t.Run(fmt.Sprint(brokers), func(t *testing.T) {
@@ -172,7 +173,8 @@ func TestAFormerMemberReceivesNothingUntilItRejoins(t *testing.T) {
 	})
 }
 
-// The leader of the new topic is often a broker to which the consumer has no connection yet.
+// After a cluster reset, a former group member that fetches at its old offset gets no records, even if the recreated
+// topic's leader is a broker to which it had no connection. A new consumer gets records.
 func TestAFormerMemberIsHeldByANewLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.StartCluster(t, 3, brokertest.Options{}).Servers[0]
@@ -220,7 +222,9 @@ func (c liveConsumer) leave(group, member string) {
 	c.request(&kmsg.LeaveGroupRequest{Group: group, Members: []kmsg.LeaveGroupRequestMember{{MemberID: member}}})
 }
 
-// aiokafka forgets its generation after UNKNOWN_MEMBER_ID, and commits once more before it joins again.
+// After a broker reset, a former group member's commit without a generation fails with UNKNOWN_MEMBER_ID until it
+// leaves or rejoins; other consumers can commit. aiokafka forgets its generation after that error, and commits once
+// more before it joins again.
 func TestAFormerMemberCannotCommitItsOldPositions(t *testing.T) {
 	for _, brokers := range []int{1, 3} {
 		for _, group := range []string{"billing", "stored"} {

@@ -32,7 +32,7 @@ func onOneAndThree(t *testing.T, test func(t *testing.T, c *brokertest.Cluster))
 // commit may learn of the next only after 100 ms, and a reset may wait for two such commits.
 const resetTime = 250 * time.Millisecond
 
-// reset resets the cluster, and checks that this took at most resetTime and that no broker lists a topic.
+// reset returns the cluster to its empty state, and asserts that this took at most resetTime and that no broker lists a topic.
 func reset(t *testing.T, c *brokertest.Cluster) {
 	t.Helper()
 	began := time.Now()
@@ -54,7 +54,7 @@ func reset(t *testing.T, c *brokertest.Cluster) {
 	}
 }
 
-// produceOne sends a record to the topic t and returns its offset.
+// produceOne sends a record with value to the topic named "t" and returns its offset.
 func produceOne(t *testing.T, client *kgo.Client, value string) int64 {
 	t.Helper()
 	sent := client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte(value)})
@@ -144,8 +144,8 @@ func TestAGroupMemberGoesOnAfterAReset(t *testing.T) {
 	})
 }
 
-// A transaction that was open during a reset cannot be committed. The next producer with its id can commit, and the old
-// transaction blocks no consumer.
+// A transaction that was open during a cluster reset cannot be committed. The next producer with its transactional id
+// can commit, and the old transaction blocks no consumer.
 func TestATransactionEndsWithAReset(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		newTopic(t, c)
@@ -181,7 +181,7 @@ func TestATransactionEndsWithAReset(t *testing.T) {
 	})
 }
 
-// A reset also reverts dynamic configs and injected faults.
+// Resetting a cluster reverts dynamic broker configs and clears injected disk and network faults.
 func TestAResetTakesBackSettingsAndFaults(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		admin := kadm.NewClient(clusterClient(t, c))
@@ -222,7 +222,8 @@ func TestAResetIsRefusedWhereItIsOff(t *testing.T) {
 	})
 }
 
-// While one client has exclusive access, all brokers serve that client and block the others.
+// While WhileClientsWait runs its function, all brokers serve the client id that it passes, and hold other clients'
+// requests until the function returns.
 func TestClientsWaitWhileOneGoesFirst(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		answers := make(chan error, len(c.Servers))
@@ -255,7 +256,8 @@ func TestClientsWaitWhileOneGoesFirst(t *testing.T) {
 	})
 }
 
-// Clients are blocked while the broker that granted exclusive access runs, and are released when it is killed.
+// During WhileClientsWait, the other brokers hold clients' requests while the broker that it was called on runs, and
+// serve them again when that broker is killed, whether or not it restarts.
 func TestClientsDoNotWaitForAKilledBroker(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		t.Run(fmt.Sprint("restart ", restart), func(t *testing.T) {

@@ -30,17 +30,20 @@ type scene struct {
 	acked []string              // "offset=value"
 }
 
-// inScene starts a cluster, creates the topic on the given replicas, and runs test in virtual time.
+// inScene starts a cluster of the given number of brokers, creates the single-partition topic "t" on the given
+// replicas, and runs test in virtual time.
 func inScene(t *testing.T, brokers int, replicas []int32, test func(s *scene)) {
 	inSceneWith(t, nil, brokers, replicas, test)
 }
 
-// inSceneWith is like inScene, with additional broker settings.
+// inSceneWith starts a cluster of the given number of brokers with additional settings, creates the single-partition
+// topic "t" on the given replicas, and runs test in virtual time.
 func inSceneWith(t *testing.T, settings map[string]string, brokers int, replicas []int32, test func(s *scene)) {
 	inSceneOf(t, brokertest.Options{Properties: settings}, brokers, replicas, test)
 }
 
-// inSceneOf is like inScene, with the given broker options.
+// inSceneOf starts a cluster of the given number of brokers with the given options, creates the single-partition topic
+// "t" on the given replicas, and runs test in virtual time.
 func inSceneOf(t *testing.T, given brokertest.Options, brokers int, replicas []int32, test func(s *scene)) {
 	synctest.Test(t, func(t *testing.T) {
 		options := given
@@ -119,7 +122,8 @@ func (s *scene) offer(value string, nodes ...int32) int32 {
 	return 0
 }
 
-// write is like offer, but fails the test if no broker acknowledges the record.
+// write produces value through the first of nodes that acknowledges it, retrying for up to 30 s, and returns that
+// node's id. It fails the test if none does.
 func (s *scene) write(value string, nodes ...int32) int32 {
 	s.Helper()
 	node := s.offer(value, nodes...)
@@ -149,8 +153,8 @@ func (s *scene) read(node int32, from int64) (held []string, err error) {
 	return held, fetched.Err
 }
 
-// judge heals the network, starts all brokers, and checks that each broker that serves the partition has every acknowledged record.
-// Records with the value "x" are filler.
+// judge heals the network, starts all brokers, and asserts that some broker serves the test partition and that each one
+// that does has every acknowledged record. It ignores served records with the filler value "x".
 func (s *scene) judge() {
 	s.Helper()
 	for node := range int32(len(s.Servers)) {
@@ -180,7 +184,7 @@ func (s *scene) link(do func(from, to string), node int32) {
 	}
 }
 
-// move reassigns the partition, and optionally waits until the move has ended.
+// move reassigns the test partition to replicas. If wait is true, it waits until the reassignment has ended.
 func (s *scene) move(wait bool, replicas ...int32) {
 	s.Helper()
 	client := clusterClient(s.T, s.Cluster)
@@ -202,5 +206,5 @@ func (s *scene) restart(node int32) {
 	time.Sleep(5 * time.Second)
 }
 
-// partitionDir returns the partition's directory on each broker.
+// partitionDir returns the path of the test partition's directory, which is the same on every broker.
 func (s *scene) partitionDir() string { return "data/" + hex.EncodeToString(s.id[:]) + "-0" }

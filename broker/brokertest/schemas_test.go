@@ -51,8 +51,8 @@ func subjects(schemas http.Handler) string {
 	return recorder.Body.String()
 }
 
-// Each broker of a cluster has a registry. Schemas that are registered concurrently get different ids, and each
-// registry returns all of them while the brokers are killed one after the other.
+// Schemas that are registered concurrently through the schema registries of different brokers get consecutive ids, and
+// the remaining registries list all subjects while the brokers are killed one after the other.
 func TestRegistriesOfACluster(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		var all sync.WaitGroup
@@ -103,7 +103,8 @@ func TestRegistriesOfACluster(t *testing.T) {
 	})
 }
 
-// A reset deletes the schemas. A registry that knew them does not reuse their ids, because running programs may have cached them.
+// A cluster reset deletes the schemas. A schema registry that knew them does not reuse their ids, because running
+// programs may have cached them.
 func TestResetDeletesSchemas(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		first := schemasAt(c, 1)
@@ -123,7 +124,8 @@ func TestResetDeletesSchemas(t *testing.T) {
 	})
 }
 
-// Users of a registry log in as clients of the first listener, and need permissions for the topic _schemas.
+// The schema registry authenticates HTTP users like clients of the first listener, and requires Read on the topic
+// _schemas to list schemas and Write to register one.
 func TestWhoMayUseTheSchemas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		settings := merge(guarded(), map[string]string{"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256"})

@@ -10,8 +10,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A move closes the replica of an unused partition, and the slow disk delays its reopening. A ShareFetch that waits for
-// the closed replica would spin, which would stop virtual time.
+// A share consumer still gets records after a reassignment closes the replica of an unused partition and a slow disk
+// delays its reopening. A ShareFetch that waited for the closed replica would spin, which would stop virtual time.
 func TestShareFetchDoesNotWaitForAClosedReplica(t *testing.T) {
 	inScene(t, 3, []int32{1}, func(s *scene) {
 		member := clusterClient(s.T, s.Cluster, kgo.ConsumeTopics("t"), kgo.ShareGroup("g"))

@@ -44,7 +44,8 @@ func setGroup(t *testing.T, c *kgo.Client, group, name, value string) {
 	}
 }
 
-// work consumes records until ctx is done. It releases every tenth record on its first delivery, and accepts all others.
+// work consumes records as a share group member until ctx is done. It releases every tenth record on its first
+// delivery, accepts all others, and counts the acceptances in w.
 func (w *worked) work(ctx context.Context, t *testing.T, c *kgo.Client) {
 	for ctx.Err() == nil {
 		fetches := c.PollRecords(ctx, 50)

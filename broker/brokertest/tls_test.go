@@ -41,7 +41,8 @@ func newCA(t *testing.T) ca {
 	return ca{a, t}
 }
 
-// server issues a certificate for hosts, and returns the settings of a listener that uses it.
+// server issues a certificate for hosts that expires after valid, and returns the broker's ssl.* settings that use it
+// and trust this authority.
 func (c ca) server(valid time.Duration, hosts ...string) map[string]string {
 	c.t.Helper()
 	certificate, key, err := c.Issue(pkix.Name{CommonName: "broker"}, valid, hosts...)
@@ -243,7 +244,8 @@ func TestMismatchesAreLogged(t *testing.T) {
 	}
 }
 
-// An unencrypted TLS alert, such as OpenSSL sends, is logged in as much detail as an encrypted one.
+// When a client rejects the broker's certificate with an unencrypted TLS alert, as OpenSSL does, the broker logs the
+// alert's reason, as it does for an encrypted one.
 func TestPlainAlertsAreLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		authority, log := newCA(t), new(journal)
@@ -269,7 +271,8 @@ func TestPlainAlertsAreLogged(t *testing.T) {
 	})
 }
 
-// A client may connect long before it starts the TLS handshake, as on a busy machine. Once started, the handshake has a timeout.
+// The broker serves a client that connects a minute before it starts the TLS handshake, as on a busy machine, but
+// closes and logs a connection whose handshake is not complete 10 s after its first byte.
 func TestHandshakesBeginLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		authority, log := newCA(t), new(journal)

@@ -20,7 +20,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// electUnclean requests an unclean election of the scene's partition.
+// electUnclean requests an unclean election for the test partition, and returns the error that ElectLeaders reports for it.
 func (s *scene) electUnclean() error {
 	s.Helper()
 	client := clusterClient(s.T, s.Cluster)
@@ -30,7 +30,8 @@ func (s *scene) electUnclean() error {
 	return results["t"][0].Err
 }
 
-// wantHeld checks that a broker leads and serves exactly the acknowledged records, apart from filler.
+// wantHeld asserts that broker node serves exactly the test partition's acknowledged records, ignoring those with the
+// filler value "x".
 func (s *scene) wantHeld(node int32) {
 	s.Helper()
 	held, err := s.read(node, 0)
@@ -40,7 +41,8 @@ func (s *scene) wantHeld(node int32) {
 	}
 }
 
-// Two of three voters run, but one has lost its data and the third never returns. The remaining one may still be leading.
+// An unclean election, requested or automatic, recovers a partition of which one replica is intact, one has lost its
+// data and the third never returns. The intact one may be the old leader or a follower.
 func TestUncleanElectionWhenTooFewReplicasAreIntact(t *testing.T) {
 	for _, intact := range []int32{1, 3} {
 		for _, automatic := range []bool{false, true} {
@@ -74,7 +76,8 @@ func recoverWithOneIntact(s *scene, intact int32, automatic bool) {
 	}
 }
 
-// The only replica of a moved partition gets a new disk. It cannot know that no other broker has the log.
+// When the only replica of a reassigned partition gets a new disk, an unclean election fails while its broker is down,
+// and afterward restarts the partition empty. The replica cannot know by itself that no other broker has the log.
 func TestUncleanElectionWhenNoReplicaHasALog(t *testing.T) {
 	inScene(t, 3, []int32{1}, func(s *scene) {
 		s.write("lost with the disk", 1)
@@ -92,7 +95,7 @@ func TestUncleanElectionWhenNoReplicaHasALog(t *testing.T) {
 	})
 }
 
-// An unclean election that is requested during an ordinary failover discards nothing.
+// An unclean election that is requested during an ordinary failover gets ELECTION_NOT_NEEDED and discards nothing.
 func TestUncleanElectionYieldsToACleanOne(t *testing.T) {
 	inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
 		s.write("on all", 1)
@@ -105,8 +108,8 @@ func TestUncleanElectionYieldsToACleanOne(t *testing.T) {
 	})
 }
 
-// The leader and one follower of four replicas are left. The follower is still in contact with its leader, and a record
-// awaits its commit.
+// An unclean election makes a partition writable within 5 s when only the leader and one follower of four replicas are
+// left, even though they are still in contact and a record awaits its commit.
 func TestUncleanElectionWhenAFencedLeaderHasAFollower(t *testing.T) {
 	inScene(t, 5, []int32{1, 2, 4, 5}, func(s *scene) {
 		s.write("on all", 1)
@@ -124,7 +127,8 @@ func TestUncleanElectionWhenAFencedLeaderHasAFollower(t *testing.T) {
 	})
 }
 
-// One replica of a moved partition never returns, and the other has a new disk.
+// An unclean election makes a reassigned partition writable when one of its two replicas never returns and the other
+// has an empty disk.
 func TestUncleanElectionWhenOnlyAnEmptyReplicaRuns(t *testing.T) {
 	inSceneWith(t, map[string]string{"min.insync.replicas": "1"}, 5, []int32{1, 2}, func(s *scene) {
 		s.write("a", 1)
@@ -139,7 +143,8 @@ func TestUncleanElectionWhenOnlyAnEmptyReplicaRuns(t *testing.T) {
 	})
 }
 
-// The replica with the data runs, but needs 600 ms to respond.
+// An unclean election fails with ELIGIBLE_LEADERS_NOT_AVAILABLE while the only replica with the data needs 600 ms to
+// respond, rather than discard its log. Once it is fast again, the election succeeds and loses no record.
 func TestUncleanElectionDiscardsNoLogUnseen(t *testing.T) {
 	inScene(t, 5, []int32{5, 4, 3}, func(s *scene) {
 		s.write("a", 5)
@@ -165,7 +170,8 @@ func TestUncleanElectionDiscardsNoLogUnseen(t *testing.T) {
 	})
 }
 
-// Broker 3 never returns. Broker 2 discards its log after the unclean election, and must get the survivor's.
+// After an unclean election, a running replica that had lost power discards its log, copies the new leader's and
+// rejoins the ISR, although the third replica never returns.
 func TestRunningReplicaRejoinsAfterAnUncleanElection(t *testing.T) {
 	inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
 		s.write("a", 1)
@@ -182,7 +188,8 @@ func TestRunningReplicaRejoinsAfterAnUncleanElection(t *testing.T) {
 	})
 }
 
-// As in Kafka, an unclean election does not lower min.insync.replicas.
+// As in Kafka, an unclean election does not lower min.insync.replicas: the lone survivor rejects writes with
+// NOT_ENOUGH_REPLICAS until a second replica returns.
 func TestSurvivorAloneRefusesWritesThatNeedTwoReplicas(t *testing.T) {
 	inSceneWith(t, map[string]string{"min.insync.replicas": "2"}, 5, []int32{1, 4, 5}, func(s *scene) {
 		s.write("on all", 1)
@@ -199,7 +206,8 @@ func TestSurvivorAloneRefusesWritesThatNeedTwoReplicas(t *testing.T) {
 	})
 }
 
-// The recovery steps of docs/operating.md work for three brokers of which one never returns and another has an empty disk.
+// A cluster of three in which one broker never returns and another has an empty disk recovers with all its records by
+// the steps in docs/operating.md: copy the survivor's metadata log to the empty disk, and request an unclean election.
 func TestMetadataContinuesFromACopy(t *testing.T) {
 	inScene(t, 3, []int32{1, 2, 3}, func(s *scene) {
 		s.write("on all", 1)

@@ -127,7 +127,8 @@ func (c *clients) begin(r *http.Request, slots chan struct{}, limit time.Duratio
 // acks maps the values of Kafka's acks setting to client options.
 var acks = map[string]kgo.Acks{"all": kgo.AllISRAcks(), "1": kgo.LeaderAck(), "0": kgo.NoAck()}
 
-// producer returns the cached producer of the given kind and resets its idle timer, or creates one.
+// producer returns the cached Kafka producer with the settings in kind and resets its idle timer, or creates one. It
+// fails if c is closed.
 func (c *clients) producer(kind producerKind) (*producer, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -139,7 +139,8 @@ func (t *eventStream) follow(ctx context.Context) {
 	}
 }
 
-// send writes the matching events that follow the last one sent, and a gap notice if the ring has dropped some.
+// send writes to the HTTP client, as server-sent events, the matching broker events after the last one sent, and a gap
+// notice if the ring buffer has dropped some.
 func (t *eventStream) send() error {
 	for upTo := t.ring.Last(); ; {
 		n, dropped := t.ring.Read(t.filter.after, t.events)
@@ -177,8 +178,8 @@ func (t *eventStream) write() error {
 	return err
 }
 
-// list responds with the matching events in the ring as a JSON array. The Oncelog-Gap header reports that some events
-// after the requested number were dropped.
+// list responds with the matching broker events in the ring buffer as a JSON array. It sets the Oncelog-Gap header if
+// some events after the requested number were dropped.
 func (t *eventStream) list() {
 	t.to.Header().Set("Content-Type", "application/json")
 	t.text = append(t.text, '[')

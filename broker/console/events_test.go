@@ -61,7 +61,8 @@ func (r *throttledReader) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// follow streams path to a new reader until the test ends or stop is called.
+// follow serves GET path from page in the background to a simulated client that reads perSecond bytes a second, or
+// without a limit if it is 0. The request runs until the test ends or stop is called.
 func follow(t *testing.T, page http.Handler, path string, perSecond int) (r *throttledReader, stop func()) {
 	r = &throttledReader{header: http.Header{}, perSecond: perSecond}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -82,8 +83,8 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// Three readers consume a tenth of 10,000 events a second. The memory held for them does not grow, they are notified of
-// the gap, and they catch up.
+// When three clients of /api/events read only a tenth of 10,000 events a second, the server holds less than 1 MiB for
+// them, notifies them of the gap, and lets them catch up.
 func TestSlowReadersFindAGapAndTakeNoMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ring := event.NewRing(1 << 12)

@@ -79,7 +79,7 @@ func failSearch(w http.ResponseWriter, err error) {
 }
 
 // serveFind handles GET /api/find. It streams one page of a topic's matching records as server-sent events, and then
-// new records if follow is true.
+// new records if the query has follow=true.
 func (s *Server) serveFind(w http.ResponseWriter, r *http.Request) {
 	query, follow, err := parseFind(r.URL.RawQuery)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/oncelog/oncelog/broker/console"
 )
 
-// findPage returns a console for a broker whose topic t has 50 batches of one record.
+// findPage returns a web console server for a new broker whose topic "t" has 50 batches of one record.
 func findPage(t *testing.T) *console.Server {
 	b := brokertest.Start(t, brokertest.Options{})
 	reach := []kgo.Opt{kgo.SeedBrokers(b.Address()), kgo.Dialer(b.Dial)}

@@ -12,8 +12,8 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// queryGroups lists the groups that the node coordinates, up to its limit, and stores them with their members and
-// offsets in n.groups.
+// queryGroups lists the groups that the broker n coordinates, up to the configured number, and stores them with their
+// members and offsets in n.groups.
 func (n *node) queryGroups(ctx context.Context) error {
 	listed, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, n)
 	if err != nil {

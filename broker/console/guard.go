@@ -8,8 +8,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
 
-// protect sets the security headers that keep browsers from running, framing or sniffing a response. The page overrides
-// the content security policy with its own.
+// protect sets the security headers that keep browsers from running, framing or sniffing a response. The handler of the
+// console's HTML page overrides the content security policy with its own.
 func protect(h http.Header) {
 	h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")

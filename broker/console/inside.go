@@ -27,8 +27,8 @@ type Copy interface {
 // eachDelivered is a callback that receives a range of records that a share group has delivered.
 type eachDelivered = func(first, last int64, state string, deliveries int16, member string, until time.Time)
 
-// addInternals adds to s the details from Config.Inside: node states and addresses, Raft replicas, uncommitted batches
-// and share group deliveries.
+// addInternals adds to s the details that only brokers in this process provide, through Config.Inside: node states and
+// addresses, Raft replicas, uncommitted batches and share group deliveries.
 func (v *view) addInternals(s *State) {
 	states := map[int32]string{}
 	for i := range s.Nodes {

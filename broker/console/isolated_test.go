@@ -34,8 +34,8 @@ func (c *cutOff) Replica(node int32, topic string, partition int32) console.Copy
 	return nil
 }
 
-// A leader that is cut off keeps accepting acks=1 writes for a while. The page shows the log of its successor, not the
-// records that only the old leader has.
+// After a leader is cut off and keeps accepting acks=1 writes for a while, the console's /api/state shows the log of
+// its successor, not the records that only the old leader has.
 func TestTheLogIsThatOfTheNewLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cutOff{Cluster: brokertest.StartCluster(t, 3, brokertest.Options{})}

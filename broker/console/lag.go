@@ -40,8 +40,8 @@ type groupPartition struct {
 	Clients []string `json:"clients,omitempty"` // the client ids of the members that have the partition
 }
 
-// shortLags returns, for each partition, the longest lag of any group that is at most firstStretch offsets. Such a lag
-// may consist only of markers and aborted records.
+// shortLags returns, for each partition in logs, the largest lag of any of groups that is positive and at most
+// firstStretch offsets. So short a lag may consist only of transaction markers and aborted records.
 func shortLags(groups []Group, logs map[TopicAndPart]*led) map[*led]int64 {
 	wanted := map[*led]int64{}
 	for _, g := range groups {
@@ -115,7 +115,8 @@ func (v *survey) addGroups(groups []Group, logs map[TopicAndPart]*led) {
 	}
 }
 
-// partitionsOf returns the position of a group in each partition of the topics in which it has offsets or assignments.
+// partitionsOf returns the committed offset, lag and assigned clients of g for each partition of the topics in which it
+// has offsets or assignments, sorted by topic and partition.
 func (v *survey) partitionsOf(g *Group, logs map[TopicAndPart]*led) []groupPartition {
 	rows := map[TopicAndPart]*groupPartition{}
 	topics := map[string]bool{}
@@ -152,8 +153,8 @@ func (v *survey) partitionsOf(g *Group, logs map[TopicAndPart]*led) []groupParti
 	return all
 }
 
-// measure sets Start, End, Lag, Skipped and Blocked from the partition's log l. On entry, Lag is the broker's figure
-// for a share group, or -1.
+// measure computes the group's lag in the partition l, not counting known markers and aborted records, and sets Start,
+// End, Lag, Skipped and Blocked. On entry, Lag is the broker's figure for a share group, or -1.
 func (p *groupPartition) measure(l *led) {
 	reported := p.Lag
 	p.Lag = -1
@@ -181,7 +182,7 @@ func (p *groupPartition) measure(l *led) {
 	p.Blocked = p.Lag > 0 && l.LastStableOffset >= 0 && blocked >= l.LastStableOffset
 }
 
-// summarize sets Progress, Lag, Deleted and Uncommitted from Offsets and Error.
+// summarize sets the group's Progress and its totals Lag, Deleted and Uncommitted from the per-partition Offsets and from Error.
 func (g *GroupOverview) summarize() {
 	g.Lag, g.Deleted = 0, 0
 	g.Uncommitted = 0

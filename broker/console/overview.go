@@ -167,7 +167,7 @@ func (s *Server) topicOverview(r *http.Request) (any, error) {
 	return t, nil
 }
 
-// settings returns the configuration of a topic, with the changed settings first.
+// settings returns the configuration of a topic, sorted by name, with the settings that the topic overrides first.
 func (s *Server) settings(ctx context.Context, topic string) (all []setting, err error) {
 	if err := s.lockView(ctx); err != nil {
 		return nil, err

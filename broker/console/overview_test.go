@@ -21,7 +21,8 @@ import (
 	"github.com/oncelog/oncelog/broker/console"
 )
 
-// fetchJSON requests a path after the last survey has expired.
+// fetchJSON sleeps until the console's cached view of the cluster has expired, requests path from page, and decodes the
+// JSON response. It fails the test unless the status is 200.
 func fetchJSON[T any](t *testing.T, page http.Handler, path string) (result T) {
 	t.Helper()
 	time.Sleep(6 * time.Second)

@@ -116,8 +116,8 @@ func readRecordOf(r *kgo.Record, show formatter) ReadRecord {
 	return ReadRecord{r.Partition, Record{r.Offset, show(true, r.Key), show(false, r.Value)}}
 }
 
-// read polls client and passes each record, formatted by show, to emit. It always returns an error with the reason for
-// its end: ctx ended, a fetch or emit failed, or maxRead records were read.
+// read polls client and passes each record, formatted by show, to emit. It always returns an error that says why it
+// stopped: ctx ended, a fetch or emit failed, or maxRead records were read.
 func read(ctx context.Context, client *kgo.Client, show formatter, emit func(any) error) error {
 	for got := 0; got < maxRead; {
 		fetches := client.PollRecords(ctx, maxRead-got)

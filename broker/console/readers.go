@@ -31,8 +31,9 @@ type readers struct {
 	reading map[readerKey]Reader
 }
 
-// update applies the ring's events since the last call to the set of readers. If the ring has dropped some, it rebuilds
-// the set from the remaining ones: a missing reader is better than a stale one.
+// update applies the broker events in ring since the last call to r, the set of consumers that read from each broker.
+// If the ring has dropped some, it rebuilds the set from the remaining ones: a missing consumer is better than a stale
+// one.
 func (r *readers) update(ring *event.Ring) {
 	buffer, last := make([]event.Event, burst), ring.Last()
 	if _, dropped := ring.Read(r.after, nil); dropped > 0 || r.reading == nil {
@@ -60,7 +61,8 @@ func (r *readers) apply(e *event.Event) {
 	}
 }
 
-// addTo sets the sorted Readers of each partition in s, up to maxPartitionReaders.
+// addTo sets the Readers of each partition in s to the consumer connections that read it, sorted and limited to
+// maxPartitionReaders.
 func (r *readers) addTo(s *State) {
 	byPartition := map[TopicAndPart][]Reader{}
 	for key, reader := range r.reading {

@@ -54,7 +54,7 @@ func newDesk(t *testing.T) *desk {
 	return d
 }
 
-// breaks adds a fault rule.
+// breaks parses line as a fault rule, such as "drop api=Produce", and adds it to the proxy between the console and the broker.
 func (d *desk) breaks(line string) {
 	d.Helper()
 	rule, err := fault.Parse(line)
@@ -86,7 +86,8 @@ func (d *desk) post(path, body string) (sent console.Sent, status int, text stri
 	return sent, response.StatusCode, string(answer)
 }
 
-// sends posts records, fails the test on an HTTP error, and describes where they were stored.
+// sends posts the JSON body to the console's /api/records, and fails the test on an HTTP error. It returns "value
+// partition@offset, " for each record, with any error, followed by the state of the transaction.
 func (d *desk) sends(body string) (told string) {
 	d.Helper()
 	sent, status, text := d.post("/api/records", body)
@@ -99,8 +100,9 @@ func (d *desk) sends(body string) (told string) {
 	return told + sent.Transaction + sent.Error
 }
 
-// reads starts a consumer, and returns a function that describes its next event: a record, a worker's number, or the
-// reason why it ended.
+// reads starts a consumer with GET /api/records and the given query string. The returned function waits for the next
+// streamed event and returns it as text: a record, the number of a share group member, or the reason why the consumer
+// ended.
 func (d *desk) reads(query string) (next func() string) {
 	d.Helper()
 	ctx, cancel := context.WithTimeout(d.Context(), time.Minute)
@@ -174,7 +176,8 @@ func TestEachWayToSend(t *testing.T) {
 	}
 }
 
-// A record is resent when its response is lost. The broker detects the duplicate only if the record has a producer id.
+// Injected faults affect the records that the console sends. A record whose response is lost is resent, and is stored
+// once with idempotence and twice without. An injected error code is reported.
 func TestFaultsHitWhatThePageSends(t *testing.T) {
 	d := newDesk(t)
 	d.sends(`{"topic":"orders","partition":0,"value":"before"}`)
@@ -248,7 +251,8 @@ func TestATransactionThatTimedOutMakesRoomForAnother(t *testing.T) {
 	}
 }
 
-// After a reset, the producer still has state for the topic, but the brokers do not.
+// The console's cached idempotent and transactional producers can still send after a broker reset, although they have
+// state for the topic and the broker does not.
 func TestSendingGoesOnAfterAReset(t *testing.T) {
 	d := newDesk(t)
 	d.sends(`{"topic":"orders","value":"a","partition":0}`)
@@ -401,7 +405,8 @@ func sendOne(page http.Handler) string {
 	return w.Body.String()
 }
 
-// If no broker responds, the page gets an error, and the next record uses a new producer.
+// If no broker acknowledges a record within two minutes, the console's POST /api/records reports a timeout. The next
+// record is sent successfully once the fault has ended.
 func TestAProducerGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := brokertest.Start(t, brokertest.Options{})
@@ -433,7 +438,7 @@ func TestAProducerGivesUp(t *testing.T) {
 	})
 }
 
-// Two readers of one group share the partitions of a new topic.
+// Two consumers that the console starts in one group each get two of a new topic's four partitions.
 func TestReadersOfAGroupShareATopic(t *testing.T) {
 	d := newDesk(t)
 	for range 2 { // the second request finds that the topic exists

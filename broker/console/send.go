@@ -144,7 +144,8 @@ func (c *clients) send(ctx context.Context, req *Send) (Sent, error) {
 	}
 }
 
-// serveEnd commits or aborts the transaction that was left open.
+// serveEnd handles POST /api/records/commit and /api/records/abort. It ends the transaction that an earlier POST
+// /api/records left open.
 func (c *clients) serveEnd(w http.ResponseWriter, r *http.Request) {
 	end := r.PathValue("end")
 	if end != "commit" && end != "abort" {
@@ -211,8 +212,8 @@ func (p *producer) send(ctx context.Context, records []*kgo.Record) (sent []Sent
 	return sent, unknown > 0 && unknown == len(records)
 }
 
-// sendInTransaction produces records in the open transaction, which it begins if necessary. It then commits, aborts or
-// leaves it open, as end specifies. If a record failed, it always aborts.
+// sendInTransaction produces records in the producer's open transaction, which it begins if necessary. end is "commit",
+// "abort", or "open" to leave the transaction open. If a record failed, it always aborts.
 func (p *producer) sendInTransaction(ctx context.Context, records []*kgo.Record, end string) (sent Sent, err error) {
 	if err := p.txnMu.LockContext(ctx); err != nil {
 		return Sent{}, errors.New("the transaction still waits for an answer to an earlier request: try again later")

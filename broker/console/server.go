@@ -112,7 +112,7 @@ const (
 	idleTime = 30 * time.Second
 )
 
-// New returns a Server. It opens no connections yet.
+// New returns a Server for the web console and its JSON API. It opens no connections to the cluster yet.
 func New(cfg Config) *Server {
 	s := &Server{cfg: cfg, mux: http.NewServeMux(), readers: make(chan struct{}, maxReaders), viewMu: iomutex.New()}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -171,7 +171,7 @@ func orNone(h http.Handler, why string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fail(w, http.StatusNotFound, why) })
 }
 
-// ServeHTTP serves the page and the API, after checking the request's host, origin and token.
+// ServeHTTP serves the console's web page and JSON API, after checking the request's host, origin and token.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	protect(w.Header())
 	if s.guard(w, r) {
@@ -268,7 +268,8 @@ func (s *Server) refresh() ([]byte, error) {
 	return text, nil
 }
 
-// connect creates the view if there is none, and restarts the idle timer. The caller must hold viewMu.
+// connect creates s.view, which holds the Kafka client that queries the cluster, if there is none, and restarts the
+// idle timer that closes it. The caller must hold viewMu.
 func (s *Server) connect() error {
 	if s.view == nil {
 		client, err := kgo.NewClient(append([]kgo.Opt{

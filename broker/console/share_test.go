@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 )
 
-// shared describes a share group's progress and its delivered records in one line.
+// shared returns one line with the state, start offset, lag and delivered record ranges of a share group in s, or "no such group".
 func shared(t *testing.T, s *console.State, group string) string {
 	t.Helper()
 	for _, g := range s.Groups {
@@ -41,7 +41,7 @@ func shared(t *testing.T, s *console.State, group string) string {
 	return "no such group"
 }
 
-// The state shows the delivery state of each record of a share group, as long as the group has members.
+// The console's /api/state shows the delivery state of each record of a share group, as long as the group has members.
 func TestTheRecordsOfAShareGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -96,7 +96,8 @@ func TestTheRecordsOfAShareGroup(t *testing.T) {
 	})
 }
 
-// A share group worker acquires and acknowledges records on command, and reports the broker's responses.
+// A share group member that the console runs acquires, accepts, releases and rejects records on HTTP commands. Invalid
+// commands, such as an accept after the lock has expired, get an error status.
 func TestAWorkerIsDriven(t *testing.T) {
 	d := newDesk(t)
 	if told := d.sends(`{"topic":"queue","partition":0,"value":"a"}`); told != "a 0@0, " {

@@ -134,7 +134,7 @@ func TestATransactionHoldsTheLastStableOffsetUntilItsMarker(t *testing.T) {
 	})
 }
 
-// A negative committed offset selects where to start, and is not shown as the group's position.
+// The console's state omits a negative committed offset from a group's positions, because it only selects where to start.
 func TestANegativeOffsetIsNoPosition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -158,7 +158,8 @@ func TestANegativeOffsetIsNoPosition(t *testing.T) {
 	})
 }
 
-// Ten open pages cause as many requests as one, and without a page there are no connections.
+// Ten concurrent requests for /api/state cause no more broker requests than one, and the console holds no broker
+// connections before the first request or a minute after the last.
 func TestReadersShareAnAnswerAndConnectionsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := brokertest.Start(t, brokertest.Options{})
@@ -215,7 +216,8 @@ func (c counted) Close() error {
 	return c.Conn.Close()
 }
 
-// When a leader dies, the page stays responsive, shows the same log, and soon shows the next leader in a newer epoch.
+// When a partition's leader is killed, the console's /api/state still responds within 2 s, shows the same log, and
+// within 10 s shows a newer leader epoch and the broker as down.
 func TestALeaderDies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -260,7 +262,8 @@ func TestALeaderDies(t *testing.T) {
 	})
 }
 
-// For a log of any size, the newest batches are shown without a gap, in a response of bounded size.
+// For small and very large records, the console's /api/state shows the newest batches of a long log without a gap, in a
+// response of bounded size.
 func TestTheEndOfALongLogIsShown(t *testing.T) {
 	for name, size := range map[string]int{"small records": 10, "large ones": 5000, "one batch larger than an answer": 300_000} {
 		t.Run(name, func(t *testing.T) {

@@ -55,7 +55,8 @@ func (v *survey) group(name string) *GroupOverview {
 	return nil
 }
 
-// connectSurveyor connects to the cluster and creates the surveyor if necessary. The caller must hold viewMu.
+// connectSurveyor connects to the cluster if necessary, and creates s.surveyor, which collects and caches the overview
+// of all topics and groups. The caller must hold viewMu.
 func (s *Server) connectSurveyor() error {
 	if err := s.connect(); err != nil {
 		return err
@@ -67,9 +68,9 @@ func (s *Server) connectSurveyor() error {
 	return nil
 }
 
-// survey returns a recent survey of the cluster's topics, groups and subjects, from the cache if possible. If contains
-// is not nil and returns false for the cached one, the survey must have begun after the call, because the caller looks
-// for a name that may be new.
+// survey returns a recent snapshot of the cluster's topics, groups and schema subjects, from the cache if possible. If
+// contains is not nil and returns false for the cached one, it returns one that was begun after the call, because the
+// caller looks for a name that may be new.
 func (s *Server) survey(ctx context.Context, contains func(*survey) bool) (*survey, error) {
 	called := time.Now()
 	if err := s.lockView(ctx); err != nil {
@@ -140,7 +141,8 @@ func (v *surveyor) fill(ctx context.Context, into *survey) error {
 	return nil
 }
 
-// queryAll runs the queries for each broker that still responds, concurrently across brokers, and waits for them.
+// queryAll runs the queries that steps returns for each broker in nodes that still responds, concurrently across
+// brokers, and waits for them.
 func queryAll(ctx context.Context, nodes []*node, steps func(*node) []queryStep) {
 	var all sync.WaitGroup
 	for _, n := range nodes {
@@ -226,7 +228,7 @@ func (v *survey) addTopics(topics []Topic, metadata *kmsg.MetadataResponse, logs
 	}
 }
 
-// addKnown returns the sum of two numbers, or -1 if one is not known.
+// addKnown returns a + b, or -1 if either is negative, which means unknown.
 func addKnown(a, b int64) int64 {
 	if a < 0 || b < 0 {
 		return -1

@@ -41,8 +41,8 @@ type tail struct {
 	start, stable, end int64
 }
 
-// remember caches the offsets of p or, if the leader did not report them this time, restores them from the cache. It
-// also sets p.Batches to the newest limit batches.
+// remember caches the offsets of p in t or, if the leader did not report them this time, restores them from t. It also
+// sets p.Batches to the newest limit batches in t.
 func (t *tail) remember(p *Partition, limit int) {
 	if p.HighWatermark >= 0 {
 		t.known, t.start, t.stable, t.end = true, p.LogStartOffset, p.LastStableOffset, p.HighWatermark
@@ -52,8 +52,9 @@ func (t *tail) remember(p *Partition, limit int) {
 	p.Batches = t.shown(p.LogStartOffset, limit)
 }
 
-// queryBatches extends the tails of the node's partitions up to the high watermark. Each round fetches a bounded range;
-// if that does not reach the end, the next round starts nearer to it and drops the batches read so far.
+// queryBatches extends the cached newest batches of each partition that the broker leads up to the high watermark. Each
+// attempt fetches a bounded range; if that does not reach the end, the next starts nearer to it and drops the batches
+// read so far.
 func (n *node) queryBatches(ctx context.Context) error {
 	stretch := int64(firstStretch)
 	for range fetchRounds {
@@ -74,8 +75,8 @@ func (n *node) queryBatches(ctx context.Context) error {
 	return nil
 }
 
-// begin prepares the tail for a fetch of at most the last stretch offsets of p, and reports whether there is anything
-// to fetch. It empties the tail if the leader epoch has changed or the tail ends outside that range.
+// begin prepares t, the cache of p's newest batches, for a fetch of at most the last stretch offsets, and reports
+// whether there is anything to fetch. It empties t if the leader epoch has changed or t ends outside that range.
 func (t *tail) begin(p *Partition, stretch int64) bool {
 	if p.HighWatermark < 0 {
 		return false // the leader did not report its offsets
@@ -87,7 +88,8 @@ func (t *tail) begin(p *Partition, stretch int64) bool {
 	return t.next < p.HighWatermark
 }
 
-// fetch sends one Fetch for the partitions of, from the end of their tails, and appends the batches to the tails.
+// fetch sends one Fetch for the partitions in of, each from the end of its cached batches, and appends the returned
+// batches to those caches.
 func (n *node) fetch(ctx context.Context, of []*led) error {
 	request := kmsg.NewPtrFetchRequest()
 	request.MaxWaitMillis, request.MinBytes, request.MaxBytes, request.SessionEpoch, request.IsolationLevel = 0, 0, fetchAll, -1, readUncommitted
@@ -117,7 +119,8 @@ func (n *node) fetch(ctx context.Context, of []*led) error {
 	return nil
 }
 
-// take appends the complete batches in raw, from a Fetch response, to the tail, and keeps only the newest maxBatches.
+// take appends the complete batches in raw, from a Fetch response, to the cache t, and keeps only the newest
+// maxBatches. show formats their records.
 func (t *tail) take(raw []byte, show formatter) {
 	for _, b := range batchesFrom(t.next, raw, show) {
 		t.next = b.Last + 1
@@ -136,8 +139,9 @@ type formatter func(key bool, b []byte) string
 // can have other schemas with the same IDs.
 type Text func(topic string, incarnation [16]byte, key bool, b []byte) []byte
 
-// formatter returns a function that decodes and shortens the keys and values of a topic. It returns nil for an internal
-// topic, whose records are not shown.
+// formatter returns a function that decodes and shortens the keys and values of a topic for display. incarnation tells
+// apart topics of the same name, for caching schemas. It returns nil for an internal topic, whose records are not
+// shown.
 func (text Text) formatter(topic string, incarnation [16]byte, internal bool) formatter {
 	if internal {
 		return nil
@@ -150,8 +154,8 @@ func (text Text) formatter(topic string, incarnation [16]byte, internal bool) fo
 	}
 }
 
-// forClient returns a formatter for the records that one Kafka client reads from topic. It has a random incarnation,
-// and so its own schema cache, because a client stays with the first topic that it finds under a name.
+// forClient returns a formatter for the records that one Kafka client reads from topic. It gets its own schema cache,
+// through a random topic ID, because a client stays with the first topic that it finds under a name.
 func (text Text) forClient(topic string) formatter {
 	var incarnation [16]byte
 	rand.Read(incarnation[:]) // it never fails
@@ -201,7 +205,8 @@ func batchOf(b record.Batch, show formatter, buffers *record.Buffers) Batch {
 	return one
 }
 
-// shorten returns b as valid UTF-8. If b is longer than maxText, it is truncated and followed by its size.
+// shorten returns b as a string, with invalid UTF-8 replaced by U+FFFD. If b is longer than maxText bytes, it is
+// truncated and followed by its size.
 func shorten(b []byte) string {
 	if len(b) <= maxText {
 		return strings.ToValidUTF8(string(b), "\uFFFD")

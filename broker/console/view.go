@@ -103,7 +103,7 @@ func (v *view) state(ctx context.Context) (*State, error) {
 	return s, nil
 }
 
-// nodes returns a node for each broker of the metadata.
+// nodes returns a new node, which queries one broker and holds its results, for each broker in m.
 func (v *view) nodes(m *kmsg.MetadataResponse) (all []*node) {
 	names := map[[16]byte]string{}
 	for _, t := range m.Topics {
@@ -192,8 +192,8 @@ func (v *view) queryNodes(ctx context.Context, s *State, m *kmsg.MetadataRespons
 	slices.SortFunc(s.Nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// layOut creates the topics and partitions of s from the metadata m, up to the view's limit, and assigns each partition
-// to its leader among nodes. It returns all these partitions.
+// layOut creates the topics and partitions of s from the metadata m, up to the configured number of partitions, and
+// adds each partition to the list of its leader among nodes. It returns all these partitions.
 func (v *view) layOut(s *State, m *kmsg.MetadataResponse, nodes []*node) (all []*led) {
 	s.Topics = []Topic{}
 	known := map[place]*tail{}

@@ -45,8 +45,9 @@ type TakenRecord struct {
 // ackTypes maps the actions in the URL to acknowledgement types.
 var ackTypes = map[string]kgo.AckStatus{"accept": kgo.AckAccept, "release": kgo.AckRelease, "reject": kgo.AckReject}
 
-// serveWorker runs a worker in a share group until the HTTP client disconnects. It streams server-sent events: first
-// the worker's number, and then each record that the worker acquires.
+// serveWorker handles GET /api/records?share=. It runs a worker, a share group member driven by HTTP commands, until
+// the HTTP client disconnects. It streams server-sent events: first the worker's number, and then each record that the
+// worker acquires.
 func (c *clients) serveWorker(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	settings, err := shareSettings(query)
@@ -86,8 +87,8 @@ func (c *clients) serveWorker(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// shareSettings returns the share group configs for the query parameters lock and deliveries. A new group starts at the
-// oldest record.
+// shareSettings returns the share group configs for the query parameters lock (the lock duration) and deliveries (the
+// delivery limit). They also make a new group start at the oldest record.
 func shareSettings(query url.Values) (map[string]string, error) {
 	settings := map[string]string{sharegroup.OffsetReset: "earliest"}
 	if text := query.Get("lock"); text != "" {
@@ -103,7 +104,7 @@ func shareSettings(query url.Values) (map[string]string, error) {
 	return settings, nil
 }
 
-// addWorker registers a worker, and returns the number by which requests address it.
+// addWorker registers a share group member that is driven by HTTP commands, and returns the number by which requests address it.
 func (c *clients) addWorker(one *worker) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -119,8 +120,8 @@ func (c *clients) removeWorker(number string) {
 	delete(c.workers, number)
 }
 
-// work acquires one record after each call of take, and passes it to emit. It always returns an error with the reason
-// for its end: ctx ended, or a fetch or emit failed.
+// work acquires one record from the share group after each call of take, and passes it to emit. It always returns an
+// error that says why it stopped: ctx ended, or a fetch or emit failed.
 func (o *worker) work(ctx context.Context, show formatter, emit func(any) error) error {
 	for {
 		select {
@@ -153,8 +154,8 @@ func (o *worker) have(r *kgo.Record) {
 	o.record, o.waits = r, false
 }
 
-// serveWorkerDo handles POST /api/records/workers/{worker}/{do}. It makes the worker take a record, or accept, release
-// or reject the one that it holds.
+// serveWorkerDo handles POST /api/records/workers/{worker}/{do}. It makes that share group member take a record, or
+// accept, release or reject the one that it holds.
 func (c *clients) serveWorkerDo(w http.ResponseWriter, r *http.Request) {
 	c.mu.Lock()
 	one := c.workers[r.PathValue("worker")]
@@ -176,8 +177,8 @@ func (c *clients) serveWorkerDo(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// take releases the record that the worker holds, if any, and signals the worker to acquire the next one. It returns an
-// error if the worker is already waiting for a record.
+// take releases the share group record that the worker holds, if any, and signals the worker to acquire the next one.
+// It returns an error if the worker is already waiting for a record.
 func (o *worker) take() error {
 	o.mu.Lock()
 	waits, had := o.waits, o.record
@@ -217,7 +218,7 @@ func (o *worker) acknowledge(ctx context.Context, how kgo.AckStatus) error {
 	return o.ackErr
 }
 
-// note is the client's acknowledgement callback. It stores the first error in o.ackErr.
+// note is the share consumer's acknowledgement callback. It stores the first error in o.ackErr.
 func (o *worker) note(_ *kgo.Client, results kgo.ShareAckResults) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -88,10 +88,10 @@ var kinds = map[Act]actKind{
 	Expire:          {apart: true, inside: true, keys: []string{"at"}},
 }
 
-// Apart reports whether the act affects brokers or transactions rather than a request.
+// Apart reports whether the fault action a affects brokers or transactions, as kill does, rather than a request in transit.
 func (a Act) Apart() bool { return kinds[a].apart }
 
-// Inside reports whether the act requires access to the internals of an oncelog broker.
+// Inside reports whether the fault action a requires access to the internals of an oncelog broker.
 func (a Act) Inside() bool { return kinds[a].inside }
 
 func actOf(name string) (Act, error) {
@@ -108,8 +108,8 @@ func actOf(name string) (Act, error) {
 	return "", fmt.Errorf("unknown fault %q; the faults are %s", shorten(name), strings.Join(all, ", "))
 }
 
-// Sentence describes the rule in words, such as "the next Produce request loses its answer". For a rule that is too
-// complex for that, it returns the rule's text.
+// Sentence describes the fault rule in words, such as "the next Produce request loses its answer". For a rule that is
+// too complex for that, it returns the rule's text.
 func (r *Rule) Sentence() string {
 	does := kinds[r.Act].does
 	if does == "" || r.Nth > 1 || r.Times > 1 || r.Chance > 0 || r.Per != "all" {
@@ -131,7 +131,7 @@ func (r *Rule) Sentence() string {
 	return strings.Join(append(words, does), " ")
 }
 
-// shorten truncates s to 60 bytes and an ellipsis, for quoting in a message.
+// shorten returns s unchanged if it has at most 60 bytes, and otherwise its first 60 bytes and "...", for quoting in a message.
 func shorten(s string) string {
 	const limit = 60
 	if len(s) <= limit {

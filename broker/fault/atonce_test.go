@@ -10,7 +10,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A rule that needs no request acts when it is added. Its effect lasts until its duration expires or the rule is removed.
+// A fault rule that needs no request, such as "pause node=2", fires when it is added and affects no request. Its fault
+// lasts until its duration expires or the rule is removed.
 func TestARuleThatActsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, ring := new(Set), event.NewRing(0)
@@ -61,7 +62,7 @@ func TestARuleThatActsAtOnce(t *testing.T) {
 	})
 }
 
-// Rules that have acted no longer count toward MaxRules.
+// A fault rule that has fired on being added no longer counts toward a Set's limit of MaxRules, and its outcome can still be read.
 func TestSpentRulesMakeRoom(t *testing.T) {
 	s := new(Set)
 	for range 2 * MaxRules {
@@ -80,7 +81,8 @@ func TestSpentRulesMakeRoom(t *testing.T) {
 	}
 }
 
-// A rule that has hit its maximum number of requests no longer counts toward MaxRules, once those faults have ended.
+// A fault rule that has affected its maximum number of requests no longer counts toward a Set's limit of MaxRules, once
+// those faults have ended. A rule that may still fire keeps counting.
 func TestRulesThatStruckMakeRoom(t *testing.T) {
 	for line, isEvicted := range map[string]bool{
 		"drop":                  true,

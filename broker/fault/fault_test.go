@@ -109,7 +109,7 @@ func TestAMatchIsReadAlone(t *testing.T) {
 	}
 }
 
-// A ShareFetch request can acknowledge records, too.
+// The fault rule condition acknowledges=yes matches a ShareFetch request that carries acknowledgements, and not one without.
 func TestRequestsThatAcknowledge(t *testing.T) {
 	m, err := ParseMatch("group=workers topic=orders acknowledges=yes")
 	if err != nil {
@@ -165,7 +165,8 @@ func produced(client, topic string, partition int32) Event {
 	return Event{Key: 0, ClientID: client, Node: 1, ProducerID: 7, Parts: []Part{{Topic: topic, Partition: partition, ProducerID: 7}}}
 }
 
-// hits returns the 1-based numbers of the events that a rule acts on.
+// hits offers events in order to the fault rule parsed from line, and returns the 1-based positions of those that it
+// acts on, separated by spaces.
 func hits(t *testing.T, line string, events ...Event) string {
 	t.Helper()
 	var s Set
@@ -211,7 +212,8 @@ func TestARuleCountsWhatItMatches(t *testing.T) {
 	}
 }
 
-// The events that chance selects depend on each client's own sequence, not on how the clients interleave.
+// The requests that a fault rule with chance= selects depend on the seed and on each client's own sequence, not on how
+// the clients interleave.
 func TestChanceChoosesTheSameEventsInEveryOrder(t *testing.T) {
 	one, two := produced("one", "orders", 0), produced("two", "orders", 0)
 	var interleaved, after []Event
@@ -359,7 +361,7 @@ func TestDescribe(t *testing.T) {
 	}
 }
 
-// Every request of kmsg can be described.
+// Event.Describe does not panic on an empty request of any type that kmsg knows.
 func TestDescribeTakesAllRequests(t *testing.T) {
 	for key := range int16(kmsg.MaxKey + 1) {
 		r := kmsg.RequestForKey(key)

@@ -9,24 +9,24 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// Done records that the hit's fault was carried out, with a description of its outcome.
+// Done records that the fault of h, one firing of a rule, was carried out, with a description of its outcome.
 func (h *Hit) Done(outcome string) { h.finish(outcome) }
 
-// Fail records that the hit's fault could not be carried out because of err.
+// Fail records that the fault of h, one firing of a rule, could not be carried out because of err.
 func (h *Hit) Fail(err error) {
 	h.Failed = true
 	h.finish(fmt.Sprint("nothing was done: ", err))
 }
 
-// Begin records that the hit has started a lasting fault, described by outcome. The caller then calls Last and, after
-// it has ended the fault, Over.
+// Begin records that h, one firing of a rule, has started a lasting fault, described by outcome. The caller then calls
+// Last and, after it has ended the fault, Over.
 func (h *Hit) Begin(outcome string) {
 	h.next = make(chan struct{})
 	h.finish(outcome)
 }
 
-// Last blocks until the hit's lasting fault is due to end: the rule's for= time has passed, the rule is removed, or
-// Set.Next releases it. It returns an error only if ctx ends first.
+// Last blocks until the lasting fault started with Begin is due to end: the rule's for= time has passed, the rule is
+// removed, or Set.Next releases it. It returns an error only if ctx ends first.
 func (h *Hit) Last(ctx context.Context) error {
 	var over <-chan time.Time
 	if h.Rule.For > 0 {
@@ -78,8 +78,8 @@ func (h *Hit) finish(outcome string) {
 	s.signalChangeLocked()
 }
 
-// emitEvent emits a Fault event with the hit's outcome. It must run before the hit is counted, because callers that
-// wait for the count look for the event next.
+// emitEvent emits a Fault event with the outcome of h, one firing of a rule; lasting says that the fault is still in
+// effect. It must run before h is counted, because callers that wait for the count look for the event next.
 func (h *Hit) emitEvent(outcome string, lasting bool) {
 	h.set.mu.Lock()
 	sink := h.set.events.Sink(h.Event.Node)

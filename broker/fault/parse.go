@@ -20,7 +20,8 @@ const (
 	MaxRules = 256     // in a Set, and in a file
 )
 
-// Parse parses a rule from one line: an act, then key=value pairs in any order. A value with spaces must be in double quotes.
+// Parse parses a fault rule from one line: an action such as drop, then key=value pairs in any order. A value with
+// spaces must be in double quotes.
 func Parse(line string) (Rule, error) {
 	if err := checkLine(line); err != nil {
 		return Rule{}, err
@@ -33,7 +34,7 @@ func Parse(line string) (Rule, error) {
 	return build(act, pairs)
 }
 
-// ParseMatch parses only the conditions of a rule, such as "api=Produce topic=orders".
+// ParseMatch parses only the conditions of a fault rule, such as "api=Produce topic=orders".
 func ParseMatch(line string) (Match, error) {
 	if err := checkLine(line); err != nil {
 		return Match{}, err
@@ -102,8 +103,8 @@ func valueOf(s string) (value, rest string, err error) {
 	return value, rest, err
 }
 
-// ParseFile parses a file of rules. It has either one rule per line, where empty lines and lines that begin with # are
-// skipped, or one JSON array of objects such as {"act": "drop", "api": "Produce", "nth": 2}.
+// ParseFile parses a file of fault rules. It has either one rule per line, where empty lines and lines that begin with
+// # are skipped, or one JSON array of objects such as {"act": "drop", "api": "Produce", "nth": 2}.
 func ParseFile(content []byte) ([]Rule, error) {
 	if len(content) > MaxFile {
 		return nil, fmt.Errorf("the file has %d bytes; at most %d are allowed", len(content), MaxFile)
@@ -176,7 +177,8 @@ func parseObject(o map[string]any) (Rule, error) {
 	return build(act, pairs)
 }
 
-// build returns the validated rule for the act name and the key-value pairs, with defaults for the missing keys.
+// build returns the validated fault rule with the action name, such as "drop", and the key-value pairs, with defaults
+// for the missing keys.
 func build(name string, pairs [][2]string) (Rule, error) {
 	act, err := actOf(name)
 	if err != nil {
@@ -214,7 +216,7 @@ func (r *Rule) set(name, value string) error {
 	return nil
 }
 
-// allowedKeys returns the names of the keys that the rule's act accepts.
+// allowedKeys returns the names of the key=value options that the rule's action accepts.
 func (r *Rule) allowedKeys() (names []string) {
 	for _, k := range keys {
 		if k.anywhere || slices.Contains(kinds[r.Act].keys, k.name) {
@@ -227,8 +229,8 @@ func (r *Rule) allowedKeys() (names []string) {
 // immediateKeys are the matching keys that are meaningful in a rule that acts without a request.
 var immediateKeys = []string{"topic", "partition", "txid", "node"}
 
-// checkRequired returns an error if the rule lacks a key that its act requires, or has keys that do not fit together.
-// given is the set of keys in the rule's text. It also sets the default timeout of Reorder.
+// checkRequired returns an error if the rule lacks a key that its action requires, or has keys that do not fit
+// together. given is the set of keys in the rule's text. It also sets the default timeout of Reorder.
 func (r *Rule) checkRequired(given map[string]bool) error {
 	if err := r.checkRegistry(); err != nil {
 		return err

@@ -30,8 +30,8 @@ func nameOf(key int16) string {
 // OfRegistry reports whether the rule applies to schema registry requests.
 func (r *Rule) OfRegistry() bool { return slices.Contains(r.Match.APIs, SchemaRegistry) }
 
-// checkRegistry returns an error if the rule combines api=SchemaRegistry with other APIs or an unsupported act, or uses
-// UnknownID with another API. It sets that API for an UnknownID rule that has none.
+// checkRegistry returns an error if the rule combines api=SchemaRegistry with other APIs or an unsupported action, or
+// uses the action UnknownID with another API. It sets that API for an UnknownID rule that has none.
 func (r *Rule) checkRegistry() error {
 	if r.Act == UnknownID && len(r.Match.APIs) == 0 {
 		r.Match.APIs = []int16{SchemaRegistry}

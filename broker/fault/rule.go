@@ -51,8 +51,8 @@ type Match struct {
 	Acknowledges  string // "yes": only requests that acknowledge records of a share group
 }
 
-// Matches reports whether e meets all conditions of m. A single part of e must meet those on topic, partition, producer
-// ID and sequence.
+// Matches reports whether the request e meets all conditions of m. Those on topic, partition, producer ID and sequence
+// must all be met by one of e.Parts, the topics and partitions that it names.
 func (m *Match) Matches(e *Event) bool {
 	if (len(m.APIs) > 0 || e.Key == SchemaRegistry) && !slices.Contains(m.APIs, e.Key) || m.Node != nil && *m.Node != e.Node {
 		return false
@@ -69,7 +69,8 @@ func (m *Match) Matches(e *Event) bool {
 	return m.part(e) != nil
 }
 
-// part returns the first part of e that meets m's conditions on topic, partition, producer ID and sequence, or nil.
+// part returns the first of the topics and partitions named by the request e that meets m's conditions on topic,
+// partition, producer ID and sequence, or nil.
 func (m *Match) part(e *Event) *Part {
 	for i := range e.Parts {
 		p := &e.Parts[i]
@@ -151,9 +152,9 @@ var keys = [...]key{
 	{"code", false, "an error code such as NOT_LEADER_OR_FOLLOWER, or its number", (*Rule).setCode, (*Rule).code},
 }
 
-// valueKey returns a rule key whose value is parsed by parse and stored in the field that at returns. anywhere makes it
-// valid for all acts, want describes valid values for errors, and the value byDefault is omitted when the rule is
-// formatted.
+// valueKey defines the key=value option name of a fault rule. Its value is parsed by parse and stored in the field that
+// at returns. anywhere makes it valid for all actions, want describes valid values for errors, and the value byDefault
+// is omitted when the rule is formatted.
 func valueKey[T comparable](name string, anywhere bool, want string, at func(*Rule) *T, byDefault T, parse func(string) (T, bool)) key {
 	return key{name, anywhere, want, func(r *Rule, text string) (ok bool) {
 		*at(r), ok = parse(text)
@@ -170,7 +171,8 @@ func textKey(name string, at func(*Rule) *string) key {
 	return valueKey(name, true, "a name, or the beginning of one and *", at, "", func(text string) (string, bool) { return text, text != "" })
 }
 
-// numberKey returns a rule key for an optional non-negative integer, stored in the pointer field that at returns.
+// numberKey defines the key=value option name of a fault rule as an optional non-negative integer, stored in the
+// pointer field that at returns.
 func numberKey[N int32 | int64](name string, at func(*Rule) **N) key {
 	return key{name, true, "a number from 0 on", func(r *Rule, text string) bool {
 		n, err := strconv.ParseInt(text, 10, 64)
@@ -193,7 +195,8 @@ func parseCount(text string) (int64, bool) {
 	return n, err == nil && n >= 1
 }
 
-// choiceKey returns a rule key whose value is one of words, by default the first, stored in the field that at returns.
+// choiceKey defines the key=value option name of a fault rule. Its value is one of words, by default the first, and is
+// stored in the field that at returns. anywhere makes it valid for all actions.
 func choiceKey(name string, anywhere bool, at func(*Rule) *string, words ...string) key {
 	return valueKey(name, anywhere, strings.Join(words, " or "), at, words[0], func(text string) (string, bool) {
 		return text, slices.Contains(words, text)

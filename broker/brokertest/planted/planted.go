@@ -54,8 +54,8 @@ func Is(name string) bool { return *chosen.Load() == name }
 func Choose(name string) { chosen.Store(&name) }
 `
 
-// Overlay writes copies of the broker's files with all bugs into dir, and returns the path of the JSON file for go's
-// -overlay flag. root is the project's root directory.
+// Overlay writes into dir copies of the broker's source files that contain all the deliberate bugs in Bugs, each behind
+// a switch, and returns the path of the JSON file for go's -overlay flag. root is the project's root directory.
 //
 // Errors: an edit that does not match its file.
 func Overlay(root, dir string) (string, error) {
@@ -80,7 +80,8 @@ func Overlay(root, dir string) (string, error) {
 	return name, os.WriteFile(name, list, 0o600)
 }
 
-// plant applies the edits of all bugs to the source files under root, in memory, and returns the changed contents by file name.
+// plant applies the edits of all the deliberate bugs in Bugs to the source files under root, in memory, and returns the
+// changed contents by file name. It fails if an edit's original code does not occur exactly once.
 func plant(root string) (map[string]string, error) {
 	files := map[string]string{}
 	for _, bug := range Bugs {

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Every planted edit must still match its source file, so that it is updated together with that file and not only when
-// make planted is run.
+// Every deliberate bug in Bugs has a unique name and a description, and its edits still match the broker's source
+// files, so that they are updated with those files and not only when make planted is run.
 func TestBugsFitTheCode(t *testing.T) {
 	files, err := plant(filepath.Join("..", "..", ".."))
 	if err != nil {

@@ -14,7 +14,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// goOn continues the work of the clients that wrote the data directory.
+// goOn asserts that the clients of the earlier release that wrote the data directory can continue: it retries an
+// idempotent batch, commits the open transaction, resumes the consumer groups, appends records and runs a new
+// transaction.
 func (c *cluster) goOn(t *testing.T) {
 	t.Helper()
 	c.retry(t)
@@ -55,7 +57,8 @@ func (c *cluster) last(t *testing.T, name string) record.Batch {
 	}
 }
 
-// send produces a batch as its producer would, and returns the base offset from the response.
+// send produces batch to the only partition of the topic name, with the given transactional id or nil, and returns the
+// base offset from the response.
 func (c *cluster) send(t *testing.T, name string, transaction *string, batch record.Batch) int64 {
 	t.Helper()
 	topic, partition := c.topic(t, name)
@@ -86,7 +89,8 @@ func next(last record.Batch, value string) record.Batch {
 	return b.Build()
 }
 
-// retry resends the idempotent producer's last batch, checks that it is deduplicated, and then sends the next one.
+// retry resends the last batch that the earlier release's idempotent producer wrote, and asserts that it is
+// deduplicated and that the next batch gets the next offset.
 func (c *cluster) retry(t *testing.T) {
 	t.Helper()
 	last := c.last(t, idempotentTopic)
@@ -98,7 +102,8 @@ func (c *cluster) retry(t *testing.T) {
 	}
 }
 
-// commitOpen adds a record to the open transaction as its producer, and commits it.
+// commitOpen adds a record to the transaction that the earlier release left open, commits it, and asserts that a
+// read_committed consumer gets all its records.
 func (c *cluster) commitOpen(t *testing.T) {
 	t.Helper()
 	last, id := c.last(t, openTopic), openTransaction
@@ -133,7 +138,8 @@ func (c *cluster) expect(t *testing.T, reader *kgo.Client, topic string, first i
 	}
 }
 
-// consumeRest checks that a group resumes at its committed offset, and that the absent static member can return.
+// consumeRest asserts that a consumer group from the earlier release resumes at its committed offset, and that another
+// group's absent static member can return as its only member.
 func (c *cluster) consumeRest(t *testing.T) {
 	t.Helper()
 	end := int(c.last(t, readTopic).NextOffset())
@@ -153,7 +159,7 @@ func (c *cluster) consumeRest(t *testing.T) {
 	}
 }
 
-// append adds a record to each partition.
+// append produces one record to each partition of every topic.
 func (c *cluster) append(t *testing.T) {
 	t.Helper()
 	topics, err := kadm.NewClient(c.client).ListTopics(t.Context())

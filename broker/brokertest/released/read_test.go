@@ -27,7 +27,8 @@ func (r *reader) add(format string, args ...any) {
 	r.facts = append(r.facts, fmt.Sprintf(format, args...))
 }
 
-// readAll waits until all ended transactions have their markers, and returns all facts of the cluster.
+// readAll waits until all ended transactions have their markers, and returns what a client can read of the cluster's
+// transactions, topics, records, groups and configs, one line of text per item.
 func readAll(ctx context.Context, client *kgo.Client) ([]string, error) {
 	r := &reader{client: client, admin: kadm.NewClient(client)}
 	for _, read := range []func(context.Context) error{r.transactions, r.topics, r.groups, r.brokers} {
@@ -83,7 +84,7 @@ func (r *reader) topics(ctx context.Context) error {
 	return r.producers(ctx, topics)
 }
 
-// configs adds the configs of a resource that come from one of the given sources.
+// configs adds to r.facts a line for each config of c that comes from one of sources. of names the resource in those lines.
 func (r *reader) configs(of string, c kadm.ResourceConfig, sources ...kmsg.ConfigSource) {
 	for _, one := range c.Configs {
 		if slices.Contains(sources, one.Source) {
@@ -150,7 +151,8 @@ func bytesOrNull(b []byte) string {
 	return fmt.Sprintf("%q", b)
 }
 
-// fetch reads a partition from its start to its end.
+// fetch reads a partition from its start to its end at the given isolation level. It returns all records, including
+// control records, and the result of the last Fetch.
 func (r *reader) fetch(ctx context.Context, t kadm.TopicDetail, p kadm.PartitionDetail, level kgo.IsolationLevel) (all []*kgo.Record, last kgo.FetchPartition, err error) {
 	starts, err := r.admin.ListStartOffsets(ctx, t.Topic)
 	if err != nil {
@@ -232,7 +234,7 @@ func (r *reader) groups(ctx context.Context) error {
 	return nil
 }
 
-// brokers adds the cluster id, the dynamic broker configs and the quotas.
+// brokers adds lines with the cluster id, the broker ids, the dynamic broker configs and the quotas to r.facts.
 func (r *reader) brokers(ctx context.Context) error {
 	metadata, err := r.admin.BrokerMetadata(ctx)
 	if err != nil {

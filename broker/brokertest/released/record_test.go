@@ -41,7 +41,8 @@ var folders = map[string]struct {
 // readFile is the archive entry that lists the facts that a client read.
 const readFile = "read.txt"
 
-// TestRecord creates the data directories of a release with that release's own binary.
+// TestRecord runs a release's binary to create sample data directories, and archives them in testdata for the
+// compatibility tests. It is skipped without the flags -program and -release.
 func TestRecord(t *testing.T) {
 	if *program == "" || *release == "" {
 		t.Skip("makes new folders: it needs -program and -release")
@@ -63,7 +64,8 @@ func TestRecord(t *testing.T) {
 	}
 }
 
-// pack archives a data directory, together with the facts that a client reads when the release's binary serves it again.
+// pack writes the data directory dir to the zip file name, together with a listing of what a client reads when the
+// release's binary serves dir again with the given number of brokers.
 func pack(t *testing.T, name, dir string, brokers int) {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
@@ -150,7 +152,8 @@ func (p *process) end(signal os.Signal) {
 	}
 }
 
-// loadUntil runs transactional producers, calls kill once enough records are acknowledged, and then stops the producers.
+// loadUntil runs transactional producers, calls kill once 400 records are acknowledged, and then stops the producers.
+// It fails the test if that takes more than 20 s.
 func (w *writer) loadUntil(t *testing.T, kill func()) {
 	t.Helper()
 	const producers, enough = 4, 400

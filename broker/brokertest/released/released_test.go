@@ -24,8 +24,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
-// TestReleasedFolders serves each data directory of each release. Clients must read the same data as from that release
-// and continue where they stopped, and everything must survive another restart.
+// The current broker serves each archived data directory of each earlier release. Clients read the same data as from
+// that release and continue where they stopped, and everything survives another restart.
 func TestReleasedFolders(t *testing.T) {
 	forEach(t, func(t *testing.T, dir string, then time.Time, facts []string) {
 		synctest.Test(t, func(t *testing.T) {
@@ -42,7 +42,8 @@ func TestReleasedFolders(t *testing.T) {
 	})
 }
 
-// TestProgramServesFolders serves the data directories with the real binary, at the current time, which may be years later.
+// The binary given with -program serves the archived data directories of earlier releases at the current time, which
+// may be years later, and clients read the same topics, records, configs and quotas as then.
 func TestProgramServesFolders(t *testing.T) {
 	if *program == "" || *release != "" {
 		t.Skip("runs a program: it needs -program, as make released gives it")
@@ -58,14 +59,15 @@ func TestProgramServesFolders(t *testing.T) {
 	})
 }
 
-// ages reports whether a fact may change with time: open transactions are aborted, and members and offsets expire.
+// ages reports whether fact, one line of the listing of a cluster's state, may change with time: open transactions are
+// aborted, and members and offsets expire.
 func ages(fact string) bool {
 	kind, _, _ := strings.Cut(fact, " ")
 	return !slices.Contains([]string{"topic", "config", "quota", "cluster", "record"}, kind) || strings.Contains(fact, ": hidden, ") || strings.Contains(fact, ", marker ")
 }
 
-// forEach unpacks each archived data directory and runs test on it, passing the time of its last write and the facts
-// that a client read from it then.
+// forEach unpacks each archived data directory of an earlier release and runs test on it in a parallel subtest. then is
+// the time of its last write, and facts lists what a client read from it at that time.
 func forEach(t *testing.T, test func(t *testing.T, dir string, then time.Time, facts []string)) {
 	t.Helper()
 	archives, err := filepath.Glob("testdata/*/*.zip")
@@ -83,7 +85,8 @@ func forEach(t *testing.T, test func(t *testing.T, dir string, then time.Time, f
 	}
 }
 
-// unpack extracts an archive into dir, and returns the time of its last write and the recorded facts.
+// unpack extracts an archived data directory into dir, and returns the time of its last write and the recorded lines
+// that list what a client read from it.
 func unpack(t *testing.T, archive, dir string) (then time.Time, facts []string) {
 	t.Helper()
 	packed, err := zip.OpenReader(archive)

@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A cluster that c8d0345 or 2a4c054 created has no share groups until share.version is upgraded. The upgrade survives a restart.
+// A cluster that the earlier release c8d0345 or 2a4c054 created rejects share group members until share.version is
+// upgraded. The upgrade survives a restart.
 func TestShareGroupsComeWithAnUpgrade(t *testing.T) {
 	forEach(t, func(t *testing.T, dir string, then time.Time, _ []string) {
 		var want error // later releases have share groups from their first start
@@ -49,7 +50,7 @@ func TestShareGroupsComeWithAnUpgrade(t *testing.T) {
 	})
 }
 
-// joinShareGroup joins as a new member.
+// joinShareGroup sends the first ShareGroupHeartbeat of a new member, and returns the response's error.
 func (c *cluster) joinShareGroup(t *testing.T) error {
 	t.Helper()
 	joins := kmsg.NewPtrShareGroupHeartbeatRequest()
@@ -62,7 +63,7 @@ func (c *cluster) joinShareGroup(t *testing.T) error {
 	return kerr.ErrorForCode(answer.ErrorCode)
 }
 
-// The data of an earlier release keeps its share.version, so that its brokers can go back to that release.
+// A broker that starts on the data of release 4ee7413 keeps share.version at 1, so that it can go back to that release.
 func TestShareVersionIsNotRaisedByItself(t *testing.T) {
 	forEach(t, func(t *testing.T, dir string, then time.Time, _ []string) {
 		if !strings.Contains(t.Name(), "/4ee7413/") {

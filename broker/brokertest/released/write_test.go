@@ -50,7 +50,8 @@ const (
 	cleanableRatio = "min.cleanable.dirty.ratio"
 )
 
-// everything runs all steps of the writer.
+// everything fills the broker with a sample of every kind of persistent state: topics, records, producers,
+// transactions, groups, configs and quotas.
 func (w *writer) everything(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		w.createTopics, w.codecs, w.idempotent, w.transactions, w.transform, w.segments, w.compact, w.consume, w.change,
@@ -122,7 +123,8 @@ func one(ctx context.Context, client *kgo.Client, records ...*kgo.Record) error 
 	return nil
 }
 
-// numbered returns n records that cycle through the given number of keys.
+// numbered returns n records for topic, with the values value-0, value-1, ... and keys that cycle through the given
+// number of distinct keys.
 func numbered(topic string, n, keys int) []*kgo.Record {
 	all := make([]*kgo.Record, n)
 	for i := range all {
@@ -131,7 +133,7 @@ func numbered(topic string, n, keys int) []*kgo.Record {
 	return all
 }
 
-// idempotent sends more batches than a partition remembers per producer.
+// idempotent sends seven batches from an idempotent producer, which is more than a partition remembers per producer.
 func (w *writer) idempotent(ctx context.Context) error {
 	return w.with(func(client *kgo.Client) error { return one(ctx, client, numbered(idempotentTopic, 7, 7)...) })
 }
@@ -159,7 +161,7 @@ func (w *writer) transactions(ctx context.Context) error {
 	}, kgo.TransactionalID(openTransaction), kgo.TransactionTimeout(openFor))
 }
 
-// transform reads in a group and commits its offsets in a transaction.
+// transform consumes records in a group, and produces a record and commits the group's offsets in one transaction.
 func (w *writer) transform(ctx context.Context) error {
 	session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(w.brokers...), kgo.TransactionalID("transformer"), kgo.ConsumerGroup("transformers"),
 		kgo.ConsumeTopics(idempotentTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -193,8 +195,8 @@ func (w *writer) segments(ctx context.Context) error {
 	})
 }
 
-// compact waits until the broker has compacted the topic, and then turns compaction off, so that later reads do not
-// depend on timing.
+// compact fills a compacted topic, waits until the broker has compacted it, and then turns compaction off, so that
+// later reads do not depend on timing.
 func (w *writer) compact(ctx context.Context) error {
 	const sent, keys = 200, 10
 	return w.with(func(client *kgo.Client) error {

@@ -48,7 +48,8 @@ func newAborter(ctx context.Context, seed uint64, options []kgo.Opt) (*aborter, 
 	return a, createTopic(ctx, abortedTopic, configs, options)
 }
 
-// run writes and reads until ctx is done.
+// run writes transactions, aborting about half of them, and concurrently rereads the topic from its start with
+// read_committed, until ctx is done.
 func (a *aborter) run(ctx context.Context) error {
 	options := append(a.options, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(200*time.Millisecond))
 	if len(a.racks) > 0 {
@@ -84,7 +85,8 @@ func (a *aborter) run(ctx context.Context) error {
 	return nil
 }
 
-// transact writes one transaction, and may delete records. After an error the client must be replaced.
+// transact writes one record in a transaction, which it commits or aborts at random, and may then call DeleteRecords.
+// After an error the client must be replaced.
 func (a *aborter) transact(ctx context.Context, client *kgo.Client) error {
 	if err := client.BeginTransaction(); err != nil {
 		return err
@@ -116,7 +118,8 @@ func (a *aborter) readFromStart(ctx context.Context, reader *kgo.Client) {
 	reader.RemoveConsumePartitions(map[string][]int32{abortedTopic: {0}})
 }
 
-// judge reads the rest of the topic, and checks it together with all records that were read before.
+// judge waits for the last transaction to time out, and reads what is left of the topic. It returns an anomaly for each
+// aborted record that was ever read and for each committed record that is lost.
 func (a *aborter) judge(ctx context.Context) ([]verify.Anomaly, error) {
 	time.Sleep(transactionTimeout) // the last transaction may be open
 	start, left, err := readAgain(ctx, abortedTopic, kgo.ReadCommitted(), a.options)
@@ -126,8 +129,8 @@ func (a *aborter) judge(ctx context.Context) ([]verify.Anomaly, error) {
 	return a.check(start, left), nil
 }
 
-// check verifies that no record was read unless its commit was requested, and that all committed records from the log
-// start on remain.
+// check returns an anomaly for each record that was read although its commit was never requested, and for each
+// committed record at or above the log start offset start that is missing from left, the remaining records by offset.
 func (a *aborter) check(start int64, left map[int64]*kgo.Record) (found []verify.Anomaly) {
 	for offset, r := range left {
 		a.read[string(r.Value)] = offset

@@ -54,7 +54,8 @@ func (c counts) addFigures(f verify.Figures) {
 	})
 }
 
-// countEvents counts the shape of the cluster, and the messages in the brokers' log.
+// countEvents adds to o.counts the simulated cluster's numbers of brokers and replicas, and how often the brokers
+// logged events such as compactions and snapshots.
 func (o *outcome) countEvents() {
 	o.counts[worldsWith("brokers", o.plan.brokers)]++
 	o.counts[worldsWith("replicas", o.plan.replicas)]++
@@ -77,7 +78,7 @@ func (c counts) String() string {
 // conclusiveSeeds is the number of seeds in which even the rarest event is expected to occur.
 const conclusiveSeeds = 150
 
-// missing returns the names of the events that occurred too rarely for a run of so many seeds to be conclusive.
+// missing returns the names of the events that occurred too rarely for a simulation of the given number of seeds to be conclusive.
 func (c counts) missing(seeds int) (names []string) {
 	least := counts{"acknowledged records": seeds, "committed transactions": seeds, "records through a pipeline": seeds}
 	if seeds >= conclusiveSeeds {
@@ -91,7 +92,7 @@ func (c counts) missing(seeds int) (names []string) {
 	return names
 }
 
-// everything returns a count of 1 for each event that must occur.
+// everything returns a count of 1 for each event, such as a kind of fault or a cluster size, that a long simulation must cover.
 func everything() counts {
 	all := counts{}
 	all.addFigures(verify.Figures{})

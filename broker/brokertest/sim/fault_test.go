@@ -49,10 +49,11 @@ var kinds = []struct {
 	{moved, 6}, {movedBack, 3}, {canceled, 2}, {elected, 1},
 }
 
-// isRequest reports whether the kind is an operator's request, rather than a fault that a later step ends.
+// isRequest reports whether k is an operator's request (a reassignment, its cancellation or an election), rather than a
+// fault that lasts until it is ended.
 func (k kind) isRequest() bool { return k == moved || k == movedBack || k == canceled || k == elected }
 
-// needsPeers reports whether the kind requires more than one broker.
+// needsPeers reports whether a fault of kind k requires more than one broker.
 func (k kind) needsPeers() bool {
 	return k.isRequest() || k == cutOff || k == deaf || k == mute || k == parted || k == split || k == wiped || k == removed
 }
@@ -94,10 +95,10 @@ func (f fault) String() string {
 	return text
 }
 
-// random returns the source of the fault's remaining choices.
+// random returns a new generator, seeded by the fault, for its remaining choices, such as partitions and links.
 func (f fault) random() *rand.Rand { return rand.New(rand.NewPCG(f.seed, 8)) }
 
-// faultOf draws a fault of a kind that lasts at most longest milliseconds.
+// faultOf returns a random fault of kind k on one of the given number of brokers. It lasts at most longest milliseconds.
 func faultOf(r *rand.Rand, k kind, brokers, longest int) fault {
 	f := fault{
 		kind: k, node: int32(1 + r.IntN(brokers)), length: between(r, 100, longest), delay: between(r, 1, 400),

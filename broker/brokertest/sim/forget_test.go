@@ -18,7 +18,8 @@ func (n *nemesis) newest(among []int32) (node int32, offset int64) {
 	return node, offset
 }
 
-// look returns the state of all partitions from the newest node in among, and records completed moves in the ledger.
+// look returns the state of all partitions as reported by the running node in among that has the newest metadata. It
+// records completed reassignments in the ledger, the simulation's model of the replica sets.
 func (n *nemesis) look(ctx context.Context, among []int32) (map[partition]state, error) {
 	node, offset := n.newest(among)
 	if node == 0 {
@@ -41,9 +42,9 @@ func (n *nemesis) look(ctx context.Context, among []int32) (map[partition]state,
 	return states, nil
 }
 
-// updateLedger records which moves have completed, and which replicas have recovered. A replica has recovered if the
-// cluster is calm and all brokers report it in sync. Entries that cannot be checked stay unchanged, which errs on the
-// safe side.
+// updateLedger records in the simulation's model of the replica sets which reassignments have completed, and which
+// replicas have recovered from data loss. A replica has recovered if the cluster has run without faults for calmTime
+// and all brokers report it in sync. Entries that cannot be checked stay unchanged, which errs on the safe side.
 func (n *nemesis) updateLedger(ctx context.Context) {
 	if _, err := n.look(ctx, n.nodes()); err != nil || !n.isCalm() {
 		return
@@ -65,9 +66,9 @@ func (n *nemesis) updateLedger(ctx context.Context) {
 	}
 }
 
-// permitted adjusts a fault so that it stays within the conditions of the guarantees, and returns it with the
-// directories that it removes. If too many replicas would have lost entries, the fault moves to the next node that can
-// tolerate it, or becomes a kill.
+// permitted adjusts f so that it destroys no more data than the broker's durability guarantees allow, and returns it
+// with the partition directories that it is to remove. If too many replicas would have lost entries, the fault moves to
+// the next node that can tolerate it, or becomes a kill.
 func (n *nemesis) permitted(ctx context.Context, f fault) (_ fault, directories []string) {
 	if forgets := f.kind == wiped || f.kind == removed || f.kind == unplugged && !n.synced; !forgets {
 		return f, nil
@@ -84,13 +85,15 @@ func (n *nemesis) permitted(ctx context.Context, f fault) (_ fault, directories 
 	return f, nil
 }
 
-// wipesFounder reports whether a fault empties the first broker of a grown cluster. Its settings name no other broker, so it joins
-// only if the others reach it during its start. No other fault may overlap this one.
+// wipesFounder reports whether f empties the disk of broker 1 in a cluster that grew from that broker alone. Its
+// settings name no other broker, so it joins only if the others reach it during its start. No other fault may overlap
+// this one.
 func (w world) wipesFounder(f fault) bool { return f.kind == wiped && w.grown && f.node == 1 }
 
 func (n *nemesis) isDown(node int32) bool { return n.machines[node].server() == nil }
 
-// lose records a fault's data loss in the ledger. It returns the directories to remove, and reports whether the loss is permitted.
+// lose records which replicas lose data through the fault f, and returns the partition directories that f is to remove.
+// ok is false, and nothing is recorded, if the loss would exceed what the durability guarantees allow.
 func (n *nemesis) lose(f fault) (directories []string, ok bool) {
 	all := sorted(n.ledger.partitions)
 	if n.wipesFounder(f) && (n.lasting > 0 || slices.ContainsFunc(n.nodes(), n.isDown)) {

@@ -36,7 +36,8 @@ func (b *logBuffer) bytes() []byte {
 	return b.buffer.Bytes()
 }
 
-// keep writes the files of a run into a new directory below parent, and returns its absolute path.
+// keep writes a simulation's fault plan, anomalies, client history and broker log into a new directory below parent,
+// and returns its absolute path.
 func (o *outcome) keep(parent string) (string, error) {
 	parent, err := filepath.Abs(parent)
 	if err != nil {
@@ -62,7 +63,8 @@ func (o *outcome) keep(parent string) (string, error) {
 	return directory, errors.Join(errs...)
 }
 
-// report fails the test if the run found anomalies, and keeps its files: the same seed may not find them again.
+// report fails the test if the simulation found anomalies, and then saves its plan, history and log to disk: the same
+// seed may not find them again.
 func (o *outcome) report(t *testing.T) {
 	t.Helper()
 	if len(o.anomalies) == 0 {
@@ -81,7 +83,7 @@ func (o *outcome) report(t *testing.T) {
 // frozenTime is the real time after which a run counts as frozen. Most runs take a second.
 const frozenTime = 3 * time.Minute
 
-// reportFrozen saves the plan and the log of a run that hangs, and panics with the stacks of all goroutines.
+// reportFrozen saves the fault plan and the log of a simulation that hangs, and panics with the stacks of all goroutines.
 func (o *outcome) reportFrozen() {
 	directory, err := o.keep(*keepIn)
 	debug.SetTraceback("all")

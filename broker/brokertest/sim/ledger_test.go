@@ -32,20 +32,21 @@ type group struct {
 	forgot []int32 // nodes that may have lost entries, and were not seen in sync since
 }
 
-// holders returns the nodes that may be voters.
+// holders returns the sorted ids of the nodes that may be voters of the Raft group: its last known replicas and the
+// targets of all reassignments since.
 func (g group) holders() []int32 {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(g.sets...))))
 }
 
 func (g group) target() []int32 { return g.sets[len(g.sets)-1] }
 
-// isSafe reports whether the guarantees hold: fewer than a majority of the voters have lost entries, measured against
-// the smallest set.
+// isSafe reports whether the durability guarantees still apply to the Raft group: the nodes that may have lost entries
+// are fewer than a majority of its smallest possible set of voters.
 func (g group) isSafe() bool {
 	return !slices.ContainsFunc(g.sets, func(set []int32) bool { return len(g.forgot) > len(set)/2 })
 }
 
-// afterLoss returns the group after a node has lost entries.
+// afterLoss returns a copy of g in which node, if it may be a voter, is marked as having lost log entries.
 func (g group) afterLoss(node int32) group {
 	if slices.Contains(g.holders(), node) && !slices.Contains(g.forgot, node) {
 		g.forgot = append(slices.Clone(g.forgot), node)
@@ -53,26 +54,28 @@ func (g group) afterLoss(node int32) group {
 	return g
 }
 
-// afterMove returns the group after a move was requested.
+// afterMove returns a copy of g that adds to, the target of a requested reassignment, to its possible sets of voters.
 func (g group) afterMove(to []int32) group {
 	g.sets = append(slices.Clone(g.sets), to)
 	return g
 }
 
-// atRest returns the group after it was seen with these replicas and without a move.
+// atRest returns a copy of g whose only set of voters is replicas, for a partition that was seen with no reassignment
+// in progress. Data losses of other nodes are dropped.
 func (g group) atRest(replicas []int32) group {
 	g.sets = [][]int32{replicas}
 	g.forgot = slices.DeleteFunc(slices.Clone(g.forgot), func(node int32) bool { return !slices.Contains(replicas, node) })
 	return g
 }
 
-// isHealthy reports whether a node is an intact voter, regardless of the progress of the moves.
+// isHealthy reports whether node has lost no entries and is a voter of the Raft group however far its reassignments
+// have progressed.
 func (g group) isHealthy(node int32) bool {
 	return !slices.Contains(g.forgot, node) && !slices.ContainsFunc(g.sets, func(set []int32) bool { return !slices.Contains(set, node) })
 }
 
-// hasMajority reports whether the healthy nodes among the given ones are a majority of the voters, regardless of the
-// progress of the moves.
+// hasMajority reports whether nodes include a majority of the Raft group's voters that have lost no entries, however
+// far its reassignments have progressed.
 func (g group) hasMajority(nodes []int32) bool {
 	healthy := 0
 	for _, node := range nodes {
@@ -92,8 +95,9 @@ type ledger struct {
 	unsure      bool  // a request for a move got no clear response, and may still take effect
 }
 
-// lose records that a node loses entries of the given partitions, and of the metadata if metadata is true. If that
-// would void the guarantees, it records nothing and returns false.
+// lose records that node loses log entries of the given partitions, and of the metadata if metadata is true, and
+// returns true. If a majority of some partition's or the metadata's voters would then have lost entries, it records
+// nothing and returns false.
 func (l *ledger) lose(node int32, partitions []partition, metadata bool) bool {
 	unsafe := func(p partition) bool { return !l.partitions[p].afterLoss(node).isSafe() }
 	if slices.ContainsFunc(partitions, unsafe) || metadata && !l.metadata.afterLoss(node).isSafe() {

@@ -27,7 +27,7 @@ type letterJudge struct {
 	counts   counts
 }
 
-// newLetterJudge creates a dead-letter topic for the share group, and returns its judge.
+// newLetterJudge creates a dead-letter topic, configures the share group to use it, and returns a checker for that topic.
 func (n *nemesis) newLetterJudge(ctx context.Context, options []kgo.Opt) (*letterJudge, error) {
 	if err := createTopic(ctx, letterTopic, map[string]string{"errors.deadletterqueue.group.enable": "true"}, options); err != nil {
 		return nil, err
@@ -44,7 +44,8 @@ func (n *nemesis) newLetterJudge(ctx context.Context, options []kgo.Opt) (*lette
 
 func (*letterJudge) run(context.Context) error { return nil } // the brokers write the topic
 
-// judge checks the dead-letter topic against the history. The group must have no lag.
+// judge reads the dead-letter topic, and returns an anomaly for each dead letter that is missing or unjustified
+// according to the clients' recorded history. The share group must have no lag.
 func (j *letterJudge) judge(ctx context.Context) ([]verify.Anomaly, error) {
 	_, records, err := readAgain(ctx, letterTopic, kgo.ReadUncommitted(), j.options)
 	if err != nil {
@@ -84,8 +85,9 @@ type sharedRecord struct {
 	hasLetter bool
 }
 
-// checkLetters verifies that each record that no worker has tried to accept has a dead letter. Each dead letter must
-// match a committed record with the same value, which a worker has rejected or which has reached the delivery limit.
+// checkLetters compares a share group's dead letters with its clients' history, and returns the violations of two
+// rules. Each record that no member has tried to accept must have a dead letter. Each dead letter must match a
+// committed record with the same value, which a member has rejected or which has reached the delivery limit.
 func checkLetters(history verify.History, letters []letter) (found []verify.Anomaly) {
 	records := sharedRecords(history)
 	for _, l := range letters {
@@ -104,7 +106,8 @@ func checkLetters(history verify.History, letters []letter) (found []verify.Anom
 	return found
 }
 
-// sharedRecords returns the share group's records, keyed by "topic-partition@offset".
+// sharedRecords returns the committed records of the share group's topics in history, with the acknowledgements sent
+// for each, keyed by "topic-partition@offset".
 func sharedRecords(history verify.History) map[string]*sharedRecord {
 	placeOf := func(e *verify.Event) string { return fmt.Sprintf("%s-%d@%d", e.Topic, e.Partition, e.Offset) }
 	limits, records := map[string]int32{}, map[string]*sharedRecord{}

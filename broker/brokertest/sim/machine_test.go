@@ -37,7 +37,8 @@ type machine struct {
 	started     time.Time
 }
 
-// newMachine returns the machine of a running broker.
+// newMachine returns a handle that controls the process and disk of the running broker node. It applies delays as the
+// disk's normal latencies.
 func newMachine(c *brokertest.Cluster, node int32, delays []vfs.Rule, logger *slog.Logger) *machine {
 	m := &machine{node: node, cluster: c, delays: delays, logger: logger.With("node", node)}
 	m.cancelStart, m.startEnded = func() {}, make(chan struct{})

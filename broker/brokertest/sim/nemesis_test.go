@@ -39,13 +39,13 @@ type action struct {
 	do func()
 }
 
-// after schedules do to run d later in the plan.
+// after schedules do to run d after the current time in the fault schedule.
 func (n *nemesis) after(d time.Duration, do func()) {
 	n.actions = append(n.actions, action{n.now + d, do})
 	slices.SortStableFunc(n.actions, func(a, b action) int { return cmp.Compare(a.at, b.at) })
 }
 
-// run carries out the faults up to the end of the plan. Some may still be active when it returns.
+// run injects the planned faults at their times, until the plan's end time. Some may still be active when it returns.
 func (n *nemesis) run(ctx context.Context) {
 	for _, f := range n.faults {
 		n.after(f.at, func() { n.begin(ctx, f) })
@@ -70,8 +70,8 @@ func (n *nemesis) endAll() {
 	}
 }
 
-// sleepUntil sleeps until the given time in the plan. In the middle of a long pause, clients get a slow network, which
-// saves CPU time.
+// sleepUntil sleeps until at, measured from the start of the fault schedule. In the middle of a long pause, clients get
+// a slow network, which saves CPU time.
 func (n *nemesis) sleepUntil(at time.Duration) {
 	const edge = 2 * time.Second
 	pause := at - n.now
@@ -137,7 +137,8 @@ func (n *nemesis) begin(ctx context.Context, f fault) {
 	})
 }
 
-// endAlone ends a fault that has taken a broker down, and waits for that broker to start. The rest of the plan is paused meanwhile.
+// endAlone waits for the length of the fault f, which has taken a broker down, calls end, and waits for that broker to
+// start; it records an anomaly if that takes too long. No other fault starts or ends meanwhile.
 func (n *nemesis) endAlone(f fault, end func()) {
 	time.Sleep(f.length)
 	end()
@@ -148,7 +149,8 @@ func (n *nemesis) endAlone(f fault, end func()) {
 	}
 }
 
-// inject causes a fault. Each of the returned functions ends a part of it.
+// inject applies the fault f to the network, a disk or broker processes, and removes the given partition directories
+// from a broker that f takes down. Each of the returned functions ends a part of the fault, such as one cut link.
 func (n *nemesis) inject(ctx context.Context, f fault, directories []string) (ends []func()) {
 	m := n.machines[f.node]
 	switch f.kind {
@@ -179,7 +181,8 @@ func (n *nemesis) inject(ctx context.Context, f fault, directories []string) (en
 	return ends
 }
 
-// takeDown stops a broker in the way that f specifies. The returned function restarts it, unless another fault keeps it down.
+// takeDown stops or crashes the broker on m as the fault f specifies, wipes its disk if f says so, and removes the
+// given partition directories. The returned function restarts it, unless another fault keeps it down.
 func (n *nemesis) takeDown(ctx context.Context, m *machine, f fault, directories []string) (end func()) {
 	switch f.kind {
 	case restarted:

@@ -37,7 +37,7 @@ type network struct {
 	clientLatency time.Duration
 }
 
-// newNetwork returns a network with random delays between the brokers.
+// newNetwork wraps net for fault injection, and gives each direction between two brokers a random delay drawn from p's seed.
 func newNetwork(net *memnet.Network, p plan) *network {
 	n := &network{net: net, nodes: p.nodes(), cuts: map[direction]int{}, delays: map[direction]time.Duration{}}
 	random := rand.New(rand.NewPCG(p.seed, 7))
@@ -96,7 +96,7 @@ func (n *network) cut(l link) (end func()) {
 	}
 }
 
-// linksOf returns the links that a fault cuts.
+// linksOf returns the network links between hosts that the fault f cuts in a cluster of the given nodes.
 func linksOf(f fault, nodes []int32) (links []link) {
 	var near, far []string
 	random := f.random()

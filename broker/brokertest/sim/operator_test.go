@@ -68,7 +68,7 @@ type state struct {
 	moving           bool
 }
 
-// describe requests the state of all partitions from a node.
+// describe returns the leader, replicas, ISR, directory name and reassignment status of every partition, as node reports them.
 func (o *operator) describe(ctx context.Context, node int32) (map[partition]state, error) {
 	moves, err := ask[*kmsg.ListPartitionReassignmentsResponse](ctx, o, node, kmsg.NewPtrListPartitionReassignmentsRequest())
 	if err != nil {
@@ -110,7 +110,8 @@ func (o *operator) metadataVoters(ctx context.Context, node int32) (voters []int
 	return voters, kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// reassign requests moves, or cancels those whose target is nil. It returns how many were accepted.
+// reassign sends node an AlterPartitionReassignments request with the target replicas of each partition; a nil target
+// cancels a reassignment. It returns the number of partitions that were accepted.
 func (o *operator) reassign(ctx context.Context, node int32, targets map[partition][]int32) (accepted int, err error) {
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	req.TimeoutMillis = int32(requestTimeout.Milliseconds())

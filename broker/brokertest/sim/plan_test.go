@@ -61,10 +61,10 @@ func (p plan) String() string {
 	return s.String()
 }
 
-// planOf returns the plan of a seed.
+// planOf returns the simulation plan that seed determines: the cluster's configuration, the clients and the schedule of faults.
 func planOf(seed uint64) plan { return planIn(worldOf(seed), seed) }
 
-// planIn returns the plan of a seed for a given world.
+// planIn returns a simulation plan for the cluster configuration w, with the clients and the schedule of faults drawn from seed.
 func planIn(w world, seed uint64) plan {
 	r := rand.New(rand.NewPCG(seed, 5))
 	p := plan{seed: seed, world: w, workload: workloadOf(r)}
@@ -96,7 +96,7 @@ func worldOf(seed uint64) world {
 	return w
 }
 
-// diskDelays returns the rules of a disk without a fault.
+// diskDelays returns the rules that give a simulated disk its normal read and sync latencies.
 func (w world) diskDelays() []vfs.Rule {
 	return []vfs.Rule{
 		{Op: vfs.OpRead, Delay: time.Duration(w.readDelay) * time.Millisecond},
@@ -154,8 +154,8 @@ func workloadOf(r *rand.Rand) workload {
 	return w
 }
 
-// enabledKinds draws the kinds of faults for a run, each repeated in proportion to its rate. Many kinds are omitted, so
-// that the others coincide more often than they would in a mix of all.
+// enabledKinds draws the kinds of faults for one simulation, each repeated in the result in proportion to its rate.
+// Many kinds are omitted, so that the others coincide more often than they would in a mix of all.
 func (w world) enabledKinds(r *rand.Rand) (enabled []kind) {
 	oneIn := 1 + r.IntN(4)
 	for len(enabled) == 0 {
@@ -169,7 +169,8 @@ func (w world) enabledKinds(r *rand.Rand) (enabled []kind) {
 	return enabled
 }
 
-// drawFaults draws the plan's faults and its end. A fault starts either during the earlier ones or after they have ended.
+// drawFaults fills p with a random schedule of up to 24 faults, and sets its end time. A fault starts either during the
+// earlier ones or after they have ended.
 func (p *plan) drawFaults(r *rand.Rand) {
 	enabled, overlap := p.enabledKinds(r), oneOf(r, 0.2, 0.5, 0.7, 0.9)
 	longest := oneOf(r, 1000, 2500, 2500, 5000)
@@ -195,8 +196,8 @@ func (p *plan) drawFaults(r *rand.Rand) {
 // replica.lag.time.max.ms, and the lease of a leader.
 var timers = []time.Duration{5 * time.Second, 9 * time.Second, 30 * time.Second, 72 * time.Second}
 
-// prolong inserts a pause longer than timer after one of the plan's faults. All faults that are active at that moment
-// are extended by the pause.
+// prolong inserts a pause longer than timer, a broker timeout, after the start of a random fault in the schedule.
+// Faults that are active at that moment are extended by the pause, and later ones are postponed.
 func (p *plan) prolong(r *rand.Rand, timer time.Duration) {
 	lasting := slices.DeleteFunc(slices.Clone(p.faults), func(f fault) bool { return f.kind.isRequest() })
 	if len(lasting) == 0 {

@@ -18,7 +18,8 @@ var countedBug = flag.String("bug", "", "the planted bug for TestHowOftenABugIsF
 // plantedSeeds is the maximum number of seeds for finding a bug. That many are expected to find the rarest bug ten times.
 const plantedSeeds = 500
 
-// TestPlantedBugsAreFound checks that the simulation finds each planted bug, and finds none if no bug is planted.
+// The simulation finds each deliberately planted broker bug that is marked Simulated within plantedSeeds seeds, and
+// reports no anomaly if no bug is enabled.
 func TestPlantedBugsAreFound(t *testing.T) {
 	defer planted.Choose("")
 	planted.Choose("none")
@@ -45,7 +46,8 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	}
 }
 
-// TestHowOftenABugIsFound counts the seeds whose unmodified plans find the bug named by -bug.
+// TestHowOftenABugIsFound enables the deliberately planted bug named by -bug, and prints how many seeds of the ordinary
+// simulation find it. It fails if none does, and is skipped without the flag.
 func TestHowOftenABugIsFound(t *testing.T) {
 	if *countedBug == "" {
 		t.Skip("it needs -bug")
@@ -68,7 +70,8 @@ func TestHowOftenABugIsFound(t *testing.T) {
 	}
 }
 
-// planFor returns a plan that exposes the named bug quickly: usually three brokers, and the workload that the bug breaks.
+// planFor returns a simulation plan that quickly exposes the deliberately planted bug of the given name: usually three
+// brokers, and the workload that the bug breaks.
 func planFor(name string, seed uint64) plan {
 	w := worldOf(seed)
 	p := planIn(world{brokers: 3, replicas: 3, coordinators: 3, fewest: 3, minInSync: 2, synced: w.synced, maxDelay: w.maxDelay}, seed)
@@ -109,8 +112,8 @@ func planFor(name string, seed uint64) plan {
 	return p
 }
 
-// deposeEach cuts off each node in turn, long enough for groups to commit at another coordinator, and then fetches
-// their offsets from that node.
+// deposeEach replaces p's workload and faults with a schedule that cuts off each node in turn, long enough for groups
+// to commit at another coordinator, and then fetches their offsets from that node.
 func (p *plan) deposeEach() {
 	p.workload = workload{clients: []string{"idempotent-0", "tv2-0", "etl-0", "member-0"}, mishaps: busy}
 	p.faults, p.end = nil, 0

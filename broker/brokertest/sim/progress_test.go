@@ -44,8 +44,9 @@ func (n *nemesis) drawCore(random *rand.Rand) []int32 {
 	return core
 }
 
-// leaveMajorityAlone ends all faults of a core of nodes, kills or cuts off the others, and requires progress of each partition that
-// has a healthy majority in the core. Then it ends those faults too.
+// leaveMajorityAlone ends all faults on a random majority of the nodes, and kills or cuts off the others. It returns an
+// anomaly for each partition that has an intact majority on the remaining nodes but accepts no write. Finally it ends
+// those faults too.
 func (n *nemesis) leaveMajorityAlone(ctx context.Context) []verify.Anomaly {
 	n.updateLedger(ctx)
 	random := rand.New(rand.NewPCG(n.seed, 9))
@@ -77,8 +78,8 @@ func (n *nemesis) leaveMajorityAlone(ctx context.Context) []verify.Anomaly {
 	return stuck
 }
 
-// awaitProgress waits until each required partition has accepted a write on one of the given nodes. It returns the
-// number of those that did, and a "stuck" anomaly for each that did not within progressTime.
+// awaitProgress waits until each partition whose Raft group satisfies required has accepted a write on one of nodes. It
+// returns the number of those that did, and a "stuck" anomaly for each that did not within progressTime.
 func (n *nemesis) awaitProgress(ctx context.Context, nodes []int32, required func(group) bool) (int, []verify.Anomaly) {
 	served, since := map[partition]bool{}, map[partition]time.Time{}
 	for {
@@ -114,7 +115,8 @@ func (n *nemesis) awaitProgress(ctx context.Context, nodes []int32, required fun
 	}
 }
 
-// probe writes to a partition once. Only its coordinator can write to an internal topic.
+// probe tests that p accepts a write at leader, which must be one of nodes. For the offsets and transaction topics it
+// sends a request that makes the coordinator write; for the share state topic, having a leader is enough.
 func (n *nemesis) probe(ctx context.Context, p partition, leader int32, nodes []int32) error {
 	if !slices.Contains(nodes, leader) {
 		return fmt.Errorf("its leader is %d", leader)
@@ -148,7 +150,8 @@ const probePrefix = "probe/"
 
 func isProbe(value string) bool { return strings.HasPrefix(value, probePrefix) }
 
-// produce sends one record with acks=all. If the topic is one of package verify, the record goes into the history.
+// produce sends one record to p at broker leader with acks=all. If the topic belongs to the workload of package verify,
+// the send and its acknowledgement are added to the history that is checked later.
 func (n *nemesis) produce(ctx context.Context, p partition, leader int32) error {
 	n.counts[probes]++
 	value := fmt.Sprint(probePrefix, n.counts[probes])
@@ -182,7 +185,8 @@ func (n *nemesis) produce(ctx context.Context, p partition, leader int32) error 
 // settleTime bounds the wait until all brokers run, all moves have ended and all replicas are in sync.
 const settleTime = time.Minute
 
-// settle waits until the cluster has recovered, for at most settleTime. It returns an anomaly for each remaining problem.
+// settle waits for at most settleTime until all brokers run, all partitions have leaders, no reassignment is in
+// progress and all replicas are in sync. It returns an anomaly for each remaining problem.
 func (n *nemesis) settle(ctx context.Context) (missing []verify.Anomaly) {
 	for began := time.Now(); ; time.Sleep(500 * time.Millisecond) {
 		if missing = n.unsettled(ctx); len(missing) == 0 || time.Since(began) > settleTime {

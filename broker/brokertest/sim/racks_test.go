@@ -22,14 +22,16 @@ func (w world) brokerRacks() (racks []string) {
 	return racks
 }
 
-// clientRacks returns the racks in an order that the seed draws, or nil.
+// clientRacks returns the cluster's distinct rack names, for clients to use, shuffled by the plan's seed. It returns
+// nil if there are no racks.
 func (p plan) clientRacks() []string {
 	racks := p.brokerRacks()[:p.racks]
 	rand.New(rand.NewPCG(p.seed, 11)).Shuffle(len(racks), func(i, j int) { racks[i], racks[j] = racks[j], racks[i] })
 	return racks
 }
 
-// countFollowerReads counts the bytes that the brokers have served as followers since they last started.
+// countFollowerReads adds to n.counts the bytes that the running brokers have served to consumers as followers since
+// they last started.
 func (n *nemesis) countFollowerReads() {
 	for _, m := range n.machines {
 		if n.racks == 0 || m.server() == nil {

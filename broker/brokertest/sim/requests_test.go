@@ -13,7 +13,8 @@ import (
 	"github.com/oncelog/oncelog/conformance/verify"
 )
 
-// request carries out an operator's request. It may fail, because the cluster may have no controller.
+// request carries out the operator action that f names: a preferred leader election, or a random reassignment that may
+// be canceled or reversed later. A failure is ignored, because the cluster may have no controller.
 func (n *nemesis) request(ctx context.Context, f fault) {
 	if f.kind == elected {
 		n.elect(ctx)
@@ -50,8 +51,8 @@ func (n *nemesis) elect(ctx context.Context) {
 	})
 }
 
-// drawTargets returns new replicas for all partitions, or for some. Their number is in a range that is the same for all of them.
-// Some partitions keep all replicas but one.
+// drawTargets returns random reassignment targets for all partitions, or for some. Their replica counts come from one
+// range for all partitions. Some partitions keep all replicas but one.
 func (n *nemesis) drawTargets(random *rand.Rand) map[partition][]int32 {
 	targets, oneIn := map[partition][]int32{}, oneOf(random, 1, 1, 2, 3)
 	fewest := n.fewest + random.IntN(n.brokers-n.fewest+1)
@@ -72,8 +73,8 @@ func (n *nemesis) drawTargets(random *rand.Rand) map[partition][]int32 {
 	return targets
 }
 
-// move requests moves, except those after which too many replicas of a partition would have lost entries. It counts the
-// request under k.
+// move requests the reassignments in targets, except those after which too many replicas of a partition would have lost
+// entries. If any is accepted, it counts one event of kind k.
 func (n *nemesis) move(ctx context.Context, k kind, targets map[partition][]int32) {
 	node, _ := n.newest(n.nodes())
 	if node == 0 {
@@ -108,8 +109,9 @@ func shuffled(random *rand.Rand, nodes []int32) []int32 {
 	return nodes
 }
 
-// cancelMoves cancels all moves, which restores replicas that the ledger already lists. The response arrives only when
-// these replicas have their partitions again, so the request runs in the background while faults continue.
+// cancelMoves cancels all reassignments in progress, which restores replicas that the simulation already counts as
+// possible voters. The response arrives only when these replicas have their partitions again, so the request runs in
+// the background while faults continue.
 func (n *nemesis) cancelMoves(ctx context.Context) {
 	states, err := n.look(ctx, n.nodes())
 	if err != nil {
@@ -131,8 +133,8 @@ func (n *nemesis) cancelMoves(ctx context.Context) {
 	})
 }
 
-// askForOffsets acts as a client that still believes node to be the coordinator of its group. The node's responses go
-// into the history.
+// askForOffsets sends OffsetFetch for the workload's groups to node, like a client that still believes it to be their
+// coordinator. The offsets that it returns are added to the history that is checked later.
 func (n *nemesis) askForOffsets(ctx context.Context, node int32) {
 	for _, group := range []string{"sim-readers", "sim-etl"} {
 		asked := n.recorder.Now()

@@ -42,7 +42,8 @@ type outcome struct {
 	log       logBuffer // of the brokers and the nemesis
 }
 
-// simulate runs a plan in a bubble and judges it.
+// simulate runs the cluster, clients and faults of p in a synctest bubble, and returns the anomalies found, with the
+// history, event counts and log.
 func simulate(t *testing.T, p plan) *outcome {
 	t.Helper()
 	o := &outcome{plan: p, counts: counts{}}
@@ -67,7 +68,7 @@ func simulate(t *testing.T, p plan) *outcome {
 	return o
 }
 
-// newNemesis starts the cluster of a plan.
+// newNemesis starts the cluster that p describes, and returns the fault injector for it, which counts events in counted.
 func newNemesis(t *testing.T, p plan, logger *slog.Logger, counted counts) *nemesis {
 	founders := p.brokers
 	if p.grown {
@@ -94,7 +95,9 @@ func newNemesis(t *testing.T, p plan, logger *slog.Logger, counted counts) *neme
 	return n
 }
 
-// play runs all phases. If the cluster does not recover, the final logs cannot be read, so the history is not judged.
+// play runs one simulation and returns its anomalies: it starts the clients, injects the faults, requires progress and
+// recovery, checks the clients' history, and compares the replicas. If the cluster does not recover, the final logs
+// cannot be read, so the history is not checked.
 func (n *nemesis) play(ctx context.Context) (found []verify.Anomaly) {
 	working, abandon := context.WithCancel(ctx)
 	defer abandon()
@@ -128,7 +131,7 @@ func (n *nemesis) play(ctx context.Context) (found []verify.Anomaly) {
 // finishTime bounds how long the clients may take to finish in a cluster without faults.
 const finishTime = 10 * time.Minute
 
-// judge stops the clients, and checks their observations.
+// judge stops the clients, and returns the anomalies in what they wrote and read.
 func (n *nemesis) judge(ctx context.Context, c *clients) (found []verify.Anomaly) {
 	n.check("stop the clients", c.stopSides())
 	n.check("finish the load", c.load.Finish(ctx))
@@ -160,8 +163,8 @@ type clients struct {
 	stopSides func() error
 }
 
-// dialOutside connects a client. A failed dial takes 10 ms, because franz-go retries some requests without a pause,
-// which would stop virtual time while all brokers are down.
+// dialOutside dials a broker from the clients' host in the simulated network. A failed dial takes 10 ms, because
+// franz-go retries some requests without a pause, which would stop virtual time while all brokers are down.
 func (n *nemesis) dialOutside(ctx context.Context, network, address string) (net.Conn, error) {
 	c, err := n.cluster.Network.Host(outside).Dial(ctx, network, address)
 	if err != nil {
@@ -221,7 +224,8 @@ func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
 	return c, nil
 }
 
-// prepare waits until the clients have caused all topics to be created, and fills the ledger.
+// prepare waits until the clients have caused all topics to be created, and records their replica sets. If the plan
+// asks for it, it also gives the coordinators' topics small segments.
 func (n *nemesis) prepare(ctx context.Context, options []kgo.Opt) error {
 	internal := []string{offsetsTopic, transactionsTopic}
 	if n.shares {

@@ -28,7 +28,8 @@ var (
 
 func init() { flag.TextVar(&logLevel, "level", slog.LevelInfo, "the level of the brokers' log") }
 
-// TestSimulation runs the seeds that the flags name.
+// TestSimulation runs a cluster under random faults for each seed that the flags name. It fails if a run finds an
+// anomaly, or if the runs together exercise too little to be conclusive.
 func TestSimulation(t *testing.T) {
 	total, began := counts{}, time.Now()
 	n := eachSeed(t, func(t *testing.T, o *outcome) {

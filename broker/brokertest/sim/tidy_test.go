@@ -73,7 +73,8 @@ func createTopic(ctx context.Context, topic string, configs map[string]string, o
 	return nil
 }
 
-// run writes and deletes records until ctx is done.
+// run writes records to a compacted topic and to a second topic, whose older records it deletes with DeleteRecords,
+// until ctx is done.
 func (w *tidier) run(ctx context.Context) error {
 	context.AfterFunc(ctx, w.client.Close) // which fails the records that are in flight
 	for n := 0; ctx.Err() == nil; n++ {
@@ -99,7 +100,8 @@ func (w *tidier) write(ctx context.Context, topic, key, value string, tombstone 
 	}
 }
 
-// trim deletes the records before a recently acknowledged one.
+// trim calls DeleteRecords up to the newest acknowledged offset in a random suffix of the written records, and records
+// the requested and the confirmed log start.
 func (w *tidier) trim(ctx context.Context) {
 	upTo := int64(0)
 	for _, one := range w.written[w.random.IntN(len(w.written)):] {
@@ -113,7 +115,8 @@ func (w *tidier) trim(ctx context.Context) {
 	}
 }
 
-// judge compares the remaining records with the written ones.
+// judge reads the compacted topic and the one that DeleteRecords trims, and returns an anomaly for each way in which
+// their remaining records contradict the written ones.
 func (w *tidier) judge(ctx context.Context) (found []verify.Anomaly, err error) {
 	for topic := range tidyTopics {
 		start, seen, err := readAgain(ctx, topic, kgo.ReadUncommitted(), w.options)
@@ -133,8 +136,9 @@ func anomaly(name, format string, args ...any) verify.Anomaly {
 	return verify.Anomaly{Name: name, Detail: fmt.Sprintf(format, args...)}
 }
 
-// judgeCompacted checks that each key has its newest acknowledged record or a newer one. If that record is a tombstone,
-// the key may be absent.
+// judgeCompacted checks seen, the compacted topic's records by offset, and returns the violations. Each record must
+// have been written, and each key must have its newest acknowledged record or a newer one. If that record is a
+// tombstone, the key may be absent.
 func (w *tidier) judgeCompacted(seen map[int64]*kgo.Record) (found []verify.Anomaly) {
 	sent, acked := make(map[string]bool), make(map[string]*written)
 	newest := make(map[string]int64)
@@ -165,8 +169,9 @@ func (w *tidier) judgeCompacted(seen map[int64]*kgo.Record) (found []verify.Anom
 	return found
 }
 
-// judgeTrimmed checks that every acknowledged record from the log start on is present, and that the log start lies
-// between the confirmed and the requested offset.
+// judgeTrimmed checks seen, the records by offset of the topic that DeleteRecords trims, and returns the violations.
+// Every acknowledged record from the log start offset start on must be present, none may be duplicated or unknown, and
+// start must lie between the highest confirmed and the highest requested deletion offset.
 func (w *tidier) judgeTrimmed(start int64, seen map[int64]*kgo.Record) (found []verify.Anomaly) {
 	if start < w.confirmed || start > w.requested {
 		found = append(found, anomaly("log-start-moved", "%s begins at %d, want %d to %d", trimmed, start, w.confirmed, w.requested))
@@ -195,7 +200,8 @@ func (w *tidier) judgeTrimmed(start int64, seen map[int64]*kgo.Record) (found []
 	return found
 }
 
-// readAgain calls readWhole up to ten times, because the topic's leader may change or its log start may rise.
+// readAgain returns the log start offset of a topic's only partition and its records by offset. It tries readWhole up
+// to ten times, because the topic's leader may change or its log start may rise.
 func readAgain(ctx context.Context, topic string, level kgo.IsolationLevel, options []kgo.Opt) (int64, map[int64]*kgo.Record, error) {
 	for attempt := 1; ; attempt++ {
 		start, seen, err := readWhole(ctx, topic, level, options)
@@ -209,8 +215,9 @@ func readAgain(ctx context.Context, topic string, level kgo.IsolationLevel, opti
 	}
 }
 
-// readWhole returns the log start of a topic's only partition, and its records by offset, without markers and probes.
-// The dead letter of a probe has headers, and is returned.
+// readWhole returns the log start offset of a topic's only partition, and its records by offset. It omits transaction
+// markers and the probe records with which the simulation tests progress, but not their dead-letter copies, which have
+// headers.
 func readWhole(ctx context.Context, topic string, level kgo.IsolationLevel, options []kgo.Opt) (int64, map[int64]*kgo.Record, error) {
 	client, err := kgo.NewClient(append(slices.Clip(options),
 		kgo.FetchIsolationLevel(level), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))...)

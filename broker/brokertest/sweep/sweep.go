@@ -24,14 +24,14 @@ type Case struct {
 // String returns the case's name, such as "Fetch/v12".
 func (c Case) String() string { return fmt.Sprintf("%s/v%d", kmsg.NameForKey(c.Key), c.Version) }
 
-// NoAnswer reports whether the request gets no response, which is true only of a Produce with acks=0.
+// NoAnswer reports whether the case's request gets no response, which is true only of a Produce with acks=0.
 func (c Case) NoAnswer() bool {
 	r, ok := c.Request.(*kmsg.ProduceRequest)
 	return ok && r.Acks == 0
 }
 
-// Cases returns a case for each key and version of the table. If prepare is not nil, it is called to fill in each
-// request after its defaults and version are set.
+// Cases returns a minimal request for each API key and version that t supports. If prepare is not nil, it is called to
+// fill in each request after its defaults and version are set.
 func Cases(t *protocol.Table, prepare func(kmsg.Request)) []Case {
 	var cases []Case
 	for _, a := range t.APIs() {
@@ -59,8 +59,9 @@ func Beyond(t *protocol.Table) []Case {
 	return cases
 }
 
-// CheckUnsupported verifies that reply is a version 0 response with UNSUPPORTED_VERSION, as the ApiVersions case of
-// Beyond requires.
+// CheckUnsupported returns an error unless reply, a frame with its length prefix, is a version 0 ApiVersions response
+// with UNSUPPORTED_VERSION and c's correlation id. That is the required answer to an ApiVersions request of too high a
+// version.
 func (c Case) CheckUnsupported(reply []byte) error {
 	c.Request = kmsg.NewPtrApiVersionsRequest()
 	if len(reply) < 8 || int32(binary.BigEndian.Uint32(reply[4:])) != Correlation(c.Key, c.Version) {

@@ -35,8 +35,8 @@ type file struct {
 	tag         string
 }
 
-// Handler returns a handler that serves the page at /. Browsers revalidate each file by its ETag, so that they see a
-// new version immediately.
+// Handler returns a handler that serves the console's web page at /, with its scripts and styles. Browsers revalidate
+// each file by its ETag, so that they see a new version immediately.
 func Handler() http.Handler {
 	served := map[string]file{}
 	for name, content := range Files() {
@@ -60,7 +60,8 @@ func Handler() http.Handler {
 	})
 }
 
-// Files returns the contents of the page's files by slash-separated name, including the generated ones.
+// Files returns the contents of the console page's HTML, script, style and image files by slash-separated name,
+// including the generated ones.
 func Files() map[string][]byte {
 	all := map[string][]byte{"names.js": names()}
 	err := fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {

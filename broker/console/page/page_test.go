@@ -43,8 +43,8 @@ func TestABrowserIsToldWhatDidNotChange(t *testing.T) {
 	}
 }
 
-// Every imported file must exist, because a missing module leaves the page empty. Inline scripts and styles are not
-// allowed, because the content security policy disables them.
+// Every file that the console page imports or links to is served, because a missing module leaves the page empty. No
+// file has inline scripts or styles, which the content security policy disables.
 func TestEachFileFindsWhatItNeeds(t *testing.T) {
 	h := Handler()
 	needs := regexp.MustCompile(`(?m)(?:^import .* from '|src="|href=")([^'"#]+)['"]`)
@@ -72,7 +72,8 @@ func TestEachFileFindsWhatItNeeds(t *testing.T) {
 	}
 }
 
-// A saved page has no server, so each module has to be in the file, under the name by which others import it.
+// saved.html, the single-file version of the console page, contains every module under the name by which others import
+// it, and refers to no external file.
 func TestASavedPageHasAllModules(t *testing.T) {
 	text := string(Files()["saved.html"])
 	_, table, _ := strings.Cut(text, `<script type="importmap">`)

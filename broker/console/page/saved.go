@@ -21,8 +21,9 @@ var imports = lazy.Regexp(`(?m)^((?:import|export)\b.* from )'(\.[^']*)'`)
 // place is the placeholder in saved.html for the session's JSON, which must contain no literal <.
 const place = "{session}"
 
-// Save writes a single HTML file that shows a session without a server. session is encoded as the JSON that
-// saved/feed.js reads. The page does the same in panels/saving.js, for a session that only the browser has.
+// Save writes to w the console page as a single HTML file that shows a recorded session without a server. session is
+// encoded as the JSON that saved/feed.js reads. panels/saving.js builds the same file for a session that only the
+// browser has.
 func Save(w io.Writer, session any) error {
 	text, err := json.Marshal(session) // escapes < and the other HTML metacharacters
 	if err != nil {
@@ -37,8 +38,8 @@ func Save(w io.Writer, session any) error {
 	return nil
 }
 
-// saved builds saved.html, the page as a single file with all scripts and styles from files inlined, and a placeholder
-// for the session.
+// saved builds saved.html, the console page as a single file with all scripts and styles from files inlined, and a
+// placeholder for the JSON of a recorded session.
 //
 // Relative module names do not work there, so an import map gives each module its own name.
 func saved(files map[string][]byte) []byte {
