@@ -40,9 +40,9 @@ func (g *peekConn) await() error {
 	return err
 }
 
-// Read returns the byte that await has read, and then reads from the connection. It also records an unencrypted fatal
-// alert. OpenSSL sends such alerts when TLS 1.3 is already encrypted, so the handshake fails with "bad record MAC"
-// whatever the actual alert is.
+// Read returns the first byte that await has already read, and then reads from the connection. It also records an
+// unencrypted fatal TLS alert from the client in g.alert. OpenSSL sends such alerts when TLS 1.3 is already encrypted,
+// so the handshake fails with "bad record MAC" whatever the actual alert is.
 func (g *peekConn) Read(b []byte) (int, error) {
 	if len(g.first) == 0 {
 		n, err := g.Conn.Read(b)

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// The log names the certificate that has expired, which may be the CA's while the client's is valid.
+// explainHandshake's error for an expired certificate gives its subject and dates, and says whether it is the client's
+// or that of the client's CA.
 func TestExpiredCertificatesAreNamed(t *testing.T) {
 	for want, ca := range map[string]bool{
 		"the client's certificate (CN=x) is valid only from 2020-01-01 to 2021-01-01":           false,

@@ -7,7 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An invalid timeout is rejected before the coordinator lookup, and an error response carries no producer epoch.
+// InitProducerId with a transaction timeout of 0 fails with INVALID_TRANSACTION_TIMEOUT, before the coordinator lookup,
+// and returns -1 as producer id and epoch.
 func TestRefusedProducerIDHasNoEpoch(t *testing.T) {
 	b, _ := open(t, nil)
 	r := kmsg.NewPtrInitProducerIDRequest()

@@ -14,8 +14,9 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// Cleanup code deletes all listed topics, including the internal ones. Their contents are lost, and their next use
-// recreates them. Their coordinator epochs then start over, below those that partitions have seen.
+// After __consumer_offsets and __transaction_state are deleted, their contents are gone, and the next offset commit and
+// transaction recreate them. That transaction completes, although the coordinator epochs start over, below those that
+// partitions have seen.
 func TestInternalTopicsAreRecreated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, brokertest.Options{})
@@ -50,7 +51,8 @@ func TestInternalTopicsAreRecreated(t *testing.T) {
 	})
 }
 
-// Groups and transactions would wait forever, as with Kafka, so the log names the cause.
+// If the segment size configured for an internal topic is too small, the broker starts and logs the topic and the
+// cause. Groups and transactions would otherwise wait forever without explanation, as with Kafka.
 func TestTooSmallSegmentsOfInternalTopicsAreLogged(t *testing.T) {
 	for setting, topic := range map[string]string{
 		"offsets.topic.segment.bytes": "__consumer_offsets", "transaction.state.log.segment.bytes": "__transaction_state",

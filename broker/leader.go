@@ -52,10 +52,10 @@ func (b *Broker) partitionByName(name string, partition int32) (*replication.Par
 	return p, err
 }
 
-// ledByName is like partitionByName, but also returns an error unless this node leads the partition in currentEpoch (-1
-// for any epoch).
+// ledByName returns the local replica of a partition of the named topic, and an error unless this node leads the
+// partition in the leader epoch currentEpoch (-1 for any epoch).
 //
-// Errors: also those of checkLeader.
+// Errors: UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR, NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH.
 func (b *Broker) ledByName(name string, partition, currentEpoch int32) (*replication.Partition, error) {
 	p, err := b.partitionByName(name, partition)
 	if err != nil {

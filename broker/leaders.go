@@ -188,8 +188,8 @@ func (b *Broker) electPreferred(ctx context.Context, partitions []placedPartitio
 // settleElected limits the wait for newly elected leaders to start serving.
 const settleElected = time.Second
 
-// awaitPreferred waits for at most settleElected until the preferred replicas lead the partitions, so that the next
-// Metadata request reports them.
+// awaitPreferred waits until the preferred replicas lead the partitions, so that the next Metadata request reports
+// them. It gives up after the duration settleElected.
 func (b *Broker) awaitPreferred(ctx context.Context, partitions []placedPartition) {
 	ctx, cancel := context.WithTimeout(ctx, settleElected)
 	defer cancel()

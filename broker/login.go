@@ -54,9 +54,9 @@ func loginFrom(ctx context.Context) *login {
 // minReauthentication is the minimum time between two reauthentications on a connection. Source: KafkaChannel.
 const minReauthentication = time.Second
 
-// admit returns an error if the login state does not allow the request, which is not decoded yet. During a login, only
-// the login's own requests are allowed; afterwards all are, until the session expires (KIP-368). A new SaslHandshake
-// starts a reauthentication.
+// admit returns an error if the connection's SASL state does not allow the request, which is not decoded yet. Before
+// and during a login, only ApiVersions and the SASL requests are allowed, in their order; afterwards all are, until the
+// session expires (KIP-368). A new SaslHandshake starts a reauthentication.
 func (l *login) admit(r *protocol.Request) error {
 	const handshake, versions, authenticate = 17, 18, 36
 	now := time.Now()

@@ -95,7 +95,8 @@ func (p *listenerPlan) joinNodes(s *settings) (err error) {
 	return nil
 }
 
-// format returns the owner that the format file of this node's data directory must have.
+// format returns the identity that the format file in this node's data directory must record: the node id and, if the
+// node is or may become part of a larger cluster, the cluster id.
 func (p listenerPlan) format(s *settings) format {
 	if !p.joins {
 		return format{NodeID: s.nodeID}
@@ -121,8 +122,8 @@ func (p listenerPlan) voterAddresses() map[int32]string {
 }
 
 // openMesh opens the controller listener and returns the transport configuration for connections to other nodes. It
-// returns nil for a single broker that cannot be joined. stored is the data directory's format file, which has the
-// requirements for other nodes.
+// returns nil for a single broker that cannot be joined. stored is the data directory's format file, which records the
+// requirements that connecting nodes must meet.
 func (b *Broker) openMesh(s *settings, stored format) (*transport.Config, error) {
 	if !b.plan.joins {
 		return nil, nil
@@ -178,8 +179,8 @@ const (
 	majorityWarnInterval = 5 * time.Second // between two warnings that the broker is still waiting
 )
 
-// awaitMajority blocks until the metadata has a leader, and meanwhile sends join requests as needed. A leader requires
-// a majority of the voters and, if this node is not a voter, must know this node.
+// awaitMajority blocks until the Raft group of the cluster metadata has a leader, and meanwhile asks to join the
+// cluster as needed. A leader requires a majority of the voters and, if this node is not a voter, must know this node.
 //
 // Errors: transport.ErrRefused if other nodes reject this one; that of ctx.
 func (b *Broker) awaitMajority(ctx context.Context, s *settings) error {
@@ -237,8 +238,9 @@ type joinResponse struct {
 // requestJoin sends a join request to each bootstrap server and known node in turn, until one accepts it. The request
 // changes nothing if this node is already a member.
 //
-// Errors: transport.ErrRefused if no node accepts and at least one rejects this node. Brokers of another founding count
-// as down, unless all of them are, or this node has founded its cluster alone.
+// Errors: transport.ErrRefused if no node accepts and at least one rejects this node. Brokers of a separately created
+// cluster with the same id count as down, unless all brokers asked are such, or this node is the only voter of its
+// cluster.
 func (b *Broker) requestJoin(ctx context.Context, s *settings) error {
 	request, err := json.Marshal(joinRequest{s.nodeID, b.address, s.rack})
 	if err != nil {
@@ -358,7 +360,8 @@ func (b *Broker) setKnownNodes(nodes map[int32]string) {
 	}
 }
 
-// followBrokers updates the known nodes from the metadata.
+// followBrokers updates the set of nodes that this one connects to from the metadata image. It logs a warning, once, if
+// this broker was removed from the cluster.
 func (b *Broker) followBrokers(image *cluster.Image) {
 	if !b.plan.joins || image.ClusterID == "" {
 		return

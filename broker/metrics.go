@@ -66,7 +66,7 @@ func (m *metrics) forget(name string) {
 	}
 }
 
-// produced counts a batch that was appended.
+// produced adds the record count and size of an appended batch to the topic's messages-in and bytes-in counters.
 func (c *topicCounters) produced(batch record.Batch) {
 	c.messagesIn.Add(float64(batch.Count()))
 	c.bytesIn.Add(float64(batch.Size()))

@@ -34,8 +34,8 @@ func newDeadLetterMetrics() *deadLetterMetrics {
 	}
 }
 
-// label returns the label under which a group is counted: its name, or "" if there are too many groups or the name is
-// not valid UTF-8.
+// label returns the metric label under which a share group is counted: its name, or "" if there are too many groups or
+// the name is not valid UTF-8.
 func (m *deadLetterMetrics) label(group string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -46,7 +46,8 @@ func (m *deadLetterMetrics) label(group string) string {
 	return group
 }
 
-// deadLetterWrite counts an attempt to write a batch of dead letters.
+// deadLetterWrite counts an attempt to write records to a share group's dead-letter topic. It also counts a failure if
+// err is not nil, and otherwise the records written.
 func (m *metrics) deadLetterWrite(group string, records int32, err error) {
 	group = m.letters.label(group)
 	m.letters.requests.WithLabelValues(group).Inc()

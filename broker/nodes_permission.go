@@ -36,8 +36,9 @@ type nodeGate struct {
 	secondPermission *nodeRequirement // nil if second is, or without an authorizer
 }
 
-// newNodeGate builds the nodeGate from the settings of the listeners between brokers. stored is the data directory's
-// format file, which records the requirements that are already enforced.
+// newNodeGate builds the nodeGate, which decides which nodes may connect as brokers, from the settings of the listeners
+// between brokers. stored is the data directory's format file, which records the requirements that are already
+// enforced.
 func (b *Broker) newNodeGate(s *settings, stored format) (*nodeGate, error) {
 	first, second, err := b.nodeListeners(s)
 	if err != nil {
@@ -62,9 +63,9 @@ func (b *Broker) newNodeGate(s *settings, stored format) (*nodeGate, error) {
 	return g, g.readSecond(s, second, stored)
 }
 
-// readSecond sets up the requirements of l, the second listener between brokers. If its settings are unusable,
-// readSecond closes the gate of a broker that is still alone, returns the error if stored requires both listeners, and
-// otherwise logs a warning.
+// readSecond sets up the credentials and permission that l, the second listener between brokers, requires of connecting
+// brokers. If its settings are unusable, readSecond makes a broker that is still alone refuse all others, returns the
+// error if the format file stored requires both listeners, and otherwise logs a warning.
 func (g *nodeGate) readSecond(s *settings, l nodeListenerSettings, stored format) (err error) {
 	b := g.b
 	switch g.second, err = b.newSecondListener(s, l, g.login); {
@@ -86,8 +87,8 @@ func (g *nodeGate) readSecond(s *settings, l nodeListenerSettings, stored format
 	return nil
 }
 
-// admit returns an error if the node from may not connect over c, because the gate is closed or the node lacks the
-// permission that brokers need.
+// admit returns an error if the node from may not connect as a broker over c, because this broker admits no others or
+// the node lacks the permission ClusterAction.
 //
 // Errors: transport.ErrUnreachable if the node may be admitted later.
 func (g *nodeGate) admit(ctx context.Context, from int32, c net.Conn) error {
@@ -105,8 +106,9 @@ func (g *nodeGate) admit(ctx context.Context, from int32, c net.Conn) error {
 	return nil
 }
 
-// permit decides whether to admit a node that is not a super user. It returns nil if the ACLs or admitEarlier allow it;
-// otherwise it returns refusal, or the error that prevented the check.
+// permit decides whether a node that is not a super user may connect as a broker. It returns nil if the ACLs allow it,
+// or if the requirement r is not enforced yet and the node is certainly a broker. Otherwise it returns refusal, or the
+// error that prevented the check.
 func (g *nodeGate) permit(ctx context.Context, r *nodeRequirement, from int32, c net.Conn, who acl.Subject, refusal error) error {
 	if permitted, err := g.hasACL(ctx, who); permitted || err != nil {
 		return err
@@ -114,8 +116,8 @@ func (g *nodeGate) permit(ctx context.Context, r *nodeRequirement, from int32, c
 	return g.admitEarlier(ctx, r, from, c, refusal)
 }
 
-// notePermission records for the requirement r that the node from was admitted. refusal is nil if the node is a super
-// user; otherwise a warning is logged, once, while r is lenient.
+// notePermission records whether the admitted node from meets the permission requirement r. refusal is nil if the node
+// is a super user; otherwise a warning is logged, once, as long as r is not enforced.
 func (g *nodeGate) notePermission(r *nodeRequirement, from int32, refusal error) {
 	if r.note(from, refusal == nil) && refusal != nil {
 		g.b.logger.Warn("a broker is let in that is not in super.users, because an earlier release created this cluster. "+
@@ -127,7 +129,8 @@ func errNoPermission(who acl.Subject) error {
 	return fmt.Errorf("%s may not connect as a broker: add it to super.users of every broker", who.Principal)
 }
 
-// awaitMetadata waits until the metadata is open.
+// awaitMetadata waits until the broker has opened the cluster metadata, which holds the ACLs. It returns
+// transport.ErrUnreachable if ctx is done first.
 func (g *nodeGate) awaitMetadata(ctx context.Context) error {
 	select {
 	case <-g.opened:
@@ -137,7 +140,8 @@ func (g *nodeGate) awaitMetadata(ctx context.Context) error {
 	}
 }
 
-// hasACL reports whether the ACLs give the subject who the permission that brokers need. It blocks until the metadata is open.
+// hasACL reports whether the ACLs give the subject who ClusterAction on the cluster, which brokers need. It blocks
+// until the cluster metadata is open.
 func (g *nodeGate) hasACL(ctx context.Context, who acl.Subject) (bool, error) {
 	if err := g.awaitMetadata(ctx); err != nil {
 		return false, err
@@ -145,8 +149,9 @@ func (g *nodeGate) hasACL(ctx context.Context, who acl.Subject) (bool, error) {
 	return g.b.ClusterID() != "" && isNode(g.b.aclIndex(), who), nil
 }
 
-// admitEarlier decides whether to admit a node that does not meet the requirement r, for the reason refusal. It returns
-// nil only if r is still lenient and the node is certainly a broker, by its password or certificate.
+// admitEarlier decides whether to admit a node that does not meet the requirement r, as in a cluster that an earlier
+// release created. It returns nil if r is not enforced yet and the node is certainly a broker, by its password or
+// certificate. Otherwise it returns refusal, or the error that prevented the check.
 func (g *nodeGate) admitEarlier(ctx context.Context, r *nodeRequirement, from int32, c net.Conn, refusal error) error {
 	if !r.isLenient() {
 		return refusal
@@ -208,8 +213,8 @@ func (g *nodeGate) isCertificateOf(ctx context.Context, node int32, certificate 
 	return bytes.Equal(c.(nodeConn).ConnectionState().PeerCertificates[0].Raw, certificate), nil
 }
 
-// run rechecks the connections of other nodes whenever the ACLs change, and enforces lenient requirements once all
-// brokers meet them, until ctx is done.
+// run rechecks the connections of other nodes whenever the ACLs change, and starts to enforce each optional requirement
+// for connecting once all brokers meet it, until ctx is done.
 func (g *nodeGate) run(ctx context.Context) {
 	for checked := int64(0); ; {
 		changed := g.b.metadata.Changed()

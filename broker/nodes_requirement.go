@@ -25,7 +25,8 @@ func (r *nodeRequirement) isLenient() bool {
 	return r.lenient
 }
 
-// note records whether a node meets the requirement. It reports whether that has changed while the requirement is lenient.
+// note records whether a node meets the requirement, and starts to enforce it if all brokers now do. It reports whether
+// the node's result is new or different and the requirement was not enforced yet.
 func (r *nodeRequirement) note(node int32, met bool) (changed bool) {
 	r.mu.Lock()
 	was, noted := r.met[node]
@@ -36,8 +37,8 @@ func (r *nodeRequirement) note(node int32, met bool) (changed bool) {
 	return changed
 }
 
-// requireIfAllMeet starts to enforce a lenient requirement, and stores that in the data directory, once all other
-// brokers have met it. r may be nil.
+// requireIfAllMeet starts to enforce a requirement for connecting brokers that was optional so far, and stores that in
+// the data directory, once all other brokers have met it. r may be nil.
 func (r *nodeRequirement) requireIfAllMeet() {
 	if r == nil || !r.b.following.Load() { // it may not know all brokers yet
 		return

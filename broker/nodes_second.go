@@ -24,8 +24,8 @@ type secondListener struct {
 	byName      bool      // the certificate's subject needs the permission that brokers need
 }
 
-// newSecondListener returns the login and certificate requirements of the listener l, or nil if it has none beyond
-// first, the login of the first listener.
+// newSecondListener returns the login and certificate that brokers need for l, the less secure of the two listeners
+// between brokers. It returns nil if l needs nothing beyond first, the login of the other listener.
 func (b *Broker) newSecondListener(s *settings, l nodeListenerSettings, first nodeLogin) (*secondListener, error) {
 	login, err := l.login(s)
 	if err != nil {
@@ -52,7 +52,8 @@ func (b *Broker) newSecondListener(s *settings, l nodeListenerSettings, first no
 	return second, nil
 }
 
-// secondConfig returns the requirements of the second listener for package transport, or nil.
+// secondConfig returns the transport configuration that enforces the requirements of the second (less secure) listener
+// between brokers, or nil if it has none.
 func (g *nodeGate) secondConfig() *transport.Second {
 	if g.second == nil {
 		return nil
@@ -63,23 +64,23 @@ func (g *nodeGate) secondConfig() *transport.Second {
 	}
 }
 
-// greetings implements transport.Second. It reports whether this broker may dial with the greeting that carries the
-// second listener's proofs, and whether it may dial without it. Once the second password is required, the acceptor must
-// prove it too.
+// greetings implements transport.Second. It reports whether this broker may open a connection to another with a
+// handshake that proves the password or certificate of the second listener between brokers, and whether it may do so
+// without. Once the second password is required, the acceptor must prove it too.
 func (g *nodeGate) greetings() (with, without bool) {
 	password := g.second.login.secret != nil
 	return password || g.hasTwoCertificates(), !password || g.both.isLenient()
 }
 
-// hasTwoCertificates reports whether the second listener needs a different certificate from the one that this broker
-// presents in the TLS handshake.
+// hasTwoCertificates reports whether the second listener between brokers needs a different certificate from the one
+// that this broker presents in the TLS handshake.
 func (g *nodeGate) hasTwoCertificates() bool {
 	e := g.second.certificate
 	return e != nil && !e.tls.Client().Certificates[0].Leaf.Equal(g.endpoint.tls.Client().Certificates[0].Leaf)
 }
 
 // credential implements transport.Second. It returns a proof, bound to the TLS session of c, that this broker holds the
-// second listener's certificate, or nil if it needs no second certificate.
+// certificate of the second listener between brokers, or nil if it needs no second certificate.
 func (g *nodeGate) credential(c net.Conn) ([]byte, error) {
 	if !g.hasTwoCertificates() {
 		return nil, nil
@@ -87,9 +88,9 @@ func (g *nodeGate) credential(c net.Conn) ([]byte, error) {
 	return certproof.Make(tlsState(c), g.second.certificate.tls.Client().Certificates[0])
 }
 
-// admitSecond implements transport.Second. It returns an error if the dialing node from does not meet the second
-// listener's requirements, unless these are still lenient. proved is whether the node proved the second password, and
-// credential is its proof of a second certificate.
+// admitSecond implements transport.Second. It returns an error if the dialing node from lacks the password, certificate
+// or permission of the second listener between brokers, unless these are not enforced yet and the node is certainly a
+// broker. proved is whether the node proved that password, and credential is its proof of that certificate.
 func (g *nodeGate) admitSecond(ctx context.Context, from int32, c net.Conn, proved bool, credential []byte) error {
 	needed, refusal := g.checkSecond(c, proved, credential)
 	if refusal != nil {
@@ -107,8 +108,9 @@ func (g *nodeGate) admitSecond(ctx context.Context, from int32, c net.Conn, prov
 	return nil
 }
 
-// permitSecond returns an error if a dialer lacks the permission that brokers need on the second listener. needed lists
-// its principals there that are not super users.
+// permitSecond returns an error if the dialing node from lacks the permission ClusterAction on the second listener
+// between brokers, unless that is not enforced yet and the node is certainly a broker. needed lists its principals
+// there that are not super users.
 func (g *nodeGate) permitSecond(ctx context.Context, from int32, c net.Conn, needed []acl.Subject) error {
 	if g.secondPermission == nil {
 		return nil
@@ -129,8 +131,9 @@ func (l *secondListener) refusal(reason error) error {
 	return fmt.Errorf("the requirements of the listener %s apply between brokers too: %w", l.name, reason)
 }
 
-// checkSecond returns an error if a dialer does not meet the second listener's password and certificate requirements.
-// Otherwise it returns those of the dialer's principals that are not super users and so need an ACL.
+// checkSecond returns an error if a dialing node lacks the password or certificate of the second listener between
+// brokers. Otherwise it returns those of the node's principals that are not super users and so need an ACL. proved is
+// whether the node proved the password, and credential is its proof of the certificate.
 func (g *nodeGate) checkSecond(c net.Conn, proved bool, credential []byte) (needed []acl.Subject, err error) {
 	var principals []string
 	if g.second.login.secret != nil {
@@ -156,9 +159,9 @@ func (g *nodeGate) checkSecond(c net.Conn, proved bool, credential []byte) (need
 	return needed, nil
 }
 
-// secondPrincipal verifies a dialer's certificate for the second listener and returns its principal. It uses the
-// certificate in credential, or else the one from the TLS handshake. If the listener requires none and anonymous users
-// may be brokers, every dialer is anonymous, as in Kafka.
+// secondPrincipal verifies a dialing node's certificate for the second listener between brokers and returns its
+// principal. It uses the certificate in credential, or else the one from the TLS handshake. If the listener requires
+// none and anonymous users may be brokers, every dialer is anonymous, as in Kafka.
 func (g *nodeGate) secondPrincipal(c net.Conn, credential []byte) (principal string, err error) {
 	settings, state := &g.second.certificate.tls, tlsState(c)
 	required := settings.NeedsCertificate()

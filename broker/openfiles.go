@@ -50,7 +50,7 @@ func (c *fileCounter) count() (open, limit int, err error) {
 	return c.open, c.limit, err
 }
 
-// forget invalidates the cached count.
+// forget invalidates the cached count of open files.
 func (c *fileCounter) forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -124,7 +124,8 @@ func (b *Broker) fileCapacities(ctx context.Context) []fileCapacity {
 	return append(b.remoteFileCapacities(ctx), here)
 }
 
-// checkFileCapacities is like checkFiles, but uses the given capacities instead of querying the brokers.
+// checkFileCapacities returns POLICY_VIOLATION if new partitions, whose given total number of replicas is spread evenly
+// over the brokers in capacities, need more file descriptors than a broker's process has free.
 func checkFileCapacities(capacities []fileCapacity, partitions, replicas int) error {
 	if len(capacities) == 0 {
 		return nil

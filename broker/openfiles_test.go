@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A process with a limit of 256 open files rejects partitions that need more, and reserves some files for connections.
-// A rejected topic is not created.
+// With a limit of 256 open files, of which some are reserved for connections, CreateTopics and CreatePartitions reject
+// partitions that need more with POLICY_VIOLATION. A rejected topic is not created.
 func TestPartitionsNeedOpenFiles(t *testing.T) {
 	b, _ := openOn(t, vfs.OS, map[string]string{"log.dirs": t.TempDir()})
 	b.openFiles = func() (open, limit int, err error) { return 20, 256, nil }
@@ -48,7 +48,7 @@ func TestPartitionsNeedOpenFiles(t *testing.T) {
 	}
 }
 
-// If a partition cannot be opened, CreateTopics does not report success.
+// If a partition of a new topic cannot be opened, CreateTopics returns KAFKA_STORAGE_ERROR.
 func TestTopicWithAPartitionThatDoesNotOpen(t *testing.T) {
 	disk := vfs.NewErr(vfs.NewMem())
 	b, _ := openOn(t, disk, nil)

@@ -20,7 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A panic in a handler, or in one of its parallel tasks, closes that connection and leaves none of its goroutines behind.
+// A panic in a request handler, or in one of its parallel tasks, closes that connection, is logged with its stack, and
+// leaves none of its goroutines behind.
 func TestPanicEndsOneConnection(t *testing.T) {
 	for name, handle := range map[string]func(){
 		"in the handler": func() { panic("a bug") },
@@ -54,7 +55,8 @@ func TestPanicEndsOneConnection(t *testing.T) {
 	}
 }
 
-// Handlers start goroutines only through parallelTasks, because a panic in any other goroutine would end the process.
+// The package's source has no go statement or Go call outside a few listed files. Handlers must start goroutines
+// through parallelTasks, because a panic in any other goroutine would end the process.
 func TestHandlersStartNoGoroutines(t *testing.T) {
 	// these start goroutines that belong to no request
 	owners := []string{"parallel_tasks.go", "server.go", "broker.go", "topics.go", "topics_replicas.go", "refusal_log.go"}

@@ -45,7 +45,7 @@ func (c *parallelTasks) start(part func()) {
 	})
 }
 
-// wait returns when all parts have returned, and panics if one of them did.
+// wait blocks until all goroutines begun with start have returned, and panics if one of them did.
 func (c *parallelTasks) wait() {
 	c.tasks.Wait()
 	if c.err != nil {

@@ -10,7 +10,8 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// If the transaction coordinator on another node does not respond, each API returns its own retriable error.
+// If the transaction coordinator on another node does not respond, adding or verifying partitions fails with a
+// retriable error: NOT_ENOUGH_REPLICAS for Produce and COORDINATOR_LOAD_IN_PROGRESS for TxnOffsetCommit.
 func TestProduceWithASilentCoordinator(t *testing.T) {
 	b, _ := open(t, nil)
 	for api, want := range map[kmsg.Key]int16{kmsg.Produce: kerr.NotEnoughReplicas.Code, kmsg.TxnOffsetCommit: kerr.CoordinatorLoadInProgress.Code} {

@@ -95,8 +95,8 @@ func (p *clientPermissions) within(transactionalID string) *clientPermissions {
 	return p
 }
 
-// may reports whether the client may perform op on the named resource. Unlike require, it neither logs a denial nor
-// emits an event, so it suits filtering a response.
+// may reports whether the client may perform op on the named resource. It neither logs a denial nor emits an event, so
+// it suits filtering a response.
 func (p *clientPermissions) may(op acl.Operation, of acl.ResourceType, name string) bool {
 	return p == nil || p.rules.Allowed(p.who, op, of, name)
 }
@@ -184,7 +184,8 @@ func describePermission(e *event.Event, err error) {
 	}
 }
 
-// requireTopic is like require for a topic, which is identified by id if byID is set and otherwise by name.
+// requireTopic returns an error unless the client may perform op on a topic, which is identified by id if byID is set
+// and otherwise by name. A denial is logged and emitted as an event.
 //
 // Errors: TOPIC_AUTHORIZATION_FAILED; UNKNOWN_TOPIC_ID if no topic has the id.
 func (p *clientPermissions) requireTopic(op acl.Operation, name string, id cluster.UUID, byID bool) error {

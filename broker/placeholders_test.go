@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// secretFiles creates a properties file, and a directory with one file for each secret.
+// secretFiles creates test secrets and returns the paths of a properties file that holds some and of a directory with
+// one file for each secret.
 func secretFiles(t *testing.T) (file, folder string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -65,7 +66,8 @@ func TestPlaceholdersHaveTheValuesOfTheirProviders(t *testing.T) {
 	}
 }
 
-// A placeholder without a value is an error, and is never used literally.
+// ResolveProperties rejects a placeholder that has no value or is not allowed, and invalid provider settings, with an
+// error that names the cause and quotes no secret.
 func TestPlaceholdersWithoutAValueAreRefused(t *testing.T) {
 	file, folder := secretFiles(t)
 	for _, c := range []struct {
@@ -105,7 +107,8 @@ func TestPlaceholdersWithoutAValueAreRefused(t *testing.T) {
 	}
 }
 
-// A symbolic link followed by ".." cannot lead out of an allowed directory.
+// A placeholder's path with a symbolic link followed by ".." is read inside the directory in allowed.paths, not
+// relative to the link's target.
 func TestALinkBeforeDotsStaysInTheAllowedFolder(t *testing.T) {
 	_, folder := secretFiles(t)
 	if err := os.Symlink(t.TempDir(), filepath.Join(folder, "link")); err != nil {

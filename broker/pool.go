@@ -148,9 +148,10 @@ func (l *largeBuffers) free() {
 // largeBurst is the size in bytes from which a burst justifies a forced garbage collection.
 const largeBurst = 64 << 20
 
-// collect forces a garbage collection and returns free memory to the operating system after a burst of the given number
-// of bytes, which leaves readers and outgrown buffers behind. On its own, the runtime needs three collections, two
-// minutes apart when idle, and still keeps some. collect does nothing if the live heap is more than twice the burst.
+// collect forces a garbage collection and returns free memory to the operating system after a burst of traffic whose
+// buffers took burst bytes, which leaves readers and outgrown buffers behind. On its own, the runtime needs three
+// collections, two minutes apart when idle, and still keeps some. collect does nothing if the live heap is more than
+// twice the burst.
 func collect(burst int) {
 	live := []sizes.Sample{{Name: "/gc/heap/live:bytes"}}
 	sizes.Read(live)
@@ -162,7 +163,8 @@ func collect(burst int) {
 }
 
 // expired removes and returns the buffers that have been idle since the given time, and schedules another check if any
-// remain. If none remain, the burst is over, and burst is the total number of bytes freed during it.
+// remain. If none remain, burst is the total number of bytes freed since the pool was last emptied this way; otherwise
+// it is 0.
 func (l *largeBuffers) expired(since time.Time) (gone []idleBuffer, burst int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -8,7 +8,8 @@ import (
 	"unsafe"
 )
 
-// Large buffers survive garbage collections, which are frequent while they are in use, but are dropped after an idle period.
+// bufferPool keeps large buffers across garbage collections, which are frequent while they are in use, but drops them
+// after an idle period or when it is closed.
 func TestLargeBuffersAreKeptForAWhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pool := new(bufferPool)
@@ -43,7 +44,8 @@ func TestLargeBuffersAreKeptForAWhile(t *testing.T) {
 	})
 }
 
-// A fetch whose first batch exceeds its limit returns a buffer that did not come from the pool.
+// bufferPool keeps only as many large buffers as were requested from it, and drops further ones that are put. A fetch
+// whose first batch exceeds its limit puts such a buffer.
 func TestPoolKeepsNoMoreThanWasAskedFor(t *testing.T) {
 	pool := new(bufferPool)
 	defer pool.close()

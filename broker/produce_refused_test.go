@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// As recorded from Apache Kafka 4.3.1: an error from the log includes the log start offset, and an error from the
-// earlier checks has -1.
+// A Produce error that comes from the log includes the log start offset, and an error from the earlier checks has -1,
+// as recorded from Apache Kafka 4.3.1.
 func TestRefusedProduceNamesTheLogStart(t *testing.T) {
 	b, _ := open(t, nil)
 	withTopic(t, b, "t", 1)
@@ -59,7 +59,8 @@ func TestRefusedProduceNamesTheLogStart(t *testing.T) {
 	}
 }
 
-// Kafka looks up the topic before it validates acks.
+// Produce with an invalid acks value fails with INVALID_REQUIRED_ACKS, but with UNKNOWN_TOPIC_OR_PARTITION if the topic
+// does not exist, because Kafka looks up the topic first.
 func TestProduceWithUnknownAcks(t *testing.T) {
 	b, _ := open(t, nil)
 	withTopic(t, b, "t", 1)

@@ -14,8 +14,8 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// If a batch's guard is invalid by the time of its append, Produce v12 and later verify again with a new guard, and
-// older versions get an error.
+// If a transactional batch's verification guard is invalid by the time of its append, Produce v12 and later verify
+// again and store the batch. v11 fails with TRANSACTION_ABORTABLE and v10 with INVALID_TXN_STATE.
 func TestGuardGoneBeforeTheAppend(t *testing.T) {
 	for _, c := range []struct {
 		version int16
@@ -49,8 +49,8 @@ func TestGuardGoneBeforeTheAppend(t *testing.T) {
 	}
 }
 
-// As recorded from Apache Kafka 4.3.1: the response lists each rejected record, so that a client can report a reason
-// for each (KIP-467).
+// The Produce response to a batch with invalid records lists each of them with a reason (KIP-467), as recorded from
+// Apache Kafka 4.3.1.
 func TestProduceNamesEachRejectedRecord(t *testing.T) {
 	b, _ := open(t, nil)
 	withTopic(t, b, "t", 1)
@@ -76,7 +76,8 @@ func TestProduceNamesEachRejectedRecord(t *testing.T) {
 	}
 }
 
-// oncelog's encoder and kmsg's decoder agree at every version, with all fields that a response can have.
+// The broker's Produce response, with offsets, record errors and a leader hint, decodes with kmsg to the expected
+// fields and encodes to the same bytes again at every version.
 func TestProduceAnswersAtEveryVersion(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 1)

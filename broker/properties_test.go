@@ -10,7 +10,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The table covers the irregularities that editors and other programs put into such files.
+// ReadProperties accepts the irregularities that editors put into files, such as continued lines, CRLF, byte-order
+// marks and escapes. It rejects settings in other encodings and malformed escapes with an error that explains the
+// cause.
 func TestReadPropertiesAsPeopleSaveThem(t *testing.T) {
 	listeners := map[string]string{"listeners": "PLAINTEXT://:1,CONTROLLER://:2", "node.id": "7"}
 	for name, c := range map[string]struct {
@@ -48,7 +50,8 @@ func TestReadPropertiesAsPeopleSaveThem(t *testing.T) {
 	}
 }
 
-// java.txt records how Java 17 parsed generated files: java testdata/properties/Load.java 400.
+// ReadProperties parses or rejects generated files exactly as Java 17 did. java.txt records Java's results, made with:
+// java testdata/properties/Load.java 400.
 func TestReadPropertiesAsJavaDoes(t *testing.T) {
 	recorded, err := os.ReadFile("testdata/properties/java.txt")
 	if err != nil {

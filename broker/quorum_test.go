@@ -19,7 +19,8 @@ func askQuorum(t *testing.T, b *Broker, topic string, partition int32) kmsg.Desc
 	return ask(t, b, req, kmsg.NewPtrDescribeQuorumResponse()).Topics[0].Partitions[0]
 }
 
-// A single broker is its own metadata quorum, and no other partition has a quorum to describe.
+// DescribeQuorum on a single broker reports it as the leader and only voter of the metadata quorum, and returns
+// UNKNOWN_TOPIC_OR_PARTITION for any other partition.
 func TestQuorumOfOne(t *testing.T) {
 	b, _ := open(t, nil)
 	got := askQuorum(t, b, cluster.MetadataTopic, 0)
@@ -39,7 +40,8 @@ func TestQuorumOfOne(t *testing.T) {
 	}
 }
 
-// Feature levels are updated atomically.
+// UpdateFeatures changes no level if one of its updates is invalid. It can lower and raise transaction.version at every
+// request version.
 func TestUpdateFeatures(t *testing.T) {
 	b, _ := open(t, nil)
 	update := func(version int16, updates ...kmsg.UpdateFeaturesRequestFeatureUpdate) *kmsg.UpdateFeaturesResponse {
@@ -63,7 +65,7 @@ func TestUpdateFeatures(t *testing.T) {
 	}
 }
 
-// DescribeClientQuotas returns the entities that a filter matches.
+// DescribeClientQuotas returns those entities set by AlterClientQuotas that a filter matches, and rejects invalid filters.
 func TestClientQuotas(t *testing.T) {
 	b, _ := open(t, nil)
 	name := func(s string) *string { return &s }

@@ -122,7 +122,7 @@ func (c *conn) beginRequest(now time.Time, size int) {
 	c.info.Waited.Store(0)
 }
 
-// pause sleeps for the client's pending throttle time, so that its next request is not read earlier.
+// pause sleeps for the client's pending throttle time and clears it, so that its next request is not read earlier.
 func (c *conn) pause() {
 	rest := c.info.Rest
 	c.info.Rest = 0
@@ -181,8 +181,8 @@ func (q *quotas) connection(ip string) time.Duration {
 	return rest
 }
 
-// beginWait returns the current time if the request's waiting time matters for quotas, and otherwise the zero time. The
-// caller passes the result to endWait.
+// beginWait marks the start of a wait that does not count toward the request time quota. It returns the current time,
+// or the zero time if no such quota is set. The caller passes the result to endWait.
 func beginWait(ctx context.Context) (since time.Time) {
 	if conn := protocol.RequestFrom(ctx).Conn; conn != nil && conn.Timed {
 		since = time.Now()

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// TestReferencePageOfSettings checks that docs/settings.md lists the tables of settings; -golden rewrites it.
+// TestReferencePageOfSettings checks that the tables in docs/settings.md match the broker, topic and group settings
+// defined in the code; -golden rewrites them.
 func TestReferencePageOfSettings(t *testing.T) {
 	var page strings.Builder
 	page.WriteString("## Broker\n\n" + settingsTable(brokerKeys, brokerEffect, "changes at run time", func(k *key[settings]) string {
@@ -20,7 +21,8 @@ func TestReferencePageOfSettings(t *testing.T) {
 	checkReferencePage(t, "../docs/settings.md", page.String())
 }
 
-// TestReferenceStatesTheTrueEffect checks that a description says "Has no effect" exactly if no code uses the setting's value.
+// TestReferenceStatesTheTrueEffect checks that a setting's description says "Has no effect" exactly if no code uses the
+// setting's value.
 func TestReferenceStatesTheTrueEffect(t *testing.T) {
 	source := sourceOf(t, ".") + sourceOf(t, "auth")
 	for i := range brokerKeys.keys {
@@ -59,7 +61,8 @@ func hasEffect[S any](k *key[S]) bool {
 	return !strings.HasPrefix(k.doc, "Has no effect") && !strings.HasPrefix(k.doc, "Only false is possible")
 }
 
-// brokerEffect is like hasEffect, but a default for a topic setting has an effect only if that topic setting has one.
+// brokerEffect reports whether the description of the broker setting k claims that it changes the broker's behavior. If
+// k is the default for a topic setting, that setting's description must claim so too.
 func brokerEffect(k *key[settings]) bool {
 	ofTopic := topicSettingOf(k.name)
 	return hasEffect(k) && (ofTopic == nil || hasEffect(ofTopic))
@@ -76,7 +79,8 @@ func topicSettingOf(name string) *key[topicSettings] {
 	return nil
 }
 
-// settingsTable formats a table of settings as Markdown, with one further column that cell fills.
+// settingsTable formats settings as a Markdown table with each one's name, default, description and whether effect
+// reports that it has an effect. A further column has the heading column and the text that cell returns.
 func settingsTable[S any](table keyTable[S], effect func(*key[S]) bool, column string, cell func(*key[S]) string) string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "| setting | default | effect | %s | description |\n|---|---|---|---|---|\n", column)
@@ -110,7 +114,8 @@ func yesOrNo(b bool) string {
 	return "no"
 }
 
-// checkReferencePage compares the part of a page below its marker with want. With -golden it replaces that part.
+// checkReferencePage fails the test unless the generated part of the documentation file name, below its marker comment,
+// equals want. With -golden it replaces that part instead.
 func checkReferencePage(t *testing.T, name, want string) {
 	t.Helper()
 	const marker = "<!-- The rest of this page is generated from the code: make golden -->\n\n"

@@ -38,7 +38,8 @@ func (l *refusalLog) note(s *server, principal string, attributes ...any) {
 	}
 }
 
-// end waits until a principal's period is over, resets its counter, and logs how many denials were suppressed.
+// end sleeps for refusalPeriod, resets the principal's count of denied permissions, and logs how many denials were
+// suppressed, if any.
 func (l *refusalLog) end(s *server, principal string) {
 	sleep.For(s.ctx, refusalPeriod)
 	l.mu.Lock()

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// subscribe joins a new group with a regular expression, and returns the topics that it matches. The command is "match"
-// and the expression.
+// subscribe joins a new consumer group that subscribes to a regular expression, for the scenario command "match". It
+// returns the assigned non-internal topics, sorted and separated by spaces, or "no topic", or the name of the error.
 func subscribe(t *testing.T, c *kgo.Client, expression string) string {
 	s := groupScenario{T: t, c: c}
 	_, names := s.topicIDs()

@@ -61,8 +61,8 @@ func (b *Broker) remotePartitionStates(ctx context.Context, topics ...*topic) ma
 	return found
 }
 
-// isOutsideGroup reports whether this node's replica of a moving partition knows no leader. It may
-// not have been added yet, or may have been removed already.
+// isOutsideGroup reports whether the partition is being reassigned and this node's replica knows no leader. The replica
+// may not have been added to the Raft group yet, or may have been removed already.
 func (t *topic) isOutsideGroup(partition int) bool {
 	p := t.partitions[partition]
 	return p != nil && t.Partitions[partition].Moving() && p.Leadership().Leader < 0

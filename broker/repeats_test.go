@@ -21,7 +21,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// askOver sends a request over a new connection, so that the budget applies.
+// askOver sends r over a new connection, so that the server's memory budget for requests applies, decodes the response
+// into as and returns it.
 func askOver[R kmsg.Response](t *testing.T, network *memnet.Network, r kmsg.Request, as R) R {
 	t.Helper()
 	c := dial(t, network)
@@ -145,7 +146,8 @@ func TestLargeResponsesFitTheBudget(t *testing.T) {
 	}
 }
 
-// Each offset is stored with the name of its group, so this request of 200 KB would write 300 MB.
+// An OffsetCommit of 200 KB with a very long group name and 10,000 partitions exceeds the request limit and closes the
+// connection. Each offset is stored with the name of its group, so it would write 300 MB.
 func TestLongNamesCountForEachElement(t *testing.T) {
 	b, _ := open(t, nil)
 	withTopic(t, b, "t", 1)

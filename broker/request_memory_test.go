@@ -93,7 +93,8 @@ func TestSlowestRequestMakesRoom(t *testing.T) {
 	})
 }
 
-// A length prefix alone reserves no memory, and a served request releases its memory.
+// Connections that send only the length prefix of a huge request reserve no request memory, and a served request
+// releases its memory.
 func TestLengthAloneHoldsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, network := startServer(t, nil, heartbeat(func(context.Context) error { return nil }))

@@ -115,8 +115,8 @@ func (b *Broker) checkReplicas(ctx context.Context, s *settings, spec cluster.To
 	return nil
 }
 
-// fileCapacitiesAfterReset is like fileCapacities, but estimates the state after a reset, which frees the descriptors
-// of the current topics.
+// fileCapacitiesAfterReset estimates the free file descriptors of each running broker after a Reset, which frees those
+// of the current topics. It returns nil if this broker has no limit.
 func (b *Broker) fileCapacitiesAfterReset(ctx context.Context) []fileCapacity {
 	b.fileCounter.forget() // a cached count may predate the opening of the current topics
 	defer b.fileCounter.forget()

@@ -12,7 +12,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// The file descriptors of the topics that a reset deletes, and no others, count as free for the new topics.
+// CheckAfterReset counts the file descriptors of the topics that a reset deletes, and no others, as free, and rejects
+// the first new topic that does not fit.
 func TestFilesAreCountedAsAfterAReset(t *testing.T) {
 	properties := map[string]string{"log.dirs": t.TempDir(), "oncelog.reset.enable": "true", "offsets.topic.num.partitions": "10"}
 	b, _ := openOn(t, vfs.OS, properties)

@@ -40,8 +40,8 @@ type schemasResponse struct {
 	Error peerError `json:"error"`
 }
 
-// exchangeSchemasOnce makes one attempt of ExchangeSchemas: it creates _schemas if necessary, and sends r to the leader
-// that this node knows.
+// exchangeSchemasOnce makes one attempt to read and append the records of _schemas that r asks for: it creates the
+// topic if necessary, sends r to the leader that this node knows, and returns the answer.
 func (b *Broker) exchangeSchemasOnce(ctx context.Context, r registrystore.Request) (registrystore.Answer, error) {
 	if err := b.ensureInternal(ctx, registrystore.Topic); err != nil {
 		return registrystore.Answer{}, err

@@ -95,8 +95,9 @@ type shareAck struct {
 	attached bool // an item of the ShareFetch response reports the outcome
 }
 
-// acknowledge starts to apply and store a member's acknowledgements, and sets err or stored in each element of all.
-// renews is the request's IsRenewAck. The records are not redelivered until the change is stored; see awaitStored.
+// acknowledge starts to apply and store a share group member's acknowledgements. In each element of all it sets err on
+// failure, or else the channel stored, which awaitStored waits for. renews is the request's IsRenewAck. The records are
+// not redelivered until the change is stored.
 func (b *Broker) acknowledge(ctx context.Context, p *clientPermissions, group, member string, all []shareAck, renews bool) {
 	var away []wantedLeader
 	set, cause := b.topics.load(), b.deliveryCause(ctx)

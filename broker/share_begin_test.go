@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// leave ends the member's session and its connection. The member can then fetch again in a new session.
+// leave ends the share group member's share session and its connection. The member can then fetch again in a new session.
 func (s *sharer) leave() {
 	s.t.Helper()
 	s.pause()
@@ -20,7 +20,8 @@ func (s *sharer) leave() {
 	synctest.Wait()
 }
 
-// pause ends only the session.
+// pause ends the member's share session but keeps its connection. It fails the test if the closing ShareFetch returns
+// records or an error.
 func (s *sharer) pause() {
 	s.t.Helper()
 	if got := s.fetch(func(r *kmsg.ShareFetchRequest) { r.ShareSessionEpoch = -1 }); got != "" {
@@ -30,8 +31,8 @@ func (s *sharer) pause() {
 	synctest.Wait()
 }
 
-// A group's start offset is fixed once it has used its first record. Until then, share.auto.offset.reset applies again
-// whenever all members have left and one returns.
+// A share group's start offset is fixed once it has acquired its first record. Until then, share.auto.offset.reset
+// applies again whenever all members have left and one returns.
 func TestShareGroupBeginsAnewUntilItHasRecords(t *testing.T) {
 	sharing(t, nil, []string{"abc"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		anna := member("anna")
@@ -65,7 +66,8 @@ func TestShareGroupBeginsAnewUntilItHasRecords(t *testing.T) {
 	})
 }
 
-// A broker restart does not count as members leaving, so the group keeps its start offset.
+// A share group that has not acquired any record keeps its start offset across a broker restart, which does not count
+// as its members leaving.
 func TestShareGroupKeepsItsStartInARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
@@ -91,7 +93,8 @@ func TestShareGroupKeepsItsStartInARestart(t *testing.T) {
 	})
 }
 
-// Moving a group to offset -1 makes it start according to share.auto.offset.reset, regardless of its previous position.
+// AlterShareGroupOffsets moves a share group to the given offset. Offset -1 makes it start according to
+// share.auto.offset.reset, regardless of its previous position.
 func TestShareGroupIsMovedToItsBeginning(t *testing.T) {
 	sharing(t, nil, []string{"abc"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		find := kmsg.NewPtrFindCoordinatorRequest()
@@ -126,8 +129,8 @@ func TestShareGroupIsMovedToItsBeginning(t *testing.T) {
 	})
 }
 
-// A partition that is added to one of the group's topics starts at offset 0. A new topic starts according to
-// share.auto.offset.reset.
+// A share group reads a partition that is added to one of its topics from offset 0, but a newly subscribed topic
+// according to share.auto.offset.reset.
 func TestAddedPartitionBeginsAtItsFirstRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := open(t, nil)

@@ -36,8 +36,9 @@ type deadLetters struct{ b *Broker }
 
 var _ deadletter.Writer = deadLetters{}
 
-// Target implements deadletter.Writer. It returns the dead-letter partition for the source s, and creates the topic if
-// that is allowed. Before it returns a deadletter.Refusal, it checks again with the controller's newest metadata.
+// Target implements deadletter.Writer. It returns the dead-letter partition for s, a share group and the partition that
+// it reads, and creates the topic if that is allowed. It returns a deadletter.Refusal if the settings forbid the write
+// even in the controller's newest metadata.
 func (d deadLetters) Target(ctx context.Context, s deadletter.Source) (deadletter.Target, error) {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
@@ -55,9 +56,9 @@ func (d deadLetters) Target(ctx context.Context, s deadletter.Source) (deadlette
 	return d.target(ctx, s)
 }
 
-// target returns the dead-letter partition for the source s according to this broker's current metadata, and creates
-// the topic if that is allowed. It returns a deadletter.Refusal if the settings forbid the write. Source:
-// ShareGroupDLQStateManager.validateDlqTopic.
+// target returns the dead-letter partition for s, a share group and the partition that it reads, according to this
+// broker's current metadata, and creates the topic if that is allowed. It returns a deadletter.Refusal if the settings
+// forbid the write. Source: ShareGroupDLQStateManager.validateDlqTopic.
 func (d deadLetters) target(ctx context.Context, s deadletter.Source) (deadletter.Target, error) {
 	set := d.b.topics.load()
 	configs, _ := set.image.Configs(cluster.Resource{Type: cluster.GroupResource, Name: s.Group})
@@ -210,8 +211,9 @@ func (d deadLetters) appendLocal(ctx context.Context, id cluster.UUID, partition
 	return done.BaseOffset, nil
 }
 
-// resumeDeadLetters asks the leaders of some partitions to write the dead letters that their stored states require. The share
-// coordinator calls it again while any are missing.
+// resumeDeadLetters asks the leaders of the share partitions in keys to write the dead letters that are still pending
+// in their stored states, and deletes the states of deleted topics. The share coordinator calls it again while any are
+// missing.
 func (b *Broker) resumeDeadLetters(ctx context.Context, keys []delivery.Key) {
 	byLeader := map[int32][]delivery.Key{}
 	for _, key := range keys {
@@ -247,7 +249,8 @@ func (b *Broker) resumeLocal(keys []delivery.Key) struct{} {
 	return struct{}{}
 }
 
-// reportDroppedLetters reports records whose state a request has deleted or replaced before their dead letters were written.
+// reportDroppedLetters reports the loss of the dead letters for the records in dropped, whose share group state the
+// request r has deleted or replaced before they were written.
 func (b *Broker) reportDroppedLetters(r sharestore.Request, dropped []delivery.Batch) {
 	name, reason := cluster.UUID(r.Key.Topic).String(), "the offsets of the group were reset"
 	if r.Kind == sharestore.Delete {

@@ -15,7 +15,8 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// lettersTo makes a topic the dead-letter topic of the group g, with copies of records. With configs, it also creates the topic.
+// lettersTo makes the named topic the dead-letter topic of the share group g, with copies of records and a delivery
+// limit of 2. If configs is not nil, it also creates the topic with them.
 func lettersTo(t *testing.T, b *Broker, name string, configs map[string]string) {
 	t.Helper()
 	if configs != nil {
@@ -35,7 +36,8 @@ func lettersTo(t *testing.T, b *Broker, name string, configs map[string]string) 
 	time.Sleep(time.Second)
 }
 
-// lettersIn lists the dead letters of a topic by their values and the values of their headers.
+// lettersIn returns one line for each dead letter in partition 0 of the named topic, with its quoted value and the
+// values of its headers. It returns "" if there is no such topic.
 func lettersIn(t *testing.T, b *Broker, name string) string {
 	t.Helper()
 	time.Sleep(time.Second)
@@ -64,7 +66,7 @@ func lettersIn(t *testing.T, b *Broker, name string) string {
 	return strings.Join(all, "\n")
 }
 
-// letterEvents returns the sentences of all events about dead letters.
+// letterEvents returns the descriptions of the broker's events about dead letters, one per line.
 func letterEvents(b *Broker) string {
 	var all []string
 	for _, e := range b.Events().Kept() {
@@ -138,7 +140,8 @@ func TestEachWayOfGivingUpWritesADeadLetter(t *testing.T) {
 	}
 }
 
-// As in Kafka, the record is archived if the settings allow no dead letter. That is reported.
+// If the settings allow no dead letter for a rejected record, the share group archives the record, as in Kafka, and an
+// event and a metric report the loss.
 func TestLostDeadLettersAreReported(t *testing.T) {
 	for _, c := range []struct {
 		topic   string
@@ -182,7 +185,8 @@ func TestDeadLetterTopicIsCreated(t *testing.T) {
 	})
 }
 
-// A record that is too large or deleted gets a dead letter without its value, and does not take its neighbors with it.
+// A rejected record that is too large or already deleted gets a dead letter without its value, and the dead letters of
+// its neighbors keep theirs.
 func TestDeadLettersWithoutValues(t *testing.T) {
 	sharing(t, withEvents, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		put(t, b, "t", 0, batchOf(record.NoProducer(), "b", strings.Repeat("x", 900), "d"), nil)
@@ -204,7 +208,7 @@ func TestDeadLettersWithoutValues(t *testing.T) {
 	})
 }
 
-// A member also acquires the offsets of transaction markers. They get no dead letters.
+// If a share group member rejects a range that includes a transaction marker, only the records get dead letters.
 func TestMarkersGetNoDeadLetters(t *testing.T) {
 	sharing(t, nil, nil, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		lettersTo(t, b, "dlq.t", map[string]string{})

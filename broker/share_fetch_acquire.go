@@ -12,8 +12,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// acquire locks available records for the member and reads their batches into r.batches. It reports whether the response should be
-// sent now, which is always the case if it has acquired records. Otherwise the caller may wait and call it again.
+// acquire locks available records for the share group member and reads their batches into r.batches. It reports whether
+// the response should be sent now, which is always the case if it has acquired records. Otherwise the caller may wait
+// and call it again.
 func (r *shareFetchReply) acquire(ctx context.Context) (ready bool) {
 	r.fetch.Records, r.fetch.MaxBytes = r.records, r.maxBytes
 	r.fetch.First = true

@@ -60,7 +60,7 @@ func sameShareTopic(items []shareItem) int {
 	return n
 }
 
-// encodeItem appends one partition with its acquired records.
+// encodeItem appends one partition of a ShareFetch response: its errors, leader, record batches and acquired offset ranges.
 func (r *shareFetchReply) encodeItem(e *encoder, item *shareItem) {
 	e.int32(item.part.Partition)
 	e.int16(protocol.Code(item.err))

@@ -18,7 +18,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
-// A member gets as many records as it requests, even if other members hold most of the records between them.
+// A ShareFetch returns as many records as it requests, released ones and new ones, even if another member holds most of
+// the records between them.
 func TestShareFetchReadsOnBehindRecordsOfOthers(t *testing.T) {
 	sharing(t, nil, nil, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		large := strings.Repeat("x", 40_000)
@@ -62,8 +63,8 @@ func (f slowFile) WriteAt(b []byte, at int64) (int, error) {
 	return f.File.WriteAt(b, at)
 }
 
-// A record that a fetch releases is not redelivered in the same response if there are other records, so that a failing
-// member can continue with those.
+// A record that a ShareFetch releases is not redelivered in the same response if there are other records, so that a
+// failing member can continue with those.
 func TestReleasedRecordComesBackLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &slowWrites{FS: vfs.NewMem()}
@@ -83,7 +84,8 @@ func TestReleasedRecordComesBackLater(t *testing.T) {
 	})
 }
 
-// A member that accepts everything gets each committed record once and in order, wherever aborted transactions and markers are.
+// A read_committed share group member that accepts everything gets each committed record once and in order, wherever
+// aborted transactions and markers are.
 func TestShareGroupDeliversInOrder(t *testing.T) {
 	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	for range 20 {

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// This file has the commands of group scenarios that are for share groups:
+// share sends a ShareGroupHeartbeat for a scenario's member, and returns the error name, or the member epoch and any
+// assignment, as text. It is the first of these scenario commands for share groups:
 //
 //	share GROUP MEMBER epoch=0 topics=a,b  ShareGroupHeartbeat; rack=
 //	shared GROUP                           ShareGroupDescribe
@@ -70,7 +71,8 @@ func (s groupScenario) describeShared() string {
 	return strings.Join(lines, "\n")
 }
 
-// places describes, alters or deletes a share group's offsets. of lists the partitions or topics, if the command names any.
+// places describes, alters or deletes a share group's offsets, whichever the scenario command names, and returns the
+// response as text. of lists the partitions or topics, if the command names any.
 func (s groupScenario) places(of []string) string {
 	switch s.name {
 	case "move":

@@ -16,8 +16,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A member that requests few records is served from the partitions in round-robin order, however many other requests
-// its session has between fetches.
+// ShareFetch serves a member that requests few records from the partitions in round-robin order, however many other
+// requests its session has between fetches.
 func TestShareFetchTakesPartitionsInTurn(t *testing.T) {
 	for partitions := range int32(4) {
 		for between := range 3 {
@@ -66,8 +66,8 @@ func testRoundRobin(t *testing.T, partitions int32, between int) {
 	}
 }
 
-// A waiting fetch does not keep the member from acknowledging on another connection. The acknowledgement ends the wait,
-// as in Kafka.
+// A waiting ShareFetch does not keep the member from sending a ShareAcknowledge on another connection. That ends the
+// fetch with INVALID_SHARE_SESSION_EPOCH, as in Kafka.
 func TestShareSessionGoesOnWhileAFetchWaits(t *testing.T) {
 	sharing(t, nil, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		anna := member("anna")
@@ -97,7 +97,8 @@ func TestShareSessionGoesOnWhileAFetchWaits(t *testing.T) {
 	})
 }
 
-// A partition without acknowledgements appears in the response only together with others, and then without an error.
+// A ShareAcknowledge response lists a partition that had no acknowledgements only if another partition had some, and
+// then without an error.
 func TestShareAcknowledgeWithoutRecords(t *testing.T) {
 	sharing(t, nil, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		anna := member("anna")
@@ -133,7 +134,8 @@ func TestShareAcknowledgeWithoutRecords(t *testing.T) {
 	})
 }
 
-// Partitions that do not exist cannot fill a session, neither with one request nor with many.
+// A ShareFetch fails with INVALID_REQUEST if its session would have over 1,000 partitions more than the cluster,
+// whether one request adds them or several.
 func TestShareSessionHasALimit(t *testing.T) {
 	sharing(t, nil, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		name := func(s *sharer, from, to int32) *kmsg.ShareFetchResponse {

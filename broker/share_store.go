@@ -50,8 +50,8 @@ func (s shareStore) Reset(ctx context.Context, key delivery.Key, stateEpoch int3
 	})
 }
 
-// Forget implements share.Store. It has the share coordinator undo the choice of a start offset for key, if a leader
-// has written u and nothing since.
+// Forget implements share.Store. It has the share coordinator undo the choice of a start offset for the share partition
+// key, if the partition's leader has written the update u and nothing since.
 func (s shareStore) Forget(ctx context.Context, key delivery.Key, u delivery.Update) error {
 	_, err := s.ask(ctx, sharestore.Request{Kind: sharestore.Forget, Key: key, Update: u})
 	return err

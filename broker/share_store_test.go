@@ -32,7 +32,8 @@ func shareKey(t *testing.T, s *brokertest.Server, admin *kadm.Client, topic stri
 	return delivery.Key{Group: "workers", Topic: topics[topic].ID}
 }
 
-// findShareCoordinator looks up the share coordinator of a key, as Kafka's brokers do.
+// findShareCoordinator returns the node id of the share coordinator of key and the response's error, using
+// FindCoordinator as Kafka's brokers do.
 func findShareCoordinator(t *testing.T, c *kgo.Client, key string) (int32, error) {
 	t.Helper()
 	req := kmsg.NewPtrFindCoordinatorRequest()
@@ -45,7 +46,7 @@ func findShareCoordinator(t *testing.T, c *kgo.Client, key string) (int32, error
 	return found.NodeID, kerr.ErrorForCode(found.ErrorCode)
 }
 
-// Every broker can store the state of its partitions, wherever the coordinator is, and the state survives the
+// Every broker can write and read share group state, wherever the share coordinator is, and the state survives the
 // coordinator's failure. The state topic does not exist before the first share group.
 func TestShareStateOutlivesItsCoordinator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -103,8 +104,8 @@ func TestShareStateOutlivesItsCoordinator(t *testing.T) {
 	})
 }
 
-// The first member of the first share group waits until the state topic exists, and no longer. It then gets its
-// partitions without an error.
+// The first ShareGroupHeartbeat in a cluster waits no longer than the creation of the share state topic takes, and then
+// returns the member's partitions without an error.
 func TestFirstShareGroupWaitsForItsTopic(t *testing.T) {
 	for _, brokers := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
@@ -136,7 +137,8 @@ func TestFirstShareGroupWaitsForItsTopic(t *testing.T) {
 	}
 }
 
-// A coordinator that is cut off serves no request, and a pending write finds its successor.
+// When the share coordinator is cut off from the other brokers, their writes reach its successor, and a read on the old
+// coordinator fails with COORDINATOR_NOT_AVAILABLE.
 func TestShareStateOfACoordinatorThatIsCutOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -172,7 +174,8 @@ func TestShareStateOfACoordinatorThatIsCutOff(t *testing.T) {
 	})
 }
 
-// A broker that finds no coordinator returns an error after share.coordinator.write.timeout.ms.
+// Reading share group state on a broker that finds no share coordinator fails with COORDINATOR_NOT_AVAILABLE after
+// share.coordinator.write.timeout.ms.
 func TestShareStateWithoutCoordinator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{Properties: map[string]string{"share.coordinator.write.timeout.ms": "3000"}})
@@ -195,7 +198,7 @@ func TestShareStateWithoutCoordinator(t *testing.T) {
 	})
 }
 
-// The state topic is trimmed to the newest snapshot, and the state survives a restart.
+// The topic __share_group_state is trimmed to the newest snapshot, and the state survives a restart.
 func TestOldShareStateIsDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		often := map[string]string{"share.coordinator.snapshot.update.records.per.snapshot": "10"}
@@ -230,7 +233,7 @@ func TestOldShareStateIsDeleted(t *testing.T) {
 	})
 }
 
-// If the state topic is deleted, all state is lost, and the next share group recreates the topic.
+// If __share_group_state is deleted, all share group state is lost, and initializing a state recreates the topic.
 func TestShareStateIsRecreated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{})
@@ -281,7 +284,7 @@ func TestFindShareCoordinator(t *testing.T) {
 	})
 }
 
-// A share group whose state was deleted continues once its offsets are reset.
+// A share group whose state topic was deleted gets no more records, and continues once its offsets are reset.
 func TestShareGroupWhoseStateIsDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, brokertest.Options{})

@@ -68,8 +68,9 @@ func (s *sharer) send(r *kmsg.ShareFetchRequest) *kmsg.ShareFetchResponse {
 	return resp
 }
 
-// fetch sends a ShareFetch request. It returns the acquired ranges with their delivery counts, such as "0-4x1 9-9x2",
-// and any errors, including those of acknowledgements.
+// fetch sends a ShareFetch request with the queued acknowledgements, after applying change to it. It returns the
+// acquired ranges with their delivery counts, such as "0-4x1 9-9x2", and the names of any errors, including those of
+// acknowledgements.
 func (s *sharer) fetch(change ...func(*kmsg.ShareFetchRequest)) string {
 	s.t.Helper()
 	r := s.request()
@@ -96,7 +97,8 @@ func (s *sharer) fetch(change ...func(*kmsg.ShareFetchRequest)) string {
 	return strings.Join(got, " ")
 }
 
-// ack queues an acknowledgement for the next fetch.
+// ack queues an acknowledgement of type typ for the offsets first to last of partition 0, which the next ShareFetch
+// sends. It returns s.
 func (s *sharer) ack(first, last int64, typ int8) *sharer {
 	s.acks = append(s.acks, kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{
 		FirstOffset: first, LastOffset: last, AcknowledgeTypes: []int8{typ},
@@ -104,7 +106,8 @@ func (s *sharer) ack(first, last int64, typ int8) *sharer {
 	return s
 }
 
-// acknowledge sends a ShareAcknowledge request for partition 0.
+// acknowledge sends a ShareAcknowledge of type typ for the offsets first to last of partition 0, in the share session
+// epoch epoch, and returns the response.
 func (s *sharer) acknowledge(epoch int32, first, last int64, typ int8) *kmsg.ShareAcknowledgeResponse {
 	s.t.Helper()
 	r := kmsg.NewPtrShareAcknowledgeRequest()
@@ -125,8 +128,9 @@ func (s *sharer) acknowledge(epoch int32, first, last int64, typ int8) *kmsg.Sha
 	return resp
 }
 
-// sharing runs story in virtual time with a share group that reads topic t. The topic has one batch for each string in
-// batches, with one record per character.
+// sharing runs the test body story in virtual time, with a broker whose share group g reads topic t from the start. The
+// topic has one batch for each string in batches, with one record per character. member returns a new member of the
+// group with the given id.
 func sharing(t *testing.T, settings map[string]string, batches []string, story func(t *testing.T, b *Broker, member func(string) *sharer)) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := open(t, settings)
@@ -146,7 +150,7 @@ func want(t *testing.T, what, got, wanted string) {
 	}
 }
 
-// A member gets stored batches unchanged, and later responses contain only partitions with changes.
+// ShareFetch returns stored batches unchanged, and later responses contain only partitions with changes.
 func TestShareFetchAnswersStoredBatches(t *testing.T) {
 	for _, version := range []int16{1, 2} {
 		sharing(t, nil, []string{"abc", "de"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
@@ -199,7 +203,7 @@ func TestShareGroupDeliversUntilAccepted(t *testing.T) {
 	})
 }
 
-// A member that requests an exact number of records gets that many, even across batches of any size.
+// A ShareFetch that requests an exact number of records acquires that many, even across batches of any size.
 func TestShareFetchReadsOnInTheNextBatch(t *testing.T) {
 	large := strings.Repeat("x", 300)
 	sharing(t, nil, []string{"abcde", "fghij", "k", "l", large, "m"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
@@ -217,7 +221,7 @@ func TestShareFetchReadsOnInTheNextBatch(t *testing.T) {
 	})
 }
 
-// A fetch waits for new records, and for records that other members release or lose.
+// A waiting ShareFetch returns as soon as a record is produced, or another member releases one or loses its lock on one.
 func TestShareFetchWaits(t *testing.T) {
 	sharing(t, nil, []string{"ab"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		anna, bert := member("anna"), member("bert")
@@ -301,7 +305,7 @@ func TestShareRequestsAreChecked(t *testing.T) {
 	})
 }
 
-// A group's acknowledgements survive a restart, but its locks do not.
+// A share group's acknowledgements survive a broker restart, but its record locks do not.
 func TestShareStateSurvivesARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()

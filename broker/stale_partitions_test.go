@@ -30,8 +30,8 @@ func withUsedTopic(t *testing.T, b *Broker, name string, partitions int32) *topi
 	return made
 }
 
-// The next start removes a deleted topic's directory that a crash left behind. Directories that the metadata does not
-// know are kept.
+// At startup, the broker removes a deleted topic's directory that a crash left behind. Directories that the metadata
+// does not know are kept.
 func TestLeftoversOfDeletedTopicsAreRemoved(t *testing.T) {
 	files := vfs.NewMem()
 	start := func() *Broker {
@@ -78,7 +78,8 @@ func TestLeftoversOfDeletedTopicsAreRemoved(t *testing.T) {
 	}
 }
 
-// Opening a partition is retried until it succeeds.
+// If a disk error keeps a new partition from opening, the broker is not ready and retries, so Produce succeeds once the
+// disk works again.
 func TestPartitionIsOpenedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewErr(vfs.NewMem())

@@ -11,8 +11,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A request with a timeout of zero or less gets REQUEST_TIMED_OUT and has no effect. With any positive timeout it
-// succeeds. So a client that retries after REQUEST_TIMED_OUT never finds that its own topic already exists.
+// CreateTopics, CreatePartitions and DeleteTopics with a timeout of zero or less get REQUEST_TIMED_OUT and have no
+// effect. With 1 ms they succeed. So a client that retries after REQUEST_TIMED_OUT never finds that its own topic
+// already exists.
 func TestShortTimeoutsAreAnsweredTruly(t *testing.T) {
 	for _, timeout := range []int32{-1, 0, 1} {
 		t.Run(fmt.Sprint(timeout, "_ms"), func(t *testing.T) {
@@ -51,7 +52,8 @@ func TestShortTimeoutsAreAnsweredTruly(t *testing.T) {
 	}
 }
 
-// Kafka deletes records before it checks the timeout. librdkafka's tests send 0.
+// DeleteRecords succeeds with a timeout of 0, which librdkafka's tests send, because Kafka deletes records before it
+// checks the timeout.
 func TestDeleteRecordsNeedsNoTimeout(t *testing.T) {
 	b, _ := open(t, nil)
 	if err := b.EnsureTopic(t.Context(), "t", 1); err != nil {
@@ -67,8 +69,8 @@ func TestDeleteRecordsNeedsNoTimeout(t *testing.T) {
 	}
 }
 
-// As recorded from Apache Kafka 4.3.1: the timeout of a Produce request applies only to replication. A request with no
-// timeout stores its batch, even if it is the first of its partition.
+// A Produce request with a timeout of zero or less succeeds and stores its batch, even if it is the first of its
+// partition. As recorded from Apache Kafka 4.3.1, the timeout applies only to replication.
 func TestProduceNeedsNoTimeout(t *testing.T) {
 	b, _ := open(t, nil)
 	for i, timeout := range []int32{-1, 0, 1, 2} {

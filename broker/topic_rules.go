@@ -12,7 +12,8 @@ import (
 // TopicRules check what a broker would accept in its topics and groups, using only its settings and without contacting it.
 type TopicRules struct{ settings *settings }
 
-// TopicRulesOf returns the rules of a broker with these properties and no dynamic settings, as after a Reset.
+// TopicRulesOf returns the rules by which a broker with these properties and no dynamic settings, as after a Reset,
+// validates topics and groups.
 func TopicRulesOf(properties map[string]string) (TopicRules, error) {
 	s, err := newSettings(properties, nil, nil, nil)
 	return TopicRules{s}, err

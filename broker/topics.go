@@ -39,8 +39,9 @@ type topicStart struct {
 	over  atomic.Bool
 }
 
-// listed reports whether listings of all topics include this new topic. led is whether all its partitions have leaders
-// now. Once it has returned true, it always does.
+// listed reports whether listings of all topics include this new topic, which they do once all its partitions have had
+// leaders or the duration firstLeaders has passed. led is whether they all have leaders now. Once listed has returned
+// true, it always does.
 func (b *topicStart) listed(led bool) bool {
 	if b == nil || b.over.Load() {
 		return true

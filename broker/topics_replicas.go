@@ -82,7 +82,8 @@ func (t *topics) openTopic(ctx context.Context, tasks *errgroup.Group, was *topi
 }
 
 // mustReopen reports whether the open replica p must be reopened to match its metadata record: either the record has a
-// newer generation, or a reassignment is to copy a log that was never founded.
+// newer generation, after an unclean recovery, or a reassignment is to copy a partition whose Raft group was never
+// created.
 func mustReopen(p *replication.Partition, record *cluster.Partition) bool {
 	return p.Generation() < record.Generation() || record.Moving() && p.IsUnfounded()
 }
@@ -119,12 +120,13 @@ func (t *topics) openPartition(ctx context.Context, one *topic, i int32, config 
 	return p, err
 }
 
-// beginsFirstMove reports whether a partition is being reassigned while its Raft group is not yet recorded as founded.
-// The controller is then about to record that.
+// beginsFirstMove reports whether a partition is being reassigned while the metadata does not yet record that its Raft
+// group was created. The controller is then about to record that.
 func beginsFirstMove(record *cluster.Partition) bool { return record.Moving() && !record.Founded }
 
-// syncBeforeFirstMove syncs the log of p, which may never have been synced. Once the controller has recorded that the
-// group exists, no replica founds it again, so its first entry must survive a power failure.
+// syncBeforeFirstMove syncs the log of p, which may never have been synced, before its first reassignment, and logs a
+// failure. Once the controller has recorded that the Raft group exists, no replica creates it again, so its first entry
+// must survive a power failure.
 func (t *topics) syncBeforeFirstMove(p *replication.Partition) {
 	if err := p.Log().Sync(); err != nil {
 		t.b.logger.Warn("could not sync a partition before its first move", "topic", p.Topic(), "partition", p.ID().Partition, "error", err)
@@ -184,7 +186,8 @@ func (t *topics) resignDeletedCoordinators(old *topicSet, image *cluster.Image) 
 	}
 }
 
-// closeReplica closes this node's replica of a partition, if it has one, so that it can be reopened in another generation.
+// closeReplica closes this node's replica of a partition, if it has one, without waiting for pending appends, so that
+// it can be reopened, as after an unclean recovery.
 func (t *topics) closeReplica(ctx context.Context, was *topic, partition int) {
 	p := was.partitions[partition]
 	if p == nil {

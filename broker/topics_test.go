@@ -33,8 +33,9 @@ func TestMetadataAnswersATopicOnce(t *testing.T) {
 	}
 }
 
-// As recorded from Apache Kafka 4.3.1: a Metadata response does not explain why a topic could not be auto-created, and
-// name collisions are checked only against topics that existed before the request.
+// Metadata with auto-creation creates the valid topics and returns UNKNOWN_TOPIC_OR_PARTITION whether or not a creation
+// succeeded, except for invalid names and requests. Name collisions are checked only against topics that existed before
+// the request. Recorded from Apache Kafka 4.3.1.
 func TestMetadataThatCreatesTopics(t *testing.T) {
 	named := func(names ...string) (topics []kmsg.MetadataRequestTopic) {
 		for _, name := range names {
@@ -89,8 +90,9 @@ func TestMetadataThatCreatesTopics(t *testing.T) {
 	}
 }
 
-// Kafka's topics have leaders from the start, and kafkajs discards a whole topic list if one topic has none. A topic
-// that stays without a leader is eventually listed anyway.
+// A Metadata request for all topics omits a new topic until it has leaders or the duration firstLeaders has passed; a
+// request by name always returns it. Kafka's topics have leaders from the start, and kafkajs discards a whole topic
+// list if one topic has none.
 func TestNewTopicsAreListedOnceTheyHaveLeaders(t *testing.T) {
 	for _, test := range []struct {
 		led, asked time.Duration
@@ -114,7 +116,8 @@ func TestNewTopicsAreListedOnceTheyHaveLeaders(t *testing.T) {
 	}
 }
 
-// Consumers treat a topic that disappears from the list as deleted.
+// Once topicStart.listed has included a new topic in listings, it keeps doing so even without leaders, because
+// consumers treat a topic that disappears from the list as deleted.
 func TestListedTopicsStayListed(t *testing.T) {
 	begin := &topicStart{since: time.Now()}
 	for i, test := range []struct{ led, want bool }{{false, false}, {true, true}, {false, true}} {
@@ -124,7 +127,7 @@ func TestListedTopicsStayListed(t *testing.T) {
 	}
 }
 
-// A topic that a DeleteTopics request names twice, by name or by id, is not deleted.
+// A topic that a DeleteTopics request names twice, by name or by id, gets one INVALID_REQUEST and is not deleted.
 func TestDeleteTopicsRefusesATopicNamedTwice(t *testing.T) {
 	b, _ := open(t, nil)
 	if err := b.EnsureTopic(t.Context(), "a", 1); err != nil {
@@ -147,7 +150,8 @@ func TestDeleteTopicsRefusesATopicNamedTwice(t *testing.T) {
 	}
 }
 
-// Null leaves the placement to the broker; an empty list assigns too few replicas.
+// CreatePartitions with a null assignment succeeds and leaves the placement to the broker; with an empty list it fails
+// with INVALID_REPLICA_ASSIGNMENT.
 func TestCreatePartitionsTellsNoneFromNull(t *testing.T) {
 	b, _ := open(t, nil)
 	if err := b.EnsureTopic(t.Context(), "a", 1); err != nil {

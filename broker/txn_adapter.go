@@ -107,8 +107,9 @@ func (b *Broker) addOrVerify(ctx context.Context, r txn.AddOrVerifyRequest) []er
 	}
 }
 
-// addOrVerifyOnce makes one attempt of addOrVerify, with the coordinator that this node knows. A local call uses ctx,
-// and a remote one uses bounded. responded is false if no coordinator could be reached.
+// addOrVerifyOnce makes one attempt to have the transaction coordinator that this node knows add or verify the
+// partitions in r, and returns one error per partition. A local call uses ctx, and a remote one uses bounded. responded
+// is false if no coordinator could be reached.
 func (b *Broker) addOrVerifyOnce(ctx, bounded context.Context, r txn.AddOrVerifyRequest) (errs []error, responded bool) {
 	leader := b.coordinatorNode(ctx, txnTopic, b.txns.Partition(r.TransactionalID))
 	if leader >= 0 && leader != b.nodeID() {
@@ -163,8 +164,8 @@ func (b *Broker) addOrVerifyAt(ctx context.Context, node int32, r txn.AddOrVerif
 	return errs, !errors.Is(err, kerr.NetworkException)
 }
 
-// participant finds the topic and the replica of a transaction's partition: by topic id where the
-// record has one, so that a topic that was created again gets no marker.
+// participant returns the topic and the local replica of a transaction's partition. It looks the topic up by id if w
+// has one, so that a topic that was created again gets no marker.
 func (b *Broker) participant(w txn.Participant) (*topic, *replication.Partition, error) {
 	t, p, err := b.topics.load().resolve(w.Topic, w.TopicID, w.TopicID != [16]byte{}, w.Partition)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// client returns a client that is closed when the test ends.
+// client returns a franz-go client of s, with manual partitioning and opts, that is closed when the test ends.
 func client(t *testing.T, s *brokertest.Server, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	opts = append([]kgo.Opt{kgo.SeedBrokers(s.Address()), kgo.Dialer(s.Dial), kgo.RecordPartitioner(kgo.ManualPartitioner())}, opts...)
@@ -49,7 +49,8 @@ func end(t *testing.T, c *kgo.Client, how kgo.TransactionEndTry, values ...strin
 	}
 }
 
-// read polls orders at an isolation level until it has at least want values, and returns them formatted as a list.
+// read polls the topic orders from its start at an isolation level until it has at least want values, and returns them
+// formatted as a list. It fails the test if a poll gets nothing for 5 seconds.
 func read(t *testing.T, s *brokertest.Server, level kgo.IsolationLevel, want int) string {
 	t.Helper()
 	c := client(t, s, kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(level), kgo.FetchMaxWait(100*time.Millisecond))
@@ -106,7 +107,7 @@ func TestTransactionsThroughAClient(t *testing.T) {
 	}
 }
 
-// An abandoned transaction is aborted at its timeout of 60 virtual seconds.
+// An abandoned transaction is aborted at its timeout of 60 virtual seconds, and a later commit fails.
 func TestTransactionTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, brokertest.Options{})
@@ -220,7 +221,8 @@ func TestOffsetsInTransactions(t *testing.T) {
 	}
 }
 
-// pipe transforms the group's unread orders into bills, in one transaction.
+// pipe consumes the unread records of the topic orders in the group pipe and writes one to the topic bills for each, in
+// one transaction that it commits or aborts as how says.
 func pipe(t *testing.T, s *brokertest.Server, how kgo.TransactionEndTry) {
 	t.Helper()
 	session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(s.Address()), kgo.Dialer(s.Dial), kgo.TransactionalID("pipe"),
@@ -249,8 +251,9 @@ func pipe(t *testing.T, s *brokertest.Server, how kgo.TransactionEndTry) {
 	}
 }
 
-// The next transaction's first request arrives while the previous transaction's marker is on its way to the same
-// partition. The request waits for the marker, and is not rejected because the marker invalidated its guard.
+// A TxnOffsetCommit right after EndTxn succeeds, although the previous transaction's marker is still on its way to the
+// same partition. The request waits for the marker, and is not rejected because the marker invalidated its verification
+// guard.
 func TestNextTransactionMeetsTheMarkerOfTheLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, brokertest.Options{})

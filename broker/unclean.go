@@ -40,16 +40,17 @@ func (b *Broker) silentMajority(p *cluster.Partition) bool {
 	return len(b.heard(voted)) <= len(voted)/2
 }
 
-// seemsLed reports whether a partition has a reachable leader with a majority in sync, according to leaders, the result
-// of leadersOf. If not, only the replicas' logs can decide (logInfosOf).
+// seemsLed reports whether a partition has a reachable leader with a majority in sync, according to leaders, the states
+// that its replicas have reported. If not, only the replicas' logs can decide (logInfosOf).
 func (b *Broker) seemsLed(p placedPartition, leaders map[replication.PartitionID]peerState) bool {
 	s, led := leaders[p.id()]
 	fewestVoters := min(len(p.record().Voted()), len(p.record().Replicas)-len(p.record().Adding))
 	return led && b.node.Hears(s.Leader) && len(b.heard(s.InSync)) > fewestVoters/2
 }
 
-// recoverLostMajorities starts an unclean recovery where a partition has had no leader for
-// long and the topic allows it, and records which recoveries are finished.
+// recoverLostMajorities starts an unclean leader election for each partition that has had no leader for uncleanTimeout
+// and whose topic allows it, and records in the metadata which such elections are finished. It does nothing unless this
+// node is the controller.
 func (c *controller) recoverLostMajorities(ctx context.Context) {
 	if !c.isController() {
 		c.silent = nil
@@ -88,7 +89,8 @@ func (c *controller) recoverLostMajorities(ctx context.Context) {
 	c.silent = silent
 }
 
-// noteRecovered records in the metadata that the unclean recovery r is finished, if its survivor now leads the new generation.
+// noteRecovered records in the metadata that the unclean leader election r is finished, if the replica that it chose
+// now leads the partition in r's generation.
 func (c *controller) noteRecovered(ctx context.Context, p placedPartition, r cluster.Recovery) {
 	standing, ok := c.b.logInfosOf(ctx, p)[r.Survivor]
 	if !ok || standing.Generation != r.Generation || !standing.Led {
@@ -99,9 +101,9 @@ func (c *controller) noteRecovered(ctx context.Context, p placedPartition, r clu
 	}
 }
 
-// recoverUnclean starts an unclean recovery of a partition: it chooses the survivor whose log continues, and records
-// that in the metadata. requested is set for an operator's request, which alone can restart the partition empty while a
-// replica that may have a log is down.
+// recoverUnclean starts an unclean leader election for a partition: it chooses the surviving replica whose log
+// continues, and records that in the metadata. requested is set for an operator's request, which alone can restart the
+// partition empty while a replica that may have a log is down.
 //
 // Errors: ELECTION_NOT_NEEDED if the partition has a leader; ELIGIBLE_LEADERS_NOT_AVAILABLE if no replica can continue
 // or a running one has not responded; NOT_CONTROLLER.
@@ -125,9 +127,10 @@ func (b *Broker) recoverUnclean(ctx context.Context, p placedPartition, requeste
 	return nil
 }
 
-// chooseSurvivor returns the unclean recovery for p that continues from the best of the given logs: by newest
-// generation, then highest term, then most entries, then replica order. If no replica has a log, the partition restarts
-// empty, but only if requested is set or no replica is missing.
+// chooseSurvivor returns the record of an unclean leader election for p, naming the replica with the best of the given
+// logs: by newest generation (count of earlier such elections), then highest term, then most entries, then replica
+// order. If no replica has a log, the partition restarts empty, but only if requested (by an operator) is set or no
+// replica is missing.
 //
 // Errors: ELECTION_NOT_NEEDED, ELIGIBLE_LEADERS_NOT_AVAILABLE.
 func chooseSurvivor(p *cluster.Partition, logs map[int32]replication.ReplicaLogInfo, requested bool) (cluster.Recovery, error) {
@@ -190,10 +193,11 @@ func (b *Broker) localLogInfo(id replication.PartitionID) replication.ReplicaLog
 	return replication.ReplicaLogInfo{Offline: true}
 }
 
-// electUnclean runs an unclean recovery for each partition that has no leader, waits for the new leaders, and returns
-// one error per partition, in order.
+// electUnclean runs an unclean leader election for each partition that has no leader, waits for the new leaders, and
+// returns one error per partition, in order.
 //
-// Errors: those of recoverUnclean; ELIGIBLE_LEADERS_NOT_AVAILABLE if the survivor does not lead before ctx is done.
+// Errors: ELECTION_NOT_NEEDED if the partition has a leader; ELIGIBLE_LEADERS_NOT_AVAILABLE if no replica can be
+// chosen, or the chosen one does not lead before ctx is done; NOT_CONTROLLER.
 func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition) []error {
 	each := make([]error, len(partitions))
 	states := b.awaitCleanElections(ctx, partitions)
@@ -228,7 +232,8 @@ func (b *Broker) awaitCleanElections(ctx context.Context, partitions []placedPar
 	}
 }
 
-// awaitLeader blocks until the partition has a leader in generation want or a later one, or ctx is done.
+// awaitLeader blocks until the partition has a leader in generation want or a later one, or ctx is done. Each unclean
+// leader election starts a new generation.
 func (b *Broker) awaitLeader(ctx context.Context, p placedPartition, want uint32) error {
 	for {
 		for _, s := range b.logInfosOf(ctx, p) {

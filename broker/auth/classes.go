@@ -44,8 +44,8 @@ var classSettings = map[string]struct {
 
 const ownLogin = "brokers log in to each other with username= and password= of sasl.jaas.config"
 
-// CheckClasses returns an error for each broker setting, global or listener-specific, that names a Java class other
-// than Kafka's own.
+// CheckClasses returns an error that lists each security setting in values, global or listener-specific, that names a
+// Java class other than Kafka's own.
 func CheckClasses(values map[string]string) error {
 	var all []error
 	for _, name := range slices.Sorted(maps.Keys(values)) {

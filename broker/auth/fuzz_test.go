@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// FuzzKeyStores looks for files that make a key store or trust store parser panic or return an unsafe result.
+// FuzzKeyStores checks that no key store or trust store file causes a panic, yields a key that does not match its
+// certificate, or yields a nil pool of trusted CAs without an error.
 func FuzzKeyStores(f *testing.F) {
 	for _, name := range []string{"server.p12", "legacy.p12", "trust.jks", "trusted.pem"} { // the files that are quick to parse
 		content, err := os.ReadFile(filepath.Join("testdata", name))

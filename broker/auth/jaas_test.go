@@ -7,7 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestJAASLines compares the parser with Kafka's JaasConfig on Java 17.
+// TestJAASLines checks that values of sasl.jaas.config, with quotes, escapes and comments, are parsed or rejected as by
+// Kafka's JaasConfig on Java 17, and that errors quote no secret.
 func TestJAASLines(t *testing.T) {
 	for line, want := range map[string]map[string]string{
 		`username="a" password="b c" user_x="y";`:         {"username": "a", "password": "b c", "user_x": "y"},
@@ -45,7 +46,8 @@ func TestJAASLines(t *testing.T) {
 	}
 }
 
-// checkJAAS checks the options of a JAAS line for PLAIN. If want is nil, the line must be rejected.
+// checkJAAS fails the test unless the JAAS line for PLAIN parses to the options want. If want is nil, the line must be
+// rejected with an error that does not contain the word "secret".
 func checkJAAS(t *testing.T, line string, want map[string]string) {
 	t.Helper()
 	got, err := jaasOptions(ForClient(map[string]string{"plain.sasl.jaas.config": line}), Plain)

@@ -17,7 +17,8 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 )
 
-// rsaIssuer returns the modulus of a new key, and a function that signs tokens with it.
+// rsaIssuer returns the modulus of a new RSA key of the given size, and a function that returns a JWT for subject,
+// signed with that key, that expires at the given Unix time.
 func rsaIssuer(t *testing.T, bits int) (modulus []byte, sign func(subject string, expires int64) string) {
 	key, err := rsa.GenerateKey(rand.Reader, bits)
 	if err != nil {
@@ -36,7 +37,8 @@ func rsaIssuer(t *testing.T, bits int) (modulus []byte, sign func(subject string
 	}
 }
 
-// withRSAKey returns a listener whose issuer publishes one key with these members, or fails.
+// withRSAKey returns an OAUTHBEARER configuration whose key set has one RSA key with the further JSON members given. If
+// failure is not nil, fetching the key set fails with it.
 func withRSAKey(t *testing.T, members string, failure error) *SASL {
 	settings := ForClient(map[string]string{"sasl.oauthbearer.jwks.endpoint.url": "https://issuer/keys"})
 	s, err := NewSASL(settings, []string{OAuthBearer}, nil, nil, func(context.Context, *url.URL, *tls.Config) ([]byte, error) {
@@ -52,7 +54,9 @@ func modulusMember(encoding *base64.Encoding, modulus []byte) string {
 	return fmt.Sprintf(`"n":%q`, encoding.EncodeToString(modulus))
 }
 
-// CheckToken also returns the cause, which the schema registry logs.
+// CheckToken accepts a valid token if the published key is meant for verification, in any base64 form. For keys with
+// other uses, short RSA keys, a failed fetch or an expired token, it returns an error with the cause, which the schema
+// registry logs.
 func TestWhichKeysVerifyTokens(t *testing.T) {
 	soon := time.Now().Add(time.Hour).Unix()
 	modulus, sign := rsaIssuer(t, 2048)

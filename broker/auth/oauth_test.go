@@ -72,7 +72,8 @@ func (i *issuer) token(id string, claims map[string]any) string {
 	return text
 }
 
-// logInWith logs in with one token, as a client does.
+// logInWith runs an OAUTHBEARER login with token, as a client does, and returns the identity or the cause of the
+// rejection. It fails the test unless a rejection has the status invalid_token.
 func logInWith(t *testing.T, s *SASL, token string) (*Identity, error) {
 	t.Helper()
 	e, ok := s.Begin(OAuthBearer)
@@ -134,7 +135,8 @@ func TestTokensAreChecked(t *testing.T) {
 	})
 }
 
-// BrokerJwtValidator accepts these, too.
+// OAUTHBEARER accepts signed tokens that were issued in the future, or whose scope is a string, a list or an empty
+// list, as Kafka's BrokerJwtValidator does.
 func TestTokensOfOtherIssuers(t *testing.T) {
 	i := &issuer{t: t, keys: map[string]*ecdsa.PrivateKey{}}
 	i.addKey("one")
@@ -154,7 +156,8 @@ func TestTokensOfOtherIssuers(t *testing.T) {
 	}
 }
 
-// A token need not name its key, keys of several types may share a name, and a file may contain private keys.
+// OAUTHBEARER finds the key for a token whether or not the token names it, even if keys of several types share an id
+// and the key set contains the private key.
 func TestKeysAreChosenAsInKafka(t *testing.T) {
 	i := &issuer{t: t, keys: map[string]*ecdsa.PrivateKey{}}
 	i.addKey("one")
@@ -239,7 +242,8 @@ func TestAFileOfKeysIsReadAtOnce(t *testing.T) {
 	}
 }
 
-// An identity provider may publish keys of unknown types (RFC 7517, 5).
+// Keys of unknown types in a key set are skipped (RFC 7517, 5), and the other keys still verify tokens. A key set
+// without a usable signing key is an error.
 func TestUnknownKeysAreIgnored(t *testing.T) {
 	i := &issuer{t: t, keys: map[string]*ecdsa.PrivateKey{}}
 	i.addKey("one")
@@ -292,7 +296,8 @@ func TestUnsignedTokensNeedASetting(t *testing.T) {
 	}
 }
 
-// The outcomes are those of OAuthBearerUnsecuredValidatorCallbackHandler.
+// OAUTHBEARER accepts an unsigned token only if it has the required scopes and a valid issue time, and otherwise
+// responds as Kafka's OAuthBearerUnsecuredValidatorCallbackHandler does.
 func TestUnsignedTokensAreChecked(t *testing.T) {
 	const class = "org.apache.kafka.common.security.oauthbearer.OAuthBearerUnsecuredValidatorCallbackHandler"
 	s, err := NewSASL(ForClient(map[string]string{
@@ -322,7 +327,7 @@ func TestUnsignedTokensAreChecked(t *testing.T) {
 	}
 }
 
-// FuzzTokens looks for tokens that make a mechanism panic or authenticate a user.
+// FuzzTokens checks that no pair of arbitrary SASL messages makes a mechanism panic or authenticate a user.
 func FuzzTokens(f *testing.F) {
 	s, err := NewSASL(ForClient(map[string]string{
 		"sasl.jaas.config":                   plainModule + ` required user_alice="a long secret";`,

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The names are those of Java's X500Principal.getName.
+// distinguishedName formats certificate subjects as Java's X500Principal.getName does, and rejects malformed DER.
 func TestDistinguishedNamesAreJavas(t *testing.T) {
 	for subject, want := range map[string]string{
 		"305c310b3009060355040613024348310b3009060355040813024245310d300b060355040713044265726e31133011060355040a130a41636d652c20496e632e310c300a060355040b1303646576310e300c06035504031305416c696365": `CN=Alice,OU=dev,O=Acme\, Inc.,L=Bern,ST=BE,C=CH`,
@@ -37,7 +37,8 @@ func TestDistinguishedNamesAreJavas(t *testing.T) {
 	}
 }
 
-// The outcomes are those of Kafka's SslPrincipalMapper.
+// Values of ssl.principal.mapping.rules map a distinguished name to the same principal name as in Kafka's
+// SslPrincipalMapper. Malformed rules, or rules of which none matches, yield an error.
 func TestPrincipalRulesAreKafkas(t *testing.T) {
 	const name = "CN=Duke,OU=ServiceUsers,O=Org,C=US"
 	for rules, want := range map[string]string{

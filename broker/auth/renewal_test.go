@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A certificate is replaced only by one for the same subject and hosts, unless the settings allow changes. Otherwise
-// the old one stays in use.
+// TLS.Reload replaces a listener's certificate only by one with the same subject and at least the same hosts, unless
+// the settings allow changes. Otherwise it fails and the old one stays in use.
 func TestRenewedCertificatesAreForTheSame(t *testing.T) {
 	authority, err := NewAuthority("test CA", time.Hour)
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// scramUsers returns a SCRAM listener with the given users and passwords. Unknown users get made-up credentials.
+// scramUsers returns a SASL configuration that offers SCRAM-SHA-256 to the given users and passwords. Unknown users get
+// made-up credentials.
 func scramUsers(t *testing.T, passwords map[string]string) *SASL {
 	t.Helper()
 	known := map[string]Credential{}
@@ -35,8 +36,9 @@ func scramUsers(t *testing.T, passwords map[string]string) *SASL {
 	return s
 }
 
-// logInByScram logs in as user, with the authorization id as if that is not empty. change, if not nil, modifies each
-// message before it is sent.
+// logInByScram runs a SCRAM-SHA-256 login as user, with the authorization id as if that is not empty, and returns the
+// identity and the number of client messages that the server accepted. change, if not nil, modifies each message before
+// it is sent.
 func logInByScram(s *SASL, user, password, as string, change func(string) string) (who *Identity, steps int, err error) {
 	client, err := scram.SHA256.NewClientUnprepped(user, password, as)
 	if err != nil {
@@ -62,7 +64,8 @@ func logInByScram(s *SASL, user, password, as string, change func(string) string
 	return who, steps, nil
 }
 
-// Kafka uses the UTF-8 bytes of a password without normalization (ScramFormatter).
+// A SCRAM login succeeds with passwords that Unicode normalization would change, because their UTF-8 bytes are used as
+// they are, as in Kafka's ScramFormatter.
 func TestScramPasswordsAreNotNormalized(t *testing.T) {
 	for _, password := range []string{"geheim-m²", "½-pass", "emoji 🔑", "soft\u00adhyphen", "ﬁ"} {
 		s := scramUsers(t, map[string]string{"alice": password})
@@ -103,7 +106,8 @@ func TestScramMessagesAreKafkas(t *testing.T) {
 	}
 }
 
-// An unknown user gets a stable salt too, so that guessing names does not reveal which users exist.
+// In a SCRAM login, an unknown user gets a stable, realistic salt and fails at the same step as a wrong password, so
+// that guessing names does not reveal which users exist.
 func TestScramDoesNotTellWhoExists(t *testing.T) {
 	s := scramUsers(t, map[string]string{"alice": "secret"})
 	salt := func(user string) string {

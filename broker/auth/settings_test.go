@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestPrefixesOfSettings covers all supported settings that Kafka reads with a listener prefix, or also with a
-// mechanism prefix. Each is set to a valid and an invalid value, and the prefixed one must win. Source:
+// TestPrefixesOfSettings checks that a TLS or SASL setting with a listener prefix, or also a mechanism prefix,
+// overrides the plain one, for all supported settings that Kafka reads that way. Source:
 // AbstractConfig.valuesWithPrefixOverride, ConfigurationUtils.get, SaslChannelBuilder, DefaultSslEngineFactory.
 func TestPrefixesOfSettings(t *testing.T) {
 	i := &issuer{t: t, keys: map[string]*ecdsa.PrivateKey{}}

@@ -78,9 +78,9 @@ func openStore[T any](s Settings, store, location string, read ReadFile, keyPass
 	return found, wrap(store+".location "+location, err)
 }
 
-// source returns where a store is configured: its file location, and its inline text from the setting store.inline. The
-// text takes precedence, so it is cleared if the listener itself sets only a location. It is an error if only a
-// password is set. Source: DefaultSslEngineFactory.
+// source returns where a key store or trust store is configured: its file location, and its inline PEM text from the
+// setting store + "." + inline. The text takes precedence, so it is cleared if the listener itself sets only a
+// location. It is an error if only a password is set. Source: DefaultSslEngineFactory.
 func source(s Settings, store, inline string) (location, text string, err error) {
 	location, text = s.Get(store+".location"), s.Get(store+"."+inline)
 	_, ownFile := s.own(store + ".location")

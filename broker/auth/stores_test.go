@@ -33,7 +33,8 @@ func testFile(t *testing.T, name string) string {
 	return string(content)
 }
 
-// TestKeyStoresAreReadAsJavaDoes compares the result for each file with that of Kafka 4.3.1 on Java 17.
+// TestKeyStoresAreReadAsJavaDoes checks that PKCS12, JKS and PEM files yield the key and the trusted certificates that
+// they do in Kafka 4.3.1 on Java 17, except that more kinds of encrypted PEM keys can be read.
 func TestKeyStoresAreReadAsJavaDoes(t *testing.T) {
 	own, err := pemPair([]byte(testFile(t, "server.pem")), []byte(testFile(t, "server.pem")), "")
 	if err != nil {

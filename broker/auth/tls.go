@@ -36,7 +36,8 @@ func (t *TLS) Reload(s Settings, withSASL bool, read ReadFile) (changed bool, er
 	return t.current.Swap(next) != next, nil
 }
 
-// Check returns the error that Reload would return, without changing t.
+// Check returns an error if Reload could not load a listener's certificates from the settings s, or could not replace
+// the current ones with them. It does not change t.
 func (t *TLS) Check(s Settings, withSASL bool, read ReadFile) error {
 	_, err := t.next(s, withSASL, read)
 	return err
@@ -141,8 +142,8 @@ func (t *TLS) Principal(state tls.ConnectionState) (string, error) {
 	return "User:" + name, err
 }
 
-// NodePrincipal is like Principal, for a connection that was accepted with NodeServer. It first verifies that a trusted
-// CA issued the certificate, for any key usage.
+// NodePrincipal returns the principal of the certificate of a broker whose connection was accepted with NodeServer, or
+// "" if it has presented none. It first verifies that a trusted CA issued the certificate, for any key usage.
 func (t *TLS) NodePrincipal(state tls.ConnectionState) (string, error) {
 	if len(state.PeerCertificates) == 0 {
 		return "", nil

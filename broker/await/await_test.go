@@ -59,7 +59,8 @@ func (s stage) produce(client *kgo.Client, count int) {
 	}
 }
 
-// transaction starts a transaction, writes count records, and returns the producer with the transaction still open.
+// transaction starts a transaction with the transactional id id, writes count records to the topic orders, and returns
+// the producer with the transaction still open.
 func (s stage) transaction(id string, count int) *kgo.Client {
 	s.Helper()
 	client := s.client(kgo.TransactionalID(id))
@@ -86,7 +87,8 @@ func (s stage) commit(group string, offset int64) {
 	}
 }
 
-// within runs wait with a timeout of one second. It returns the text of the MissingError, or "" if the wait succeeded.
+// within runs wait with a timeout of one second. It returns the text of the MissingError, or "" if wait succeeded. It
+// fails the test if wait takes longer or returns another error.
 func (s stage) within(wait func(ctx context.Context) error) string {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.Context(), time.Second)
@@ -110,7 +112,8 @@ func (s stage) hasRead(group string) string {
 	return s.within(func(ctx context.Context) error { return s.server.WaitFor(ctx, group, "orders") })
 }
 
-// Records that no consumer receives do not count, regardless of the group's committed offset.
+// Waiting for a group to read a topic succeeds once its committed offset is past the last committed record, and not
+// before. Markers and records of aborted or open transactions need not be read.
 func TestAGroupHasReadAllThatIsCommitted(t *testing.T) {
 	for _, test := range []struct {
 		name  string
@@ -156,7 +159,7 @@ func TestAGroupHasReadAllThatIsCommitted(t *testing.T) {
 	}
 }
 
-// The wait ends milliseconds after the commit, and records that arrive meanwhile do not prolong it.
+// WaitFor returns within 10 ms of the group's offset commit, and records that arrive after the call do not prolong it.
 func TestAWaitEndsAtOnce(t *testing.T) {
 	onStage(t, func(s stage) {
 		producer := s.client()
@@ -224,7 +227,8 @@ func TestWhatIsMissingIsSaid(t *testing.T) {
 	})
 }
 
-// A transaction counts as soon as its commit is acknowledged, although its markers are written later.
+// Waiting for a group to read a topic includes a transaction's records as soon as its commit is acknowledged, although
+// its markers are written later.
 func TestACommitWithoutMarkersCounts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -245,7 +249,7 @@ func TestACommitWithoutMarkersCounts(t *testing.T) {
 	})
 }
 
-// A share group has no committed offsets, so the wait looks at its acknowledged records.
+// Waiting for a share group to read a topic succeeds only once it has acknowledged the records, not when it has fetched them.
 func TestAShareGroupIsWaitedFor(t *testing.T) {
 	onStage(t, func(s stage) {
 		fromStart := kmsg.NewPtrIncrementalAlterConfigsRequest()
@@ -282,7 +286,8 @@ func (c slowConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// If the timeout expires before a broker responds, the wait must not conclude that the group has no members.
+// Cluster.Members, waiting for a group to have no members, never succeeds while one is alive, even if the timeout
+// expires before a slow broker responds.
 func TestMembersThatNobodyDescribesAreNotGone(t *testing.T) {
 	onStage(t, func(s stage) {
 		s.produce(s.client(), 1)
@@ -306,7 +311,7 @@ func TestMembersThatNobodyDescribesAreNotGone(t *testing.T) {
 	})
 }
 
-// A group need not read records that were deleted during the wait.
+// WaitFor succeeds if the records that the group has not read are deleted, by retention or a reset, while it waits.
 func TestDeletedRecordsAreNotWaitedFor(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "shop.jsonl")
 	text := `{"topic": "orders", "value": "new"}` + "\n" + `{"group": "billing", "topic": "orders"}`

@@ -97,7 +97,8 @@ func TestAShareGroupHasReadWhatItHasAcknowledged(t *testing.T) {
 	}
 }
 
-// compactOrders leaves the offsets 0, 2 and 3 of orders, and a hole within the first batch.
+// compactOrders writes four records to the topic orders and lets compaction remove offset 1, which leaves a hole within
+// the first batch.
 func (s stage) compactOrders() {
 	producer := s.client(kgo.ProducerLinger(time.Second))
 	_, err := kadm.NewClient(producer).AlterTopicConfigs(s.Context(), []kadm.AlterConfig{
@@ -116,7 +117,9 @@ func (s stage) compactOrders() {
 	}
 }
 
-// Java's client can leave a hole unacknowledged. franz-go does not, so this test sends its own requests.
+// Waiting for a share group to read a topic succeeds once it has acknowledged every existing record, even if an offset
+// that compaction removed stays unacknowledged. Java's client can leave it so; franz-go does not, so this test sends
+// its own requests.
 func TestAShareGroupNeedNotAcknowledgeCompactedRecords(t *testing.T) {
 	onStage(t, func(s stage) {
 		s.compactOrders()
@@ -206,7 +209,8 @@ func TestAShareGroupWithADeadLetterTopicIsExplained(t *testing.T) {
 	})
 }
 
-// outcome waits for the transaction pay, and returns "committed", "aborted" or the text of the MissingError.
+// outcome waits up to a second for the transaction with the id pay to end, and returns "committed", "aborted" or the
+// text of the MissingError.
 func (s stage) outcome() string {
 	s.Helper()
 	committed := false

@@ -16,7 +16,8 @@ import (
 	"github.com/oncelog/oncelog/broker/logread"
 )
 
-// dialPaused makes a killed broker seem paused: its connections stay open, and it accepts new ones, but never responds.
+// dialPaused dials a broker through a relay that makes it seem paused once it is killed: its connections stay open, and
+// it accepts new ones, but never responds.
 func (s stage) dialPaused(ctx context.Context, network, address string) (net.Conn, error) {
 	near, far := net.Pipe()
 	broker, err := s.server.Dial(ctx, network, address)

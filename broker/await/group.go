@@ -108,8 +108,8 @@ func (r *reading) done(ctx context.Context) (bool, error) {
 	return r.restIsDeleted(ctx)
 }
 
-// followTopics checks the IDs of the awaited topics. It sets r.gone if one was deleted, and resets the wait's targets
-// if one was recreated, as by a reset.
+// followTopics checks the IDs of the topics that the group is to read. It sets r.gone if one was deleted, and discards
+// the end offsets to wait for if one was recreated, as by a reset.
 func (r *reading) followTopics(ctx context.Context) error {
 	topics, err := r.admin.ListTopics(ctx, r.topics...)
 	if err != nil {
@@ -175,7 +175,8 @@ func (r *reading) findEnds(ctx context.Context) error {
 	return failed
 }
 
-// committed returns the group's committed offsets without stale ones or, if it has none, its positions as a share group.
+// committed returns the group's committed offsets by partition, without those beyond the end of the log. If it has
+// none, committed returns its positions as a share group.
 func (r *reading) committed(ctx context.Context) (map[place]int64, error) {
 	at := map[place]int64{}
 	r.finished, r.lags = map[place][]fetching.Range{}, map[place]int64{}

@@ -98,8 +98,8 @@ func (j *joining) refresh(ctx context.Context) (changed bool, err error) {
 	return true, nil
 }
 
-// unassigned returns a doubt for each subscribed topic that does not exist or has partitions without a member. A group
-// is stable without them until it learns of a new topic.
+// unassigned returns a doubt (a reason why the next record may not reach the group) for each subscribed topic that does
+// not exist or has partitions without a member. A group is stable without them until it learns of a new topic.
 func (j *joining) unassigned(ctx context.Context) (doubts []doubt, err error) {
 	var names []string
 	var patterns []*regexp.Regexp
@@ -156,8 +156,8 @@ func (j *joining) unassignedOf(t kadm.TopicDetail, named bool) []doubt {
 	return []doubt{d}
 }
 
-// lagging queries the coordinator, and returns doubts for the members that are not fetching their partitions yet, or
-// one doubt if the broker cannot report that.
+// lagging asks the group's coordinator which members are not fetching their partitions yet, and returns doubts (reasons
+// why the next record may not reach the group) for them, or one doubt if the broker cannot report that.
 func (j *joining) lagging(ctx context.Context) (doubts []doubt, err error) {
 	if !slices.ContainsFunc(j.now.members, func(m member) bool { return len(m.assigned) > 0 }) {
 		return nil, nil

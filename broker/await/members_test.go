@@ -63,7 +63,8 @@ func (s stage) late(by time.Duration) kgo.Opt {
 	})
 }
 
-// members waits until group has count members, and returns the wait's notes and its duration.
+// members calls Cluster.Members to wait until group has count members, and returns the texts passed to Cluster.Note,
+// one per line, and the time taken. It fails the test on an error.
 func (s stage) members(group string, count int, options ...kgo.Opt) (notes string, took time.Duration) {
 	s.Helper()
 	began := time.Now()
@@ -113,7 +114,8 @@ func TestTheNextRecordReachesAMemberThatUsesLatest(t *testing.T) {
 	}
 }
 
-// All consumers here have the client id kgo.
+// Cluster.Members waits for the member's own fetch. Fetches by other groups, an earlier member or a consumer without a
+// group do not count, although all have the same client id.
 func TestTheFetchesOfOthersDoNotCount(t *testing.T) {
 	for name, start := range map[string]func(s stage, protocol string){
 		"another group": func(s stage, protocol string) {
@@ -148,7 +150,8 @@ func TestTheFetchesOfOthersDoNotCount(t *testing.T) {
 	}
 }
 
-// After a rebalance, the first member continues its fetch session, whose requests name no partition.
+// After a rebalance, Cluster.Members recognizes that a member that kept its partitions is fetching, although the
+// requests of its continued fetch session name no partition.
 func TestAMemberThatKeepsItsPartitionsFetches(t *testing.T) {
 	for _, protocol := range protocols {
 		t.Run(protocol, func(t *testing.T) {
@@ -197,7 +200,8 @@ func (s stage) get(ctx context.Context, target string) *httptest.ResponseRecorde
 	return response
 }
 
-// otherTag returns an option that changes the tag of oncelog's tagged field, so that oncelog ignores it, as other brokers do.
+// otherTag returns a client option that changes the tag of the tagged field that asks oncelog which members fetch, so
+// that oncelog ignores it, as other brokers do.
 func (s stage) otherTag() kgo.Opt {
 	return s.writing(func(request []byte) []byte {
 		return bytes.Replace(request, []byte{0xce, 0x9e, 0x01, 0}, []byte{0xcf, 0x9e, 0x01, 0}, 1)
@@ -214,7 +218,8 @@ func TestAnotherBrokerIsNotChecked(t *testing.T) {
 	})
 }
 
-// Brokers report these groups as stable although a member or a partition has no assignment until the next heartbeat.
+// After a partition is added, waiting for the members of a consumer or share group succeeds only once it is assigned,
+// although the broker reports the group as stable until the next heartbeat.
 func TestAllPartitionsAreAssigned(t *testing.T) {
 	for _, protocol := range []string{"consumer", "share"} {
 		t.Run(protocol, func(t *testing.T) {
@@ -269,7 +274,8 @@ func TestAMissingTopicIsNoted(t *testing.T) {
 	})
 }
 
-// KafkaJS polls for 5 s, and all its consumers have the same client id.
+// Cluster.Members returns within a second of the member's first fetch, even while a consumer of another group with the
+// same client id is in a long poll, as happens with KafkaJS.
 func TestTheLongPollsOfOthersDoNotDelayAWait(t *testing.T) {
 	for _, delay := range []time.Duration{0, 2 * time.Second} {
 		t.Run(delay.String(), func(t *testing.T) {

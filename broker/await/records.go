@@ -43,8 +43,8 @@ type records struct {
 	found oldest
 }
 
-// read fetches the committed records that have arrived since the last call, and offers them to r.found. It starts over
-// if the topic was recreated.
+// read fetches the topic's committed records that have arrived since the last call, and adds them to r.found, which
+// keeps the oldest. It starts over if the topic was recreated.
 func (r *records) read(ctx context.Context) error {
 	topics, err := r.admin.ListTopicsWithInternal(ctx, r.topic)
 	if err != nil {
@@ -82,8 +82,8 @@ func (r *records) read(ctx context.Context) error {
 	return nil
 }
 
-// readPartition offers the committed records of a partition to r.found, from its cursor or start up to end. It stops
-// early at the first record that is not among the oldest.
+// readPartition adds the committed records of a partition to r.found, which keeps the oldest, from where the last call
+// stopped, or start, up to the offset end. It stops early at the first record that is not among the oldest.
 func (r *records) readPartition(ctx context.Context, topic kadm.TopicDetail, partition int32, start, end int64) error {
 	at := r.at[partition]
 	defer func() { r.at[partition] = at }()

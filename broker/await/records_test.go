@@ -44,7 +44,8 @@ func TestTheOldestRecordsAreReturned(t *testing.T) {
 	})
 }
 
-// One producer aborts, commits and aborts again within one response.
+// Records returns only the records of committed transactions, even if one producer's aborted and committed transactions
+// alternate within one Fetch response.
 func TestOnlyCommittedRecordsAreReturned(t *testing.T) {
 	onStage(t, func(s stage) {
 		producer := s.transaction("pay", 1)
@@ -59,8 +60,9 @@ func TestOnlyCommittedRecordsAreReturned(t *testing.T) {
 	})
 }
 
-// The topic holds 200 MB, which compress so well that they fit in one Fetch response. The test is not parallel, because
-// it measures the whole process.
+// /api/wait/records allocates at most 150 MiB for a topic of 200 MB that compress into one Fetch response: it returns a
+// single record, and rejects a request for all with status 400. The test is not parallel, because it measures the whole
+// process.
 func TestRecordsTakeBoundedMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := stage{t, brokertest.Start(t, brokertest.Options{})}

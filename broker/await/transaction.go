@@ -88,9 +88,9 @@ func isInProgress(s txn.State) bool {
 	return s == txn.Ongoing || s == txn.PrepareCommit || s == txn.PrepareAbort
 }
 
-// doneWithoutHistory reports whether the awaited transaction has ended, and sets e.outcome, from only the state at the
-// call and the current state. It is used if stateTopic is unreadable, and returns an error if the outcome cannot be
-// determined.
+// doneWithoutHistory reports whether the awaited transaction has ended, and sets e.outcome, from only its state when
+// the wait began and its current state. It is used if __transaction_state is unreadable, and returns an error if the
+// outcome cannot be determined.
 func (e *ending) doneWithoutHistory(state txn.State) (bool, error) {
 	switch first, _ := txn.ParseState(e.first.State); {
 	case !isInProgress(first): // it waits for any transaction
@@ -108,8 +108,8 @@ func (e *ending) doneWithoutHistory(state txn.State) (bool, error) {
 	return true, nil
 }
 
-// noteUnreadable filters an error from reading the transaction history. It returns transient errors, context errors and
-// a MissingError. It stores any other in e.unreadable and returns nil, because not every user may read the history.
+// noteUnreadable filters an error from reading __transaction_state. It returns transient errors, context errors and a
+// MissingError. It stores any other in e.unreadable and returns nil, because not every user may read that topic.
 func (e *ending) noteUnreadable(ctx context.Context, err error) error {
 	if missing := new(MissingError); err != nil && (ctx.Err() != nil || isTransient(err) || errors.As(err, &missing)) {
 		return err
@@ -118,8 +118,8 @@ func (e *ending) noteUnreadable(ctx context.Context, err error) error {
 	return nil
 }
 
-// historyPartition returns the metadata of stateTopic, and the partition that holds the transactional ID. The topic has
-// no partitions before the first transaction.
+// historyPartition returns the metadata of __transaction_state, and the partition that holds the awaited transactional
+// ID. The topic has no partitions before the first transaction.
 func (e *ending) historyPartition(ctx context.Context) (topic kadm.TopicDetail, partition int32, err error) {
 	topics, err := e.admin.ListTopicsWithInternal(ctx, stateTopic)
 	topic = topics[stateTopic]
@@ -145,8 +145,8 @@ func (e *ending) findHistoryEnd(ctx context.Context) error {
 	return end.Err
 }
 
-// readHistory reads new records of stateTopic and updates e.outcome. The outcome is that of the last transaction before
-// the call or, if that one was open or there was none, of the first one that ends after the call.
+// readHistory reads new records of __transaction_state and updates e.outcome. The outcome is that of the ID's last
+// transaction before the wait began or, if that one was open or there was none, of the first one that ends afterwards.
 func (e *ending) readHistory(ctx context.Context) error {
 	topic, partition, err := e.historyPartition(ctx)
 	if err == nil && e.isDeleted(topic) {
@@ -181,16 +181,17 @@ func (e *ending) readHistory(ctx context.Context) error {
 	return err
 }
 
-// isDeleted reports whether the transaction was in progress at the call and its history is gone: stateTopic is missing
-// or was recreated. A later transaction with the same ID must not be mistaken for it.
+// isDeleted reports whether the awaited transaction was in progress when the wait began and __transaction_state, whose
+// metadata is history, has been deleted or recreated since. A later transaction with the same ID must not be mistaken
+// for it.
 func (e *ending) isDeleted(history kadm.TopicDetail) bool {
 	first, _ := txn.ParseState(e.first.State)
 	replaced := errors.Is(history.Err, kerr.UnknownTopicOrPartition) || len(history.Partitions) > 0 && history.ID != e.topic
 	return isInProgress(first) && e.topic != kadm.TopicID{} && replaced
 }
 
-// follow decodes a record of stateTopic and, if it belongs to the awaited ID, stores its state in e.outcome. The start
-// of a new producer and the expiry of the ID leave the outcome unchanged.
+// follow decodes a record of __transaction_state and, if it belongs to the awaited transactional ID, stores its state
+// in e.outcome. The start of a new producer and the expiry of the ID leave the outcome unchanged.
 func (e *ending) follow(r record.Record) error {
 	id, t, err := txn.Decode(r)
 	if err != nil {

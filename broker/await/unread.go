@@ -91,8 +91,8 @@ type tally struct {
 
 var errEnough = errors.New("all that counts was read")
 
-// read adds the batches of p, from the offset from on, to the tally. It reads beyond t.end until all transactions that
-// began before it have a marker, or the log ends.
+// read fetches the batches of the partition p, from the offset from on, and notes in t which offsets before t.end hold
+// committed records. It reads beyond t.end until all transactions that began before it have a marker, or the log ends.
 func (t *tally) read(ctx context.Context, c *Cluster, topic kadm.TopicDetail, p place, from int64) error {
 	t.open = map[int64][]span{}
 	_, err := logread.Batches(ctx, c.Client, topic, p.partition, from, func(b record.Batch) error {

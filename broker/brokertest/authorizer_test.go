@@ -135,7 +135,7 @@ func anyEvent(ring *event.Ring, wanted func(event.Event) bool) bool {
 	return slices.ContainsFunc(events[:n], wanted)
 }
 
-// ACLs survive a restart, and are not enforced without authorizer.class.name.
+// An ACL that allows a write still does so after a restart, and the write also succeeds once authorizer.class.name is removed.
 func TestACLsAreKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
@@ -225,7 +225,8 @@ func TestMissingPermissionsAreLogged(t *testing.T) {
 	})
 }
 
-// An ACL is validated before it is stored. A duplicate is not an error.
+// CreateACLs rejects an invalid principal, resource, pattern type or operation with INVALID_REQUEST. A duplicate ACL or
+// an empty host is not an error.
 func TestACLsAreChecked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{Properties: guarded()})
@@ -268,7 +269,8 @@ func TestACLsAreChecked(t *testing.T) {
 	})
 }
 
-// A filter with an unknown code matches nothing and deletes nothing.
+// An ACL filter with an unknown resource type, pattern type, operation or permission matches nothing in DescribeACLs,
+// and DeleteACLs rejects it with INVALID_REQUEST.
 func TestUnknownCodesInFilters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{Properties: guarded()})
@@ -308,7 +310,7 @@ func TestUnknownCodesInFilters(t *testing.T) {
 	})
 }
 
-// A malformed batch from an unauthorized user gets the same authorization error as a valid one.
+// A Produce request with a malformed batch from an unauthorized user gets TOPIC_AUTHORIZATION_FAILED, as a valid one does.
 func TestMalformedBatchWithoutPermission(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startGuarded(t)
@@ -324,7 +326,8 @@ func TestMalformedBatchWithoutPermission(t *testing.T) {
 	})
 }
 
-// A broker with an unprotected listener logs a warning that names the setting to change.
+// A broker logs a warning if a listener is open to the network without a login, if anyone could join as a broker while
+// clients must log in, or if it has an authorizer but no super user. Safe settings cause no warning.
 func TestOpenListenersAreWarnedOf(t *testing.T) {
 	nodes := map[string]string{"cluster.id": "c", "controller.listener.names": "CONTROLLER"}
 	for name, c := range map[string]struct {
@@ -351,7 +354,8 @@ func TestOpenListenersAreWarnedOf(t *testing.T) {
 	}
 }
 
-// A misspelled setting must not leave the inter-broker listener unprotected. Source: AbstractKafkaConfig.
+// A misspelled security protocol or inter-broker listener name makes the broker fail to start, so that the listener is
+// not left unprotected. Source: AbstractKafkaConfig.
 func TestMisspelledProtocolsStopTheStart(t *testing.T) {
 	for _, wrong := range []struct{ name, value, want string }{
 		{"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SLS", "CONTROLLER must be one of PLAINTEXT, SSL"},

@@ -75,7 +75,7 @@ var properties = map[string]string{
 	"share.coordinator.state.topic.num.partitions": "1",
 }
 
-// Start starts a broker and closes it when the test ends. It fails the test if the broker does not start.
+// Start starts an in-memory broker and closes it when the test ends. It fails the test if the broker does not start.
 func Start(t testing.TB, options Options) *Server {
 	t.Helper()
 	if options.Logger == nil && testing.Verbose() {
@@ -94,7 +94,7 @@ func Start(t testing.TB, options Options) *Server {
 	return s
 }
 
-// Open starts a broker outside of a test. The caller must stop it.
+// Open starts an in-memory broker outside of a test. The caller must stop it.
 func Open(ctx context.Context, options Options) (*Server, error) {
 	s := &Server{FS: cmp.Or[vfs.FS](options.FS, vfs.NewMem()), Network: cmp.Or(options.Network, memnet.New())}
 	s.note = func(text string) { cmp.Or(options.Logger, slog.Default()).Warn(text) }

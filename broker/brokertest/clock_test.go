@@ -24,8 +24,8 @@ func passTime(t *testing.T, c *brokertest.Cluster, d time.Duration) {
 	}
 }
 
-// Records are deleted when their retention expires, and never earlier, regardless of the client's clock. A reset sets
-// the clock back.
+// When PassTime advances the cluster's clock, records are deleted once their retention expires, and never earlier,
+// regardless of the client's clock. A reset sets the clock back.
 func TestRecordsAgeByTheClock(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		newTopic(t, c)
@@ -68,7 +68,8 @@ func TestRecordsAgeByTheClock(t *testing.T) {
 	})
 }
 
-// A transaction is aborted at its timeout, so its marker and its producer age from then on.
+// When PassTime moves the clock past a transaction's timeout, the abort counts as happening at that timeout: the expiry
+// of its producer and the retention of its marker are measured from then.
 func TestAnAbortAgesByTheClock(t *testing.T) {
 	for _, test := range []struct {
 		by        time.Duration
