@@ -15,7 +15,8 @@ var (
 	strictFlag  = flag.Bool("strict", false, "a difference in a SHOULD case fails")
 )
 
-// flagged returns the suite for the target and the cases that the flags select. It skips the test without -brokers.
+// flagged returns the conformance suite for the brokers and the cases that the command-line flags select. It skips the
+// test without -brokers.
 func flagged(t *testing.T) *suite {
 	t.Helper()
 	if *brokersFlag == "" {
@@ -42,7 +43,7 @@ func flagged(t *testing.T) *suite {
 	return s
 }
 
-// check runs one case and reports its verdict to t.
+// check runs one conformance case, and fails or skips t or logs a note according to the case's verdict.
 func (s *suite) check(t *testing.T, c Case) {
 	r, _ := s.judge(t.Context(), c)
 	switch {
@@ -55,7 +56,8 @@ func (s *suite) check(t *testing.T, c Case) {
 	}
 }
 
-// TestConformance runs each case as a subtest named by its id, as many concurrently as -parallel allows.
+// The brokers named by -brokers pass each selected conformance case that is not destructive. Each case is a subtest
+// named by its id, and as many run concurrently as -parallel allows.
 func TestConformance(t *testing.T) {
 	s := flagged(t)
 	for _, c := range s.cases {
@@ -71,7 +73,7 @@ func TestConformance(t *testing.T) {
 	}
 }
 
-// TestDestructive runs the cases that a weak broker does not survive.
+// The brokers named by -brokers pass the conformance cases that may crash a weak broker, which run one at a time.
 func TestDestructive(t *testing.T) {
 	s := flagged(t)
 	for _, c := range s.cases {

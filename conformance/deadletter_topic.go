@@ -106,8 +106,9 @@ func (t *T) acceptDeadLetters(tp *topic) {
 	}
 }
 
-// rejectInVain rejects a record in a group whose dead-letter topic cannot be used, and checks that the group gets the next record.
-// It then gives the broker a second for the dead letter that it must not write.
+// rejectInVain rejects a record in a new share group whose dead-letter topic cannot be used, and checks that the
+// rejection succeeds and the group gets the next record. It then gives the broker a second for the dead letter that it
+// must not write.
 func (t *T) rejectInVain(deadLetterTopic string) {
 	log := t.oneLog()
 	t.store(log, 1)
@@ -197,7 +198,8 @@ var deadLetterConfigCases = []Case{{
 	},
 }}
 
-// validateUpgrade returns the code that an upgrade of a feature would get. It changes nothing.
+// validateUpgrade sends a validate-only UpdateFeatures request that raises feature to level, and returns the error
+// code. It changes nothing.
 func (t *T) validateUpgrade(feature string, level int16) int16 {
 	req := newest(t, kmsg.NewPtrUpdateFeaturesRequest(), -1)
 	req.ValidateOnly = true

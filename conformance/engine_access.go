@@ -21,7 +21,8 @@ const (
 	ownGrants accessNeed = "an authorizer, and a login that may change permissions"
 )
 
-// guarded returns the needs of ACL cases: a broker on which the suite can create SCRAM users and change ACLs.
+// guarded returns the prerequisites of the ACL conformance cases: a broker on which the suite can create SCRAM users
+// and change ACLs.
 func guarded() []Need {
 	return []Need{{Access: ownUsers}, {Access: ownGrants}, api(keyCreateACLs, 1), api(keyDeleteACLs, 1), api(keyAlterScram, 0)}
 }
@@ -35,7 +36,7 @@ type offeredAccess struct {
 
 const scramName = "SCRAM-SHA-256"
 
-// missing returns the reason why the target does not meet need, or "" if it does.
+// missing returns the reason why the tested broker does not provide the login or permissions that need names, or "" if it does.
 func (o offeredAccess) missing(need accessNeed) string {
 	switch {
 	case need == noLogin && o.login:

@@ -51,9 +51,9 @@ func plain(values ...string) batch {
 	return batch{producerID: -1, producerEpoch: -1, baseSequence: -1, values: values}
 }
 
-// encode returns the batch in wire format, after applying edit and spoil. Its records are a millisecond apart and by
-// default have the current time, because a marker carries the broker's time and Kafka rolls a new segment when
-// timestamps are a week apart.
+// encode returns the batch in wire format. It applies the hook b.edit before it computes the CRC, and b.spoil
+// afterwards. The records are a millisecond apart and by default have the current time, because a marker carries the
+// broker's time and Kafka rolls a new segment when timestamps are a week apart.
 func (b batch) encode() []byte {
 	first := b.timestamp
 	if first == 0 {

@@ -2,7 +2,7 @@ package conformance
 
 import "slices"
 
-// Cases returns all cases in report order: by area, with those that may crash a weak target last.
+// Cases returns all conformance cases in report order: by area, with those that may crash a weak broker last.
 func Cases() []Case {
 	cases := slices.Concat(
 		protocolVersionsCases,

@@ -11,8 +11,9 @@ import (
 
 var updateFlag = flag.Bool("update", false, "append new cases to ids.txt")
 
-// TestIDsAreNeverReused compares the cases with ids.txt, which has one line for each id that was ever assigned, with
-// its title. The id of a removed case stays in the list, so that it cannot be reused.
+// Each conformance case is complete and has a unique, well-formed id that ids.txt lists with the same title, and
+// destructive cases come last. ids.txt has one line for each id that was ever assigned; the id of a removed case stays
+// there, so that it cannot be reused.
 func TestIDsAreNeverReused(t *testing.T) {
 	raw, err := os.ReadFile("ids.txt")
 	if err != nil {

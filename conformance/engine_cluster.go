@@ -192,7 +192,7 @@ func (c *cluster) offers(key int16) bool {
 	return ok
 }
 
-// missing describes the first need that the target does not meet, or returns "" if it meets all.
+// missing describes the first of needs, a case's prerequisites, that the cluster does not meet, or returns "" if it meets all.
 func (c *cluster) missing(needs []Need) string {
 	for _, n := range needs {
 		switch {

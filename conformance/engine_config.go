@@ -59,7 +59,7 @@ func (c Config) check() error {
 	return nil
 }
 
-// knownIDs returns the set of all case ids.
+// knownIDs returns the set of the ids of all conformance cases.
 func knownIDs() map[string]bool {
 	known := map[string]bool{}
 	for _, one := range Cases() {

@@ -76,8 +76,7 @@ func (c *consumer) request(epoch int32) *kmsg.ConsumerGroupHeartbeatRequest {
 	return req
 }
 
-// send sends a heartbeat to the group's coordinator and returns the error code. On success it updates the consumer's
-// epoch and assignment.
+// send sends req to the group's coordinator and returns the error code. On success it updates the consumer's epoch and assignment.
 func (c *consumer) send(req *kmsg.ConsumerGroupHeartbeatRequest) int16 {
 	return c.t.coordinate(groupCoordinator, c.group, func(node int32) int16 {
 		resp := rpc[*kmsg.ConsumerGroupHeartbeatResponse](c.t, node, req)
@@ -201,7 +200,8 @@ func partitionsOf(a kmsg.Assignment) (n int) {
 	return n
 }
 
-// releaseConsumers makes those consumers leave that are still in their groups after a case, so that the groups can be deleted.
+// releaseConsumers sends a leave heartbeat for each consumer that is still in its group after a case, so that the
+// groups can be deleted.
 func (t *T) releaseConsumers(all []*consumer) {
 	for _, c := range all {
 		if c.epoch > joinEpoch {

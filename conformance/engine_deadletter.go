@@ -19,7 +19,7 @@ const (
 // headerPrefix is the prefix of all header names of a dead letter.
 const headerPrefix = "__dlq.errors."
 
-// shareGroups2 returns the needs of rules about the share groups of Kafka 4.4.
+// shareGroups2 returns the prerequisites of cases about the share groups of Kafka 4.4 (share.version 2), together with more.
 func shareGroups2(more ...Need) []Need {
 	return shareGroups(append([]Need{{Feature: "share.version", Level: 2}, api(keyDescribeConfigs, 1)}, more...)...)
 }
@@ -36,8 +36,8 @@ func (t *T) deadLetterTopic(partitions int32, configs ...string) *topic {
 	return tp
 }
 
-// deadLetterGroup returns a share group that reads from the beginning and has a dead-letter topic. Configs are name,
-// value pairs. Unlike shareGroup, it fails the case if the broker rejects one.
+// deadLetterGroup configures a new share group that reads from the beginning and has topic as its dead-letter topic,
+// and returns the group's id. Configs are name, value pairs. It fails the case if the broker rejects one.
 func (t *T) deadLetterGroup(topic string, configs ...string) string {
 	group := t.shareGroup()
 	configs = append([]string{deadLetterName, topic}, configs...)
@@ -79,7 +79,7 @@ func (l letter) header(name string) string {
 	return "(missing)"
 }
 
-// String returns the offset of the original record, and how often that was delivered.
+// String returns the offset and the delivery count of the dead letter's original record, as in "1 (delivery 2)".
 func (l letter) String() string {
 	return fmt.Sprintf("%s (delivery %s)", l.header("offset"), l.header("delivery.count"))
 }
@@ -95,7 +95,7 @@ func (l letter) content() string {
 	return "key " + quoted(l.Key) + ", value " + quoted(l.Value)
 }
 
-// headerNames returns the names of all headers, in order.
+// headerNames returns the names of all headers, in order and separated by spaces.
 func (l letter) headerNames() string {
 	var names []string
 	for _, h := range l.Headers {
@@ -104,8 +104,8 @@ func (l letter) headerNames() string {
 	return strings.Join(names, " ")
 }
 
-// letters waits until a partition has at least n records, and returns all of them. The broker may write dead letters
-// after it has responded to the acknowledgement.
+// letters waits until the dead-letter partition dead has at least n records, and returns all of them. The broker may
+// write dead letters after it has responded to the acknowledgement.
 func (t *T) letters(dead partition, n int) (all []letter) {
 	t.untilWithin(3*waitTime, plural(n, "dead letter"), func() (string, bool) {
 		all = nil

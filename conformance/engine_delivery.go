@@ -174,7 +174,8 @@ func (c *shareConsumer) acknowledgeRequest(p partition, all ...ack) *kmsg.ShareA
 	return req
 }
 
-// sendAcks sends a ShareAcknowledge for one partition, and returns its code or that of the whole request.
+// sendAcks sends req, a ShareAcknowledge for the partition p, and returns the error code of the whole request or, if
+// that is NONE, the partition's. In that case it also advances the session epoch.
 func (c *shareConsumer) sendAcks(p partition, req *kmsg.ShareAcknowledgeRequest) int16 {
 	resp := rpcOn[*kmsg.ShareAcknowledgeResponse](c.t, c.to(p), req)
 	if resp.ErrorCode != codeNone {

@@ -47,7 +47,8 @@ type Explanation struct {
 	Looks       []string `json:"looks,omitempty"`     // "checked value = Kafka's result"
 }
 
-// Explain returns the description of a case's rule, with the requests and responses recorded from Apache Kafka.
+// Explain returns the description of the rule that the conformance case c tests, with the requests and responses
+// recorded from Apache Kafka.
 func Explain(c Case) Explanation {
 	e := Explanation{ID: c.ID, Rule: c.Title, Requirement: c.Requirement, Level: c.Level, Needs: []string{}, Destructive: c.Destructive}
 	for _, n := range c.Needs {
@@ -62,7 +63,8 @@ func Explain(c Case) Explanation {
 	return e
 }
 
-// WriteText writes an explanation for a terminal.
+// WriteText writes the explanation to w as text: the rule, its source, level and prerequisites, Kafka's recorded
+// responses, and the command that runs the case.
 func (e Explanation) WriteText(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s  %s\n", e.ID, e.Rule)

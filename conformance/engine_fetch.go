@@ -72,7 +72,7 @@ func (t *T) readFetch(resp *kmsg.FetchResponse) fetched {
 	return f
 }
 
-// log reads every batch of the partition up to its high watermark.
+// log fetches and returns every batch of the partition up to its high watermark, including markers and aborted batches.
 func (t *T) log(p partition) []stored { return t.batches(p, readUncommitted) }
 
 // batches fetches and returns all batches of p that are readable at the isolation level, including markers and aborted batches.

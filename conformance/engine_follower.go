@@ -5,13 +5,14 @@ import (
 	"slices"
 )
 
-// followers returns the needs of rules about reads from a follower (KIP-392), plus more. These rules need neither racks
-// nor a replica selector.
+// followers returns the prerequisites of cases about reads from a follower (KIP-392): Fetch v11 and three brokers, plus
+// more. These cases need neither racks nor a replica selector.
 func followers(more ...Need) []Need {
 	return append([]Need{api(keyFetch, 11), {Brokers: 3}}, more...)
 }
 
-// inRacks returns the needs of rules about the replica that a leader chooses for a consumer.
+// inRacks returns the prerequisites of cases about the read replica that a leader chooses for a consumer, such as
+// brokers in three racks, plus more.
 func inRacks(more ...Need) []Need {
 	return followers(append([]Need{{racks: 3}, api(keyDescribeConfigs, 1)}, more...)...)
 }
@@ -39,7 +40,8 @@ func (t *T) rackAwareBrokers() []int32 {
 	return nodes
 }
 
-// outcome describes what a consumer does with a response: it handles an error, goes to another broker, or gets records.
+// outcome describes the Fetch response as text: the error's name, or else the record values, preceded by the preferred
+// read replica if there is one.
 func (f fetched) outcome() string {
 	var values []string
 	for _, b := range f.batches {

@@ -10,8 +10,8 @@ import (
 	"github.com/oncelog/oncelog/conformance/wire"
 )
 
-// judge runs one case, cleans up after it and returns its result. If the case failed and the target has died, judge
-// restarts the target and sets died: another case may have caused the crash.
+// judge runs one conformance case, cleans up after it and returns its result. If the case failed and the tested broker
+// has died, judge restarts the broker and sets died: another case may have caused the crash.
 func (s *suite) judge(ctx context.Context, c Case) (r Result, died bool) {
 	switch reason := s.missing(c); {
 	case ctx.Err() != nil:
@@ -70,7 +70,8 @@ func (s *suite) notRun(c Case, reason string) Result {
 	return r
 }
 
-// missing returns the reason why c must be skipped for this target, or "" if it can run.
+// missing returns the reason why c must be skipped, because the broker lacks a prerequisite or destructive cases were
+// not requested, or "" if it can run.
 func (s *suite) missing(c Case) string {
 	if c.Destructive && !s.config.Destructive {
 		return "may end a weak broker; it was not asked for (--destructive)"

@@ -60,7 +60,8 @@ var (
 	valueText    = lazy.Regexp(`\b(\d+)/(\d+)/(\d+)\b`) // producer id, epoch and sequence, as in the record values of producer.batch
 )
 
-// text returns s without the case's name prefix, and with placeholders for addresses, ids, times, durations and producer ids.
+// text normalizes s for comparison across runs: it removes the prefix of the names that the case created, and puts
+// placeholders in place of addresses, ids, times, durations and producer ids.
 func (n *normalizer) text(s string) string {
 	s = strings.ReplaceAll(s, n.prefix, "")
 	for _, addr := range n.addresses {
@@ -100,8 +101,9 @@ func (n *normalizer) producer(id string) string {
 	return n.producers[id]
 }
 
-// exchanges returns a normalized line "request -> response", with only the salient fields, for each distinct exchange
-// in entries. It omits attempts that were retried, and the requests of full kgo clients, which the case did not choose.
+// exchanges returns a normalized line "request -> response", with only the fields that conformance rules are about, for
+// each distinct exchange in entries. It omits attempts that were retried, and the requests of full kgo clients, which
+// the case did not choose.
 func (n *normalizer) exchanges(entries []wire.Entry) []string {
 	type requestID struct {
 		conn        int
@@ -135,7 +137,8 @@ func (n *normalizer) exchanges(entries []wire.Entry) []string {
 	return lines
 }
 
-// fields formats the salient fields of a JSON body as normalized name=value pairs, in order and separated by spaces.
+// fields formats those fields of a JSON request or response body that conformance rules are about as normalized
+// name=value pairs, in order and separated by spaces.
 func (n *normalizer) fields(body json.RawMessage) string {
 	var out []string
 	dec := json.NewDecoder(bytes.NewReader(body))

@@ -98,8 +98,8 @@ func (r Recording) rule(id string) (RecordedRule, bool) {
 	return r.Rules[i], true
 }
 
-// recordedBy returns the names of the recordings in which the case with the given id passed. If there are none, the
-// rule is only argued.
+// recordedBy returns the names of the recordings of Apache Kafka in which the case with the given id passed. If there
+// are none, the case's rule rests only on reasoning.
 func recordedBy(id string) []string {
 	names := []string{}
 	for _, r := range oracle() {
@@ -110,9 +110,9 @@ func recordedBy(id string) []string {
 	return names
 }
 
-// recordedFor returns the name of the recording that is most similar to a broker, among those in which case id passed,
-// and its result for that case. It prefers the same transaction.version, then the release given by speaks, then the
-// newest. from is "" if there is none.
+// recordedFor returns the name of the recording of Apache Kafka that is most similar to a broker, among those in which
+// case id passed, and its result for that case. It prefers the same transaction.version in features, then the same
+// release as speaks (such as "v4.1"), then the newest. from is "" if there is none.
 func recordedFor(id, speaks string, features map[string]int16) (from string, rule RecordedRule) {
 	nearest := -1
 	for _, r := range oracle() {
@@ -168,7 +168,8 @@ func (r RecordedRule) look(what string, nth int) (result string, ok bool) {
 	return "", false
 }
 
-// OracleLine returns a line that names the recordings of Apache Kafka that confirm the rule, or states that it is only argued.
+// OracleLine returns a line that names the recordings of Apache Kafka that confirm the case's rule or, if there are
+// none, states that the rule rests only on reasoning.
 func (r Result) OracleLine() string { return oracleLine(r.Oracle) }
 
 func oracleLine(names []string) string {

@@ -13,8 +13,8 @@ import (
 	"github.com/oncelog/oncelog/conformance/wire"
 )
 
-// TestOracleHoldsTheRules compares the recordings of Apache Kafka with the cases. A case that is newer than the
-// recordings rests only on reasoning until it is recorded. A case that Kafka fails is wrong.
+// The embedded recordings of Apache Kafka confirm at least 170 cases, contain only known case ids, and show no failed
+// case: a case that Kafka fails is wrong. A case that is newer than the recordings is only logged.
 func TestOracleHoldsTheRules(t *testing.T) {
 	ids := map[string]bool{}
 	recorded := 0

@@ -135,7 +135,7 @@ func (p *producer) append(to partition, n int) (baseOffset int64) {
 	return result.BaseOffset
 }
 
-// appendEach calls append for the given number of batches of one record each.
+// appendEach produces the given number of batches of one record each, at the producer's next sequences. An error ends the case.
 func (p *producer) appendEach(to partition, batches int) {
 	for range batches {
 		p.append(to, 1)

@@ -2,7 +2,7 @@ package conformance
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// quotas returns the needs of cases about client quotas.
+// quotas returns the prerequisites of cases about client quotas: AlterClientQuotas and DescribeClientQuotas.
 func quotas() []Need { return []Need{api(keyAlterQuotas, 0), api(keyDescribeQuotas, 0)} }
 
 // limited sets the named quota to rate for a new client id, waits until the broker reports it, and returns an identity

@@ -72,8 +72,8 @@ func (r Recording) With(newer Recording) Recording {
 	return newer
 }
 
-// merge combines r with the next round of the same case. It keeps the worse verdict and only the exchanges and checks
-// that occur in both, and marks checks with different values as varying.
+// merge combines r with next, the result of another run of the same case. It keeps the worse verdict and only the
+// exchanges and checks that occur in both, and marks checks with different values as varying.
 func (r *RecordedRule) merge(next RecordedRule) {
 	if next.Verdict.severity() > r.Verdict.severity() {
 		r.Verdict, r.Reason = next.Verdict, next.Reason

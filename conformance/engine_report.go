@@ -32,7 +32,7 @@ const (
 	Planned Verdict = "PLAN"
 )
 
-// bad reports whether the verdict fails the run.
+// bad reports whether the verdict fails the conformance run, that is, whether it is Fail or UnexpectedPass.
 func (v Verdict) bad() bool { return v == Fail || v == UnexpectedPass }
 
 // severity returns the rank of the verdict; higher is worse. The worst verdict among the repetitions of a case is kept.
@@ -86,7 +86,7 @@ func (r Result) Label() string {
 	return string(r.Verdict)
 }
 
-// flaky reports whether some runs of the case differed and others did not.
+// flaky reports whether some runs of the case had a failed check and others did not.
 func (r Result) flaky() bool { return r.Differed > 0 && r.Differed < r.Runs }
 
 // A Report holds the results of one run against one target.
@@ -160,7 +160,7 @@ func (r Report) WriteJSON(w io.Writer) error {
 	return writeJSON(w, r)
 }
 
-// writeJSON writes a value as an indented document.
+// writeJSON writes value to w as indented JSON.
 func writeJSON(w io.Writer, value any) error {
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
@@ -175,8 +175,8 @@ func (r Report) head() string {
 		strings.TrimPrefix(r.Target.Speaks, "v"), r.Target.Brokers, r.Target.ClusterID, r.Suite, r.Run)
 }
 
-// Text formats the result for a terminal. A case that passed takes one line; for a case that differs, the failed checks
-// and the command that reruns it against brokers follow.
+// Text formats the result for a terminal. A case that passed takes one line; for one with failed checks, these follow,
+// and the command that reruns it against brokers.
 func (r Result) Text(brokers []string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%-28s %-72s %-5s %5.0fms\n", r.ID, r.Title, r.Label(), r.Seconds*1000)

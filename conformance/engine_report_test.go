@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// judgeOffline runs a case that sends no requests, and returns its result.
+// judgeOffline runs c, a conformance case that sends no requests, with the configuration o against a stub broker, and
+// returns its result.
 func judgeOffline(t *testing.T, o Config, c Case) Result {
 	t.Helper()
 	if o.Timeout == 0 {

@@ -26,8 +26,8 @@ type suite struct {
 	recording bool // results keep the data that Record needs
 }
 
-// open selects the cases, connects to the target, starting it with config.Start if it does not respond, and returns the
-// suite for the run. It changes nothing on the target.
+// open selects the conformance cases, connects to the broker under test, starting it with config.Start if it does not
+// respond, and returns the suite for the run. It changes nothing on the broker.
 func open(ctx context.Context, config Config) (*suite, error) {
 	cases, err := config.selected()
 	if err != nil {
@@ -61,8 +61,8 @@ func (c Config) selected() ([]Case, error) {
 	return c.Shard.of(cases), err
 }
 
-// Plan inspects the target and reports, for each case, what Run would do: Planned, or Skip with the reason. It changes
-// nothing on the target.
+// Plan inspects the broker under test and reports, for each selected conformance case, whether Run would run it
+// (Planned) or skip it (Skip, with the reason). It changes nothing on the broker.
 func Plan(ctx context.Context, config Config) (Report, error) {
 	s, err := open(ctx, config)
 	if err != nil {
@@ -79,8 +79,8 @@ func Plan(ctx context.Context, config Config) (Report, error) {
 	return report, nil
 }
 
-// Run runs the selected cases against the target and returns the report. An error means that the run could not be
-// completed; failed cases appear only in the report.
+// Run runs the selected conformance cases against the broker that config names, and returns the report. An error means
+// that the run could not be completed; failed cases appear only in the report.
 func Run(ctx context.Context, config Config) (Report, error) {
 	s, err := open(ctx, config)
 	if err != nil {
@@ -109,8 +109,9 @@ func (s *suite) report() Report {
 }
 
 // round runs every case once and returns the results in the order of s.cases. It first runs most cases concurrently.
-// Then it runs, one at a time, the cases during which the target died, those marked Alone, and the destructive ones,
-// which are last in the list. round seeds the shuffle.
+// Then it runs, one at a time, the cases during which the tested broker died, those marked Alone, and the destructive
+// ones, which are last in the list. The argument round seeds the shuffle of the concurrent cases, if the Config has a
+// Seed.
 func (s *suite) round(ctx context.Context, round uint64, out *progress) []Result {
 	results := make([]Result, len(s.cases))
 	var together, alone []int
@@ -136,7 +137,7 @@ func (s *suite) round(ctx context.Context, round uint64, out *progress) []Result
 }
 
 // parallel runs the cases with the given indexes concurrently and stores their results. It returns the indexes of the
-// cases that must run again, because the target died and was restarted while they ran.
+// cases that must run again, because the tested broker died and was restarted while they ran.
 func (s *suite) parallel(ctx context.Context, indexes []int, results []Result, out *progress) (again []int) {
 	queue := make(chan int)
 	var mu sync.Mutex

@@ -49,7 +49,8 @@ func serveTiny(t *testing.T) (addr string) {
 	return l.Addr().String()
 }
 
-// answerTiny reads one request from r and writes the response to w.
+// answerTiny reads one ApiVersions or Metadata request from r and writes the response of a stub broker at the address
+// self to w. Any other request is an error.
 func answerTiny(r io.Reader, w io.Writer, self net.Addr) error {
 	var size [4]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {
@@ -104,7 +105,8 @@ func TestStoppedRunReportsWhatItDidNotRun(t *testing.T) {
 	}
 }
 
-// A case that fails after the run was stopped counts as not run. A verdict from an earlier round is kept.
+// A conformance case that fails after the run's context was canceled counts as not run, and does not replace a Pass
+// from an earlier repetition.
 func TestCaseThatIsStoppedIsNotRun(t *testing.T) {
 	s, err := open(t.Context(), Config{Brokers: []string{serveTiny(t)}})
 	if err != nil {

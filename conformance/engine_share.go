@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// shareGroups returns the needs of cases about share groups (KIP-932), plus more.
+// shareGroups returns the prerequisites of cases about share groups (KIP-932), plus more.
 func shareGroups(more ...Need) []Need {
 	return append([]Need{
 		api(keyShareGroupHeartbeat, 1), api(keyShareFetch, 1), api(keyShareAcknowledge, 1), {Feature: "share.version", Level: 1},
@@ -114,8 +114,7 @@ func (c *shareConsumer) request(epoch int32) *kmsg.ShareGroupHeartbeatRequest {
 	return req
 }
 
-// send sends a heartbeat to the group's coordinator and returns the error code. On success it updates the consumer's
-// epoch and assignment.
+// send sends req to the group's coordinator and returns the error code. On success it updates the consumer's epoch and assignment.
 func (c *shareConsumer) send(req *kmsg.ShareGroupHeartbeatRequest) int16 {
 	return c.t.coordinate(groupCoordinator, c.group, func(node int32) int16 {
 		resp := rpc[*kmsg.ShareGroupHeartbeatResponse](c.t, node, req)

@@ -51,7 +51,7 @@ type T struct {
 	wire      *wire.Recorder // nil records nothing
 }
 
-// name returns a new resource name, unique to this run and case, that contains kind.
+// name returns a new name for a resource such as a topic or group. The name contains kind and is unique to this run and case.
 func (t *T) name(kind string) string {
 	t.names++
 	return fmt.Sprintf("%s-%s%d", t.prefix, kind, t.names)
@@ -273,8 +273,8 @@ func (t *T) close() {
 // observe records a value as a check that always passes, for situations in which several results are correct.
 func (t *T) observe(what string, seen string) { t.record(what, true, "any", seen) }
 
-// races marks the case as one in which Kafka's responses depend on timing. Its checks still count, but a recording
-// keeps only the verdict.
+// races marks the case as one in which Kafka's responses depend on timing. Its checks still count, but Record keeps
+// only its verdict, not its responses.
 func (t *T) races() { t.raced = true }
 
 // eachProtocol returns a case body that calls run once for each transaction protocol version that the target supports.

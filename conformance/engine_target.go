@@ -34,7 +34,8 @@ func newTarget(command string) *target {
 	return &target{command: command, mu: iomutex.New()}
 }
 
-// generation returns how often the target has been started. If it changes during a case, the target was restarted meanwhile.
+// generation returns how often the broker under test has been started. If the number changes during a case, the broker
+// was restarted meanwhile.
 func (tg *target) generation() int {
 	tg.mu.Lock()
 	defer tg.mu.Unlock()
@@ -47,10 +48,10 @@ func (tg *target) lost() bool {
 	return tg.dead
 }
 
-// revive restarts the target if it no longer responds. died is true if the target was restarted since the given
-// generation, by this call or by another worker.
+// revive restarts the broker under test if it no longer responds. generation is the number of its starts that the
+// caller last saw; died is true if it was restarted since then, by this call or by another worker.
 //
-// Errors: the target is dead and there is no start command, or the restart failed.
+// Errors: the broker is dead and there is no start command, or the restart failed.
 func (s *suite) revive(ctx context.Context, generation int) (died bool, err error) {
 	tg := s.target
 	tg.mu.Lock()
@@ -77,15 +78,16 @@ func (s *suite) revive(ctx context.Context, generation int) (died bool, err erro
 	return true, nil
 }
 
-// start runs the start command for the first time, waits until the target responds, and returns its cluster.
+// start runs the command that starts the broker under test for the first time, waits until the broker responds, and
+// returns a snapshot of its cluster.
 func (tg *target) start(ctx context.Context, config Config) (*cluster, error) {
 	tg.mu.Lock()
 	defer tg.mu.Unlock()
 	return tg.restart(ctx, config)
 }
 
-// restart stops any remaining processes of the target, runs the start command, waits until the target responds, and
-// returns its cluster. The caller must hold tg.mu.
+// restart stops any remaining processes of the broker under test, runs the start command, waits until the broker
+// responds, and returns a snapshot of its cluster. The caller must hold tg.mu.
 func (tg *target) restart(ctx context.Context, config Config) (*cluster, error) {
 	tg.end()
 	alive, held, err := os.Pipe()
@@ -113,8 +115,8 @@ func (tg *target) restart(ctx context.Context, config Config) (*cluster, error) 
 	return awaitTarget(ctx, config, ended)
 }
 
-// awaitTarget polls until the target responds or ctx is done, and returns its cluster. It keeps polling after ended is
-// closed, because the start command may have left a server running.
+// awaitTarget polls until the broker under test responds or ctx is done, and returns a snapshot of its cluster. ended
+// is closed when the start command exits; polling continues, because the command may have left a server running.
 func awaitTarget(ctx context.Context, config Config, ended <-chan struct{}) (*cluster, error) {
 	ticker := time.NewTicker(50 * time.Millisecond)
 	defer ticker.Stop()
@@ -136,7 +138,7 @@ func awaitTarget(ctx context.Context, config Config, ended <-chan struct{}) (*cl
 	}
 }
 
-// stop terminates the target's processes if this run started them.
+// stop terminates the processes of the broker under test if this run started them.
 func (tg *target) stop() {
 	tg.mu.Lock()
 	defer tg.mu.Unlock()

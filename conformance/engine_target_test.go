@@ -18,7 +18,8 @@ import (
 // tinyAddress is the environment variable with the address at which a child process of this test binary serves like serveTiny.
 const tinyAddress = "CONFORMANCE_TINY"
 
-// TestMain runs the tests or, in a process started by a run, serves a broker that exits on a request with API key -1.
+// TestMain runs the tests or, if the environment variable tinyAddress is set, serves at that address as a stub broker
+// that exits on a request with API key -1.
 func TestMain(m *testing.M) {
 	addr := os.Getenv(tinyAddress)
 	if addr == "" {
@@ -49,7 +50,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// mortal returns the address of a target that is not started yet, and the command that starts it.
+// mortal returns a free address, and a shell command that starts a stub broker there which exits on a request with API key -1.
 func mortal(t *testing.T) (addr, command string) {
 	t.Helper()
 	addr, err := freeport.Address()

@@ -157,7 +157,7 @@ func (t *T) getMetadata(node int32, req *kmsg.MetadataRequest) *kmsg.MetadataRes
 }
 
 // deleteTopic sends DeleteTopics for tp by name and returns the error code. It does not wait for the brokers to forget
-// the topic; see gone.
+// the topic, as gone does.
 func (t *T) deleteTopic(tp *topic) int16 {
 	req := newest(t, kmsg.NewPtrDeleteTopicsRequest(), -1)
 	req.TimeoutMillis = 10000

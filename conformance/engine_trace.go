@@ -28,8 +28,8 @@ type caseRecord struct {
 	Rerun  string `json:"rerun"`
 }
 
-// writeTrace writes the trace directory of a case that differs, with the recorded traffic, a timeline page and the
-// result, and stores its path in r.Trace.
+// writeTrace writes a directory for debugging a case with failed checks, with the recorded traffic, an HTML timeline
+// and the result, and stores its path in r.Trace.
 func (s *suite) writeTrace(r *Result, recorder *wire.Recorder) error {
 	dir, err := newTraceDir(filepath.Join(s.config.Traces, s.run), strings.ReplaceAll(r.ID, "/", "-"))
 	if err != nil {

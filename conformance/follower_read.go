@@ -186,8 +186,9 @@ var followerRangeCases = []Case{{
 	},
 }}
 
-// fetchDuring sends node a fetch that waits for records, calls write, and returns the response, which must arrive
-// before the wait expires. The fetch uses its own connection, because it blocks the requests behind it.
+// fetchDuring sends node a fetch that waits for records, calls write, and returns the response. It checks that the
+// response arrives before the fetch's maximum wait expires. The fetch uses its own connection, because it blocks the
+// requests behind it.
 func (t *T) fetchDuring(log partition, node int32, c fetchCall, write func()) fetched {
 	const wait = 2 * waitTime
 	c.wait = int32(wait.Milliseconds())

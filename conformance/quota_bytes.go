@@ -14,9 +14,9 @@ const byteRate = 10_000
 // large returns a batch with one record of byteRate bytes, which uses up one second of the quota.
 func large() batch { return plain(strings.Repeat("x", byteRate)) }
 
-// fetchable returns a batch sized so that a client can always fetch it seven times before it is throttled, and never
-// eight: Kafka's ten-second window lasts up to eleven, depending on how fast the requests arrive. After the throttle
-// time, the quota always allows a small batch.
+// fetchable returns a batch sized so that a client with the quota byteRate can always fetch it seven times before it is
+// throttled, and never eight: Kafka's ten-second window lasts up to eleven, depending on how fast the requests arrive.
+// After the throttle time, the quota always allows a small batch.
 func fetchable() batch { return plain(strings.Repeat("x", 14*byteRate/10-100)) }
 
 // untilThrottled sends req repeatedly until a response has a throttle time. It returns that response, the throttle

@@ -288,7 +288,8 @@ func (t *T) replaceConfigs(tp *topic, configs ...string) int16 {
 	return single(t, resp.Resources).ErrorCode
 }
 
-// brokerConfig returns a setting of one broker. It skips the case if the broker does not describe the setting.
+// brokerConfig returns the value of the named config of the broker node. It skips the case if the broker does not
+// describe that config.
 func (t *T) brokerConfig(node int32, name string) string {
 	found := t.describeConfigsAt(node, false, kmsg.ConfigResourceTypeBroker, fmt.Sprint(node), []string{name})
 	t.mustCode("DescribeConfigs", found.ErrorCode, codeNone)

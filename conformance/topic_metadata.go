@@ -139,8 +139,9 @@ func (t *T) topicsMetadata(topics []kmsg.MetadataRequestTopic) *kmsg.MetadataRes
 	return rpc[*kmsg.MetadataResponse](t, t.any(), req)
 }
 
-// pages follows the cursor of DescribeTopicPartitions, with limit partitions per response, and returns a line of text
-// for each of up to ten pages.
+// pages follows the cursor of DescribeTopicPartitions, with limit partitions per response, and returns a line for each
+// of up to ten responses, with its topics, partitions and next cursor. It also checks that no partition's lists of
+// eligible leader replicas are null.
 func (t *T) pages(topics []string, limit int32) (pages []string) {
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	req.ResponsePartitionLimit = limit

@@ -75,8 +75,9 @@ type acksTrial struct {
 	producers []*ackedProducer
 }
 
-// run starts two producers on one leader, injects the fault while they write, and lets them write on. It then reads
-// their partitions and returns how many acknowledged records each has lost.
+// run starts an acks=1 and an acks=all producer on one leader, injects the fault while they write, and lets them write
+// on. It then reads their partitions and returns how many acknowledged records each has lost. name labels the fault in
+// the results.
 func (b *acksTrial) run(ctx context.Context, name string, fault func(context.Context) error) (results []AcksResult, err error) {
 	ctx, cancel := context.WithTimeout(ctx, acksTimeout)
 	defer cancel()
@@ -155,7 +156,7 @@ func (b *acksTrial) pickLeader(ctx context.Context) (leader int32, partitions []
 	return leader, partitions, err
 }
 
-// awaitOther waits until the other brokers report that all partitions have a leader and that the old leader leads none.
+// awaitOther waits until the brokers other than b.leader report that all partitions have a leader and that b.leader leads none.
 func (b *acksTrial) awaitOther(ctx context.Context) error {
 	var seeds []string
 	for i, node := range b.cluster.Nodes() {

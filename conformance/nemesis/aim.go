@@ -27,7 +27,8 @@ const (
 	anyBroker   role = "broker"
 )
 
-// find returns a random broker that currently has the given role. It retries for up to requestTimeout while there is none.
+// find returns a random broker that currently has the given role, such as leader, coordinator or controller. It retries
+// for up to requestTimeout while there is none.
 func (n *Nemesis) find(ctx context.Context, want role) (node int32, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -104,7 +105,8 @@ func (n *Nemesis) findCoordinator(ctx context.Context) (int32, error) {
 	return resp.NodeID, kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// shareKey returns the FindCoordinator key of a random share partition among the targets, in the form group:topicID:partition.
+// shareKey returns the FindCoordinator key, in the form group:topicID:partition, of a random share group and partition
+// among those that the nemesis targets.
 func (n *Nemesis) shareKey(ctx context.Context) (string, error) {
 	topic := pick(n.random, n.targets.Topics)
 	meta, err := kadm.NewClient(n.client).Metadata(ctx, topic)

@@ -20,7 +20,8 @@ func (m *Mesh) serveLocked(l *link, listener net.Listener) {
 	})
 }
 
-// connect proxies one accepted connection to the link's target node, in both directions, until either side closes it.
+// connect proxies one accepted connection to the link's target node, in both directions and subject to the link's cuts
+// and delays, until either side closes it.
 func (m *Mesh) connect(l *link, dialled net.Conn) {
 	if !m.track(l, dialled) {
 		return
@@ -88,7 +89,8 @@ func (m *Mesh) carry(to, from net.Conn, p pair) {
 	}
 }
 
-// pass blocks while direction p is cut and then, if n > 0, for its delay. It returns false if the mesh is closed meanwhile.
+// pass blocks while the network direction p between two nodes is cut and then, if the number of bytes n is not 0, for
+// the direction's delay. It returns false if the mesh is closed meanwhile, and otherwise true.
 func (m *Mesh) pass(p pair, n int) bool {
 	delayed := n == 0
 	for {

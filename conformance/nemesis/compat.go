@@ -18,7 +18,7 @@ func ListenLow() (net.Listener, error) { return freeport.Listen() }
 // Nodes returns the ids of the nodes in ascending order.
 func (m *Mesh) Nodes() []int32 { return slices.Sorted(maps.Keys(m.targets)) }
 
-// Mend undoes Cut for one direction, and delivers the bytes that it held.
+// Mend restores the traffic from one node to another that Cut blocked, and delivers the bytes that were held.
 func (m *Mesh) Mend(from, to int32) error {
 	return m.change(pair{from, to}, func(w *way) { w.Cut = false })
 }

@@ -19,8 +19,8 @@ var (
 	errUnlike = errors.New("the program does not do the same twice")
 )
 
-// tryAll runs the program once for each failure until the budget is used up, and stores the verdict in s.result. The
-// runs are concurrent if the program allows that, and otherwise sequential.
+// tryAll runs the program under test once for each injected failure until the time budget is used up, and stores the
+// verdict in s.result. The runs are concurrent if the program allows that, and otherwise sequential.
 func (s *session) tryAll(ctx context.Context, failures []Failure) error {
 	s.reportProgress(Progress{Total: len(failures) - 1}) // the first run has no failure
 	runs := make([]*Run, len(failures))
@@ -48,8 +48,9 @@ func (s *session) tryAll(ctx context.Context, failures []Failure) error {
 	return errors.Join(s.conclude(), context.Cause(ctx))
 }
 
-// runMissing runs each failure whose entry in runs is nil, at most concurrency at a time, and stores the results in
-// runs. After the time until, it starts only the control run.
+// runMissing runs the program under test with each failure whose entry in runs is nil, at most concurrency at a time,
+// and stores the results in runs. After the time until, it starts only the control run, which is the first and injects
+// no failure.
 func (s *session) runMissing(ctx context.Context, failures []Failure, runs []*Run, until time.Time, concurrency int) error {
 	s.concurrent = concurrency > 1
 	ctx, stop := context.WithCancelCause(ctx)
@@ -91,8 +92,8 @@ func (s *session) runMissing(ctx context.Context, failures []Failure, runs []*Ru
 	return context.Cause(ctx)
 }
 
-// runIfPossible performs run n with the failure f. If f needs a second instance and an earlier run has shown that there
-// can be only one, it returns an Untried run instead.
+// runIfPossible performs run number n of the program under test with the failure f injected. If f needs a second
+// instance of the program and an earlier run has shown that there can be only one, it returns an Untried run instead.
 func (s *session) runIfPossible(ctx context.Context, n int, f Failure) Run {
 	if k, err := kindOf(f.Act); err == nil && k.second && s.single.Load() {
 		return Run{N: n, Failure: f, What: f.String(), Outcome: Untried, Problem: errSingle.Error()}
@@ -104,7 +105,7 @@ func (s *session) runIfPossible(ctx context.Context, n int, f Failure) Run {
 	return r
 }
 
-// countEnded counts the runs with a failure that have ended.
+// countEnded counts the runs that have ended (are not nil), except for the control run, which injects no failure.
 func countEnded(runs []*Run) (n int) {
 	for _, r := range runs {
 		if r != nil && r.Failure.Act != Nothing {
@@ -153,10 +154,10 @@ const fairShare = 0.1
 // maxWaiting limits the concurrent runs per processor for a program that mostly waits, because runs need memory, too.
 const maxWaiting = 6
 
-// fit returns the number of concurrent runs that the processors can serve, at least 1, based on the program's CPU use
-// in the baseline run. The runs should use about all processors: one program waits for its session to time out while
-// another starts. On a busy machine, each must still get the CPU time that it needs within half of limit, the timeout
-// of a run.
+// fit returns the number of concurrent runs that the processors can serve, at least 1, based on the tested program's
+// CPU use in the baseline run (the one without failures). The runs should use about all processors: one program waits
+// for its session to time out while another starts. On a busy machine, each must still get the CPU time that it needs
+// within half of limit, the timeout of a run.
 func (l *Learned) fit(processors int, limit time.Duration) int {
 	share := max(l.CPUShare, 0.01)
 	needs := share * max(l.Seconds, 0.01)

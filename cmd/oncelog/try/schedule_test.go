@@ -39,7 +39,7 @@ func TestAProgramWithAPortRunsAlone(t *testing.T) {
 	}
 }
 
-// A try stops early for a program that works only once, and the error says why.
+// Do stops after one run if the program under test works only once, and its error includes what the program printed.
 func TestAProgramThatWorksOnce(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "once")

@@ -26,9 +26,9 @@ type secret struct {
 // secrets are masked in everything that a try stores or prints.
 type secrets []secret
 
-// newSecrets returns the secrets for the passwords in the variable name, in their plain, URL-escaped and JSON forms. A
-// password that is short, or for which public returns true, is masked only where a password is expected: otherwise
-// postgres:postgres would also hide the user's name, and so reveal the password.
+// newSecrets returns the patterns that mask the passwords of the environment variable name, in their plain, URL-escaped
+// and JSON forms. A password that is short, or for which public returns true, is masked only where a password is
+// expected: otherwise postgres:postgres would also hide the user's name, and so reveal the password.
 func newSecrets(name string, passwords []string, public func(string) bool) (all secrets) {
 	var forms []string
 	for _, password := range passwords {

@@ -62,9 +62,9 @@ func (t *traffic) producedLocked(l *Line, r *kmsg.ProduceResponse) {
 	}
 }
 
-// findReusedSequence looks for two batches for one partition of topic that have the same producer and sequences but
-// different records. It returns a sentence that describes them, or "". The broker responded to the second and rejected
-// neither, so it stored only one of them.
+// findReusedSequence searches story, the recorded requests of a run, for two batches for one partition of topic that
+// have the same producer and sequences but different records. It returns a sentence that describes them, or "". The
+// broker responded to the second and rejected neither, so it stored only one of them.
 func findReusedSequence(story []Line, topic string) string {
 	type place struct {
 		partition int32

@@ -21,7 +21,8 @@ type sentBatch struct {
 	act       fault.Act
 }
 
-// produce passes a Produce request and its response to traffic. All records have the same key.
+// produce makes traffic observe a Produce request with the given batches for the topic receipts, and a response with
+// their error codes. All records have the same key.
 func produce(traffic *traffic, timestamp int64, batches []sentBatch) {
 	request, response := kmsg.NewPtrProduceRequest(), kmsg.NewPtrProduceResponse()
 	request.Version, response.Version = 7, 7

@@ -70,8 +70,8 @@ var serviceMistakes = map[string]mistake{
 	},
 }
 
-// lostOutside returns the name of the mistake that lost the record key in the output effect, if it involves a service,
-// --post or an outbox. Otherwise it returns "".
+// lostOutside returns the name of the programming mistake, such as "key-reused", that lost the record key in the output
+// named effect, if it involves a service other than Kafka, --post or an outbox. Otherwise it returns "".
 func (e *evidence) lostOutside(key, effect string) string {
 	calls := e.calls(effect, key)
 	switch {
@@ -91,8 +91,8 @@ func (e *evidence) lostOutside(key, effect string) string {
 	return ""
 }
 
-// skippedAgain reports whether the record key was committed by a later instance than the one that first received it,
-// and that instance wrote no result for it.
+// skippedAgain reports whether the record key was committed by a later instance of the program under test than the one
+// that first received it, and that instance wrote no result for it.
 func (e *evidence) skippedAgain(key string) bool {
 	commit := e.committed(key)
 	first := slices.IndexFunc(e.story, func(l Line) bool { return l.delivers(key) })
@@ -102,8 +102,9 @@ func (e *evidence) skippedAgain(key string) bool {
 	return !slices.ContainsFunc(e.writes(key), func(l *Line) bool { return l.Program == commit.Program })
 }
 
-// doubledOutside returns the name of the mistake that duplicated the record key in the output effect, if it involves a
-// service, --post or an outbox. Otherwise it returns "".
+// doubledOutside returns the name of the programming mistake, such as "request-repeated", that duplicated the record
+// key in the output named effect, if it involves a service other than Kafka, --post or an outbox. Otherwise it returns
+// "".
 func (e *evidence) doubledOutside(key, effect string) string {
 	if name := keyMistake(e.calls(effect, key)); name != "" {
 		return name
@@ -122,7 +123,8 @@ func (e *evidence) doubledOutside(key, effect string) string {
 	return ""
 }
 
-// checkedBeforePause reports whether the program was paused at a write to a service, after it had read there.
+// checkedBeforePause reports whether a request of the program under test to a service other than Kafka was held, and an
+// earlier request had only read a record, as a check for duplicates does.
 func (e *evidence) checkedBeforePause() bool {
 	held := slices.IndexFunc(e.story, func(l Line) bool { return l.API == apiRequest && l.Act == fault.Hold })
 	return held >= 0 && slices.ContainsFunc(e.story[:held], func(l Line) bool { return l.Record != "" && l.serviceStep().onlyReads() })
@@ -153,12 +155,12 @@ func (e *evidence) calls(service, key string) (all []*Line) {
 	return all
 }
 
-// serviceFailed reports whether the failure hit a request of the program outside Kafka.
+// serviceFailed reports whether the injected failure hit a request of the program under test to a service other than Kafka.
 func (e *evidence) serviceFailed() bool {
 	return slices.ContainsFunc(e.story, func(l Line) bool { return l.Service != "" && l.API != apiPost && l.Act != "" })
 }
 
-// wasInterrupted reports whether the failure ended or paused the program.
+// wasInterrupted reports whether the program under test was killed, interrupted or paused during the run.
 func (e *evidence) wasInterrupted() bool {
 	return slices.ContainsFunc(e.story, func(l Line) bool { return l.Change == Killed || l.Change == Interrupted || l.Change == Paused })
 }
@@ -169,7 +171,7 @@ func (l *Line) delivers(key string) bool {
 		l.hasRecords() && slices.ContainsFunc(l.Parts, func(p Part) bool { return slices.Contains(p.Keys, key) })
 }
 
-// deliveries counts how often the program got records with a key.
+// deliveries counts how often the program under test received a record with this key, in a fetch or a POST.
 func (e *evidence) deliveries(key string) (n int) {
 	for i := range e.story {
 		l := &e.story[i]
@@ -196,7 +198,8 @@ func (e *evidence) usualDeliveries(key string) (n int) {
 	return max(n, 1)
 }
 
-// causeOfStop returns the Cause for a program that stopped making progress in the given run.
+// causeOfStop returns the explanation for a program that stopped making progress in the run numbered run. It depends on
+// whether the program stopped at a duplicate record.
 func (e *evidence) causeOfStop(run int, s *Stop) Cause {
 	if s.Duplicate {
 		return e.explain("stops-at-duplicate", run)

@@ -23,7 +23,8 @@ type service struct {
 	unavailable atomic.Bool // calls get the status 503
 }
 
-// openServices starts the relays of --uses and the mock HTTP services of --calls for the instance p.
+// openServices starts, for the program instance p, a TCP relay to each service of --uses and a mock HTTP service for
+// each variable of --calls.
 func (t *trial) openServices(p *program) error {
 	if len(t.settings.uses)+len(t.settings.Calls) == 0 {
 		return nil
@@ -87,7 +88,7 @@ func (t *traffic) encryptedServices() []string {
 	return slices.Clone(t.encrypted)
 }
 
-// checkServices returns an error if a server of --uses accepts no connection.
+// checkServices dials each server that a variable of --uses names, and returns an error if one accepts no connection.
 func (s *Settings) checkServices(ctx context.Context) error {
 	dialer := net.Dialer{Timeout: downtime}
 	for _, u := range s.uses {
@@ -102,7 +103,7 @@ func (s *Settings) checkServices(ctx context.Context) error {
 	return nil
 }
 
-// close closes the proxy and the services of the instance. Requests that they still hold are lost.
+// close closes the Kafka proxy, relays and mock services of the program instance. Requests that they still hold are lost.
 func (p *program) close() error {
 	errs := []error{p.proxy.Close()}
 	for _, s := range p.services {
@@ -115,7 +116,8 @@ func (p *program) service(name string) *service {
 	return p.services[slices.IndexFunc(p.services, func(s *service) bool { return s.name == name })]
 }
 
-// takeDown simulates an outage of the step's service: it resets all its connections, and new ones for the duration downtime.
+// takeDown simulates an outage of the service that the injection targets: it resets all of p's connections to it, and
+// new ones until downtime has passed or p exits.
 func (t *trial) takeDown(ctx context.Context, p *program, in *injection) error {
 	s := p.service(in.Step.Service)
 	s.listener.SetDown(true)
@@ -123,7 +125,8 @@ func (t *trial) takeDown(ctx context.Context, p *program, in *injection) error {
 	return t.outlast(ctx, p, in)
 }
 
-// makeUnavailable makes the step's service respond with 503 for the duration downtime, starting with the held call.
+// makeUnavailable makes the mock HTTP service that the injection targets respond with 503, starting with the held call,
+// until downtime has passed or p exits.
 func (t *trial) makeUnavailable(ctx context.Context, p *program, in *injection) error {
 	s := p.service(in.Step.Service)
 	s.unavailable.Store(true)

@@ -40,7 +40,7 @@ const (
 	bankPassword = "s3cr3t/pw"
 )
 
-// eachOrder calls work for each order, and then commits it.
+// eachOrder consumes the topic orders until an error occurs. It calls work for each record, and then commits its offset.
 func eachOrder(ctx context.Context, work func(*kgo.Client, *kgo.Record) error, opts ...kgo.Opt) error {
 	c, err := client(append(opts, kgo.DisableAutoCommit(), kgo.AllowAutoTopicCreation(), kgo.ProducerLinger(0))...)
 	if err != nil {
@@ -58,7 +58,8 @@ func eachOrder(ctx context.Context, work func(*kgo.Client, *kgo.Record) error, o
 	}
 }
 
-// bank returns a program that sends each order to the server of startBank. If that fails, it calls failed, or else exits.
+// bank returns a test program that sends each consumed order, with the given command word, to the fake database of
+// startBank. If that fails, the program calls failed, or exits if failed is nil.
 func bank(command string, failed func(context.Context, *kgo.Client, *kgo.Record) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		fmt.Println("connecting to", os.Getenv(bankVariable))
@@ -76,7 +77,8 @@ func bank(command string, failed func(context.Context, *kgo.Client, *kgo.Record)
 	}
 }
 
-// checksFirst checks whether the bank has an order, and adds it if not.
+// checksFirst is a test program that, for each consumed order, asks the fake bank database whether it has the order,
+// and adds it in a second request if not.
 func checksFirst(ctx context.Context) error {
 	return eachOrder(ctx, func(_ *kgo.Client, order *kgo.Record) error {
 		if askBank(fmt.Sprintf("exists %s 0 0", order.Key)) != nil {
@@ -86,7 +88,7 @@ func checksFirst(ctx context.Context) error {
 	})
 }
 
-// askBank logs in, and sends a line.
+// askBank connects to the fake bank database, logs in, and sends line. It returns an error unless both responses are OK.
 func askBank(line string) error {
 	to, err := url.Parse(os.Getenv(bankVariable))
 	if err != nil {
@@ -107,8 +109,8 @@ func askBank(line string) error {
 	return nil
 }
 
-// startBank starts a server that stores balances in a file, and resets them when that file is removed. It sets
-// bankVariable and returns the file's path.
+// startBank starts a fake database server that stores balances in a file, and resets them when that file is removed. It
+// puts the server's URL into the environment variable bankVariable and returns the file's path.
 func startBank(t *testing.T) (file string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -174,7 +176,8 @@ func (b *bankServer) apply(line string) string {
 	return "OK"
 }
 
-// ignoresResults never looks at the result of a write.
+// ignoresResults is a test program that produces a receipt for each consumed order, and commits the order without
+// checking whether the write succeeded.
 func ignoresResults(ctx context.Context) error {
 	return eachOrder(ctx, func(c *kgo.Client, order *kgo.Record) error {
 		c.Produce(ctx, receipt(order), nil)
@@ -182,7 +185,8 @@ func ignoresResults(ctx context.Context) error {
 	})
 }
 
-// timer prints each order, writes its receipt, and leaves the commit to its client.
+// timer is a test program that prints each consumed order, produces its receipt, and leaves the offsets to an automatic
+// commit every minute.
 func timer(ctx context.Context) error {
 	c, err := client(kgo.AutoCommitInterval(time.Minute), kgo.AllowAutoTopicCreation())
 	for err == nil {
@@ -194,7 +198,8 @@ func timer(ctx context.Context) error {
 	return err
 }
 
-// retriesLater sends an order whose receipt failed to a retry topic, so that it is processed after the others.
+// retriesLater is a test program that produces a receipt for each consumed order. If that fails, it sends the order to
+// a retry topic, so that it is processed after the others.
 func retriesLater(ctx context.Context) error {
 	return eachOrder(ctx, func(c *kgo.Client, order *kgo.Record) error {
 		if c.ProduceSync(ctx, &kgo.Record{Topic: "receipts", Key: order.Key, Value: order.Value}).FirstErr() == nil {
@@ -204,7 +209,8 @@ func retriesLater(ctx context.Context) error {
 	}, kgo.ConsumeTopics("orders", "retry"))
 }
 
-// outbox sends five orders. It marks each as sent by creating a directory, "before" or "after" sending as its argument specifies.
+// outbox is a test program that produces five orders, skipping those marked as sent. It marks each by creating a
+// directory, "before" or "after" sending as its command-line argument specifies.
 func outbox(ctx context.Context) error {
 	c, err := kgo.NewClient(withBrokers(nil)[0], kgo.AllowAutoTopicCreation())
 	for n := 1; n <= 5 && err == nil; n++ {
@@ -222,7 +228,8 @@ func outbox(ctx context.Context) error {
 	return err
 }
 
-// pays calls a service once for each order, with the Idempotency-Key that its argument describes, and ignores the status.
+// pays is a test program that calls an HTTP service once for each consumed order, with the kind of Idempotency-Key that
+// its command-line argument names, and ignores the status.
 func pays(ctx context.Context) error {
 	calls := 0
 	return eachOrder(ctx, func(_ *kgo.Client, order *kgo.Record) error {
@@ -242,7 +249,8 @@ func pays(ctx context.Context) error {
 	})
 }
 
-// accepts takes orders by HTTP, and responds "early" or after the broker has acknowledged them.
+// accepts is a test program that produces the body of each HTTP request to Kafka. It responds at once if its
+// command-line argument is "early", and otherwise after the broker's acknowledgement.
 func accepts(ctx context.Context) error {
 	c, err := kgo.NewClient(withBrokers(nil)[0], kgo.AllowAutoTopicCreation(), kgo.ProducerLinger(0))
 	if err != nil {

@@ -21,7 +21,9 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/serde"
 )
 
-// tryThese is like Do, but runs only the given failures. It uses six records unless the options provide others.
+// tryThese runs the program of o without a failure and then with each of the given failures, and returns the result and
+// the temporary store that holds it. It fails the test if the planner would never choose one of them. It uses six
+// records unless the options provide others.
 func tryThese(t *testing.T, o Options, failures ...Failure) (*Result, Store) {
 	t.Helper()
 	o.Store = Store{t.TempDir()}
@@ -47,7 +49,7 @@ func tryThese(t *testing.T, o Options, failures ...Failure) (*Result, Store) {
 	return s.result, o.Store
 }
 
-// says checks that the verdict contains each of the given texts.
+// says checks that the verdict that r prints contains each of the given texts.
 func says(t *testing.T, r *Result, want ...string) {
 	t.Helper()
 	var text strings.Builder
@@ -69,7 +71,9 @@ func bankSettings(t *testing.T, program, file string) Settings {
 	return s
 }
 
-// The programs share a server and its variable, so they run one after the other.
+// For programs that write to a database, a failure at a database request yields the expected verdict and delivery
+// guarantee, and no stored file contains the database's password. The programs share a server and its variable, so they
+// run one after the other.
 func TestProgramsWithADatabase(t *testing.T) {
 	file := startBank(t)
 	for _, c := range []struct {
@@ -101,7 +105,9 @@ func TestProgramsWithADatabase(t *testing.T) {
 	}
 }
 
-// checkReports repeats run 2 of the stored try, writes its pages, and looks for the password in all files.
+// checkReports writes the HTML and JUnit reports of the result in store, and checks that no stored file contains the
+// database's password. If run 2 broke a guarantee, it also checks that a repetition has the same result, that the run's
+// page can be written, and that JUnit reports a failure.
 func checkReports(t *testing.T, store Store) {
 	t.Helper()
 	r, err := store.Load("try")
@@ -182,7 +188,8 @@ func TestTriesThatWouldShowNothing(t *testing.T) {
 	}
 }
 
-// In each of these runs a record is lost or duplicated, unless the cause is "".
+// For programs that call an HTTP service, use an outbox or accept POSTs, the verdict names the mistake that lost or
+// duplicated a record under each injected failure. Where the expected cause is "", the result is effectively once.
 func TestCausesOutsideKafka(t *testing.T) {
 	t.Parallel()
 	call, post := Step{API: apiCall, Service: "PAY", Word: "POST", Nth: 1}, Step{API: apiPost, Service: postService, Word: "POST", Nth: 1}
@@ -232,7 +239,8 @@ func TestCausesOutsideKafka(t *testing.T) {
 	}
 }
 
-// No request and no kill at a random time comes between the work of this program and its commit.
+// A program that auto-commits on a long timer is judged at least once, because the failure kill-uncommitted kills it
+// between its work and its commit. No request and no kill at a random time falls into that interval.
 func TestAProgramThatCommitsByATimerIsKilledBeforeThat(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "timer")
@@ -249,7 +257,8 @@ func TestAProducerThatDoesNotRememberIsNotKilled(t *testing.T) {
 	says(t, r, "Not checked: The program was not killed")
 }
 
-// The input has a schema, so the output is decoded, too.
+// If a retry topic reorders the results of a key, the verdict is still effectively once, and reports the changed order
+// on a line of its own. The input has a schema, so the output is decoded, too.
 func TestAnotherOrderIsALineOfItsOwn(t *testing.T) {
 	t.Parallel()
 	o := Options{Settings: settingsOf(t, "retries later")}

@@ -20,8 +20,9 @@ type ServiceStep struct {
 	Round int `json:"round"` // 0 for the work on the first record, 1 for the second
 }
 
-// serviceSteps selects from the story the steps at the given services at which failures are tried: those of the work on
-// the first two records, and the first step of each name. encrypted lists the services that use TLS.
+// serviceSteps selects from story, the recorded traffic of a run, the requests to the given non-Kafka services at which
+// failures are injected: those of the work on the first two records, and the first of each command. encrypted lists the
+// services that use TLS.
 func serviceSteps(story []Line, services, encrypted []string) (all []ServiceStep) {
 	for _, service := range services {
 		keyed := slices.ContainsFunc(story, func(l Line) bool { return l.Service == service && l.Record != "" })
@@ -51,8 +52,8 @@ func serviceSteps(story []Line, services, encrypted []string) (all []ServiceStep
 	return all
 }
 
-// atServices returns ranked candidate failures of kind k at the steps of --uses. Earlier steps rank first. Steps that
-// only read, or that have no name and may be logins or pings, rank later.
+// atServices returns ranked candidate failures of kind k at the program's requests to the services of --uses. Earlier
+// requests rank first. Those that only read, or that name no command or record and may be logins or pings, rank later.
 func (k *kind) atServices(l *Learned, s *Settings, random *rand.Rand) (all []candidate) {
 	position := map[string]float64{}
 	for _, step := range l.ServiceSteps {
@@ -80,7 +81,8 @@ func (s Step) onlyReads() bool {
 	return slices.Contains([]string{"BEGIN", "START", "SELECT", "GET", "EXISTS", "SHOW", "PING", "CREATE", "ROLLBACK"}, s.Word)
 }
 
-// mainStep returns the step of service at which slow failures are tried: the first one that may write, or else the first one.
+// mainStep returns the request to service at which time-consuming failures are injected: the first one that may write,
+// or else the first one.
 func (l *Learned) mainStep(service string) (main Step) {
 	for _, step := range l.ServiceSteps {
 		if step.Service != service {

@@ -173,8 +173,8 @@ func (s *Settings) resolve(input []*kgo.Record) error {
 	return nil
 }
 
-// isPublic reports whether text occurs in the name of a topic, variable or output, or in an input record, all of which
-// the try has to show.
+// isPublic reports whether text, a password, occurs in the name of a topic, variable or output, or in an input record,
+// all of which the reports have to show.
 func (s *Settings) isPublic(text string, input []*kgo.Record) bool {
 	return strings.Contains(strings.Join(slices.Concat(s.Inputs, s.Outputs, s.Uses, s.EffectsNames), " "), text) ||
 		slices.ContainsFunc(input, func(r *kgo.Record) bool {
@@ -199,7 +199,7 @@ func (s *Settings) unfold(command string) string {
 	return s.secrets.unfold(command)
 }
 
-// isProducer reports whether the program gets no input from oncelog.
+// isProducer reports whether the program under test only produces: it has no input topic and gets no input by POST.
 func (s *Settings) isProducer() bool { return len(s.Inputs) == 0 && s.Post == "" }
 
 // effectName returns the display name of Effects[i]: its --effects-name, or else the element itself.
@@ -220,10 +220,11 @@ func (s *Settings) effectSource(name string) string {
 	return ""
 }
 
-// hasOtherEffects reports whether the user has named results outside the brokers.
+// hasOtherEffects reports whether the settings name outputs other than topics, with --effects or --calls.
 func (s *Settings) hasOtherEffects() bool { return len(s.Effects)+len(s.Calls) > 0 }
 
-// outputNames returns the names of all outputs, in the order of a run's yields.
+// outputNames returns the names of all outputs of the program under test: the topics, then those of --effects, then
+// those of --calls. A run's yields have the same order.
 func (s *Settings) outputNames() []string {
 	names := slices.Clone(s.Outputs)
 	for i := range s.Effects {

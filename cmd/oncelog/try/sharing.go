@@ -38,7 +38,8 @@ func (a Ack) finishes() bool { return a == Accept || a == Reject || a == Gap }
 // acknowledges reports whether the request acknowledges records of a share group.
 func (l *Line) acknowledges() bool { return len(l.Parts) > 0 && l.Parts[0].Ack != "" }
 
-// acknowledgedLocked appends the acknowledgement batch of to l.Parts, one part for each range of offsets with the same type.
+// acknowledgedLocked appends of, a share group's acknowledgement batch, to l.Parts, one part for each range of offsets
+// with the same type.
 func (t *traffic) acknowledgedLocked(l *Line, topic [16]byte, partition int32, of delivery.Ack) {
 	of.Each(func(first, last int64, typ int8) {
 		l.Parts = append(l.Parts, Part{Topic: t.nameLocked("", topic), Partition: partition, Offset: first, Last: last, Ack: acks[typ]})
@@ -107,8 +108,8 @@ func (t *traffic) shareFetchLocked(l *Line, node int32, r *kmsg.ShareFetchReques
 	}
 }
 
-// shareFetchedLocked adds the records acquired in the ShareFetch response r to the request's line l. If the request
-// also acknowledged records, the new ones get a separate line.
+// shareFetchedLocked adds the records acquired in the ShareFetch response r to l, the request's entry in the traffic
+// log. If the request also acknowledged records, the new ones get a separate entry.
 func (t *traffic) shareFetchedLocked(l *Line, node int32, r *kmsg.ShareFetchResponse) {
 	t.lock = max(t.lock, time.Duration(r.AcquisitionLockTimeoutMillis)*time.Millisecond)
 	got := l
@@ -173,8 +174,8 @@ func (t *traffic) lockTime() time.Duration {
 	return t.lock
 }
 
-// startShareGroup applies c.shareSettings to a share group if m is the first heartbeat for it. They make the group
-// start at the first record instead of the end, because the input is written earlier. An error is stored for
+// startShareGroup applies c.shareSettings to a share group if m is the first heartbeat for it. The settings make the
+// group start at the first record instead of the end, because the input is written earlier. An error is stored for
 // shareGroupError.
 func (c *cluster) startShareGroup(m proxy.Message) {
 	if m.Answer || m.Event.Key != kmsg.ShareGroupHeartbeat.Int16() || len(m.Event.Groups) == 0 {

@@ -32,9 +32,9 @@ type shown struct {
 	Why     map[string]explain.Answer `json:"why"` // by question
 }
 
-// WritePage writes the HTML page of run n of r into the run's directory, and returns the file's path. If again is not
-// nil, it writes the page of that latest repetition instead. The error is a *NoPageError if the run has no page, for
-// example because nothing went wrong.
+// WritePage writes the HTML page of run n of r into the run's directory, and returns the file's path. If again, the
+// latest repetition of that run, is not nil, it writes the page of again instead. The error is a *NoPageError if the
+// run has no page, for example because nothing went wrong.
 func (s Store) WritePage(r *Result, n int, again *Run) (file string, err error) {
 	dir, run := s.RunFolder(r.Try, n), again
 	if again != nil {
@@ -76,8 +76,9 @@ func (s Store) WritePage(r *Result, n int, again *Run) (file string, err error) 
 	return file, errors.Join(page.Save(f, show(r, run, snap, story, events)), f.Close())
 }
 
-// show assembles the data for a run's page: the brokers' state, the events, their explanations, and the finding. Events
-// are explained here; the explanations of batches come from the snapshot. events must not be empty.
+// show assembles the data for the HTML page of a run that broke a guarantee: the brokers' state, the events, their
+// explanations, and the account of what went wrong. Events are explained here; the explanations of batches come from
+// the snapshot. events must not be empty.
 func show(r *Result, run *Run, snap *snapshot, story []Line, events []event.Event) *shown {
 	starts := startsOf(story)
 	if len(starts) == 0 {
@@ -129,7 +130,8 @@ func (s *shown) explain(events []event.Event) {
 	}
 }
 
-// startsOf maps the client port of each connection in the story to the number of the instance that opened it.
+// startsOf maps the client port of each connection in story, a run's recorded traffic, to the number of the program
+// instance that opened it.
 func startsOf(story []Line) map[int32]int {
 	starts := map[int32]int{}
 	for i := range story {
@@ -151,8 +153,8 @@ func nameStarts(events []event.Event, starts map[int32]int) {
 	}
 }
 
-// ofProgram reports whether the event belongs on a run's page. It excludes the console's events, internal topics and
-// oncelog's own requests, but not the effects of those requests.
+// ofProgram reports whether the broker event concerns the program under test, and so belongs on a run's HTML page. It
+// excludes the console's events, internal topics and oncelog's own requests, but not the effects of those requests.
 func ofProgram(e *event.Event) bool {
 	return e.Client != console.ClientID && (e.Client != ownClient || e.Kind != event.Request) && !strings.HasPrefix(e.Topic, "__")
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// readPage returns the session data embedded in a page.
+// readPage returns the JSON data embedded in file, the saved HTML page of a run.
 func readPage(t *testing.T, file string) (s shown) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -27,7 +27,8 @@ func readPage(t *testing.T, file string) (s shown) {
 	return s
 }
 
-// shows checks the page of run n, which proves a guarantee. It does nothing if n is 0.
+// shows writes the HTML page of run n, and checks that it traces and marks the records that went wrong and shows none
+// of oncelog's own requests. It does nothing if n is 0.
 func shows(t *testing.T, r *Result, n int, store Store) {
 	t.Helper()
 	if n == 0 {

@@ -2,7 +2,7 @@ package try
 
 import "testing"
 
-// Records that a slow program has not processed yet do not count as lost.
+// Do does not count records as lost that a slow program has not processed yet.
 func TestSlowIsNotLost(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "slower")

@@ -117,7 +117,7 @@ func (s *snapshot) collect(ctx context.Context, c *cluster) (err error) {
 	return nil
 }
 
-// hide masks the passwords in the values of records, such as the error in a dead letter.
+// hide masks the passwords in the snapshot's explanations and record values, such as the error in a dead letter.
 func (s *snapshot) hide(all secrets) {
 	for i := range s.Why {
 		s.Why[i].Text = all.hide(s.Why[i].Text)

@@ -102,8 +102,10 @@ func (l *Line) serviceStep() Step {
 	return Step{API: l.API, Service: l.Service, Word: l.Word, Keyed: l.Word == "" && l.Record != ""}
 }
 
-// isNamed reports whether a step outside Kafka has a command word or names a record, which distinguishes it from a login or a ping.
+// isNamed reports whether a request to a service other than Kafka has a command word or names a record, which
+// distinguishes it from a login or a ping.
 func (s Step) isNamed() bool { return s.Word != "" || s.Keyed }
 
-// label returns a string that distinguishes the kinds of steps at one service. Fault rules match it as a topic name.
+// label returns a string, such as "INSERT-false", that distinguishes the kinds of requests to one non-Kafka service.
+// Fault rules match it as a topic name.
 func (s Step) label() string { return fmt.Sprint(s.Word, "-", s.Keyed) }

@@ -20,7 +20,7 @@ type Stop struct {
 	Error     string `json:"error,omitempty"` // the last error that it printed
 }
 
-// String describes the stop without its error.
+// String describes where the program under test is stuck, as in "the program stops at order-1". It omits s.Error.
 func (s *Stop) String() string {
 	text := "the program stops"
 	if s.Record != "" {
@@ -80,8 +80,8 @@ func (t *trial) among(keys, records []string) []string {
 	})
 }
 
-// noteStop sets t.stopped, with the record at which the program is stuck and its last error, if input is still
-// unprocessed. It is called after the program has stalled twice and has been stopped. missing lists the keys with
+// noteStop sets t.stopped, with the record at which the program under test is stuck and its last error, if input is
+// still unprocessed. It is called after the program has stalled twice and has been stopped. missing lists the keys with
 // incomplete results.
 func (t *trial) noteStop(ctx context.Context, missing []string, yields []Yield) error {
 	open, known, err := t.uncommitted(ctx)
@@ -114,8 +114,9 @@ func (t *trial) noteStop(ctx context.Context, missing []string, yields []Yield) 
 	return err
 }
 
-// stuckAt returns the key in open at which the program is most likely stuck: the one that it worked on last, or that
-// its error text names, or one that is not in missing, or else the first.
+// stuckAt returns the key in open, the unprocessed records, at which the program is most likely stuck: the one that it
+// worked on last, or that its error text names, or one that is not in missing (the keys without complete results), or
+// else the first.
 func stuckAt(story []Line, open, missing []string, errorText string) string {
 	for _, l := range slices.Backward(story) {
 		if l.Record != "" && slices.Contains(open, l.Record) {

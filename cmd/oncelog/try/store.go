@@ -50,7 +50,7 @@ const (
 // ErrNoTry is returned if the store does not have the requested try, or has none at all.
 var ErrNoTry = errors.New("no such try")
 
-// create creates the directory of a new try and returns its name, which is derived from now.
+// create creates the directory for a new try (one invocation of oncelog try) and returns its name, which is derived from now.
 func (s Store) create(now time.Time) (name string, err error) {
 	if err := os.MkdirAll(s.Dir, 0o755); err != nil {
 		return "", fmt.Errorf("keep the runs: %w", err)
@@ -76,7 +76,7 @@ func (s Store) RunFolder(try string, run int) string {
 	return filepath.Join(s.Dir, try, strconv.Itoa(run))
 }
 
-// save atomically writes r to the result file of its try.
+// save atomically writes r as JSON to the result file in the store's subdirectory r.Try.
 func (s Store) save(r *Result) error {
 	text, err := json.MarshalIndent(r, "", " ")
 	if err != nil {
@@ -89,7 +89,8 @@ func (s Store) save(r *Result) error {
 	return os.Rename(file+".new", file)
 }
 
-// Load reads the result of the named try, or of the newest if try is "". The error wraps ErrNoTry if there is none.
+// Load reads the stored result of the named try (one invocation of oncelog try), or of the newest if try is "". The
+// error wraps ErrNoTry if there is none.
 func (s Store) Load(try string) (*Result, error) {
 	if try == "" {
 		names, err := s.names()
@@ -120,7 +121,7 @@ func (s Store) Load(try string) (*Result, error) {
 	return r, nil
 }
 
-// NewestWithRun returns the newest try that has a run with this number, or nil if none has.
+// NewestWithRun returns the newest stored result that has a run with this number, or nil if none has.
 func (s Store) NewestWithRun(run int) (*Result, error) {
 	names, err := s.names()
 	if err != nil {
@@ -198,7 +199,7 @@ func readLines[T any](name string) (all []T, err error) {
 	return all, nil
 }
 
-// List reads the results of all tries, the newest first.
+// List reads all stored results, the newest first. It skips unreadable ones and returns their errors joined.
 func (s Store) List() (all []*Result, err error) {
 	names, err := s.names()
 	for _, name := range slices.Backward(names) {
@@ -212,7 +213,7 @@ func (s Store) List() (all []*Result, err error) {
 	return all, err
 }
 
-// names returns the names of the tries that have a result, the oldest first.
+// names returns the names of the store's subdirectories that contain a result, the oldest first.
 func (s Store) names() (names []string, err error) {
 	entries, err := os.ReadDir(s.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -226,7 +227,8 @@ func (s Store) names() (names []string, err error) {
 	return names, err
 }
 
-// trim removes the oldest tries until the store takes at most limit bytes. The newest is always kept.
+// trim removes the store's oldest subdirectories, one for each invocation of oncelog try, until it takes at most limit
+// bytes. The newest is always kept.
 func (s Store) trim(limit int64) error {
 	entries, err := os.ReadDir(s.Dir)
 	if err != nil {

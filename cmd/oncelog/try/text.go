@@ -19,7 +19,7 @@ var title = map[Guarantee]string{
 // maxName limits the displayed length of a name, such as a command that names its output.
 const maxName = 40
 
-// Write prints the verdict of the try to w as text: each output's guarantee with the runs that prove it, what was not
+// Write prints the verdict to w as text: each output's delivery guarantee with the runs that prove it, what was not
 // checked, and the notes.
 func (r *Result) Write(w io.Writer) {
 	wide := 0
@@ -67,7 +67,8 @@ func (r *Result) writeProofs(w io.Writer, e *Effect) {
 	}
 }
 
-// remarks returns the findings about an effect that do not change its guarantee.
+// remarks returns sentences on the findings about the output e that do not change its delivery guarantee: reordered
+// results, dead letters, and records diverted to another topic.
 func (r *Result) remarks(e *Effect) (all []string) {
 	if e.Reordered > 0 {
 		run := &r.Tried[e.ReorderedRun-1]
@@ -145,7 +146,8 @@ func (e *Effect) proofs() (runs []int) {
 	return runs
 }
 
-// summary returns a phrase that states in how many runs, out of the total of, the output had each kind of harm.
+// summary returns a phrase that states in how many runs records of the output were lost, duplicated or changed, or the
+// program stopped. of is the total number of runs.
 func (e *Effect) summary(of int) string {
 	runs := protocol.Count(of, "run")
 	var parts []string
@@ -169,7 +171,8 @@ func (e *Effect) summary(of int) string {
 	return strings.Join(parts, "; ")
 }
 
-// unless returns text, or "" if the claim could be wrong: the harm open is still possible, or a run stopped or changed a value.
+// unless returns text, a claim that the harm open never happened, or "" if the claim could be wrong: an untried failure
+// might cause that harm, or a run stopped or changed a value.
 func (e *Effect) unless(open Harm, text string) string {
 	if slices.Contains(e.Open, open) || e.Stops+e.Differs > 0 {
 		return ""
@@ -188,7 +191,8 @@ func (r *Run) Write(w io.Writer) {
 	writeCauses(w, r.Causes)
 }
 
-// details returns the last error of a program that stops, and for each effect a value that differs, each with a heading.
+// details returns pairs of a heading and a text: the last error of a program that got stuck and, for each output in
+// wrong, a changed value, its usual value, and the --ignore flags that would hide the difference.
 func (r *Run) details(wrong ...Wrong) (all [][2]string) {
 	if r.Stops != nil && r.Stops.Error != "" {
 		all = append(all, [2]string{"Last error", inLine(r.Stops.Error)})
@@ -218,7 +222,8 @@ func (r *Run) writeDetails(w io.Writer, wrong ...Wrong) {
 	}
 }
 
-// whyStops returns the cause of the run's stop, which belongs to no output, or nil if the program did not stop.
+// whyStops returns the cause for which the program got stuck in the run, which belongs to no output, or nil if it did
+// not get stuck.
 func (r *Run) whyStops() []Cause {
 	if r.Stops == nil {
 		return nil
@@ -226,7 +231,8 @@ func (r *Run) whyStops() []Cause {
 	return r.Causes[max(len(r.Causes)-1, 0):]
 }
 
-// harm returns a description of what the run did to the output effect and of the program's stop, or "" if there was neither.
+// harm describes what went wrong in the run with the output named effect, and where the program got stuck. It returns
+// "" if there was neither.
 func (r *Run) harm(effect string) string {
 	all := []string{r.wrong(effect).String()}
 	if r.Stops != nil {
@@ -336,7 +342,8 @@ func listOf(names []string, n int) string {
 	return text
 }
 
-// WriteStory prints each line of a run's story to w, with its time and its instance.
+// WriteStory prints story, the log of a run's requests and process events, to w, one line each with its time and its
+// program instance.
 func WriteStory(w io.Writer, story []Line) {
 	for i := range story {
 		l := &story[i]

@@ -60,7 +60,8 @@ func (r *Run) followed(wrong ...Wrong) []incident {
 	return all
 }
 
-// follow returns, for each incident, the timeline of its first record through the story.
+// follow returns, for each incident (such as a loss or a duplicate), a timeline of what happened to its first record
+// according to story, the run's log of requests and process events.
 func follow(story []Line, incidents []incident) (all []followed) {
 	story = slices.Clone(story)
 	slices.SortStableFunc(story, func(a, b Line) int { return cmp.Compare(when(&a), when(&b)) })
@@ -161,7 +162,7 @@ func (t *timeline) describe(l *Line) (text string, wrong bool) {
 }
 
 // exchange describes a non-Kafka request that names the followed record, or ends a database transaction with it. It
-// returns "" for other requests. wrong reports a duplicate call.
+// returns "" for other requests. wrong reports a duplicate HTTP call.
 func (t *timeline) exchange(l *Line) (text string, wrong bool) {
 	at := openTxn{l.Program, l.Service}
 	open := slices.Index(t.open, at)
@@ -191,7 +192,7 @@ func (t *timeline) exchange(l *Line) (text string, wrong bool) {
 	return text, t.writes > 1
 }
 
-// others counts the earlier instances that are still active at the time of the line l.
+// others counts the program instances that started before the instance of l and are still active at the time of l.
 func (t *timeline) others(l *Line) (n int) {
 	for program, end := range t.ends {
 		if program > 0 && program < l.Program && end > l.Ms {

@@ -10,8 +10,8 @@ import (
 // changingAPIs are the requests after which a kill has a different result. Requests within a transaction count only from its end.
 var changingAPIs = []string{"Produce", "OffsetCommit", "ShareAcknowledge", "EndTxn"}
 
-// knownTxid returns txid if it also occurs in usual, the story of the baseline run. Otherwise it returns "", which
-// matches any transactional ID.
+// knownTxid returns txid if it also occurs in usual, the recorded requests of the run without failures. Otherwise it
+// returns "", which matches any transactional ID.
 func knownTxid(txid string, usual []Line) string {
 	if slices.ContainsFunc(usual, func(l Line) bool { return l.Txid == txid }) {
 		return txid
@@ -43,9 +43,11 @@ func (s *tally) add(l *Line) {
 	}
 }
 
-// retarget adjusts step.Nth after the attempt run, in which the failure had no effect, because clients batch records
-// differently in each run. It chooses the request by which run had sent as many records as the original run at its
-// failure, or slightly fewer. For requests without records, it chooses the last one if the step was missed.
+// retarget adjusts step.Nth, the ordinal of the request at which a failure is injected, after an attempt to repeat the
+// failure had no effect, because clients batch records differently in each run. run holds the attempt's requests.
+// retarget chooses the one by which the attempt had sent as many records as the original run at its failure, or
+// slightly fewer. For requests without records, it chooses the last one if missed reports that the step was never
+// reached.
 func (t *trace) retarget(step *Step, run []Line, missed bool) {
 	then := slices.IndexFunc(t.untilFailure, func(s tally) bool {
 		return s.records > 0 && s.API == step.API && s.Topic == step.Topic && s.Txid == step.Txid
@@ -77,8 +79,8 @@ func (t *trace) retarget(step *Step, run []Line, missed bool) {
 	}
 }
 
-// traceOf returns the request counts of the instance that was killed, interrupted or paused in the story run. The trace
-// is empty if none was. usual is the story of the baseline run.
+// traceOf returns the request counts of the program instance that was killed, interrupted or paused in run, a log of
+// requests and process events. The trace is empty if none was. usual is the log of the run without failures.
 func traceOf(run, usual []Line) (t trace) {
 	at := slices.IndexFunc(run, func(l Line) bool { return slices.Contains([]Change{Killed, Interrupted, Paused}, l.Change) })
 	if at < 0 {
@@ -139,14 +141,14 @@ func (t *trial) holdBack() (caughtUp <-chan struct{}, err error) {
 	return t.cluster.traffic.watchCaughtUp(t.earlier.untilFailure), nil
 }
 
-// waiting reports whether one of the rules is currently holding a request.
+// waiting reports whether one of the fault rules in h is currently holding a request.
 func (h *heldRequests) waiting() bool {
 	return len(h.rules) > 0 && slices.ContainsFunc(h.faults.List(), func(r fault.Standing) bool {
 		return r.Lasting > 0 && slices.Contains(h.rules, r.ID)
 	})
 }
 
-// release removes the rules, which lets the held requests continue.
+// release removes the fault rules in h, which lets the held requests continue.
 func (h *heldRequests) release() (err error) {
 	for _, id := range h.rules {
 		err = errors.Join(err, h.faults.Remove(id))

@@ -94,7 +94,7 @@ func (t *traffic) sinceLocked() float64 {
 	return max(float64(time.Since(t.began).Microseconds())/1000, 0.001)
 }
 
-// note adds a process event of the instance program to the story, and counts it as activity.
+// note records a process event, such as a start or a kill, of the instance numbered program, and counts it as activity.
 func (t *traffic) note(program int, change Change, detail string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -111,8 +111,8 @@ func (t *traffic) addLocked(l *Line) {
 	}
 }
 
-// story returns a copy of the run's lines, without lookups and empty polls. Commits that change nothing are included,
-// because fault rules count them.
+// story returns a copy of the run's log of requests and process events, without lookups and empty polls. Commits that
+// change nothing are included, because fault rules count them.
 func (t *traffic) story() (all []Line) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -124,7 +124,8 @@ func (t *traffic) story() (all []Line) {
 	return all
 }
 
-// observe records a request or response that the proxy of the instance program is about to forward, and notifies the watches.
+// observe records a request or response that the proxy of the instance numbered program is about to forward, and
+// notifies the callers of watch that wait for it.
 func (t *traffic) observe(program int, m proxy.Message) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -158,7 +159,7 @@ func (t *traffic) observe(program int, m proxy.Message) {
 	t.showLocked(l)
 }
 
-// showLocked passes l to all watches, and closes and removes those that match.
+// showLocked passes l to the predicate of each registered watch, and closes the channel of and removes each watch that matches.
 func (t *traffic) showLocked(l *Line) {
 	t.watching = slices.DeleteFunc(t.watching, func(w *watch) bool {
 		found := w.wanted(l)
@@ -195,7 +196,8 @@ func (l *Line) retries(failed *Line) bool {
 	})
 }
 
-// countLocked numbers the request as a step for each topic that it names, as fault rules do, and appends those steps to l.
+// countLocked counts the request l by API and topic, as fault rules do, and appends to l.steps a Step with its ordinal
+// for each topic that it names.
 func (t *traffic) countLocked(l *Line) {
 	api := l.stepAPI()
 	if api == "" {
@@ -236,7 +238,8 @@ func (t *traffic) watchCaughtUp(earlier []tally) <-chan struct{} {
 	})
 }
 
-// forget resets the state of an instance that has ended or is paused, and returns its group members.
+// forget discards the pending requests and other traffic state of the instance numbered program, which has ended or is
+// paused, and returns its group members.
 func (t *traffic) forget(program int) []member {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -278,7 +281,7 @@ func (t *traffic) staleMembers() (all []member) {
 	return all
 }
 
-// connected reports whether the instance program has sent a request to the brokers, or has accepted a POST.
+// connected reports whether the instance numbered program has sent a request to the brokers, or has accepted a POST.
 func (t *traffic) connected(program int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -11,6 +11,8 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 )
 
+// After a dropped OffsetCommit, a FindCoordinator request resets traffic.quiet to 0, but a Metadata request does not.
+//
 // A run must not end while a client is still retrying a lost request. Stopping the program then would be a second
 // failure, whose duplicates would be blamed on the first.
 func TestLookingForACoordinatorKeepsARunGoing(t *testing.T) {
@@ -33,7 +35,8 @@ func TestLookingForACoordinatorKeepsARunGoing(t *testing.T) {
 	}
 }
 
-// On a busy machine, a program may take longer to start than the stall timeout allows later.
+// traffic.quiet counts from a program's first request, so the time before it does not look like a stall. On a busy
+// machine, a program may take longer to start than the stall timeout allows later.
 func TestAProgramThatConnectsLateIsNotStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		traffic := newTraffic()
@@ -49,7 +52,7 @@ func TestAProgramThatConnectsLateIsNotStuck(t *testing.T) {
 	})
 }
 
-// A rejected record stays pending until it is resent, even if other records that were in flight arrive.
+// After a Produce is rejected, traffic.quiet stays 0 until that record is resent, even if other records that were in flight arrive.
 func TestARefusedRecordIsOwedUntilItIsSentAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		traffic := newTraffic()

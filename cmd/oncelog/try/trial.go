@@ -182,7 +182,8 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 }
 
 // supervise performs one round of periodic checks, and reports whether the run is over. It writes late input, creates
-// missing topics, and handles instances that have exited. toCome reports that the failure's step is still to come.
+// missing topics, and handles program instances that have exited. toCome means that the request at which the failure is
+// injected has not been sent yet.
 func (t *trial) supervise(ctx context.Context, toCome bool) (over bool, err error) {
 	traffic := t.cluster.traffic
 	if t.phase == unwritten && traffic.polls(t.settings.Inputs, t.settings.Partitions) {
@@ -223,8 +224,8 @@ func (t *trial) supervise(ctx context.Context, toCome bool) (over bool, err erro
 }
 
 // quietPeriod returns for how long the program must only poll before the run counts as over. The period is longer while
-// the program has done less than expected, or toCome reports that it has not reached the failure's step: a busy machine
-// may delay it.
+// the program has done less than expected, or toCome reports that it has not sent the request at which the failure is
+// injected: a busy machine may delay it.
 func (t *trial) quietPeriod(toCome bool) time.Duration {
 	quiet := t.settings.Quiet
 	long := max(stallTimeout, quiet)
@@ -255,7 +256,8 @@ func (t *trial) quietPeriod(toCome bool) time.Duration {
 	return quiet
 }
 
-// close kills all instances, stops the brokers, and writes the run's story and events to its directory.
+// close kills all instances of the program under test, stops the brokers, and writes the run's request log and broker
+// events to its directory.
 func (t *trial) close() error {
 	var errs []error
 	for _, p := range t.programs {

@@ -65,7 +65,8 @@ func open(o Options, name string) *session {
 	return &session{Options: o, result: result, guard: startGuard()}
 }
 
-// resolve prepares the settings for a session, and checks that the program's services run.
+// resolve reads the --uses variables and compiles the --ignore patterns of o.Settings, and checks that the services of
+// --uses accept connections.
 func (o *Options) resolve(ctx context.Context) error {
 	input := o.Input
 	if input == nil {
@@ -77,8 +78,9 @@ func (o *Options) resolve(ctx context.Context) error {
 	return o.Settings.checkServices(ctx)
 }
 
-// Do performs a try: it runs the program without a failure and then once for each chosen failure, and saves and returns
-// the verdict. After an error, the result holds what is known so far, and is nil if nothing was started.
+// Do tests a program's delivery guarantees: it runs the program without a failure and then once for each chosen
+// failure, and saves and returns the verdict. After an error, the result holds what is known so far, and is nil if
+// nothing was started.
 func Do(ctx context.Context, o Options) (*Result, error) {
 	if err := o.resolve(ctx); err != nil {
 		return nil, err
@@ -107,8 +109,8 @@ func Do(ctx context.Context, o Options) (*Result, error) {
 	return s.result, errors.Join(err, removeLogin(), o.Store.save(s.result), o.Store.trim(maxStore))
 }
 
-// conclude derives the verdict and the notes from all runs, and stores them in s.result. It returns an error if the
-// control run differs from the baseline, or too few runs were judged.
+// conclude derives the verdict and the notes from all runs, and stores them in s.result. It returns an error if the two
+// runs without a failure (the baseline and the control run) differ, or too few runs were judged.
 func (s *session) conclude() error {
 	r := s.result
 	if second := &r.Tried[0]; second.Outcome != Kept { // it had no failure, like run 0
@@ -149,7 +151,8 @@ func (s *session) reportProgress(p Progress) {
 	}
 }
 
-// trial returns a new, unstarted trial for run n, in the phase begins. Run 0 is the baseline run.
+// trial returns the state for run n of the program under test, not yet started, with begins as its initial phase. Run 0
+// is the baseline run, which has no failure.
 func (s *session) trial(n int, begins phase) *trial {
 	return &trial{
 		settings: &s.result.Settings, plain: s.Input, input: s.Input, encoder: s.Encoder, guard: s.guard, concurrent: s.concurrent,
@@ -157,7 +160,8 @@ func (s *session) trial(n int, begins phase) *trial {
 	}
 }
 
-// laterTrial returns a new, unstarted trial that uses the findings of the baseline run and has its files in dir.
+// laterTrial returns the state for a new, unstarted run that has its files in dir and uses what was learned from the
+// baseline run (the first, without a failure).
 func (s *session) laterTrial(dir string) *trial {
 	t := s.trial(0, working)
 	t.learned = &s.result.Learned
@@ -216,8 +220,8 @@ func (s *session) runOne(ctx context.Context, dir string, n int, f Failure) (r R
 	return r
 }
 
-// judgeRun compares the yields of a finished run with the baseline run, sets the outcome and the causes in r, and saves
-// a snapshot if the run broke a guarantee.
+// judgeRun compares yields, the outputs of a finished run, with those of the run without failures, sets the outcome and
+// the causes in r, and saves a snapshot of the brokers if the run broke a guarantee.
 func (t *trial) judgeRun(ctx context.Context, r *Run, yields []Yield) error {
 	wrong, err := t.assess(ctx, yields)
 	if err != nil {

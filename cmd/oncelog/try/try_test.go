@@ -58,7 +58,8 @@ func TestGuarantees(t *testing.T) {
 	}
 }
 
-// Members of share groups acknowledge records, and their locks can expire.
+// For programs that read with a share group, Do reports the expected delivery guarantee and cause, expiring record
+// locks or a kill breaks a run, and the HTML pages of the broken runs show what went wrong.
 func TestShareGroups(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -96,7 +97,8 @@ func TestShareGroups(t *testing.T) {
 	}
 }
 
-// A try works for programs that only produce, and for those whose results are not in a topic.
+// Do finds the expected delivery guarantee for programs that only produce, and for those whose results go to stdout or
+// a file instead of a topic.
 func TestOtherEffects(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -56,7 +56,8 @@ func (r *Result) Unproven(expected Guarantee) string {
 	return ""
 }
 
-// unchecked returns what the verdict does not cover, in sentences.
+// unchecked returns sentences on what the verdict in r does not cover, such as a database that never failed, an
+// unjudged output topic, or values that were not compared.
 func unchecked(r *Result) (all []string) {
 	s, l := &r.Settings, &r.Learned
 	if s.isProducer() && !l.Remembers {

@@ -85,8 +85,8 @@ func TestTheLastErrorIsNoStackFrame(t *testing.T) {
 	}
 }
 
-// With TLS, the commit of a database transaction is only a step number after the handshake and the login, so every
-// early step is tried.
+// For a database connection that TLS hides, choose plans kills and lost requests and responses at each of the first
+// encryptedSteps requests, because any of them may be the first record's commit.
 func TestEveryStepOfTheFirstRecordFails(t *testing.T) {
 	var story []Line
 	for nth := 1; nth <= 100; nth++ {

@@ -49,8 +49,9 @@ var (
 	tlsHint   = lazy.Regexp(`(?i)^(?:https|rediss|amqps):|verify|\b(?:ssl|tls|usessl|encrypt)=true`)
 )
 
-// Parse parses a URL, a JDBC URL, host:port, a port, a list of keywords as PostgreSQL and ADO.NET have them, or a
-// data source name of Go's MySQL driver.
+// Parse finds the server and the passwords in a connection string: a URL, a JDBC URL, host:port, a port, a list of
+// keywords as PostgreSQL and ADO.NET have them, or a data source name of Go's MySQL driver. It returns an error unless
+// the string names exactly one TCP server.
 func Parse(text string) (*Value, error) {
 	text = strings.TrimSpace(text)
 	v := &Value{verifies: tlsHint().MatchString(text)}
@@ -163,7 +164,8 @@ func (v *Value) addPassword(written string) {
 // Server returns host:port.
 func (v *Value) Server() string { return net.JoinHostPort(v.host, v.port) }
 
-// WithLocalPort returns the value with a port of 127.0.0.1 in place of its server.
+// WithLocalPort returns the connection string with the given port of 127.0.0.1 in place of its server. It keeps the
+// host localhost if the client may compare it with a certificate.
 func (v *Value) WithLocalPort(port int) string {
 	host := "127.0.0.1"
 	if v.verifies && v.host == "localhost" { // the certificate has this name

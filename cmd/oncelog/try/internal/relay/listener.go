@@ -17,7 +17,7 @@ type Listener struct {
 	conns map[*conn]bool
 }
 
-// Listen opens a Listener.
+// Listen opens a TCP listener on a free loopback port.
 func Listen() (*Listener, error) {
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
@@ -88,7 +88,7 @@ func (c *conn) Close() error {
 	return c.TCPConn.Close()
 }
 
-// reset closes the connection with a TCP reset. Both calls fail only if it is closed already.
+// reset closes the connection with a TCP reset. It ignores errors, which occur only if the connection is closed already.
 func (c *conn) reset() {
 	_ = c.SetLinger(0)
 	_ = c.Close()

@@ -64,8 +64,9 @@ func (n *namer) name(data []byte) Step {
 	return step
 }
 
-// commandIn returns, in upper case, the first word of commands or logins that stands alone in data, and the index of
-// its end. It returns "" if there is none. The last byte of a length prefix may directly precede the word.
+// commandIn returns, in upper case, the first known command or login word, such as SELECT or AUTH, that stands alone in
+// data, and the index of its end. It returns "" if there is none. The last byte of a length prefix may directly precede
+// the word.
 func commandIn(data []byte) (word string, end int) {
 	separates := func(at int) bool { return at < 0 || at >= len(data) || data[at] <= ' ' }
 	for _, at := range letters().FindAllIndex(data, -1) {

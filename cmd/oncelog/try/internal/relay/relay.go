@@ -79,7 +79,8 @@ func Open(config Config) (*Relay, error) {
 	return r, nil
 }
 
-// Close closes all connections and waits for their goroutines. Steps that are held never reach the server.
+// Close stops listening, closes all connections and waits for their goroutines. Client data that is being held never
+// reaches the server.
 func (r *Relay) Close() error {
 	err := r.Listener.Close()
 	cut := time.AfterFunc(drainTime, func() { r.SetDown(true) })
@@ -88,7 +89,7 @@ func (r *Relay) Close() error {
 	return err
 }
 
-// repeated counts a step, and reports whether it was sent at least twice before.
+// repeated counts data, a client's request, and reports whether the same bytes were sent at least twice before.
 func (r *Relay) repeated(data []byte) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -149,8 +150,8 @@ func (l *link) copy(to, from *net.TCPConn, pass func([]byte) bool) {
 }
 
 // sent handles data from the client, and reports whether it may be forwarded. The data either continues the current
-// step or begins a new one. Some messages get no response, such as MySQL's COM_STMT_CLOSE, so data with a name begins a
-// new step if the current one has none.
+// step (what the client sends before its next response) or begins a new one. Some messages get no response, such as
+// MySQL's COM_STMT_CLOSE, so data that names a command or record begins a new step if the current one names none.
 func (l *link) sent(data []byte) bool {
 	step := l.namer.name(data)
 	named := step.Word != "" || step.Record != ""
@@ -175,7 +176,8 @@ func (l *link) sent(data []byte) bool {
 	return true
 }
 
-// received handles data from the server: it ends the current step, and reports whether the data may be forwarded to the client.
+// received handles data from the server: it ends the client's pending request, if any, and reports whether that
+// request's Exchange lets the data be forwarded to the client.
 func (l *link) received([]byte) bool {
 	l.mu.Lock()
 	current := l.current

@@ -101,7 +101,7 @@ func relayed(t *testing.T, begin func(Step) Exchange) (*Relay, <-chan []string) 
 	return r, got
 }
 
-// talk sends lines on a new connection, and returns how many got a response.
+// talk sends lines through the relay on a new connection, and returns how many got a response.
 func talk(r *Relay, lines ...string) (responses int) {
 	conn, err := net.Dial("tcp", r.Addr().String())
 	if err != nil {
@@ -139,7 +139,8 @@ func TestCuts(t *testing.T) {
 	}
 }
 
-// The server's connection must end too, or it would keep the locks of its transaction.
+// SetDown(true) cuts a connection whose COMMIT is being held before the server gets the COMMIT, and the relay passes
+// nothing until SetDown(false). The server's connection must end too, or it would keep the locks of its transaction.
 func TestAnOutageEndsAHeldStep(t *testing.T) {
 	held := make(chan struct{})
 	r, got := relayed(t, func(s Step) Exchange {

@@ -132,7 +132,8 @@ func number(text string) (float64, bool) {
 // near reports whether two numbers differ by no more than rounding errors.
 func near(a, b float64) bool { return math.Abs(a-b) <= 1e-12*max(math.Abs(a), math.Abs(b), 1) }
 
-// equal reports whether two fields are the same. Fractions may differ by the order in which they were added.
+// equal reports whether two field values are the same text, or decimal fractions that differ only by rounding errors,
+// as sums in a different order do.
 func equal(a, b string) bool {
 	if a == b || !strings.Contains(a+b, ".") {
 		return a == b

@@ -45,7 +45,8 @@ func total(rows []row, label string) (n float64, ok bool) {
 	return n, ok
 }
 
-// moves returns, for each key, the final value of the numeric field label in the baseline minus its initial value.
+// moves returns, for each key, by how much the numeric field label changed in the run without failures: its final value
+// minus its initial value.
 func (b *Baseline) moves(label string) map[string]float64 {
 	moves := map[string]float64{}
 	for key, texts := range b.Texts {
@@ -57,7 +58,8 @@ func (b *Baseline) moves(label string) map[string]float64 {
 	return moves
 }
 
-// amounts returns the numeric field label of each input record of key. For perRecord, each amount is 1.
+// amounts returns the numeric field label of each input record of key, or 0 for a record without it. If label is
+// perRecord, each amount is 1.
 func (b *Baseline) amounts(key, label string) (all []float64) {
 	for _, text := range b.Inputs(key) {
 		n := 1.0
@@ -138,7 +140,8 @@ func (b *Baseline) Totals() map[string]bool {
 	return nil
 }
 
-// accountsFor reports whether some consecutive input records of key add up to amount, according to one of sums.
+// accountsFor reports whether, for one of sums (each an input field and a factor), the field times the factor adds up
+// to amount over some consecutive input records of key.
 func (b *Baseline) accountsFor(key string, sums []sum, amount float64) bool {
 	for _, s := range sums {
 		amounts := b.amounts(key, s.input)
@@ -155,8 +158,9 @@ func (b *Baseline) accountsFor(key string, sums []sum, amount float64) bool {
 	return false
 }
 
-// explain classifies the changes of the numeric field label in got, for the given keys, as losses or duplicates. It
-// omits keys that it cannot classify. serial reports that the field is a serial ID, which may change.
+// explain classifies the deviations of the numeric field label in got from the baseline, for the given keys, as losses
+// or duplicates. It omits keys that it cannot classify. serial reports that the field is an auto-incremented ID, which
+// may change.
 func (b *Baseline) explain(label string, keys []string, got Texts, redelivered func(string) bool) (found []Difference, serial bool) {
 	moves := b.moves(label)
 	sums := b.sums(label, moves)
@@ -186,9 +190,9 @@ func (b *Baseline) explain(label string, keys []string, got Texts, redelivered f
 	return exact, false
 }
 
-// byAmount classifies the deviation change of a key's value: as Lost if it equals minus the sum of some consecutive
-// input records, and as Doubled if it equals such a sum and the key was redelivered. If both or neither apply, it
-// returns Other.
+// byAmount classifies change, the deviation of a key's value from the baseline: as Lost if it equals minus the sum of
+// some consecutive input records, and as Doubled if it equals such a sum and the key was redelivered. If both or
+// neither apply, it returns Other.
 func (b *Baseline) byAmount(key string, sums []sum, change float64, redelivered bool) Kind {
 	doubled := redelivered && b.accountsFor(key, sums, change)
 	lost := b.accountsFor(key, sums, -change)
@@ -201,8 +205,9 @@ func (b *Baseline) byAmount(key string, sums []sum, change float64, redelivered 
 	return Doubled
 }
 
-// byDirection classifies the deviation change from a value's usual change move: as Doubled if the value overshoots and
-// the key was redelivered, as Lost if it falls short and the key was not, and otherwise as Other.
+// byDirection classifies change, a value's deviation from the baseline, given move, the amount by which the value
+// changes without failures. It returns Doubled if the value overshoots and the key was redelivered, Lost if it falls
+// short by at most move and the key was not, and otherwise Other.
 func byDirection(move, change float64, redelivered bool) Kind {
 	switch {
 	case redelivered && move*change > 0:
@@ -213,7 +218,8 @@ func byDirection(move, change float64, redelivered bool) Kind {
 	return Other
 }
 
-// varies reports whether the values of moves are not all equal, which shows that the field depends on each key's input.
+// varies reports whether the values of moves, the per-key changes of a field, are not all equal, which shows that the
+// field depends on each key's input.
 func varies(moves map[string]float64) bool {
 	all := slices.Collect(maps.Values(moves))
 	return len(all) > 1 && slices.Min(all) != slices.Max(all)

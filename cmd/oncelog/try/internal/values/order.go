@@ -22,8 +22,9 @@ func (b *Baseline) Reordered(got Texts) (keys []string) {
 	return keys
 }
 
-// unordered returns the labels of the fields that do not identify a result: unstable ones, and serial ids. A number that
-// the input records have too is no serial id.
+// unordered returns the labels of the fields to ignore when the order of results is compared: those that differ between
+// runs without a failure, and auto-incremented IDs. A number that the input records have too does not count as such an
+// ID.
 func (b *Baseline) unordered() map[string]bool {
 	skip, checked := setOf(b.Unstable...), map[string]bool{}
 	for key, texts := range b.Texts {

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
-// texts parses "a: one; two / b: three".
+// texts parses a spec such as "a: one; two / b: three" into a map from each key to its list of results.
 func texts(spec string) Texts {
 	all := Texts{}
 	for part := range strings.SplitSeq(spec, " / ") {
@@ -82,7 +82,8 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// For any amounts, a record that is added twice or not at all is always detected, and never mistaken for the opposite.
+// For random amounts, Baseline.Compare reports a balance that contains a record twice as Doubled, and one that lacks a
+// record as Lost.
 func TestRandomBalances(t *testing.T) {
 	random := rand.New(rand.NewPCG(testseed.Get(t), 1))
 	for range 300 {
