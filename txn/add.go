@@ -23,8 +23,8 @@ type AddPartitionsRequest struct {
 	Version         int16 // of the request; from v2 on, both support ProducerFenced
 }
 
-// AddPartitions adds participants to the transaction of a producer, starting one if none is open. It waits for a
-// limited time for the markers of the previous transaction.
+// AddPartitions adds the request's partitions to the transaction of a producer, starting one if none is open. It waits
+// for a limited time for the markers of the previous transaction.
 //
 // Errors: InvalidRequest, InvalidProducerIDMapping, ProducerFenced
 // (InvalidProducerEpoch below v2), ConcurrentTransactions, and those of finding
@@ -49,8 +49,8 @@ func (c *Coordinator) add(ctx context.Context, r AddPartitionsRequest, clientVer
 	})
 }
 
-// verify checks that each participant is in the producer's open transaction, and stores nothing. errs has one result
-// per participant; err is a failure of the whole request.
+// verify checks that each partition of r is in the producer's open transaction, and stores nothing. errs has one result
+// per partition; err is a failure of the whole request.
 func (c *Coordinator) verify(ctx context.Context, r AddPartitionsRequest) (errs []error, err error) {
 	p, err := c.find(r.TransactionalID)
 	if err != nil {
@@ -68,9 +68,9 @@ func (c *Coordinator) verify(ctx context.Context, r AddPartitionsRequest) (errs 
 	return errs, err
 }
 
-// retryAfterMarkers calls do, a request that belongs to the next transaction of id, with a short timeout. If do fails
-// because the markers of the previous transaction are still being written, it waits for them and retries. It returns
-// the error as converted by wireError.
+// retryAfterMarkers calls do, a request that belongs to the next transaction of the transactional id, with a short
+// timeout. If do fails because the markers of the previous transaction are still being written, it waits for them and
+// retries. It returns the last error, converted to one that a transactional client understands.
 func (p *partition) retryAfterMarkers(ctx context.Context, id string, do func(bound context.Context) error) error {
 	bound, cancel := p.withMaxWait(ctx)
 	defer cancel()
@@ -105,8 +105,8 @@ func (r AddOrVerifyRequest) knowsAbortable() bool {
 	return r.API == kmsg.Produce && r.Version >= 11 || r.API == kmsg.TxnOffsetCommit && r.Version >= 4
 }
 
-// AddOrVerify ensures that each participant is in the open transaction, by adding or verifying it as the request's
-// version requires. For each participant, it returns nil or the error with which the append must fail. Kafka's
+// AddOrVerify ensures that each partition of r is in the producer's open transaction, by adding or verifying it as the
+// request's version requires. For each partition, it returns nil or the error with which the append must fail. Kafka's
 // AddPartitionsToTxnManager does the same.
 //
 // The caller must first take replication's Guard for the producer id, and append under it. The transaction may end

@@ -36,7 +36,7 @@ func BenchmarkTransaction(b *testing.B) {
 	}
 }
 
-// BenchmarkEnsure measures the check for a further batch of an open transaction.
+// BenchmarkEnsure measures AddOrVerify for a partition that is already in the open transaction, as for every batch after the first.
 func BenchmarkEnsure(b *testing.B) {
 	w := newWorld(b, func(c *Config) { c.Events = event.Sink{} })
 	p := w.init("a")

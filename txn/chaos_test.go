@@ -15,9 +15,10 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-// TestChaos runs producers of both protocols while appends fail or have an unknown outcome, leaders change and markers
-// are lost. Each producer has its own transactional id, so every transaction must end as its producer requested, with
-// all of its markers, and with no marker after the next transaction has started.
+// TestChaos runs producers with and without KIP-890 against the transaction coordinator while appends fail or have an
+// unknown outcome, leaders change and markers are lost. Each producer has its own transactional id, so every
+// transaction must end as its producer requested, with all of its markers, and with no marker after the next
+// transaction has started.
 func TestChaos(t *testing.T) {
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -46,7 +47,8 @@ func TestChaos(t *testing.T) {
 	}
 }
 
-// disturb injects a random fault every few milliseconds until stop is closed.
+// disturb injects a random fault into the coordinator under test every few milliseconds until stop is closed: a failed
+// append, failed or delayed markers, or a leader change.
 func disturb(w *world, r *rand.Rand, stop <-chan struct{}) {
 	epoch := int32(1)
 	for {
@@ -137,7 +139,8 @@ func (c *chaosProducer) add(parts []Participant) error {
 	return errors.Join(c.w.c.AddOrVerify(c.t.Context(), AddOrVerifyRequest{c.id, c.p.ID, c.p.Epoch, parts, kmsg.TxnOffsetCommit, 5})...)
 }
 
-// retry repeats a request while it fails with a retriable error.
+// retry calls do until it succeeds. It fails the test, naming the request as what, on an error that is not retriable or
+// after 10,000 attempts.
 func (c *chaosProducer) retry(what string, do func() error) {
 	for range 10_000 {
 		err := do()
@@ -172,7 +175,8 @@ func (c *chaosProducer) markers() []Marker {
 	return own
 }
 
-// check verifies that every participant has a marker, and that all markers have the given producer, epoch and outcome.
+// check fails the test unless written has a marker for each of parts, and all its markers have the producer id and
+// epoch of stamp and the outcome commit.
 func (c *chaosProducer) check(written []Marker, parts []Participant, stamp ProducerIDAndEpoch, commit bool) {
 	missing := map[Participant]bool{}
 	for _, p := range parts {
@@ -189,7 +193,8 @@ func (c *chaosProducer) check(written []Marker, parts []Participant, stamp Produ
 	}
 }
 
-// A completion that cannot be stored is retried until it succeeds.
+// If the coordinator cannot store a transaction's CompleteCommit state, the transaction stays in PrepareCommit until a
+// retry succeeds.
 func TestCompletionIsRetried(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		p := w.init("a")

@@ -80,7 +80,8 @@ func TestExpiryHoldsNoTimeoutUp(t *testing.T) {
 	})
 }
 
-// After a load, a transaction has the time that remains by the wall clock, but no more than its timeout.
+// After the coordinator restarts, an open transaction is aborted when the rest of its timeout has passed by the wall
+// clock, and at the latest after one whole timeout.
 func TestTimeoutAfterALoad(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -177,7 +178,8 @@ func TestTransactionalIDExpiresAfterSevenDays(t *testing.T) {
 	})
 }
 
-// The days before a restart count toward expiry. A last update in the future does not delay it.
+// The days before a coordinator restart count toward the expiry of a transactional id. An id whose last update lies in
+// the future expires 7 days after the restart.
 func TestExpiryCountsFromTheLastUpdate(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		w.init("a")

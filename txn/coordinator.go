@@ -82,14 +82,14 @@ type Coordinator struct {
 	closed     bool
 }
 
-// New returns a coordinator that leads no partitions; see Lead.
+// New returns a transaction coordinator that serves no partition of __transaction_state until Lead is called.
 func New(cfg Config) *Coordinator {
 	cfg = cfg.withDefaults()
 	return &Coordinator{cfg: cfg, ids: newIDs(cfg.IDs), logger: cfg.Logger, partitions: map[int32]*partition{}}
 }
 
-// Lead serves a partition of __transaction_state whenever this node leads it. It
-// is called once per replica on this node; the shard follows its leadership.
+// Lead serves p, the partition of __transaction_state with the given number, whenever this node leads it. It is called
+// once per replica on this node, not at each leader change.
 func (c *Coordinator) Lead(number int32, p shard.Partition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -254,8 +254,9 @@ func (c *Coordinator) EndTxn(ctx context.Context, r EndTxnRequest) (next Produce
 	return ProducerIDAndEpoch{out.producerID, out.producerEpoch}, nil
 }
 
-// updateForClient is like update, for a client's request. It waits only a limited time for another change of the same
-// id or for a loading coordinator, and converts errors with wireError.
+// updateForClient applies decide to the state of a transactional id for a client's request, stores the change and
+// returns the outcome. It waits only a limited time for another change of the same id or for a loading coordinator, and
+// converts errors to those that a transactional client understands.
 func (p *partition) updateForClient(ctx context.Context, id string, decide decider) (outcome, error) {
 	bound, cancel := p.withMaxWait(ctx)
 	defer cancel()
@@ -271,9 +272,9 @@ func (p *partition) withMaxWait(ctx context.Context) (context.Context, context.C
 	return context.WithTimeout(ctx, wait)
 }
 
-// wireError converts an error of the shard into one that a transactional client understands, as Kafka's
-// TransactionStateManager does. ctx is the request's context, and bound is the derived context with the wait limit,
-// whose expiry becomes ConcurrentTransactions.
+// wireError converts an error of reading or writing __transaction_state into one that a transactional client
+// understands, as Kafka's TransactionStateManager does; other errors and nil are returned unchanged. ctx is the
+// request's context, and bound is the derived context with the wait limit, whose expiry becomes ConcurrentTransactions.
 func wireError(ctx, bound context.Context, err error) error {
 	if err == nil {
 		return nil

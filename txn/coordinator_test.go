@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// bubble runs a test on a new world in virtual time. change, if not nil, adjusts the configuration.
+// bubble runs test in a synctest bubble on a new world (a coordinator with an in-memory log and fake dependencies).
+// change, if not nil, adjusts the configuration.
 func bubble(t *testing.T, change func(*Config), test func(t *testing.T, w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, change)
@@ -102,7 +103,8 @@ func TestNoBlockOfProducerIDs(t *testing.T) {
 	})
 }
 
-// The next block is fetched before the current one is used up, so that the loss of the controller has no immediate effect.
+// The next block of producer ids is fetched before the current one is used up, so NewProducerID keeps working after the
+// loss of the controller until both are exhausted.
 func TestBlocksOfProducerIDsAreFetchedAhead(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		for i := range int64(6) {
@@ -120,8 +122,8 @@ func TestBlocksOfProducerIDsAreFetchedAhead(t *testing.T) {
 	})
 }
 
-// If a block is slow to arrive, the client quickly gets a retriable error, because its connection is blocked meanwhile.
-// The block is not lost.
+// If a block of producer ids is slow to arrive, NewProducerID returns a retriable error after 500 ms, because the
+// client's connection is blocked meanwhile. The block is used once it arrives.
 func TestWaitForABlockOfProducerIDsIsShort(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		held := make(chan struct{})
@@ -142,7 +144,7 @@ func TestWaitForABlockOfProducerIDsIsShort(t *testing.T) {
 	})
 }
 
-// A request of the next transaction proceeds as soon as the markers are written.
+// AddPartitions for a producer's next transaction proceeds as soon as the markers of its previous one are written.
 func TestNextTransactionIsWokenByCompletion(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		p := w.init("a")
@@ -170,7 +172,8 @@ func TestNextTransactionIsWokenByCompletion(t *testing.T) {
 	})
 }
 
-// While a state change is being stored, the id is locked. Other requests wait for at most 100 ms.
+// While a state change of a transactional id is being stored, another request for that id waits 100 ms and then fails
+// with CONCURRENT_TRANSACTIONS.
 func TestAHeldIdIsConcurrent(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		p := w.init("a")
@@ -241,7 +244,7 @@ func TestAnotherNodesTransactionalID(t *testing.T) {
 	})
 }
 
-// A deleted topic gets no marker, and does not block the transaction.
+// The coordinator gives up the marker for a deleted topic, and completes the transaction once the other markers are written.
 func TestMarkersOfDeletedTopicsAreDropped(t *testing.T) {
 	var mu sync.Mutex
 	deleted := false
@@ -282,8 +285,8 @@ func TestMarkersOfDeletedTopicsAreDropped(t *testing.T) {
 	})
 }
 
-// The marker writes of an old leadership must end before the next one sends any, because a late copy would end the next
-// transaction of a TV1 producer.
+// After a leader change, the coordinator sends no marker until the marker writes of its old leadership have ended,
+// because a late copy would end the next transaction of a producer without KIP-890.
 func TestMarkersOfTheLeadershipBeforeEndFirst(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		p := w.init("a")
@@ -328,7 +331,8 @@ func TestSessionsRefuseTheOlder(t *testing.T) {
 	}
 }
 
-// The coordinator epochs start over when the coordinator's topic is recreated.
+// Sessions.Accept accepts a marker with a lower coordinator epoch if it comes from a recreated __transaction_state
+// topic, whose epochs start over.
 func TestSessionsOfADeletedTopicFenceNobody(t *testing.T) {
 	var s Sessions
 	for _, m := range []Marker{
@@ -370,8 +374,8 @@ func TestResignAndCloseEndEverything(t *testing.T) {
 	})
 }
 
-// KAFKA-14884: if a transaction ends after a verification, the next verification fails. The partition's guard covers
-// the time in between.
+// KAFKA-14884: if a transaction ends after AddOrVerify has verified a partition, the next verification fails with
+// TransactionAbortable. The partition's verification guard covers the time in between.
 func TestKafka14884VerificationIsOfThisMoment(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		p := w.init("a")

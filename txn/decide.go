@@ -37,7 +37,8 @@ const (
 	whyExpired  moveReason = "unused for transactional.id.expiration.ms"
 )
 
-// fences reports whether a change for this reason fences the current producer without its having requested that.
+// fences reports whether a state change for this reason fences the current producer without its having requested that:
+// another instance started, or the transaction timed out.
 func (w moveReason) fences() bool { return w == whyAnew || w == whyTimeout }
 
 // transitionTo returns a copy of t in the state to, with PrevProducerID and LastUpdate updated. It returns an error if
@@ -115,8 +116,8 @@ func decideInit(t *Transaction, r initRequest) (outcome, error) {
 	}
 }
 
-// checkExpected returns ProducerFenced if the client holds a producer id other than the current one, unless it is
-// retrying the request that rotated the id.
+// checkExpected returns ProducerFenced if the InitProducerId request r names a producer id other than the current one
+// of t, unless it is retrying the request that rotated the id.
 func checkExpected(t *Transaction, r initRequest) error {
 	switch {
 	case !r.expects(), t.ProducerEpoch == NoProducerEpoch, r.expectedID == t.ProducerID:
@@ -127,8 +128,9 @@ func checkExpected(t *Transaction, r initRequest) error {
 	return fmt.Errorf("the producer id is %d, but the transactional id has %d: %w", r.expectedID, t.ProducerID, kerr.ProducerFenced)
 }
 
-// reinitialize returns the outcome that moves t to Empty with the next epoch, or with a new producer id if the epochs
-// are exhausted. A retry of the last bump gets the same epoch again, and any other stale epoch is fenced.
+// reinitialize returns the outcome of InitProducerId when no transaction is open: t moves to Empty with the next epoch,
+// or with a new producer id if the epochs are exhausted. A retry of the last bump gets the same epoch again, and any
+// other stale epoch is fenced.
 func reinitialize(t *Transaction, r initRequest) (outcome, error) {
 	n, err := t.transitionTo(Empty, r.now)
 	if err != nil {
@@ -175,7 +177,7 @@ type addRequest struct {
 	now           time.Time
 }
 
-// decideAdd returns the outcome that adds participants to a transaction, starting one if necessary. It serves
+// decideAdd returns the outcome that adds the partitions of r to a transaction, starting one if necessary. It serves
 // AddPartitionsToTxn, AddOffsetsToTxn and the implicit adds of KIP-890.
 //
 // Errors: InvalidProducerIDMapping, ProducerFenced, ConcurrentTransactions.
@@ -202,11 +204,11 @@ func decideAdd(t *Transaction, r addRequest) (outcome, error) {
 	return outcome{next: n, reason: whyAdded}, nil
 }
 
-// decideVerify returns, for each participant, nil if it is in the producer's open transaction and TransactionAbortable
-// otherwise. It changes nothing.
+// decideVerify returns, for each partition of r, nil if it is in the producer's open transaction and
+// TransactionAbortable otherwise. It changes nothing.
 //
-// Errors, for all of them: as decideAdd. Source: KIP-890 part 1;
-// handleVerifyPartitionsInTransaction of Kafka 4.3.1.
+// Errors, for the whole request: InvalidProducerIDMapping, ProducerFenced, ConcurrentTransactions. Source: KIP-890 part
+// 1; handleVerifyPartitionsInTransaction of Kafka 4.3.1.
 func decideVerify(t *Transaction, r addRequest) ([]error, error) {
 	if err := checkProducer(t, r.producerID, r.producerEpoch); err != nil {
 		return nil, err

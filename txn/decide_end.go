@@ -26,7 +26,8 @@ func (r endRequest) goal() (prepare, complete State) {
 	return PrepareAbort, CompleteAbort
 }
 
-// decideEnd returns the outcome of EndTxn under the transaction protocol of the request's version.
+// decideEnd returns the outcome of EndTxn (the state to store, and the producer id and epoch for the client) under the
+// transaction protocol of the request's version.
 //
 // Errors: InvalidProducerIDMapping, ProducerFenced, InvalidTxnState, ConcurrentTransactions while the same end is in
 // progress, errNeedProducerID. Source: KIP-98, KIP-890; endTransaction of Kafka 4.3.1.
@@ -45,8 +46,8 @@ func decideEnd(t *Transaction, r endRequest) (outcome, error) {
 	return out, err
 }
 
-// decideEndV1 returns the outcome of EndTxn below v5. The epoch is unchanged, and a retry of a completed end succeeds
-// like the first request.
+// decideEndV1 returns the outcome of EndTxn below v5: an open transaction moves to PrepareCommit or PrepareAbort. The
+// epoch is unchanged, and a retry of a completed end succeeds like the first request.
 func decideEndV1(t *Transaction, r endRequest) (outcome, error) {
 	if err := checkProducer(t, r.producerID, r.producerEpoch); err != nil {
 		return outcome{}, err

@@ -100,7 +100,8 @@ func TestEndTxnV2(t *testing.T) {
 	}
 }
 
-// step fails the test on an error and returns the stored state.
+// step returns the state that the coordinator's decision got would store. It fails the test if err is not nil or
+// nothing would be stored.
 func step(t *testing.T, got outcome, err error) *Transaction {
 	t.Helper()
 	if err != nil || got.next == nil {
@@ -215,8 +216,8 @@ func TestKafka20090RecoversFromTheLargestEpoch(t *testing.T) {
 	wants{err: kerr.ProducerFenced, state: nothing}.check(t, got, err)
 }
 
-// KAFKA-19999: the markers of a prepared transaction always carry the same epoch, so that partitions recognize them
-// when a coordinator repeats them after a failover.
+// KAFKA-19999: a prepared transaction keeps its bumped epoch when it is encoded and decoded, so that partitions
+// recognize its markers when a coordinator repeats them after a failover.
 func TestKafka19999RepeatedMarkersCarryTheSameEpoch(t *testing.T) {
 	prepared := step2(t)(decideEnd(inState(Ongoing, 3), endV2(5, 3, commit)))
 	id, back, err := Decode(encode("a", prepared, start))

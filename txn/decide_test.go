@@ -132,7 +132,7 @@ func TestInitProducerIDAsksForAnID(t *testing.T) {
 	}
 }
 
-// If the response to a producer id rotation is lost, every retry gets the same response.
+// If the response to an InitProducerId that rotated the producer id is lost, every retry gets the same new id and epoch.
 func TestRepeatedRotationAnswer(t *testing.T) {
 	now := inState(Empty, LastEpoch)
 	first, err := decideInit(now, initBy(5, LastEpoch))

@@ -39,8 +39,8 @@ func clientEvent(ctx context.Context, kind event.Kind) event.Event {
 	return event.Of(kind)
 }
 
-// emitMove emits the events for a state change whose record was committed at offset, including a fence event if it
-// fences a client. before is the previous state, or nil.
+// emitMove emits the events for the state change out of a transactional id, whose record was committed at offset,
+// including a fence event if it fences a client. before is the previous state, or nil.
 func (t *eventEmitter) emitMove(ctx context.Context, id string, before *Transaction, out outcome, offset int64) {
 	e := clientEvent(ctx, event.Transaction)
 	e.TransactionalID = id
@@ -72,8 +72,8 @@ func (t *eventEmitter) emitMove(ctx context.Context, id string, before *Transact
 	t.recordHolder(&e, before, out)
 }
 
-// recordHolder records which client holds the id after the state change moved, and emits a fence event if the change
-// fenced the previous holder.
+// recordHolder records which client holds a transactional id after the state change that the event moved describes, and
+// emits a fence event if the change fenced the previous holder.
 func (t *eventEmitter) recordHolder(moved *event.Event, before *Transaction, out outcome) {
 	now := holder{client: moved.Client, conn: moved.Conn, unowned: out.reason.fences() && out.err != nil || moved.Conn < 0}
 	t.mu.Lock()
@@ -117,7 +117,7 @@ func (t *eventEmitter) emitResumed(open []preparedTxn) {
 	}
 }
 
-// emitMarker emits an event that a participant's marker was written or, if err is not nil, is still outstanding.
+// emitMarker emits an event that the marker m of a transactional id was written or, if err is not nil, is still outstanding.
 func (t *eventEmitter) emitMarker(id string, m Marker, err error) {
 	e := event.Of(event.Marker)
 	e.TransactionalID = id

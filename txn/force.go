@@ -72,8 +72,8 @@ func (c *Coordinator) FollowClock(ctx context.Context) {
 // lateMarkers limits how long a late abort waits for its markers, which an injected fault may delay.
 const lateMarkers = time.Second
 
-// abortLate aborts a transaction that timed out during a clock move, and waits briefly for its markers. It then removes
-// the transactional id if that would have expired, had the abort happened on time.
+// abortLate aborts a transaction that timed out while the cluster's clock was moved forward, and waits briefly for its
+// markers. It then removes the transactional id if that would have expired, had the abort happened on time.
 func (p *partition) abortLate(ctx context.Context, one timedOut) {
 	p.tryAbort(one)
 	ctx, cancel := context.WithTimeout(ctx, lateMarkers)

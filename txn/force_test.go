@@ -69,7 +69,7 @@ func TestTimeoutsFollowTheClock(t *testing.T) {
 	})
 }
 
-// An id whose transaction should have timed out days ago expires in the same clock jump.
+// When the clock jumps by 8 days, one call of FollowClock both aborts an open transaction and expires its transactional id.
 func TestAnIDExpiresWithItsTransaction(t *testing.T) {
 	var ahead atomic.Int64
 	moved := func(c *Config) { c.Ahead = func() time.Duration { return time.Duration(ahead.Load()) } }

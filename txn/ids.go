@@ -66,7 +66,7 @@ func newIDs(source ProducerIDs) *ids {
 	return i
 }
 
-// close cancels the pending request for a block and waits for it. No ids are issued afterward.
+// close cancels the pending request for a block of producer ids and waits for it. No ids are issued afterward.
 func (i *ids) close() {
 	i.mu.Lock()
 	i.closed = true
@@ -97,7 +97,8 @@ func (i *ids) nextID(ctx context.Context) (int64, error) {
 	}
 }
 
-// takeID returns the next unused id and a nil request. If no id is available, it returns the pending block request to wait for.
+// takeID returns the next unused producer id and a nil request, and prefetches a block of ids if few are left. If no id
+// is available, it returns the pending block request to wait for.
 func (i *ids) takeID() (int64, *blockRequest) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -115,8 +116,8 @@ func (i *ids) takeID() (int64, *blockRequest) {
 	return id, nil
 }
 
-// requestBlockLocked returns the pending request for a block, starting one in the background if there is none. After
-// close, it returns a failed request.
+// requestBlockLocked returns the pending request for a block of producer ids, starting one in the background if there
+// is none. After close, it returns a failed request.
 func (i *ids) requestBlockLocked() *blockRequest {
 	if i.request != nil {
 		return i.request
@@ -132,7 +133,7 @@ func (i *ids) requestBlockLocked() *blockRequest {
 	return req
 }
 
-// fetchBlock allocates a block of ids, stores it as the next block, and completes the request with the result.
+// fetchBlock allocates a block of producer ids, stores it as the next block, and completes the request with the result.
 func (i *ids) fetchBlock(req *blockRequest) {
 	first, n, err := i.source.AllocateProducerIDs(i.ctx)
 	if err == nil && n <= 0 {

@@ -69,7 +69,8 @@ type preparedTxn struct {
 	prepared *Transaction
 }
 
-// openTermLocked starts a term, with a marker session of its own.
+// openTermLocked returns a new term (this node's leadership of the coordinator partition in the given leader epoch),
+// and increments the session number that its markers carry.
 func (p *partition) openTermLocked(epoch int32) *term {
 	t := &term{
 		partition:    p,
@@ -86,8 +87,8 @@ func (p *partition) openTermLocked(epoch int32) *term {
 	return t
 }
 
-// emitResumedLocked emits, in the background, events for the transactions that this term takes over. The term's marker
-// workers wait until that is done. The caller must hold the view lock.
+// emitResumedLocked emits, in the background, events for the unfinished transactions that this node takes over as the
+// new coordinator. The marker workers of t wait until that is done. The caller must hold the view lock.
 func (t *term) emitResumedLocked(open []preparedTxn) {
 	before, emitted := t.previousDone, make(chan struct{})
 	t.previousDone = emitted
@@ -98,7 +99,8 @@ func (t *term) emitResumedLocked(open []preparedTxn) {
 	})
 }
 
-// closeLocked cancels a term without waiting for it; t.done is closed once its jobs have ended. The caller must hold the view lock.
+// closeLocked cancels the work of this coordinator leadership without waiting for it; t.done is closed once its jobs
+// have ended. The caller must hold the view lock.
 func (t *term) closeLocked() {
 	t.cancel()
 	t.partition.jobs.Go(func() {
@@ -120,7 +122,7 @@ func (t *term) startMarkersLocked(id string, prepared *Transaction) {
 }
 
 // runMarkerWorker writes the markers of e and completes the transaction. It then does the same for later transactions,
-// until enough workers are idle or the term ends.
+// until enough workers are idle or this node's leadership ends.
 func (t *term) runMarkerWorker(e preparedTxn) {
 	<-t.previousDone // so that at most one marker per participant is outstanding
 	for {
@@ -142,7 +144,8 @@ func (t *term) runMarkerWorker(e preparedTxn) {
 	}
 }
 
-// awaitHold blocks until Config.Hold, if set, lets a transaction continue. It returns false if the term ended first.
+// awaitHold blocks until the Config.Hold hook, if set, lets the transaction of id write its marker to the partition at,
+// or complete if at is zero. It returns false if this node's leadership ended while the hook ran.
 func (t *term) awaitHold(id string, at Participant) bool {
 	hold := t.partition.c.cfg.Hold
 	if hold == nil {
@@ -152,8 +155,8 @@ func (t *term) awaitHold(id string, at Participant) bool {
 	return t.ctx.Err() == nil
 }
 
-// writeMarkers writes the markers of a prepared transaction concurrently. It returns when every participant has its
-// marker, or the term has ended.
+// writeMarkers writes the markers of a prepared transaction concurrently. It returns when every partition of the
+// transaction has its marker, or this node's leadership has ended.
 func (t *term) writeMarkers(id string, prepared *Transaction) {
 	var group sync.WaitGroup
 	slots := make(chan struct{}, maxConcurrentMarkers)
@@ -176,8 +179,9 @@ func (t *term) writeMarkers(id string, prepared *Transaction) {
 	group.Wait()
 }
 
-// writeMarker sends one marker, retrying with backoff until it is written, its topic is deleted, or the term has ended.
-// The end of the term does not cancel an attempt: the attempt must finish before the next leader resends the marker.
+// writeMarker sends one marker, retrying with backoff until it is written, its topic is deleted, or this node's
+// leadership has ended. The end of the leadership does not cancel an attempt: the attempt must finish before the next
+// leader resends the marker.
 func (t *term) writeMarker(id string, m Marker) {
 	p := t.partition
 	if !t.awaitHold(id, m.Participant) {
@@ -208,13 +212,15 @@ func (t *term) writeMarker(id string, m Marker) {
 	}
 }
 
-// newerSession returns a marker session number above sent: the current one if it is higher, otherwise a new one.
+// newerSession returns a marker session number above sent, that of the previous attempt: the current one if it is
+// higher, otherwise a new one. Receivers use these numbers to reject late copies of a marker.
 func (p *partition) newerSession(sent int64) int64 {
 	p.session.CompareAndSwap(sent, sent+1)
 	return p.session.Load()
 }
 
-// complete stores that the transaction is complete, retrying until that succeeds or the term has ended.
+// complete stores the CompleteCommit or CompleteAbort state of a prepared transaction, retrying until that succeeds or
+// this node's leadership has ended.
 func (t *term) complete(id string, prepared *Transaction) {
 	for attempt := 0; t.ctx.Err() == nil; attempt++ {
 		err := t.partition.complete(t.ctx, id, prepared)
@@ -266,8 +272,8 @@ type session struct {
 	number int64
 }
 
-// Accept records the session of a marker. It returns an error if a later session of the same coordinator partition was
-// already accepted.
+// Accept records the coordinator epoch and session number with which a transaction marker was sent. It returns an error
+// if a later pair from the same coordinator partition was already accepted, since m may then be a late copy.
 func (s *Sessions) Accept(m Marker) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,8 +14,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestModel sends random requests in virtual time, while markers are held back and coordinators are replaced. It
-// compares every response with a model of the client-visible state, and finally compares the markers with the model's.
+// TestModel sends random requests to the transaction coordinator in virtual time, while markers are held back and
+// coordinators are replaced. Every response must match a model of the client-visible state, and the written markers
+// must match the model's.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		var failure any
@@ -89,7 +90,8 @@ type model struct {
 	markers map[string]bool      // that must have been written
 }
 
-// draw chooses a transactional id, and a current or former producer.
+// draw returns a random transactional id, its state in the model, and a producer to send a request as: usually the id's
+// current one, otherwise any issued so far, or none.
 func (m *model) draw() (string, *modelled, ProducerIDAndEpoch) {
 	id := rapid.SampledFrom([]string{"a", "b"}).Draw(m.r, "id")
 	x, p := m.ids[id], noProducer
@@ -106,7 +108,7 @@ func (m *model) draw() (string, *modelled, ProducerIDAndEpoch) {
 	return id, x, p
 }
 
-// expect compares a response's error with the model's.
+// expect fails the test unless err, the result of the request described by what, matches want, which is nil for success.
 func (m *model) expect(what string, err error, want *kerr.Error) {
 	m.r.Helper()
 	m.r.Logf("%s: %v", what, err)
@@ -115,7 +117,8 @@ func (m *model) expect(what string, err error, want *kerr.Error) {
 	}
 }
 
-// recordProducer checks and records the producer that a response returned. It must be new, unless the request was a retry.
+// recordProducer records got, the producer id and epoch that a response returned. It fails the test if got differs from
+// the producer that x expects, or was returned before although the request was not a retry (repeat).
 func (m *model) recordProducer(x *modelled, got ProducerIDAndEpoch, repeat bool) {
 	if x.known && got != x.holder {
 		m.r.Fatalf("told %v, want %v", got, x.holder)
@@ -128,7 +131,8 @@ func (m *model) recordProducer(x *modelled, got ProducerIDAndEpoch, repeat bool)
 	}
 }
 
-// finish ends the model's open transaction, or an empty one.
+// finish commits or aborts the transaction of x in the model, even an empty one, and records the markers to expect. If
+// bump is true, it increments the producer epoch first.
 func (m *model) finish(x *modelled, commit, bump bool) {
 	if bump {
 		x.own = x.holder.Epoch
@@ -165,7 +169,8 @@ func (m *model) init(*rapid.T) {
 	}
 }
 
-// bump sends a KIP-360 InitProducerId request, which bumps the epoch.
+// bump sends a KIP-360 InitProducerId request, which bumps the epoch, as a random producer. It checks the response
+// against the model and updates the model.
 func (m *model) bump(*rapid.T) {
 	id, x, p := m.draw()
 	if p == noProducer || !x.known {
@@ -193,7 +198,8 @@ func (m *model) bump(*rapid.T) {
 	}
 }
 
-// judge returns the error of the checks that come first for every request of a producer, or nil.
+// judge returns the error that the model expects for a request of producer p if markers are still in flight or p has
+// the wrong id or epoch, and nil otherwise.
 func (x *modelled) judge(p ProducerIDAndEpoch) *kerr.Error {
 	switch {
 	case x.known && x.inFlight:
@@ -328,7 +334,8 @@ func (m *model) advance(*rapid.T) {
 	}
 }
 
-// checkMarkers compares the written markers with the model's. Another coordinator may have repeated a marker.
+// checkMarkers fails the test unless the set of written markers equals the model's. Duplicates are allowed, because
+// another coordinator may have repeated a marker.
 func (m *model) checkMarkers() {
 	written := map[string]bool{}
 	for _, k := range m.w.markers.all {

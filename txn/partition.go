@@ -47,7 +47,7 @@ func openPartition(c *Coordinator, number int32, p shard.Partition) *partition {
 	return t
 }
 
-// close stops the partition's shard and goroutines and waits for them.
+// close stops the coordinator's work on this __transaction_state partition and waits for its goroutines.
 func (p *partition) close() {
 	p.cancel()
 	p.shard.Close()
@@ -115,8 +115,8 @@ func (p *partition) expireID(id string, earlier time.Duration) error {
 // or NoProducerID, and the time.
 type decider func(t *Transaction, newID int64, now time.Time) (outcome, error)
 
-// update runs decide on the state of id, and stores and applies the resulting change. If the decision needs a new
-// producer id, update gets one and runs it again.
+// update runs decide on the state of a transactional id, stores and applies the resulting change, and returns the
+// outcome. If the decision needs a new producer id, update gets one and runs it again.
 func (p *partition) update(ctx context.Context, id string, decide decider) (outcome, error) {
 	for newID := NoProducerID; ; {
 		var out outcome
@@ -148,7 +148,8 @@ func (p *partition) encodeMove(ctx context.Context, v *view, id string, out outc
 	return w
 }
 
-// awaitMarkers waits until the markers of id are written, or the term or ctx ends.
+// awaitMarkers waits until the outstanding markers of a transactional id, if any, are written, or this node's
+// leadership or ctx ends.
 func (p *partition) awaitMarkers(ctx context.Context, id string) error {
 	var settled <-chan struct{}
 	if err := p.shard.View(ctx, func(v *view) { settled = v.inFlight(id) }); err != nil || settled == nil {

@@ -20,8 +20,8 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// TestScenarios runs testdata/*.txt in virtual time. Each command is followed by the response, the stored records, the
-// markers and the events.
+// TestScenarios runs the commands in testdata/*.txt against the transaction coordinator in virtual time. The response,
+// stored records, markers and events of each command must match the text that follows it.
 func TestScenarios(t *testing.T) {
 	scenario.Run(t, "testdata/*.txt", *golden, func(t *testing.T, steps []*scenario.Step) {
 		synctest.Test(t, func(t *testing.T) {
@@ -112,7 +112,8 @@ func (c command) participants() []Participant {
 	return ps
 }
 
-// run executes one command, and returns the response.
+// run executes one line of a scenario file, a request to the coordinator or a change of the test environment, and
+// returns the response as text.
 func (w *world) run(line string) string {
 	c := command{t: w.t}
 	c.name, c.args = scenario.Args(line)
@@ -147,7 +148,8 @@ func (w *world) run(line string) string {
 	}
 }
 
-// control executes a command that manipulates the test environment, rather than a client request.
+// control executes a scenario command that manipulates the test environment (time, markers, leadership, faults) rather
+// than sending a client request, and returns "done".
 func (w *world) control(c command) string {
 	switch c.name {
 	case "advance":
@@ -178,7 +180,7 @@ func (w *world) control(c command) string {
 	return "done"
 }
 
-// jump stores a later epoch for a transactional id.
+// jump stores the state of a transactional id again, with its producer epoch set to epoch.
 func (w *world) jump(id string, epoch int16) {
 	t, err := w.c.Describe(w.t.Context(), id)
 	if err != nil {

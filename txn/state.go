@@ -136,7 +136,7 @@ type Transaction struct {
 	ClientVersion int16
 }
 
-// has reports whether all of ps are participants of the transaction.
+// has reports whether all the partitions ps belong to the transaction.
 func (t *Transaction) has(ps []Participant) bool {
 	for _, p := range ps {
 		if !t.hasOne(p) {

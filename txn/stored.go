@@ -76,7 +76,7 @@ func encodeValue(t *Transaction) []byte {
 	return b
 }
 
-// appendParticipants appends the encoding of the sorted participants to b, grouped by topic.
+// appendParticipants appends the encoding of a transaction's sorted partitions ps to b, grouped by topic.
 func appendParticipants(b []byte, ps []Participant) []byte {
 	topics := 0
 	for rest := ps; len(rest) > 0; rest = rest[ofOneTopic(rest):] {
@@ -111,7 +111,8 @@ func ofOneTopic(ps []Participant) int {
 	return n
 }
 
-// Decode parses a record of __transaction_state written by oncelog or Kafka. t is nil for a tombstone.
+// Decode parses a record of __transaction_state written by oncelog or Kafka, and returns the transactional id and its
+// state. t is nil for a tombstone.
 func Decode(r record.Record) (id string, t *Transaction, err error) {
 	key := readerOf(r.Key)
 	if version := key.Int16(); version != keyVersion {
@@ -171,7 +172,7 @@ func decodeValue(b []byte) (*Transaction, error) {
 	return t, nil
 }
 
-// participants reads the topics and partitions of a value, and returns them sorted and without duplicates.
+// participants reads the topics and partitions of a TransactionLogValue, and returns them sorted and without duplicates.
 func (r *reader) participants() []Participant {
 	var ps []Participant
 	for range r.count(1) {

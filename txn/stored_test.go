@@ -56,7 +56,7 @@ func TestStoredFormIsKafkas(t *testing.T) {
 	}
 }
 
-// Version 0 is what a broker with transaction.version 0 writes.
+// decodeValue reads a TransactionLogValue of version 0, which a broker with transaction.version 0 writes.
 func TestStoredFormVersion0IsRead(t *testing.T) {
 	value := "0000" + "0000000000000005" + "0003" + "0000ea60" + "01" +
 		"00000001" + "0006" + "6f7264657273" + "00000002" + "00000001" + "00000000" + "0000018bcfe56be8" + "0000018bcfe56800"
@@ -70,7 +70,8 @@ func TestStoredFormVersion0IsRead(t *testing.T) {
 	}
 }
 
-// Every state survives encoding and decoding, including oncelog's own fields, and kmsg's codec produces the same bytes.
+// A random transaction state survives encoding and decoding, including oncelog's own fields, and kmsg's codec produces
+// the same bytes.
 func TestStoredFormRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		tx := &Transaction{

@@ -70,8 +70,8 @@ func (p *partition) wakeTimeouts() {
 	}
 }
 
-// watchTimeouts aborts transactions as they time out, until close. It sleeps until the earliest time in the view's
-// heap, which contains every open transaction.
+// watchTimeouts aborts transactions as they time out, until the partition is closed. It sleeps until the earliest
+// timeout in the heap of all open transactions.
 func (p *partition) watchTimeouts() {
 	var aborts sync.WaitGroup
 	defer aborts.Wait()
@@ -105,7 +105,7 @@ func (p *partition) watchTimeouts() {
 }
 
 // findTimedOut returns the transactions that have timed out, and when to check again. A zero next means that no check
-// is needed until a new term or transaction wakes watchTimeouts.
+// is needed until a new leadership or transaction wakes watchTimeouts.
 func (p *partition) findTimedOut() (over []timedOut, next time.Time) {
 	err := p.shard.View(p.ctx, func(v *view) { over, next = v.takeTimedOut(p.c.now()) })
 	if err != nil && (!errors.Is(err, kerr.NotCoordinator) || errors.Is(err, shard.ErrFenced)) {
@@ -130,8 +130,8 @@ func (v *view) takeTimedOut(now time.Time) (timedOut []timedOut, next time.Time)
 	return timedOut, next
 }
 
-// findLate returns, after a clock move, the transactions that have timed out and whose abort is not complete. It
-// computes timeouts from StartTime, so that it includes those that watchTimeouts has already found.
+// findLate returns, after the cluster's clock was moved forward, the transactions that have timed out and whose abort
+// is not complete. It computes timeouts from StartTime, so that it includes those that watchTimeouts has already found.
 func (p *partition) findLate() (late []timedOut) {
 	_ = p.shard.View(p.ctx, func(v *view) { // watchTimeouts looks again if this fails
 		now := p.c.now()

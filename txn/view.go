@@ -38,7 +38,8 @@ func (v *view) get(id string) *Transaction {
 	return nil
 }
 
-// Apply applies a committed batch to the view. On the leader, it also schedules timeouts and starts writing markers.
+// Apply applies a committed batch of __transaction_state to the in-memory states of the transactional ids. On the
+// leader, it also schedules timeouts and starts writing markers.
 func (v *view) Apply(b shard.Batch) error {
 	for _, r := range b.Records {
 		id, t, err := Decode(r)
@@ -73,7 +74,8 @@ func (v *view) install(id string, t *Transaction) {
 	v.resumeMarkers(e)
 }
 
-// load activates the view for the term t: it resumes the timeouts of open transactions and the markers of prepared ones.
+// load makes v the coordinator's active state for the new leadership t: it resumes the timeouts of open transactions
+// and the markers of prepared ones.
 func (v *view) load(t *term) {
 	v.term = t
 	now := t.partition.c.now()
@@ -84,8 +86,8 @@ func (v *view) load(t *term) {
 	}
 }
 
-// unload deactivates the view when the leadership ends: it closes the term, drops all timeouts, and wakes the callers
-// that wait for markers.
+// unload deactivates the coordinator's state when the leadership ends: it cancels the leader's background work, drops
+// all timeouts, and wakes the callers that wait for markers.
 func (v *view) unload() {
 	v.term.closeLocked()
 	v.term = nil

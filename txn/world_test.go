@@ -68,14 +68,14 @@ func (w *world) restart() {
 	w.start()
 }
 
-// put stores a state directly in the log, without a request.
+// put stores t as the state of a transactional id directly in the coordinator's log, without a request.
 func (w *world) put(id string, t *Transaction) {
 	b := record.NewBuilder(record.BuilderOptions{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1})
 	b.Append(encode(id, t, time.Now()))
 	w.p.Put(b.Build())
 }
 
-// news returns the records stored since the last call.
+// news returns one line of text for each record that was stored in the coordinator's log since the last call.
 func (w *world) news() []string {
 	var lines []string
 	batches := w.p.Batches()
@@ -95,8 +95,9 @@ func (w *world) news() []string {
 	return lines
 }
 
-// heard returns the events that the coordinator has emitted since the last call. Consecutive marker events are sorted,
-// because markers are written concurrently. Rejections come last, because they race with the coordinator's other work.
+// heard returns, as lines of text, the events that the coordinator has emitted since the last call. Consecutive marker
+// events are sorted, because markers are written concurrently. Rejections come last, because they race with the
+// coordinator's other work.
 func (w *world) heard() []string {
 	var refused, lines []string
 	markers := 0 // number of marker events at the end of lines
@@ -192,7 +193,7 @@ func (f *fakeIDs) AllocateProducerIDs(ctx context.Context) (int64, int32, error)
 	return f.next - 3, 3, nil
 }
 
-// set replaces the error and the hold channel for future requests.
+// set makes future requests for a block of producer ids fail with fail and wait until held is closed. Either may be nil.
 func (f *fakeIDs) set(fail error, held chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -272,7 +273,7 @@ func (f *fakeMarkers) WriteMarker(ctx context.Context, m Marker) error {
 	return nil
 }
 
-// news returns the notes since the last call, sorted.
+// news returns the lines that describe the marker writes since the last call, sorted.
 func (f *fakeMarkers) news() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -282,7 +283,7 @@ func (f *fakeMarkers) news() []string {
 	return notes
 }
 
-// formatResponse describes the response to a client.
+// formatResponse formats the coordinator's response as "ok", "ok ID/EPOCH" if it has a producer, or the error's name and code.
 func formatResponse(p ProducerIDAndEpoch, err error) string {
 	var code *kerr.Error
 	switch {
@@ -297,7 +298,7 @@ func formatResponse(p ProducerIDAndEpoch, err error) string {
 	}
 }
 
-// orders returns a partition of the topic that most tests use.
+// orders returns the given partition of the topic "orders", which most tests use.
 func orders(partition int32) Participant {
 	return Participant{Topic: "orders", TopicID: [16]byte{1}, Partition: partition}
 }

@@ -27,7 +27,7 @@ func billing(ctx context.Context, client *kgo.Client) error {
 	return nil
 }
 
-// startBilling runs billing until stop is called.
+// startBilling runs the billing program against server in the background, until stop is called.
 func startBilling(t *testing.T, server *brokertest.Server) (stop func()) {
 	t.Helper()
 	client := connect(t, server, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
@@ -45,7 +45,8 @@ func startBilling(t *testing.T, server *brokertest.Server) (stop func()) {
 	}
 }
 
-// After a week, the retention of the orders is over. A reset brings them back.
+// The billing program writes a receipt for each order. Moving the clock 8 days ahead expires the orders, and ResetTo
+// brings them back, so that they are billed again.
 func TestBillsTheSameOrdersAgain(t *testing.T) {
 	server := brokertest.Start(t, brokertest.Options{})
 	for range 2 {

@@ -20,7 +20,7 @@ func TestBillsEachOrder(t *testing.T) {
 	}
 }
 
-// docs/testing.md shows the test above.
+// docs/testing.md shows the current source of TestBillsEachOrder and the content of shop.jsonl.
 func TestPageShowsTheFirstTest(t *testing.T) {
 	page, err := os.ReadFile("../../docs/testing.md")
 	if err != nil {

@@ -30,8 +30,8 @@ func TestConsumerContinues(t *testing.T) {
 	}
 }
 
-// The broker aborts a transaction that is open for too long. The test does not
-// wait for it: in a synctest bubble, a minute passes in an instant.
+// The broker aborts a transaction that is open for too long, so its commit fails. The test does not wait for it: in a
+// synctest bubble, a minute passes in an instant.
 func TestTransactionTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := brokertest.Start(t, brokertest.Options{})

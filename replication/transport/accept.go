@@ -85,8 +85,9 @@ func (m *Mesh) serve(raw net.Conn) {
 	m.unregisterInbound(h, c)
 }
 
-// registerInbound makes c the inbound connection for the node and class in h, or returns false if the mesh is closed.
-// It closes the previous connection, whose late requests must not arrive after those of the new one.
+// registerInbound makes c the inbound connection for the node and connection class in the greeting h, or returns false
+// if the mesh is closed. It closes the previous connection, whose late requests must not arrive after those of the new
+// one.
 func (m *Mesh) registerInbound(h hello, c *conn) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -112,8 +113,8 @@ func (m *Mesh) unregisterInbound(h hello, c *conn) {
 // maxPendingBytes limits the total size of a connection's requests that await their responses. At the limit, no more are read.
 const maxPendingBytes = maxData
 
-// readRequests reads requests from c and dispatches them in arrival order, until the connection fails. It checks the
-// dialer's permission at the first frame and at each introduction.
+// readRequests reads requests from c and dispatches them in arrival order, until the connection fails. It checks that
+// the dialer may talk to this node at the first frame, and whenever the dialer introduces itself again.
 func (m *Mesh) readRequests(dialer hello, c *conn) error {
 	ctx, cancel := context.WithCancel(m.ctx)
 	defer cancel()

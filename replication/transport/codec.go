@@ -79,8 +79,8 @@ func encodeAppend(r *raft.AppendEntriesRequest) [][]byte {
 	return append(parts, b[from:])
 }
 
-// putAppend appends the fixed fields of an append to b: term, previous index, previous term and commit index.
-// readAppend decodes them.
+// putAppend appends the fixed fields of an AppendEntries request to b: term, previous index, previous term and commit
+// index. readAppend decodes them.
 func putAppend(b []byte, r *raft.AppendEntriesRequest) []byte {
 	be := binary.BigEndian
 	return be.AppendUint64(be.AppendUint64(be.AppendUint64(be.AppendUint64(b, r.Term), r.PrevLogEntry), r.PrevLogTerm), r.LeaderCommitIndex)

@@ -5,8 +5,8 @@ package transport
 // whose own listener has just shown that it runs such a release and knows the secret. Anyone who reaches that peer can
 // get such a proof there anyway. Without such a peer, no proof is given out.
 
-// isEarlier reports whether node runs an earlier release: there is an open connection to it that it accepted with the
-// earlier greeting and a valid proof.
+// isEarlier reports whether node runs an earlier release: there is an open connection to it that it accepted with that
+// release's handshake and a valid proof of the shared secret.
 func (m *Mesh) isEarlier(node int32) bool {
 	p := m.Peer(node)
 	return p != nil && (p.links[control].isEarlier() || p.links[data].isEarlier())

@@ -17,8 +17,8 @@ import (
 // These tests fuzz the input from another node, or from an impostor. Any bytes must yield an error or a value that
 // survives a round trip, and allocations must be proportional to the bytes received.
 
-// allocates fails the test if f allocates far more than is reasonable for an input of came bytes. The largest expansion
-// is a heartbeat request, which is decoded from 56 bytes.
+// allocates runs f and fails the test if f allocates more than 2 MiB plus 64 times came, the size of its input in
+// bytes. The largest expansion is a heartbeat request, which is decoded from 56 bytes.
 func allocates(t *testing.T, came int, f func()) {
 	t.Helper()
 	const others = 2 << 20 // allowance for concurrent allocations by the fuzzer itself
@@ -31,7 +31,8 @@ func allocates(t *testing.T, came int, f func()) {
 	}
 }
 
-// FuzzRead reads frames until the input ends and checks that each matches the bytes sent.
+// FuzzRead checks that conn.read, given arbitrary bytes, returns only frames that match those bytes, and allocates in
+// proportion to them.
 func FuzzRead(f *testing.F) {
 	frame := func(h header, body string) []byte {
 		h.size = len(body)
@@ -234,7 +235,8 @@ func FuzzDispatch(f *testing.F) {
 	})
 }
 
-// checkResponse checks that wire is exactly one frame and is a valid response to the request.
+// checkResponse checks that wire is exactly one frame, with id 9, that is a valid reply to the request body of kind k:
+// a response if answered is true, and an error frame otherwise.
 func checkResponse(t *testing.T, k kind, request, wire []byte, answered bool) {
 	t.Helper()
 	c := newConn(nil, bufio.NewReader(bytes.NewReader(wire)), control)

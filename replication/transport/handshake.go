@@ -192,10 +192,11 @@ type dialError struct{ error }
 
 func (e dialError) Unwrap() error { return e.error }
 
-// connect dials the node to at address and performs the handshake. earlier reports whether it fell back to the greeting
-// of an earlier release: such a node closes the connection on an unknown greeting, and is then greeted again in its own
-// version. That reveals nothing, because in that version the acceptor sends its proof first. A node with a different
-// second secret is greeted again too, if Second.Greetings allows it.
+// connect dials the node with id to at address, performs the handshake, and returns the connection and its reader.
+// earlier reports whether it fell back to the greeting of an earlier release: such a node closes the connection on an
+// unknown greeting, and is then greeted again in its own version. That reveals nothing, because in that version the
+// acceptor sends its proof first. A node that does not share the secret of Config.Second is greeted again without it,
+// if Second.Greetings allows that.
 func (m *Mesh) connect(ctx context.Context, address string, to int32, class class) (c net.Conn, r *bufio.Reader, earlier bool, err error) {
 	if second := m.cfg.Second; second != nil {
 		if with, without := second.Greetings(); with {
@@ -287,7 +288,8 @@ func (m *Mesh) dialHandshake(c net.Conn, r *bufio.Reader, h hello) error {
 	return c.SetDeadline(time.Time{})
 }
 
-// sendProof sends the dialer's proof, and its credential if the version has one.
+// sendProof sends the dialer's proof that it knows the shared secret, computed over the greeting h and the acceptor's
+// nonce. A credential follows if the handshake version has one.
 func (m *Mesh) sendProof(c net.Conn, h hello, nonce []byte) (err error) {
 	b := m.proof("dial", h, nonce)
 	if h.version == secondVersion {

@@ -92,7 +92,8 @@ func TestDialerWithoutTheSecretLearnsNothing(t *testing.T) {
 	})
 }
 
-// An impostor that listens at a node's address gets one proof, and each guess at its key costs 10,000 iterations.
+// An impostor that listens at a node's address is rejected, and the proof that the dialer sends it is signed with the
+// slowly derived key, not the raw secret, so each guess at the secret costs 10,000 iterations.
 func TestProofIsSlowToGuess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()
@@ -184,7 +185,8 @@ func (n earlierNode) serveEarlier(raw net.Conn) {
 	}
 }
 
-// dials performs the handshake with another node and reports whether it was accepted.
+// dials performs the handshake of an earlier release with other and reports whether it was accepted. It fails the test
+// on an explicit refusal, which would make such a release give up.
 func (n earlierNode) dials(t *testing.T, other *node) bool {
 	t.Helper()
 	c, _, err := n.greet(t.Context(), other.address, other.NodeID(), control, openVersion)
@@ -197,7 +199,8 @@ func (n earlierNode) dials(t *testing.T, other *node) bool {
 	return false
 }
 
-// A node of an earlier release is accepted while its own listener shows that it runs that release, and never after its upgrade.
+// A node accepts the handshake of an earlier release only from a peer whose own listener shows that it runs that
+// release, and never after that peer's upgrade.
 func TestUpgradeFromTheEarlierGreeting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines logLines
@@ -264,7 +267,8 @@ func TestIdleConnectionsDoNotKeepNodesOut(t *testing.T) {
 	})
 }
 
-// A peer that does not respond must not block the checks of the others.
+// Mesh.Readmit returns within its own time limit when the Admit callback hangs, so a peer that does not respond cannot
+// block the checks of the others.
 func TestReadmitIsLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network, began := memnet.New(), make(chan struct{})

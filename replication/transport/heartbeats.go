@@ -22,8 +22,8 @@ type heartbeatBatch struct {
 	ended   bool // run has exited, so no more are sent
 }
 
-// run sends each batch of heartbeats BeatInterval after its first heartbeat, or urgentInterval after its first urgent
-// one. It returns when the peer is removed.
+// run sends each batch of heartbeats to the peer BeatInterval after its first heartbeat was added, or urgentInterval
+// after the first one that a caller waits for. It returns when the peer is removed.
 func (b *heartbeatBatch) run() {
 	for {
 		select {

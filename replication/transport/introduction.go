@@ -36,8 +36,9 @@ type Introduction struct {
 	Body []byte
 }
 
-// introduce exchanges introductions on a connection that this node has just dialed, and returns an error if either side
-// rejects the other. Without an Introducer it does nothing.
+// introduce exchanges introductions (the descriptions of themselves that nodes check with Config.Introducer) on a
+// connection that this node has just dialed, and returns an error if either side rejects the other. Without an
+// Introducer it does nothing.
 func (m *Mesh) introduce(ctx context.Context, c *conn, to int32, address string) error {
 	if m.cfg.Introducer == nil {
 		return nil
@@ -72,7 +73,8 @@ func (m *Mesh) introduce(ctx context.Context, c *conn, to int32, address string)
 	return nil
 }
 
-// introductionIn returns the introduction in a request, or nil if it is another request.
+// introductionIn returns the sender's introduction (its description of itself for Config.Introducer) in a request
+// frame, or nil if the frame is another request.
 func introductionIn(h header, body []byte) []byte {
 	if n := len(introductionHead); h.kind == kindCall && len(body) > n && body[n-1] == callIntroduction {
 		return body[n:]
@@ -118,8 +120,8 @@ func (m *Mesh) updateLinks(dialer hello, first bool, refusal error) {
 	}
 }
 
-// Reintroduce sends this node's introduction again on its open connections, after it has
-// changed. A peer that no longer accepts it closes them.
+// Reintroduce sends this node's introduction (its description of itself from Config.Introducer) again on its open
+// connections, after it has changed. A peer that no longer accepts it closes them.
 func (m *Mesh) Reintroduce(ctx context.Context) error {
 	for _, p := range m.Peers() {
 		own, err := m.cfg.Introducer.Introduce(ctx, p.node)

@@ -45,7 +45,8 @@ func (n *namesake) Check(_ context.Context, other Introduction) error {
 	return nil
 }
 
-// introduced makes two nodes peers, and returns them ten seconds later.
+// introduced starts nodes 1 and 2, configured by first and second, makes them peers, and returns them after ten
+// seconds, whether or not they have connected.
 func introduced(t *testing.T, first, second func(*Config)) (one, two *node) {
 	network := memnet.New()
 	one, two = start(t, network, 1, first), start(t, network, 2, second)

@@ -232,7 +232,7 @@ func (m *Mesh) Close() error {
 	return err
 }
 
-// makeKeys derives the keys of the proofs from the secrets.
+// makeKeys derives the HMAC keys of the handshake from the configured secrets with PBKDF2, and stores them in m.
 func (m *Mesh) makeKeys() (err error) {
 	derive := func(secret []byte) ([]byte, error) {
 		if secret == nil {

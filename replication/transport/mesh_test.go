@@ -52,7 +52,7 @@ func (n *node) take(_ int32, _ Group, request any) Wait {
 	}
 }
 
-// setHandler makes f handle all further requests.
+// setHandler makes f handle all further Raft requests that n receives.
 func (n *node) setHandler(f func(any) (any, error)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -67,7 +67,8 @@ func (n *node) requests() []any {
 
 func hostOf(id int32) string { return fmt.Sprint("node ", id) }
 
-// start opens a mesh on an in-memory network.
+// start opens a mesh for node id on an in-memory network, and closes it when the test ends. change, if not nil, adjusts
+// the configuration.
 func start(t *testing.T, network *memnet.Network, id int32, change func(*Config)) *node {
 	t.Helper()
 	n := &node{address: fmt.Sprintf("127.0.0.1:%d", 7000+id), changes: make(chan struct{}, 100)}
@@ -219,7 +220,7 @@ func TestPipelinedRequestsKeepTheirOrder(t *testing.T) {
 	})
 }
 
-// The heartbeats and idle appends of a thousand groups need only a few frames.
+// The heartbeats and empty appends that a thousand Raft groups send to one peer arrive intact and share at most three frames.
 func TestHeartbeatsOfManyGroupsShareAFrame(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()
@@ -323,7 +324,7 @@ func TestPeersReportWhomTheyReach(t *testing.T) {
 	})
 }
 
-// Input that is not a node's handshake is rejected before anything is allocated for it.
+// A node closes a connection to its inter-node listener that begins with a Kafka request instead of a node's handshake.
 func TestKafkaBytesOnTheNodesListener(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()
@@ -359,8 +360,8 @@ func TestStoppingIsNoWarning(t *testing.T) {
 	})
 }
 
-// A node that knows only an address can make a call. A node with the id of a connected node is rejected with an
-// explanation until the other has stopped.
+// Mesh.CallAddress lets a node that knows only an address make a call. It rejects a node of another cluster, and a node
+// with the id of a connected node until that one has stopped.
 func TestVisit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()

@@ -55,7 +55,8 @@ func (m *Mesh) runPings() {
 	}
 }
 
-// pausedFor returns how long this process was paused during the last age. It returns 0 if age is less than DeadAfter.
+// pausedFor returns how long this process was stopped or starved of CPU during the period of length age that ends now.
+// It returns 0 if age is less than DeadAfter.
 func (m *Mesh) pausedFor(age time.Duration) time.Duration {
 	if age < m.cfg.DeadAfter {
 		return 0 // too short to count

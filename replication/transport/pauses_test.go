@@ -46,7 +46,7 @@ func TestStallsAreSummed(t *testing.T) {
 	}
 }
 
-// Only the newest pauses are kept. They reach back farther than any silence that counts.
+// Only the newest maxPauses pauses of the process are remembered: within does not count older ones.
 func TestOldPausesAreForgotten(t *testing.T) {
 	var s pauses
 	now := time.Now()
@@ -60,8 +60,9 @@ func TestOldPausesAreForgotten(t *testing.T) {
 	}
 }
 
-// A node that was paused declares no other node dead because of the pause, even if it is queried before its ping loop
-// has run again. Its own leaders are still fenced, because the others may have declared it dead.
+// A node whose process was paused declares no peer dead because of the pause, even if it is queried before its ping
+// loop has run again. AnsweredRecently is still false until the peer responds, because the peer may have declared this
+// node dead.
 func TestStalledNodeGivesNobodyUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()

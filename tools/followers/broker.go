@@ -61,7 +61,7 @@ func (c *cluster) client(options ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(c.Bootstrap, ",")...))...)
 }
 
-// command runs the program with the given arguments, and returns its output.
+// command runs the oncelog binary with the given arguments, and returns its standard output.
 func (c *cluster) command(ctx context.Context, args ...string) ([]byte, error) {
 	var problem strings.Builder
 	command := exec.CommandContext(ctx, *program, args...)
@@ -86,7 +86,7 @@ type readerEvent struct {
 	State  string `json:"state"`
 }
 
-// readerEvents returns the events about the readers of a topic, oldest first.
+// readerEvents fetches from the console the events that tell from which broker each consumer of topic reads, oldest first.
 func (c *cluster) readerEvents(ctx context.Context, topic string) (events []readerEvent, err error) {
 	address := strings.TrimSuffix(c.Console, "/") + "/api/events?follow=false&kind=reader&topic=" + topic
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)

@@ -44,8 +44,9 @@ func checkRecords(got, committed []record) error {
 	return nil
 }
 
-// readsFrom reports whether the last event about a client, other than a redirection, shows that the follower serves it.
-// A redirection to the follower proves nothing, and a late one does not mean that the client has left.
+// readsFrom reports whether the last event about client, other than a redirection, shows that it fetches from the
+// follower with the given node id. A redirection to the follower proves nothing, and a late one does not mean that the
+// client has left.
 func readsFrom(events []readerEvent, client string, follower int32) bool {
 	for _, e := range slices.Backward(events) {
 		if e.Client == client && e.State != "redirected" {
@@ -55,8 +56,8 @@ func readsFrom(events []readerEvent, client string, follower int32) bool {
 	return false
 }
 
-// checkDeadLetters returns an error unless each job that is rejected or always released has a dead letter, and no other job has one.
-// A dead letter may be repeated.
+// checkDeadLetters returns an error unless letters, the records of a share group's dead-letter topic, have a match for
+// each of jobs that was rejected or always released, and for no other. A dead letter may be repeated.
 func checkDeadLetters(letters []*kgo.Record, jobs []record) error {
 	deliveries := map[string]string{reject: "1", release: deliveryLimit}
 	wanted := map[string]bool{}
@@ -79,7 +80,8 @@ func checkDeadLetters(letters []*kgo.Record, jobs []record) error {
 	return nil
 }
 
-// describe returns the topic, partition, offset, group and delivery count of a dead letter's headers, and its value.
+// describe returns the topic, partition, offset, group and delivery count in the headers of a dead-letter record, and
+// its value, separated by spaces.
 func describe(letter *kgo.Record) string {
 	headers := map[string]string{}
 	for _, h := range letter.Headers {

@@ -18,7 +18,8 @@ const (
 	deliveryLimit = "3"
 )
 
-// tryDeadLetters runs Java's share consumer to accept, reject and release ten records each, and checks the dead-letter topic.
+// tryDeadLetters runs Java's share consumer to accept, reject and release ten records each. It returns an error unless
+// exactly the rejected and released ones reach the dead-letter topic.
 func tryDeadLetters(ctx context.Context, c *cluster) error {
 	client, err := c.client(kgo.DefaultProduceTopic(jobsTopic), kgo.ConsumeTopics(deadTopic))
 	if err != nil {
@@ -46,8 +47,8 @@ func tryDeadLetters(ctx context.Context, c *cluster) error {
 	return nil
 }
 
-// prepareJobs creates both topics, configures the group, and writes and returns records whose values specify how to
-// acknowledge them.
+// prepareJobs creates the jobs topic and its dead-letter topic, configures the share group, and writes and returns 30
+// records whose values specify how to acknowledge them.
 func prepareJobs(ctx context.Context, c *cluster, client *kgo.Client) (jobs []record, err error) {
 	for _, topic := range [][]string{{jobsTopic}, {deadTopic, "--config", "errors.deadletterqueue.group.enable=true"}} {
 		if _, err := c.command(ctx, append([]string{"topic", "create", "-p", "1", "-b", c.Bootstrap}, topic...)...); err != nil {

@@ -47,7 +47,8 @@ func main() {
 	}
 }
 
-// run performs each trial on a new cluster. It keeps the data and the logs if one fails.
+// run performs each check that -trials selects (a fault of a follower, or dead letters) on a new cluster. It keeps the
+// data and the logs if one fails.
 func run(ctx context.Context) error {
 	names, clientsErr := chosen("-clients", *clients, allClients)
 	kinds, trialsErr := chosen("-trials", *trials, allTrials)
@@ -94,7 +95,8 @@ func chosen(flagName, value string, known []string) ([]string, error) {
 	return words, nil
 }
 
-// waitFor calls condition until it returns true or an error, for at most the time of -patience.
+// waitFor calls condition until it returns true or an error, for at most the time of -patience. what describes the
+// condition in the timeout error.
 func waitFor(ctx context.Context, what string, condition func() (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, *stepTimeout)
 	defer cancel()

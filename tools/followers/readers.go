@@ -27,7 +27,8 @@ type reader struct {
 	err     error
 }
 
-// startReader starts a client in a rack. For java-share, the last argument is its group instead.
+// startReader starts the client library called name in the background, to consume topic with client.rack set to rack.
+// For java-share, rack is the share group instead.
 func startReader(ctx context.Context, c *cluster, name, topic, rack string) *reader {
 	r := &reader{name: name, done: make(chan struct{})}
 	ctx, r.cancel = context.WithCancel(ctx)
@@ -66,8 +67,8 @@ func (r *reader) result() ([]record, time.Duration, error) {
 	return r.records, r.longest, r.err
 }
 
-// readProcess runs Readers.java or readers.py with the arguments NAME BOOTSTRAP TOPIC RACK. They print "OFFSET VALUE" for each
-// record. It always returns an error.
+// readProcess runs Readers.java or readers.py with the arguments NAME BOOTSTRAP TOPIC RACK, and adds a record to r for
+// each line "OFFSET VALUE" that it prints. It always returns an error, which says why the reading ended.
 func (r *reader) readProcess(ctx context.Context, c *cluster, topic, rack string) error {
 	args := []string{*python, "-B", "readers.py"}
 	if strings.HasPrefix(r.name, "java") {
@@ -93,7 +94,8 @@ func (r *reader) readProcess(ctx context.Context, c *cluster, topic, rack string
 	return errors.Join(errors.New("its output has ended"), lines.Err(), process.Wait())
 }
 
-// readFranz reads with franz-go, in this process, until an error occurs.
+// readFranz consumes partition 0 of topic with franz-go, in this process and as a client of rack, and adds the
+// committed records to r until an error occurs.
 func (r *reader) readFranz(ctx context.Context, c *cluster, topic, rack string) error {
 	client, err := c.client(kgo.ClientID(r.name), kgo.Rack(rack), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().At(0)}}),

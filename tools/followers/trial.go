@@ -28,7 +28,8 @@ type trial struct {
 	failures []error // by reader; one that has failed is left out of later steps
 }
 
-// tryFault performs a trial, and prints a line for each client.
+// tryFault injects fault (kill, pause or isolate) into a follower from which the client libraries in names read, and
+// prints a line for each. It returns an error unless all get exactly the committed records.
 func tryFault(ctx context.Context, c *cluster, fault string, names []string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -60,8 +61,9 @@ func tryFault(ctx context.Context, c *cluster, fault string, names []string) err
 	return t.judge(ctx, fault)
 }
 
-// createTopic creates the topic with one partition, and returns a follower that is not the writer's transaction coordinator.
-// franz-go keeps asking a paused coordinator until its retries end, so the writer would stop.
+// createTopic creates the orders topic with one partition, and returns the node id of a follower that is not the
+// writer's transaction coordinator. franz-go keeps asking a paused coordinator until its retries end, so the writer
+// would stop.
 func createTopic(ctx context.Context, c *cluster, client *kgo.Client) (follower int32, err error) {
 	if _, err := c.command(ctx, "topic", "create", ordersTopic, "-p", "1", "-b", c.Bootstrap); err != nil {
 		return 0, err
@@ -92,7 +94,8 @@ func createTopic(ctx context.Context, c *cluster, client *kgo.Client) (follower 
 	return follower, err
 }
 
-// perform injects and then repairs the fault. The readers must receive new records before, during and after it.
+// perform waits until the consumers read from the follower, injects fault into it and then repairs it. A consumer that
+// does not receive new records before, during and after the fault is recorded as failed.
 func (t *trial) perform(ctx context.Context, fault string) error {
 	t.eachReader(func(r *reader) error {
 		return waitFor(ctx, "it reads from the follower", func() (bool, error) {
@@ -126,7 +129,7 @@ func (t *trial) perform(ctx context.Context, fault string) error {
 	return t.step(ctx, "after the fault")
 }
 
-// step waits until more records are committed, and until the readers have them.
+// step waits until stepRecords more records are committed, and until the consumers have them. when names the phase in errors.
 func (t *trial) step(ctx context.Context, when string) error {
 	count, err := t.writer.commitMore(ctx, stepRecords)
 	if err != nil {
@@ -136,7 +139,8 @@ func (t *trial) step(ctx context.Context, when string) error {
 	return nil
 }
 
-// awaitReaders waits until each reader has reached the offset of the committed record with the number count.
+// awaitReaders waits until each consumer has reached the last of the first count committed records, and records a
+// failure for one that does not. when names the phase in errors.
 func (t *trial) awaitReaders(ctx context.Context, count int, when string) {
 	committed, _ := t.writer.result() // the caller has checked the error
 	t.eachReader(func(r *reader) error {
@@ -147,7 +151,7 @@ func (t *trial) awaitReaders(ctx context.Context, count int, when string) {
 	})
 }
 
-// eachReader calls do concurrently for the readers that have not failed, and keeps its errors.
+// eachReader calls do concurrently for the readers that have not failed, and stores each error as that reader's failure.
 func (t *trial) eachReader(do func(*reader) error) {
 	var all sync.WaitGroup
 	for i, r := range t.readers {

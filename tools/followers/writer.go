@@ -26,7 +26,7 @@ func newWriter(c *cluster, topic string) (*writer, error) {
 	return &writer{client: client}, err
 }
 
-// run writes until a transaction fails, or until stop is closed.
+// run writes transactions, aborting every third one and remembering the committed records, until one fails or stop is closed.
 func (w *writer) run(ctx context.Context, stop <-chan struct{}) {
 	defer w.client.Close()
 	for n := 0; ; n++ {
@@ -78,7 +78,7 @@ func (w *writer) result() ([]record, error) {
 	return w.committed, w.err
 }
 
-// commitMore waits until n more records are committed, and returns the number of all committed records.
+// commitMore waits until n more records are committed, and returns the total that it waited for.
 func (w *writer) commitMore(ctx context.Context, n int) (int, error) {
 	before, _ := w.result() // the wait returns the error
 	want := len(before) + n

@@ -84,12 +84,12 @@ func readJSON(file string, into any) error {
 
 func (f *framework) verdictsFile() string { return filepath.Join(f.dir, "verdicts.json") }
 
-// has reports whether there is a verdict for the program and seed.
+// has reports whether a result of oncelog try is stored for the program ("default" or "safe") and seed.
 func (f *framework) has(program string, seed int) bool {
 	return slices.ContainsFunc(f.Verdicts, func(v verdict) bool { return v.Program == program && v.Seed == seed })
 }
 
-// add appends a verdict and rewrites the framework's verdicts.json.
+// add appends v, a result of oncelog try, to the framework's results and rewrites its verdicts.json.
 func (f *framework) add(v verdict) error {
 	f.Verdicts = append(f.Verdicts, v)
 	text, err := json.MarshalIndent(f.Verdicts, "", "  ")

@@ -19,7 +19,8 @@ func TestReadVerdict(t *testing.T) {
 	}
 }
 
-// TestOneBadSeedDecides checks that a failure found by a single seed determines the combined verdict.
+// When the results of oncelog try for several seeds are combined, a failure that only one seed found determines the
+// program's delivery guarantee.
 func TestOneBadSeedDecides(t *testing.T) {
 	f := framework{Verdicts: []verdict{
 		{Program: "default", Runs: 20, Doubled: "a"},
@@ -42,7 +43,8 @@ func TestAProgramThatStopsHasChanged(t *testing.T) {
 	}
 }
 
-// TestThePageIsOfTheseVerdicts checks that docs/frameworks.md and the README match the stored verdicts.
+// TestThePageIsOfTheseVerdicts checks that docs/frameworks.md and the README's table of frameworks match the stored
+// results of oncelog try.
 func TestThePageIsOfTheseVerdicts(t *testing.T) {
 	root := filepath.Join("..", "..")
 	all, err := readFrameworks(root)

@@ -18,8 +18,9 @@ const output = "receipts"
 // budget is how long each try injects failures. The most revealing ones come first.
 const budget = time.Minute
 
-// judge runs oncelog try with seed on the default and the safe program, and stores the verdicts. It skips a program
-// that already has a verdict for the seed and, for seeds above 1, one whose guarantee has not changed.
+// judge runs oncelog try with seed on the framework's default and safe example programs, and stores the verdicts,
+// labeled with commit. It skips a program that already has a verdict for the seed and, for seeds above 1, one whose
+// delivery guarantee has not changed.
 func (f *framework) judge(root, commit string, seed int) error {
 	for _, program := range []struct{ name, line string }{{"default", f.Default}, {"safe", f.Safe}} {
 		if program.line == "" || f.has(program.name, seed) || seed > 1 && !f.changed(program.name) {
@@ -48,14 +49,15 @@ func (f *framework) judge(root, commit string, seed int) error {
 	return nil
 }
 
-// changed reports whether a program that is being rerun now has a different guarantee than before.
+// changed reports whether a program ("default" or "safe") that is being tested again now has a different delivery
+// guarantee than before.
 func (f *framework) changed(program string) bool {
 	before := framework{Verdicts: f.earlier}
 	return len(f.earlier) > 0 && before.together(program).Guarantee != f.together(program).Guarantee
 }
 
-// build builds the programs in a copy of their directory in the user's cache, which is kept for the next run, and
-// returns the copy's path.
+// build builds the framework's example programs in a copy of their directory in the user's cache, which is kept for the
+// next run, and returns the copy's path.
 func (f *framework) build() (dir string, err error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -77,7 +79,8 @@ func (f *framework) build() (dir string, err error) {
 	return dir, nil
 }
 
-// try runs oncelog try with the given seed on the shell command line, and returns the verdict. oncelog is the path of the binary.
+// try runs oncelog try with the given seed on the shell command line, and returns which injected failures, if any,
+// harmed the program's output. oncelog is the path of the binary.
 func (f *framework) try(oncelog, line string, seed int) (v verdict, err error) {
 	args := append([]string{"try", "-o", "json", "--input", "orders", "--seed", fmt.Sprint(seed), "--budget", budget.String()}, f.Flags...)
 	cmd := exec.Command(oncelog, append(args, "--", "sh", "-c", "exec "+line)...)
@@ -93,7 +96,8 @@ func (f *framework) try(oncelog, line string, seed int) (v verdict, err error) {
 	return v, err
 }
 
-// readVerdict parses the JSON output of oncelog try and returns the verdict for the output topic.
+// readVerdict parses the JSON output of oncelog try and returns which injected failures, if any, harmed the output
+// topic. It fails if the program wrote nothing to that topic.
 func readVerdict(result []byte) (v verdict, err error) {
 	var r struct {
 		Seconds       float64
@@ -132,7 +136,7 @@ const (
 )
 
 // waitUntilQuiet blocks until other programs leave the processors idle, and fails after ten minutes; -now skips the
-// wait. On a busy machine, fewer runs fit into the time budget.
+// wait. On a busy machine, oncelog try fits fewer runs into its time budget.
 func waitUntilQuiet() error {
 	if *now {
 		return nil

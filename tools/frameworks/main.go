@@ -29,8 +29,8 @@ func main() {
 	}
 }
 
-// run tests the programs that have no verdict yet or, if again is not empty, reruns the frameworks that it names. It
-// then writes the page. A framework that fails does not stop the others.
+// run runs oncelog try on the example programs that have no verdict yet or, if again is not empty, on the frameworks
+// that it names. It then writes docs/frameworks.md. A framework that fails does not stop the others.
 func run(root string, again []string) error {
 	root, err := filepath.Abs(root)
 	if err != nil {
@@ -70,8 +70,8 @@ func run(root string, again []string) error {
 	return nil
 }
 
-// forget returns the frameworks with the given directory names, or all for "all", after moving their verdicts to
-// earlier so that they are tested again.
+// forget returns the frameworks with the given directory names, or all for "all", after moving their stored results to
+// the field earlier so that they are tested again.
 func forget(all []*framework, dirs []string) (found []*framework, err error) {
 	if slices.Equal(dirs, []string{"all"}) {
 		dirs = nil

@@ -22,13 +22,13 @@ type row struct {
 	Default, Safe judged
 }
 
-// Helps reports whether the program with the change has a better guarantee than the default one.
+// Helps reports whether the framework's safe variant has a stronger delivery guarantee than its default variant.
 func (r row) Helps() bool {
 	worstFirst := []string{"none", "stops", "at most once", "at least once", "differs", "effectively once"}
 	return slices.Index(worstFirst, r.Safe.Guarantee) > slices.Index(worstFirst, r.Default.Guarantee)
 }
 
-// short formats the row for the shorter Markdown table in the README.
+// short formats the framework's name and delivery guarantees as a row of the README's Markdown table.
 func (r row) short() string {
 	return fmt.Sprintf("| %s | %s | %s: %s |", r.Name, r.Default.Guarantee, r.Change, r.Safe.Guarantee)
 }
@@ -69,8 +69,8 @@ func render(all []*framework) (string, error) {
 	return text.String(), err
 }
 
-// together combines all verdicts on one program ("default" or "safe") into its overall guarantee, the failures that
-// show it, and the counts of tries and runs.
+// together combines all results of oncelog try for one program ("default" or "safe") into its overall delivery
+// guarantee, the failures that show it, and the counts of invocations and of program runs.
 func (f *framework) together(program string) (j judged) {
 	all := verdict{}
 	for _, v := range f.Verdicts {

@@ -24,8 +24,8 @@ const patience = 4 * time.Minute
 // programs lists the executable names of Chromium.
 var programs = []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"}
 
-// browse starts a browser that runs until the test ends. If none is installed, it skips the test, or fails it if
-// CHROMIUM=must is set.
+// browse starts a Chromium browser that runs until the test ends, and returns its chromedp context. If none is
+// installed, it skips the test, or fails it if CHROMIUM=must is set.
 func browse(t *testing.T) context.Context {
 	t.Helper()
 	path := ""
@@ -77,13 +77,14 @@ type tab struct {
 	faults []string
 }
 
-// open opens a page in a new tab with the given look.
+// open opens url in a new browser tab with the window width and color scheme of l, and waits until the page is ready.
 func open(t *testing.T, browser context.Context, url string, l look) *tab {
 	t.Helper()
 	return openFor(t, patience, browser, url, l)
 }
 
-// openFor is like open, but with its own time limit for the tab.
+// openFor opens url in a new browser tab with the window width and color scheme of l, and waits until the page is
+// ready. The tab's context expires after limit.
 func openFor(t *testing.T, limit time.Duration, browser context.Context, url string, l look) *tab {
 	t.Helper()
 	ctx, end := chromedp.NewContext(browser)
@@ -106,7 +107,8 @@ func openFor(t *testing.T, limit time.Duration, browser context.Context, url str
 	return tb
 }
 
-// hear records a browser event if it would appear in the browser's console.
+// hear records a browser event as an error of the tab if it would appear in the browser's console: a log entry, an
+// exception or a failed load.
 func (tb *tab) hear(event any) {
 	fault := ""
 	switch e := event.(type) {

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// printed runs a command against a broker, and returns its output.
+// printed runs an oncelog command against b and returns its standard output. It fails the test if the command fails.
 func printed(t *testing.T, b broker, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), oncelog(t), append(args, "-b", b.Bootstrap)...)
@@ -32,7 +32,7 @@ func store(t *testing.T, b broker, records ...*kgo.Record) {
 	}
 }
 
-// dialogSays waits for a text in the open dialog.
+// dialogSays waits until the web page's open dialog contains text.
 func (tb *tab) dialogSays(t *testing.T, text string) {
 	t.Helper()
 	tb.until(t, patience, text, fmt.Sprintf(`document.querySelector('dialog[open]')?.innerText.includes(%q)`, text))
@@ -44,14 +44,15 @@ func (tb *tab) pressInDialog(t *testing.T, name string) {
 	tb.hit(t, fmt.Sprintf(`//dialog//button[normalize-space()=%q]`, name))
 }
 
-// fillIn sets the field of the dialog that has a label.
+// fillIn sets the dialog's field with the given label to value.
 func (tb *tab) fillIn(t *testing.T, label, value string) {
 	t.Helper()
 	eval[bool](t, tb, fmt.Sprintf(`(field => (field.value = %q, field.dispatchEvent(new Event('change', { bubbles: true }))))(
 		[...document.querySelectorAll('dialog label')].find(label => label.firstChild.textContent === %q).control)`, value, label))
 }
 
-// A resent dead letter is unchanged, although a text field would alter its line ends and bytes, and JSON.parse its number.
+// A dead letter that the console page sends again reaches its original topic unchanged, although a text field would
+// alter its line ends and bytes, and JSON.parse its number.
 func TestADeadLetterGoesBackUnchanged(t *testing.T) {
 	t.Parallel()
 	browser, b := browse(t), dev(t, "--topic", "orders:1", "--topic", "failed:1")
@@ -80,7 +81,8 @@ func TestADeadLetterGoesBackUnchanged(t *testing.T) {
 	}
 }
 
-// Without the original, the page would send a tombstone.
+// For a dead letter that holds only the position of the original record, the console page edits and sends that
+// original, or says that it cannot be read. Otherwise it would send a tombstone.
 func TestADeadLetterWithoutACopyIsSentFromItsOriginal(t *testing.T) {
 	t.Parallel()
 	browser, b := browse(t), dev(t, "--topic", "orders:1", "--topic", "dlq.packers:1")
@@ -137,7 +139,8 @@ func TestAGroupIsMovedBackAnHour(t *testing.T) {
 	tb.quiet(t)
 }
 
-// Moving a group back to a time must not make a group that is further behind skip unread records.
+// When the console page moves a group back to a time that the group has not reached yet, it changes nothing, so that no
+// unread record is skipped.
 func TestReadingAgainNeverSkips(t *testing.T) {
 	t.Parallel()
 	browser, b := browse(t), dev(t, "--topic", "orders:1")

@@ -39,7 +39,7 @@ const aim = `(async path => {
 	}
 })(%q)`
 
-// hit clicks an element with the mouse, and retries if the click misses.
+// hit clicks the element that path, a CSS selector or an XPath, selects with the mouse, and retries if the click misses.
 func (tb *tab) hit(t *testing.T, path string) {
 	t.Helper()
 	for met := false; !met; met = eval[bool](t, tb, `window.met === true`) {

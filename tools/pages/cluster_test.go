@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// on presses a button on a broker's card, opening the card if necessary.
+// on presses a button on a broker's card in the console page, opening the card if necessary.
 func (tb *tab) on(t *testing.T, broker int, button string) {
 	t.Helper()
 	if !eval[bool](t, tb, fmt.Sprintf(`document.querySelector('[data-node="%d"] .sheet').checkVisibility()`, broker)) {
@@ -22,15 +22,16 @@ func (tb *tab) on(t *testing.T, broker int, button string) {
 	tb.hit(t, fmt.Sprintf(`//*[@data-node="%d"]//button[normalize-space()=%q]`, broker, button))
 }
 
-// leader returns the broker that the page marks as the leader of orders-0.
+// leader returns the id of the broker that the console page marks as the leader of orders-0, waiting until there is one.
 func (tb *tab) leader(t *testing.T) int {
 	t.Helper()
 	tb.until(t, patience, "a crown", `document.querySelector('#cluster [data-leads]')`)
 	return eval[int](t, tb, `Number(document.querySelector('#cluster [data-leads]').closest('[data-node]').dataset.node)`)
 }
 
-// fail presses a button that stops the leader of orders-0, and returns that broker's id. On a busy machine the leader
-// may change before the click; fail then restores the broker with the button end, and tries again.
+// fail presses the console page's button that stops the leader of orders-0, and returns that broker's id. On a busy
+// machine the leader may change before the click; fail then restores the broker with the button named end, and tries
+// again.
 func (tb *tab) fail(t *testing.T, button, end string) int {
 	t.Helper()
 	for {
@@ -73,14 +74,14 @@ func TestWhatAFailureDoesToTheCluster(t *testing.T) {
 	tb.quiet(t)
 }
 
-// told waits until the page's response for the newest sent record contains what.
+// told waits until the response that the console page shows for the last record sent from it contains what.
 func (tb *tab) told(t *testing.T, what string) {
 	t.Helper()
 	tb.until(t, patience, "the answer", fmt.Sprintf(`document.querySelector('.answers li')?.innerText.includes(%q)`, what))
 }
 
-// TestTheRecordsOfThePageMeetFaults sends records from the page while responses are lost. A record is duplicated only
-// without idempotence.
+// When the response to a record sent from the console page is lost, the page shows one copy of the record with
+// idempotence and two without.
 func TestTheRecordsOfThePageMeetFaults(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults")
@@ -105,7 +106,8 @@ func TestTheRecordsOfThePageMeetFaults(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestAReaderOfThePageWaits checks that the page's consumer waits for a transaction that the page has left open.
+// A consumer started on the console page waits for a transaction that the page has left open, and shows the record once
+// it is committed.
 func TestAReaderOfThePageWaits(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t)
@@ -125,7 +127,8 @@ func TestAReaderOfThePageWaits(t *testing.T) {
 	tb.until(t, soon, "the end", `document.querySelector('.got').innerText.includes('Stopped.')`)
 }
 
-// TestWithoutAMajorityThereIsNoLeader kills a follower, then the leader.
+// When a follower and then the leader of three brokers are killed, the console page says that the partition has no
+// leader, and shows a new one once the follower has restarted.
 func TestWithoutAMajorityThereIsNoLeader(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults", "--brokers", "3")
@@ -148,8 +151,8 @@ func TestWithoutAMajorityThereIsNoLeader(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestRecordsThatOnlyTheOldLeaderHad keeps producing with acks=1 while the leader is isolated. The page must count as
-// lost exactly the acknowledged records that are not stored.
+// When a producer keeps writing with acks=1 while the leader is isolated, the console page counts as lost exactly the
+// acknowledged records that are not stored.
 func TestRecordsThatOnlyTheOldLeaderHad(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults", "--brokers", "3")

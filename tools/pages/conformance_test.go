@@ -38,13 +38,13 @@ type broker struct {
 	Registry                 string `json:"schema_registry"`
 }
 
-// dev starts a broker that ends with the test.
+// dev starts oncelog dev with args on free ports, to run until the test ends, and returns its addresses.
 func dev(t *testing.T, args ...string) broker {
 	t.Helper()
 	return start(t, append([]string{"dev", "--port", "0", "--console-port", "0", "--log-dirs", t.TempDir()}, args...)...)
 }
 
-// start starts a server command that runs until the test ends, and returns its addresses.
+// start starts the oncelog server command args, to run until the test ends, and returns its addresses.
 func start(t *testing.T, args ...string) broker {
 	t.Helper()
 	cmd := exec.Command(oncelog(t), append(args, "-o", "json")...)
@@ -72,7 +72,8 @@ func start(t *testing.T, args ...string) broker {
 // A judged is a broker that fails some rules, and the location of its report.
 type judged struct{ broker, dir, report string }
 
-// judge runs the conformance suite against a broker with the settings in bend, and writes an HTML report.
+// judge runs part of the conformance suite against a new broker whose settings (bend) make it fail two rules. It
+// returns the broker's address and the location of the HTML report.
 func judge(t *testing.T) judged {
 	t.Helper()
 	j := judged{broker: dev(t, bend...).Bootstrap, dir: t.TempDir()}
@@ -102,8 +103,7 @@ func conformancePages(t *testing.T) []page {
 	return []page{{"report", fileURL(j.report)}, {"timeline", fileURL(timelines[0])}, {"kept", fileURL(kept)}}
 }
 
-// TestFailuresAreFollowed follows the links of each failure in a report to its timeline and its trace, and reproduces
-// the failure with the command shown.
+// Each failure in the conformance suite's HTML report links to a valid timeline and trace, and shows a command that reproduces it.
 func TestFailuresAreFollowed(t *testing.T) {
 	t.Parallel()
 	browser := browse(t)
@@ -128,7 +128,8 @@ func TestFailuresAreFollowed(t *testing.T) {
 	tb.quiet(t)
 }
 
-// follow opens a timeline and expands one of its lines.
+// follow opens the timeline page at address. It checks that the title begins with the rule id, and that a request's
+// fields are hidden until its line is clicked.
 func follow(t *testing.T, browser context.Context, address, id string) {
 	t.Helper()
 	tb := open(t, browser, address, looks[0])
@@ -145,7 +146,7 @@ func follow(t *testing.T, browser context.Context, address, id string) {
 	tb.quiet(t)
 }
 
-// lines checks that a trace is not empty and that each line is a JSON object.
+// lines checks that the request trace at the file URL address is not empty, and that each line is a JSON object with a direction.
 func lines(t *testing.T, address string) {
 	t.Helper()
 	u, err := url.Parse(address)
@@ -169,7 +170,7 @@ func lines(t *testing.T, address string) {
 	}
 }
 
-// again runs the command from the report, and checks that it reproduces the failure.
+// again runs command, taken from the conformance report of j, and checks that it reproduces the failure of exactly the rule id.
 func again(t *testing.T, j judged, id, command string) {
 	t.Helper()
 	args := strings.Fields(command)

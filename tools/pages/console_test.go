@@ -21,7 +21,8 @@ const soon = 2 * time.Second
 
 const topic = "orders"
 
-// watch opens the console of a development broker, and waits until it shows the topic.
+// watch starts oncelog dev with args and the topic orders, opens its console page in a browser tab, and waits until the
+// page shows the topic.
 func watch(t *testing.T, args ...string) (*tab, broker) {
 	t.Helper()
 	browser := browse(t)
@@ -34,13 +35,15 @@ func watch(t *testing.T, args ...string) (*tab, broker) {
 // toTell is the part of a tab's time that is reserved for reporting the page's content when a wait fails.
 const toTell = 10 * time.Second
 
-// until waits until an expression is true. A wait that exceeds limit is recorded as late.
+// until waits until a JavaScript expression, described by what, is true in the page. It fails the test if the tab's
+// deadline nears first; a wait that merely exceeds limit is recorded as late.
 func (tb *tab) until(t *testing.T, limit time.Duration, what, expression string) {
 	t.Helper()
 	tb.since(t, newStopwatch(), limit, what, expression)
 }
 
-// since is like until, but measures the limit with a stopwatch that was started earlier.
+// since waits until a JavaScript expression, described by what, is true in the page. It fails the test if the tab's
+// deadline nears first, and records the wait as late if watch, a stopwatch started earlier, then exceeds limit.
 func (tb *tab) since(t *testing.T, watch stopwatch, limit time.Duration, what, expression string) {
 	t.Helper()
 	end, _ := tb.ctx.Deadline()
@@ -53,7 +56,7 @@ func (tb *tab) since(t *testing.T, watch stopwatch, limit time.Duration, what, e
 	t.Logf("%s: after %v", what, time.Since(watch.began).Round(time.Millisecond))
 }
 
-// producer returns a client of the broker that is closed when the test ends.
+// producer returns a client of b with the given client id, which produces to orders by default and is closed when the test ends.
 func producer(t *testing.T, b broker, id string, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	client, err := kgo.NewClient(append([]kgo.Opt{
@@ -73,7 +76,7 @@ func send(ctx context.Context, t *testing.T, client *kgo.Client, value string) {
 	}
 }
 
-// TestAnOpenTransactionHoldsReaders checks that the page shows the last stable offset held back until a commit.
+// The console page shows the last stable offset held back by an open transaction, and shows it advance after the commit.
 func TestAnOpenTransactionHoldsReaders(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)
@@ -88,7 +91,8 @@ func TestAnOpenTransactionHoldsReaders(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestAZombieIsToldWhy checks that the page explains the fencing by a second instance of a transactional id.
+// When a second producer with the same transactional id fences the first, the console page explains the fencing and the
+// refused write.
 func TestAZombieIsToldWhy(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)
@@ -121,7 +125,7 @@ const agree = `(async () => {
 	return [JSON.stringify(outline(made), null, 1), JSON.stringify(outline(now), null, 1)]
 })()`
 
-// TestEventsLeadToTheState causes everything that the page draws, and compares the state built from events alone with
+// After a sample of all kinds of events, the state that the console page's script builds from the events alone equals
 // the brokers' state.
 func TestEventsLeadToTheState(t *testing.T) {
 	t.Parallel()
@@ -134,7 +138,8 @@ func TestEventsLeadToTheState(t *testing.T) {
 	}
 }
 
-// TestKeysDoWhatClicksDo moves along a log with the arrow keys while the page is redrawn.
+// On the console page, the arrow keys and Enter select a batch of a log, and the keyboard focus stays on its batch
+// through redraws, or moves to the oldest one still drawn.
 func TestKeysDoWhatClicksDo(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)
@@ -174,7 +179,8 @@ func TestKeysDoWhatClicksDo(t *testing.T) {
 	tb.until(t, soon, "a focus at the oldest batch that is drawn", moved)
 }
 
-// TestTheReaderGoesBack steps back to the state before the last record.
+// Stepping back through the events on the console page shows the log as it was before the last record, and returning to
+// the present shows that record again.
 func TestTheReaderGoesBack(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)
@@ -194,8 +200,8 @@ func TestTheReaderGoesBack(t *testing.T) {
 	tb.quiet(t)
 }
 
-// consolePages returns three consoles: an empty one, one with everything that the page draws, and the latter as oncelog
-// console shows it from outside.
+// consolePages starts brokers and returns the names and URLs of three console pages: an empty one, one with everything
+// that the page draws, and the latter as oncelog console shows it from outside.
 func consolePages(t *testing.T) []page {
 	t.Helper()
 	empty, full := dev(t, "--topic", topic+":1"), dev(t, "--faults", "--brokers", "3", "--topic", topic+":2")
@@ -204,8 +210,8 @@ func consolePages(t *testing.T) []page {
 	return []page{{"console-empty", empty.HTTP}, {"console", full.HTTP}, {"console-outside", outside.Console}}
 }
 
-// everything causes a sample of all events: transactions commit, abort and stay open, an older instance is fenced,
-// responses are lost to producers with and without an id, and a group reads.
+// everything runs clients against b to cause a sample of all events: transactions commit, abort and stay open, an older
+// instance is fenced, responses are lost to producers with and without an id, and a group reads.
 func everything(t *testing.T, b broker) {
 	t.Helper()
 	ctx := t.Context()
@@ -252,7 +258,7 @@ func begin(ctx context.Context, t *testing.T, client *kgo.Client, value string) 
 	send(ctx, t, client, value)
 }
 
-// breaks adds a fault rule to the broker.
+// breaks adds a fault injection rule, such as "lose-answer api=Produce", to b through its HTTP API.
 func breaks(t *testing.T, b broker, rule string) {
 	t.Helper()
 	response, err := http.Post(b.HTTP+"/api/faults", "application/json", strings.NewReader(`{"rule": "`+rule+`"}`))
@@ -264,7 +270,7 @@ func breaks(t *testing.T, b broker, rule string) {
 	}
 }
 
-// Odd names are shown as plain text: a topic with the prefix of Kafka's internal topics keeps its writers, and a name
+// The console page shows odd names as plain text: a topic named __proto__ keeps its producers, and a name with U+202E
 // cannot reverse the text after it.
 func TestOddNamesAreShownAsTheyAre(t *testing.T) {
 	t.Parallel()

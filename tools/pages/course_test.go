@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// choose sets a field of the form, as a user does.
+// choose sets the form field with the given element id to value and fires an input event, as a user's edit does.
 func (tb *tab) choose(t *testing.T, id string, value any) {
 	t.Helper()
 	tb.until(t, soon, id, fmt.Sprintf(`document.getElementById(%q)`, id))
@@ -41,7 +41,7 @@ func (l learner) press(buttons ...string) {
 
 func (l learner) choose(id string, value any) { l.Helper(); l.tab.choose(l.T, id, value) }
 
-// lose presses a button that loses the next request or its response, and waits for the rule to appear.
+// lose presses the console page's button that drops the next request or its response, and waits for the fault rule to appear.
 func (l learner) lose(button string) {
 	l.Helper()
 	l.press(button)
@@ -53,7 +53,7 @@ func (l learner) hint(words string) {
 	l.until(l.T, lessonTime, "hint: "+words, fmt.Sprintf(`document.querySelector('.hint')?.innerText.includes(%q)`, words))
 }
 
-// steps waits until n steps are green.
+// steps waits until the console page marks exactly n steps of the open lesson as done.
 func (l learner) steps(n int) {
 	l.Helper()
 	l.until(l.T, lessonTime, fmt.Sprintf("%d green steps", n), fmt.Sprintf(`document.querySelectorAll('.todo [data-state="done"]').length === %d`, n))
@@ -187,7 +187,8 @@ var lessons = []struct {
 	}},
 }
 
-// TestEachLessonTurnsGreen does all lessons on one cluster, one after the other.
+// Each lesson of the console page's course can be completed, gives hints after the usual mistakes, and stays readable
+// on a desktop and on a phone. All run on one cluster, one after the other.
 func TestEachLessonTurnsGreen(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--brokers", "3", "--faults")
@@ -217,8 +218,8 @@ func TestEachLessonTurnsGreen(t *testing.T) {
 	}
 }
 
-// TestALessonInAnotherPage checks that an embedded lesson shows only the panels that it needs, that its demo can be
-// opened and left, and that all of this works on a phone.
+// TestALessonInAnotherPage checks that a lesson of the console page's course, in its form for embedding, shows only the
+// panels that it needs, that its demo can be opened and left, and that it can be completed on a phone.
 func TestALessonInAnotherPage(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t, "--faults").HTTP+"/#lesson=duplicates&only", look{390, true})
@@ -238,8 +239,8 @@ func TestALessonInAnotherPage(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestANewVisitorIsInvited checks that a new visitor is invited to the course until they decline, and that the course
-// resumes where they stopped.
+// TestANewVisitorIsInvited checks that the console page invites a new visitor to its course of lessons until they
+// decline, and offers to resume the course where they stopped.
 func TestANewVisitorIsInvited(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP, looks[2])
@@ -263,7 +264,8 @@ func TestANewVisitorIsInvited(t *testing.T) {
 	tb.judge(t)
 }
 
-// TestLessonsLeaveNoTopics checks that deleting the topics of demos also deletes those of lessons, except for the open lesson.
+// TestLessonsLeaveNoTopics checks that the console page's button that deletes the topics of demos also deletes those of
+// lessons, but keeps the open lesson's and the user's own.
 func TestLessonsLeaveNoTopics(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)
@@ -288,7 +290,8 @@ func TestLessonsLeaveNoTopics(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestTheCourseInThePlayground does lessons on three brokers of the same tab, and saves them, all without a server.
+// All lessons of the course can be completed in the playground (three brokers that run inside the browser tab), and the
+// session can be saved and reopened, without a server.
 func TestTheCourseInThePlayground(t *testing.T) {
 	t.Parallel()
 	const limit = 3 * patience

@@ -7,7 +7,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestTheBarLeavesTheLogsAlone types into the bar while the logs are scrolled.
+// Typing in the console page's send bar scrolls neither the logs nor the page.
 func TestTheBarLeavesTheLogsAlone(t *testing.T) {
 	t.Parallel()
 	args := []string{"--faults"}
@@ -23,7 +23,8 @@ func TestTheBarLeavesTheLogsAlone(t *testing.T) {
 	}
 }
 
-// TestWhoActsSeesWhatComesOfIt checks that sending a record while the page shows the past returns it to the present.
+// TestWhoActsSeesWhatComesOfIt checks that sending a record while the console page shows an earlier state returns the
+// page to the present.
 func TestWhoActsSeesWhatComesOfIt(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t)
@@ -35,7 +36,8 @@ func TestWhoActsSeesWhatComesOfIt(t *testing.T) {
 	tb.until(t, patience, "both batches", `document.querySelectorAll('.batch').length === 2`)
 }
 
-// TestAPhoneLetsRequestsGo releases a held request and closes the consumer's output in a narrow window.
+// In a phone-sized window, the console page lets the user release a held request and close the consumer's output, after
+// which its bottom bar covers at most half of the window.
 func TestAPhoneLetsRequestsGo(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t, "--faults")

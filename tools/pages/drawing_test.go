@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestConstantChangeIsDrawnRarely runs the page's store with a fake clock. Constant changes are throttled, but the
-// user's actions are drawn immediately.
+// Under a constant stream of events, the console page's store throttles redraws, from every 200 ms to every 2 s, but
+// the user's actions are drawn immediately. The test uses a fake clock.
 func TestConstantChangeIsDrawnRarely(t *testing.T) {
 	t.Parallel()
 	browser, server := browse(t), httptest.NewServer(http.FileServer(http.Dir(filepath.Join(root(t), "dist", "site"))))

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestALostAnswerDoublesOneRecord loses a response for each of two producers. Only the one without a producer id, whose
-// retry cannot be recognized, stores a duplicate.
+// When a produce response is lost, the console page shows the record stored twice for a producer without idempotence,
+// and resent but stored once for an idempotent one.
 func TestALostAnswerDoublesOneRecord(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -59,7 +59,8 @@ const lateAnswer = `(real => {
 	}
 })(fetch), 0`
 
-// TestAnOlderAnswerHidesNoFault adds two faults, and delays the rule list for the first until after that for the second.
+// The console page still shows both of two added fault rules if the response that lists only the first arrives after
+// the one that lists both.
 func TestAnOlderAnswerHidesNoFault(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t, "--faults")
@@ -77,7 +78,8 @@ func TestAnOlderAnswerHidesNoFault(t *testing.T) {
 	}
 }
 
-// TestARequestWaitsForNext holds a producer's request until the user presses Next.
+// While the console page holds requests, it shows a producer's request as waiting, and the batch is not stored until
+// the user presses Next.
 func TestARequestWaitsForNext(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults")
@@ -99,8 +101,8 @@ func TestARequestWaitsForNext(t *testing.T) {
 	}
 }
 
-// TestACopiedTestSeesTheSame injects a fault, copies it as a test, and runs that test against the same broker. The
-// copied test must fail if the affected producer duplicated a record.
+// The Go test that the console page generates from an injected fault (a lost response) reproduces it against the same
+// broker: it fails with a duplicate if the affected producer was not idempotent, and passes otherwise.
 func TestACopiedTestSeesTheSame(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -129,7 +131,8 @@ func TestACopiedTestSeesTheSame(t *testing.T) {
 	}
 }
 
-// runCopied runs a test with the module files of this directory, and returns its output.
+// runCopied runs go test on the Go source content, with the module files of this directory, and returns its output
+// whether it passes or fails.
 func runCopied(t *testing.T, tb *tab, content string) string {
 	t.Helper()
 	dir := t.TempDir()

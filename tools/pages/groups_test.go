@@ -7,7 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// beat sends a ConsumerGroupHeartbeat for a member that keeps its assignment, and returns the member's new epoch.
+// beat sends a ConsumerGroupHeartbeat for the member name of the group billing, and returns the member's new epoch. The
+// member joins if epoch is 0, and otherwise keeps its assignment.
 func beat(t *testing.T, tb *tab, b broker, name string, epoch int32) int32 {
 	t.Helper()
 	request := kmsg.NewPtrConsumerGroupHeartbeatRequest()
@@ -26,7 +27,8 @@ func beat(t *testing.T, tb *tab, b broker, name string, epoch int32) int32 {
 	return answer.MemberEpoch
 }
 
-// TestAGroupShowsWhoWaitsForWhom lets a second member join a group whose first member owns all partitions.
+// When a second member joins a consumer group whose first member owns all partitions, the console page says for which
+// partition it waits and who must give it up.
 func TestAGroupShowsWhoWaitsForWhom(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--topic", topic+":2", "--set", "group.consumer.assignment.interval.ms=0")

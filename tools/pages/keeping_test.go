@@ -8,7 +8,8 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// TestThePageKeepsItsTopic chooses topics in the form, in the menu and in the address, and reloads the page.
+// The console page keeps the topic that was chosen in the send form or the menu across a reload, and follows the topic
+// named in the URL, even one that does not exist yet.
 func TestThePageKeepsItsTopic(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t)
@@ -42,7 +43,7 @@ func TestThePageKeepsItsTopic(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestAKilledBrokerStartsAgain restarts a killed broker with the Enter key. The kill is reported once, and the page's
+// On the console page, a killed broker can be restarted with the Enter key. The kill is reported once, and the page's
 // header shows the address of a running broker.
 func TestAKilledBrokerStartsAgain(t *testing.T) {
 	t.Parallel()

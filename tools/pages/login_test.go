@@ -15,7 +15,7 @@ const markup = `<img src=x> & alice`
 
 const password = "c0rrect-horse"
 
-// uses sends a record and reads it in a group, as a client with this name.
+// uses sends a record to orders and reads it in the group billing, with name as the client id.
 func uses(t *testing.T, b broker, name string, opts ...kgo.Opt) {
 	t.Helper()
 	send(t.Context(), t, producer(t, b, name, opts...), "order-1")
@@ -25,7 +25,7 @@ func uses(t *testing.T, b broker, name string, opts ...kgo.Opt) {
 	}
 }
 
-// saysWho checks that each place that names the client shop also shows its user.
+// saysWho checks that each place on the console page that names the client shop also shows that it is logged in as user.
 func (tb *tab) saysWho(t *testing.T, user string) {
 	t.Helper()
 	for place, selector := range map[string]string{
@@ -39,7 +39,8 @@ func (tb *tab) saysWho(t *testing.T, user string) {
 	}
 }
 
-// TestThePageSaysWhoIsLoggedIn checks the page of a broker that requires a login, and the file that it saves.
+// With a broker that requires a login, the console page and the session file that it saves show each client's user name
+// as plain text, and the file does not contain the password.
 func TestThePageSaysWhoIsLoggedIn(t *testing.T) {
 	t.Parallel()
 	chromium := browse(t)
@@ -65,7 +66,7 @@ func TestThePageSaysWhoIsLoggedIn(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestThePageSaysNothingOfLoginsWithoutOne checks that the page shows no user if the broker requires no login.
+// TestThePageSaysNothingOfLoginsWithoutOne checks that the console page shows no user if the broker requires no login.
 func TestThePageSaysNothingOfLoginsWithoutOne(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)

@@ -34,7 +34,8 @@ func registerSchema(t *testing.T, b broker, subject, doc string) {
 	}
 }
 
-// TestTheOverviewAndTheHistory goes from the list to a schema, a group and a repeated record, all with markup in their names.
+// The console's records view leads from its overview to the details of a schema, a group and a duplicated record's
+// history, keeps them up to date, and never interprets the markup in their names as HTML.
 func TestTheOverviewAndTheHistory(t *testing.T) {
 	t.Parallel()
 	browser := browse(t)
@@ -105,7 +106,8 @@ func TestTheOverviewAndTheHistory(t *testing.T) {
 	tb.quiet(t)
 }
 
-// A record stays open while its topic is deleted, and created again with other records.
+// If a record is open in the console page while its topic is deleted and created again, the page says that it was
+// deleted, and then that another record has its offset, instead of showing it with that record's history.
 func TestAnOpenedRecordNeverGetsAnotherHistory(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--topic", topic+":1")

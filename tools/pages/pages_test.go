@@ -63,8 +63,9 @@ func (tb *tab) judge(t *testing.T) {
 	}
 }
 
-// TestPagesAreReadable opens each page in each look. The browser's console must be empty, no text may be cut off, too
-// small or too pale, and axe-core must find nothing serious. Screenshots go to out/pages.
+// TestPagesAreReadable opens each console and conformance page at each window width and color scheme. The browser's
+// console must be empty, no text may be cut off, too small or too pale, and axe-core must find nothing serious.
+// Screenshots go to out/pages.
 func TestPagesAreReadable(t *testing.T) {
 	t.Parallel()
 	browser := browse(t)

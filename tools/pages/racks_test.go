@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestThePageShowsFromWhichBrokerAConsumerReads isolates the follower in a consumer's rack, and reconnects it.
+// The console page shows that a consumer reads from the follower in its rack, from the leader while that follower is
+// isolated, and from the follower again once it is reconnected.
 func TestThePageShowsFromWhichBrokerAConsumerReads(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults", "--brokers", "3", "--racks", "a,b,c")

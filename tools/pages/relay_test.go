@@ -66,14 +66,14 @@ func (r *relay) count(path string, by int) {
 	r.changed = make(chan struct{})
 }
 
-// requests returns how many requests a path has had.
+// requests returns how many HTTP requests for path the proxy has received.
 func (r *relay) requests(path string) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.seen[path]
 }
 
-// untilOpen waits until exactly want requests for a path are open.
+// untilOpen waits until exactly want HTTP requests for path are in progress in the proxy, and fails the test on a timeout.
 func (r *relay) untilOpen(t *testing.T, path string, want int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -93,7 +93,8 @@ func (r *relay) untilOpen(t *testing.T, path string, want int) {
 	}
 }
 
-// cutSearches sets what happens to the searches that begin from now on.
+// cutSearches sets whether the proxy passes on, breaks off or stalls the response streams of record searches that begin
+// from now on.
 func (r *relay) cutSearches(how cut) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// save makes the page save its session into dir, and returns the file's path.
+// save makes the console page download its session as an HTML file into dir, and returns the file's path.
 func (tb *tab) save(t *testing.T, dir string) string {
 	t.Helper()
 	if _, err := chromedp.Call(tb.ctx, browser.SetDownloadBehavior, browser.SetDownloadBehaviorParams{Behavior: browser.SetDownloadBehaviorBehaviorAllow, DownloadPath: dir}); err != nil {
@@ -29,8 +29,8 @@ func (tb *tab) save(t *testing.T, dir string) string {
 	return ""
 }
 
-// TestASavedSessionNeedsNoServer saves a demo, a duplicate and a record that looks like markup, and
-// opens the file after the broker has ended.
+// A session file saved from the console page works after the broker has ended: it explains a duplicate as the live page
+// did, shows a record that looks like markup as text, and replays its events and a demo.
 func TestASavedSessionNeedsNoServer(t *testing.T) {
 	t.Parallel()
 	const markup = "</script><script>document.title = 'broken'</script>\u2028"
@@ -112,7 +112,8 @@ const bounded = `(async () => {
 	return [cut, text.length <= 91000, first > 1, leo === first, fresh.events.at(-1).n === 1000, old.save(1e9).cut === false].join()
 })()`
 
-// TestASavedSessionIsBounded checks that a large session is saved without its oldest events, and that the rest can be replayed.
+// TestASavedSessionIsBounded checks that the console page saves a session that exceeds the size limit without its
+// oldest events, and that the rest can be replayed.
 func TestASavedSessionIsBounded(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP, looks[2])

@@ -33,7 +33,7 @@ func worker(t *testing.T, b broker, id string) *kgo.Client {
 	return producer(t, b, id, kgo.ShareGroup("shipping"), kgo.ConsumeTopics(topic), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict())
 }
 
-// take makes a worker fetch a record and acknowledge it with how. If how is 0, the record stays unacknowledged.
+// take makes worker, a share consumer, fetch a record and acknowledge it with how. If how is 0, the record stays unacknowledged.
 func take(t *testing.T, worker *kgo.Client, how kgo.AckStatus) {
 	t.Helper()
 	fetches := worker.PollRecords(t.Context(), 1)
@@ -47,7 +47,8 @@ func take(t *testing.T, worker *kgo.Client, how kgo.AckStatus) {
 	}
 }
 
-// deliver makes a worker accept a record, reject one, release one, and hold that one when it is redelivered. It returns the worker.
+// deliver starts a share consumer that accepts a record, rejects one, releases one, and holds that one when it is
+// redelivered. It returns the consumer.
 func deliver(t *testing.T, b broker) *kgo.Client {
 	t.Helper()
 	w := worker(t, b, "worker-1")
@@ -60,7 +61,8 @@ func deliver(t *testing.T, b broker) *kgo.Client {
 // fates is an expression for the share group state that the log shows for each batch, with durations masked.
 const fates = `[...document.querySelectorAll('[data-shared="shipping"] [data-of]')].map(e => e.textContent.replace(/\d+ s/, 'N s')).join()`
 
-// TestTheLogShowsWhatAShareGroupDid follows records from the first delivery until the worker has left.
+// The console page shows the share group state of each record in a log (accepted, given up, locked or available, with
+// the delivery count), from the first delivery until the consumer has left.
 func TestTheLogShowsWhatAShareGroupDid(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)
@@ -97,7 +99,8 @@ func TestTheLogShowsWhatAShareGroupDid(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestTheLogShowsWhereDeadLettersWent rejects a record before and after the dead-letter topic exists.
+// When a share consumer rejects a record, the console page shows its dead letter as lost if the dead-letter topic does
+// not exist, and otherwise shows that topic and the offset.
 func TestTheLogShowsWhereDeadLettersWent(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)

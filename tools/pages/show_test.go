@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestARunOfATryIsShown opens the pages that oncelog try show writes, for a run that lost
-// records and for one that doubled some.
+// For a run of oncelog try that lost records and for one that duplicated some, the page that oncelog try show writes
+// says what was found, where and why, and explains every request that it shows.
 func TestARunOfATryIsShown(t *testing.T) {
 	t.Parallel()
 	browser := browse(t)

@@ -19,8 +19,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// play opens the playground from a plain file server. The server stops as soon as the brokers respond, because the page
-// needs no server from then on.
+// play opens the playground (the console page with brokers that run inside the browser) from a plain file server, with
+// query appended to its URL, in a tab that expires after limit. The server stops as soon as the brokers respond,
+// because the page needs no server from then on.
 func play(t *testing.T, limit time.Duration, query string) *tab {
 	t.Helper()
 	browser := browse(t)
@@ -35,7 +36,8 @@ func play(t *testing.T, limit time.Duration, query string) *tab {
 // inServer is a statement that imports the functions with which the page calls its server.
 const inServer = `const { ask, stream } = await import(new URL('server.js', document.querySelector('script[type=module]').src));`
 
-// TestThePlaygroundLosesAnAnswer makes a retry store a record twice, without any server.
+// In the in-browser playground, a lost response makes a producer without idempotence store a record twice, and the page
+// shows the duplicate and its cause.
 func TestThePlaygroundLosesAnAnswer(t *testing.T) {
 	t.Parallel()
 	tb := play(t, patience, "")
@@ -53,7 +55,8 @@ func TestThePlaygroundLosesAnAnswer(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestThePlaygroundSuggestsWhatWorks checks that the playground suggests no terminal commands, which could not reach its brokers.
+// TestThePlaygroundSuggestsWhatWorks checks that the in-browser playground suggests no terminal commands, which could
+// not reach its brokers, and that a test copied from it targets a local oncelog dev.
 func TestThePlaygroundSuggestsWhatWorks(t *testing.T) {
 	t.Parallel()
 	tb := play(t, patience, "")
@@ -73,7 +76,8 @@ func TestThePlaygroundSuggestsWhatWorks(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestThePlaygroundElectsALeader kills one of three brokers of the same tab.
+// When the leader among the three brokers of the in-browser playground is killed, the page reports a new leader and no
+// lost record, and the broker catches up after its restart.
 func TestThePlaygroundElectsALeader(t *testing.T) {
 	t.Parallel()
 	tb := play(t, patience, "?brokers=3")
@@ -89,7 +93,7 @@ func TestThePlaygroundElectsALeader(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestThePlaygroundRunsInAFrame embeds the playground in another page, as a teacher would.
+// The in-browser playground starts inside an iframe of another page, with the demo and the number of brokers that its URL names.
 func TestThePlaygroundRunsInAFrame(t *testing.T) {
 	t.Parallel()
 	mux := http.NewServeMux()
@@ -104,7 +108,8 @@ func TestThePlaygroundRunsInAFrame(t *testing.T) {
 	tb.until(t, patience, "its demo, and three brokers", `frames[0].document.getElementById('demo')?.value === 'lost-answer' && frames[0].document.querySelectorAll('#cluster [data-node]').length === 3`)
 }
 
-// TestThePlaygroundTellsHowFarItIs loses the connection in the middle of the download.
+// The in-browser playground shows the progress of the download of its broker, and reports a failure if the connection
+// is lost halfway.
 func TestThePlaygroundTellsHowFarItIs(t *testing.T) {
 	t.Parallel()
 	folder := filepath.Join(root(t), "dist", "site")
@@ -147,7 +152,8 @@ var varying = map[string]bool{
 	"unclean-election: an outdated replica is elected":         true,
 }
 
-// TestDemosEndInTheBrowserAsInTheBinary compares the results of all demos that run both in the browser and in the binary.
+// Every demo of the in-browser playground ends with the same counts of lost, duplicated and dirty records as in the
+// oncelog binary, except where they depend on timing.
 func TestDemosEndInTheBrowserAsInTheBinary(t *testing.T) {
 	t.Parallel()
 	const limit = 4 * time.Minute
@@ -185,7 +191,8 @@ func TestDemosEndInTheBrowserAsInTheBinary(t *testing.T) {
 	tb.quiet(t)
 }
 
-// inBinary runs all demos with the command, and returns the outcomes by demo and scene.
+// inBinary runs all demos with the oncelog binary, and returns the counts of lost, duplicated and dirty records by demo
+// name and scene (a part of a demo).
 func inBinary(t *testing.T) map[string]map[string]outcome {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), oncelog(t), "demo", "run", "all", "--assert-only", "-o", "json")

@@ -16,7 +16,8 @@ var soak = flag.Duration("soak", 0, "how long TestThePlaygroundStaysSmall runs d
 // maxTab is the memory limit of a tab in MB, including all brokers.
 const maxTab = 400
 
-// TestThePlaygroundStaysSmall repeatedly runs all demos beside three brokers with faults, and checks the tab's memory.
+// The browser tab of the playground, whose three brokers run inside it, stays within maxTab MB while all demos run
+// repeatedly and records are sent under injected faults. The test runs only with -soak.
 func TestThePlaygroundStaysSmall(t *testing.T) {
 	t.Parallel()
 	if *soak == 0 {
@@ -64,7 +65,7 @@ func TestThePlaygroundStaysSmall(t *testing.T) {
 	}
 }
 
-// rendererMB returns the private memory, in MB, of the largest renderer that this test has started.
+// rendererMB returns the private memory, in MB, of the largest Chromium renderer process that this test has started.
 func rendererMB(t *testing.T) (most int) {
 	t.Helper()
 	found, err := filepath.Glob("/proc/[0-9]*/cmdline")

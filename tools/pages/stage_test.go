@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// run makes the page run a demo: to its end if fast is set, and otherwise up to its first question.
+// run makes the console page run the named demo: to its end if fast is set, and otherwise up to its first question to the user.
 func (tb *tab) run(t *testing.T, demo string, fast bool) {
 	t.Helper()
 	tb.until(t, patience, "button that runs a demo", `document.querySelector('[data-do="demo"]:not([aria-disabled])')`)
@@ -40,8 +40,8 @@ const unread = `[...document.querySelectorAll('.moral li, .correction')].filter(
 const counted = `[...document.querySelectorAll('.steps [data-counted]')].map(e => e.dataset.counted.split(' ').map(Number))
 	.reduce((sum, [lost, doubled]) => [sum[0] + lost, sum[1] + doubled], [0, 0]).join(' lost, ')`
 
-// TestEachLessonIsInSight runs all demos. At the end of each, its lesson must be on the screen, and the headline must
-// show its own counts, not those of the previous demo.
+// TestEachLessonIsInSight runs all demos on the console page. At the end of each, its conclusions must be on the
+// screen, and the headline must show its own counts of lost and duplicated records, not those of the previous demo.
 func TestEachLessonIsInSight(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--brokers", "3", "--faults")
@@ -64,7 +64,8 @@ func TestEachLessonIsInSight(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestALostRecordLeavesAGhost checks that a demo's lost and duplicated records are shown in its logs and on the wire.
+// TestALostRecordLeavesAGhost checks that, after a demo, the console page shows its lost and duplicated records in the
+// logs and its lost response among the requests.
 func TestALostRecordLeavesAGhost(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP+"/?demo=lost-answer", looks[2])
@@ -86,7 +87,8 @@ func TestALostRecordLeavesAGhost(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestADemoIsPaced answers questions, and pauses and resumes a demo, without layout shifts.
+// On the console page, a paused demo advances only one step per click, confirms the user's correct guess after it
+// resumes, and runs to its end without noticeable layout shifts.
 func TestADemoIsPaced(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP, looks[2])
@@ -119,7 +121,7 @@ func TestADemoIsPaced(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestADemoIsStopped leaves a running demo, and checks that another can start immediately.
+// After the user leaves a running demo on the console page, another demo can start immediately and run without an error.
 func TestADemoIsStopped(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP, looks[2])
@@ -133,7 +135,8 @@ func TestADemoIsStopped(t *testing.T) {
 	}
 }
 
-// TestAPhoneShowsAllOfADemo reaches everything in a narrow window, without scrolling sideways.
+// In a phone-sized window, the console page stays readable during a demo, and every part of the demo can be reached
+// without scrolling sideways.
 func TestAPhoneShowsAllOfADemo(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP, look{390, false})
@@ -153,7 +156,8 @@ func TestAPhoneShowsAllOfADemo(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestAClientKeepsItsColor checks that a client's batches keep their color under a filter and in other windows.
+// TestAClientKeepsItsColor checks that the console page draws each client's batches in a color of its own, which stays
+// the same under a topic filter and in other windows.
 func TestAClientKeepsItsColor(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--topic", topic+":1", "--topic", "payments:1")
@@ -199,7 +203,8 @@ func TestAClientKeepsItsColor(t *testing.T) {
 	}
 }
 
-// TestALinkOffersFaults follows a link that names a topic, a demo and two faults.
+// A link to the console page that names a topic, a demo and two faults preselects the topic and the demo and offers the
+// faults, but injects none until it is clicked.
 func TestALinkOffersFaults(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--faults", "--topic", topic+":1")

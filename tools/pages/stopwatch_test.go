@@ -17,7 +17,8 @@ var waits struct {
 	late  []string
 }
 
-// waited records the duration of a wait. A wait whose limit is patience is not counted.
+// waited counts a test's wait for the page, and records it as late if took exceeds limit; TestMain fails if too many
+// were. A wait whose limit is the general timeout, patience, is not counted.
 func waited(test, what string, took, limit time.Duration) {
 	if limit == patience {
 		return

@@ -15,7 +15,8 @@ import (
 // rowNames is an expression for the records in the table, from the top, as in orders:0@12.
 const rowNames = `[...document.querySelectorAll('#rows tbody tr')].map(row => row.dataset.key)`
 
-// untilRows waits until the table starts with the record first and has the given number of rows.
+// untilRows waits until the console page's table of records has the given number of rows and starts with first, such as
+// "orders:0@12".
 func (tb *tab) untilRows(t *testing.T, first string, rows int) {
 	t.Helper()
 	shown := fmt.Sprintf(`%s[0] === %q && %[1]s.length === %[3]d`, rowNames, first, rows)
@@ -43,7 +44,8 @@ func (tb *tab) produce(t *testing.T, client *kgo.Client, records ...*kgo.Record)
 	}
 }
 
-// numbered returns records for two partitions in turn, the last of which is a minute old. They are a minute apart.
+// numbered returns count records with the keys order-0, order-1 and so on, for partitions 0 and 1 in turn. Their
+// timestamps are a minute apart, and the last is a minute old.
 func numbered(count int) []*kgo.Record {
 	records, first := make([]*kgo.Record, count), time.Now().Add(-time.Duration(count)*time.Minute)
 	for i := range records {
@@ -53,7 +55,7 @@ func numbered(count int) []*kgo.Record {
 	return records
 }
 
-// filled starts a broker whose topic has count numbered records, and returns it with a client.
+// filled starts a broker whose topic orders has count sample records in two partitions, and returns it with a client.
 func filled(t *testing.T, count int) (broker, *kgo.Client) {
 	t.Helper()
 	b := dev(t, "--topic", topic+":2")

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestManyTabs opens more tabs than a browser has connections to one server. Hidden tabs release their connections, and
-// catch up when they are shown again.
+// The console page loads in more tabs than a browser has connections to one server, because hidden tabs release their
+// connections. A tab catches up when it is shown again.
 func TestManyTabs(t *testing.T) {
 	t.Parallel()
 	b, browser := dev(t, "--topic", topic+":1"), browse(t)

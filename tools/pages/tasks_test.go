@@ -53,7 +53,7 @@ func TestEverydayTasks(t *testing.T) {
 	}
 }
 
-// pick clicks a topic or a group in the list.
+// pick clicks the named topic or group in the console page's navigation list, and waits until it is shown.
 func (tb *tab) pick(t *testing.T, name string) {
 	t.Helper()
 	tb.hit(t, fmt.Sprintf(`//nav//a[span=%q]`, name))

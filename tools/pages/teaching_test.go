@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestASuccessorHasItsOwnMarker checks that a commit marker is attributed to the instance that committed, after another was fenced.
+// TestASuccessorHasItsOwnMarker checks that the console page attributes a commit marker, by name and color, to the
+// producer instance that committed, after another was fenced.
 func TestASuccessorHasItsOwnMarker(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP, looks[2])
@@ -22,7 +23,7 @@ func TestASuccessorHasItsOwnMarker(t *testing.T) {
 	}
 }
 
-// TestTheLastGuessIsJudged answers the last question of a demo.
+// When the user answers a demo's last question correctly, the console page still says so after the demo has ended.
 func TestTheLastGuessIsJudged(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP, looks[2])
@@ -39,7 +40,8 @@ func TestTheLastGuessIsJudged(t *testing.T) {
 	tb.until(t, soon, "the last verdict", `document.querySelector('.headline').innerText.includes('You were right in the last scene.')`)
 }
 
-// TestADemoThatFailsTeachesNothing checks that a run whose brokers were too slow shows an error instead of the moral.
+// TestADemoThatFailsTeachesNothing checks that the console page shows an error instead of a demo's conclusion if the
+// demo failed because its brokers were too slow.
 func TestADemoThatFailsTeachesNothing(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP, looks[2])
@@ -62,7 +64,7 @@ func TestADemoThatFailsTeachesNothing(t *testing.T) {
 	}
 }
 
-// TestACopyIsNews checks that the page reports the duplicate after a lost response.
+// TestACopyIsNews checks that the console page reports and explains the duplicate that a lost response causes without idempotence.
 func TestACopyIsNews(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t, "--faults")
@@ -78,7 +80,8 @@ func TestACopyIsNews(t *testing.T) {
 	tb.until(t, soon, "why", `document.querySelector('#details').innerText.includes('copy of offset 0')`)
 }
 
-// TestALessonWithoutItsBrokersSaysWhatToDo opens the last lesson with one broker.
+// When a lesson that needs three brokers is opened with only one, the console page says how many it needs, and does not
+// tell the user to choose another one.
 func TestALessonWithoutItsBrokersSaysWhatToDo(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--faults")
@@ -89,7 +92,8 @@ func TestALessonWithoutItsBrokersSaysWhatToDo(t *testing.T) {
 	}
 }
 
-// TestTheLogsComeFirst checks that the first log is near the top, and that the page's header is one line.
+// TestTheLogsComeFirst checks that the console page shows the first log near the top, has a header of one line, and
+// keeps the buttons of its bottom bar inside the window.
 func TestTheLogsComeFirst(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults", "--brokers", "3")
@@ -109,7 +113,8 @@ func TestTheLogsComeFirst(t *testing.T) {
 	}
 }
 
-// TestAPhoneShowsALessonAtOnce checks that a phone shows the task, its form and its log without scrolling.
+// TestAPhoneShowsALessonAtOnce checks that, in a lesson of the console page on a phone, the first batch of the log is
+// visible without scrolling.
 func TestAPhoneShowsALessonAtOnce(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t, "--faults").HTTP+"#lesson=duplicates", look{390, false})

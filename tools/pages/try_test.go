@@ -30,7 +30,7 @@ func tries(t *testing.T, dir string, args ...string) []byte {
 	return out
 }
 
-// tried tries billing and returns the page of its HTML report.
+// tried runs oncelog try on the sample script billing, and returns the name and URL of its HTML report.
 func tried(t *testing.T) page {
 	t.Helper()
 	dir := t.TempDir()
@@ -38,8 +38,8 @@ func tried(t *testing.T) page {
 	return page{"try", fileURL(filepath.Join(dir, "report.html"))}
 }
 
-// TestATryIsReadable opens the report of oncelog try in each look, and on a phone. It keeps
-// a picture of its beginning for docs/try.md.
+// The HTML report of oncelog try is readable, fits the window and shows both a lost and a duplicated record, in each
+// width and color scheme and on a phone. The test keeps a picture of its beginning for docs/try.md.
 func TestATryIsReadable(t *testing.T) {
 	t.Parallel()
 	browser := browse(t)

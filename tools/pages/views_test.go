@@ -7,7 +7,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// untilView waits until a view is the only one that is visible: "records" or "logs".
+// untilView waits until the named view of the console page, "records" or "logs", is the only one that is visible.
 func (tb *tab) untilView(t *testing.T, name string) {
 	t.Helper()
 	const visible = `[...document.querySelectorAll('main')].filter(main => main.checkVisibility()).map(main => main.id).join()`
@@ -71,7 +71,8 @@ func TestEachPlaceHasAnAddress(t *testing.T) {
 	tb.quiet(t)
 }
 
-// Neither a view that is not shown nor a hidden tab holds one of the browser's six connections.
+// The console page streams updates only for its visible view (records or logs) and not in a hidden tab, which saves the
+// browser's six connections. It catches up when it is shown again.
 func TestOnlyWhatIsSeenIsFollowed(t *testing.T) {
 	t.Parallel()
 	b, client := filled(t, 250)

@@ -10,7 +10,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestTheFirstWalk follows the walkthrough at the start of docs/demos/README.md, and takes its screenshots.
+// TestTheFirstWalk follows the walkthrough at the start of docs/demos/README.md, checks that the console page shows its
+// retry, duplicate and open transaction, and takes its screenshots.
 func TestTheFirstWalk(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--faults")
@@ -47,7 +48,7 @@ func TestTheFirstWalk(t *testing.T) {
 	tb.keepWindow(t, "lost-answer.png")
 }
 
-// keepWindow writes a screenshot of the window.
+// keepWindow writes a screenshot of the window to the file name in out/pages.
 func (tb *tab) keepWindow(t *testing.T, name string) {
 	t.Helper()
 	tb.hit(t, "h1") // so that no button looks selected

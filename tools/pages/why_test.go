@@ -21,7 +21,8 @@ func (tb *tab) click(t *testing.T, selector string) {
 // asked is an expression for the subject of the page's newest request to /api/why.
 const asked = `new URL(performance.getEntriesByType('resource').map(e => e.name).filter(n => n.includes('/api/why?')).at(-1)).searchParams.get('about')`
 
-// saysSame checks that the details contain want, and that `oncelog why` prints the same text.
+// saysSame checks that the console page's explanation of the selected item contains want, and that `oncelog why` prints
+// the same explanation.
 func (tb *tab) saysSame(t *testing.T, b broker, want string) {
 	t.Helper()
 	tb.until(t, soon, want, fmt.Sprintf(`document.getElementById('why')?.innerText.includes(%q)`, want))
@@ -35,7 +36,8 @@ func (tb *tab) saysSame(t *testing.T, b broker, want string) {
 	tb.until(t, soon, "what oncelog why says", fmt.Sprintf(`document.getElementById('why').innerText === %q`, said))
 }
 
-// TestAClickSaysWhy clicks failures and their resolutions, and checks the explanations.
+// Clicking a duplicate, a lost response, a commit marker, an aborted batch or a refused write on the console page shows
+// its cause, in the same words as oncelog why.
 func TestAClickSaysWhy(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults")
@@ -71,7 +73,8 @@ func TestAClickSaysWhy(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestAClickSaysWhyALeaderChanged kills a leader, and checks the explanation of the leader change.
+// After a leader is killed, clicking the leader change on the console page names the kill as its cause, in the same
+// words as oncelog why.
 func TestAClickSaysWhyALeaderChanged(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults", "--brokers", "3")

@@ -65,7 +65,8 @@ func newJudge(root, oncelog string) (j *judge, err error) {
 	return j, nil
 }
 
-// try runs a task in dir, which it empties first. It returns an error unless the verdict is the true one.
+// try runs oncelog try on the example program of t in dir, which it empties first, and returns the verdict (the
+// delivery guarantee found). It returns an error unless that is the program's expected one.
 func (j *judge) try(ctx context.Context, t task, dir string) (v verdict, err error) {
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 		return v, err
@@ -132,7 +133,8 @@ func (t *task) command(postgres bool) string {
 	return strings.Join(append(words, "--", interpreter, `"$PATTERNS/`+t.File+`"`, t.Arg), " ")
 }
 
-// check returns an error unless the verdict is the true one, and the exit code of --expect effectively-once agrees.
+// check returns an error unless v, the result of oncelog try, has the delivery guarantee expected for t, and exitCode
+// agrees with --expect effectively-once.
 func (t *task) check(v verdict, exitCode int) error {
 	wantCode := 1
 	if t.truth == effectivelyOnce {
@@ -149,7 +151,8 @@ func (t *task) check(v verdict, exitCode int) error {
 	return nil
 }
 
-// readVerdict reads what oncelog try -o json prints about a program with one output.
+// readVerdict parses what oncelog try -o json prints about a program with one output, and returns the delivery
+// guarantee and the failures that show it.
 func readVerdict(result []byte) (v verdict, err error) {
 	var r struct {
 		Seconds float64

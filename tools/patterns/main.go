@@ -69,7 +69,8 @@ func run(ctx context.Context, root, oncelog, only string, jobs int) error {
 	return errors.Join(err, stored.write(j.root), writePage(j.root, stored))
 }
 
-// named returns the patterns with these names, which are separated by commas.
+// named returns the patterns (example programs) with the given comma-separated names, or all for "all". An unknown name
+// is an error.
 func named(names string) (found []pattern, err error) {
 	if names == "all" {
 		return patterns, nil
@@ -84,8 +85,8 @@ func named(names string) (found []pattern, err error) {
 	return found, nil
 }
 
-// judgeAll runs the tasks, at most jobs concurrently. It adds each verdict that matches the pattern's true one to
-// stored and saves the file; the others are returned as errors.
+// judgeAll runs oncelog try for each task, at most jobs concurrently. It adds each verdict that matches the program's
+// expected guarantee to stored and saves the file; the others are returned as errors.
 func (j *judge) judgeAll(ctx context.Context, tasks []task, jobs int, stored verdicts) error {
 	var mu sync.Mutex // guards stored and failed
 	var failed []error
@@ -151,7 +152,8 @@ func (all verdicts) write(root string) error {
 	return os.WriteFile(verdictsFile(root), append(text, '\n'), 0o644)
 }
 
-// missing returns the tasks that have no verdict yet, those with the first seed first.
+// missing returns a task for each invocation of oncelog try that the chosen programs still lack, ordered by seed: seed
+// 1 for all, and up to safeSeeds for those that should be effectively once.
 func (all verdicts) missing(chosen []pattern) (tasks []task) {
 	for seed := 1; seed <= safeSeeds; seed++ {
 		for _, p := range chosen {

@@ -53,7 +53,7 @@ func render(stored verdicts) (string, error) {
 	return text.String(), err
 }
 
-// newRow combines the verdicts on a pattern, which all agree, into a table row.
+// newRow combines the results of oncelog try for the example program p, which all agree, into a row of docs/patterns.md.
 func newRow(p pattern, all []verdict) row {
 	r := row{pattern: p, Seeds: len(all)}
 	var failures []string

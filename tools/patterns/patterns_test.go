@@ -11,7 +11,8 @@ import (
 
 var oncelog = flag.String("oncelog", "", "the program for TestVerdicts; run.sh sets it, and installs the Python packages")
 
-// TestVerdicts judges the programs that need no server: those with --calls or --post, and some with SQLite.
+// TestVerdicts checks that oncelog try finds the expected delivery guarantee for the example programs that need no
+// server: those with --calls or --post, and some with SQLite.
 func TestVerdicts(t *testing.T) {
 	if *oncelog == "" {
 		t.Skip("make test-patterns runs this test")

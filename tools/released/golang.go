@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// guarded reports whether other programs may use p. Packages below cmd are the program, not an API.
+// guarded reports whether p is public API that other programs may use: not a main package, and not below cmd or internal.
 func guarded(p *types.Package) bool {
 	directories := strings.Split(strings.TrimPrefix(p.Path(), modulePath+"/"), "/")
 	return p.Name() != "main" && directories[0] != "cmd" && !slices.Contains(directories, "internal")
@@ -35,7 +35,7 @@ type stub struct {
 	others  func(types.Object) // called for each referenced object of another package of the module
 }
 
-// writeStubs writes, below dir, a stub file with the exported declarations of each guarded package, and stubs for the
+// writeStubs writes, below dir, a stub file with the exported declarations of each public package, and stubs for the
 // types of other packages that those reference.
 func (m *module) writeStubs(dir string) error {
 	stubs := make(map[string]*stub)

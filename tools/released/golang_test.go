@@ -53,7 +53,8 @@ func Copy(first.File, second.File) {}
 	"examples/one/main.go":        "package main\n\nfunc Private() {}\n\nfunc main() {}\n",
 }
 
-// loadSample loads sample after these replacements, which are pairs of old and new text.
+// loadSample writes the sample Go module to a temporary directory, with replacements (pairs of old and new text)
+// applied, and loads it.
 func loadSample(t *testing.T, replacements ...string) *module {
 	t.Helper()
 	dir := t.TempDir()

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// judge returns an error unless the differences are exactly those that the text of knownFile lists.
+// judge returns an error unless differences, the interface changes since earlier releases, are exactly the accepted
+// ones that text, the content of knownFile, lists.
 func judge(differences []string, text string) error {
 	known, err := parseKnown(text)
 	if err != nil {
@@ -23,7 +24,8 @@ func judge(differences []string, text string) error {
 	return errors.Join(errs...)
 }
 
-// parseKnown returns the differences that text lists. Each paragraph must begin with its reason, in lines that begin with #.
+// parseKnown returns the accepted interface differences that text lists, one per line. Each paragraph must begin with
+// its reason, in lines that begin with #.
 func parseKnown(text string) (known []string, err error) {
 	hasReason := false
 	for line := range strings.Lines(text) {

@@ -209,8 +209,9 @@ func kind(t types.Type) string {
 	return "any"
 }
 
-// missing returns the lines of then that are no longer in now, sorted. Go type names do not matter to readers of JSON,
-// so a type's fields count as present if any one type now has them all.
+// missing returns, sorted, the lines of an earlier release's interface list then (commands, flags, settings, JSON
+// fields and so on) that are no longer in now. Go type names do not matter to readers of JSON, so a type's fields count
+// as present if any one type now has them all.
 func missing(then, now []string) (gone []string) {
 	today := make(map[string][]string) // fields by type
 	for _, line := range now {
@@ -241,7 +242,8 @@ func missing(then, now []string) (gone []string) {
 	return gone
 }
 
-// instead returns " (now VALUE)" with the current default of the flag in line, if now has that flag, and otherwise "".
+// instead returns " (now VALUE)" with the current default of the flag that line describes, if the current interface
+// list now has that flag, and otherwise "".
 func instead(line string, now []string) string {
 	flag, _, _ := strings.Cut(line, byDefault)
 	for _, other := range now {
@@ -252,7 +254,7 @@ func instead(line string, now []string) string {
 	return ""
 }
 
-// cutField splits a "json" line into its type and its field with the kind. ok is false for any other line.
+// cutField splits a line of the form "json TYPE.FIELD KIND" into "json TYPE" and "FIELD KIND". ok is false for any other line.
 func cutField(line string) (of, field string, ok bool) {
 	if !strings.HasPrefix(line, "json ") {
 		return "", "", false

@@ -69,8 +69,8 @@ func run(source, program, write string) error {
 	return compareAll(module, lists, program)
 }
 
-// compareAll compares the module and its interface lines with every stored release. It returns an error unless the
-// differences are exactly those in knownFile.
+// compareAll compares the module's Go API and lists, the lines that describe the rest of its interface, with every
+// stored release. It returns an error unless the differences are exactly those in knownFile.
 func compareAll(module *module, lists []string, program string) error {
 	files, err := filepath.Glob(filepath.Join(kept, "*", listsFile))
 	if err != nil || len(files) == 0 {

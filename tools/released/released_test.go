@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// Removed items are reported. New items, and items that only have another Go name, are not.
+// missing reports the commands and JSON fields of an earlier release that were removed or changed. New items, and items
+// that only have another Go name, are not reported.
 func TestMissing(t *testing.T) {
 	then := []string{"command oncelog dev", "json cmd.row.id number", "json cmd.row.name string", "setting of topics: segment.ms"}
 	for name, test := range map[string]struct{ now, gone []string }{
@@ -24,7 +25,7 @@ func TestMissing(t *testing.T) {
 	}
 }
 
-// A flag whose default has changed is reported with the new default.
+// missing reports a command-line flag whose default has changed since an earlier release, with the new default.
 func TestDefaultHasChanged(t *testing.T) {
 	got := missing([]string{"flag of oncelog dev: --port, by default 9092"}, []string{"flag of oncelog dev: --port, by default 1"})
 	if want := []string{`flag of oncelog dev: --port, by default 9092 (now 1)`}; !slices.Equal(got, want) {

@@ -44,8 +44,8 @@ type result struct {
 	Tried   []tried
 }
 
-// concurrency returns how many repetitions of a run may execute concurrently. They mostly wait, but all of them start
-// at the same time.
+// concurrency returns how many repetitions of a failed run of oncelog try may execute concurrently, given the program's
+// CPU usage. They mostly wait, but all of them start at the same time.
 func (r *result) concurrency() int {
 	return min(max(int(0.4*float64(runtime.GOMAXPROCS(0))/max(r.Learned.Share, 0.01)), 1), *again)
 }
@@ -62,7 +62,8 @@ type tried struct {
 	}
 }
 
-// kinds describes the losses and duplicates of the run, for each output.
+// kinds returns "lost in NAME" and "doubled in NAME" for each output of the tested program in which this run of oncelog
+// try lost or duplicated records.
 func (r *tried) kinds() (all []string) {
 	for _, e := range r.Effects {
 		if len(e.Lost) > 0 {
@@ -113,7 +114,7 @@ func absolute(t *testing.T, path string) string {
 	return path
 }
 
-// samples reads samples.txt.
+// samples returns the programs that samples.txt lists, with their flags for oncelog try and their expected guarantees.
 func samples(t *testing.T) (all []sample) {
 	t.Helper()
 	text, err := os.ReadFile("samples.txt")
@@ -137,7 +138,8 @@ func samples(t *testing.T) (all []sample) {
 	return all
 }
 
-// try runs oncelog try on the sample, and compares the verdict with the expected one.
+// try runs oncelog try on the sample program, and fails the test unless it finds the expected guarantees and causes.
+// With -again, each failed run must also be reproducible.
 func (s *sample) try(t *testing.T, oncelog string, seed int) {
 	dir := t.TempDir()
 	began := time.Now()
@@ -173,7 +175,8 @@ func (s *sample) located(t *testing.T) string {
 	return strings.Join(words, " ")
 }
 
-// repeat expects the same failure in nine of ten repetitions of a run.
+// repeat replays first, a failed run of the oncelog try in dir, as often as -again says, and fails the test unless nine
+// in ten repetitions fail in the same way.
 func repeat(t *testing.T, oncelog, dir string, first *tried, concurrency int) {
 	t.Helper()
 	if *again == 0 {
@@ -199,8 +202,8 @@ func repeat(t *testing.T, oncelog, dir string, first *tried, concurrency int) {
 	}
 }
 
-// failsAgain repeats a run and reports whether it fails in the same way. It uses a copy of dir, since all repetitions
-// write to the same file names.
+// failsAgain replays first, a failed run of oncelog try, and reports whether it again loses or duplicates records in
+// the same output. It uses a copy of dir, since all repetitions write to the same file names.
 func failsAgain(t *testing.T, oncelog, dir string, first *tried) bool {
 	cmd := exec.Command(oncelog, "try", "again", "-o", "json", fmt.Sprint(first.Run))
 	cmd.Dir = t.TempDir()

@@ -50,7 +50,7 @@ type Partition struct {
 
 var _ shard.Partition = (*Partition)(nil)
 
-// New returns an empty partition that this node leads, ready, at epoch 1.
+// New returns an empty in-memory partition that this node leads at epoch 1, ready to serve.
 func New() *Partition {
 	return &Partition{role: shard.Leadership{Leading: true, Ready: true, Epoch: 1}, moved: make(chan struct{})}
 }
@@ -69,7 +69,7 @@ func (p *Partition) Elect(epoch int32) {
 	p.change(func() { p.role = shard.Leadership{Leading: true, Epoch: epoch} })
 }
 
-// Barrier simulates the commit of the new leader's barrier: the whole log becomes committed, and this node becomes
+// Barrier simulates the commit of a new leader's first entry: the whole log becomes committed, and this node becomes
 // ready if it leads.
 func (p *Partition) Barrier() {
 	p.change(func() { p.role.Ready, p.hw = p.role.Leading, p.end })
@@ -237,39 +237,40 @@ func (p *Partition) ConfirmFenced(ctx context.Context) bool {
 	}
 }
 
-// StartOffset implements shard.Partition.
+// StartOffset implements shard.Partition. It returns the log start offset.
 func (p *Partition) StartOffset() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.start
 }
 
-// HighWatermark implements shard.Partition.
+// HighWatermark implements shard.Partition. It returns the offset after the last committed record.
 func (p *Partition) HighWatermark() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.hw
 }
 
-// EndOffset implements shard.Partition.
+// EndOffset implements shard.Partition. It returns the log end offset, which includes uncommitted batches.
 func (p *Partition) EndOffset() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.end
 }
 
-// Moved implements shard.Partition.
+// Moved implements shard.Partition. It returns a channel that is closed at the next change of the offsets or the leadership.
 func (p *Partition) Moved() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.moved
 }
 
-// Guard implements shard.Partition. It returns producerID as the guard, which never becomes invalid.
+// Guard implements shard.Partition. It returns producerID itself as the token for the producer's transactional appends,
+// which this fake never invalidates.
 func (p *Partition) Guard(producerID int64) shard.Guard { return producerID }
 
-// Append implements shard.Partition. It stores the batch and waits for its commit, subject to Hold, Freeze and the
-// faults queued by Fail.
+// Append implements shard.Partition. It stores the batch, waits for its commit and returns its base offset, subject to
+// Hold, Freeze and the faults queued by Fail. It fails if this node does not lead in opts.Epoch.
 func (p *Partition) Append(ctx context.Context, batch record.Batch, opts shard.AppendOptions) (int64, error) {
 	if err := p.wait(ctx); err != nil {
 		return -1, err
@@ -353,8 +354,8 @@ func (p *Partition) commit(ctx context.Context, next int64, epoch int32) error {
 	}
 }
 
-// Read implements shard.Partition by appending the stored batches in [from, upTo) to dst. It first overwrites the spare
-// capacity of dst, which exposes a view that kept bytes of an earlier batch.
+// Read implements shard.Partition by appending the stored batches in [from, upTo) to dst, up to maxBytes but at least
+// one. It first overwrites the spare capacity of dst, which exposes a caller that kept bytes of an earlier batch.
 func (p *Partition) Read(dst []byte, from, upTo int64, maxBytes int) ([]byte, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -72,7 +72,8 @@ func run(in io.Reader, page string) error {
 	return os.WriteFile(page, []byte(before+table(results)+after), 0o644)
 }
 
-// cut splits page into the table between the marker lines and the text before and after it. It fails if the markers are missing.
+// cut splits the Markdown text page into the table between the begin and end marker lines and the text before and after
+// it. It fails if the markers are missing.
 func cut(page string) (before, table, after string, err error) {
 	from := strings.Index(page, begin)
 	to := strings.Index(page, end)
@@ -83,8 +84,8 @@ func cut(page string) (before, table, after string, err error) {
 	return page[:from], page[from:to], page[to:], nil
 }
 
-// parse parses one tab-separated result per line. A client's results with the new group protocol are listed under its
-// plain name, and only its group step counts as a separate step.
+// parse parses one tab-separated result per line: client, version, test name and outcome. A client's results with the
+// KIP-848 group protocol are listed under its plain name, with the suffix -848 moved to the name of its group test.
 func parse(text string) (all []result, err error) {
 	for line := range strings.Lines(text) {
 		fields := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
@@ -103,7 +104,7 @@ func parse(text string) (all []result, err error) {
 	return all, nil
 }
 
-// table formats results as a Markdown table with a row for each library.
+// table formats results as a Markdown table with a row for each client library and a column for each tested feature.
 func table(results []result) string {
 	var b strings.Builder
 	b.WriteString("| language | client | versions |")

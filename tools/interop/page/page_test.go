@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// TestThePageHasTheClients compares docs/works-with.md with clients.txt. After adding or upgrading a client, run make interop.
+// TestThePageHasTheClients checks that the table in docs/works-with.md lists exactly the clients and versions of
+// clients.txt. After adding or upgrading a client, run make interop.
 func TestThePageHasTheClients(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "works-with.md"))
 	if err != nil {

@@ -25,8 +25,9 @@ func byCommand(steps []step) map[string]step {
 	return all
 }
 
-// compare returns a verdict for each step of ours: same if it matches Kafka's, explained if it matches the step in
-// explained and reasons has a row for its reason, and otherwise different. A Kafka step that ours lacks is also
+// compare compares the steps (commands with their output) run against oncelog, ours, with those recorded on Kafka, and
+// returns a verdict for each: same if it matches Kafka's, explained if it matches the step in explained and the
+// Markdown table reasons has a row for its reason, and otherwise different. A Kafka step that ours lacks is also
 // different.
 func compare(ours, kafka, explained []step, reasons string) []verdict {
 	recorded, allowed, ran := byCommand(kafka), byCommand(explained), byCommand(ours)
@@ -61,8 +62,8 @@ func compare(ours, kafka, explained []step, reasons string) []verdict {
 	return all
 }
 
-// accept returns the new list of explained steps: those of ours that differ from Kafka's, each with its existing
-// reason, or with "?", which compare rejects.
+// accept returns the new list of explained differences: the steps (commands with their output) of ours that differ from
+// Kafka's, each with its existing reason from explained, or with "?", which compare rejects.
 func accept(ours, kafka, explained []step) []step {
 	recorded, allowed := byCommand(kafka), byCommand(explained)
 	var differing []step
@@ -110,7 +111,8 @@ func diff(want, got []string) []string {
 	return lines
 }
 
-// report prints a table of the verdicts and the details of each unexplained difference. It returns an error if there is one.
+// report prints a table of how each command's output compares with Kafka's, and the details of each unexplained
+// difference. It returns an error if there is one.
 func report(all []verdict) error {
 	count := make(map[string]int)
 	for _, v := range all {

@@ -51,14 +51,15 @@ type normalizer struct {
 	count map[string]int
 }
 
-// newNormalizer returns a normalizer that also applies fixed replacements, given as old, new pairs.
+// newNormalizer returns a normalizer, which masks the parts of command output that differ from run to run. It also
+// applies the fixed replacements in pairs, given as old, new pairs.
 func newNormalizer(pairs []string) *normalizer {
 	return &normalizer{fixed: strings.NewReplacer(pairs...), seen: make(map[string]string), count: make(map[string]int)}
 }
 
-// steps normalizes the lines of each step in place, and sorts them if the command starts with "sorted " (the exit code
-// stays last, because output lines start with a digit). It drops stack trace frames, which depend on the tool and how
-// it was started.
+// steps masks, in place, the parts of each command's output lines that differ from run to run, and sorts the lines if
+// the command starts with "sorted " (the exit code stays last, because output lines start with a digit). It drops stack
+// trace frames, which depend on the tool and how it was started.
 func (n *normalizer) steps(steps []step) {
 	for i := range steps {
 		lines := steps[i].lines[:0]

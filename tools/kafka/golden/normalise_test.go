@@ -2,8 +2,8 @@ package main
 
 import "testing"
 
-// On a busy machine, Kafka's Admin client reports a timeout in any of these ways, against Apache Kafka too. They must
-// normalize to the same line.
+// The three messages with which Kafka's Admin client reports a timeout normalize to the same line. On a busy machine
+// any of them may appear, against Apache Kafka too.
 func TestTimeoutsAreAlike(t *testing.T) {
 	n := newNormalizer(nil)
 	want := n.line("2 Call(callName=describeProducers(api=METADATA), deadlineMs=1797731588511, tries=19, nextAllowedTryMs=1797731589511) timed out at 1797731588511 after 19 attempt(s). Enable debug logging")

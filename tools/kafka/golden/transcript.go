@@ -22,7 +22,8 @@ type step struct {
 
 func (s step) text() string { return strings.Join(s.lines, "\n") }
 
-// readTranscript parses the steps of the named file. A missing file has no steps and is not an error.
+// readTranscript parses the named file into steps, each a command with its input, output and exit code. A missing file
+// has no steps and is not an error.
 func readTranscript(name string) ([]step, error) {
 	text, err := os.ReadFile(name)
 	if os.IsNotExist(err) {
@@ -57,7 +58,7 @@ func readTranscript(name string) ([]step, error) {
 	return steps, nil
 }
 
-// writeTranscript writes steps to the named file, in the format that readTranscript reads.
+// writeTranscript writes steps to the named file, each as a line "$ COMMAND", an optional line "why ID" and its output lines.
 func writeTranscript(name string, steps []step) error {
 	var text strings.Builder
 	for i, s := range steps {

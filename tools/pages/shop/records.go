@@ -60,7 +60,8 @@ func (o order) shipped() *kgo.Record {
 	return o.record(310, Shipments, o.id(), `{"carrier":"post","to":%q}`, cities[o.number%len(cities)])
 }
 
-// effects returns the records that an order causes in the other topics.
+// effects returns the sample records that a shop order causes in other topics: a payment, an email, a customer profile,
+// filler events and, for one order in 500, a dead letter.
 func (o order) effects(schemaID uint32) []*kgo.Record {
 	all := []*kgo.Record{
 		o.record(27, payments, o.id(), `{"charged":%s,"card":"…4242"}`, o.total()),

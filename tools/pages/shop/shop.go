@@ -48,7 +48,8 @@ type writer struct {
 	stored   []*kgo.Record // the records of Orders, oldest first
 }
 
-// Fill creates the topics and writes their records.
+// Fill fills the broker with the sample data of a web shop: it creates the topics, registers a schema, writes the
+// records and commits the offsets of three groups.
 func (s Shop) Fill(ctx context.Context) (err error) {
 	if s.Bootstrap == "" || s.Console == "" || s.Registry == "" || s.Records < 2000 {
 		return errors.New("the shop needs the addresses of a broker, its page and its registry, and at least 2,000 records")
@@ -105,7 +106,8 @@ func (w *writer) registerSchema(ctx context.Context) error {
 	return err
 }
 
-// writeOrders writes each order with the records that follow from it. Doubled comes after nine tenths of them.
+// writeOrders writes each sample order with the records that follow from it. After nine tenths of them comes the order
+// Doubled, which is stored twice.
 func (w *writer) writeOrders(ctx context.Context) error {
 	var batch []*kgo.Record
 	for i := range w.orders {
@@ -173,8 +175,8 @@ func (w *writer) commitOffsets(ctx context.Context) error {
 	return nil
 }
 
-// commitAsMember joins a group, commits offset 0 and then the given offsets of Orders, and leaves. The page distrusts a commit
-// from outside a group, and a first commit that is already past a record.
+// commitAsMember joins a group, commits offset 0 and then the offsets next for the partitions of Orders, and leaves.
+// The console page distrusts a commit from outside a group, and a first commit that is already past a record.
 func (w *writer) commitAsMember(ctx context.Context, group string, next map[int32]int64) error {
 	client, err := w.connect(group + "-1")
 	if err != nil {

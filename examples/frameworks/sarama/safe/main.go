@@ -19,8 +19,8 @@ type handler struct{ brokers []string }
 func (handler) Setup(sarama.ConsumerGroupSession) error   { return nil }
 func (handler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
-// ConsumeClaim uses one transactional id for each partition, so that the next owner of
-// the partition fences this one.
+// ConsumeClaim writes a receipt for each order of the claim, in a transaction with the order's offset. It uses one
+// transactional id for each partition, so that the next owner of the partition fences this one.
 func (h handler) ConsumeClaim(_ sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	config := sarama.NewConfig()
 	config.Net.MaxOpenRequests = 1

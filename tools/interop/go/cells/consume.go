@@ -7,7 +7,7 @@ import (
 )
 
 // group tests consumer groups: two members share six partitions and commit, then one leaves and a third resumes from
-// the committed offsets. It returns a summary, or fails the cell.
+// the committed offsets. It returns a summary, or fails the test.
 func (s suite) group(ctx context.Context) string {
 	const partitions, half = 6, 50
 	topic, group := s.topic(ctx, "-group", partitions), s.prefix+"-group"
@@ -119,7 +119,7 @@ func consecutive(read []Record, partition int32, from int64, records int) error 
 }
 
 // etl tests consume-transform-produce: output and input offsets are written in the same transaction, and the first
-// attempt is aborted and redone. It returns a summary, or fails the cell.
+// attempt is aborted and redone. It returns a summary, or fails the test.
 func (s suite) etl(ctx context.Context) string {
 	const partitions, records = 2, 100
 	from, to, group := s.topic(ctx, "-etl-in", partitions), s.topic(ctx, "-etl-out", partitions), s.prefix+"-etl"
@@ -143,8 +143,8 @@ func (s suite) etl(ctx context.Context) string {
 	return fmt.Sprintf("%d records, %d of them redone after an abort", partitions*records, len(aborted))
 }
 
-// attempts runs transformer attempts, which it commits or aborts, until at least the given number of records has been
-// consumed. It returns those records.
+// attempts runs consume-transform-produce transactions on transformer, which prefix each value with "out-", until at
+// least the given number of records has been consumed. It commits or aborts each, and returns the consumed records.
 func attempts(ctx context.Context, transformer Transformer, records int, commit bool) ([]Record, error) {
 	var all []Record
 	for len(all) < records {
@@ -162,7 +162,8 @@ func attempts(ctx context.Context, transformer Transformer, records int, commit 
 	return all, nil
 }
 
-// output checks that the committed output holds each input record once, in the order of its partition.
+// output appends an end record to each partition of topic, and fails the test unless the committed records before it
+// are exactly those of input, prefixed with "out-" and in order.
 func (s suite) output(ctx context.Context, topic string, partitions int32, input []Record) {
 	var ends []Record
 	for p := range partitions {

@@ -7,7 +7,7 @@ import (
 )
 
 // idempotent tests that 1,000 records from an idempotent producer, over three partitions, are read back once, in order
-// and unchanged. It returns a summary, or fails the cell.
+// and unchanged. It returns a summary, or fails the test.
 func (s suite) idempotent(ctx context.Context) string {
 	const partitions, records = 3, 1000
 	topic := s.topic(ctx, "-idempotent", partitions)
@@ -48,8 +48,8 @@ func sample(i int, partition int32) Record {
 	return r
 }
 
-// txn runs five transactions, aborts the second and fourth, and checks what both isolation levels read. A marker takes
-// one offset in each partition. It returns a summary, or fails the cell.
+// txn runs five transactions, aborts the second and fourth, and checks that read_committed skips their records while
+// read_uncommitted reads all. A marker takes one offset in each partition. It returns a summary, or fails the test.
 func (s suite) txn(ctx context.Context) string {
 	const partitions, transactions, records = 2, 5, 10
 	topic := s.topic(ctx, "-txn", partitions)

@@ -18,8 +18,9 @@ type suite struct {
 	prefix  string
 }
 
-// Main runs the cells with the library that open returns, and prints a result line for each. lacks maps the names of
-// the cells that the library does not support to the reason; those are reported as n/a.
+// Main runs the cells (the tests that every client library must pass) with the library that open returns, and prints a
+// result line for each. lacks maps the names of the cells that the library does not support to the reason; those are
+// reported as n/a.
 func Main(open func(bootstrap string) (Library, error), lacks map[string]string) {
 	if len(os.Args) != 3 {
 		fmt.Fprintln(os.Stderr, "usage: "+os.Args[0]+" BOOTSTRAP PREFIX")
@@ -53,7 +54,7 @@ func Main(open func(bootstrap string) (Library, error), lacks map[string]string)
 // A failure is the panic value that ends a cell; judge recovers it.
 type failure struct{ error }
 
-// judge runs one cell with a timeout. It returns "ok" and the cell's summary, or "fail" and the error.
+// judge runs cell, one test of a client library, with a timeout. It returns "ok" and the test's summary, or "fail" and the error.
 func judge(cell func(context.Context) string) (verdict, detail string) {
 	ctx, cancel := context.WithTimeout(context.Background(), cellTimeout)
 	defer cancel()
@@ -69,23 +70,23 @@ func judge(cell func(context.Context) string) (verdict, detail string) {
 	return "ok", cell(ctx)
 }
 
-// fail ends the current cell as failed, with the formatted message, by panicking.
+// fail ends the current test as failed, with the formatted message, by panicking.
 func fail(format string, args ...any) { panic(failure{fmt.Errorf(format, args...)}) }
 
-// must ends the current cell as failed if err is not nil. step names the operation.
+// must ends the current test as failed if err is not nil. step names the operation.
 func must(step string, err error) {
 	if err != nil {
 		fail("%s: %w", step, err)
 	}
 }
 
-// topic creates a topic named with the run's prefix and name, and returns the full name.
+// topic creates a topic whose name is the suite's prefix followed by name, and returns the full name.
 func (s suite) topic(ctx context.Context, name string, partitions int32) string {
 	must("create topic", s.library.CreateTopic(ctx, s.prefix+name, partitions))
 	return s.prefix + name
 }
 
-// send writes records to topic with a new producer, and fails the cell on an error.
+// send writes records to topic with a new producer, and fails the test on an error.
 func (s suite) send(ctx context.Context, topic string, records []Record) {
 	producer, err := s.library.Producer(ctx, "")
 	must("open a producer", err)
@@ -93,7 +94,7 @@ func (s suite) send(ctx context.Context, topic string, records []Record) {
 	must("send", producer.Send(ctx, topic, records))
 }
 
-// highWatermarks fails the cell unless the high watermarks of topic's partitions match want.
+// highWatermarks fails the test unless the high watermarks of topic's partitions match want.
 func (s suite) highWatermarks(ctx context.Context, topic string, want map[int32]int64) {
 	got, err := s.library.HighWatermarks(ctx, topic)
 	must("ask for high watermarks", err)

@@ -20,7 +20,7 @@ type SharedMember interface {
 }
 
 // share tests share groups: a member releases one record in ten and accepts the others, and the released ones must be
-// delivered again. It returns a summary, or fails the cell.
+// delivered again. It returns a summary, or fails the test.
 func (s suite) share(ctx context.Context) string {
 	const partitions, records = 2, 100
 	topic := s.topic(ctx, "-share", partitions)

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// list tests that two new topics appear in the library's list of all topics. It returns a summary, or fails the cell.
+// list tests that two new topics appear in the library's list of all topics. It returns a summary, or fails the test.
 func (s suite) list(ctx context.Context) string {
 	made := []string{s.topic(ctx, "-list-a", 1), s.topic(ctx, "-list-b", 1)}
 	listed, err := s.library.ListTopics(ctx)
@@ -25,7 +25,7 @@ func (s suite) list(ctx context.Context) string {
 }
 
 // pattern tests that a member that subscribes with a regular expression reads the two topics that match, and not the
-// third. It returns a summary, or fails the cell.
+// third. It returns a summary, or fails the test.
 func (s suite) pattern(ctx context.Context) string {
 	for _, name := range []string{"-pattern-in-a", "-pattern-in-b", "-pattern-out"} {
 		s.fill(ctx, s.topic(ctx, name, 1), 1, 10)

@@ -210,7 +210,8 @@ func poll(ctx context.Context, fetch func(context.Context) kgo.Fetches) ([]cells
 	return records(fetches), nil
 }
 
-// Share implements cells.Sharer.
+// Share implements cells.Sharer. It configures the share group to start at the earliest offset, and returns a member
+// that consumes topic.
 func (l library) Share(ctx context.Context, group, topic string) (cells.SharedMember, error) {
 	earliest := kmsg.NewIncrementalAlterConfigsRequestResource()
 	earliest.ResourceType, earliest.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group

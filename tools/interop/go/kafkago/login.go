@@ -10,8 +10,8 @@ import (
 	"github.com/segmentio/kafka-go/sasl/scram"
 )
 
-// connect returns the transport and the dialer, with this run's TLS and login settings, for kafka-go's clients, writers
-// and readers.
+// connect returns the transport and the dialer, with the TLS and SASL settings from the environment, for kafka-go's
+// clients, writers and readers.
 func connect() (*kafka.Transport, *kafka.Dialer, error) {
 	l := login.Get()
 	config, err := l.TLS()

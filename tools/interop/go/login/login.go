@@ -16,7 +16,7 @@ type Login struct {
 	Token                     string // for OAUTHBEARER
 }
 
-// Get returns this run's login, from the LOGIN environment variables.
+// Get returns the SASL mechanism and credentials from the LOGIN environment variables.
 func Get() Login {
 	return Login{Mechanism: os.Getenv("LOGIN"), User: os.Getenv("LOGIN_USER"), Password: os.Getenv("LOGIN_PASSWORD"), Token: os.Getenv("LOGIN_TOKEN")}
 }

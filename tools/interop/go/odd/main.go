@@ -110,8 +110,8 @@ func write(ctx context.Context, bootstrap, prefix string) error {
 	return nil
 }
 
-// send produces the batch to partition 0 of the topic with a raw request. It retries retriable errors, which occur
-// while the topic is new.
+// send produces the batch to partition 0 of the topic with the given name and topic id, using a raw request. It retries
+// retriable errors, which occur while the topic is new.
 func (b batch) send(ctx context.Context, client *kgo.Client, topic string, id [16]byte) error {
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks, req.TimeoutMillis = -1, 10_000

@@ -6,7 +6,7 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// logIn adds this run's TLS and SASL settings to c. It does nothing if there is no login.
+// logIn adds the TLS and SASL settings from the environment to c. It does nothing if there is no login.
 func logIn(c *sarama.Config) error {
 	l := login.Get()
 	config, err := l.TLS()

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// Options returns the franz-go options for this run's TLS and SASL login, or nil if there is no login.
+// Options returns the franz-go options for the TLS and SASL login that the environment specifies, or nil if there is no login.
 func Options() ([]kgo.Opt, error) {
 	l := login.Get()
 	config, err := l.TLS()
