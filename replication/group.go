@@ -49,8 +49,8 @@ const (
 	commitPrompt = 50 * time.Millisecond
 )
 
-// raftConfig returns the Raft settings for the group of p. Timeouts are long because the detector starts elections, and
-// Raft takes no snapshots because the log's boundary serves as the only one.
+// raftConfig returns the settings for the Raft group of p. Timeouts are long because the node's failure detector starts
+// elections, and Raft takes no snapshots because the log's boundary (its last deleted entry) serves as the only one.
 func (n *Node) raftConfig(p *Partition) *raft.Config {
 	timeout := peerTimeout
 	if n.cfg.links == nil {
@@ -257,7 +257,8 @@ func (g *group) campaign() bool {
 }
 
 // sendCommitIndex sends the commit index to the followers immediately, in the background, if this replica leads and the
-// partition has Spec.Prompt set. Only one such send runs at a time; Raft sends later commits after commitPrompt.
+// partition asks for prompt commits (Spec.Prompt). Only one such send runs at a time; Raft sends later commits after
+// commitPrompt.
 func (g *group) sendCommitIndex(commit uint64) {
 	term := g.raft.CurrentTerm() // read before the state, so that this replica led in this term
 	if !g.partition.prompt || g.store.isOnlyMember.Load() || g.raft.State() != raft.Leader ||

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A repeated marker appends nothing and succeeds. The marker of the next transaction of
+// AppendMarker with a repeated transaction marker appends nothing and succeeds. The marker of the next transaction of
 // the same producer, epoch and coordinator is appended.
 func TestOneMarkerForATransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -18,21 +18,21 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// counting returns the number of snapshot installations that the nodes have logged.
+// counting returns the number of Raft snapshot installations in the nodes' captured log output.
 func (f *lastLines) counting() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.installs
 }
 
-// watched runs a test in a cluster whose log output is captured.
+// watched runs test in a three-node cluster and passes it the leader's replica and the nodes' captured log output.
 func watched(t *testing.T, test func(t *testing.T, c *cluster, lead *Partition, logged *lastLines)) {
 	t.Helper()
 	logged := new(lastLines)
 	inClusterWith(t, Config{Logger: logged.logger()}, func(t *testing.T, c *cluster, lead *Partition) { test(t, c, lead, logged) })
 }
 
-// fill appends n batches of one producer, starting at sequence first.
+// fill appends to p n one-record batches of one producer, starting at sequence first. It fails the test if an append fails.
 func fill(t *testing.T, p *Partition, first, n int32, acks int16) {
 	t.Helper()
 	for i := range n {
@@ -40,7 +40,8 @@ func fill(t *testing.T, p *Partition, first, n int32, acks int16) {
 	}
 }
 
-// wantSame waits until the replica on node id matches the leader, and fails the test if it does not.
+// wantSame waits up to two minutes for the replica on node id to have the last index, high watermark and log start of
+// the leader. It fails the test if those, the records, or the producer and epoch state differ.
 func wantSame(t *testing.T, c *cluster, id int32, lead *Partition) {
 	t.Helper()
 	for range 120 {
@@ -59,7 +60,8 @@ func wantSame(t *testing.T, c *cluster, id int32, lead *Partition) {
 	wantEqual(t, p, lead)
 }
 
-// wantEqual compares the bytes of two replicas above both boundaries, and their producer and epoch state.
+// wantEqual fails the test unless two replicas have the same bytes in the committed range that both still hold, the
+// same producer state and the same end of the latest leader epoch.
 func wantEqual(t *testing.T, a, b *Partition) {
 	t.Helper()
 	from := max(a.Log().Boundary().NextOffset, b.Log().Boundary().NextOffset, a.StartOffset(), b.StartOffset())
@@ -92,8 +94,9 @@ func wantEqual(t *testing.T, a, b *Partition) {
 	}
 }
 
-// To continue after an installed snapshot, a leader reads the entry that precedes its first one. If that entry were not
-// found, the leader would install the snapshot forever.
+// A follower that is behind the leader's log start catches up with exactly one snapshot, which includes the producer
+// state. To continue after it, the leader reads the entry that precedes its first one; if that were not found, it would
+// install the snapshot forever.
 func TestSnapshotIsInstalledOnce(t *testing.T) {
 	watched(t, func(t *testing.T, c *cluster, lead *Partition, logged *lastLines) {
 		fill(t, lead, 0, 5, -1)
@@ -126,7 +129,8 @@ func TestSnapshotIsInstalledOnce(t *testing.T) {
 	})
 }
 
-// Raft does not forget the entries that an installed snapshot replaced if they extended beyond the snapshot.
+// A deposed leader whose divergent log extends beyond its successor's snapshot catches up with one installation, and
+// can lead again. The risk is that Raft still remembers the entries that the snapshot replaced.
 func TestDivergentLogIsLongerThanTheBoundary(t *testing.T) {
 	watched(t, func(t *testing.T, c *cluster, old *Partition, logged *lastLines) {
 		fill(t, old, 0, 2, -1)
@@ -234,8 +238,8 @@ func installOf(s log.Snapshot, index, term, leaderTerm uint64) *transport.Instal
 	return out
 }
 
-// The entry at the boundary has been deleted. A follower that lacks only that entry gets a snapshot, not the
-// placeholder noop that gives Raft the entry's term.
+// A follower that lacks only the leader's last deleted entry (the boundary) gets a snapshot, not the placeholder noop
+// that gives Raft that entry's term.
 func TestEntryAtTheBoundaryIsNotSent(t *testing.T) {
 	watched(t, func(t *testing.T, c *cluster, lead *Partition, logged *lastLines) {
 		fill(t, lead, 0, 5, -1)
@@ -258,7 +262,8 @@ func TestEntryAtTheBoundaryIsNotSent(t *testing.T) {
 	})
 }
 
-// The leader reads an entry for a follower just after the log start has passed it. The result is "not found", not a disk error.
+// If the log start passes an entry just before the leader reads it for a follower, the Raft store returns "not found",
+// not a disk error.
 func TestEntryIsDeletedWhileItIsRead(t *testing.T) {
 	watched(t, func(t *testing.T, c *cluster, lead *Partition, logged *lastLines) {
 		fill(t, lead, 0, 5, -1)
@@ -284,7 +289,7 @@ func TestEntryIsDeletedWhileItIsRead(t *testing.T) {
 	})
 }
 
-// A snapshot that is corrupt, too large or inconsistent with its request changes nothing.
+// A follower rejects a Raft snapshot that is corrupt, too large or inconsistent with its request, and keeps its log.
 func TestSnapshotThatIsNone(t *testing.T) {
 	watched(t, func(t *testing.T, c *cluster, lead *Partition, logged *lastLines) {
 		fill(t, lead, 0, 5, -1)
@@ -402,8 +407,8 @@ func contentsOf(t *testing.T, p *Partition) map[string]string {
 	return newest
 }
 
-// The transfer of a compacted log restarts if it is interrupted, its leader is deposed or its files are compacted away.
-// The follower's existing log stays intact until the transfer is done.
+// The transfer of a compacted log to a follower succeeds in the end although it is interrupted, its leader is deposed
+// and its files are compacted away. The follower's existing log stays intact until the transfer is done.
 func TestInterruptedTransfer(t *testing.T) {
 	watched(t, func(t *testing.T, c *cluster, lead *Partition, logged *lastLines) {
 		for _, id := range c.members {
@@ -459,7 +464,8 @@ func keyedBatch(i int) record.Batch {
 	return b.Build()
 }
 
-// A compacted log is installed with its files, on a follower that was offline and on one whose disk is empty.
+// A follower that was offline during a compaction, or whose disk is empty, receives the compacted log's files and ends
+// up with the leader's records.
 func TestCompactedLogIsSentToAFollower(t *testing.T) {
 	inFleet(t, 3, func(t *testing.T, f *fleet) {
 		for i := range f.specs {
@@ -511,9 +517,8 @@ func TestCompactedLogIsSentToAFollower(t *testing.T) {
 	})
 }
 
-// A snapshot that arrives while the term of its request cannot be saved changes nothing.
-// Otherwise the log would have a newer term than the slot file, and would never open
-// again.
+// A replica whose disk has failed rejects a Raft snapshot with errOffline and keeps its log. The snapshot's term cannot
+// be saved, and a log with a newer term than the saved one would never open again.
 func TestNothingIsInstalledOnAFailedDisk(t *testing.T) {
 	watched(t, func(t *testing.T, c *cluster, lead *Partition, logged *lastLines) {
 		fill(t, lead, 0, 5, -1)

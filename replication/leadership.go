@@ -138,7 +138,8 @@ func (o *proposer) detachGroup(g *group, err error, stillLeads bool) bool {
 	return true
 }
 
-// close detaches g, fails all pending and future proposals with ErrClosed, and wakes the callers that wait for Moved.
+// close detaches the Raft group g, fails all pending and future proposals with ErrClosed, and wakes the callers that
+// wait for a change of offsets or leadership (see Moved).
 func (o *proposer) close(g *group) {
 	o.detachGroup(g, ErrClosed, false)
 	o.mu.Lock()
@@ -182,9 +183,9 @@ func (o *proposer) advanceWatermarkLocked(w watermark) {
 	}
 }
 
-// applyCommitted advances the watermark to w after the state machine has applied the entries up to index, and completes
-// the proposals that are now committed. started means that the log start offset rose, which by itself may raise the
-// last stable offset.
+// applyCommitted advances the commit point to w after the state machine has applied the entries up to index, and
+// completes the proposals that are now committed. started means that the log start offset rose, which by itself may
+// raise the last stable offset.
 func (o *proposer) applyCommitted(w watermark, index uint64, started bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -248,9 +249,9 @@ func (o *proposer) acquireToken(ctx context.Context) (*leaderTerm, error) {
 	}
 }
 
-// tryAcquireToken acquires the append token for a caller that is counted in tokenWaiters, and returns the leader term.
-// If another caller holds the token, it instead returns a channel that is closed when the token is released. It returns
-// nil, nil if this replica does not accept appends.
+// tryAcquireToken acquires the append token (the exclusive right to propose entries) for a caller that is counted in
+// tokenWaiters, and returns the leader term. If another caller holds the token, it instead returns a channel that is
+// closed when the token is released. It returns nil, nil if this replica does not accept appends.
 func (o *proposer) tryAcquireToken() (*leaderTerm, <-chan struct{}) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -265,8 +266,9 @@ func (o *proposer) tryAcquireToken() (*leaderTerm, <-chan struct{}) {
 	return o.lead, nil
 }
 
-// cancelTokenWait removes the caller from those waiting for the append token. Appends that were queued in the meantime
-// may have no caller to run their round, so if the token is free, this caller runs it.
+// cancelTokenWait removes the caller from those waiting for the append token (the exclusive right to propose entries).
+// Appends that were queued in the meantime may have no caller to propose them, so if the token is free, this caller
+// does.
 func (o *proposer) cancelTokenWait() {
 	o.mu.Lock()
 	o.tokenWaiters--
@@ -278,14 +280,16 @@ func (o *proposer) cancelTokenWait() {
 	}
 }
 
-// publishViewLocked replaces the view with v, wakes the callers that wait for Moved, and emits events for the changes.
+// publishViewLocked makes v the leadership, high watermark and last stable offset that readers see, wakes the callers
+// that wait for Moved, and emits events for the changes.
 func (o *proposer) publishViewLocked(v view) {
 	before := o.view.Swap(&v)
 	o.moved.signal()
 	o.emitViewEventsLocked(*before, v)
 }
 
-// nextMove returns a channel that is closed when the next view is published.
+// nextMove returns a channel that is closed when the partition's leadership, high watermark or last stable offset is
+// next published. It is already closed if the proposer is closed.
 func (o *proposer) nextMove() <-chan struct{} {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -317,7 +321,8 @@ func (o *proposer) endLeadershipLocked(err error) {
 	o.signalIdleLocked()
 }
 
-// signalIdleLocked wakes the callers that wait for the append token if it is free, and also wakes drain if no proposal is pending.
+// signalIdleLocked wakes the callers that wait for the append token (the right to propose entries) if it is free, and
+// then also wakes drain if no proposal is pending.
 func (o *proposer) signalIdleLocked() {
 	if o.tokenHeld {
 		return

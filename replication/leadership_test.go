@@ -39,8 +39,8 @@ func inClusterWith(t *testing.T, cfg Config, test func(t *testing.T, c *cluster,
 	})
 }
 
-// elect makes a node the leader and lets the others catch up. A node that is
-// a candidate already ignores TimeoutNow until its election timer fires.
+// elect makes node id campaign until it is the ready leader, and lets the others catch up. It fails the test after 20
+// attempts. One may not suffice, because a candidate ignores TimeoutNow until its election timer fires.
 func (c *cluster) elect(id int32) {
 	for range 20 {
 		c.campaign(id)
@@ -94,8 +94,8 @@ func TestFollowersLearnTheLeaderAndTheHighWatermark(t *testing.T) {
 	})
 }
 
-// A deposed leader may still send, in its own term, entries that its successor has written to its log. A follower that
-// has not stored the newer term rejects them.
+// A follower rejects an AppendEntries request whose entries have a newer term than the request itself. A deposed leader
+// may still send, in its own term, entries that its successor has written to its log.
 func TestEntriesNewerThanTheirLeaderAreRefused(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		mustAppend(t, lead, Append{Batch: plainBatch(1), Acks: -1})
@@ -118,8 +118,8 @@ func TestEntriesNewerThanTheirLeaderAreRefused(t *testing.T) {
 	})
 }
 
-// A duplicate waits like the original. Here the original was stored
-// with acks=1 by a leader without followers.
+// With acks=all, a duplicate of an uncommitted batch waits for the original's commit: it times out on an isolated
+// leader, and fails with NOT_LEADER_OR_FOLLOWER once the original is truncated. With acks=1 it succeeds immediately.
 func TestDuplicateWaitsForItsOriginal(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		c.isolate(1)
@@ -146,7 +146,8 @@ func TestDuplicateWaitsForItsOriginal(t *testing.T) {
 	})
 }
 
-// A leader without followers never acknowledges an append with acks=all.
+// A leader that is cut off from its followers never acknowledges an append with acks=all. It fails the append with
+// NOT_LEADER_OR_FOLLOWER, without claiming that nothing was stored.
 func TestDeposedLeaderAcksNothing(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		c.isolate(1)
@@ -166,8 +167,8 @@ func TestDeposedLeaderAcksNothing(t *testing.T) {
 	})
 }
 
-// A node that responds again after a silence may have elected another leader meanwhile. Pings do not reveal that; only
-// the group's own appends do.
+// A leader that lost contact with its followers stays Fenced until they confirm its leadership through Raft. Successful
+// pings and the passing of time are not enough, because they may have elected another leader meanwhile.
 func TestFenceEndsWhenVotersConfirmTheLeader(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		if lead.Fenced() {
@@ -244,7 +245,8 @@ func TestLeaderIsReadyOnlyAfterItsOwnEntry(t *testing.T) {
 	})
 }
 
-// A record that a coordinator decided in one leader epoch is not stored in another.
+// An append that names a leader epoch, as a coordinator's does, is rejected with NOT_LEADER_OR_FOLLOWER and stores
+// nothing once the epoch has changed.
 func TestAppendIsBoundToItsEpoch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, Config{}, 1)
@@ -270,7 +272,8 @@ func TestAppendIsBoundToItsEpoch(t *testing.T) {
 	})
 }
 
-// Appends wait during a leadership transfer, and the new leader has all of them.
+// A producer that appends and retries throughout a leadership transfer is delayed only briefly, and its batches get
+// consecutive offsets.
 func TestTransferDelaysAppends(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		c.delay.Store(500)
@@ -329,7 +332,8 @@ func TestTransferToALaggingReplicaFails(t *testing.T) {
 	})
 }
 
-// If min.insync.replicas is above the majority, an append waits for more voters.
+// If min.insync.replicas is above the majority, an append with acks=all waits for that many voters. It times out while
+// one is missing, and fails with NOT_ENOUGH_REPLICAS once that voter is out of sync.
 func TestMinInSyncAboveTheMajority(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		mustAppend(t, lead, Append{Batch: plainBatch(1), Acks: -1, MinInSync: 7}) // more than the number of replicas
@@ -357,7 +361,7 @@ func TestMinInSyncAboveTheMajority(t *testing.T) {
 	})
 }
 
-// With one replica the effective minimum is one.
+// An append with acks=all to a partition with one replica succeeds even if min.insync.replicas is 3.
 func TestMinInSyncIsBoundedByTheReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, Config{}, 1)

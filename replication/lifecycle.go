@@ -22,7 +22,7 @@ const (
 func (n *Node) partitionDir(id PartitionID) string { return filepath.Join(n.cfg.Dir, id.String()) }
 
 // start opens the log and starts its Raft group. The only voter of a group is elected immediately; with several voters,
-// the detector starts an election once a majority can vote.
+// the node's failure detector starts an election once a majority can vote.
 func (p *Partition) start() error {
 	g, err := p.openGroup()
 	if err != nil {
@@ -93,9 +93,9 @@ func (p *Partition) openLog(v *slot) (*log.Log, error) {
 	return l, nil
 }
 
-// checkTerm returns an error if the log has a newer term than the slot v. A term is saved before any of its entries is
-// stored, so in that case the slot file is damaged, and a vote may be lost. The only voter of a group instead adopts
-// and saves the log's term, because no other node has voted.
+// checkTerm returns an error if the log has a newer term than v, the replica's saved term and vote. A term is saved
+// before any of its entries is stored, so in that case the slot file is damaged, and a vote may be lost. The only voter
+// of a group instead adopts and saves the log's term, because no other node has voted.
 func (p *Partition) checkTerm(v *slot, l *log.Log) error {
 	term := max(v.value.term, 1)
 	if l.LastTerm() <= term {

@@ -122,8 +122,9 @@ func (p *Partition) Fenced() bool {
 // after a short pause of this process they respond sooner than that.
 const confirmTimeout = 200 * time.Millisecond
 
-// ConfirmFenced reports whether this leader has lost its majority, like Fenced. But before it returns true, it asks the
-// voters to confirm the leadership, and waits briefly for their responses.
+// ConfirmFenced reports whether this leader may have been replaced, because fewer than a majority of the voters are
+// known to follow it. Unlike Fenced, it asks the voters to confirm the leadership and waits briefly for their responses
+// before it returns true.
 func (p *Partition) ConfirmFenced(ctx context.Context) bool {
 	if !p.Fenced() {
 		return false

@@ -39,10 +39,9 @@ func (c *cluster) failDisk(id int32, meanwhile func(), rules ...vfs.Rule) *Parti
 	return p
 }
 
-// An append, a truncation or the installation of a snapshot may fail halfway. The entries
-// that the log then lacks were never acknowledged, or a leader has replaced them. So the
-// replica may vote. Otherwise, three full disks would leave the partition without a leader
-// for seconds, and the brokers would warn of lost records.
+// A replica may still vote after a disk error interrupted an append, a truncation or the installation of a snapshot.
+// The entries that its log then lacks were never acknowledged, or a leader has replaced them. Otherwise, three full
+// disks would leave the partition without a leader for seconds, and the brokers would warn of lost records.
 func TestVotesAfterAHalfFinishedChange(t *testing.T) {
 	for _, change := range []struct {
 		name    string
@@ -79,8 +78,8 @@ func TestVotesAfterAHalfFinishedChange(t *testing.T) {
 	}
 }
 
-// replace makes node id store the given number of batches that are never committed, because another node is elected.
-// Node id is still cut off when replace returns.
+// replace gives node id a divergent log: it elects and isolates the node, appends the given number of batches there,
+// and then elects node 2, which commits others. Node id is still cut off when replace returns.
 func (c *cluster) replace(t *testing.T, id, batches int32) {
 	t.Helper()
 	c.elect(id)

@@ -11,7 +11,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// Earlier releases could keep the log start through a power failure, and lose the batches below it.
+// A partition's only replica whose log ends below its saved log start opens, and stores the next record at the log
+// start. Earlier releases could keep the log start through a power failure, and lose the batches below it.
 func TestOnlyReplicaThatEndsBelowItsStartContinuesThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		must := func(err error) {

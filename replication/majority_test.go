@@ -15,9 +15,8 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// A leader is fenced before its voters can have declared it dead and elected another. The
-// nodes ping at different moments, so the voters' time limit may start up to an interval
-// before the leader's. At no moment do two leaders serve.
+// A leader that is cut off is Fenced (stops serving) before another replica is elected, so two leaders never serve at
+// once. The nodes ping at different moments, so the voters' time limit may start up to an interval before the leader's.
 func TestNeverTwoLeaders(t *testing.T) {
 	for seed := range uint64(24) {
 		inFleet(t, 1, func(t *testing.T, f *fleet) {
@@ -53,8 +52,7 @@ func TestNeverTwoLeaders(t *testing.T) {
 	}
 }
 
-// Only a partition's own voters count. A leader that reaches most nodes, but none of its
-// other voters, is fenced.
+// A leader that reaches most nodes, but none of its partition's other voters, is Fenced and takes no append.
 func TestOnlyVotersCountForTheFence(t *testing.T) {
 	inFleetOf(t, []int32{1, 2, 3, 4, 5}, [][]int32{{1, 2, 3}}, func(t *testing.T, f *fleet) {
 		old := f.write(0)
@@ -80,8 +78,9 @@ func TestOnlyVotersCountForTheFence(t *testing.T) {
 	})
 }
 
-// The fence is checked again before an append is acknowledged, because the leader may have been replaced while the
-// batch was stored. Here Raft's goroutine stalls between the check and the store, as in a paused process.
+// An append with acks=0 or 1 fails with NOT_LEADER_OR_FOLLOWER if the leader loses its majority while it stores the
+// batch, because it may have been replaced. Here Raft's goroutine stalls between the first check and the store, as in a
+// paused process.
 func TestFenceIsCheckedBeforeTheAnswer(t *testing.T) {
 	var stall atomic.Int64
 	cfg := Config{faultyTracker: func(o *proposer) proposalTracker { return stallingTracker{o, &stall} }}
@@ -111,7 +110,8 @@ func (l stallingTracker) claimProposal(term, ticket, storeTerm uint64) *proposal
 	return l.proposalTracker.claimProposal(term, ticket, storeTerm)
 }
 
-// A pause that is too short for a new election makes no append fail: the leader checks with its voters before it rejects one.
+// After a leader was cut off too briefly for a new election, its appends succeed within confirmTimeout: it checks with
+// its voters before it rejects one.
 func TestShortSilenceRefusesNothing(t *testing.T) {
 	for _, silence := range []time.Duration{300 * time.Millisecond, 700 * time.Millisecond, 900 * time.Millisecond} {
 		t.Run(silence.String(), func(t *testing.T) {
@@ -190,8 +190,8 @@ func TestStartingReplicaDeposesNoLeader(t *testing.T) {
 	})
 }
 
-// A replica that lost an election follows the winner, but Raft keeps it a candidate, which ignores the next request to
-// campaign for ten seconds. It must campaign immediately nevertheless.
+// A replica that has lost an election does not delay the next one: when the leader stops, an append is acknowledged
+// within 3 s. Raft keeps the loser a candidate, which would ignore the next request to campaign.
 func TestLostCandidateCampaignsAgain(t *testing.T) {
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
 		lead := f.write(0)
@@ -210,7 +210,8 @@ func TestLostCandidateCampaignsAgain(t *testing.T) {
 	})
 }
 
-// strandLeader isolates a leader until Raft's lease has ended.
+// strandLeader isolates the leader of the first partition until Raft's lease has ended, and returns that replica and
+// the epoch in which it led.
 func strandLeader(t *testing.T, f *fleet) (old *Partition, epoch int32) {
 	t.Helper()
 	old = f.write(0)
@@ -283,8 +284,8 @@ func TestStrandedLeaderServesOnlyCommittedRecords(t *testing.T) {
 	})
 }
 
-// Successful pings prove nothing about the group. Until the group has a leader, the stranded leader stays fenced and
-// rejects no reader's offset.
+// A leader whose Raft traffic is cut off stays Fenced and rejects appends with NOT_ENOUGH_REPLICAS, even though its
+// pings to the other nodes succeed.
 func TestStrandedLeaderIsFencedThoughNodesAnswer(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		c.isolate(1) // pings still succeed
@@ -298,7 +299,8 @@ func TestStrandedLeaderIsFencedThoughNodesAnswer(t *testing.T) {
 	})
 }
 
-// Once a stranded leader learns of a newer term, it stops leading and redirects clients, even if it is cut off again.
+// Once a stranded leader (one that has lost its majority) learns of a newer term, it rejects appends with
+// NOT_LEADER_OR_FOLLOWER instead of NOT_ENOUGH_REPLICAS, even if it is cut off again.
 func TestNewerTermEndsStranding(t *testing.T) {
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
 		old, epoch := strandLeader(t, f)
@@ -330,8 +332,8 @@ func TestNewerTermEndsStranding(t *testing.T) {
 	})
 }
 
-// A candidate's vote request is a newer term too, though Raft, a follower already, does
-// not change its state.
+// A stranded leader (one that has lost its majority) reports the leader as unknown once it receives a vote request of a
+// newer term, although Raft, a follower already, does not change its state.
 func TestCandidateEndsStranding(t *testing.T) {
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
 		old, epoch := strandLeader(t, f)
@@ -356,7 +358,7 @@ func TestCandidateEndsStranding(t *testing.T) {
 	})
 }
 
-// A leader that hands over, or is removed from the group, has not lost its majority.
+// A leader that transfers its leadership never reports itself as Stranded (without a majority) on the way.
 func TestHandoverStrandsNoLeader(t *testing.T) {
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
 		old := f.write(0)

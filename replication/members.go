@@ -41,8 +41,8 @@ func (p *Partition) Observers() []int32 {
 	return observers
 }
 
-// Members returns the replication progress of the voters, followed by that of the observers. It returns nil on a
-// follower, which does not track the others.
+// Members returns the replication progress of the voters, followed by that of the observers. It returns nil unless this
+// replica is the ready leader, because only that tracks the others.
 func (p *Partition) Members() []Member {
 	if !p.Leadership().Ready || p.group.Load() == nil {
 		return nil
@@ -67,8 +67,8 @@ func (p *Partition) Members() []Member {
 	return all
 }
 
-// endAt returns the log end offset of a replica that holds all entries up to index. For an index below the boundary, it
-// returns the log start offset.
+// endAt returns the log end offset of a replica that holds all entries up to the Raft index. For an index before the
+// log's last deleted entry (its boundary), it returns the log start offset.
 func (g *group) endAt(index uint64) int64 {
 	if row, err := g.log.Row(index); err == nil {
 		return row.NextOffset()
@@ -93,7 +93,7 @@ func (p *Partition) AddObserver(ctx context.Context, node int32) error {
 // AddVoter makes a node a voter, and returns once the change is committed. The node should be an observer that has
 // caught up, because a voter that lacks the log delays every commit that needs it for a majority.
 //
-// Errors: the same as for AddObserver.
+// Errors: NOT_LEADER_OR_FOLLOWER, ErrMembers if the change did not take effect.
 func (p *Partition) AddVoter(ctx context.Context, node int32) error {
 	isVoter := func(has bool, s raft.ServerSuffrage) bool { return has && s == raft.Voter }
 	return p.changeMembers(ctx, node, isVoter, func(g *group, limit time.Duration) {
@@ -104,7 +104,7 @@ func (p *Partition) AddVoter(ctx context.Context, node int32) error {
 // RemoveMember removes a node from the group, and returns once the change is committed. The leader cannot remove
 // itself; call Transfer first.
 //
-// Errors: the same as for AddObserver.
+// Errors: NOT_LEADER_OR_FOLLOWER, ErrMembers if node is the leader or the change did not take effect.
 func (p *Partition) RemoveMember(ctx context.Context, node int32) error {
 	if node == p.node.cfg.NodeID {
 		return fmt.Errorf("node %d leads %v and cannot remove itself: transfer the leadership first: %w", node, p.id, ErrMembers)

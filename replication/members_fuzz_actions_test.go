@@ -78,7 +78,8 @@ var memberActions = map[string]func(w *membersWorld, id int32) (detail string, d
 	},
 }
 
-// hasBudget reports whether a request may reach a node.
+// hasBudget reports whether the fuzzer lets the Raft request req reach node to. Only appends with entries can be
+// limited, and each uses up one of those that the node may still receive.
 func (w *membersWorld) hasBudget(_, to int32, req any) bool {
 	w.judgeMu.Lock()
 	defer w.judgeMu.Unlock()
@@ -99,7 +100,7 @@ func (w *membersWorld) healAll() {
 	w.letPass(w.hasBudget)
 }
 
-// rewire randomly chooses which of the other nodes a node can reach.
+// rewire randomly chooses which of the other nodes node id can reach. It returns a description for the fuzzer's history, and true.
 func (w *membersWorld) rewire(id int32) (string, bool) {
 	var reached []int32
 	for _, other := range without(w.members, id) {
@@ -114,8 +115,8 @@ func (w *membersWorld) rewire(id int32) (string, bool) {
 	return fmt.Sprint(id, " reaches ", reached), true
 }
 
-// changeSides inverts a node's links, so that it reaches exactly the nodes that it did not reach. It does nothing if no
-// link is cut.
+// changeSides inverts a node's links, so that it reaches exactly the nodes that it did not reach. It returns a
+// description for the fuzzer's history, and false if it did nothing because no link is cut.
 func (w *membersWorld) changeSides(id int32) (string, bool) {
 	others := without(w.members, id)
 	reached := slices.DeleteFunc(slices.Clone(others), func(other int32) bool { return !w.isCut(id, other) })
@@ -129,7 +130,8 @@ func (w *membersWorld) changeSides(id int32) (string, bool) {
 	return fmt.Sprint(id, " reaches ", reached), true
 }
 
-// startNode starts the given node if it is down, and otherwise another one that is.
+// startNode starts the given node if it is down, and otherwise another one that is. It returns the started node's id as
+// text, or false if all nodes are running.
 func (w *membersWorld) startNode(id int32) (string, bool) {
 	for _, id := range slices.Concat([]int32{id}, w.members) {
 		if w.node(id) == nil {
@@ -152,7 +154,8 @@ func (w *membersWorld) takeDown(id int32, mode vfs.CrashMode) {
 	w.crash(id, mode, w.seed)
 }
 
-// mayRestart randomly leaves a node down or restarts it immediately, possibly with different links.
+// mayRestart randomly leaves a node down or restarts it immediately, possibly with different links. It returns a
+// description for the fuzzer's history, and true.
 func (w *membersWorld) mayRestart(id int32) (string, bool) {
 	detail := fmt.Sprint(id)
 	switch w.random.IntN(4) {
@@ -170,8 +173,8 @@ func (w *membersWorld) killNode(id int32) (string, bool) {
 	return w.mayRestart(id)
 }
 
-// mayForget reports whether the guarantees allow a node to lose its data now: afterwards, fewer than a majority of the voters
-// are forgetful.
+// mayForget reports whether the guarantees allow a node to lose its data now: it holds no replica, or afterwards fewer
+// than a majority of the voters have lost data and not caught up.
 func (w *membersWorld) mayForget(id int32) bool {
 	forgetful := 0
 	for _, other := range w.meta.replicas {
@@ -182,7 +185,9 @@ func (w *membersWorld) mayForget(id int32) bool {
 	return forgetful <= w.meta.fewest/2 || !slices.Contains(w.meta.replicas, id)
 }
 
-// forget takes a node down and calls lose to destroy its data, if the guarantees allow that.
+// forget crashes a node with the given mode, calls lose to destroy its data, and may restart it. It returns a
+// description for the fuzzer's history, or false if it did nothing because a majority of the voters would have lost
+// data.
 func (w *membersWorld) forget(id int32, mode vfs.CrashMode, lose func()) (string, bool) {
 	if !w.mayForget(id) {
 		return "", false
@@ -219,8 +224,9 @@ func (w *membersWorld) removeDirectory(id int32) (string, bool) {
 	})
 }
 
-// burst appends more records to the leader than fit in one request to a follower. The last append waits up to a minute
-// for its commit.
+// burst appends more records to the leader than fit in one request to a follower. The last append waits in the
+// background up to a minute for its commit. It returns a description for the fuzzer's history, or false if there is no
+// leader or an append fails.
 func (w *membersWorld) burst(int32) (string, bool) {
 	p := w.leader()
 	if p == nil {
@@ -235,7 +241,8 @@ func (w *membersWorld) burst(int32) (string, bool) {
 	return fmt.Sprint("to ", p.node.cfg.NodeID), true
 }
 
-// deleteRecords raises the log start, so that replicas which are behind need a snapshot.
+// deleteRecords raises the leader's log start to three quarters of its high watermark, so that replicas which are
+// behind need a snapshot. It returns a description for the fuzzer's history and whether it succeeded.
 func (w *membersWorld) deleteRecords(int32) (string, bool) {
 	p := w.leader()
 	if p == nil {

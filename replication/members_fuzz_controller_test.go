@@ -17,7 +17,7 @@ type assignment struct {
 	fewest   int // the minimum number of voters until the move ends
 }
 
-// requestMove changes the target replicas, even during another move.
+// requestMove records in the simulated metadata a reassignment of the partition to the nodes in target, even during another one.
 func (w *membersWorld) requestMove(target []int32) {
 	m := w.meta
 	adding := slices.DeleteFunc(slices.Clone(target), func(id int32) bool {
@@ -51,7 +51,8 @@ func (w *membersWorld) specOf(id int32) Spec {
 	return spec
 }
 
-// follow makes a running node apply the newest metadata.
+// follow makes a running node apply the newest simulated metadata: it opens its replica if it is assigned one, and
+// otherwise removes it.
 func (w *membersWorld) follow(id int32) {
 	n := w.node(id)
 	w.applied[id] = w.meta
@@ -80,7 +81,9 @@ func (w *membersWorld) followAll() {
 	}
 }
 
-// continueMove does what broker/controller.go does for a partition that is moving.
+// continueMove advances a pending reassignment, as broker/controller.go does: it asks the newest reachable leader to
+// make the target replicas the voters. If that succeeds, it checks that they hold the acknowledged records and ends the
+// reassignment in the metadata.
 func (w *membersWorld) continueMove() {
 	m := w.meta
 	isBehind := func(id int32) bool { return w.node(id) == nil || w.away[id] || w.applied[id].version < m.version }

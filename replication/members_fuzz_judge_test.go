@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// fail records the first violation of a run.
+// fail adds a violation to the fuzzer's history, and keeps the first one as the reason why the seed fails.
 func (w *membersWorld) fail(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	w.note("violation", text)
@@ -43,8 +43,9 @@ func (w *membersWorld) appendToLeaders() (acknowledged bool) {
 	return acknowledged
 }
 
-// appendTo appends a record with acks=all. If it is acknowledged, its offset must be above all that were acknowledged before it
-// was sent, and the voters that lack it must be unable to elect a leader.
+// appendTo appends a record to p with acks=all and reports whether it was acknowledged within timeout. If so, it
+// records a violation unless the offset is above all that were acknowledged before it was sent, and the voters that
+// lack it are unable to elect a leader.
 func (w *membersWorld) appendTo(p *Partition, timeout time.Duration) (acknowledged bool) {
 	w.judgeMu.Lock()
 	w.records++
@@ -73,7 +74,8 @@ func (w *membersWorld) appendTo(p *Partition, timeout time.Duration) (acknowledg
 	return true
 }
 
-// checkHolders checks at the end of a move that a majority of the remaining replicas has every record up to offset acked.
+// checkHolders records a violation unless a majority of target, the replicas at the end of a reassignment, has every
+// record up to offset acked.
 func (w *membersWorld) checkHolders(target []int32, acked int64) {
 	holds := func(id int32) bool {
 		if p := w.partition(id); p != nil {
@@ -86,7 +88,8 @@ func (w *membersWorld) checkHolders(target []int32, acked int64) {
 	}
 }
 
-// checkReplicas checks that an epoch has one leader, that no replica is offline, and that none is intact before it has caught up.
+// checkReplicas records a violation if an epoch has two leaders, a replica is offline, or a replica that lost its log
+// may vote before it has caught up.
 func (w *membersWorld) checkReplicas() {
 	for _, id := range w.members {
 		p := w.partition(id)
@@ -120,8 +123,9 @@ func (w *membersWorld) awaitAcknowledgement(limit time.Duration) bool {
 	return false
 }
 
-// checkMajorityLeads leaves a bare majority of intact voters running, which must acknowledge a record. It does nothing if the
-// voters are not certain, because their last change may not be committed.
+// checkMajorityLeads leaves running only a bare majority of voters that have lost no data, and records a violation
+// unless they acknowledge a record within 40 s. It does nothing if the voters are not certain, because their last
+// change may not be committed.
 func (w *membersWorld) checkMajorityLeads() {
 	lead := w.leader()
 	if lead == nil || !w.appendTo(lead, time.Second) {
@@ -151,7 +155,8 @@ func (w *membersWorld) checkMajorityLeads() {
 	}
 }
 
-// checkAllHeals ends all faults. The last move must end, and every replica must become intact and hold every record.
+// checkAllHeals ends all faults. It records a violation unless, within two minutes, the last reassignment ends and
+// every replica may vote and holds every acknowledged record.
 func (w *membersWorld) checkAllHeals() {
 	w.healAll()
 	for _, id := range w.members {
@@ -176,8 +181,8 @@ func (w *membersWorld) checkAllHeals() {
 	}
 }
 
-// awaitReplicas reports whether all replicas are intact and have committed all acknowledged records. Their log ends would not
-// show that: a replica that lags may still have uncommitted records of an older term.
+// awaitReplicas sleeps three seconds, then reports whether all replicas may vote and have committed all acknowledged
+// records. Their log ends would not show that: a replica that lags may still have uncommitted records of an older term.
 func (w *membersWorld) awaitReplicas() bool {
 	time.Sleep(3 * commitIdle)
 	return !slices.ContainsFunc(w.meta.replicas, func(id int32) bool {
@@ -185,7 +190,7 @@ func (w *membersWorld) awaitReplicas() bool {
 	})
 }
 
-// checkLog checks that a log has each acknowledged record above its start at its offset.
+// checkLog records a violation unless l, the log of node id, has each acknowledged record above its start at its offset.
 func (w *membersWorld) checkLog(id int32, l *log.Log) {
 	held := map[int64]int64{}
 	for index := l.Boundary().Index + 1; index <= l.LastIndex(); index++ {

@@ -91,7 +91,8 @@ type membersWorld struct {
 
 const memberSteps = 120
 
-// fuzzMembers runs one seed.
+// fuzzMembers applies the random reassignments and faults of one seed to a simulated cluster, then heals and checks it.
+// It returns the final state, with the history and the first violation, if any.
 func fuzzMembers(t *testing.T, seed uint64) (w *membersWorld) {
 	synctest.Test(t, func(t *testing.T) {
 		w = newMembersWorld(t, seed)
@@ -141,8 +142,8 @@ func newMembersWorld(t *testing.T, seed uint64) *membersWorld {
 	return w
 }
 
-// drawActions returns action names, each repeated according to its random weight in this run. About half of the actions
-// are left out.
+// drawActions returns the names of the fuzzer's actions, each repeated according to a random weight. About half of the
+// actions are left out.
 func (w *membersWorld) drawActions() []string {
 	actions := []string{"start", "start", "heal a link"}
 	for _, name := range slices.Sorted(maps.Keys(memberActions)) {
@@ -158,7 +159,7 @@ func (w *membersWorld) drawVoters() (voters []int32) {
 	return voters
 }
 
-// pick returns the node of the next action: the leader and forgetful replicas more often than the others.
+// pick returns a random node for the fuzzer's next action. It favors the leader and replicas that may have lost entries.
 func (w *membersWorld) pick() int32 {
 	id, preferred := w.members[w.random.IntN(len(w.members))], w.random.IntN(4)
 	if p := w.leader(); p != nil && preferred == 0 {

@@ -13,7 +13,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A malformed group configuration from a peer must not crash the process.
+// checkMembers accepts a valid Raft configuration entry and rejects an empty, truncated or malformed one, which would
+// crash the process.
 func TestUnreadableMembersAreRefused(t *testing.T) {
 	good := raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "1", Address: "1"}}})
 	for _, c := range []struct {
@@ -80,8 +81,8 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 	})
 }
 
-// The leader's progress data for a removed member must not apply when the member returns with an empty log. If it
-// became a voter then, it could not contribute to a majority.
+// When a removed member is added again, the leader reports no progress for it and waits before it makes it a voter. It
+// may have returned with an empty log, and could then not contribute to a majority.
 func TestAMemberThatReturnsIsNotCaughtUp(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		mustAppend(t, lead, Append{Batch: plainBatch(3), Acks: -1})
@@ -103,7 +104,7 @@ func TestAMemberThatReturnsIsNotCaughtUp(t *testing.T) {
 	})
 }
 
-// grow starts a node that is not yet a member.
+// grow starts node id on a new disk, with a replica that waits to be added to the Raft group.
 func (c *cluster) grow(t *testing.T, id int32) {
 	t.Helper()
 	c.members = append(c.members, id)

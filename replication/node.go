@@ -142,8 +142,9 @@ type Node struct {
 	closed      bool
 }
 
-// Open opens the slot file in cfg.Dir, connects to the other nodes and starts the background tasks. It opens no
-// partitions. Two nodes must not share a directory; the caller must hold a lock on it.
+// Open returns a Node that keeps its replicas in cfg.Dir. It opens the slot file, which holds their Raft terms and
+// votes, connects to the other nodes and starts the background tasks. It opens no partitions. Two nodes must not share
+// a directory; the caller must hold a lock on it.
 func Open(cfg Config) (*Node, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {

@@ -27,8 +27,8 @@ func (g *group) bypassesRaft() bool {
 	return g.store.isOnlyMember.Load() && g.partition.changingMembers.Load() == 0
 }
 
-// storeRound writes the entries of a round directly to the log, bypassing Raft, which also commits them. If the
-// leadership has ended, it fails the round.
+// storeRound writes the entries of r, a set of appends proposed together, directly to the log, bypassing Raft, and
+// thereby commits them. If the leadership has ended, it fails those appends.
 func (g *group) storeRound(r *round) {
 	entries := make([]raft.Log, len(r.entries))
 	logs := make([]*raft.Log, len(entries))
@@ -60,7 +60,8 @@ func (s *store) storeWithoutRaft(logs []*raft.Log, state *stateMachine) error {
 	return s.storeEntries(logs, state)
 }
 
-// refuseRound fails the remaining proposals of a round that was not stored with errNotLeader, if r is still the current round.
+// refuseRound fails with errNotLeader the remaining proposals of r, a set that was proposed together but not stored, if
+// r is still the set in progress.
 func (o *proposer) refuseRound(r *round) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -12,8 +12,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// Raft does not know about the appends of a sole member. When it stores an entry of its own, as after an election, all
-// of them must survive.
+// The records that a group's only member appended without Raft all survive an election, in which Raft stores an entry
+// of its own, and later appends follow them.
 func TestElectionAfterAppendsWithoutRaft(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		for range 10 {
@@ -36,7 +36,8 @@ func TestElectionAfterAppendsWithoutRaft(t *testing.T) {
 	})
 }
 
-// With concurrent appends and elections, each acknowledged batch is in the log exactly once.
+// When appends to a group's only member run concurrently with elections, each acknowledged batch gets its own offset,
+// and the log holds no others.
 func TestElectionsAmongAppendsWithoutRaft(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		var all sync.WaitGroup
@@ -74,8 +75,8 @@ func TestElectionsAmongAppendsWithoutRaft(t *testing.T) {
 	})
 }
 
-// A sole member serves as soon as its first entry is stored. Raft is then still reading the older entries, and panics
-// if one is missing.
+// DeleteRecords on a group's only member is safe right after a restart, while Raft is still reading the older entries,
+// and later appends succeed. Raft panics if an entry is missing.
 func TestDeleteRecordsWhileRaftAppliesOldEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const records = 2000 // more than the log keeps in memory

@@ -69,7 +69,8 @@ type Leadership struct {
 	Stranded bool
 }
 
-// Serving returns the leader's node id, or -1 if the leader is unknown or stranded. A stranded leader can commit nothing.
+// Serving returns the leader's node id, or -1 if the leader is unknown or stranded (cut off from its majority). A
+// stranded leader can commit nothing.
 func (l Leadership) Serving() int32 {
 	if l.Stranded {
 		return -1
@@ -245,7 +246,7 @@ func (p *Partition) Voters() []int32 {
 	return votersOf(g.raft.GetConfiguration().Configuration())
 }
 
-// SetConfig changes the topic's settings.
+// SetConfig applies the topic settings c to this replica and its log.
 func (p *Partition) SetConfig(c log.Config) {
 	p.applyConfig(c)
 	p.Log().SetConfig(c)

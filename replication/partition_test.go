@@ -95,7 +95,8 @@ func TestOneNodeAppendReadRestart(t *testing.T) {
 	})
 }
 
-// An idle log must not retain the appended batch, which is part of a request that may be a hundred times as large.
+// After Append returns, an idle partition keeps no reference to the batch's memory, which is part of a request that may
+// be a hundred times as large.
 func TestIdleLogKeepsNoRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())

@@ -12,8 +12,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// Raft's goroutines of a past term may still try to send the current contents of the log. No such request leaves the
-// node by any path.
+// The Raft transport sends no append, commit index or snapshot of a past term, and returns errTermOver instead. Raft's
+// goroutines of such a term may still try to send the current contents of the log.
 func TestPastTermSendsNothing(t *testing.T) {
 	append := func(match uint64) *raft.AppendEntriesRequest {
 		return &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: match, LeaderCommitIndex: match}
@@ -73,9 +73,9 @@ func TestPastTermSendsNothing(t *testing.T) {
 	}
 }
 
-// With five voters, a sender of a deposed leader may sleep until its node leads again. If it then sent the current log
-// contents in its old term, a follower of that term would commit an entry that the leader of an intermediate term can
-// still replace.
+// A follower that is still in an old term does not commit an entry through a late request of that term, sent after its
+// leader was deposed and elected again. With five voters, the leader of an intermediate term could still replace that
+// entry.
 func TestPastTermCommitsNothing(t *testing.T) {
 	for name, write := range map[string]func(t *testing.T, lead *Partition){
 		"batch": func(t *testing.T, lead *Partition) { fill(t, lead, 20, 1, 1) },

@@ -103,7 +103,8 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 }
 
 // finishAppend completes f with err, breaks the pipeline if the append failed, and delivers finished appends to Raft in
-// the order in which they were sent. An idle append is delivered immediately, because it does not advance Raft.
+// the order in which they were sent. An idle append (an empty one, sent with the heartbeats) is delivered immediately,
+// because it does not advance Raft.
 func (p *pipeline) finishAppend(f *inflightAppend, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

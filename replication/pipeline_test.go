@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// An empty append to a follower that is known to be up to date is sent with the heartbeats, which may take a while, so
-// the next append may complete first. In a prompt group it is sent immediately.
+// An empty append to a follower that is known to be up to date is sent with the heartbeats, and does not delay the
+// response to the next append. With Spec.Prompt it is sent immediately, and responses stay in order.
 func TestIdleAppendsKeepNoneWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())

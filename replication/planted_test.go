@@ -61,7 +61,8 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	}
 }
 
-// TestHowOftenABugIsFound counts the seeds of the members fuzzer that find a bug.
+// TestHowOftenABugIsFound enables the deliberately planted bug that the -bug flag names, and prints how many seeds of
+// the membership fuzzer find it. It asserts nothing, and is skipped without the flag.
 func TestHowOftenABugIsFound(t *testing.T) {
 	if !slices.ContainsFunc(planted.Bugs, func(b planted.Bug) bool { return b.Name == *countedBug }) {
 		t.Skipf("-bug must name a planted bug, not %q", *countedBug)

@@ -9,8 +9,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A follower whose entries were still in flight when the others committed them is sent the commit index once, as soon
-// as its response arrives.
+// With Spec.Prompt, a follower whose entries were still in flight when the others committed them is sent the commit
+// index once, as soon as its response arrives. Without it, nothing is sent.
 func TestALateFollowerOfAPromptGroupIsToldOfTheCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())

@@ -52,8 +52,8 @@ func (t *groupTransport) isFollowerCurrent(node int32, args *raft.AppendEntriesR
 	return t.unquiesced.next(), p.match >= args.PrevLogEntry && p.commitSent >= args.LeaderCommitIndex
 }
 
-// unquiesce wakes all appends that quiesce is holding back. It is called when entries were stored, the commit index
-// advanced, or this replica stopped leading.
+// unquiesce wakes all empty appends that are being held back because they carry nothing new. It is called when entries
+// were stored, the commit index advanced, or this replica stopped leading.
 func (t *groupTransport) unquiesce() {
 	if t.quiesced.Load() == 0 {
 		return
@@ -63,7 +63,7 @@ func (t *groupTransport) unquiesce() {
 	t.unquiesced.signal()
 }
 
-// setCommitted records the commit index and wakes the appends that quiesce is holding back.
+// setCommitted records the commit index and wakes the empty appends that are being held back, so that followers learn it.
 func (t *groupTransport) setCommitted(index uint64) {
 	t.committed.Store(index)
 	t.unquiesce()

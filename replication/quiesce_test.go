@@ -10,7 +10,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// An empty append that carries nothing new is held back until something changes. Then it is either sent or skipped.
+// The Raft pipeline holds back an empty append that carries nothing new. New entries make it skip the append, and Close
+// fails it. After a new commit, doubt about the follower's state or a timeout, an append is sent.
 func TestIdleAppendsQuiesce(t *testing.T) {
 	const match, commit = 5, 5
 	for _, c := range []struct {

@@ -39,8 +39,8 @@ func TestLeaderWithABrokenDisk(t *testing.T) {
 	}
 }
 
-// Raft stops reading a pipeline after the first unsuccessful response. A sender that is blocked on the full pipeline at
-// that moment must be released, or replication to that follower stops.
+// A sender that is blocked on a full Raft pipeline gets errPipelineBroken at the first unsuccessful response, as do
+// later senders. Raft stops reading the pipeline then, so replication to that follower would otherwise stop.
 func TestBadAnswerReleasesTheSender(t *testing.T) {
 	for _, c := range []struct {
 		name     string
@@ -87,8 +87,8 @@ func TestBadAnswerReleasesTheSender(t *testing.T) {
 	}
 }
 
-// While Raft shuts down, it may skip a batch of committed entries and still apply the next. So a stopping replica
-// applies none, and applies all of them after its next start.
+// A replica that is stopping applies no committed entries, and applies all of them after its next start. While Raft
+// shuts down, it may skip a batch of committed entries and still apply the next.
 func TestStoppingReplicaAppliesNothing(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		fill(t, lead, 0, 20, -1)
@@ -112,7 +112,8 @@ func TestStoppingReplicaAppliesNothing(t *testing.T) {
 	})
 }
 
-// Replicas agree on the log's contents, not on its segment boundaries.
+// Replicas with different segment sizes agree on the records, log start and high watermark after DeleteRecords, a
+// restart and an election, although their segment boundaries differ.
 func TestReplicasRollSegmentsAnywhere(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		for i, id := range c.members {

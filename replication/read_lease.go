@@ -61,8 +61,8 @@ type readLease struct {
 	responded  wakeup
 }
 
-// checkLocked returns nil if the lease stays valid until now+margin for a follower that has the offsets own. Otherwise
-// err gives the reason, and pending reports whether waiting may help.
+// checkLocked returns a nil error if the read lease stays valid until now+margin for a follower whose log start and
+// high watermark are own. Otherwise err gives the reason, and pending reports whether waiting may help.
 func (l *readLease) checkLocked(now time.Time, margin time.Duration, own readRange) (pending bool, err error) {
 	err = errLeaseUnconfirmed
 	if l.revoked {
@@ -80,8 +80,8 @@ func (l *readLease) checkLocked(now time.Time, margin time.Duration, own readRan
 	return l.requesting || errors.Is(err, errLeaseBehind), err
 }
 
-// beginRenewal reports whether a renewal of the lease is due from the leader of the given epoch. If so, it marks a
-// request as in flight, and the caller must send it.
+// beginRenewal reports whether a follower's read lease is due for renewal by the leader of the given epoch; own is the
+// follower's log start and high watermark. If so, it marks a request as in flight, and the caller must send it.
 func (l *readLease) beginRenewal(now time.Time, epoch int32, own readRange) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -150,9 +150,9 @@ func (p *Partition) CheckReadLease(ctx context.Context, margin time.Duration) er
 	}
 }
 
-// check returns nil if the lease stays valid for the duration margin for a follower that has the offsets own, and
-// otherwise the reason. If wait is positive, the caller should check again after that time, or when responded is closed
-// or the high watermark moves.
+// check returns a nil error if the read lease stays valid for the duration margin for a follower whose log start and
+// high watermark are own, and otherwise the reason. If wait is positive, the caller should check again after that time,
+// or when responded is closed or the high watermark moves.
 func (l *readLease) check(margin time.Duration, own readRange) (responded <-chan struct{}, wait time.Duration, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -164,8 +164,8 @@ func (l *readLease) check(margin time.Duration, own readRange) (responded <-chan
 	return l.responded.next(), l.waitUntil.Sub(now), err
 }
 
-// checkFollower returns an error if this replica cannot hold a read lease, regardless of the leader's response: it is
-// offline, forgetful, or not in contact with a leader.
+// checkFollower returns an error if this replica cannot hold a read lease (permission to serve fetches), regardless of
+// the leader's response: it is offline, may have lost entries, or is not in contact with a leader.
 func (p *Partition) checkFollower(g *group, l Leadership) error {
 	switch {
 	case g == nil || g.stopped.Load() || g.store.failed.Load():

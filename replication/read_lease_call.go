@@ -31,8 +31,9 @@ type leaseResponse struct {
 	readRange
 }
 
-// requestLease queues a request to leader for the read lease of g, and returns without waiting. At most one call to
-// each leader is in flight; the next one carries all requests that were queued in the meantime.
+// requestLease queues a request to leader for the read lease of g (a follower's permission to serve fetches), and
+// returns without waiting. At most one call to each leader is in flight; the next one carries all requests that were
+// queued in the meantime.
 func (n *Node) requestLease(leader int32, g *group) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -118,9 +119,10 @@ func (n *Node) handleLeaseCall(from int32, body []byte) (response []byte, err er
 	return response, nil
 }
 
-// grantLease decides a follower's request for a read lease. It grants one, with the current log start offset and high
-// watermark, if this replica is the ready, unfenced leader and node is a voter of the same generation. While the lease
-// lasts, each commit is sent to the follower immediately.
+// grantLease decides the request of the follower on node for a read lease (permission to serve fetches). It grants one,
+// with the current log start offset and high watermark, if this replica is the ready, unfenced leader and node is a
+// voter of the same unclean-recovery generation. Such a leader revokes the lease of any other node; other replicas
+// leave it undecided. While the lease lasts, each commit is sent to the follower immediately.
 func (p *Partition) grantLease(node int32, generation uint32) leaseResponse {
 	g, v := p.group.Load(), p.proposer.view.Load() // loaded before Fenced is checked, so that no other leader had committed more by then
 	switch {

@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Checks each step of a change of voters, and the order of the steps.
+// For each set of Raft members and wanted voters, nextMemberStep returns the expected next action of the reassignment
+// (add an observer, promote, remove, transfer the leadership, wait or finish) and its node.
 func TestNextMemberStep(t *testing.T) {
 	now := time.Now()
 	voter := func(node int32) Member { return Member{Node: node, Voter: true, CaughtUp: now} }
@@ -124,8 +125,8 @@ func kindOf(err error) error {
 	return kind
 }
 
-// move calls SetVoters on the current leader until the voters are want. New replicas start with an empty log, and
-// departing replicas are removed.
+// move calls SetVoters on the current leader until the voters are want, and fails the test if they never are. New
+// replicas start with an empty log, and departing replicas are removed.
 func (c *cluster) move(t *testing.T, want []int32) {
 	t.Helper()
 	for _, id := range want {
@@ -167,8 +168,8 @@ func (c *cluster) move(t *testing.T, want []int32) {
 	}
 }
 
-// A replica that was removed and comes back with an empty log would vote for any
-// candidate. It must not elect one that has missed everything since.
+// A replica that was removed and comes back with an empty log does not elect a candidate that lacks an acknowledged
+// record. It votes again once a leader has brought it up to date.
 func TestNonVoterGivesNoVoteToAStaleVoter(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		mustAppend(t, lead, Append{Batch: plainBatch(1), Acks: -1})

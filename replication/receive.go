@@ -10,8 +10,8 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// receive validates another node's request and queues it for Raft, unless a forgetful replica must reject it. The
-// returned function waits for the response.
+// receive validates another node's Raft request and queues it for Raft, unless this replica must reject it because it
+// may have lost entries. The returned function waits for the response.
 func (t *groupTransport) receive(req any) transport.Wait {
 	switch r := req.(type) {
 	case *raft.AppendEntriesRequest:
@@ -123,7 +123,7 @@ func failedWait(err error) transport.Wait {
 
 // limitToCompared adjusts an incoming append in place. It caps the commit index at the request's last entry, so that
 // Raft does not commit local entries that this request did not compare with the leader's. It also drops entries at or
-// below the log's boundary, which are committed and need no comparison.
+// below the log's boundary (its last deleted entry), which are committed and need no comparison.
 func (t *groupTransport) limitToCompared(a *raft.AppendEntriesRequest) {
 	b := t.store.log.Boundary()
 	if len(a.Entries) > 0 && a.PrevLogEntry < b.Index {

@@ -27,9 +27,9 @@ func (r Recovery) discardsLogOf(node int32) bool { return r.Generation > 0 && r.
 // ErrSurvivor is returned when the log from which an unclean recovery was to continue is missing.
 var ErrSurvivor = errors.New("the log that was to go on alone is gone")
 
-// enterGeneration applies the unclean recovery in the partition's Spec if the slot v is of an older generation: the
-// survivor becomes the only voter, any other replica deletes its log, and the new generation is saved. It can safely be
-// repeated after a crash.
+// enterGeneration applies the unclean recovery in the partition's Spec if v, the replica's saved Raft state, predates
+// it: the chosen survivor becomes the only voter, any other replica deletes its log, and the new generation (count of
+// recoveries) is saved. It can safely be repeated after a crash.
 func (p *Partition) enterGeneration(v *slot) error {
 	if p.recovery.Generation <= v.value.generation {
 		return nil
@@ -100,7 +100,7 @@ type ReplicaLogInfo struct {
 }
 
 // Compare returns -1, 0 or +1 if the log of s is less, equally or more up to date than other's. It compares the
-// generation and then, as Raft does, the last term and the last index.
+// generation (count of unclean recoveries) and then, as Raft does, the last term and the last index.
 func (s ReplicaLogInfo) Compare(other ReplicaLogInfo) int {
 	return cmp.Or(cmp.Compare(s.Generation, other.Generation), cmp.Compare(s.LastTerm, other.LastTerm),
 		cmp.Compare(s.LastIndex, other.LastIndex))

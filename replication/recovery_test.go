@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// renew reopens a node's partition with the given recovery generation.
+// renew closes the partition on node id, reopens it with the unclean recovery past in its Spec, and returns the new replica.
 func (c *cluster) renew(t *testing.T, id int32, past Recovery) *Partition {
 	t.Helper()
 	c.mu.Lock()
@@ -40,9 +40,9 @@ func follow(t *testing.T, lead *Partition, nodes ...int32) {
 	}
 }
 
-// A minority continues without the majority, in a new leader epoch. The majority returns, elects its own leader and
-// accepts records, but the survivor ignores it. Once its nodes learn of the new generation they follow the survivor,
-// and all logs are equal.
+// After an unclean recovery, one surviving replica continues alone in a new leader epoch. The lost majority returns,
+// elects its own leader and accepts records, but the survivor ignores it. Once those nodes learn of the recovery they
+// follow the survivor, and all logs are equal.
 func TestUncleanRecovery(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		for range 10 {
@@ -98,8 +98,8 @@ func TestUncleanRecovery(t *testing.T) {
 	})
 }
 
-// Whichever write of the recovery fails, the recovery takes effect exactly once after a restart. A survivor without a
-// log does not start.
+// Whichever disk operation of an unclean recovery fails, the recovery takes effect exactly once after a restart. If the
+// replica chosen to survive has no log, it fails to start with ErrSurvivor.
 func TestUncleanRecoveryIsRepeated(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		for range 10 {

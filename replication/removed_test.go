@@ -29,7 +29,8 @@ func (c *cluster) isolateWithAnAppend(t *testing.T, lead *Partition) <-chan erro
 	return answered
 }
 
-// A leader that was cut off still counts a replica that has moved away since, and has come back empty.
+// A deposed leader that was cut off cannot get an append acknowledged through a replica that has since been removed and
+// has come back empty, although it still counts that replica as a voter.
 func TestAReplicaThatReturnsRefusesADeposedLeader(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, deposed *Partition) {
 		answered := c.isolateWithAnAppend(t, deposed)
@@ -105,7 +106,8 @@ func afterAMove(t *testing.T, test func(t *testing.T, c *cluster, joined Spec)) 
 	})
 }
 
-// letDetectorLook simulates, for a minute, the checks that a node's failure detector runs in a real cluster.
+// letDetectorLook does for a minute what the failure detector of node id would: it starts an election whenever the node
+// is the only voter and has stepped down.
 func (c *cluster) letDetectorLook(id int32) {
 	for range time.Minute / checkInterval {
 		time.Sleep(checkInterval)
@@ -115,7 +117,8 @@ func (c *cluster) letDetectorLook(id int32) {
 	}
 }
 
-// The first entries of the log name node 1 as the only voter.
+// A returning replica that restarts with a half-copied log does not become leader, although the entries copied so far
+// name it as the only voter. It catches up afterwards.
 func TestAReplicaThatRestartsWhileItCatchesUpDoesNotLead(t *testing.T) {
 	afterAMove(t, func(t *testing.T, c *cluster, joined Spec) {
 		c.letPass(func(_, _ int32, req any) bool {
@@ -164,7 +167,8 @@ func TestTheOnlyVoterLeadsAgainAfterTheNewerTermOfAnObserver(t *testing.T) {
 	})
 }
 
-// The broker applies no further metadata while it removes a replica.
+// RemoveReplica on a cut-off leader returns within a second and fails the pending append. It must be quick, because the
+// broker applies no further metadata in the meantime.
 func TestADeposedLeaderIsRemovedAtOnce(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, deposed *Partition) {
 		answered := c.isolateWithAnAppend(t, deposed)

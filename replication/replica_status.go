@@ -48,8 +48,8 @@ type groupStatus struct {
 	waiting bool  // it is forgetful and rejects appends
 }
 
-// isOutdated reports whether this replica was elected, or its known leader or term changed, during the query. The
-// responses then do not apply to its new state.
+// isOutdated reports whether this replica was elected, or its known leader or term changed, while it queried the other
+// replicas' status. Their responses then do not apply to its new state.
 func (q *groupStatus) isOutdated() bool {
 	p := q.partition
 	return p.isElected() || p.Leadership().Leader != q.leader || p.group.Load().raft.CurrentTerm() != q.own.term
@@ -105,9 +105,9 @@ func (n *Node) queryVoters(ctx context.Context, groups []*Partition) []*groupSta
 	return groupStatuses
 }
 
-// addReply records a node's response. A replica of another generation is treated as not open, because it is not part of
-// this group. A claim to lead in a term older than this replica's last entry is dropped: that leader has been replaced,
-// although the voters that it knows may never inform it.
+// addReply records w, a node's response to a status query. A replica of another unclean-recovery generation is treated
+// as not open, because it is not part of this group. A claim to lead in a term older than this replica's last entry is
+// dropped: that leader has been replaced, although the voters that it knows may never inform it.
 func (q *groupStatus) addReply(node int32, w replicaStatus) {
 	if w.open && !w.short && w.generation != q.own.generation {
 		w = notOpen
@@ -149,8 +149,8 @@ func (n *Node) queryReplicaStatus(ctx context.Context, node int32, groups []*gro
 	return statuses, nil
 }
 
-// handleStatusQuery handles a status query from the node from (see queryReplicaStatus), and returns the encoded status
-// of the local replica of each group in body. It wakes the detector if one of them has no leader.
+// handleStatusQuery handles a status query from the node from, and returns the encoded status of the local replica of
+// each Raft group in body. It wakes the failure detector if one of them has no leader.
 func (n *Node) handleStatusQuery(from int32, body []byte) ([]byte, error) {
 	query, err := decodeStatusQuery(body)
 	if err != nil {
@@ -176,8 +176,8 @@ func (n *Node) handleStatusQuery(from int32, body []byte) ([]byte, error) {
 }
 
 // statusFor returns this replica's status for a query from the node from. It also acts on the query: from is no longer
-// considered the leader, and appends to it are retried. If waiting is true, that node's replica is forgetful and
-// rejects appends, and a leader discards its confirmations instead.
+// considered the leader, and appends to it are retried. If waiting is true, that node's replica may have lost entries
+// and rejects appends, and a leader instead stops counting what it had acknowledged.
 //
 // A node that this replica's log does not list gets a response too: this replica may have
 // missed the change that made it a voter, and it may need this replica's vote.

@@ -110,7 +110,8 @@ func encodeStatuses(statuses []replicaStatus, long bool) []byte {
 
 var errStatusLength = errors.New("the response to a status query has a wrong length")
 
-// decodeStatuses decodes the response, in either form, to a long query for count groups.
+// decodeStatuses decodes the response to a query for the status of count replicas. It accepts the long form, which the
+// query requested, and the short form of earlier releases.
 func decodeStatuses(b []byte, count int) ([]replicaStatus, error) {
 	r := kbin.Reader{Src: b}
 	long := byte(r.Int8()) == statusLongForm

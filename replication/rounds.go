@@ -91,9 +91,9 @@ func watermarkAt(l *log.Log, index, term uint64, highWatermark int64) watermark 
 	return watermark{index: index, term: term, highWatermark: highWatermark, lastStable: min(lastStable, highWatermark)}
 }
 
-// runRounds checks and proposes the queued proposals. It returns either with a round in progress, which keeps the
-// append token, or with the token released because the queue is empty or another caller is waiting for it. The caller
-// must hold the token.
+// runRounds checks the queued proposals and passes the accepted ones to Raft together, as one round. The caller must
+// hold the append token (the exclusive right to propose). It returns either with a round in progress, which keeps the
+// token, or with the token released because the queue is empty or another caller is waiting for it.
 func (o *proposer) runRounds() {
 	for {
 		lead, batch := o.takeQueue()
@@ -108,8 +108,8 @@ func (o *proposer) runRounds() {
 }
 
 // takeQueue removes and returns all queued proposals, with the current leader term. If there are none, or a caller is
-// waiting in acquireToken, it releases the append token and returns nil. If this replica does not lead, it fails the
-// queued proposals first. The caller must hold the token.
+// waiting in acquireToken, it releases the append token (the exclusive right to propose) and returns nil. If this
+// replica does not lead, it fails the queued proposals first. The caller must hold the token.
 func (o *proposer) takeQueue() (*leaderTerm, []*proposal) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -132,9 +132,10 @@ func (o *proposer) takeQueue() (*leaderTerm, []*proposal) {
 	return o.lead, batch
 }
 
-// propose passes the accepted proposals in batch to Raft as one round, or stores them directly if this node is the only
-// member, and completes the rejected ones. The round keeps the append token until it ends. It returns false if no round
-// was started, because no proposal was accepted or the leadership has ended since the check.
+// propose passes the accepted proposals in batch to Raft together, as one round, or stores them directly if this node
+// is the only member, and completes the rejected ones. The round keeps the append token (the exclusive right to
+// propose) until it ends. It returns false if no round was started, because no proposal was accepted or the leadership
+// has ended since the check.
 func (o *proposer) propose(lead *leaderTerm, batch []*proposal) bool {
 	o.mu.Lock()
 	r := &round{term: lead.term, firstTicket: o.lastTicket + 1, nextTicket: o.lastTicket + 1, entries: batch[:0]}
@@ -183,10 +184,10 @@ func (o *proposer) notLeaderErrorLocked() error {
 	return errNotLeader
 }
 
-// claimProposal returns the proposal for a command's ticket and marks it as being stored. term is the term in which it
-// was checked, and storeTerm that of the Raft entry. It returns nil for a command that must not be stored: one that was
-// checked in another term, belongs to an aborted round, or follows a rejected proposal. The store then writes a void
-// row, which has no records and no offsets.
+// claimProposal returns the proposal for a Raft command's ticket (its serial number) and marks it as being stored. term
+// is the term in which it was checked, and storeTerm that of the Raft entry. It returns nil for a command that must not
+// be stored: one that was checked in another term, was aborted, or follows a rejected proposal. The store then writes a
+// void row, which has no records and no offsets.
 func (o *proposer) claimProposal(term, ticket, storeTerm uint64) *proposal {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -204,7 +205,8 @@ func (o *proposer) claimProposal(term, ticket, storeTerm uint64) *proposal {
 	return q
 }
 
-// abortRoundLocked marks r as broken and fails with err all its proposals that the store has not claimed.
+// abortRoundLocked marks r, a set of proposals that pass through Raft together, as broken, and fails with err all of
+// them that the store has not begun to write.
 func (o *proposer) abortRoundLocked(r *round, err error) {
 	if r.broken {
 		return
@@ -217,9 +219,9 @@ func (o *proposer) abortRoundLocked(r *round, err error) {
 	o.endRoundLocked(r)
 }
 
-// finishStore handles the result err of the store's write of the claimed proposals. It fails them,
-// completes them or lets them wait for their commit, and ends the round if none remain. If mark is not nil, the entries
-// are committed immediately, because this node is the only voter.
+// finishStore handles the result err of the store's write of the claimed proposals. It fails them, completes them or
+// lets them wait for their commit, and ends their round (the set proposed together) if none remain. If mark is not nil,
+// the entries are committed up to it immediately, because this node is the only voter.
 func (o *proposer) finishStore(claimed []*proposal, err error, mark *watermark) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -274,8 +276,8 @@ func (o *proposer) awaitCommitLocked(q *proposal) {
 	}
 }
 
-// endRoundLocked ends r if it is the current round and all its proposals are stored or rejected. It resolves the
-// duplicates within the round, and wakes the caller that starts the next round.
+// endRoundLocked ends r, a set of proposals that pass through Raft together, if it is the current round and all of them
+// are stored or rejected. It resolves the duplicates within the round, and wakes the caller that starts the next round.
 func (o *proposer) endRoundLocked(r *round) {
 	if r.pending > 0 || o.round != r {
 		return

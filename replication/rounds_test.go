@@ -14,8 +14,8 @@ import (
 	"github.com/oncelog/oncelog/log"
 )
 
-// A command that was checked in another term, or whose round was aborted, is stored as a
-// void row without an offset.
+// A Raft command that was checked in an older term, was already stored or matches no pending proposal is stored as a
+// void row, an entry that takes no offset.
 func TestStaleCommandBecomesAVoidRow(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		p.changingMembers.Add(1) // appends go through Raft
@@ -44,7 +44,8 @@ func TestStaleCommandBecomesAVoidRow(t *testing.T) {
 	})
 }
 
-// A proposal that the store cannot claim ends the round: nothing after it is stored.
+// If a proposal reaches the store without its predecessor, claimProposal refuses it and all other unclaimed ones that
+// were proposed with it. They fail with NOT_LEADER_OR_FOLLOWER.
 func TestBatchesAfterARefusedOneAreRefused(t *testing.T) {
 	var o proposer
 	entries := []*proposal{newTestProposal(), newTestProposal(), newTestProposal()}
@@ -76,8 +77,8 @@ func newTestProposal() *proposal {
 	return &proposal{kind: log.KindBatch, data: plainBatch(1), wake: make(chan struct{}, 1)}
 }
 
-// The store keeps exclusive use of a batch while it may read it. Canceling the caller's context ends the wait for the
-// commit, but not the wait for the store.
+// Canceling the context fails a queued Append, but an Append whose batch the store is writing returns only after the
+// write, because the store still reads the batch's memory.
 func TestCallerWaitsForTheStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
@@ -159,7 +160,8 @@ func (g gate) claimProposal(term, ticket, storeTerm uint64) *proposal {
 	return q
 }
 
-// A follower commits no entry that the request did not compare.
+// limitToCompared caps the commit index of an AppendEntries request at its last entry, so that a follower commits no
+// entry that was not compared with the leader's.
 func TestFollowerCommitsOnlyComparedEntries(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		transport := p.group.Load().transport
@@ -171,7 +173,8 @@ func TestFollowerCommitsOnlyComparedEntries(t *testing.T) {
 	})
 }
 
-// Everything below the boundary is committed, so a request is trimmed to start at the boundary.
+// limitToCompared drops the entries of an AppendEntries request up to the follower's last deleted entry (its boundary),
+// because they are committed. A request wholly below it becomes empty and commits nothing.
 func TestRequestBelowTheBoundaryIsMovedUp(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		p.SetConfig(log.Config{SegmentBytes: 1 << 10})
@@ -204,7 +207,7 @@ func TestRequestBelowTheBoundaryIsMovedUp(t *testing.T) {
 	})
 }
 
-// A panic in the check fails only the appends that were being checked.
+// A panic while appends are checked fails them with an error, and the next append succeeds.
 func TestPanicOfTheCheckKeepsTheTurn(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		check := p.proposer.checkRound

@@ -38,7 +38,8 @@ func (l runRecord) encode(header []byte) {
 	binary.BigEndian.PutUint32(c[len(c)-4:], crc32.Checksum(c[:len(c)-4], castagnoli))
 }
 
-// decodeRunRecord parses the record of the previous run from the slot file's header. ok is false if it is damaged.
+// decodeRunRecord parses from the slot file's header the record of how the node's previous process ran and ended. ok is
+// false if it is damaged.
 func decodeRunRecord(header []byte) (l runRecord, ok bool) {
 	c := header[runRecordStart:runRecordEnd]
 	if crc32.Checksum(c[:len(c)-4], castagnoli) != binary.BigEndian.Uint32(c[len(c)-4:]) || int(c[2]) > maxBoot {
@@ -47,15 +48,15 @@ func decodeRunRecord(header []byte) (l runRecord, ok bool) {
 	return runRecord{state: c[0], synced: c[1] != 0, boot: string(c[4 : 4+c[2]])}, true
 }
 
-// wasKilled reports whether the run ended without a clean shutdown while the system may have kept running, that is, the
-// current boot id boot is the same or unknown. If one of its syncs had failed, the page cache may hold data that is not
-// on disk.
+// wasKilled reports whether the node's process that l describes ended without a clean shutdown while the system may
+// have kept running, that is, the current boot id boot is the same or unknown. If one of its syncs had failed, the page
+// cache may hold data that is not on disk.
 func (l runRecord) wasKilled(boot string) bool {
 	return l.state != stopped && (boot == "" || l.boot == boot)
 }
 
-// mayHaveLostWrites reports whether acknowledged writes of the run may be lost: it did not sync every write, it had no
-// clean shutdown, and the current boot id boot is different or unknown.
+// mayHaveLostWrites reports whether acknowledged writes of the node's process that l describes may be lost: it did not
+// sync every write, it had no clean shutdown, and the current boot id boot is different or unknown.
 func (l runRecord) mayHaveLostWrites(boot string) bool {
 	return l.state != stopped && !l.synced && (boot == "" || l.boot != boot)
 }

@@ -112,8 +112,8 @@ func (o *proposer) lendBatches(entries []*raft.Log, c *sendBuffer) {
 	}
 }
 
-// countBeforeBoundary returns the number of entries before the placeholder entry for the log's boundary, which has no
-// content to send, or len(entries) if there is none.
+// countBeforeBoundary returns the number of entries before the placeholder for the log's boundary (its last deleted
+// entry), which has no content to send, or len(entries) if there is none.
 func countBeforeBoundary(entries []*raft.Log) int {
 	at := slices.IndexFunc(entries, func(e *raft.Log) bool { return len(e.Extensions) == len(boundaryMark) })
 	if at < 0 {

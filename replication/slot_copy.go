@@ -5,8 +5,8 @@ import (
 	"hash/crc32"
 )
 
-// newestCopy decodes the two copies of a slot in pair, and returns the valid one with the higher sequence number. It
-// returns false if neither is valid.
+// newestCopy decodes the two on-disk copies of a slot (a replica's Raft term and vote) in pair, and returns the valid
+// one with the higher sequence number. It returns false if neither is valid.
 func newestCopy(pair []byte) (*slot, bool) {
 	var best *slot
 	for i := range 2 {

@@ -81,8 +81,8 @@ type slot struct {
 }
 
 // openSlots opens or creates the slot file in dir, which holds the Raft term and vote of all groups. It detects an
-// unclean shutdown and records the start of this run. synced means that this run syncs all data before acknowledging
-// it.
+// unclean shutdown and records that this process has started. synced means that this process syncs all data before
+// acknowledging it.
 func openSlots(fsys vfs.FS, dir string, synced bool) (*slots, error) {
 	name := filepath.Join(dir, slotFileName)
 	file, err := fsys.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
@@ -158,8 +158,9 @@ func (s *slots) load(fsys vfs.FS, dir string) error {
 	return s.rewrite(buf)
 }
 
-// markUncleanShutdown sets uncleanShutdown in every group's slot, and writes and syncs the file from content, its image
-// in memory. This must happen before the file records the start of this run.
+// markUncleanShutdown records beside every Raft group's term and vote that its log may have lost its end, and writes
+// and syncs the slot file from content, its image in memory. This must happen before the file records that this process
+// has started.
 func (s *slots) markUncleanShutdown(content []byte) error {
 	for _, v := range s.byID {
 		v.value.uncleanShutdown = true
@@ -176,14 +177,14 @@ func (s *slots) markUncleanShutdown(content []byte) error {
 	return nil
 }
 
-// offsetOf returns the file position of one of the slot's two copies, 0 or 1.
+// offsetOf returns the file position of copy 0 or 1 of the slot, which holds one group's Raft term and vote.
 func (v *slot) offsetOf(copied int) int64 {
 	return slotHeader + v.number*slotSize + int64(copied)*slotCopy
 }
 
-// dropUnused truncates the trailing growth increments of the file in which no slot was used. The previous process was
-// killed, perhaps just after the sync of such an increment had failed, and its blocks might then silently drop later
-// writes. Increments with a used slot were synced before.
+// dropUnused truncates the trailing growth increments of the file in which no slot (a group's Raft term and vote) was
+// used. The previous process was killed, perhaps just after the sync of such an increment had failed, and its blocks
+// might then silently drop later writes. Increments with a used slot were synced before.
 func (s *slots) dropUnused() error {
 	const step = slotGrow / slotSize
 	used := (s.used + step - 1) / step * step
@@ -206,7 +207,8 @@ func (s *slots) rewrite(content []byte) error {
 	return s.file.Sync()
 }
 
-// reclaim adds to the free list the slot numbers below s.used that hold no valid copy.
+// reclaim adds to the free list the slots (places in the file for a group's Raft term and vote) below s.used that hold
+// no valid copy.
 func (s *slots) reclaim() {
 	known := make(map[int64]bool, s.used)
 	for _, v := range s.byID {
@@ -231,8 +233,8 @@ func (s *slots) create(fsys vfs.FS, dir string) error {
 	return vfs.SyncTogether(func() error { return s.extend(head, 0) }, func() error { return fsys.SyncDir(dir) })
 }
 
-// openSlot returns the slot of a group. For a new group it allocates one, growing the file if necessary. The slot
-// itself is not written before the first save.
+// openSlot returns the slot that holds the Raft term and vote of partition id. For a new partition it allocates one,
+// growing the file if necessary. The slot itself is not written before the first save.
 func (s *slots) openSlot(id PartitionID) (*slot, error) {
 	v := s.allocate(id)
 	if err := s.grow(v.number); err != nil {
@@ -245,21 +247,21 @@ func (s *slots) openSlot(id PartitionID) (*slot, error) {
 	return v, nil
 }
 
-// has reports whether a slot is allocated for the group id.
+// has reports whether partition id has a slot for its Raft term and vote.
 func (s *slots) has(id PartitionID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.byID[id] != nil
 }
 
-// groups returns the ids of all groups that have a slot.
+// groups returns the ids of all partitions that have a slot for their Raft term and vote.
 func (s *slots) groups() []PartitionID {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Collect(maps.Keys(s.byID))
 }
 
-// unopened returns the groups with a slot whose logs this process has not opened.
+// unopened returns the partitions that have a slot for their Raft term and vote, but whose logs this process has not opened.
 func (s *slots) unopened() (list []PartitionID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -329,9 +331,10 @@ func (s *slots) writeAndSync(b []byte, at int64) error {
 	return nil
 }
 
-// save durably writes the hard state b to the slot v. Only the owner of v may call it, one call at a time. After an
-// error, the copy with the last saved state is still valid, and the next call writes the other copy again. A failed
-// attempt uses up its sequence number, so anything that it left in the file is never mistaken for a later state.
+// save durably writes b, a group's Raft term and vote, to its slot v, which has two copies in the file. Only the owner
+// of v may call it, one call at a time. After an error, the copy with the last saved state is still valid, and the next
+// call writes the other copy again. A failed attempt uses up its sequence number, so anything that it left in the file
+// is never mistaken for a later state.
 func (s *slots) save(v *slot, b hardState) error {
 	if len(b.candidate) > maxCandidate {
 		return fmt.Errorf("candidate name has %d bytes, at most %d fit a slot", len(b.candidate), maxCandidate)
@@ -345,8 +348,9 @@ func (s *slots) save(v *slot, b hardState) error {
 	return s.saveSecondCopy(&next)
 }
 
-// saveSecondCopy writes a saved state to the slot's other copy as well, so that later damage to one copy does not bring
-// back an older state. It does not sync; until the next sync, only the first copy is durable.
+// saveSecondCopy writes the Raft term and vote just saved in v to the slot's other copy in the file as well, so that
+// later damage to one copy does not bring back an older state. It does not sync; until the next sync, only the first
+// copy is durable.
 func (s *slots) saveSecondCopy(v *slot) error {
 	if _, err := s.file.WriteAt(v.encode(), v.offsetOf(1-v.copy)); err != nil {
 		return fmt.Errorf("write slot %d again: %w", v.number, err)
@@ -354,7 +358,8 @@ func (s *slots) saveSecondCopy(v *slot) error {
 	return nil
 }
 
-// freeSlot erases the slot of a deleted group and makes it available for reuse. The group must be closed.
+// freeSlot erases the saved Raft term and vote of a deleted partition and makes their slot available for reuse. The
+// partition's group must be closed.
 func (s *slots) freeSlot(id PartitionID) error {
 	s.mu.Lock()
 	v, ok := s.byID[id]
@@ -375,7 +380,8 @@ func (s *slots) freeSlot(id PartitionID) error {
 	return nil
 }
 
-// close syncs and closes the slot file. If clean is true, which means that all logs are on disk, it first records a clean shutdown.
+// close syncs and closes the file of Raft terms and votes. If clean is true, which means that all logs are on disk, it
+// first records a clean shutdown.
 func (s *slots) close(clean bool) error {
 	s.mu.Lock()
 	clear(s.byID)

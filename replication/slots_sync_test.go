@@ -8,8 +8,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A vote is written while a sync for another group runs. That sync fails, and the operating system marks the vote's
-// page as clean, too. The next sync succeeds, but the vote is not on the disk.
+// A Raft vote whose save succeeds survives a power failure, even if it was first written while another group's sync of
+// the same file failed. That sync marks the vote's page as clean, so the next one succeeds without writing it.
 func TestVoteWrittenDuringASyncThatFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
@@ -35,7 +35,8 @@ func TestVoteWrittenDuringASyncThatFails(t *testing.T) {
 	})
 }
 
-// A run with fsync=always does not vouch for data that a killed run left unsynced.
+// If a node is killed, restarts with fsync=always and then loses power, its replicas are marked as shut down uncleanly,
+// because the killed process may have left unsynced data.
 func TestFsyncAlwaysAfterAKill(t *testing.T) {
 	disk := vfs.NewMem()
 	s := mustSlots(t, disk)

@@ -96,7 +96,7 @@ func TestSlotOfADeletedGroupIsUsedAgain(t *testing.T) {
 	}
 }
 
-// A crash at any disk operation leaves the newest saved state, or the one that was being written.
+// After a crash at any disk operation, the slot file yields the newest saved Raft term, or the one that was being written.
 func TestSlotsSurviveACrash(t *testing.T) {
 	for _, mode := range []vfs.CrashMode{vfs.Lost, vfs.Partly, vfs.Torn} {
 		for at := range 40 {
@@ -121,8 +121,8 @@ func TestSlotsSurviveACrash(t *testing.T) {
 	}
 }
 
-// Found by the append fuzz: after a failed write, the next one must not overwrite the copy
-// that holds the saved state.
+// A saved Raft term survives a crash after several failed writes or syncs of the slot file: a retry must not overwrite
+// the copy that holds it. Found by the append fuzzer.
 func TestSlotsSurviveFailedWrites(t *testing.T) {
 	for _, mode := range []vfs.CrashMode{vfs.Killed, vfs.Lost, vfs.Partly, vfs.Torn} {
 		for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpSync} {
@@ -149,8 +149,9 @@ func TestSlotsSurviveFailedWrites(t *testing.T) {
 	}
 }
 
-// If the first write of a block fails, the operating system may lose the block and still report success for every later
-// write and sync of it.
+// A saved Raft term survives a power failure even if an earlier sync of the slot file failed, as when it grew. If the
+// first write of a block fails, the operating system may lose the block and still report success for every later write
+// and sync of it.
 func TestSlotsInBlocksThatWereNeverWritten(t *testing.T) {
 	for _, last := range []int32{0, 255, 256, 600} {
 		mem := vfs.NewMem()
@@ -176,8 +177,9 @@ func TestSlotsInBlocksThatWereNeverWritten(t *testing.T) {
 	}
 }
 
-// A process that is killed just after the sync of a new part of the file has failed leaves blocks that may lose writes.
-// The next process uses none of them. Parts in use are written in place, so a full disk does not prevent a start.
+// If a process is killed just after the sync of a new part of the slot file has failed, the Raft terms that it and the
+// next process save survive a power failure. The blocks of that part may lose writes, so the next process uses none of
+// them. Parts in use are written in place, so a full disk does not prevent a start.
 func TestSlotsAfterAKillWhileTheFileGrows(t *testing.T) {
 	for _, used := range []int32{0, 1, 256} {
 		mem := vfs.NewMem()
@@ -258,8 +260,8 @@ func (f slowFile) Sync() error {
 	return f.File.Sync()
 }
 
-// Whichever byte of the slot file is corrupted, either the newest saved state is read or the file is rejected. A
-// truncated file never yields an older state.
+// Whichever byte of the slot file is corrupted, either the newest saved Raft term and vote are read or the file is
+// rejected. A truncated file never yields an older state.
 func TestDamagedSlots(t *testing.T) {
 	disk := vfs.NewMem()
 	s := mustSlots(t, disk)
@@ -307,8 +309,8 @@ func TestDamagedSlots(t *testing.T) {
 	t.Logf("%d damages: %d recovered, %d reported", read+refused, read, refused)
 }
 
-// The record of the previous run determines whether the logs may have lost data. That result is saved before the new
-// run is recorded.
+// openSlots marks all replicas as shut down uncleanly after a power failure, unless the node had stopped cleanly or
+// synced every write; a mere kill marks none. The marks survive a second crash at any point of that start.
 func TestUncleanShutdownIsDetected(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -358,7 +360,8 @@ func TestUncleanShutdownIsDetected(t *testing.T) {
 	}
 }
 
-// A truncated slot file does not lower the epoch of a sole voter.
+// A group's only voter whose saved Raft term was lost by truncation of the slot file still leads in a higher epoch than
+// before, and keeps its records.
 func TestTermFollowsTheLogOfAnOnlyVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()

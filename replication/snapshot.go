@@ -82,7 +82,8 @@ func (s *sink) Cancel() error {
 	return nil
 }
 
-// List implements raft.SnapshotStore. It returns the metadata of the only snapshot (see newest), or nothing if there is none.
+// List implements raft.SnapshotStore. It returns the metadata of the only snapshot: the log's last deleted entry or,
+// while Raft is starting, its applied position. The list is empty if there is none.
 func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	b := s.newest()
 	if b.Index == 0 {
@@ -95,8 +96,8 @@ func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	return []*raft.SnapshotMeta{meta}, nil
 }
 
-// newest returns the position that serves as Raft's only snapshot: the log's boundary or, while Raft is starting, its
-// recorded applied position.
+// newest returns the position that serves as Raft's only snapshot: the log's boundary (the end of its deleted or
+// compacted part) or, while Raft is starting, its recorded applied position.
 func (s *snapshots) newest() log.Boundary {
 	if s.started.Load() {
 		return s.store.log.Boundary()
@@ -105,7 +106,8 @@ func (s *snapshots) newest() log.Boundary {
 }
 
 // Open implements raft.SnapshotStore. It returns the metadata and content of the snapshot id, which is either the one
-// being installed or that of the log's boundary. It fails if the boundary has since moved.
+// being installed or that of the log's boundary (the end of its deleted or compacted part). It fails if the boundary
+// has since moved.
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	var b log.Boundary
 	var state []byte

@@ -47,7 +47,8 @@ func (f countedFile) ReadAt(b []byte, at int64) (int, error) {
 	return n, err
 }
 
-// The entries of a cleanly closed log are not read again, however many there are.
+// When a node restarts after a clean shutdown, it reads at most 100 of a partition's 20,000 old Raft entries, and
+// restores the high watermark.
 func TestStartReadsNoOldEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const batches = 20_000
@@ -158,7 +159,8 @@ func (h *history) kill() {
 	h.open()
 }
 
-// start opens the partition and checks that Raft's initial members match the log's entries.
+// start opens the log as a node's partition, and fails the test unless Raft starts with the newest members in the log's
+// entries. It then closes the node and reopens the log.
 func (h *history) start() {
 	want, err := membersIn(h.log)
 	h.must(err)
@@ -174,7 +176,8 @@ func (h *history) start() {
 	h.open()
 }
 
-// Whatever the history of a log, Raft starts with the newest members in it.
+// After any random sequence of appends, truncations, retention and kills, Raft starts with the newest membership
+// configuration in the log.
 func TestMembersAtStart(t *testing.T) {
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
@@ -198,7 +201,7 @@ func TestMembersAtStart(t *testing.T) {
 	}
 }
 
-// openReady opens a partition and waits until it has a leader.
+// openReady opens a partition on n, waits until this replica is its ready leader, and returns it.
 func openReady(t *testing.T, n *Node, spec Spec) *Partition {
 	t.Helper()
 	p, err := n.OpenPartition(t.Context(), spec)
@@ -211,8 +214,8 @@ func openReady(t *testing.T, n *Node, spec Spec) *Partition {
 	return p
 }
 
-// A first start waits for the disk three times: for the slot file, for the vote and for
-// the first record. After that, a power cut loses nothing.
+// On a node's first start, the first acknowledged record takes exactly three consecutive sync delays: for the file of
+// Raft terms, for the vote and for the record. After that, a power cut loses nothing.
 func TestFirstStartWaitsSeldomForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk, began := vfs.NewMem(), time.Now()

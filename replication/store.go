@@ -254,8 +254,8 @@ func (s *store) lastAcknowledged() uint64 {
 	return last
 }
 
-// toLogEntry converts a Raft entry to a log entry, and claims its proposal if it has one. A proposal that may not be
-// stored becomes a void row.
+// toLogEntry converts a Raft entry to a log entry, and marks the local proposal that it carries, if any, as being
+// stored. A proposal that may not be stored becomes a void row, an entry without records.
 func (s *store) toLogEntry(l *raft.Log) log.Entry {
 	e := log.Entry{Index: l.Index, Term: l.Term, Data: l.Data}
 	switch {
@@ -320,8 +320,8 @@ func (s *store) setMembers(c raft.Configuration) {
 	s.isOnlyMember.Store(only && len(c.Servers) == 1)
 }
 
-// finishStored reports the claimed proposals to the proposer as stored. If this node is the only voter, it also reports
-// everything up to the entry last as committed.
+// finishStored reports the proposals just written to the proposer as stored. If this node is the only voter, it also
+// reports everything up to the entry last as committed.
 func (s *store) finishStored(last *raft.Log) {
 	if !s.isOnlyVoter.Load() {
 		s.proposals.finishStore(s.claimed, nil, nil)
@@ -331,8 +331,9 @@ func (s *store) finishStored(last *raft.Log) {
 	s.proposals.finishStore(s.claimed, nil, &s.watermark)
 }
 
-// coversEntry reports whether the log contains the entry with this index and term, or its boundary is at or after that
-// index. For the last entry of a snapshot, either means that the log already has everything that the snapshot covers.
+// coversEntry reports whether the log contains the entry with this index and term, or has already deleted or compacted
+// the entries up to that index. For the last entry of a snapshot, either means that the log already has everything that
+// the snapshot covers.
 func (s *store) coversEntry(index, term uint64) bool {
 	if s.log.Boundary().Index >= index {
 		return true

@@ -12,8 +12,8 @@ import (
 // This file contains the caller's side of an append: it queues a proposal, waits for the result, and sometimes has to
 // start the next round.
 
-// submit queues q, or fails it if this replica does not accept appends. If the append token is free, the caller
-// acquires it and starts the next round.
+// submit queues the proposal q, or fails it if this replica does not accept appends. If no other caller holds or awaits
+// the append token (the right to propose), this caller acquires it and passes the queued proposals to Raft.
 func (o *proposer) submit(q *proposal) {
 	o.mu.Lock()
 	if o.lead == nil || !o.lead.ready || o.draining {
@@ -30,9 +30,9 @@ func (o *proposer) submit(q *proposal) {
 	}
 }
 
-// await blocks until q has completed, and starts the next round if that falls to this caller. While q is queued or
-// waiting for its commit, await gives up when ctx is done. It never gives up while q's round is in progress, because
-// the store may be reading the batch. q's deadline ends only the wait for the commit.
+// await blocks until the proposal q has completed, and passes the next queued proposals to Raft if that falls to this
+// caller. While q is queued or waiting for its commit, await gives up when ctx is done. It never gives up while q is
+// being checked or stored, because the store may be reading the batch. q's deadline ends only the wait for the commit.
 func (o *proposer) await(ctx context.Context, q *proposal) {
 	done := ctx.Done()
 	var late <-chan time.Time
@@ -71,8 +71,8 @@ func (o *proposer) takeTimer(d time.Duration) *time.Timer {
 	return time.NewTimer(d)
 }
 
-// nextAction reports whether the caller waiting for q must now start the next round, or whether q has completed and it
-// may return. If both are false, it must keep waiting.
+// nextAction reports whether the caller waiting for q must now start the next round (pass the queued proposals to
+// Raft), or whether q has completed and it may return. If both are false, it must keep waiting.
 func (o *proposer) nextAction(q *proposal) (startRound, isDone bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

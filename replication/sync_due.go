@@ -3,8 +3,8 @@ package replication
 import "github.com/oncelog/oncelog/log"
 
 // isSyncDue reports whether the entries just written must be synced before they are acknowledged: with fsync=always
-// after every write (but see isFirstTerm), otherwise every flush.messages records. It advances the count for
-// flush.messages, so the caller must sync if it returns true.
+// after every write except an only member's first no-op, otherwise every flush.messages records. It advances the count
+// for flush.messages, so the caller must sync if it returns true.
 func (s *store) isSyncDue() bool {
 	if s.syncAlways {
 		return !s.isFirstTerm()

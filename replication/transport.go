@@ -224,8 +224,8 @@ func (t *groupTransport) signalFollowerOpened() {
 	t.followerOpened.signal()
 }
 
-// sendCommitIndex sends the commit index to those voters that hold all entries up to it. The others get it once they do
-// (see recordAppendResponse).
+// sendCommitIndex sends the commit index to those voters that hold all entries up to it, as the leader of term. The
+// others get it once they do (see recordAppendResponse).
 func (t *groupTransport) sendCommitIndex(term, commit uint64, voters []int32) {
 	for _, v := range voters {
 		if match := t.reportedProgress(v).match; v != t.self && match >= commit {
@@ -253,9 +253,9 @@ func (t *groupTransport) sendCommitIndexTo(node int32, term, commit, match uint6
 }
 
 // sendAppend sends as many entries of args as fit, with their record bytes, and shortens args to match. It records the
-// response and passes it to done. A follower that lacks the boundary's own entry is sent nothing. Instead the append is
-// reported as rejected, so that Raft looks for the preceding entry, does not find it, and installs the boundary's
-// snapshot.
+// response and passes it to done. A follower that lacks the log's last deleted entry (its boundary) is sent nothing.
+// Instead the append is reported as rejected, so that Raft looks for the preceding entry, does not find it, and
+// installs the boundary's snapshot.
 func (t *groupTransport) sendAppend(id raft.ServerID, args *raft.AppendEntriesRequest, done func(*raft.AppendEntriesResponse, error)) {
 	n := countBeforeBoundary(args.Entries)
 	if n == 0 && len(args.Entries) > 0 {

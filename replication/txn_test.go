@@ -57,7 +57,8 @@ func TestTransactionHoldsTheLastStableOffset(t *testing.T) {
 	})
 }
 
-// A batch that opens a transaction needs a guard that no marker or leadership change has invalidated since its creation.
+// Append rejects a batch that opens a transaction with ErrGuardGone unless it has its producer's verification guard,
+// which no marker or leadership change has invalidated. Later batches of the transaction and duplicates need none.
 func TestTransactionGuards(t *testing.T) {
 	open := func(p *Partition, sequence int32, g *Guard) error {
 		_, err := p.Append(context.Background(), Append{Batch: txnBatch(1, 0, sequence), Acks: -1, Guard: g})
@@ -134,8 +135,8 @@ func TestTransactionGuards(t *testing.T) {
 	})
 }
 
-// While a verification is pending, no batch but the first may open
-// the transaction.
+// While two batches of a producer await transaction verification, only the one with the lower sequence may open the
+// transaction. The other gets OUT_OF_ORDER_SEQUENCE_NUMBER until then.
 func TestLowestSequenceOpensTheTransaction(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		first, second := p.GuardFrom(1, 0, 0), p.GuardFrom(1, 0, 1)
@@ -151,7 +152,8 @@ func TestLowestSequenceOpensTheTransaction(t *testing.T) {
 	})
 }
 
-// The verification of a delayed batch from an ended transaction fails. It must not block the batch that opens the next transaction.
+// After Withdraw gives up the verification of a delayed batch from an ended transaction, the batch that opens the next
+// transaction is accepted. A verification guard that no batch needs any more is dropped.
 func TestWithdrawnBatchBlocksNoOther(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		late, next := p.GuardFrom(1, 0, 0), p.GuardFrom(1, 0, 5)
@@ -165,8 +167,8 @@ func TestWithdrawnBatchBlocksNoOther(t *testing.T) {
 	})
 }
 
-// A fenced producer that verifies a low sequence of its old epoch does not block its
-// successor, whichever of the two came first.
+// A fenced producer's pending transaction verification, for a low sequence of its old epoch, does not keep its
+// successor from opening a transaction.
 func TestFencedProducerBlocksNoOther(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		mustAppend(t, p, Append{Batch: txnBatch(1, 1, 0), Acks: -1, Guard: p.GuardFrom(1, 1, 0)})
@@ -196,8 +198,8 @@ func TestLateCopyBesideAnOpenTransaction(t *testing.T) {
 	})
 }
 
-// The partition's state shows whether a marker was written before. A repeat appends
-// nothing.
+// Four concurrent calls of AppendMarker with the same marker all succeed and append it once. A marker of an older
+// coordinator epoch or producer epoch is rejected.
 func TestRepeatedMarkerAppendsNothing(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		mustAppend(t, p, Append{Batch: txnBatch(1, 0, 0), Acks: -1, Guard: p.Guard(1)})
@@ -229,7 +231,8 @@ func TestRepeatedMarkerAppendsNothing(t *testing.T) {
 	})
 }
 
-// A marker takes effect, and is acknowledged, once it is committed.
+// AppendMarker succeeds, and the last stable offset advances, only once the marker is committed. On an isolated leader
+// it times out, and retries append no second marker.
 func TestMarkerIsAnsweredAfterItsCommit(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		mustAppend(t, lead, Append{Batch: txnBatch(1, 0, 0), Acks: -1, Guard: lead.Guard(1)})

@@ -32,7 +32,8 @@ type view struct {
 	dirty  map[part]struct{} // changed since the state file was written
 }
 
-// Resume implements shard.Resumer. It returns the offset from which the log must be applied: that of the image.
+// Resume implements shard.Resumer. It returns the offset from which the metadata log must be applied: that of the
+// current image, or 0 if it is empty.
 func (v *view) Resume() int64 { return max(v.image.Offset, 0) }
 
 // Apply implements shard.View. It decodes the commands in a batch and applies them to the image, which it copies first
@@ -52,9 +53,9 @@ func (v *view) Apply(b shard.Batch) error {
 	return nil
 }
 
-// apply applies the command c, stored at offset, to the image, and adds the changed parts to dirty. It cannot fail: a
-// command about something that does not exist changes nothing. The caller must own the maps of i; the values that they
-// point to are shared, and are replaced instead of modified.
+// apply applies the metadata command c, stored at offset, to the image, and adds the entries of the state file that
+// must be rewritten to dirty. It cannot fail: a command about something that does not exist changes nothing. The caller
+// must own the maps of i; the values that they point to are shared, and are replaced instead of modified.
 func (i *Image) apply(c command, offset int64, dirty map[part]struct{}) {
 	switch {
 	case c.Found != nil:
@@ -149,8 +150,8 @@ func (i *Image) setTopic(t *Topic, dirty map[part]struct{}) {
 	dirty[part{topicParts, t.ID.String()}] = struct{}{}
 }
 
-// deleteTopic removes a topic from the image and records its id as dead. For a topic that is already deleted, it
-// removes that record. It marks the changed parts as dirty.
+// deleteTopic removes a topic from the image and records its id as that of a deleted topic. For a topic that is already
+// deleted, it removes that record. It adds the changed entries of the state file to dirty.
 func (i *Image) deleteTopic(d deleteTopic, dirty map[part]struct{}) {
 	t, ok := i.ids[d.ID]
 	if !ok {

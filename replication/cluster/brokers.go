@@ -18,7 +18,7 @@ func (m *Metadata) JoinBroker(ctx context.Context, id int32, address, rack strin
 	return err
 }
 
-// RegisterBroker stores a broker and its addresses in the metadata, and founds the cluster if there is none. It waits
+// RegisterBroker stores a broker and its addresses in the metadata, and creates the cluster if there is none. It waits
 // for a leader until ctx is done. The returned broker has the epoch of this registration.
 func (m *Metadata) RegisterBroker(ctx context.Context, b Broker) (*Broker, error) {
 	if _, err := m.retryChange(ctx, change{Register: &b, ShareVersion: SupportedFeatures()[ShareVersion].Max}); err != nil {
@@ -31,7 +31,8 @@ func (m *Metadata) RegisterBroker(ctx context.Context, b Broker) (*Broker, error
 	return registered, nil
 }
 
-// retryChange makes the change c, which must be idempotent, and retries it after retriable errors until ctx is done.
+// retryChange submits the metadata change c, which must be idempotent, and returns its outcome. It retries after
+// retriable errors until ctx is done.
 func (m *Metadata) retryChange(ctx context.Context, c change) (outcome, error) {
 	for {
 		out, err := m.change(ctx, c)
@@ -49,7 +50,7 @@ func (m *Metadata) retryChange(ctx context.Context, c change) (outcome, error) {
 // UnregisterBroker removes a broker from the metadata. It then waits up to 5 s until the broker has left the metadata's
 // Raft group, so that it can be stopped.
 //
-// Errors: those of decideUnregister, NOT_CONTROLLER.
+// Errors: BROKER_ID_NOT_REGISTERED, INVALID_REQUEST for the last broker or one that holds replicas, NOT_CONTROLLER.
 func (m *Metadata) UnregisterBroker(ctx context.Context, id int32) error {
 	_, err := m.change(ctx, change{Unregister: &unregister{Broker: id}})
 	if err == nil && m.group != nil {

@@ -24,7 +24,7 @@ type ClockMove struct {
 	Ends []int64 `json:"ends,omitempty"`
 }
 
-// End returns the first offset that the partition wrote after the move, or -1 if it is unknown.
+// End returns the first offset that the partition wrote after the cluster's clock was moved ahead by m, or -1 if it is unknown.
 func (m *ClockMove) End(partition int) int64 {
 	if partition < len(m.Ends) {
 		return m.Ends[partition]
@@ -102,8 +102,8 @@ func (i *Image) moveClock(c moveClock, dirty map[part]struct{}) {
 	}
 }
 
-// withMove returns a copy of a topic's list of clock moves with next added, limited to maxClockMoves entries. Moves
-// between which nothing was written are merged.
+// withMove returns a copy of a topic's list of clock moves (the times that tests moved the cluster's clock ahead) with
+// next added, limited to maxClockMoves entries. Moves between which nothing was written are merged.
 func withMove(moves []ClockMove, next ClockMove) []ClockMove {
 	if !slices.ContainsFunc(next.Ends, func(end int64) bool { return end != 0 }) {
 		return []ClockMove{{Ahead: next.Ahead}}

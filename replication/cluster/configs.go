@@ -70,7 +70,7 @@ func decideConfigs(img *Image, rules ConfigRules, r Resource, ops []ConfigOp) ([
 
 // decideReplaced returns the command that replaces all dynamic configurations of r with values, or none if nothing changes.
 //
-// Errors: the same as for decideConfigs.
+// Errors: UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST, INVALID_CONFIG.
 func decideReplaced(img *Image, rules ConfigRules, r Resource, values map[string]string) ([]command, error) {
 	if err := checkResource(img, r); err != nil {
 		return nil, err

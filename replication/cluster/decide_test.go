@@ -162,7 +162,8 @@ func TestDecideDelete(t *testing.T) {
 	}
 }
 
-// New partitions are led by unfenced brokers. A manual assignment may also include fenced ones.
+// Automatic placement makes only unfenced brokers the leaders of new partitions, and fails if all are fenced. A manual
+// assignment may include fenced brokers, but is rejected if a partition has no other.
 func TestFencedBrokersLeadNothingNew(t *testing.T) {
 	in := decisionInput{id: UUID{9}, fenced: map[int32]bool{2: true, 3: true}}
 	by := func(replicas int16, a ...[]int32) TopicSpec {

@@ -9,7 +9,8 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// A node in memory founds a cluster and creates a topic.
+// This example starts a node on an in-memory disk, registers it as the first broker of a new cluster, creates a topic
+// and prints its replicas.
 func Example() {
 	ctx, fs := context.Background(), vfs.NewMem()
 	node, err := replication.Open(replication.Config{NodeID: 1, FS: fs, Dir: "data"})

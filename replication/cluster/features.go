@@ -32,7 +32,7 @@ func SupportedFeatures() map[string]FeatureRange {
 	}
 }
 
-// defaultFeatures returns the feature levels that are finalized by default when a cluster is founded.
+// defaultFeatures returns the feature levels that are finalized by default in a new cluster.
 func defaultFeatures() map[string]int16 {
 	return map[string]int16{MetadataVersion: 30, TransactionVersion: 2, GroupVersion: 1, ShareVersion: 2}
 }

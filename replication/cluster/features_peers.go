@@ -41,7 +41,8 @@ func (m *Metadata) raisesShareVersion(c change) bool {
 	return c.Reset != nil && m.resetFeatures(img)[ShareVersion] >= newShareVersion
 }
 
-// resetFeatures returns the levels that a reset restores. A cluster that an earlier release founded returns to share.version 1.
+// resetFeatures returns the feature levels that a reset of the cluster restores: the defaults, overridden by
+// Config.Features. A cluster that an earlier release created returns to share.version 1.
 func (m *Metadata) resetFeatures(img *Image) map[string]int16 {
 	features := defaultFeatures()
 	if img.ClusterID != "" && img.foundedShare < newShareVersion {

@@ -71,9 +71,9 @@ func (m members) next(img *Image) memberChange {
 	}
 }
 
-// replace returns the next step in removing the unregistered voters. staying lists the other voters, and successors the
-// observers that are ready; one of these is promoted first if needed. If this node is to be removed, it transfers the
-// leadership.
+// replace returns the next change that removes the unregistered brokers from the metadata group's voters. staying lists
+// the other voters, and successors the observers that are ready; one of these is promoted first if needed. If this node
+// is to be removed, the change is a leadership transfer.
 func (m members) replace(img *Image, staying, successors []int32) memberChange {
 	if len(successors) > 0 && len(staying) < min(wantedVoters, len(m.voters)) {
 		return memberChange{addVoter, slices.Min(successors)}

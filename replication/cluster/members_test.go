@@ -93,7 +93,8 @@ func TestNextMember(t *testing.T) {
 	}
 }
 
-// A step that changes nothing is rejected before the group is involved.
+// applyMemberStep returns an error for a "change" of the metadata group's members that only says to wait, without using
+// the Raft group.
 func TestUnknownStep(t *testing.T) {
 	if err := new(Metadata).applyMemberStep(context.Background(), memberChange{kind: await}); err == nil {
 		t.Error("waiting is taken for a change")

@@ -137,9 +137,9 @@ var (
 	errNoState   = errors.New("no metadata state file can be kept here")
 )
 
-// restore opens or creates the state file and returns its image. A damaged file is discarded, and the image is then
-// empty. So is a file that is ahead of logEnd, the end offset of the metadata log, which a power failure can cause,
-// because it reflects commands that were lost.
+// restore opens or creates the state file, which caches the metadata between starts, and returns its image. A damaged
+// file is discarded, and the image is then empty. So is a file that is ahead of logEnd, the end offset of the metadata
+// log, which a power failure can cause, because it reflects commands that were lost.
 func (m *Metadata) restore(logEnd int64) (*Image, error) {
 	state, img, why, err := openState(filepath.Join(m.cfg.Dir, stateName), m.cfg.mapFlags)
 	if err == nil && img.Offset > logEnd {
@@ -160,8 +160,8 @@ func (m *Metadata) restore(logEnd int64) (*Image, error) {
 	return img, nil
 }
 
-// publishApplied publishes the image that the shard has applied and, at most once per saveInterval, writes the state
-// file. It always returns nil: a failed write is logged, and only leaves the file older than it could be.
+// publishApplied makes the metadata image in v visible to readers and, at most once per saveInterval, caches it in the
+// state file. It always returns nil: a failed write is logged, and only leaves the file older than it could be.
 func (m *Metadata) publishApplied(v *view, _ int64) error {
 	v.shared = true
 	m.publish(v.image)
@@ -175,7 +175,8 @@ func (m *Metadata) publishApplied(v *view, _ int64) error {
 	return nil
 }
 
-// hasState reports whether there is a state file. If its creation was deferred, it creates the file first.
+// hasState reports whether there is a state file, which caches the metadata between starts. If its creation was
+// deferred, it creates the file first.
 func (m *Metadata) hasState() bool {
 	if m.stateDue {
 		m.stateDue = false
@@ -186,7 +187,8 @@ func (m *Metadata) hasState() bool {
 	return m.state != nil
 }
 
-// save writes the dirty parts of the image to the state file. They stay dirty if that fails.
+// save writes the parts of the metadata image that have changed since the last save to the state file. If that fails,
+// the next save writes them.
 func (m *Metadata) save() error {
 	err := m.state.save(m.view.image, m.view.dirty)
 	if err == nil {
@@ -203,10 +205,10 @@ func (m *Metadata) publish(img *Image) {
 	}
 }
 
-// Stop stops following the log, and fails the changes that wait for it. Image still works. The caller must also call Close.
+// Stop stops applying the metadata log, and fails the changes that wait for it. Image still works. The caller must also call Close.
 func (m *Metadata) Stop() { m.shard.Close() }
 
-// Close stops following the log, and writes the state file.
+// Close stops applying the metadata log, and writes and closes the state file that caches the image.
 func (m *Metadata) Close() error {
 	m.Stop()
 	if !m.hasState() || m.state.db == nil {
@@ -299,7 +301,7 @@ func (m *Metadata) AlterConfigs(ctx context.Context, r Resource, ops []ConfigOp,
 // ReplaceConfigs replaces all dynamic configurations of a resource with values, as Kafka's AlterConfigs does. With
 // validateOnly, it only checks them.
 //
-// Errors: the same as for AlterConfigs.
+// Errors: UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST, INVALID_CONFIG, NOT_CONTROLLER.
 func (m *Metadata) ReplaceConfigs(ctx context.Context, r Resource, values map[string]string, validateOnly bool) error {
 	_, err := m.change(ctx, change{AlterConfigs: &alteration{Resource: r, Replace: values, Replaces: true, ValidateOnly: validateOnly}})
 	return err
@@ -314,8 +316,8 @@ func (m *Metadata) SetFeature(ctx context.Context, name string, level int16) err
 }
 
 // update calls decide with the newest image, appends the commands that it returns to the metadata log, and returns once
-// they are applied on this node. The first update also founds the cluster. decide must be pure, and runs under the view
-// lock.
+// they are applied on this node. The first update also creates the cluster. decide must be pure, and runs under the
+// view lock, which guards the image.
 func (m *Metadata) update(ctx context.Context, decide func(*Image) ([]command, error)) error {
 	founding := m.firstCommand()
 	now := time.Now().UnixMilli()
@@ -339,13 +341,13 @@ func (m *Metadata) update(ctx context.Context, decide func(*Image) ([]command, e
 	return controllerError(err)
 }
 
-// firstCommand returns the command that founds a new cluster, with the configured or a random cluster id and the
-// initial feature levels.
+// firstCommand returns the metadata command that creates a new cluster, with the configured or a random cluster id and
+// the initial feature levels.
 func (m *Metadata) firstCommand() command {
 	return command{Found: &foundCluster{ClusterID: cmp.Or(m.cfg.ClusterID, NewUUID().String()), Features: m.foundingFeatures()}}
 }
 
-// foundingFeatures returns the feature levels that are finalized when this node founds a cluster: the defaults,
+// foundingFeatures returns the feature levels that are finalized when this node creates a cluster: the defaults,
 // overridden by Config.Features.
 func (m *Metadata) foundingFeatures() map[string]int16 {
 	features := defaultFeatures()

@@ -165,7 +165,8 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// fill applies every kind of metadata change to m.
+// fill changes the metadata m in many ways: it creates, grows and deletes topics, adds and removes brokers, allocates
+// producer ids, and sets configurations and a feature. It fails the test on any error.
 func fill(t *testing.T, m *Metadata) {
 	t.Helper()
 	ctx := t.Context()
@@ -253,7 +254,8 @@ func TestStateFileAheadOfLog(t *testing.T) {
 	}
 }
 
-// A power failure leaves any mix of old and new pages in the file, with either the old or the new checksum.
+// The metadata is fully recovered at the next start from any mix of old and new pages that a power failure leaves in
+// the state file, with an old, new, truncated or empty checksum.
 func TestHalfWrittenStateFile(t *testing.T) {
 	cfg, p := Config{Dir: t.TempDir()}, shardtest.New()
 	path := filepath.Join(cfg.Dir, stateName)
@@ -394,7 +396,8 @@ func TestNotTheController(t *testing.T) {
 	})
 }
 
-// Clients do not retry a topic creation that fails with NOT_ENOUGH_REPLICAS.
+// If the metadata log refuses an append because it has no majority, CreateTopic fails with NOT_CONTROLLER. Clients
+// would not retry after NOT_ENOUGH_REPLICAS.
 func TestControllerWithoutMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := shardtest.New()
@@ -454,8 +457,8 @@ func TestProducerIDsInParallel(t *testing.T) {
 	})
 }
 
-// Whichever byte of the state file is corrupted, and wherever it is truncated, the next start recovers the state from
-// the log. This tests a sample; ONCELOG_SWEEP=full tests every byte.
+// Whichever byte of the metadata's state file is corrupted, and wherever it is truncated, the next start recovers the
+// same image from the log. This tests a sample; ONCELOG_SWEEP=full tests every byte.
 func TestDamagedStateFile(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes long")

@@ -40,8 +40,8 @@ type rig struct {
 	want  model
 }
 
-// TestModel runs random commands, restarts, leadership changes and appends with an unknown outcome, and compares the
-// image with the model.
+// After random metadata changes, restarts, leadership changes and appends with an unknown outcome, the metadata image
+// always matches a model made of plain maps.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		dir, err := os.MkdirTemp("", "metadata")
@@ -94,7 +94,7 @@ func (r *rig) restart(t *rapid.T) {
 	must(t, r.m.shard.View(context.Background(), func(*view) {}))
 }
 
-// election moves the leadership away and back.
+// election moves the leadership of the metadata partition away and back, and waits until the Metadata is ready again.
 func (r *rig) election(t *rapid.T) {
 	r.epoch += 2
 	r.p.Follow(r.epoch - 1)
@@ -102,7 +102,8 @@ func (r *rig) election(t *rapid.T) {
 	must(t, r.m.WaitReady(context.Background()))
 }
 
-// doubt calls fn, sometimes with a fault injected into the next append. stored reports whether fn's command took effect.
+// doubt calls fn, which makes a metadata change, sometimes with a fault injected into the next append. stored reports
+// whether the change took effect. err is fn's error, unless the fault caused it.
 func (r *rig) doubt(t *rapid.T, fn func() error) (stored bool, err error) {
 	fault := rapid.SampledFrom([]shardtest.Fault{0, 0, 0, 0, shardtest.Lost, shardtest.Stored, shardtest.Refused}).Draw(t, "fault")
 	if fault == 0 {
@@ -247,7 +248,8 @@ func (r *rig) feature(t *rapid.T) {
 	}
 }
 
-// compare checks that the image matches the model.
+// compare fails the test unless the metadata image has the model's topics, deleted topics, brokers, next producer id
+// and transaction.version.
 func (r *rig) compare(t *rapid.T) {
 	img := r.m.Image()
 	got := model{

@@ -11,7 +11,8 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// TestNode runs the metadata over a real replica, twice on one disk.
+// Metadata that is opened on a real replica, on disk or in memory, has the same image after a restart of the node, and
+// accepts further changes.
 func TestNode(t *testing.T) {
 	t.Run("on disk", func(t *testing.T) { runNode(t, vfs.OS, t.TempDir()) })
 	t.Run("in memory", func(t *testing.T) {
@@ -51,8 +52,8 @@ func runNode(t *testing.T, fs vfs.FS, dir string) {
 	})
 }
 
-// A power failure never undoes a grant of producer ids, whatever the node's fsync policy. If an id were reused, the new
-// producer's first batches would be mistaken for duplicates.
+// A power failure never undoes a grant of producer ids, although the node's default policy does not sync appends. If an
+// id were reused, the new producer's first batches would be mistaken for duplicates.
 func TestPowerLossTakesNoGrantBack(t *testing.T) {
 	disk := vfs.NewMem()
 	granted := int64(-1)

@@ -17,7 +17,8 @@ func racked(racks ...string) *Image {
 	return img
 }
 
-// spread returns the difference between the largest and the smallest count, ignoring the brokers in without.
+// spread returns the difference between the largest and the smallest count of the brokers 0 to brokers-1, ignoring
+// those in without.
 func spread(counts map[int32]int, brokers int, without map[int32]bool) int {
 	lowest, highest := 1<<30, 0
 	for id := range int32(brokers) {
@@ -28,7 +29,8 @@ func spread(counts map[int32]int, brokers int, without map[int32]bool) int {
 	return highest - lowest
 }
 
-// Checks the guarantees of replica placement for random brokers, racks and partitions.
+// For random brokers, racks and partitions, place gives each partition distinct brokers in as many racks as possible,
+// and balances the leaders over the unfenced brokers. With equal racks and none fenced, it also balances the replicas.
 func TestPlacementProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		kinds, size := rapid.IntRange(1, 5).Draw(t, "racks"), rapid.IntRange(1, 4).Draw(t, "brokers in a rack")

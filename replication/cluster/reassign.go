@@ -21,7 +21,7 @@ func (p *Partition) Moving() bool {
 func (p *Partition) Target() []int32 { return without(p.Replicas, p.Removing) }
 
 // FoundedBy returns the replicas that may create the partition's Raft group, or nil once the group is known to exist. A
-// replica without a log then waits for the leader to send it one. If it founded the group again, replicas that come
+// replica without a log then waits for the leader to send it one. If it created the group again, replicas that come
 // back later could agree on an empty log.
 func (p *Partition) FoundedBy() []int32 {
 	switch {
@@ -164,8 +164,8 @@ type movedPartition struct {
 	Voters []int32 `json:"voters,omitempty"`
 }
 
-// decideMoved returns the commands that mark the reported partitions as founded, or complete their reassignments. It
-// ignores a report whose voters do not match the newest target.
+// decideMoved returns the commands that record that the Raft groups of the reported partitions exist, or complete their
+// reassignments. It ignores a report whose voters do not match the newest target.
 func decideMoved(img *Image, found moved) (commands []command) {
 	records := map[UUID]map[int32]Partition{}
 	for _, f := range found.Partitions {

@@ -78,7 +78,8 @@ func sameRecord(a, b Partition) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// Each move of a request is decided separately, and errors are returned in request order.
+// decideMoves accepts or rejects each reassignment of a request separately, and returns the errors in request order. A
+// later one for the same partition builds on the earlier one.
 func TestDecideMoves(t *testing.T) {
 	img := fiveBrokers(Partition{Replicas: []int32{1, 2}}, Partition{Replicas: []int32{2, 3}})
 	commands, why := decideMoves(img, moves{Moves: []Move{
@@ -112,7 +113,8 @@ func TestDecideMoves(t *testing.T) {
 	}
 }
 
-// A reassignment completes only if the reported voters match its current target, and only after the group has been founded.
+// decideMoved completes a reassignment only if the reported voters match its current target, and only after a report
+// that the partition's Raft group exists.
 func TestDecideMoved(t *testing.T) {
 	moving := Partition{Replicas: []int32{2, 4, 1}, Adding: []int32{4}, Removing: []int32{1}, Founders: []int32{1, 2}}
 	founded := moving
@@ -145,7 +147,8 @@ func TestDecideMoved(t *testing.T) {
 	}
 }
 
-// A group is founded once, by its initial replicas, regardless of reassignments requested meanwhile.
+// FoundedBy returns a partition's initial replicas, even if a reassignment was requested meanwhile, and nil once its
+// Raft group exists.
 func TestFoundedBy(t *testing.T) {
 	for _, c := range []struct {
 		name string

@@ -43,9 +43,9 @@ type recoveryRequest struct {
 	Recovery  Recovery `json:"recovery"`
 }
 
-// decideRecovery returns the command that records an unclean recovery. The request either starts the next generation,
-// or reports with a survivor of -1 that the newest one has taken over. The target replicas stay the same; all but the
-// survivor must join the group again.
+// decideRecovery returns the command that records an unclean recovery, in which a partition continues from one
+// surviving replica's log. The request either starts the next recovery, or reports with a survivor of -1 that the
+// newest one has taken over. The target replicas stay the same; all but the survivor must join the group again.
 //
 // Errors: UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST if another recovery came in between, INVALID_REPLICA_ASSIGNMENT
 // if the survivor holds no replica.
@@ -86,9 +86,9 @@ func (m *Metadata) Recover(ctx context.Context, topic UUID, partition int32, r R
 }
 
 // Recovered records that the survivor of the unclean recovery r has taken over. From then on it is an ordinary replica,
-// which does not found the generation again if it loses its log.
+// which does not repeat the recovery if it loses its log.
 //
-// Errors: the same as for Recover.
+// Errors: UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST if another recovery came in between, NOT_CONTROLLER.
 func (m *Metadata) Recovered(ctx context.Context, topic UUID, partition int32, r Recovery) error {
 	r.Survivor = -1
 	return m.Recover(ctx, topic, partition, r)

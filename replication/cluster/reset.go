@@ -33,7 +33,8 @@ func (m *Metadata) Reset(ctx context.Context) error {
 }
 
 // decideReset returns the commands that delete all topics, dynamic configurations, quotas and ACLs, reset the clock,
-// and restore the feature levels in founded. metadata.version is left unchanged, because it cannot be lowered.
+// and restore the initial feature levels given in founded. time is the current time in ms. metadata.version is left
+// unchanged, because it cannot be lowered.
 func decideReset(img *Image, founded map[string]int16, time int64) (commands []command, err error) {
 	for _, t := range img.Topics() {
 		commands = append(commands, command{DeleteTopic: &deleteTopic{ID: t.ID, Time: time}})

@@ -2,7 +2,8 @@ package cluster
 
 import "testing"
 
-// A reset keeps only the cluster's identity and history.
+// decideReset removes all topics, configurations and quotas, and restores the clock and feature levels. It keeps the
+// brokers, the cluster id, the next producer id and the ids of deleted topics; a second reset changes nothing.
 func TestDecideReset(t *testing.T) {
 	img := small()
 	user := "ann"

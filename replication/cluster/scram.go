@@ -83,7 +83,7 @@ func (m *Metadata) AlterScram(ctx context.Context, alterations []ScramAlteration
 	return out.errors(len(alterations))
 }
 
-// errors returns one error, or nil, for each item of a change with the given number of items. It fails if the outcome
+// errors returns one error, or nil, for each item of a metadata change that has parts items. It fails if the outcome
 // has a different number of results.
 func (o outcome) errors(parts int) ([]error, error) {
 	if len(o.Refused) != parts {

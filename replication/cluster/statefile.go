@@ -57,8 +57,9 @@ type stateFile struct {
 	db       *bolt.DB
 }
 
-// openState opens or creates the state file and returns the image that it holds. A damaged file is replaced by an empty
-// one, and why then describes the damage.
+// openState opens or creates the state file at path, which caches the metadata between starts, and returns the image
+// that it holds. A damaged file is replaced by an empty one, and why then describes the damage. mapFlags are passed to
+// mmap.
 //
 // Errors: errNewerState; errNoState if no such file can be used, as on file systems without mmap; bbolt's ErrTimeout
 // while another process has the file open.
@@ -242,7 +243,8 @@ func readParts(tx *bolt.Tx, name string, img *Image) (digest uint64, err error) 
 	return digest, err
 }
 
-// save writes the dirty parts of img and the head in one transaction, and then updates the checksum file.
+// save writes the entries of the metadata image img that dirty names, and the header with the offset and digest, in one
+// bbolt transaction. It then updates the checksum file.
 func (s *stateFile) save(img *Image, dirty map[part]struct{}) (err error) {
 	if s.db == nil {
 		return fmt.Errorf("%s is not open: %w", s.path, errTornState)
@@ -287,7 +289,8 @@ func (s *stateFile) save(img *Image, dirty map[part]struct{}) (err error) {
 	return s.seal()
 }
 
-// putPart stores value for the part p, or deletes the part if value is nil. It returns the amount to add to the file's digest.
+// putPart stores value under the bucket and key that p names, or deletes that entry if value is nil. It returns the
+// amount to add to the file's digest, the sum of all entries' hashes.
 func putPart(tx *bolt.Tx, p part, value []byte) (change uint64, err error) {
 	bucket, err := tx.CreateBucketIfNotExists([]byte(p.bucket))
 	if err != nil {
@@ -310,7 +313,7 @@ func (p part) hash(value []byte) uint64 {
 	return h.Sum64()
 }
 
-// encodeHead returns the head as JSON, preceded by its CRC-32C.
+// encodeHead returns h, the header of the metadata's state file, as JSON, preceded by its CRC-32C.
 func encodeHead(h head) []byte {
 	body := mustJSON(h)
 	return append(binary.BigEndian.AppendUint32(nil, crc32.Checksum(body, castagnoli)), body...)

@@ -14,7 +14,8 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-// Directories that a virtual machine shares with its host often do not support mmap.
+// If the state file cannot be memory-mapped, the metadata opens without it, logs a warning and recovers the same image
+// from the log. Directories that a virtual machine shares with its host often do not support mmap.
 func TestStateFileThatCannotBeMapped(t *testing.T) {
 	const mapSync = 0x80000 // with MAP_SHARED_VALIDATE, only persistent memory accepts it
 	cfg, p := Config{Dir: t.TempDir()}, shardtest.New()

@@ -16,7 +16,8 @@ func mustJSON(v any) []byte {
 	return b
 }
 
-// encodePart returns the JSON value of a part for the state file, or nil if the image no longer contains it.
+// encodePart returns the JSON value of the broker, topic or other piece of the image that p names, for the state file,
+// or nil if the image no longer contains it.
 func (i *Image) encodePart(p part) []byte {
 	switch p.bucket {
 	case brokerParts:
@@ -61,7 +62,8 @@ func (i *Image) encodePart(p part) []byte {
 	return nil
 }
 
-// decodePart decodes a part from the state file and adds it to the image. After an error, the image must be discarded.
+// decodePart decodes value, the state file's entry for the broker, topic or other piece that p names, and adds it to
+// the image. After an error, the image must be discarded.
 func (i *Image) decodePart(p part, value []byte) (err error) {
 	switch p.bucket {
 	case brokerParts:

@@ -148,7 +148,7 @@ func decidePartitions(img *Image, spec TopicSpec, in decisionInput) ([]Partition
 	return place(img, 0, int(spec.Partitions), int(spec.ReplicationFactor), in)
 }
 
-// decideDelete returns the command that deletes the topic id at the given time. The id is never reused.
+// decideDelete returns the command that deletes the topic id at the given time, in ms since the Unix epoch. The id is never reused.
 //
 // Errors: UNKNOWN_TOPIC_ID.
 func decideDelete(img *Image, id UUID, time int64) ([]command, error) {

@@ -26,17 +26,18 @@ var errViewDropped = errNotCoordinator("view is dropped")
 // errUnreadable marks a log that this release cannot interpret. Replaying it again would fail the same way.
 var errUnreadable = errors.New("log cannot be understood")
 
-// errNotCoordinator returns a NOT_COORDINATOR error with the reason why, for a shard that does not lead.
+// errNotCoordinator returns a NOT_COORDINATOR error with the reason why, for a coordinator partition that this node does not lead.
 func errNotCoordinator(why string) error {
 	return fmt.Errorf("%s: %w", why, kerr.NotCoordinator)
 }
 
-// errLoading returns the COORDINATOR_LOAD_IN_PROGRESS error of a shard that leads but has not finished replaying its log.
+// errLoading returns the COORDINATOR_LOAD_IN_PROGRESS error for a coordinator partition that this node leads but has
+// not finished replaying.
 func errLoading() error {
 	return fmt.Errorf("replaying the partition: %w", kerr.CoordinatorLoadInProgress)
 }
 
-// errFailed returns the COORDINATOR_NOT_AVAILABLE error of a shard whose replay failed with cause.
+// errFailed returns the COORDINATOR_NOT_AVAILABLE error for a coordinator partition whose log replay failed with cause.
 func errFailed(cause error) error {
 	return fmt.Errorf("replay failed: %w: %w", cause, kerr.CoordinatorNotAvailable)
 }

@@ -19,7 +19,8 @@ func (t tally) Apply(b shard.Batch) error {
 	return nil
 }
 
-// A coordinator decides based on its view, and the view is updated from the log.
+// This example keeps a count of records per key as a shard's view (the state replayed from its log). Each Update
+// appends a record until the count is two, and View then prints the counts.
 func Example() {
 	ctx := context.Background()
 	s := shard.Open(ctx, shardtest.New(), func(int32) tally { return tally{} }, shard.Options[tally]{})

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The expected hashes come from Java.
+// PartitionFor computes the same hash as Java, also for an empty id, non-ASCII ids and an id whose hash is math.MinInt32.
 func TestPartitionFor(t *testing.T) {
 	for id, want := range map[string]int32{
 		"":                   0,

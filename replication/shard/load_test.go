@@ -12,7 +12,8 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// A load reads a key, and the key's tombstone is removed before the load reaches it.
+// A deleted key stays deleted in a shard's loaded state, even if DeleteRecords or compaction removes its tombstone
+// after the load has read the key but before it reaches the tombstone.
 func TestLoadSeesOneConsistentLog(t *testing.T) {
 	removals := map[string]func(t *testing.T, p *replication.Partition){
 		"DeleteRecords": func(t *testing.T, p *replication.Partition) {
@@ -68,7 +69,7 @@ func store(t *testing.T, p *replication.Partition, key, value string) {
 	wantErr(t, err, nil)
 }
 
-// fill appends n batches, each large enough to need its own segment and its own read during a load.
+// fill appends to p n batches of 600 KiB, so that each needs its own segment, and its own read when a shard replays the log.
 func fill(t *testing.T, p *replication.Partition, n int) {
 	t.Helper()
 	for range n {

@@ -44,7 +44,7 @@ type clients struct {
 	acked map[int64]string // offset -> key=value
 }
 
-// count increments random keys until c.stop is closed.
+// count increments the counters of random keys through Update, and records the acknowledged updates, until c.stop is closed.
 func (c *clients) count(ctx context.Context, rng *rand.Rand) {
 	for {
 		select {
@@ -128,7 +128,8 @@ func elsewhere(p *shardtest.Partition, key string) {
 	p.Put(batch(key, strconv.Itoa(n+1)))
 }
 
-// check verifies the final log against the acknowledged updates and the view.
+// check fails the test unless each key in the log counts up without a gap or a repeat, every acknowledged update is at
+// its offset, the shard's state matches the log, and at least 50 updates were acknowledged.
 func (c *clients) check(t *testing.T) {
 	time.Sleep(time.Second)
 	synctest.Wait()

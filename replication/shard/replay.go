@@ -48,8 +48,8 @@ func newReplay[V View](view V, start int64, persist func(V, int64) error) *repla
 	return r
 }
 
-// advance applies the log of p to the view, at least up to the current high watermark. It waits if another goroutine is
-// already applying.
+// advance applies the log of p to the view (the coordinator's state), at least up to the current high watermark. It
+// waits if another goroutine is already applying.
 func (r *replay[V]) advance(ctx context.Context, p Partition) error {
 	target := p.HighWatermark()
 	for r.next.Load() < target {
@@ -69,9 +69,9 @@ func (r *replay[V]) advance(ctx context.Context, p Partition) error {
 	return nil
 }
 
-// applyAppended applies b, which this node has just appended at offset and which is committed, directly from memory. It
-// does nothing if b is not the next batch, another goroutine is applying, or the view is persisted; advance then reads
-// it from the log.
+// applyAppended applies b, which this node has just appended at offset and which is committed, to the view (the
+// coordinator's state) directly from memory. It does nothing if b is not the next batch, another goroutine is applying,
+// or the view is persisted; advance then reads it from the log.
 func (r *replay[V]) applyAppended(b record.Batch, offset int64) {
 	if r.persist != nil || r.next.Load() != offset {
 		return
@@ -97,8 +97,8 @@ func (r *replay[V]) drop() {
 	r.applying.Lock()
 }
 
-// read applies the log of p to the view up to the high watermark, calls persist if it is set, and then publishes the
-// new position in r.next. The caller must hold r.applying.
+// read applies the log of p to the view (the coordinator's state) up to the high watermark, calls persist if it is set,
+// and then publishes the new position in r.next. The caller must hold r.applying.
 func (r *replay[V]) read(ctx context.Context, p Partition) error {
 	if r.broken != nil {
 		return r.broken
@@ -119,8 +119,8 @@ func (r *replay[V]) read(ctx context.Context, p Partition) error {
 	return err
 }
 
-// readUpTo reads the log of p from the applied offset to upTo, and applies it to the view. An error from decoding or
-// applying is permanent and is stored in r.broken; any other may be temporary.
+// readUpTo reads the log of p from the applied offset to upTo, and applies it to the view (the coordinator's state). An
+// error from decoding or applying is permanent and is stored in r.broken; any other may be temporary.
 func (r *replay[V]) readUpTo(ctx context.Context, p Partition, upTo int64) error {
 	for r.applied < upTo {
 		switch {
@@ -149,7 +149,7 @@ func (r *replay[V]) readUpTo(ctx context.Context, p Partition, upTo int64) error
 	return nil
 }
 
-// install decodes the batches in b and applies them to the view, skipping records below the offset from.
+// install decodes the batches in b and applies them to the view (the coordinator's state), skipping records below the offset from.
 func (r *replay[V]) install(b []byte, from int64) error {
 	for len(b) > 0 {
 		raw, err := record.Peek(b)

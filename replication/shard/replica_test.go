@@ -16,7 +16,7 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// onReplica runs fn with a shard over a real replica on disk.
+// onReplica opens a single-node partition on disk and a shard with a key-value view on it, calls fn with both, and closes them.
 func onReplica(t *testing.T, disk vfs.FS, fn func(s *shard.Shard[*kv], p *replication.Partition)) {
 	t.Helper()
 	node, err := replication.Open(replication.Config{NodeID: 1, FS: disk, Dir: "data"})

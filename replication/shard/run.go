@@ -19,8 +19,8 @@ type term[V View] struct {
 	updates sync.WaitGroup // counts updates from decide to the end of the append; Add is called with mu held, and only before over is closed
 }
 
-// beginUpdate registers an update in this term, or returns NOT_COORDINATOR if the term has ended. After success, the
-// caller must call t.updates.Done.
+// beginUpdate registers an update in this term (a period of serving as the coordinator), or returns NOT_COORDINATOR if
+// the term has ended. After success, the caller must call t.updates.Done.
 func (t *term[V]) beginUpdate() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -31,7 +31,8 @@ func (t *term[V]) beginUpdate() error {
 	return nil
 }
 
-// end marks the term as ended, which rejects new updates and fails the waiting ones. It may be called more than once.
+// end marks the term (a period of serving as the coordinator) as ended, which rejects new updates and fails the waiting
+// ones. It may be called more than once.
 func (t *term[V]) end() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -51,8 +52,8 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// run follows the partition in the background. Until Close, it loads and drops the view as the partition's leadership
-// changes, and keeps it up to date.
+// run is the shard's background goroutine. Until Close, it loads and drops the view (the coordinator's state) as the
+// partition's leadership changes, and keeps it up to date.
 func (s *Shard[V]) run() {
 	defer close(s.done)
 	defer s.endCurrentTerm()
@@ -89,7 +90,8 @@ func (s *Shard[V]) pause() {
 	}
 }
 
-// endCurrentTerm ends the current term, if any, and drops the view permanently. It runs when the shard closes.
+// endCurrentTerm stops serving as the coordinator, if this node does, and permanently drops the state replayed from the
+// log. It runs when the shard closes.
 func (s *Shard[V]) endCurrentTerm() {
 	if t := s.term.Load(); t != nil {
 		s.endTerm(t)
@@ -100,9 +102,9 @@ func (s *Shard[V]) endCurrentTerm() {
 	s.signalChanged()
 }
 
-// followLeadership ends the current term if the leadership has changed, advances the view to the high watermark, and
-// starts a new term if this node leads and has none. last is the most recent term; the result is the new term if one
-// was started, and otherwise last.
+// followLeadership ends the current term (a period of serving as the coordinator) if the leadership has changed,
+// applies the log up to the high watermark, and starts a new term if this node leads and has none. last is the most
+// recent term; the result is the new term if one was started, and otherwise last.
 func (s *Shard[V]) followLeadership(last *term[V]) *term[V] {
 	l := s.p.Leadership()
 	if t := s.term.Load(); t != nil && (t.hasEnded() || !l.Ready || l.Epoch != t.epoch) {
@@ -135,9 +137,10 @@ type removalWatcher interface {
 	watchRemovals() (removed func() bool)
 }
 
-// startTerm loads the view and starts serving as the leader of epoch. It first waits until the updates of the previous
-// term last have ended and everything now in the log is committed and applied, so no append of an older term can
-// follow. It returns the new term, or last if the load failed or must be repeated.
+// startTerm loads the coordinator's state from the log and starts a term, a period of serving as the leader of epoch.
+// It first waits until the updates of the previous term last have ended and everything now in the log is committed and
+// applied, so no append of an older term can follow. It returns the new term, or last if the load failed or must be
+// repeated.
 func (s *Shard[V]) startTerm(last *term[V], epoch int32) *term[V] {
 	if last != nil {
 		last.updates.Wait()
@@ -196,7 +199,8 @@ func (s *Shard[V]) awaitHighWatermark(epoch int32, end int64) bool {
 	}
 }
 
-// endTerm ends the term t and calls OnUnload. It also drops the view, unless Options.Follow is set.
+// endTerm ends t, a period of serving as the coordinator, and calls OnUnload. It also drops the state replayed from the
+// log, unless Options.Follow is set.
 func (s *Shard[V]) endTerm(t *term[V]) {
 	t.end()
 	s.term.Store(nil)

@@ -119,11 +119,13 @@ type failure struct {
 	err   error
 }
 
-// isTemporary reports whether the same replay may succeed later, that is, the error is not errUnreadable.
+// isTemporary reports whether the failed replay of the log may succeed later, that is, the error does not say that the
+// log cannot be interpreted (errUnreadable).
 func (f *failure) isTemporary() bool { return !errors.Is(f.err, errUnreadable) }
 
-// Open starts a shard on p. It returns immediately; the view is loaded in the background whenever this node becomes the
-// leader. newView creates an empty view for each leadership or, with opts.Follow, a single one with epoch -1.
+// Open starts a shard, which runs a coordinator on the partition p. It returns immediately; the view (the state
+// replayed from the log) is loaded in the background whenever this node becomes the leader. newView creates an empty
+// view for each leadership or, with opts.Follow, a single one with epoch -1.
 func Open[V View](ctx context.Context, p Partition, newView func(epoch int32) V, opts Options[V]) *Shard[V] {
 	s := &Shard[V]{p: p, newView: newView, opts: opts, done: make(chan struct{}), wake: make(chan struct{}, 1)}
 	s.logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
@@ -152,7 +154,7 @@ func (s *Shard[V]) Epoch() int32 {
 	return -1
 }
 
-// Ready reports whether this node leads, has loaded the view and serves updates.
+// Ready reports whether this node leads the partition, has loaded the coordinator's state and serves updates.
 func (s *Shard[V]) Ready() bool { return s.currentTerm() != nil }
 
 // Guard starts a transaction verification of a producer id on the partition (KAFKA-14884), and returns the token to put

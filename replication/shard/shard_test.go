@@ -73,7 +73,7 @@ func bubble(t *testing.T, name string, fn func(t *testing.T)) {
 	t.Run(name, func(t *testing.T) { synctest.Test(t, fn) })
 }
 
-// set appends a record with key and value. The value "-" stands for a tombstone.
+// set appends a record with key and value through the shard's Update, and returns its offset. The value "-" stands for a tombstone.
 func (r *rig) set(ctx context.Context, key, value string) (int64, error) {
 	return r.Update(ctx, key, func(*kv, int32) (shard.Write, error) {
 		return shard.Write{Records: []record.Record{pair(key, value)}}, nil

@@ -13,7 +13,8 @@ import (
 )
 
 // Update calls decide to compute a change to the state that key names, appends the resulting records, and returns once
-// they are committed and applied to the view. offset is that of the first record, or -1 if decide returned none.
+// they are committed and applied to the view (the state replayed from the log). offset is that of the first record, or
+// -1 if decide returned none.
 //
 // The key is locked during the call. Other updates of it wait until their ctx is done, and then fail with ErrBusy.
 // decide runs under the view lock, on a view of everything committed. It must be pure: it neither blocks nor changes
@@ -52,9 +53,10 @@ func (s *Shard[V]) Update(ctx context.Context, key string, decide func(view V, e
 	return offset, nil
 }
 
-// View calls fn under the view lock, with a view of everything committed. fn must only read and must not block. With
-// Options.Follow, View works on every node; otherwise it returns the errors of Update, including ErrFenced. If View
-// fails, fn was not called.
+// View calls fn under the view lock, with the coordinator's state after all committed records. fn must only read and
+// must not block. With Options.Follow, View works on every node; otherwise it returns the coordinator errors of Update
+// unless this node leads and has loaded the log, and ErrFenced if it may have been replaced. If View fails, fn was not
+// called.
 func (s *Shard[V]) View(ctx context.Context, fn func(view V)) error {
 	if s.opts.Follow {
 		return s.viewFollowing(ctx, fn)
@@ -78,9 +80,9 @@ func (s *Shard[V]) View(ctx context.Context, fn func(view V)) error {
 	return nil
 }
 
-// Answer calls fn with the view, like View, for a read whose result is sent to a client. It checks the leadership again
-// after fn has run, so a process that was paused in between notices that another node may lead. If Answer fails, the
-// caller must discard whatever fn read.
+// Answer calls fn under the view lock with the coordinator's committed state, for a read whose result is sent to a
+// client. Unlike View, it checks the leadership again after fn has run, so a process that was paused in between notices
+// that another node may lead. If Answer fails, the caller must discard whatever fn read.
 func (s *Shard[V]) Answer(ctx context.Context, fn func(view V)) error {
 	if err := s.View(ctx, fn); err != nil || s.opts.Follow {
 		return err
@@ -88,8 +90,9 @@ func (s *Shard[V]) Answer(ctx context.Context, fn func(view V)) error {
 	return s.checkFenced(ctx)
 }
 
-// checkFenced returns ErrFenced, with NOT_COORDINATOR, if another leader may have newer records than the view. It
-// queries the voters first, so a pause of this process alone does not cause the error.
+// checkFenced returns ErrFenced, with NOT_COORDINATOR, if this leader has lost contact with its majority, so that
+// another may have newer records. It queries the voters first, so a pause of this process alone does not cause the
+// error.
 func (s *Shard[V]) checkFenced(ctx context.Context) error {
 	if s.p.ConfirmFenced(ctx) {
 		return fmt.Errorf("%w: %w", ErrFenced, kerr.NotCoordinator)
@@ -108,9 +111,10 @@ func (s *Shard[V]) viewFollowing(ctx context.Context, fn func(view V)) error {
 	return nil
 }
 
-// decideAndAppend calls decide on the view of t, appends the resulting batch and waits for its commit. It returns the
-// batch and its offset, or an offset of -1 if there is nothing to append. If the outcome of the append is unknown, it
-// ends the term. The caller must hold the key's lock.
+// decideAndAppend calls decide on the coordinator's state in t, the current period of serving, appends the resulting
+// batch and waits for its commit. It returns the batch and its offset, or an offset of -1 if there is nothing to
+// append. If the outcome of the append is unknown, it ends t, so that the log is replayed. The caller must hold the
+// key's lock.
 func (s *Shard[V]) decideAndAppend(t *term[V], decide func(V, int32) (Write, error)) (appended record.Batch, offset int64, err error) {
 	if err := t.beginUpdate(); err != nil {
 		return nil, -1, err
@@ -176,7 +180,8 @@ func (w Write) batch() record.Batch {
 	return b.Build()
 }
 
-// catchUp applies the log to the view of r up to the high watermark. It reports a failed replay as COORDINATOR_NOT_AVAILABLE.
+// catchUp applies the log to the coordinator's state in r, up to the high watermark. It reports a failed replay as
+// COORDINATOR_NOT_AVAILABLE.
 func (s *Shard[V]) catchUp(ctx context.Context, r *replay[V]) error {
 	err := r.advance(ctx, s.p)
 	if err == nil || errors.Is(err, errViewDropped) {
@@ -192,7 +197,8 @@ func (s *Shard[V]) catchUp(ctx context.Context, r *replay[V]) error {
 	return errFailed(err)
 }
 
-// currentTerm returns the term in which this node may serve now, or nil if it is not the ready leader or has not loaded the view.
+// currentTerm returns the current period of serving as the coordinator, or nil if this node is not the ready leader or
+// has not loaded the log.
 func (s *Shard[V]) currentTerm() *term[V] {
 	t, l := s.term.Load(), s.p.Leadership()
 	if t == nil || t.hasEnded() || !l.Ready || l.Epoch != t.epoch {
@@ -201,8 +207,8 @@ func (s *Shard[V]) currentTerm() *term[V] {
 	return t
 }
 
-// awaitTerm returns the term in which this node may serve. If this node leads and is still loading the log, it waits up
-// to Options.Park. Otherwise, or after that, it returns a coordinator error.
+// awaitTerm returns the current period of serving as the coordinator. If this node leads and is still loading the log,
+// it waits up to Options.Park. Otherwise, or after that, it returns a coordinator error.
 func (s *Shard[V]) awaitTerm(ctx context.Context) (*term[V], error) {
 	if t := s.currentTerm(); t != nil {
 		return t, nil
