@@ -59,7 +59,7 @@ func (s *Stretch) appendEvent(all []event.Event, b *stored) int {
 	return at
 }
 
-// record adds sentences on which client wrote the batch, and whether it is stored once or has copies.
+// record adds sentences to the explanation on which client wrote the batch n.b, and whether it is stored once or has copies.
 func (n *recordNarrator) record() {
 	copies := n.alike(n.b)
 	if first := copies[0]; first != n.b {
@@ -91,8 +91,9 @@ func (n *recordNarrator) record() {
 	n.recognized()
 }
 
-// explainCopy adds a sentence on why the batch first was stored again as copied; it is the pronoun for its records. It
-// reports whether the cause is known; otherwise the equal bytes are the only evidence of a retry.
+// explainCopy adds advice and a sentence on why the batch first was stored a second time as the batch copied. The
+// parameter it is the pronoun for the records. It reports whether the cause is known; otherwise the equal bytes are the
+// only evidence of a retry.
 func (n *recordNarrator) explainCopy(first, copied *stored, it string) (known bool) {
 	why := ""
 	if a, b := n.appendEvent(n.all, first), n.appendEvent(n.all, copied); a >= 0 && b >= 0 {
@@ -203,8 +204,9 @@ func (n *recordNarrator) transactionalID() string {
 	return ""
 }
 
-// ending returns a clause on which client ended the transaction of a marker or why it was aborted, or "" if no event
-// shows it. It may also set the advice.
+// ending returns a clause, such as " by app", on which client ended the transaction of a marker or why it was aborted,
+// or "" if no event shows it. If a newer instance or the coordinator aborted it, ending also sets the explanation's
+// advice.
 func (n *recordNarrator) ending(marker *stored) string {
 	at := lastBefore(n.all, n.appendEvent(n.all, marker)+1, func(e *event.Event) bool {
 		decided := e.State == txn.PrepareCommit.String() || e.State == txn.PrepareAbort.String()

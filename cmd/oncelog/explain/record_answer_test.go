@@ -14,7 +14,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// The answer describes what happened to a record, using only the log if brokers keep no events. Clocks start at midnight.
+// The explanation of an offset (stored once, copied, transactional, deleted, compacted and so on) matches a golden
+// file, both with the brokers' events and from the log alone. Clocks start at midnight.
 func TestWhatBecameOfARecord(t *testing.T) {
 	plain := func(value string, count int) sending {
 		return sending{client: "shop", id: -1, epoch: -1, first: -1, value: value, count: count, at: time.Unix(0, 0)}
@@ -103,7 +104,8 @@ func (s *stage) ended(commit bool) {
 	time.Sleep(time.Second)
 }
 
-// A record that only the leader has is pending, until the leader's log is truncated to match a new leader's.
+// A record that only the leader has stored is explained as waiting on that broker, and as removed once its log is
+// truncated to match a new leader's.
 func TestARecordOfTheLeaderAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 3, nil)
@@ -134,7 +136,8 @@ func TestARecordOfTheLeaderAlone(t *testing.T) {
 	})
 }
 
-// A question about a record that does not exist gets an error with the reason.
+// Asking for the explanation of an offset that does not exist returns an error with the reason, even if a deleted topic
+// of the same name had that offset.
 func TestNoSuchRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)

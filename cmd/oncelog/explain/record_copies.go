@@ -73,7 +73,8 @@ func (t twin) compare(o twin) int {
 	return cmp.Or(cmp.Compare(t.timestamp, o.timestamp), cmp.Compare(t.Partition, o.Partition))
 }
 
-// resends reports whether two records are at the same position in two batches of a partition that have the same bytes.
+// resends reports whether one of the records t and o looks like a retry of the other: they are at the same position in
+// two batches of one partition that have the same CRC.
 func (t twin) resends(o twin) bool {
 	return t.Partition == o.Partition && t.Offset != o.Offset && t.batch.crc == o.batch.crc && t.Offset-t.batch.first == o.Offset-o.batch.first
 }
@@ -133,8 +134,8 @@ func (h *historian) copies(ctx context.Context) *recordCopies {
 	return found
 }
 
-// search looks for twins of the record: in the whole topic if it is small enough, and otherwise around the record in
-// its partition. It reports whether it covered the whole topic.
+// search looks for other records with the key and value of c.record: in the whole topic if it is small enough, and
+// otherwise around the record in its partition. It reports whether it covered the whole topic.
 func (c *comparison) search(ctx context.Context) (complete bool, err error) {
 	if err := c.load(ctx); err != nil {
 		return false, err
@@ -158,7 +159,8 @@ func (c *comparison) search(ctx context.Context) (complete bool, err error) {
 	return true, nil
 }
 
-// load fetches the record in question into c.record and c.own, and estimates the average record size.
+// load fetches the record at c.offset, whose copies are sought, into c.record and c.own, and sets c.size to the average
+// record size in its batch.
 func (c *comparison) load(ctx context.Context) error {
 	_, err := logread.Batches(ctx, c.client, c.detail, c.partition, c.offset, func(b record.Batch) error {
 		size, found := 0, false
@@ -191,8 +193,8 @@ func (c *comparison) load(ctx context.Context) error {
 	return nil
 }
 
-// scan reads the batches of a partition between the offsets from and to, and collects the twins of the record, with the
-// state of their transactions.
+// scan reads the batches of a partition between the offsets from and to, and collects the other records with the key
+// and value of c.record, with the state of their transactions.
 func (c *comparison) scan(ctx context.Context, partition int32, from, to int64) error {
 	start := c.LogStart
 	if partition != c.partition {
@@ -240,8 +242,8 @@ func (c *comparison) scan(ctx context.Context, partition int32, from, to int64) 
 	return err
 }
 
-// check compares r with the record in question, and counts and lists it if it is a twin. A transactional twin is held
-// back until its marker is read.
+// check counts and lists r as a copy if it is another record with the key and value of c.record. A transactional copy
+// is not listed until its marker is read.
 func (c *comparison) check(partition int32, b record.Batch, r *record.Record) {
 	c.compared++
 	if !same(r.Key, c.record.Key) || !same(r.Value, c.record.Value) || partition == c.partition && r.Offset == c.offset {
@@ -266,7 +268,7 @@ func (c *comparison) check(partition int32, b record.Batch, r *record.Record) {
 	}
 }
 
-// describe returns the twin for a record, including whether its headers equal those of the record in question.
+// describe returns the position and producer of r, a possible copy of c.record, and whether their headers are equal.
 func (c *comparison) describe(partition int32, b record.Batch, r *record.Record) twin {
 	t := twinOf(partition, b, r)
 	t.headers = slices.EqualFunc(r.Headers, c.record.Headers, func(a, b record.Header) bool {
@@ -275,8 +277,8 @@ func (c *comparison) describe(partition int32, b record.Batch, r *record.Record)
 	return t
 }
 
-// decide gives the pending twins in the current transaction of a producer the state of that transaction, and moves them
-// to the list of twins.
+// decide assigns state, such as "committed" or "aborted", to the copies of c.record found in the current transaction of
+// a producer, and moves them from c.open to the result list c.twins.
 func (c *comparison) decide(producer int64, state string) {
 	u := c.open[producer]
 	if u == nil {
@@ -292,15 +294,16 @@ func (c *comparison) decide(producer int64, state string) {
 	}
 }
 
-// list inserts a twin by its rank, and drops the last one beyond the limit.
+// list inserts t, a copy of c.record, into the sorted result list c.twins, and keeps only the maxTwins most relevant entries.
 func (c *comparison) list(t twin) {
 	c.twins = append(c.twins, t)
 	slices.SortStableFunc(c.twins, func(a, b twin) int { return cmp.Compare(c.rank(a), c.rank(b)) })
 	c.twins = c.twins[:min(len(c.twins), maxTwins)]
 }
 
-// rank returns the sort key of a twin, which is lowest for the one that explains the most. Twins that read_committed
-// consumers get come first, and aborted ones last. Within each class, a resend comes first, and then an earlier record.
+// rank returns the sort key of t, a copy of c.record; it is lowest for the copy that best explains the duplication.
+// Copies that read_committed consumers get come first, and aborted ones last. Within each class, a resent batch comes
+// first, and then an earlier record.
 func (c *comparison) rank(t twin) (rank int) {
 	switch t.state {
 	case "open", "ended":

@@ -72,9 +72,9 @@ func (h *historian) groups() []groupReading {
 	return all
 }
 
-// past adds sentences to n about a consumer group whose committed offset is after the record, and returns the
-// groupReading state. commits holds the indexes of the group's commit events, in which it looks for the one that passed
-// the record.
+// past adds sentences to n about a consumer group whose committed offset is after the record, and returns how it got
+// there: "passed" (by consuming), "set" (from outside), "began_past", "unknown", or "past" if the events show no more.
+// commits holds the indexes of the group's commit events.
 func (h *historian) past(n *recordNarrator, p position, commits []int) (state string) {
 	n.addf("Its committed offset is %d.", p.Committed)
 	passed := len(commits) // the first of the newest commits that are all past the record
@@ -143,8 +143,9 @@ func (h *historian) notPast(n *recordNarrator, p position, commits []int) (state
 	return state
 }
 
-// shareState adds sentences to n on what a share group has done with the record, and returns the groupReading state.
-// The leader's current state takes precedence over the events.
+// shareState adds sentences to n on what a share group has done with the record, and returns the record's delivery
+// state, such as "acknowledged", or else "skipped", "past", "before", "none" or "unknown". The leader's current state
+// takes precedence over the events.
 func (h *historian) shareState(n *recordNarrator, p position, s *sharing) (state string) {
 	held := slices.IndexFunc(p.Records, func(r console.Delivered) bool { return r.First <= h.offset && h.offset <= r.Last })
 	last := ""

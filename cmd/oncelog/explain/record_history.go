@@ -91,7 +91,8 @@ type historian struct {
 	offset   int64
 }
 
-// part returns a new narrator for one section of the history, whose sentences refer to the single record instead of its batch.
+// part returns a new, empty text builder for one section of a record's history, whose sentences refer to the single
+// record instead of its batch.
 func (h *historian) part() *recordNarrator {
 	one := *h.b
 	one.first, one.last = h.offset, h.offset

@@ -24,8 +24,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// getHistory requests the history of a record in partition 0 from a new page. If events is nil, the page acts like that
-// of any Kafka broker.
+// getHistory requests the history of a record in partition 0 from a new console handler, and returns the HTTP response.
+// If events is nil, the console has no broker events, as with any Kafka broker.
 func (s *stage) getHistory(topic string, offset int64, events *event.Ring) *httptest.ResponseRecorder {
 	options := []kgo.Opt{kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial)}
 	page := console.New(console.Config{Client: options, History: explain.RecordHistories(options, events)})
@@ -75,7 +75,8 @@ func (s *stage) addPartition() {
 
 var keepForever = map[string]string{"log.retention.ms": "-1", "group.initial.rebalance.delay.ms": "0"}
 
-// Both records of a pair refer to each other and to the same cause, with and without events.
+// The histories of two records with the same key and value name each other as original and copy, and give the expected
+// cause of the duplication, with and without the brokers' events.
 func TestHistoryOfCopies(t *testing.T) {
 	for _, c := range []struct {
 		name          string
@@ -138,7 +139,8 @@ func TestHistoryOfCopies(t *testing.T) {
 	}
 }
 
-// Aborted attempts explain a repetition only if at most one of the equal records is left for read_committed consumers.
+// The history of a record written in several transactions gives "aborted" as the cause of its copies only if at most
+// one is not aborted. Otherwise it warns that read_committed consumers can get it twice.
 func TestAbortedAttemptsHideNoDuplicate(t *testing.T) {
 	for _, c := range []struct {
 		outcomes string // one letter per transaction: aborted, committed or open
@@ -274,7 +276,8 @@ func (s *stage) setOffset(group string, partition int32, offset int64) {
 	s.must(kadm.NewClient(s.client("admin")).CommitAllOffsets(s.t.Context(), group, offsets))
 }
 
-// member joins a group, and returns a function that reads some records and commits them immediately.
+// member joins a consumer to a group, with from as its reset offset, and returns a function that polls up to the given
+// number of records and commits them immediately.
 func (s *stage) member(group string, from kgo.Offset) func(records int) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial), kgo.ClientID(group+"-1"),
 		kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(from), kgo.DisableAutoCommit())
@@ -329,7 +332,8 @@ func TestHistoryOfGroups(t *testing.T) {
 	})
 }
 
-// A group counts as having passed a record only if it was seen both before and after that record.
+// A record's history does not claim that a group consumed the record ("passed") if the group may have skipped it,
+// because its first known commit was already beyond it or its earlier offset was deleted.
 func TestHistoryOfGroupsThatMayHaveSkipped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, keepForever)

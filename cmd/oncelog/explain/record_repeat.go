@@ -8,7 +8,8 @@ import (
 // ownKeys is the advice for records that an application sends again.
 const ownKeys = "if it must count once, give each record an id, and have consumers skip the ids that they have processed"
 
-// explain adds sentences to n on why the record and its twins are all stored, and returns the Cause for a recordCopies.
+// explain adds sentences to n on why c.record and other records with its key and value are all stored, and returns the
+// cause: "retry", "likely_retry", "application", "producers", "aborted" or "unknown".
 func (c *comparison) explain(n *recordNarrator) (cause string) {
 	all, aborted := c.count+1, c.aborted
 	if c.own.state == "aborted" {
@@ -84,7 +85,7 @@ func (c *comparison) name(t twin) string {
 	return fmt.Sprintf("offset %d in partition %d", t.Offset, t.Partition)
 }
 
-// appendEventOf returns the index of the event in which a leader stored a twin, or -1 if there is none.
+// appendEventOf returns the index in c.all of the event in which a leader stored the batch of the record t, or -1 if there is none.
 func (c *comparison) appendEventOf(t twin) int {
 	return (&Stretch{topic: c.topic, partition: t.Partition}).appendEvent(c.all, &t.batch)
 }
@@ -114,7 +115,7 @@ func (c *comparison) byProducers(n *recordNarrator, first, second twin) (cause s
 }
 
 // withoutProducers adds sentences to n about two equal records in different batches without a producer id, and returns
-// the cause that their clients and timestamps suggest.
+// the cause that their clients and timestamps suggest: "producers", "application", "retry" or "unknown".
 func (c *comparison) withoutProducers(n *recordNarrator, first, second twin) (cause string) {
 	a, b := c.appendEventOf(first), c.appendEventOf(second)
 	switch {

@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// findCause returns the cause of the rejection p.e, and adds the events that led to it to the shown events. do is
-// specific advice, or "" if that of the cause applies.
+// findCause returns the cause of the rejected request p.e, and marks the events that led to it for display in the
+// explanation. do is specific advice, or "" if the cause's standard advice applies.
 func (p *past) findCause() (cause Cause, do string) {
 	e := p.e
 	if e.Kind == event.Fault {
@@ -84,7 +84,7 @@ func invalidTopic(e *event.Event) Cause {
 }
 
 // sequence returns the cause of an out-of-order sequence number in p.e (a missing batch, an unknown producer, a late
-// retry or an overlap), and adds the relevant events to the shown events.
+// retry or an overlap), and marks the relevant events for display in the explanation.
 func (p *past) sequence() Cause {
 	e := p.e
 	newest := p.newest(func(o *event.Event) bool { return o.Kind == event.Append && p.sameProducer(o) })
@@ -109,8 +109,9 @@ func (p *past) sequence() Cause {
 	return RepeatedLate
 }
 
-// late returns the cause for a request that timed out: StoredAnyway if the leader stored the batch, and NoAnswer
-// otherwise. It adds the brokers that were down to the shown events.
+// late returns the cause for a request that timed out or lacked replicas after the append: StoredAnyway if the leader
+// stored the batch, and NoAnswer otherwise. It marks the events of brokers that were down for display in the
+// explanation.
 func (p *past) late() Cause {
 	p.downBrokers()
 	if p.e.Offset < 0 {

@@ -76,8 +76,8 @@ func createdSince(all []event.Event, at int) int {
 	return -1
 }
 
-// explainRefusal returns the explanation of the rejection all[i], from the events before it and from later ones of
-// batches that it overtook.
+// explainRefusal returns the cause, the advice and the related events for the rejected request all[i]. It uses the
+// earlier events, and later ones of batches that the request overtook.
 func explainRefusal(all []event.Event, i int) Explanation {
 	e := &all[i]
 	p := past{all: all, at: i, e: e}

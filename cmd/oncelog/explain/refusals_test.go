@@ -14,7 +14,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// Rejections of all kinds are explained with their cause, the events that led to them, and advice.
+// For each kind of rejected request, Refusals returns the expected cause, the events that led to it, and some advice.
 func TestRefusalsNameTheirCause(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -182,7 +182,8 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 	}
 }
 
-// A batch that a rule dropped is shown, and a rejection known only from its response is explained too. Routine error codes are not.
+// Refusals cites a batch that a fault rule dropped as the reason for a sequence gap. It also explains injected errors
+// and rejections known only from their response, but skips routine error codes.
 func TestFaultsAndAnswersExplain(t *testing.T) {
 	of := func(kind event.Kind, correlation int32, code int16) event.Event {
 		e := event.Of(kind)
@@ -216,7 +217,8 @@ func codeOf(err error) int16 {
 	return known.Code
 }
 
-// The explanation of a missing permission ends with the command that grants it, ready to paste.
+// The advice that Refusals gives for a missing permission ends with the shell-quoted command that grants it. A request
+// that a deny ACL forbids gets the standard advice instead.
 func TestMissingPermissionNamesItsGrant(t *testing.T) {
 	for _, c := range []struct{ operation, resource, principal, state, do string }{
 		{"write", "topic:orders", "User:alice", "", "grant the permission: oncelog acl add alice write topic:orders"},

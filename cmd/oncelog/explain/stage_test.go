@@ -126,7 +126,8 @@ func (s *stage) send(b sending) error {
 	return kerr.ErrorForCode(got.ErrorCode)
 }
 
-// init sends InitProducerID, retrying retriable errors, and returns the producer's first batch.
+// init sends InitProducerID from the named client, retrying retriable errors, and returns a template for the producer's
+// first batch, with its id and epoch. An empty txid means no transactions.
 func (s *stage) init(client, txid string) sending {
 	s.t.Helper()
 	if txid != "" {
@@ -165,7 +166,7 @@ func (s *stage) coordinator(client string, kind int8, name string) {
 	}
 }
 
-// join makes the client the only member of a group, with a session of ten seconds.
+// join makes the client "app" the only member of a classic group, with a session timeout of ten seconds, and returns its member id.
 func (s *stage) join(group string) (member string) {
 	s.t.Helper()
 	s.coordinator("app", 0, group)
@@ -204,7 +205,8 @@ func (s *stage) beat(member, instance string, epoch int32) (int32, error) {
 	return answer.MemberEpoch, kerr.ErrorForCode(answer.ErrorCode)
 }
 
-// beats is like beat, but fails the test if the heartbeat is rejected.
+// beats sends a ConsumerGroupHeartbeat for a member of the group "g" and returns its new epoch. Epoch 0 joins and -1
+// leaves. It fails the test if the heartbeat is rejected.
 func (s *stage) beats(member, instance string, epoch int32) int32 {
 	s.t.Helper()
 	next, err := s.beat(member, instance, epoch)
@@ -234,7 +236,8 @@ func (s *stage) leader() int {
 	return int(ask[*kmsg.MetadataResponse](s, "asks", 1, r).Topics[0].Partitions[0].Leader)
 }
 
-// add adds the partition to the transaction, as clients before KIP-890 do.
+// add sends AddPartitionsToTxn for partition 0 of the test topic in the transaction of p, as clients before KIP-890 do.
+// It fails the test on an error.
 func (s *stage) add(p sending) {
 	s.t.Helper()
 	request := kmsg.NewPtrAddPartitionsToTxnRequest()
@@ -262,7 +265,8 @@ func (s *stage) events() []event.Event {
 	return all[:n]
 }
 
-// ask explains the record at an offset, with or without the brokers' events.
+// ask returns the explanation of the record at an offset of the test topic's partition 0. It uses the brokers' events
+// only if events is true.
 func (s *stage) ask(offset int64, events bool) explain.Answer {
 	s.t.Helper()
 	question, err := explain.ParseQuestion(fmt.Sprintf("%s:0@%d", topic, offset))

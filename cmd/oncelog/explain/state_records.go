@@ -42,7 +42,8 @@ func fromRecords(id string, records []Record) []event.Event {
 	return all
 }
 
-// following returns the first state in the later records that is not CompleteAbort, or nil if there is none or the id was deleted.
+// following returns the first transaction state in behind, the later __transaction_state records of an id, that is not
+// CompleteAbort. It returns nil if there is none or the id was deleted.
 func following(behind []Record) *txn.Transaction {
 	for _, r := range behind {
 		if t := r.Transaction; t == nil || t.State != txn.CompleteAbort {

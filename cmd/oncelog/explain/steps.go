@@ -25,8 +25,8 @@ func buildSteps(all []event.Event) []Step {
 	return t.steps
 }
 
-// addEvent converts the event at index i into a step, or merges it into an earlier step of the same request. Events
-// that are not of interest are skipped.
+// addEvent adds the event t.past[i] as a step (an entry) to the history of a transactional id, or merges it into an
+// earlier step of the same request. Events that are not of interest are skipped.
 func (t *stepBuilder) addEvent(i int) {
 	e := &t.past[i]
 	s := Step{At: time.Unix(0, e.At).UTC(), What: triggerOf(e), Client: e.Client, Text: e.String(), Times: 1}
@@ -52,7 +52,8 @@ func (t *stepBuilder) addEvent(i int) {
 	t.add(s)
 }
 
-// add appends a step, or increments Times of the last step if it is identical.
+// add appends an entry to the history of a transactional id. If s repeats the last entry, add increments that entry's
+// Times instead.
 func (t *stepBuilder) add(s Step) {
 	if n := len(t.steps); n > 0 {
 		last := &t.steps[n-1]
@@ -64,7 +65,7 @@ func (t *stepBuilder) add(s Step) {
 	t.steps = append(t.steps, s)
 }
 
-// joins reports whether event i adds one more partition in the same request as the previous event.
+// joins reports whether the event t.past[i] adds one more partition to a transaction in the same request as the previous event.
 func (t *stepBuilder) joins(i int) bool {
 	if i == 0 || t.past[i].Topic == "" {
 		return false
@@ -73,8 +74,8 @@ func (t *stepBuilder) joins(i int) bool {
 	return a.Kind == event.Transaction && a.Topic != "" && b.From == b.State && a.API == b.API && (sameRequest(a, b) || a.At == b.At)
 }
 
-// triggerOf returns the label of an event's step: the name of the request that caused it or, without one, a word such
-// as "timeout", "expiry" or "fault".
+// triggerOf returns the label of an event in a transaction's history: the name of the request that caused it, or a word
+// such as "timeout", "expiry", "marker" or "fault".
 func triggerOf(e *event.Event) string {
 	switch {
 	case e.Kind == event.Fault:
@@ -93,7 +94,8 @@ func triggerOf(e *event.Event) string {
 	return "timeout"
 }
 
-// fence sets Fences, from the fence event at index i, in the step of the last state transition before it.
+// fence copies the reason of the producer fencing event t.past[i] into Fences of the history entry for the last state
+// transition before it.
 func (t *stepBuilder) fence(i int) {
 	for j := i - 1; j >= 0; j-- {
 		if t.past[j].Kind == event.Transaction && t.of[j] >= 0 {
@@ -103,7 +105,8 @@ func (t *stepBuilder) fence(i int) {
 	}
 }
 
-// refused sets the cause, the advice and the causing step in s for the rejection at index i.
+// refused fills in the history entry s for the rejected request t.past[i]: its cause, the advice and, if known, the
+// earlier entry that caused it.
 func (t *stepBuilder) refused(i int, s *Step) {
 	e := &t.past[i]
 	if s.Cause, s.Do = permission(e); s.Cause != "" {

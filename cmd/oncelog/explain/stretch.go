@@ -98,8 +98,8 @@ func ReadStretch(ctx context.Context, client *kgo.Client, topic string, partitio
 	}
 }
 
-// widen returns a stretch that starts earlier, fetched anew, if s has too few batches before the offset lowest.
-// Otherwise it returns s.
+// widen fetches and returns a range of batches that starts earlier than s, if s has fewer than searchBatches before the
+// offset lowest and the size limit allows it. Otherwise it returns s.
 func (s *Stretch) widen(ctx context.Context, client *kgo.Client, lowest, highest int64) (*Stretch, error) {
 	own := slices.IndexFunc(s.batches, func(b stored) bool { return b.last >= lowest })
 	if own < 0 || own >= searchBatches || s.batches[0].first <= s.LogStart {
@@ -184,7 +184,8 @@ func storedOf(b record.Batch) stored {
 	return one
 }
 
-// stretchOfEvents reconstructs a partition's stretch from the events, for when its leader does not respond.
+// stretchOfEvents reconstructs the metadata of a partition's batches below the high watermark from the brokers' events,
+// for when its leader does not respond.
 func stretchOfEvents(all []event.Event, topic string, partition int32) *Stretch {
 	s := &Stretch{topic: topic, partition: partition, silent: true}
 	for i := range all {
@@ -232,7 +233,7 @@ func (s *Stretch) holding(offset int64) *stored {
 	return &s.batches[i]
 }
 
-// alike returns the batches of the stretch with the same checksum and length as b, in log order, including b itself.
+// alike returns the batches in s with the same checksum and offset count as b, in log order, including b itself.
 func (s *Stretch) alike(b *stored) (all []*stored) {
 	if b.crc == 0 { // events have no checksum
 		return []*stored{b}

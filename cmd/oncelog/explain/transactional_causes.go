@@ -12,8 +12,8 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// transactional returns the cause of the rejection p.e from the history of its transactional id, or "" if there is
-// none. It adds the causing events to the shown events.
+// transactional returns the cause of the rejected request p.e from the history of its transactional id, or "" if there
+// is none. It marks the causing events for display in the explanation.
 func (p *past) transactional() Cause {
 	var own []event.Event
 	var at []int
@@ -115,8 +115,9 @@ func fenceOf(moved *event.Event, behind []event.Event) *event.Event {
 	return nil
 }
 
-// Fences returns explanations for the wanted producers that were fenced in the middle of a transaction. It omits
-// harmless fences between transactions, and those that the explanation of a later rejection covers.
+// Fences returns explanations for the producers that were fenced in the middle of a transaction and whose fence event
+// satisfies wanted. It omits harmless fences between transactions, and those that the explanation of a later rejection
+// covers.
 func Fences(all []event.Event, wanted func(*event.Event) bool) (found []Explanation) {
 	for i := range all {
 		if all[i].Kind != event.Fence || !wanted(&all[i]) || isCoveredByRefusal(all[i+1:], &all[i], wanted) {
@@ -139,16 +140,17 @@ func Fences(all []event.Event, wanted func(*event.Event) bool) (found []Explanat
 	return found
 }
 
-// isCoveredByRefusal reports whether the fenced producer had a wanted rejection among the later events, whose
-// explanation already covers the fence.
+// isCoveredByRefusal reports whether later has a rejected request of the fenced producer that satisfies wanted. The
+// explanation of that rejection already covers the fence.
 func isCoveredByRefusal(later []event.Event, fence *event.Event, wanted func(*event.Event) bool) bool {
 	return slices.ContainsFunc(later, func(e event.Event) bool {
 		return e.Kind == event.Refused && e.ProducerID == fence.ProducerID && e.ProducerEpoch < fence.ProducerEpoch && wanted(&e)
 	})
 }
 
-// fencedBy returns the cause of a fence: NewerInstance if a client's request caused it, EndedByRule if the fault or
-// clock event all[rule] did, and otherwise TimedOut. rule is -1 if there is no such event.
+// fencedBy returns why a producer was fenced: NewerInstance if a client's request caused it, EndedByRule if an injected
+// fault or a move of the test clock did, and otherwise TimedOut. rule is the index in all of that fault or clock event,
+// or -1.
 func fencedBy(fence *event.Event, all []event.Event) (cause Cause, rule int) {
 	if fence.API >= 0 {
 		return NewerInstance, -1

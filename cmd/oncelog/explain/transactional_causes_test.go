@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// An instance that starts after the previous one has committed is not reported as a problem, and hides no other problem.
+// Newest reports no fencing problem when each new instance of a transactional producer starts after the previous one has committed.
 func TestARestartIsNoProblem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)
@@ -29,7 +29,8 @@ func TestARestartIsNoProblem(t *testing.T) {
 	})
 }
 
-// A fence is explained before the fenced producer writes again, and without the retries of the newer one.
+// When a newer instance fences a producer with an open transaction, Newest reports exactly that problem, even before
+// the fenced producer writes again, and omits the newer one's retries.
 func TestAFenceIsExplained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)
@@ -42,7 +43,8 @@ func TestAFenceIsExplained(t *testing.T) {
 	})
 }
 
-// A transaction that a fault rule ends before its timeout is not blamed on the client.
+// Newest attributes an aborted transaction to a fault injection rule instead of a timeout if an event shows that the
+// rule expired it. The explanation of its record then gives the client no advice.
 func TestARuleEndsATransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)
@@ -67,7 +69,7 @@ func TestARuleEndsATransaction(t *testing.T) {
 	})
 }
 
-// A commit after a fault rule ended its transaction is explained by that rule, whichever error the client gets.
+// Newest attributes a rejected commit to the fault injection rule that expired its transaction, whichever error the client gets.
 func TestACommitAfterARuleIsExplained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)

@@ -31,7 +31,8 @@ var days = lazy.Regexp(`^([0-9]+)d`)
 // maxDays is how far the clock can be ahead.
 const maxDays = 36_500
 
-// ParseTime parses a positive duration such as 90s, 1h30m or 8d, with an optional plus sign. It rejects more than maxDays.
+// ParseTime parses a positive duration such as 90s, 1h30m or 8d, with an optional plus sign. It rejects durations
+// longer than maxDays days.
 func ParseTime(text string) (time.Duration, error) {
 	wrong, tooLong := fmt.Errorf("%q is not a time: write 90s, 1h or 8d", text), fmt.Errorf("the clock can be at most %d days ahead", maxDays)
 	rest, whole := strings.TrimPrefix(strings.TrimSpace(text), "+"), time.Duration(0)

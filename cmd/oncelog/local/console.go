@@ -26,9 +26,9 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 )
 
-// Console creates the console page server for the cluster; it does not connect yet. config supplies the software name
-// and the token, if any. demos enables the demos and the page's changes to the cluster, and commands enables the
-// endpoint of oncelog cluster.
+// Console creates the server of the cluster's web console; it does not connect yet. config supplies the software name
+// and the token, if any. demos enables the demos and lets the console change the cluster, and commands enables the
+// endpoint of the oncelog cluster command.
 func (c *Cluster) Console(config console.Config, demos, commands bool) *console.Server {
 	var direct, public []string
 	for _, n := range c.Nodes {
@@ -72,7 +72,7 @@ type inside struct {
 
 var _ console.Inside = inside{}
 
-// Address returns the proxy's address for a broker, or "" if there is no proxy.
+// Address returns the address of the fault proxy in front of a broker, or "" if there is no proxy.
 func (i inside) Address(node int32) string {
 	if i.proxy == nil {
 		return ""
@@ -80,8 +80,8 @@ func (i inside) Address(node int32) string {
 	return Localhost(i.proxy.AddressOf(node))
 }
 
-// AccessFor returns the dialer and the SASL login with which demos, the page and the proxy connect to a listener, for
-// the given client credentials.
+// AccessFor returns the dialer and the SASL login with which demos, the console page and the fault proxy connect to a
+// listener, for the given client credentials.
 func AccessFor(as auth.Client) (access demo.Access) {
 	if as.TLS != nil {
 		access.Dial = (&tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTime}, Config: as.TLS}).DialContext

@@ -144,7 +144,9 @@ const maxAct = 64 << 10
 // killed, another may serve at the address in its ControlFile.
 const ClusterParameter = "cluster_id"
 
-// Commands returns the handler for oncelog cluster. POST executes an Act; both POST and GET respond with a Now.
+// Commands returns the HTTP handler behind the oncelog cluster command. POST executes an Act, such as killing a broker;
+// both POST and GET respond with the state of the brokers and links as JSON. A request for another cluster id gets
+// status 409.
 func (c *Cluster) Commands() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if id := r.URL.Query().Get(ClusterParameter); id != "" && id != c.ID {

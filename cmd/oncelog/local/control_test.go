@@ -42,7 +42,8 @@ func newCommanded(t *testing.T, brokers int) *commanded {
 	return &commanded{t, c}
 }
 
-// post sends an Act, and returns the status and the body of the response.
+// post sends act, a JSON command such as a kill, with a URL query to the cluster's Commands handler, and returns the
+// status and the body of the response.
 func (c *commanded) post(query, act string) (status int, answer string) {
 	c.Helper()
 	return c.postWithin(c.Context(), query, act)
@@ -55,7 +56,8 @@ func (c *commanded) postWithin(ctx context.Context, query, act string) (status i
 	return w.Code, w.Body.String()
 }
 
-// A command for another cluster is rejected: a killed cluster leaves its file behind, and another one may have its port.
+// The Commands handler rejects a kill that carries another cluster's id with status 409, and executes one with its own
+// id. A killed cluster leaves its control file behind, and another one may have its port.
 func TestCommandForAnotherClusterIsRefused(t *testing.T) {
 	c := newCommanded(t, 1)
 	if err := c.Publish("http://127.0.0.1:0", ""); err != nil {
@@ -69,7 +71,7 @@ func TestCommandForAnotherClusterIsRefused(t *testing.T) {
 	}
 }
 
-// Commands work even if the control file cannot be written, as on a full disk.
+// The Commands handler executes a kill and responds with a warning if the control file cannot be written, as on a full disk.
 func TestCommandWithoutControlFile(t *testing.T) {
 	c := newCommanded(t, 1)
 	if err := os.Mkdir(filepath.Join(c.Dir, ControlFile+".new"), 0o700); err != nil {
@@ -91,7 +93,8 @@ func TestCommandWithoutControlFile(t *testing.T) {
 	}
 }
 
-// The effect of a command lasts until the opposite command, regardless of earlier or later rules.
+// A kill, pause or isolation by an oncelog cluster command outlasts the end of a fault injection rule of the same kind,
+// whether the rule began earlier or later. Ending a rule undoes only its own outage.
 func TestEndOfARuleLeavesWhatCommandsDid(t *testing.T) {
 	c := newCommanded(t, 3)
 	if err := c.Publish("http://127.0.0.1:0", ""); err != nil {
@@ -136,7 +139,8 @@ func TestEndOfARuleLeavesWhatCommandsDid(t *testing.T) {
 	}
 }
 
-// A broker that is down cannot be paused, because it would never come up again.
+// A command to pause a killed broker is rejected with status 409, and the broker can then start and serve. If it were
+// paused, it would never come up again.
 func TestPauseOfABrokerThatIsDown(t *testing.T) {
 	c := newCommanded(t, 1)
 	if err := c.Publish("http://127.0.0.1:0", ""); err != nil {
@@ -154,7 +158,7 @@ func TestPauseOfABrokerThatIsDown(t *testing.T) {
 	}
 }
 
-// do applies act to broker 1 and checks that it succeeds.
+// do sends the cluster command act, such as "kill", for broker 1, and fails the test unless the status is 200.
 func (c *commanded) do(act string) {
 	c.Helper()
 	if status, answer := c.post("", fmt.Sprintf(`{"do": %q, "node": 1}`, act)); status != http.StatusOK {
@@ -162,7 +166,8 @@ func (c *commanded) do(act string) {
 	}
 }
 
-// The first of three brokers to be restarted waits for a second one.
+// With all three brokers killed, a command to restart one reports that it needs a majority and leaves it starting.
+// Restarting a second one then succeeds.
 func TestRestartWithoutMajority(t *testing.T) {
 	c := newCommanded(t, 3)
 	if err := c.Publish("http://127.0.0.1:0", ""); err != nil {

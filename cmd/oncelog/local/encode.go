@@ -15,8 +15,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// encoderOf returns an encoder that converts the JSON of records sent from the page with the registry's schemas. It
-// converts one at a time, which bounds its memory.
+// encoderOf returns an encoder that serializes the JSON of records sent from the console page with the registry's
+// schemas. It converts one at a time, which bounds its memory.
 func encoderOf(registry http.Handler, own auth.Client) changes.Encoder {
 	converting := iomutex.New()
 	return func(ctx context.Context, topic string, key bool, content *changes.Content) ([]byte, error) {
@@ -31,7 +31,8 @@ func encoderOf(registry http.Handler, own auth.Client) changes.Encoder {
 	}
 }
 
-// schemaOf returns the schema that the content names, and its id.
+// schemaOf returns the registry schema for encoding content, and its id: the schema whose id is in the sample bytes
+// content.Like or, without those, the latest one of content.Subject.
 func schemaOf(ctx context.Context, client *serde.Client, at serde.Place, content *changes.Content) (*schema.Schema, int, error) {
 	if content.Like == nil {
 		id, err := client.Latest(ctx, content.Subject)

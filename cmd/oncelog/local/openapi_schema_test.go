@@ -19,7 +19,7 @@ type object = map[string]any
 // inPath matches the parameters of a path.
 var inPath = regexp.MustCompile(`\{(\w+)\}`)
 
-// describe returns the operations as an OpenAPI 3.1 document.
+// describe returns the console's HTTP API, as listed in operations, as an OpenAPI 3.1 document in JSON.
 func describe(t *testing.T) []byte {
 	t.Helper()
 	s := schemas{t: t, all: object{}, comments: map[string]map[string]string{}}
@@ -72,7 +72,8 @@ type schemas struct {
 	comments map[string]map[string]string // field comments, by package
 }
 
-// content returns the description of a body with the type of value. A string value is a media type.
+// content returns the OpenAPI object for a request or response body, with the description what and the JSON schema of
+// value's type. A string value is a media type instead, and nil means no content.
 func (s *schemas) content(what string, value any) object {
 	body := object{}
 	if what != "" {
@@ -86,7 +87,8 @@ func (s *schemas) content(what string, value any) object {
 	return body
 }
 
-// of returns the schema of a Go type as encoding/json writes it.
+// of returns the OpenAPI schema of a Go type as encoding/json writes it. For a struct, it adds the schema to s.all and
+// returns a reference.
 func (s *schemas) of(t reflect.Type) object {
 	if t == reflect.TypeFor[json.RawMessage]() {
 		return object{} // any JSON

@@ -111,7 +111,8 @@ var operations = []operation{
 	{"DELETE /api/demos/topics", "Deletes the topics that demos and lessons have left.", "lesson", nil, nil, "/api/demos/topics", ""},
 }
 
-// TestTheDescriptionIsTheServers compares docs/openapi.json with the operations, whose types are those of the server.
+// TestTheDescriptionIsTheServers checks that docs/openapi.json equals the OpenAPI document generated from the table of
+// HTTP operations, whose types are those of the server. With -golden, it rewrites the file.
 func TestTheDescriptionIsTheServers(t *testing.T) {
 	want := describe(t)
 	if *golden {
@@ -131,7 +132,8 @@ func TestTheDescriptionIsTheServers(t *testing.T) {
 // route matches the registration of an API handler in source code.
 var route = regexp.MustCompile(`Handle(?:Func)?\("((?:[A-Z]+ )?/api/[^"]*)"`)
 
-// TestEachRouteIsDescribed checks that every route registered in the sources is in operations.
+// TestEachRouteIsDescribed checks that every /api route registered in the sources is in operations, the table from
+// which the OpenAPI document is generated.
 func TestEachRouteIsDescribed(t *testing.T) {
 	var described []string
 	for _, o := range operations {
@@ -164,8 +166,8 @@ func TestEachRouteIsDescribed(t *testing.T) {
 	}
 }
 
-// TestTheServerDoesWhatIsDescribed sends requests to a broker with all features enabled. Each response must have only
-// the fields of its described type.
+// TestTheServerDoesWhatIsDescribed sends the sample requests of the OpenAPI operations to a console with all features
+// enabled. Each must succeed, and its response must have only the fields of its described type.
 func TestTheServerDoesWhatIsDescribed(t *testing.T) {
 	page := httptest.NewServer(serve(t))
 	defer page.Close()
@@ -202,7 +204,7 @@ func TestTheServerDoesWhatIsDescribed(t *testing.T) {
 	}
 }
 
-// serve runs a broker with faults, demos and the clock, as oncelog dev --faults does.
+// serve runs a broker with faults, demos and the clock, as oncelog dev --faults does, and returns the handler of its console.
 func serve(t *testing.T) http.Handler {
 	t.Helper()
 	properties := map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": t.TempDir(), "oncelog.reset.enable": "true"}

@@ -34,8 +34,8 @@ func (c *Cluster) OpenRegistry(own auth.Client, logger *slog.Logger) {
 	c.getSchemas = schemas.Get
 }
 
-// TextOf returns the function with which the page decodes keys and values to JSON. That function returns the bytes
-// unchanged if it cannot decode them.
+// TextOf returns the function with which the console page decodes keys and values to JSON, using the registry's
+// schemas. That function returns the bytes unchanged if it cannot decode them.
 func TextOf(schemas *serde.Client) console.Text {
 	converting := iomutex.New() // the memory limit of a conversion is for one record
 	return func(topic string, topicID [16]byte, key bool, b []byte) []byte {

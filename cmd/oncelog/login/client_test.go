@@ -8,7 +8,8 @@ import (
 	"github.com/oncelog/oncelog/broker/auth"
 )
 
-// Java reads properties as Latin-1, so a file for it contains only ASCII.
+// JavaFile writes only ASCII, because Java reads properties as Latin-1, and a user name and password with other
+// characters are read back unchanged.
 func TestAnyNameIsReadFromTheJavaFile(t *testing.T) {
 	want := User{Name: "zoë", Password: "東京 \"\\ 🔑\n"}
 	text := (&Setup{Users: []User{want}}).JavaFile("localhost:9092")

@@ -18,7 +18,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/playground"
 )
 
-// TestADemoBreaksTheBrokersOfThePage runs a demo that kills a leader, on three brokers.
+// TestADemoBreaksTheBrokersOfThePage checks that the acks demo, which kills a leader, runs through the console of a
+// three-broker playground without failing, and reports a result with no lost or duplicate records.
 func TestADemoBreaksTheBrokersOfThePage(t *testing.T) {
 	p, err := playground.Open(t.Context(), 3, 0, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -51,7 +52,8 @@ func TestADemoBreaksTheBrokersOfThePage(t *testing.T) {
 	}
 }
 
-// TestKafkasOwnTopicsStaySmall checks the size at which segments of the internal topics roll and can be compacted.
+// TestKafkasOwnTopicsStaySmall checks that the playground gives __consumer_offsets and __transaction_state a
+// segment.bytes of 1 MiB, so that they are compacted early.
 func TestKafkasOwnTopicsStaySmall(t *testing.T) {
 	p, err := playground.Open(t.Context(), 1, 0, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -98,8 +100,8 @@ func TestOnlySomeNumbersOfBrokersMakeSense(t *testing.T) {
 	}
 }
 
-// TestTheProgramLeavesOutWhatATabCannotUse checks that the browser build omits the large libraries of the files that it
-// replaces. One more import elsewhere would bring them back.
+// TestTheProgramLeavesOutWhatATabCannotUse checks that the WebAssembly build of the playground does not depend on the
+// large Prometheus, protobuf and xdg-go libraries. One more import elsewhere would bring them back.
 func TestTheProgramLeavesOutWhatATabCannotUse(t *testing.T) {
 	list := exec.CommandContext(t.Context(), "go", "list", "-deps", "./worker")
 	list.Env = append(os.Environ(), "GOOS=js", "GOARCH=wasm")

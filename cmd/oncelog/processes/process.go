@@ -105,8 +105,8 @@ func (p *process) removeSecrets() error {
 	return nil
 }
 
-// watch closes r.serving when the process prints its first line to out, and r.done when it has exited, and calls the
-// callbacks. It blocks until then.
+// watch blocks until the broker's process has exited. It closes r.serving when the process prints its first line to
+// out, and r.done when it has exited. It calls p.changed after each, and p.ended before closing r.done.
 func (p *process) watch(r *running, out io.Reader) {
 	stdout := bufio.NewReader(out)
 	if _, err := stdout.ReadBytes('\n'); err == nil {

@@ -252,10 +252,10 @@ func (p *Brokers) State(node int32) string {
 // Outages returns the record of the outages that rules and commands have caused in these brokers.
 func (p *Brokers) Outages() *rig.Outages { return &p.outages }
 
-// Reset deletes all topics, groups and transactions, with a request to the page of a running broker.
+// Reset deletes all topics, groups and transactions, with a request to the HTTP API of a running broker.
 func (p *Brokers) Reset(ctx context.Context) error { return p.reset(ctx, "", nil) }
 
-// ResetTo resets the cluster and loads the fixture s, with a request to the page of a running broker.
+// ResetTo deletes all data of the cluster and loads the fixture s, with a request to the HTTP API of a running broker.
 func (p *Brokers) ResetTo(ctx context.Context, s local.Start) error {
 	return p.reset(ctx, "?keep_times="+strconv.FormatBool(s.KeepTimes), s.Text)
 }

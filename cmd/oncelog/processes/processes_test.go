@@ -11,7 +11,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
-// A broker that is killed during a reset closes its connection without a response, so the error says to run the reset again.
+// If a broker closes its HTTP connection without a response, as when it is killed, Reset returns an error that says to
+// run the reset again.
 func TestAResetWithoutAnAnswerMustBeRunAgain(t *testing.T) {
 	page := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer page.Close()

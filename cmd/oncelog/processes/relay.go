@@ -87,8 +87,8 @@ func (p *Brokers) past(ctx context.Context, page string) (all []event.Event, err
 	return all, err
 }
 
-// follow streams the events of one broker, from the number *after on, into Events, and updates *after. It returns when
-// the stream fails or ends.
+// follow streams the events after number *after from the broker whose HTTP base URL is page into Events, and updates
+// *after. It returns when the stream fails or ends.
 func (p *Brokers) follow(ctx context.Context, page string, after *uint64) error {
 	response, err := sendRequest(ctx, http.MethodGet, fmt.Sprint(page, "/api/events?after=", *after), p.Token, nil)
 	if err != nil {
@@ -111,8 +111,8 @@ func (p *Brokers) follow(ctx context.Context, page string, after *uint64) error 
 	}
 }
 
-// sendRequest sends one HTTP request to a broker's page, with the token if there is one. A status of 300 or above is
-// returned as an error with the server's message.
+// sendRequest sends one request to a broker's HTTP API, with the bearer token if there is one. A status of 300 or above
+// is returned as an error with the server's message.
 func sendRequest(ctx context.Context, method, url, token string, body []byte) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {

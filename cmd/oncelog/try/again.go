@@ -12,9 +12,10 @@ import (
 // errDiverged ends a repeated run that does not reach the point at which the original run failed.
 var errDiverged = errors.New("the program did not come to this step as it did before")
 
-// Again repeats run n of an earlier try with the same failure, in several attempts if necessary, and returns the
-// result. Options.Progress is called at the start of each attempt: Done is the number of earlier attempts, and Total
-// the maximum. An attempt that cannot be judged is retried. The count restarts if Again switches to another failure.
+// Again repeats run n (from 1) of an earlier oncelog try: it runs the program under test with the same injected
+// failure, in several attempts if necessary, and returns the result. Options.Progress is called at the start of each
+// attempt: Done is the number of earlier attempts, and Total the maximum. An attempt that cannot be judged is retried.
+// The count restarts if Again switches to another failure.
 func Again(ctx context.Context, o Options, earlier *Result, n int) (Run, error) {
 	if n < 1 || n > len(earlier.Tried) {
 		return Run{}, fmt.Errorf("%s has no run %d (it has 1-%d)", earlier.Try, n, len(earlier.Tried))
@@ -38,8 +39,9 @@ func Again(ctx context.Context, o Options, earlier *Result, n int) (Run, error) 
 	return r, errors.Join(err, context.Cause(ctx), end())
 }
 
-// reopen creates a session with the settings of an earlier try, to repeat one of its runs. It also returns the cleared
-// directory for that run's files, and a cleanup function that the caller must call even after an error.
+// reopen creates a session with the settings of an earlier oncelog try, to repeat one of its runs of the program under
+// test. It also returns the cleared directory for that run's files, and a cleanup function that the caller must call
+// even after an error.
 func reopen(ctx context.Context, o Options, earlier *Result) (s *session, dir string, end func() error, err error) {
 	o.Settings = earlier.Settings
 	if err := o.resolve(ctx); err != nil {
@@ -56,8 +58,8 @@ func reopen(ctx context.Context, o Options, earlier *Result) (s *session, dir st
 	return s, dir, end, errors.Join(err, os.RemoveAll(dir)) // it may contain files that this run will not overwrite
 }
 
-// againCommand returns the command line that repeats a run. It includes a --user flag for each user, because passwords
-// are not stored.
+// againCommand returns the oncelog try again command line that repeats the run with the given number. It includes a
+// --user flag for each user, because passwords are not stored.
 func (s *Settings) againCommand(run int) string {
 	command := fmt.Sprintf("oncelog try again %d", run)
 	for _, user := range s.Users {
@@ -66,10 +68,11 @@ func (s *Settings) againCommand(run int) string {
 	return command
 }
 
-// atSameRequest returns f with its step narrowed to the request that it hit in run, so that a repetition hits the same
-// one. With several producers or partitions, the order of requests varies. So the step names the transactional ID and
-// the partition, provided that usual, the baseline run, has the same request. It does not if the ID changes at each
-// start, or if the client batches records as they arrive.
+// atSameRequest returns the injected failure f with its target narrowed to the request that it hit in run, the request
+// log of an earlier run, so that a repetition hits the same one. With several producers or partitions, the order of
+// requests varies. So the target names the transactional ID and the partition, provided that usual, the log of the run
+// without failures, has the same request. It does not if the ID changes at each start, or if the client batches records
+// as they arrive.
 func (f Failure) atSameRequest(run, usual []Line) Failure {
 	hit := slices.IndexFunc(run, func(l Line) bool { return l.Act != "" && l.stepAPI() == f.Step.API })
 	if hit < 0 || f.Step.Service != "" { // a service step is identified by its name
@@ -92,11 +95,12 @@ func (f Failure) atSameRequest(run, usual []Line) Failure {
 	return f
 }
 
-// atCommit converts a timing-dependent kill into a kill at a commit, which does the same harm deterministically. If
-// effects has duplicates, the kill comes before the next commit, when the work is done but not committed. Otherwise it
-// comes after the last commit, when the offset is committed but the work is not done. A kill depends on timing if it
-// follows a response after a delay, or if it depends on how the client batched its Produce requests. A failure at
-// TxnOffsetCommit moves to EndTxn, and others are returned unchanged.
+// atCommit converts f, a timing-dependent kill of the program under test, into a kill at a commit, which does the same
+// harm deterministically. If effects, the wrong outputs that f caused, has duplicates, the kill comes before the next
+// commit, when the work is done but not committed. Otherwise it comes after the last commit, when the offset is
+// committed but the work is not done. A kill depends on timing if it follows a response after a delay, or if it depends
+// on how the client batched its Produce requests. A failure at TxnOffsetCommit moves to EndTxn, and others are returned
+// unchanged.
 func (f Failure) atCommit(effects []Wrong, t *trace, usual []Line) Failure {
 	if f.Step.API == "TxnOffsetCommit" {
 		return f.atEnd(t)
@@ -124,8 +128,8 @@ func (f Failure) atCommit(effects []Wrong, t *trace, usual []Line) Failure {
 	return f
 }
 
-// atEnd returns f moved from a TxnOffsetCommit to the EndTxn of the same transaction. Clients commit offsets before or
-// after they send the records, but EndTxn is always last.
+// atEnd returns the injected failure f with its target moved from a TxnOffsetCommit to the EndTxn of the same
+// transaction. Clients commit offsets before or after they send the records, but EndTxn is always last.
 func (f Failure) atEnd(t *trace) Failure {
 	end := Step{API: "EndTxn", Txid: f.Step.Txid, Nth: 1}
 	for _, then := range t.untilFailure {

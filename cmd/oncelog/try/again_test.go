@@ -7,7 +7,8 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// Two producers of one program end their transactions in any order. A repeated run must hit the same producer.
+// atSameRequest narrows an injected failure to the transactional id whose EndTxn it hit, because two producers end
+// their transactions in any order. It does not if the id is new at each start or nothing was hit.
 func TestARepeatedFailureHitsTheSameProducer(t *testing.T) {
 	end := func(txid string, act fault.Act) Line { return Line{API: "EndTxn", Txid: txid, Act: act} }
 	usual := []Line{end("payments", ""), end("mails", "")}
@@ -28,7 +29,8 @@ func TestARepeatedFailureHitsTheSameProducer(t *testing.T) {
 	}
 }
 
-// A consumer gets its partitions in any order, and writes their results in that order. A repeated run must hit the same record.
+// atSameRequest narrows an injected failure to the partition whose Produce it hit, because a program writes its
+// partitions in any order. It does not if the run without failures batched the records differently.
 func TestARepeatedFailureHitsTheSameRecord(t *testing.T) {
 	write := func(partition int32, act fault.Act, keys ...string) Line {
 		return Line{API: "Produce", Act: act, Parts: []Part{{Topic: "receipts", Partition: partition, Keys: keys}}}
@@ -49,8 +51,8 @@ func TestARepeatedFailureHitsTheSameRecord(t *testing.T) {
 	}
 }
 
-// A commit races with its work: whether a record is duplicated depends on which of them the broker had received when
-// the program was killed.
+// When a kill is repeated on a program whose offset commits race with its writes, the broker receives as many commits
+// as in the recorded run, so that number decides whether a record is duplicated.
 func TestARepeatedRunComesAsFar(t *testing.T) {
 	t.Parallel()
 	settings := settingsOf(t, "racing")
@@ -72,8 +74,8 @@ func TestARepeatedRunComesAsFar(t *testing.T) {
 	}
 }
 
-// A program that commits only occasionally may never reach the commit that substitutes for a failure. The original
-// failure is then used.
+// If the program under test never reaches the commit at which a repeated kill was to be injected instead, reproduce
+// falls back to the original failure and gets the same broken outcome.
 func TestAMissedCommitGivesWayToTheFirstFailure(t *testing.T) {
 	t.Parallel()
 	write, never := Step{API: "Produce", Topic: "receipts", Nth: 1}, Step{API: "OffsetCommit", Topic: "other", Nth: 1}
@@ -97,7 +99,8 @@ func TestAMissedCommitGivesWayToTheFirstFailure(t *testing.T) {
 	}
 }
 
-// A program that was repaired is tried several times, and each attempt is reported as progress.
+// If the program under test no longer loses a record at a repeated failure, reproduce makes three attempts, reports
+// each to Options.Progress, and returns the outcome Kept.
 func TestEachAttemptIsTold(t *testing.T) {
 	t.Parallel()
 	var told []Progress
@@ -145,7 +148,8 @@ func TestTrace(t *testing.T) {
 	}
 }
 
-// A client batches its records into requests unpredictably, so a missed step is retargeted by the number of records sent.
+// A client batches its records unpredictably, so retarget moves a failure to the Produce request at which about as many
+// records have been sent as in the original run. For other APIs, it moves a missed failure to the last request.
 func TestAMissedStepIsAimedAtByItsRecords(t *testing.T) {
 	write := func(sizes ...int) (lines []Line) {
 		for _, n := range sizes {
@@ -180,7 +184,8 @@ func TestAMissedStepIsAimedAtByItsRecords(t *testing.T) {
 	}
 }
 
-// A kill that was timed, or that depends on how the client batched its records, is repeated at the deciding commit.
+// atCommit moves a kill that was timed, or that depends on how the client batched its records, to the offset commit
+// that causes the same duplicate or loss. It moves a failure at TxnOffsetCommit to EndTxn.
 func TestATimedKillIsRepeatedAtARequest(t *testing.T) {
 	commit := Line{Program: 1, API: "OffsetCommit", Parts: []Part{{Topic: "orders"}}}
 	usual := []Line{commit, commit, commit}

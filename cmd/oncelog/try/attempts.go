@@ -34,8 +34,9 @@ func (s *session) repetition(ctx context.Context, dir string, was *Run) *repetit
 
 func (p *repetition) asideDir() string { return p.dir + "-aside" }
 
-// repeat reruns the program with failure f, or with its fallback atCommit. It returns the attempt that reproduced the
-// original harm, or else one that did other harm, or else the last one. The files of that attempt are left in p.dir.
+// repeat reruns the program under test with the injected failure f, or with its fallback atCommit. It returns the
+// attempt that reproduced the original harm, such as lost or duplicate records, or else one that did other harm, or
+// else the last one. The files of that attempt are left in p.dir.
 func (p *repetition) repeat(ctx context.Context, f, atCommit Failure) (Run, error) {
 	r := p.reproduce(ctx, f, atCommit)
 	if r.repeats(p.was) || p.other == nil {
@@ -46,9 +47,9 @@ func (p *repetition) repeat(ctx context.Context, f, atCommit Failure) (Run, erro
 	return *p.other, replaceDir(p.dir, p.asideDir())
 }
 
-// reproduce injects the failure f again and returns the last attempt. If f is a timed kill, it first tries the
-// equivalent atCommit instead. A program that commits on a timer may never send that commit; reproduce then falls back
-// to f.
+// reproduce reruns the program under test with the injected failure f and returns the last attempt. If f is a timed
+// kill, it first tries atCommit, the equivalent kill at an offset commit. A program that commits on a timer may never
+// send that commit; reproduce then falls back to f.
 func (p *repetition) reproduce(ctx context.Context, f, atCommit Failure) Run {
 	past := p.earlier
 	past.untilFailure = slices.Clone(past.untilFailure) // retarget modifies it
@@ -66,8 +67,9 @@ func (p *repetition) reproduce(ctx context.Context, f, atCommit Failure) Run {
 	return p.attempt(ctx, f, f)
 }
 
-// attempt runs the program with failure f until it breaks the same guarantee as the original run, or the attempts are
-// used up, and returns the last run. If the program repeatedly fails to reach the same point, atCommit replaces f.
+// attempt runs the program under test with the injected failure f until it breaks the same delivery guarantee as the
+// original run, or the attempts are used up, and returns the last run. If the program repeatedly fails to reach the
+// same point, the failure atCommit replaces f.
 func (p *repetition) attempt(ctx context.Context, f, atCommit Failure) (r Run) {
 	var judged, unjudged, diverged, moved int
 	for total := p.was.attempts(); judged < total && unjudged < maxUnjudged; {
@@ -110,7 +112,8 @@ func (p *repetition) attempt(ctx context.Context, f, atCommit Failure) (r Run) {
 	return r
 }
 
-// keepHarm saves r and its files if it is the first attempt that broke a guarantee, so that later attempts cannot hide it.
+// keepHarm saves r and its files if it is the first attempt in which the program under test broke a delivery guarantee,
+// so that later attempts cannot hide it.
 func (p *repetition) keepHarm(r Run) error {
 	if r.Outcome != Broken || p.other != nil {
 		return nil
@@ -129,7 +132,8 @@ func replaceDir(old, with string) error {
 	return os.Rename(with, old)
 }
 
-// attempts returns the maximum number of judged attempts to make when repeating r.
+// attempts returns how many runs with a verdict may be made to reproduce r: 1 if r broke no guarantee, maxRaces if a
+// reused producer sequence number caused the harm, and otherwise maxAttempts.
 func (r *Run) attempts() int {
 	switch {
 	case r.Outcome != Broken:
@@ -144,8 +148,9 @@ func (r *Run) reusedSequence() bool {
 	return slices.ContainsFunc(r.Causes, func(c Cause) bool { return c.Name == reusedSequence })
 }
 
-// repeats reports whether r shows the same kind of harm as the earlier run was. A reused sequence is reproduced only by
-// a loss, because duplicates also occur without it.
+// repeats reports whether the run r shows the same kind of harm (losses, duplicates or a stalled program) as the
+// earlier run was. A reused producer sequence number is reproduced only by a loss, because duplicates also occur
+// without it.
 func (r *Run) repeats(was *Run) bool {
 	return r.Stops != nil && was.Stops != nil || alike(r.Effects, was.Effects) && (r.lost() || !was.reusedSequence())
 }

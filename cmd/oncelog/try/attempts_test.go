@@ -17,8 +17,9 @@ var outcomes = map[byte]Run{
 	't': {Outcome: Late},
 }
 
-// scripted returns a repetition whose attempts end as script specifies, and a counter of attempts. The last letter
-// stands for all further attempts. Each attempt has its number in N, and in the Ms of its story.
+// scripted returns a fake repetition of the run was, and a counter of its attempts. Each letter of script gives one
+// attempt's result from outcomes; the last letter stands for all further attempts. Each attempt has its number in N,
+// and in the Ms of its request log.
 func scripted(t *testing.T, was Run, script string) (p *repetition, made *int) {
 	t.Helper()
 	made = new(int)

@@ -35,8 +35,9 @@ type badRun struct {
 	crashes string      // describes the program's repeated exits; "" if there were none
 }
 
-// tryBadRecords runs the program on input with two unreadable records, as run n with its files in dir, and returns how
-// the program handled them. A run that fails has the outcome BadUnknown; the error is non-nil only if ctx ends.
+// tryBadRecords runs the program under test on input with two unreadable records, as run n with its files in dir, and
+// returns how the program handled them. A run that fails has the outcome BadUnknown; the error is non-nil only if ctx
+// ends.
 func (s *session) tryBadRecords(ctx context.Context, dir string, n int) (*BadRecords, error) {
 	s.reportProgress(Progress{BadRecords: true})
 	s.concurrent = false
@@ -58,7 +59,8 @@ func (s *session) tryBadRecords(ctx context.Context, dir string, n int) (*BadRec
 	return r, nil
 }
 
-// BadRecordsAgain repeats the bad-records run of an earlier try and returns its result.
+// BadRecordsAgain reruns the program of an earlier oncelog try on input with unreadable records, and returns how the
+// program handled them.
 func BadRecordsAgain(ctx context.Context, o Options, earlier *Result) (*BadRecords, error) {
 	s, dir, end, err := reopen(ctx, o, earlier)
 	if err != nil {
@@ -151,7 +153,8 @@ func (b *badRun) corruptInput() error {
 	return nil
 }
 
-// nameOf returns the key by which the results of the baseline run refer to r, or "" if none does.
+// nameOf returns the key by which the program's output in the run without failures refers to the input record r, or ""
+// if it has no output for r.
 func (b *badRun) nameOf(m *matcher, r *kgo.Record) string {
 	hasResults := func(name string) bool {
 		return slices.ContainsFunc(b.learned.Yields, func(y Yield) bool { return y.Counts[name] > 0 })
@@ -165,8 +168,9 @@ func (b *badRun) nameOf(m *matcher, r *kgo.Record) string {
 	return ""
 }
 
-// play runs the program until it has processed the good records, or has shown that it will not. A program that exits is
-// restarted, as in other runs. One that makes no progress is restarted once.
+// play runs the program under test on input with corrupted records, until it has processed the good records or has
+// shown that it will not. A program that exits is restarted, as in other runs. One that makes no progress is restarted
+// once.
 func (b *badRun) play(ctx context.Context) error {
 	if _, err := b.start(); err != nil {
 		return err
@@ -199,8 +203,8 @@ func (b *badRun) play(ctx context.Context) error {
 	}
 }
 
-// awaitLastRecord writes the withheld last record once the program is idle, and waits until the program has processed
-// it. goesOn is false if the program exits first, or needs more than half of the usual timeout.
+// awaitLastRecord writes the withheld last input record once the program under test is idle, and waits until the
+// program has processed it. goesOn is false if the program exits first, or needs more than half of the usual timeout.
 func (b *badRun) awaitLastRecord(ctx context.Context) (goesOn bool, err error) {
 	half := *b.settings
 	half.Timeout /= 2
@@ -235,7 +239,8 @@ func (b *badRun) awaitLastRecord(ctx context.Context) (goesOn bool, err error) {
 	}
 }
 
-// processed reports whether got contains all results that the record w has in the baseline run.
+// processed reports whether got, the counts of the program's outputs, contains all results that the input record w has
+// in the run without failures.
 func (b *badRun) processed(w *watched, got []Yield) bool {
 	for i, want := range b.learned.Yields {
 		if got[i].Counts[w.name] < want.Counts[w.name] {
@@ -245,7 +250,7 @@ func (b *badRun) processed(w *watched, got []Yield) bool {
 	return true
 }
 
-// bad returns the corrupted records.
+// bad returns the input records that were corrupted on purpose.
 func (b *badRun) bad() []watched {
 	return slices.DeleteFunc(slices.Clone(b.watched), func(w watched) bool { return w.flaw == "" })
 }
@@ -257,7 +262,7 @@ func (b *badRun) good() []watched {
 	return all[:min(len(all), enough)]
 }
 
-// missing returns the good records that lack results in got.
+// missing returns the uncorrupted input records that lack results in got, the counts of the program's outputs.
 func (b *badRun) missing(got []Yield) (all []watched) {
 	for _, w := range b.watched {
 		if w.flaw == "" && !b.processed(&w, got) {
@@ -331,7 +336,8 @@ func (b *badRun) processedAsGood(ctx context.Context, w *watched, got []Yield) (
 	return false, nil
 }
 
-// asideTopics returns the topics to which the program wrote the bad record w, and to which it writes nothing in the baseline run.
+// asideTopics returns the likely dead-letter topics of the corrupted record w: those to which the program wrote w, and
+// to which it writes nothing in the run without failures.
 func (b *badRun) asideTopics(ctx context.Context, w *watched) (topics []string, err error) {
 	isAbout := func(r *kgo.Record) bool {
 		return mentions(string(r.Key), w.name) || mentions(string(r.Value), w.name) || bytes.Equal(r.Value, w.value)

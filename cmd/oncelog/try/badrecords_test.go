@@ -16,7 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// strict is a test program that reads JSON records. Its argument selects how it handles an invalid one.
+// strict is a test program that consumes JSON orders and produces a receipt for each. Its command-line argument selects
+// how it handles an invalid one.
 func strict(ctx context.Context) error {
 	c, err := client(kgo.DisableAutoCommit())
 	if err != nil {
@@ -50,7 +51,8 @@ func strict(ctx context.Context) error {
 	}
 }
 
-// handle handles an unreadable record as the program's argument specifies.
+// handle handles the unreadable record order as os.Args[3] specifies: it returns err, hangs, skips the record, logs it,
+// or writes it to a dead-letter topic.
 func handle(ctx context.Context, c *kgo.Client, order *kgo.Record, err error) error {
 	switch os.Args[3] {
 	case "end":
@@ -117,7 +119,8 @@ func TestBadRecords(t *testing.T) {
 	}
 }
 
-// The test lines are copied from the output of real clients and frameworks.
+// linesAbout tells a program's error reports about a bad record from its ordinary lines about it, and ignores lines
+// about other records. The test lines are copied from the output of real clients and frameworks.
 func TestLinesAboutBadRecords(t *testing.T) {
 	bad := &watched{name: "order-8", offset: 7, value: []byte(`{"id":"order-8","num`)}
 	good := []watched{{name: "order-7", offset: 6}}
@@ -159,7 +162,8 @@ func TestTheWorstOutcomeIsNamed(t *testing.T) {
 	}
 }
 
-// A program that continues only because it was restarted is not reported as skipping bad records by itself.
+// If the program under test got past unreadable records only because it was restarted after crashes, the title and text
+// of the BadRecords result say so. An exit without an error is no crash.
 func TestCrashesAtBadRecordsAreTold(t *testing.T) {
 	bad := []watched{{name: "order-8", offset: 7}, {name: "order-16", offset: 15}}
 	commits := func(offset int64) Line {
@@ -195,7 +199,8 @@ func TestCrashesAtBadRecordsAreTold(t *testing.T) {
 	}
 }
 
-// Every report format includes the outcome for bad records. Only --expect makes it a failure.
+// The JUnit, HTML and text reports all describe how the program handled unreadable records. JUnit counts good records
+// lost that way as a failure only if the expected guarantee forbids losses.
 func TestBadRecordsAreInEachReport(t *testing.T) {
 	bad := &BadRecords{Run: 3, Outcome: BadStops, Lost: []string{"order-9"}, What: "It stops at <order-8>.", Advice: "Go on."}
 	r := &Result{BadRecords: bad}

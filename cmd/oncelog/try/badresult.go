@@ -64,8 +64,8 @@ func (r *BadRecords) needsRestarts() bool {
 	return r.Crashes > 0 && r.Outcome != BadStops && r.Outcome != BadUnknown
 }
 
-// advise sets r.Advice and r.Crashes, and adds a sentence to r.What if the program needed restarts. restartedAt holds,
-// for each crash, the offset from which the next instance continued.
+// advise sets r.Advice and r.Crashes for a run with the corrupted records bad, and adds a sentence to r.What if the
+// program needed restarts. restartedAt holds, for each crash, the offset from which the next instance continued.
 func (r *BadRecords) advise(bad []watched, restartedAt []int64) {
 	r.Advice = badTexts[r.Outcome].advice
 	r.Crashes = len(restartedAt)
@@ -83,8 +83,8 @@ func (r *BadRecords) advise(bad []watched, restartedAt []int64) {
 	r.What = fmt.Sprintf("The program ended with an error %s, and went on only because it was started again. %s", when, r.What)
 }
 
-// offsetsAtCrashes returns, for each exit of the program with an error, the offset that it had committed in partition
-// 0, or -1 if it had committed none. The bad-records run has all records in that partition.
+// offsetsAtCrashes returns, for each error exit of the program in the run log story, the offset that it had committed
+// in partition 0, or -1 if it had committed none. The run with corrupted records has all records in that partition.
 func offsetsAtCrashes(story []Line) (offsets []int64) {
 	committed := int64(-1)
 	for i := range story {
@@ -109,9 +109,9 @@ func (r *BadRecords) Breaks(expected Guarantee) bool {
 	return missing.breaks(expected)
 }
 
-// stops returns the BadStops result for a program that never processed the missing records. It blames the first bad
-// record after the last processed one. If the program processed nothing, it works in batches, and all bad records are
-// named.
+// stops returns the result for a program that got stuck at a corrupted record and never processed the good records in
+// missing. It blames the first bad record after the last processed one. If the program processed nothing, it works in
+// batches, and all bad records are named.
 func (b *badRun) stops(missing []watched) *BadRecords {
 	furthest := int64(-1)
 	for _, w := range b.watched {
@@ -199,7 +199,8 @@ const (
 	reported   = "The program left out " + theRecords + ", and said so."
 )
 
-// sentence returns a sentence that describes what happened to the record, with the placeholder theRecords in place of its name.
+// sentence returns a sentence on how the program handled one unreadable record (dead-lettered, processed, reported or
+// skipped), with the placeholder theRecords in place of its name.
 func (f *badResult) sentence() string {
 	switch {
 	case len(f.topics) > 0 && f.givenUp:
@@ -233,7 +234,7 @@ func namesOf(all []watched) (names []string) {
 	return names
 }
 
-// Write prints the outcome, its description and the advice to w as text.
+// Write prints to w, as text, how the program under test handled unreadable records: the outcome, its description and the advice.
 func (r *BadRecords) Write(w io.Writer) {
 	fmt.Fprintf(w, "  bad records  %s\n  run %-3d %s\n", r.title(), r.Run, r.What)
 	if r.Advice != "" {

@@ -43,8 +43,8 @@ type callLog struct {
 // An idempotencyKey is valid for one endpoint of a service.
 type idempotencyKey struct{ service, endpoint, key string }
 
-// add records a call, unless an earlier call had the same non-empty Idempotency-Key or the log is full. It also notes
-// the first key that is reused for a different call.
+// add records an HTTP call to a mock service, unless an earlier call had the same non-empty Idempotency-Key or the log
+// is full. It also notes the first key that is reused for a different call.
 func (c *callLog) add(one call, key idempotencyKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -65,14 +65,15 @@ func (c *callLog) add(one call, key idempotencyKey) {
 	}
 }
 
-// of returns the calls to service that took effect.
+// of returns the recorded HTTP calls to the named mock service, without those that were dropped as idempotent repeats.
 func (c *callLog) of(service string) []call {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(c.calls), func(one call) bool { return one.service != service })
 }
 
-// checkKeys returns an error if the service dropped a call because its key belonged to another request.
+// checkKeys returns an error if a mock service dropped an HTTP call because the program had used its Idempotency-Key
+// for a different request.
 func (c *callLog) checkKeys() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -82,8 +83,8 @@ func (c *callLog) checkKeys() error {
 	return &programError{c.reused + ", so the second call had no effect. Derive the key from the id of the record"}
 }
 
-// openCalls starts the mock HTTP service for the --calls variable name, for the instance with the number program. m
-// finds the input record that a call refers to.
+// openCalls starts the mock HTTP service whose URL the program under test gets in the --calls variable name. program is
+// the number of the program's instance, and m finds the input record that a call refers to.
 func (t *trial) openCalls(program int, name string, m *matcher) (*service, error) {
 	l, err := relay.Listen()
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// explain returns the Cause for the mistake with the given name in a run: its description, and advice in the terms of
-// the program's client library.
+// explain returns the Cause for a known programming mistake, such as "commit-before-work", found in the given run: its
+// description, and advice in the terms of the program's client library.
 func (e *evidence) explain(name string, run int) Cause {
 	m, known := mistakes[name]
 	if !known {
@@ -37,8 +37,8 @@ type evidence struct {
 	client       string   // Client.Name
 }
 
-// causes returns the mistakes that explain the losses and duplicates in wrong, for the given run. Harm that matches no
-// known mistake has no cause.
+// causes returns the programming mistakes that explain the lost and duplicate results in wrong, labeled with the number
+// run. Harm that matches no known mistake has no cause.
 func (e *evidence) causes(run int, wrong []Wrong) (found []Cause) {
 	add := func(name, effect string, harm Harm, seen ...string) {
 		if e.inShareGroup() {
@@ -78,8 +78,8 @@ func (e *evidence) causes(run int, wrong []Wrong) (found []Cause) {
 	return found
 }
 
-// lost returns the name of the mistake that explains why the input record key has no result, or "" if none is
-// recognized. inTopic reports whether the output is a Kafka topic.
+// lost returns the name of the programming mistake, such as "commit-before-work", that explains why the input record
+// key has no result, or "" if none is recognized. inTopic reports whether the output is a Kafka topic.
 func (e *evidence) lost(key string, inTopic bool) string {
 	writes, commit := e.writes(key), e.committed(key)
 	if inTopic && e.assumedStored(writes, commit) {
@@ -107,7 +107,7 @@ func (e *evidence) lost(key string, inTopic bool) string {
 	return "commit-during-work"
 }
 
-// endsInFailure reports whether the last of the writes to some topic has failed.
+// endsInFailure reports whether, for any topic, the last of the Produce requests in writes has failed.
 func endsInFailure(writes []*Line) bool {
 	last := map[string]*Line{}
 	for _, l := range writes {
@@ -163,8 +163,8 @@ func (e *evidence) inGroup() bool {
 	return slices.ContainsFunc(e.story, func(l Line) bool { return l.joins || l.Group != "" || l.commits() })
 }
 
-// doubled returns the name of the mistake that explains why the input record key has a duplicate result, or "" if none
-// is recognized. inTopic reports whether the output is a Kafka topic.
+// doubled returns the name of the programming mistake, such as "no-idempotence", that explains why the input record key
+// has a duplicate result, or "" if none is recognized. inTopic reports whether the output is a Kafka topic.
 func (e *evidence) doubled(key string, inTopic bool) string {
 	if !e.producer && !e.inGroup() {
 		return "no-group"
@@ -211,7 +211,7 @@ func (e *evidence) onlyRebalanced() bool {
 }
 
 // readBetween reports whether the program may have fetched the record key between the requests first and last. It is
-// not certain, because a line lists only some keys of a large Fetch.
+// not certain, because the request log lists only some keys of a large Fetch.
 func (e *evidence) readBetween(key string, first, last *Line) bool {
 	mayHaveIt := func(p Part) bool { return slices.Contains(p.Keys, key) || p.Records > len(p.Keys) }
 	return slices.ContainsFunc(e.story, func(l Line) bool {

@@ -10,7 +10,8 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// script returns a short story about the record a at offset 0 of orders-0: a JoinGroup, a Fetch, and then lines.
+// script returns a request log of a consumer: a JoinGroup, a Fetch of the records a and b from orders-0, and then
+// lines, 10 ms apart.
 func script(lines ...Line) (story []Line) {
 	story = []Line{
 		{Program: 1, API: "JoinGroup", Group: "payments", AnsweredMs: 1},
@@ -42,7 +43,7 @@ func write(l Line) Line {
 	return l
 }
 
-// unanswered returns l as a write of key with acks=0.
+// unanswered returns the request log line l as a Produce of key to the topic receipts with acks=0.
 func unanswered(key string, l Line) Line {
 	l.API, l.Parts = "Produce", []Part{{Topic: "receipts", Offset: -1, Keys: []string{key}, Records: 1}}
 	return l
@@ -147,7 +148,8 @@ func TestCommitsFirst(t *testing.T) {
 	}
 }
 
-// That a program never commits is reported only when the runs have shown it. The summary then reports it too.
+// neverCommits is true only for a group consumer that committed no offset in this run or in the first. The summary then
+// gives "never-commits" as the only cause of its duplicates.
 func TestNeverCommitting(t *testing.T) {
 	waits := script(write(Line{}))
 	for name, c := range map[string]struct {
@@ -180,7 +182,8 @@ func TestNeverCommitting(t *testing.T) {
 	}
 }
 
-// A producer that exits with an error has reported its failed writes, so only acknowledged records count as lost.
+// withoutReportedLosses keeps only acknowledged records as lost, because a producer that exits with an error has
+// reported its failed writes.
 func TestPromised(t *testing.T) {
 	wrong := []Wrong{{Effect: "receipts", Lost: []string{"a", "c"}}}
 	e := evidence{story: script(write(Line{})), outputs: []string{"receipts"}}

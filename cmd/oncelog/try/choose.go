@@ -27,8 +27,9 @@ type candidate struct {
 	essential bool // it is at a service step of the first record, so the default limit does not drop it
 }
 
-// choose returns the failures to try, the most informative first, after an initial entry with no failure. The same seed
-// gives the same list. Similar steps are sampled: the first, the last and some in between.
+// choose returns the failures to inject into the program under test, one per run and the most informative first, after
+// an initial entry with no failure. The same seed gives the same list. Similar requests are sampled: the first, the
+// last and some in between.
 func choose(l *Learned, s *Settings) []Failure {
 	random := rand.New(rand.NewPCG(s.Seed, 19))
 	all := atSteps(l, s, random)
@@ -55,8 +56,8 @@ func choose(l *Learned, s *Settings) []Failure {
 	return chosen
 }
 
-// atSteps returns the ranked candidate failures for the steps in l.Steps: each kind of failure that applies, at a
-// sample of each kind of step.
+// atSteps returns the ranked candidate failures to inject at l.Steps, the requests that the program sent without
+// failures: each kind of failure that applies, at a sample of each kind of request.
 func atSteps(l *Learned, s *Settings, random *rand.Rand) (all []candidate) {
 	first, last := map[Step]Step{}, map[Step]Step{} // by kind
 	for _, step := range l.Steps {
@@ -82,7 +83,7 @@ func atSteps(l *Learned, s *Settings, random *rand.Rand) (all []candidate) {
 	return all
 }
 
-// planned returns the number of failures that would be tried without --runs, or with it if that is more.
+// planned returns the number of failures that oncelog try would inject without --runs, or with it if that is more.
 func planned(l *Learned, s *Settings) int {
 	unlimited := *s
 	unlimited.Runs = 0
@@ -100,8 +101,8 @@ func kindsAt(api string) (all []*kind) {
 	return all
 }
 
-// candidates returns ranked failures of kind k at a sample of the requests that are similar to last, which is the final
-// one of them in the baseline run.
+// candidates returns ranked failures of kind k to inject at a sample of the requests that are similar to last, which is
+// the final one of them in the run without failures.
 func (k *kind) candidates(last Step, random *rand.Rand) (all []candidate) {
 	if isFetch(last.API) {
 		last.Nth = 1 // the number of responses that carry the records varies

@@ -201,16 +201,16 @@ func (c *cluster) write(ctx context.Context, topics []string, input []*kgo.Recor
 	return nil
 }
 
-// resetFaults installs empty fault sets for future instances, so that the current rules apply only to instances that
-// are already running.
+// resetFaults installs empty sets of fault rules for future instances of the program under test, so that the current
+// rules apply only to instances that are already running.
 func (c *cluster) resetFaults() {
 	c.faults = new(fault.Set)
 	c.faults.Tell(c.events)
 	c.serviceFaults = new(fault.Set)
 }
 
-// openProxy starts the proxy through which the instance with the number program reaches the brokers. The proxy applies
-// faults and records the traffic.
+// openProxy starts the proxy through which one instance of the program under test reaches the brokers; program is that
+// instance's number. The proxy applies faults and records the traffic.
 func (c *cluster) openProxy(program int) (*proxy.Proxy, error) {
 	observe := func(m proxy.Message) {
 		c.startShareGroup(m)
@@ -224,7 +224,7 @@ func (c *cluster) openProxy(program int) (*proxy.Proxy, error) {
 }
 
 // commandBrokers returns the bootstrap addresses for the commands of --before and --effects, and starts their proxy on
-// first use. Their requests are not recorded in the story.
+// first use. Their requests are not recorded in the run's request log.
 func (c *cluster) commandBrokers() (brokers string, err error) {
 	if c.commands == nil {
 		config := proxy.Config{Nodes: c.nodes}
@@ -278,7 +278,7 @@ func (c *cluster) abortOpen(ctx context.Context) error {
 	return nil
 }
 
-// allEvents returns the broker events that the ring buffer still holds, from both of its lanes.
+// allEvents returns all broker events that the cluster's ring buffer still holds.
 func (c *cluster) allEvents() []event.Event {
 	events := make([]event.Event, 2*maxEvents)
 	n, _ := c.events.Read(0, events)

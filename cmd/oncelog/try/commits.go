@@ -10,13 +10,13 @@ import (
 // other clients.
 const slowestTimer = 11 * time.Second
 
-// commits reports whether the program committed offsets or acknowledged records in the baseline run.
+// commits reports whether the program under test committed offsets or acknowledged records in its run without failures.
 func (l *Learned) commits() bool {
 	return l.Kinds["OffsetCommit"]+l.Kinds["TxnOffsetCommit"]+l.Kinds["ShareAcknowledge"] > 0
 }
 
-// awaitCommit waits up to slowestTimer for a commit, if a running program is in a group and has never committed. Most
-// clients commit on a timer whose interval is longer than a run.
+// awaitCommit waits up to slowestTimer for an offset commit, if the program under test is running, is in a group and
+// has never committed. Most clients commit on a timer whose interval is longer than a run.
 func (t *trial) awaitCommit(ctx context.Context) error {
 	committed := t.cluster.traffic.watch((*Line).commits)
 	if len(t.programs) == 0 || !t.evidence().neverCommits(t.learned) {
@@ -35,8 +35,8 @@ func (e *evidence) neverCommits(l *Learned) bool {
 	return !slices.ContainsFunc(e.story, func(l Line) bool { return l.commits() })
 }
 
-// explainRestarts updates the causes of all runs if the program turned out never to commit offsets. Runs may have ended
-// before that was known.
+// explainRestarts changes the cause of each run's harm from "offset is committed separately" to "never-commits" if the
+// program under test turned out never to commit offsets. Runs may have ended before that was known.
 func (r *Result) explainRestarts() {
 	e := evidence{outputs: r.Settings.Outputs, client: r.Learned.Client.Name}
 	for i := range r.Tried {
@@ -67,7 +67,8 @@ func (e *evidence) withoutCommits(causes []Cause) (all []Cause) {
 	return all
 }
 
-// commitsFirst reports whether the program committed the offset of each record before it wrote the result.
+// commitsFirst reports whether the program committed the offset before it wrote the result, for every input record that
+// has both and for at least one.
 func (e *evidence) commitsFirst() bool {
 	before, after := e.commits()
 	return before > 0 && after == 0

@@ -17,8 +17,9 @@ import (
 // maxShownValue limits the stored and displayed length of a result that differs.
 const maxShownValue = 400
 
-// compare returns the losses and duplicates in each output of a run: each input record must have as many results in got
-// as in the baseline want. An output that is empty in the baseline is not judged.
+// compare returns the losses and duplicates in each output of the program under test: each input record must have as
+// many results in got as in want, which is from the run without failures. An output that is empty in want is not
+// judged.
 func compare(want, got []Yield) (wrong []Wrong) {
 	for i := range want {
 		if w := compareCounts(&want[i], &got[i]); !want[i].isEmpty() && w.isNotable() {
@@ -51,15 +52,15 @@ func compareCounts(want, got *Yield) Wrong {
 	return w
 }
 
-// isEmpty reports whether the program left the output empty or unchanged. Lines that name no record count as content if
-// they may be a total.
+// isEmpty reports whether the program under test left the output y empty or unchanged. Lines that name no input record
+// count as content if they have a nonzero digit, because they may be a total.
 func (y *Yield) isEmpty() bool {
 	isTotal := func(text string) bool { return strings.ContainsAny(text, "123456789") }
 	return y.Unchanged || len(y.Counts) == 0 && !slices.ContainsFunc(y.Values[""], isTotal)
 }
 
-// assess compares the number, the values and the order of a run's results with those of the baseline run, and returns
-// the deviations for each affected output.
+// assess compares the number, the values and the order of the results in yields, the program's outputs, with those of
+// the run without failures, and returns the deviations for each affected output.
 func (t *trial) assess(ctx context.Context, yields []Yield) ([]Wrong, error) {
 	all := compare(t.learned.Yields, yields)
 	for i := range t.learned.Yields {
@@ -110,8 +111,9 @@ func countIn(yields []Yield, effect, key string) int {
 	return 0
 }
 
-// baseline prepares the comparison of one output's values. It returns the Baseline built from want, the texts of got,
-// and the keys whose results are running totals. For those keys, both sides keep only the last value.
+// baseline prepares the comparison of one output's values with want, their values in the run without failures. It
+// returns the Baseline built from want, the texts of got, and the keys whose results are running totals. For those
+// keys, both sides keep only the last value.
 func (t *trial) baseline(want, got *Yield) (b *values.Baseline, texts values.Texts, totals map[string]bool) {
 	b = &values.Baseline{Texts: maps.Clone(want.Values), Initial: want.Initial, Ignore: t.settings.ignore, Inputs: t.inputValues}
 	texts = maps.Clone(got.Values)
@@ -130,7 +132,8 @@ func (t *trial) baseline(want, got *Yield) (b *values.Baseline, texts values.Tex
 	return b, texts, totals
 }
 
-// comparesValues reports whether the texts of an output are compared. Log lines are only counted.
+// comparesValues reports whether the texts of the program's output y are compared with those of the run without
+// failures. Stdout and log lines are only counted.
 func (s *Settings) comparesValues(y *Yield) bool {
 	source := s.effectSource(y.Effect)
 	return y.Values != nil && source != "stdout" && (source == "" || !(&values.Baseline{Texts: y.Values}).IsLog())
@@ -196,8 +199,8 @@ func (t *trial) awaitControl(ctx context.Context) error {
 	}
 }
 
-// findUnstable compares the control run's yields with the baseline run; neither has a failure. It returns the fields
-// that differ, by output, and the outputs whose order differs.
+// findUnstable compares yields, the outputs of a second run without failures, with those of the first. It returns the
+// fields that differ, by output, and the outputs whose order differs.
 func (t *trial) findUnstable(yields []Yield) (fields map[string][]string, unordered []string) {
 	fields = map[string][]string{}
 	for i := range t.learned.Yields {
@@ -246,8 +249,9 @@ func (t *trial) redeliveries() func(key string) bool {
 	}
 }
 
-// excusePutAside moves keys from Lost to Aside in all if the record is found in a topic that does not get it in the
-// baseline run, such as a dead-letter topic. The record does not count as a duplicate there, either.
+// excusePutAside moves record keys from Lost to Aside in all if the record is found in a topic that does not get it in
+// the run without failures, such as a dead-letter topic. The record does not count as a duplicate there, either. yields
+// are the run's outputs.
 func (t *trial) excusePutAside(ctx context.Context, all []Wrong, yields []Yield) error {
 	if !slices.ContainsFunc(all, func(w Wrong) bool { return len(w.Lost) > 0 }) || t.control {
 		return nil
@@ -297,7 +301,7 @@ func putAside(all []Wrong, w *Wrong, key, topic string) {
 	}
 }
 
-// writesTo reports whether the program wrote to topic in the baseline run.
+// writesTo reports whether the program under test wrote to topic in its run without failures.
 func (l *Learned) writesTo(topic string) bool {
 	return slices.ContainsFunc(l.Steps, func(s Step) bool { return s.API == "Produce" && s.Topic == topic })
 }

@@ -29,7 +29,8 @@ type deadLetter struct {
 	hasCopy      bool // it contains the key and the value
 }
 
-// shareSettings returns the settings for a share group that a program joins.
+// shareSettings returns the group settings for a share group that the program under test joins: it starts at the
+// earliest offset and, if a dead-letter topic is set, copies rejected records there.
 func (s *Settings) shareSettings() map[string]string {
 	all := map[string]string{sharegroup.OffsetReset: "earliest"}
 	if s.DeadLetterTopic != "" {
@@ -131,7 +132,7 @@ func isSameRecord(a, b *kgo.Record) bool {
 	return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value)
 }
 
-// lettersOf returns those of letters that belong to the input records of key, and all of these input records.
+// lettersOf returns the dead letters, among letters, of the input records that key identifies, and those input records.
 func (t *trial) lettersOf(key string, letters []deadLetter) (own []deadLetter, inputs []*kgo.Record) {
 	for _, in := range t.cluster.input {
 		if slices.ContainsFunc(t.inputsOf(key), func(i int) bool { return isSameRecord(t.input[i], in) }) {
@@ -153,8 +154,9 @@ func (t *trial) learnDeadLetters(ctx context.Context, l *Learned) error {
 	return err
 }
 
-// excuseDeadLetters moves keys from Lost to Aside in all if their dead letters account for all missing results. If a
-// dead letter lacks the copy of its record, it notes that in Wrong.DeadLetter.
+// excuseDeadLetters moves record keys from Lost to Aside in all if their dead letters account for all results that are
+// missing in yields, the run's outputs. If a dead letter lacks the copy of its record, it notes that in
+// Wrong.DeadLetter.
 func (t *trial) excuseDeadLetters(ctx context.Context, all []Wrong, yields []Yield) error {
 	letters, err := t.cluster.deadLetters(ctx)
 	if err != nil || len(letters) == 0 {

@@ -14,8 +14,8 @@ import (
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 )
 
-// rejecter is a test program that rejects an order if it cannot read it or write its receipt. With the argument "bare",
-// it disables dead-letter copies.
+// rejecter is a share group consumer for tests that rejects an order if it cannot read it or write its receipt. With
+// the argument "bare", it disables dead-letter copies.
 func rejecter(ctx context.Context) error {
 	c, err := sharerClient()
 	if err != nil {
@@ -38,8 +38,8 @@ func rejecter(ctx context.Context) error {
 	}
 }
 
-// A record that is rejected after a failure counts as lost, unless its copy is in the dead-letter topic. The topic
-// excuses nothing else.
+// oncelog try counts a record that a share consumer rejects after an injected failure as lost, unless the dead-letter
+// topic has a copy of it. A dead letter with only the offset is not enough.
 func TestDeadLettersInTheVerdict(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -16,7 +16,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// requestLocked decodes the request m of an instance, updates the traffic state with it, and returns its Line.
+// requestLocked decodes the Kafka request m, updates the traffic state with it, and returns its entry for the request
+// log. program is the number of the program instance that sent it.
 func (t *traffic) requestLocked(program int, m proxy.Message) *Line {
 	e := m.Event
 	l := &Line{Ms: t.sinceLocked(), Program: program, API: e.API(), Port: e.Port, Txid: e.TransactionalID, emptyPoll: isPoll(e.API())}
@@ -48,8 +49,8 @@ func (t *traffic) requestLocked(program int, m proxy.Message) *Line {
 	return l
 }
 
-// describeLocked fills in l from the decoded request message, which was sent to the broker node. It also records fetch
-// positions, group members and client signs.
+// describeLocked fills in the request log entry l from the decoded request message, which was sent to the broker node.
+// It also records fetch positions, group members and hints at the client library.
 func (t *traffic) describeLocked(l *Line, message kmsg.Request, node int32) {
 	add := func(topic string, id [16]byte, partition int32, offset int64) *Part {
 		l.Parts = append(l.Parts, Part{Topic: t.nameLocked(topic, id), Partition: partition, Offset: offset})
@@ -144,7 +145,8 @@ func (t *traffic) nameLocked(name string, id [16]byte) string {
 	return name
 }
 
-// joinedLocked records that the instance that sent l is the group member m, and reports whether that member is new.
+// joinedLocked records that the program instance that sent the request l is the group member m, and reports whether
+// that member is new.
 func (t *traffic) joinedLocked(l *Line, m member) (isNew bool) {
 	of := t.instances[l.Program]
 	isNew = m.id != "" && !slices.ContainsFunc(of.members, func(known member) bool { return known.id == m.id })
@@ -197,7 +199,8 @@ func identity(key, value []byte) string {
 	return fmt.Sprintf("%s... (%x)", key[:maxIdentity], sha256.Sum256(key))
 }
 
-// responseLocked decodes the response m, adds its records and error codes to the request's line l, and updates the traffic state.
+// responseLocked decodes the Kafka response m, adds its records and error codes to l, the log entry of its request, and
+// updates the traffic state.
 func (t *traffic) responseLocked(l *Line, m proxy.Message) {
 	response := kmsg.ResponseForKey(m.Event.Key)
 	response.SetVersion(m.Event.Version)

@@ -9,8 +9,8 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 )
 
-// A program with group.protocol=consumer joins with its first heartbeat. The run remembers the
-// member, to remove it when the program is killed; the heartbeats after it do not keep the run going.
+// The traffic recorder treats a ConsumerGroupHeartbeat with epoch 0 as a join, and remembers the member so that it can
+// be removed when the program is killed. Later heartbeats count as idle polling.
 func TestHeartbeatsOfTheNewProtocol(t *testing.T) {
 	traffic := newTraffic()
 	traffic.instances[1] = newInstance()
@@ -29,8 +29,9 @@ func TestHeartbeatsOfTheNewProtocol(t *testing.T) {
 	}
 }
 
-// A client that loses the response to its first JoinGroup joins again as a new member. The group would wait for the
-// first member until its session times out, 30 s in kafka-go. A client that had sent its member id keeps it.
+// takeUnaware returns, once, a group member whose first JoinGroup response was lost, but none whose client knows its
+// member id. Such a client joins again as a new member, and the group would wait for the first one until its session
+// times out, 30 s in kafka-go.
 func TestAMemberThatNobodyKnowsToBeIsRemoved(t *testing.T) {
 	for name, c := range map[string]struct {
 		named, answered string

@@ -15,8 +15,9 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// describe converts an error of the baseline run into a message for the user, with the cause, the program's last output
-// and advice. Errors other than timeouts and program errors are returned unchanged.
+// describe converts an error from the first run of the program under test, which has no injected failure, into a
+// message for the user, with the cause, the program's last output and advice. Errors other than timeouts and program
+// errors are returned unchanged.
 func (t *trial) describe(err error) error {
 	var own *programError
 	other := t.otherInput()
@@ -100,7 +101,8 @@ func lastPrinted(dir string) string {
 	return all
 }
 
-// whyLate returns a message that explains what the run was waiting for when it timed out.
+// whyLate returns a message that explains why a run of the program under test timed out, such as that it never
+// connected or did not read all its input.
 func (t *trial) whyLate() string {
 	if t.cluster == nil {
 		return "its brokers did not start"
@@ -136,8 +138,8 @@ func (t *trial) whyLate() string {
 		"Use a longer --timeout, or a shorter --quiet than the pause between them", within, strings.Join(busy, ", "))
 }
 
-// busyWith returns the sorted APIs of the last 20 requests that were not empty polls, and the time of the last one
-// since the start of the run. It modifies story.
+// busyWith returns the sorted APIs of the last 20 requests in the log story that were not empty polls, and the time of
+// the last one since the start of the run. It modifies story.
 func busyWith(story []Line) (apis []string, last time.Duration) {
 	work := slices.DeleteFunc(story, func(l Line) bool { return l.API == "" || l.emptyPoll })
 	for _, l := range work[max(0, len(work)-20):] {
@@ -153,7 +155,8 @@ func busyWith(story []Line) (apis []string, last time.Duration) {
 // unsent is the advice for a program that exits before its client has sent anything.
 const unsent = "Clients send records in the background. Have the program call flush() or close() on its producer before it ends"
 
-// whyNoEffects returns an explanation and advice for a baseline run in which no results were found.
+// whyNoEffects returns an explanation and advice for the user if the program under test produced no recognizable
+// results in its run without failures.
 func (t *trial) whyNoEffects(l *Learned) (why, advice string) {
 	wrote := written(t.cluster.traffic.story(), t.settings.Inputs)
 	places := strings.Join(t.settings.outputNames(), " and ")
@@ -193,8 +196,8 @@ func (t *trial) whyNoEffects(l *Learned) (why, advice string) {
 	return "the program wrote nothing to " + places, strings.Join(todo, ". ")
 }
 
-// whyNoOtherEffects returns an explanation and advice for a baseline run without results, if the program has outputs
-// outside Kafka. places names the outputs.
+// whyNoOtherEffects returns an explanation and advice for the user if a program with outputs outside Kafka produced no
+// recognizable results in its run without failures. places names the outputs.
 func (t *trial) whyNoOtherEffects(l *Learned, places string) (why, advice string) {
 	unmatched := ""
 	for _, y := range l.Yields {
@@ -222,8 +225,8 @@ func (t *trial) whyNoOtherEffects(l *Learned, places string) (why, advice string
 		"Otherwise say where the key is with --match, or use another --effects"
 }
 
-// mismatchError returns the error, with advice, for a control run r whose results differ from the baseline run although
-// neither had a failure. dir is the run's directory.
+// mismatchError returns the error, with advice, for r, a second run without failures that did not finish or whose
+// results differ from those of the first. dir is the run's directory.
 func (r *Run) mismatchError(s *Settings, dir string) error {
 	const unlike = "the program does not do the same twice: "
 	if r.Outcome != Broken {
@@ -266,7 +269,8 @@ func resetAdvice(effect string) string {
 	return before + ", or --own-folder, which starts each run in an empty folder"
 }
 
-// notes returns the remarks that accompany the verdict, such as runs that could not be judged or a budget that ran out.
+// notes returns the remarks that oncelog try prints with its verdict, such as runs that could not be judged or a time
+// budget that ran out.
 func notes(r *Result) (notes []string) {
 	if r.Apart != "" {
 		notes = append(notes, "The runs went one after the other, because the program failed beside another run: "+r.Apart)

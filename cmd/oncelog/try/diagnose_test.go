@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// Many clients do not create topics, so the error names the flag that does.
+// If the program under test does not create its output topic, as many clients do not, the error of oncelog try suggests
+// --output. With that flag, the try succeeds.
 func TestAMissingTopicIsNamed(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "hasty")
@@ -31,8 +32,8 @@ func TestAMissingTopicIsNamed(t *testing.T) {
 	}
 }
 
-// TestBothOutputsAreShown checks that both outputs are shown: a client may log to stderr while the program's own error
-// is on stdout.
+// TestBothOutputsAreShown checks that lastPrinted includes both stderr and stdout: a client may log to stderr while the
+// program's own error is on stdout.
 func TestBothOutputsAreShown(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{StderrFile: "INFO joined the group\n", StdoutFile: "Traceback\nValueError\n"} {
@@ -46,7 +47,7 @@ func TestBothOutputsAreShown(t *testing.T) {
 	}
 }
 
-// The program's own error is printed before oncelog's guesses.
+// In the message about a failed first run, the stderr of the program under test comes before oncelog's advice.
 func TestTheProgramsOwnErrorComesFirst(t *testing.T) {
 	traffic := newTraffic()
 	traffic.addLocked(&Line{API: "Fetch", Parts: []Part{{Topic: "orders", Records: 1}}})
@@ -66,7 +67,8 @@ func TestTheProgramsOwnErrorComesFirst(t *testing.T) {
 	}
 }
 
-// A producer that exits immediately has written nothing, because its client had no time to send. The advice says so.
+// If a producer exits without having written anything, whyNoEffects advises it to flush or close its client, unless its
+// results are outside Kafka.
 func TestAProducerThatDoesNotWaitIsToldTo(t *testing.T) {
 	for name, c := range map[string]struct {
 		settings Settings
@@ -83,7 +85,8 @@ func TestAProducerThatDoesNotWaitIsToldTo(t *testing.T) {
 	}
 }
 
-// Results left over from a run look like duplicates in the next one, so the error explains how to remove them.
+// If a second run without failures finds duplicates in a file or database that nothing clears, mismatchError advises
+// how to remove the earlier run's results. Other mismatches get other advice.
 func TestResultsOfTheRunBeforeAreNamed(t *testing.T) {
 	const database = `sqlite3 pay.db "select order_id from charges"`
 	twice := func(effect string) Run {
@@ -110,7 +113,8 @@ func TestResultsOfTheRunBeforeAreNamed(t *testing.T) {
 	}
 }
 
-// A note warns that a lost record goes unnoticed if the previous run has stored its result.
+// If the program's results go to a file and --before does not clear it, notes warns that a result from the previous run
+// can hide a lost record.
 func TestANoteTellsOfEarlierResults(t *testing.T) {
 	for before, want := range map[string]int{"": 1, "rm pay.db": 0} {
 		if got := notes(&Result{Settings: Settings{Effects: []string{"stdout", "file:pay.db"}, Before: before}}); len(got) != want {
@@ -119,7 +123,8 @@ func TestANoteTellsOfEarlierResults(t *testing.T) {
 	}
 }
 
-// Generated records may lack fields that a program needs. Its own error is then shown, since it says more than oncelog can.
+// If the program under test cannot use the generated input records, the error of oncelog try shows what the program
+// printed and suggests --data.
 func TestAProgramThatCannotReadItsInput(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "blind")
@@ -141,7 +146,8 @@ func TestARecordThatNeverHasAResultIsNamed(t *testing.T) {
 	}
 }
 
-// Ctrl-C ends a try, which still reports its results so far.
+// When its context is canceled, as by Ctrl-C, Do returns context.Canceled together with the results of the runs so far
+// and a count of the untried ones.
 func TestAnInterruptedTryTellsWhatIsKnown(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())

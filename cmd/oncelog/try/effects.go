@@ -80,8 +80,8 @@ func newYield(effect string) Yield {
 	return Yield{Effect: effect, Counts: map[string]int{}, Values: values.Texts{}}
 }
 
-// add counts a result of key and stores its text, unless the texts exceed maxValues. The key "" is for a line that
-// names no record, which is not counted.
+// add counts one result of the input record key in the output y, and stores its text. Once the texts exceed maxValues
+// bytes, it drops them all. The key "" is for a line that names no record, which is not counted.
 func (y *Yield) add(key, text string) {
 	if key != "" {
 		y.Counts[key]++
@@ -130,7 +130,8 @@ func (y *Yield) sortByLocation() {
 	}
 }
 
-// textOf returns a value as text: decoded with its schema, as a number if it has the size of one, or else in hexadecimal.
+// textOf returns a record value as text: decoded with its registry schema if it has one, unchanged if it is UTF-8 text,
+// as an integer if it has 4 or 8 bytes, and otherwise in hexadecimal.
 func (c *cluster) textOf(ctx context.Context, topic string, value []byte) string {
 	const header = 5 // a zero byte and the schema ID
 	if len(value) >= header && value[0] == 0 && binary.BigEndian.Uint32(value[1:]) > 0 {

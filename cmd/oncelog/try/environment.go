@@ -50,8 +50,8 @@ func (t *trial) environment(brokers string) []string {
 	return append(all, loginEnvironment(&t.settings.Setup)...)
 }
 
-// programCommand returns the command that starts the instance p, with its environment set and the placeholders in its
-// arguments replaced.
+// programCommand returns the command that starts p, an instance of the program under test, with its environment set and
+// the placeholders in its arguments replaced.
 func (t *trial) programCommand(p *program) *exec.Cmd {
 	brokers := t.cluster.bootstrap(p.proxy)
 	env := t.environment(brokers)

@@ -25,9 +25,9 @@ type exchange struct {
 	hit     *fault.Hit
 }
 
-// begin adds the non-Kafka request l to the story and returns its exchange. Until the program has input, it returns the
-// zero exchange, because earlier requests depend on no record. repeated reports that the same bytes were sent before,
-// so the request counts as a poll.
+// begin adds the non-Kafka request l to the run's request log, and returns an exchange that tracks it and its response.
+// Until the program has input, it returns the zero exchange, because earlier requests depend on no record. repeated
+// reports that the same bytes were sent before, so the request counts as a poll.
 func (t *traffic) begin(l *Line, repeated bool) *exchange {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -55,7 +55,8 @@ func (t *traffic) begin(l *Line, repeated bool) *exchange {
 	return &exchange{traffic: t, line: l}
 }
 
-// count numbers the exchange as a step, applies the rules in faults to decide whether it fails, and returns x.
+// count numbers a non-Kafka request among those of its kind, so that a failure can target it, applies the rules in
+// faults to decide whether it fails, and returns x.
 func (x *exchange) count(faults *fault.Set) *exchange {
 	if x.line == nil {
 		return x
@@ -80,7 +81,8 @@ func (x *exchange) count(faults *fault.Set) *exchange {
 	return x
 }
 
-// Send reports whether the request may go to the service. It blocks while a rule holds it.
+// Send reports whether the program's request may be forwarded to the external service. It returns false if a fault rule
+// drops it, and blocks while a rule holds it.
 func (x *exchange) Send(ctx context.Context) bool {
 	switch {
 	case x.hit == nil:
@@ -112,7 +114,8 @@ func (x *exchange) Names(record string) {
 // Respond records the response and reports whether it may be delivered. It returns false if a fault loses the response.
 func (x *exchange) Respond(ctx context.Context) bool { return x.respond(ctx, "") }
 
-// respond implements Respond. status is the response's HTTP error status, or "" if it is not an error.
+// respond records the response to a non-Kafka request, and reports whether it may be delivered, which it may not if a
+// fault loses it. status is the response's HTTP error status, or "" if it is not an error.
 func (x *exchange) respond(ctx context.Context, status string) bool {
 	if x.line == nil {
 		return true
@@ -121,8 +124,8 @@ func (x *exchange) respond(ctx context.Context, status string) bool {
 	return x.hit == nil || x.hit.Act != fault.LoseAnswer || x.lose(ctx)
 }
 
-// end records that the exchange is over, with a response if answered is true, and notifies the watches. status is an
-// HTTP error status, or "".
+// end records that a non-Kafka request is over, with a response if answered is true, and notifies those who watch the
+// traffic. status is an HTTP error status, or "".
 func (x *exchange) end(answered bool, status string) {
 	t, l := x.traffic, x.line
 	t.mu.Lock()
@@ -171,8 +174,8 @@ func (t *traffic) hasContacted(service string) bool {
 	return t.contacted[service]
 }
 
-// expectRetry marks the step's service as awaiting a retry after its downtime. The run does not count as quiet until
-// the instance sends it another request, or retryTime passes.
+// expectRetry records that the program instance with the given number should retry at step.Service, an external service
+// that was down. The run does not count as quiet until the instance sends it another request, or retryTime passes.
 func (t *traffic) expectRetry(program int, step Step) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -266,7 +266,7 @@ func restartable(_ *Step, l *Learned, s *Settings) bool {
 	return !s.isProducer() || l != nil && l.Remembers
 }
 
-// getsResponse reports whether the step gets a response. A Produce with acks=0 does not.
+// getsResponse reports whether the request that step identifies gets a response. A Produce with acks=0 does not.
 func getsResponse(step *Step, l *Learned, _ *Settings) bool {
 	return step.API != "Produce" || !slices.Contains(l.Unacknowledged, step.Topic)
 }
@@ -275,7 +275,7 @@ func reads(_ *Step, _ *Learned, s *Settings) bool { return len(s.Inputs) > 0 }
 
 func staysInGroup(_ *Step, l *Learned, s *Settings) bool { return len(s.Inputs) > 0 && l.Stays }
 
-// kindOf returns the entry of kinds for the act a, or an error if there is none.
+// kindOf returns the definition of the failure named a, such as "kill-before", or an error if there is none.
 func kindOf(a Act) (*kind, error) {
 	at := slices.IndexFunc(kinds, func(k kind) bool { return k.act == a })
 	if at < 0 {
@@ -303,8 +303,8 @@ func (f Failure) String() string {
 	return what
 }
 
-// ruleFor returns the text of the fault rule that injects k at step s, or "" if the failure comes after the response
-// and needs no rule.
+// ruleFor returns the text of the fault rule that injects the failure k at the request s, or "" if the failure comes
+// after the response and needs no rule.
 func (k *kind) ruleFor(s *Step) string {
 	if k.rule == "" {
 		return ""

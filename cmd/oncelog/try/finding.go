@@ -23,8 +23,8 @@ type finding struct {
 	Event    uint64            `json:"event"`  // the event shown initially, which duplicated a record; 0 for the end
 }
 
-// find builds the summary for a run's page: the title, the timelines of the affected records, the labels of the marked
-// batches, and the initial selection.
+// find builds the summary for the HTML page of a run that lost or duplicated records: the title, the timelines of the
+// affected records, the labels of the marked batches, and the initial selection.
 func find(run *Run, snap *snapshot, story []Line, events []event.Event, marks []mark) finding {
 	all := run.followed(run.Effects...)
 	f := finding{What: capital(run.What) + ".", Causes: run.Causes, Marks: map[string]string{}, Followed: follow(story, all)}
@@ -52,8 +52,8 @@ func find(run *Run, snap *snapshot, story []Line, events []event.Event, marks []
 	return f
 }
 
-// findEvents sets the Event of each moment to the last broker event up to the moment's response, or up to the next
-// moment. began is the start of the run.
+// findEvents sets the Event of each moment (an entry in a record's timeline) to the number of the last broker event up
+// to the moment's response, or up to the next moment. began is the start of the run.
 func findEvents(moments []moment, events []event.Event, began time.Time) {
 	for i := range moments {
 		until := math.Inf(1)
@@ -72,8 +72,8 @@ func findEvents(moments []moment, events []event.Event, began time.Time) {
 	}
 }
 
-// momentWith returns the Event of the first timeline moment at or after the event number stored, which stored a
-// duplicate, or 0 if there is none.
+// momentWith returns the broker event number of the first entry in the records' timelines that is at or after the event
+// number stored, or 0 if there is none.
 func (f *finding) momentWith(stored uint64) uint64 {
 	for _, one := range f.Followed {
 		for _, s := range one.Steps {
@@ -107,8 +107,8 @@ func (m *mark) label() string {
 	return protocol.Shorten(m.keys[0], maxLabel) + m.how
 }
 
-// marks returns the batches to highlight on a run's page: for a record that is duplicated in a topic, the batches with
-// its copies; otherwise the batch of the input record.
+// marks returns the batches to highlight on a run's HTML page: for a record that is duplicated in a topic, the batches
+// with its copies; for other duplicates and for losses, the batch of the input record.
 func marks(r *Result, run *Run, snap *snapshot, story []Line, events []event.Event) (all []mark) {
 	for _, f := range incidents(run.Effects...) {
 		// add marks a record, unless its batch is too old to be shown.

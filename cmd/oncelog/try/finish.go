@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// play starts the brokers and the program, injects the failure f, lets the program finish, and returns its results.
-// came is false if the program never reached the failure's step.
+// play starts the brokers and the program under test, injects the failure f, lets the program finish, and returns its
+// results. came is false if the program never sent the request at which f was to be injected.
 func (t *trial) play(ctx context.Context, f Failure) (yields []Yield, came bool, err error) {
 	t.control = f.Act == Nothing
 	if k, err := kindOf(f.Act); err == nil && k.arriving {
@@ -62,9 +62,9 @@ func (t *trial) finish(ctx context.Context) ([]Yield, error) {
 	}
 }
 
-// workToEnd waits until the program has done all the work that it will do. stalled reports that it stopped making
-// progress before the end of its input. restarted must be true after the final restart, and enables the check for a
-// silent hang.
+// workToEnd waits until the program under test has done all the work that it will do. stalled reports that it stopped
+// making progress before the end of its input. restarted must be true after the final restart, and enables the check
+// for a silent hang.
 func (t *trial) workToEnd(ctx context.Context, restarted bool) (stalled bool, err error) {
 	if !t.control && t.canRestart() {
 		t.watchProgress()
@@ -82,8 +82,8 @@ func (t *trial) workToEnd(ctx context.Context, restarted bool) (stalled bool, er
 	return false, nil
 }
 
-// settle waits until the run is over. Service requests that name no record may be polls or work, so while they
-// continue, it also waits until the results stop changing.
+// settle waits until the program under test has exited or is idle. Requests to external services that name no record
+// may be polls or work, so while they continue, it also waits until the results stop changing.
 func (t *trial) settle(ctx context.Context) error {
 	var earlier []Yield
 	for first := true; ; first = false {
@@ -117,8 +117,8 @@ func sameResults(a, b []Yield) bool {
 	})
 }
 
-// missing returns the keys whose results in yields are lost or differ from the baseline run. A value that differs may
-// not be final yet.
+// missing returns the keys of the input records whose results in yields are lost or differ from those of the run
+// without failures. A value that differs may not be final yet.
 func (t *trial) missing(ctx context.Context, yields []Yield) (keys []string, err error) {
 	wrong, err := t.assess(ctx, yields)
 	for _, w := range wrong {

@@ -53,7 +53,8 @@ func (g *guard) send(what string, group int) {
 	_, _ = fmt.Fprintln(g.stdin, what, group) // fails only if the guard was killed
 }
 
-// close ends the guard process and waits for it. The guarded programs must have ended already.
+// close ends the guard, the shell process that kills leftover programs if oncelog dies, and waits for it. The guarded
+// programs must have ended already.
 func (g *guard) close() {
 	if g == nil {
 		return

@@ -7,7 +7,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// A run ends even if the program commits after every empty poll.
+// The runs of oncelog try end and are judged even if the program under test commits after every empty poll.
 func TestCommitsThatChangeNothingEndARun(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "textbook")

@@ -53,12 +53,12 @@ func (t *trial) encodeInput(ctx context.Context) error {
 	return nil
 }
 
-// feed writes the input, except for the records that are withheld.
+// feed produces the input records to each input topic, except for the last t.withheld, which are to arrive during a failure.
 func (t *trial) feed(ctx context.Context) error {
 	return t.cluster.write(ctx, t.settings.Inputs, t.input[:len(t.input)-t.withheld])
 }
 
-// feedWithheld writes up to n of the withheld records.
+// feedWithheld produces up to n of the input records that were held back to each input topic.
 func (t *trial) feedWithheld(ctx context.Context, n int) error {
 	rest := t.input[len(t.input)-t.withheld:]
 	n = min(n, len(rest))
@@ -88,8 +88,8 @@ func (t *trial) inputsOf(key string) []int {
 	return found
 }
 
-// inputValues returns the values of the input records of key, once for each input topic. For a producer only the number
-// of records is known, so the values are empty.
+// inputValues returns the values of the input records of key, once for each input topic. If the program under test only
+// produces, just the number of records is known, so the values are empty.
 func (t *trial) inputValues(key string) (all []string) {
 	if t.settings.isProducer() {
 		return make([]string, t.sent[key])

@@ -6,12 +6,14 @@ import (
 	"slices"
 )
 
-// judged reports whether the run had a failure and a conclusive outcome, Kept or Broken.
+// judged reports whether the run had an injected failure and ended with a verdict on the program's delivery guarantee,
+// Kept or Broken.
 func (r *Run) judged() bool {
 	return r.Failure.Act != Nothing && (r.Outcome == Kept || r.Outcome == Broken)
 }
 
-// wrong returns the run's deviations in the output named effect. They are empty if there were none.
+// wrong returns the lost, duplicated or otherwise wrong records of the run in the output named effect. The lists are
+// empty if there were none.
 func (r *Run) wrong(effect string) Wrong {
 	for _, w := range r.Effects {
 		if w.Effect == effect {
@@ -78,8 +80,8 @@ func alike(a, b []Wrong) bool {
 	})
 }
 
-// judge derives the guarantee of each non-empty output of the baseline want from all runs. It also returns the number
-// of runs that could be judged.
+// judge derives from runs the delivery guarantee of each output that is not empty in want, the results without
+// failures. It also returns the number of runs that could be judged.
 func judge(want []Yield, runs []Run) (effects []Effect, judged int) {
 	for i := range want {
 		if !want[i].isEmpty() {
@@ -102,7 +104,8 @@ func judge(want []Yield, runs []Run) (effects []Effect, judged int) {
 	return effects, judged
 }
 
-// add counts the harm that r, one of runs, did to this output, and updates the simplest example run for each kind of harm.
+// add counts the kinds of harm, such as losses or duplicates, that r, one of runs, did to the output e, and updates the
+// simplest example run for each kind.
 func (e *Effect) add(runs []Run, r *Run) {
 	w := r.wrong(e.Name)
 	if len(w.Uncommitted) > 0 && !w.broken() {
@@ -155,7 +158,8 @@ func simpler(runs []Run, a, b int, size func(Wrong) int) int {
 	return b
 }
 
-// conclude sets the guarantee from the counts of losses and duplicates, and the causes from the simplest runs that show them.
+// conclude sets the delivery guarantee of the output e from its counts of losses and duplicates, and the causes from
+// the simplest runs that show them.
 func (e *Effect) conclude(runs []Run) {
 	switch {
 	case e.Lost > 0 && e.Doubled > 0:
@@ -174,7 +178,8 @@ func (e *Effect) conclude(runs []Run) {
 	}
 }
 
-// explain appends to e.Causes the causes that run n found for the given harm in this output. It does nothing if n is 0.
+// explain appends to e.Causes the causes that run number n (from 1) found for the given harm, Lost or Doubled, in the
+// output e. It does nothing if n is 0.
 func (e *Effect) explain(runs []Run, n int, harm Harm) {
 	if n == 0 {
 		return
@@ -191,8 +196,8 @@ func (e *Effect) causesIn(run int) []Cause {
 	return slices.DeleteFunc(slices.Clone(e.Causes), func(c Cause) bool { return c.Run != run })
 }
 
-// leaveOpen sets r.Untried. If some planned failures were not tried, it adds to each effect's Open the harms that were
-// not seen but are still possible.
+// leaveOpen sets r.Untried to the number of planned failures that were not tried. If there are any, it adds to each
+// output's Open the harms (losses, duplicates) that were not seen but are still possible.
 func (r *Result) leaveOpen() {
 	r.Untried = r.Planned
 	for i := range r.Tried {
@@ -215,9 +220,9 @@ func (r *Result) leaveOpen() {
 	}
 }
 
-// counts reports whether the run one counts as a tried failure. It does if it was judged and finished. A run that
-// missed its step counts if another run had the same failure at a step of that kind, because clients batch records into
-// varying numbers of requests.
+// counts reports whether the run one counts as a tried failure. It does if it was judged and finished. A run that never
+// reached the request to be failed counts if another run had the same failure at a request of that kind, because
+// clients batch records into varying numbers of requests.
 func (r *Result) counts(one *Run) bool {
 	if one.Outcome != Missed {
 		return one.judged() && !one.Unfinished

@@ -28,7 +28,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// judged returns a run with the given outcome and numbers of lost and duplicated records.
+// judged returns run number n with the given outcome and numbers of lost and duplicated records.
 func judged(n int, outcome Outcome, lost, doubled int) Run {
 	r := Run{N: n, Outcome: outcome, Failure: Failure{Act: KillBefore}}
 	if lost+doubled > 0 {
@@ -37,7 +37,8 @@ func judged(n int, outcome Outcome, lost, doubled int) Run {
 	return r
 }
 
-// Records of aborted transactions are visible to read_uncommitted consumers, but do not break the guarantee.
+// A duplicate that only read_uncommitted consumers see, from an aborted transaction, is counted as Uncommitted, and the
+// verdict stays EffectivelyOnce.
 func TestUncommittedRecordsKeepTheGuarantee(t *testing.T) {
 	once := map[string]int{"a": 1}
 	wrong := compare([]Yield{{Effect: "receipts", Counts: once, Raw: once}}, []Yield{{Effect: "receipts", Counts: once, Raw: map[string]int{"a": 2}}})
@@ -80,7 +81,8 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// A verdict from only some of the planned runs is marked as provisional.
+// If oncelog try tried only some of the planned failures, its text, HTML and JUnit reports say so, and a guarantee that
+// the other failures could break counts as unproven.
 func TestAVerdictThatWasCutShort(t *testing.T) {
 	for name, c := range map[string]struct {
 		planned    int
@@ -132,7 +134,8 @@ func TestAVerdictThatWasCutShort(t *testing.T) {
 	}
 }
 
-// One or two runs without a violation prove nothing, and --expect must not pass on them.
+// hasTooFewRuns is true if fewer than minRuns runs were judged and none showed a fault, unless all failures were tried
+// or the user asked for no more. --expect must not pass on so few.
 func TestFewRunsNameNoGuarantee(t *testing.T) {
 	for name, c := range map[string]struct {
 		planned, limit int
@@ -251,7 +254,8 @@ func TestMatcher(t *testing.T) {
 	}
 }
 
-// Long keys with a common prefix are distinguished, and are found in an output.
+// The matcher assigns an output record to the right input key, by its key or its value, even if two keys share a prefix
+// longer than maxIdentity.
 func TestLongKeysAreToldApart(t *testing.T) {
 	one, other := []byte(strings.Repeat("k", 1100)+"1"), []byte(strings.Repeat("k", 1100)+"2")
 	m, err := newMatcher("", []string{identity(one, nil), identity(other, nil)})
@@ -267,7 +271,8 @@ func TestLongKeysAreToldApart(t *testing.T) {
 	}
 }
 
-// Each run that is shown as proof has its own explanation, even if another run has the same cause.
+// The text report of oncelog try prints exactly one "Why" line for losses and one for duplicates, even if several runs
+// have the same cause. If one run shows both, the lines are labeled.
 func TestEachProofHasOneReason(t *testing.T) {
 	cause := func(name string, run int, harm Harm) Cause {
 		return Cause{Name: name, Run: run, Harm: harm, What: name + ".", effects: []string{"receipts"}}
@@ -298,7 +303,7 @@ func TestEachProofHasOneReason(t *testing.T) {
 	}
 }
 
-// Runs whose failure never occurred are counted in the notes.
+// notes reports how many runs never reached their injected failure, and names the first of them.
 func TestRunsWithoutTheirFailureAreCounted(t *testing.T) {
 	r := &Result{Tried: []Run{judged(1, Kept, 0, 0), judged(2, Missed, 0, 0), judged(3, Missed, 0, 0)}}
 	r.Tried[1].What = "killed"
@@ -307,7 +312,7 @@ func TestRunsWithoutTheirFailureAreCounted(t *testing.T) {
 	}
 }
 
-// Line breaks in a key are escaped, so that a sentence stays on one line.
+// Wrong.String escapes line breaks and control characters in record keys, so that its sentence stays on one line.
 func TestKeysStayInTheirLine(t *testing.T) {
 	w := Wrong{Effect: "receipts", Lost: []string{"a\nb"}, Doubled: []string{"c\x00", "d\r\n"}}
 	if got, want := w.String(), `a\nb is missing from receipts; c\x00, d\r\n are in receipts twice`; got != want {
@@ -315,7 +320,8 @@ func TestKeysStayInTheirLine(t *testing.T) {
 	}
 }
 
-// The number of records that a run duplicates is random, and must not decide which cause is named.
+// simpler prefers a run with a plain kill to one with a rarer failure as the example, even if it duplicated more
+// records. That number is random, and must not decide which cause is named.
 func TestAKillExplainsBest(t *testing.T) {
 	for _, act := range []Act{"expire-locks", "stop", "rebalance", "zombie", Repeat, KillAnswered} {
 		runs := []Run{

@@ -8,8 +8,8 @@ import (
 	"github.com/oncelog/oncelog/conformance/junit"
 )
 
-// JUnit writes the result as JUnit XML: a suite for each effect, and a test for each run.
-// A test fails if the run breaks the guarantee that is expected; "" expects none.
+// JUnit writes the result as JUnit XML: a suite for each output of the program, and a test for each run. A test fails
+// if the run breaks the expected delivery guarantee; "" expects none.
 func (r *Result) JUnit(w io.Writer, expected Guarantee) error {
 	root := junit.Suites{Time: junit.Seconds(r.Seconds)}
 	for i := range r.Effects {

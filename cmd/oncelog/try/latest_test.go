@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// A group that starts at the end of a topic gets its input once it polls, and loses it if it dies before its first commit.
+// oncelog try detects a consumer that starts at the end of its input topic, and reports that it loses records, with the
+// cause "starts-at-end". It loses them if it dies before its first commit.
 func TestProgramThatStartsAtTheEnd(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "latest")

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// learn performs the baseline run, without failures, and stores what it shows in s.result.Learned. It returns an error
-// with advice if the program produces no results.
+// learn runs the program under test without failures, and stores its requests and results in s.result.Learned as the
+// baseline for later runs. It returns an error with advice if the program produces no results.
 func (s *session) learn(ctx context.Context) error {
 	t := s.trial(0, working)
 	learned, err := s.observe(ctx, t)
@@ -36,8 +36,8 @@ func (s *session) learn(ctx context.Context) error {
 	return nil
 }
 
-// checkUsed returns an error if the program produced results without contacting a relay of --uses, because no failure
-// could then be injected there.
+// checkUsed returns an error if the program produced results without contacting the relay (proxy) for an external
+// service named by --uses, because no failure could then be injected there.
 func (t *trial) checkUsed(l *Learned) error {
 	for _, name := range t.settings.Uses {
 		if l.Out > 0 && !t.cluster.traffic.hasContacted(name) {
@@ -227,13 +227,14 @@ func (s *session) learnInitial(ctx context.Context, l *Learned) (err error) {
 	return context.Cause(ctx)
 }
 
-// startupLimit returns how long a program without --input may stay silent after its start, and still have work.
+// startupLimit returns how long a program without --input may stay silent after its start, and still have work: three
+// times its observed startup time plus twice s.Quiet.
 func (l *Learned) startupLimit(s *Settings) time.Duration {
 	return time.Duration(3*l.Startup*float64(time.Second)) + 2*s.Quiet
 }
 
-// remembers restarts a producer after the baseline run, and reports whether it writes nothing again, as an outbox relay
-// does. Such a program can be killed in later runs. The extra instance is omitted from the story.
+// remembers restarts a producer after its run without failures, and reports whether it writes nothing again, as an
+// outbox relay does. Such a program can be killed in later runs. The extra instance is omitted from the request log.
 func (t *trial) remembers(ctx context.Context, l *Learned) (bool, error) {
 	traffic, phase := t.cluster.traffic, t.phase
 	defer traffic.forgetLinesAfter(t.starts)
@@ -259,7 +260,7 @@ func (t *trial) remembers(ctx context.Context, l *Learned) (bool, error) {
 	return err == nil && len(compare(l.Yields, yields)) == 0, err
 }
 
-// forgetLinesAfter removes from the story the lines of all instances with a number above program.
+// forgetLinesAfter removes from the request log the entries of all program instances with a number above program.
 func (t *traffic) forgetLinesAfter(program int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -98,7 +98,7 @@ type Part struct {
 	batch *numberedBatch // of Produce; nil without idempotence
 }
 
-// topics returns the distinct topics of the line's parts, or a single "" if it has none.
+// topics returns the distinct topics of the logged request, or a single "" if it has none.
 func (l *Line) topics() (names []string) {
 	for _, p := range l.Parts {
 		if !slices.Contains(names, p.Topic) {
@@ -124,13 +124,13 @@ func (p *Part) finishes(offset int64) bool {
 	return p.Ack.finishes() && p.Offset <= offset && offset <= p.Last
 }
 
-// hasRecords reports whether the line is a fetch that returned records.
+// hasRecords reports whether the logged request is a Fetch or ShareFetch that returned records.
 func (l *Line) hasRecords() bool { return isFetch(l.API) && len(l.Parts) > 0 && !l.acknowledges() }
 
 func isFetch(api string) bool { return api == "Fetch" || api == "ShareFetch" }
 
-// stepAPI returns the API under which the request is counted as a step, or "" if it is not counted. Acknowledgements
-// count as ShareAcknowledge, whichever request carries them.
+// stepAPI returns the API name under which the request is counted when failures are aimed at requests, or "" if it is
+// not counted. Acknowledgements count as ShareAcknowledge, whichever request carries them.
 func (l *Line) stepAPI() string {
 	switch {
 	case l.acknowledges():
@@ -170,7 +170,8 @@ func (l *Line) name() string {
 	return name
 }
 
-// String returns a description of the line, without its time.
+// String describes the logged request with its partitions, errors and injected fault, or the logged process event,
+// without its time.
 func (l *Line) String() string {
 	if l.API == "" {
 		return l.Text

@@ -2,7 +2,8 @@ package try
 
 import "testing"
 
-// The keys of a topic such as "test" look like its partition names, so a line must keep them apart.
+// Line.String puts a colon between a partition and its record keys and a semicolon between partitions, because the keys
+// of a topic such as "test" look like its partition names.
 func TestALineKeepsPartitionsAndKeysApart(t *testing.T) {
 	l := Line{API: "Fetch", AnsweredMs: 1, Parts: []Part{
 		{Topic: "test", Keys: []string{"test-3"}, Records: 1},

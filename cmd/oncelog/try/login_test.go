@@ -19,7 +19,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 )
 
-// secure is the test program "after" with TLS and a login.
+// secure is a test program that connects with TLS and SCRAM, and commits each offset after its work. It fails if the
+// CA, user and password in its arguments differ from those in the environment.
 func secure(ctx context.Context) error {
 	ca, user, password := os.Args[3], os.Args[4], os.Args[5]
 	if ca != os.Getenv("KAFKA_SSL_CA_LOCATION") || user != os.Getenv("KAFKA_SASL_USERNAME") || password != os.Getenv("KAFKA_SASL_PASSWORD") {
@@ -34,7 +35,8 @@ func secure(ctx context.Context) error {
 	return commitAfterWork(ctx, kgo.DialTLSConfig(&tls.Config{RootCAs: trusted}), kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha256Mechanism()))
 }
 
-// The failures find the same mistake in a program that logs in, and its password is not stored.
+// oncelog try finds the guarantee AtLeastOnce for a program that uses TLS and a login, and can repeat a run if given
+// the password again. No stored file contains the password.
 func TestProgramsThatLogIn(t *testing.T) {
 	t.Parallel()
 	const password = "c0rrect {ca} horse"
@@ -83,7 +85,8 @@ func TestProgramsThatLogIn(t *testing.T) {
 	}
 }
 
-// If a program does not log in, the error explains how to.
+// If the brokers require a login and the program under test does not log in, the error of oncelog try names the
+// security protocol and the user.
 func TestProgramsThatDoNotLogIn(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "after")

@@ -38,7 +38,8 @@ func TestOtherInput(t *testing.T) {
 	}
 }
 
-// A run ends early if the program waits for records that are never written.
+// readsOther ends a run early if the program has long been idle and reads a topic that gets no input, but not if it may
+// still write or has written records itself.
 func TestAForgottenInputEndsTheRunEarly(t *testing.T) {
 	s := &Settings{Quiet: time.Second}
 	for _, c := range []struct {

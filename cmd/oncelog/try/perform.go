@@ -21,8 +21,8 @@ const (
 	arrival = 100 * time.Millisecond
 )
 
-// perform starts the program, waits until it reaches the step of f, and carries out the failure. came is false if the
-// program never reaches the step.
+// perform starts the program under test, waits until it sends the request that f targets, and injects the failure f.
+// came is false if the program never sends that request.
 func (t *trial) perform(ctx context.Context, f Failure) (came bool, err error) {
 	if f.Act == Nothing {
 		_, err := t.start()
@@ -79,8 +79,8 @@ type injection struct {
 // release removes the injection's fault rule, which lets a held request continue.
 func (in *injection) release() error { return in.faults.Remove(in.rule) }
 
-// inject arms the failure f by adding the fault rule line, and returns an injection whose channel is closed when the
-// rule hits. If line is empty, the channel is closed when the step gets its response.
+// inject arms the failure f by adding line, the text of a fault rule, and returns an injection whose channel is closed
+// when the rule hits. If line is empty, the channel is closed when the request that f targets gets its response.
 func (t *trial) inject(ctx context.Context, f Failure, line string) (*injection, error) {
 	if line == "" {
 		answered := func(l *Line) bool { return l.AnsweredMs > 0 && slices.Contains(l.steps, f.Step) }

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// A request that a program has sent reaches the broker, even if the program exits before the response.
+// If the program under test is stopped with SIGTERM while its Produce is held, the request still reaches the broker, so
+// exactly one record is duplicated after the restart.
 func TestARequestUnderWayArrives(t *testing.T) {
 	t.Parallel()
 	s := open(Options{Store: Store{t.TempDir()}, Settings: settingsOf(t, "after")}, "try")
@@ -23,7 +24,8 @@ func TestARequestUnderWayArrives(t *testing.T) {
 	}
 }
 
-// A broker that is no longer the leader rejects all requests, not only the first.
+// The injected failure "move" rejects consecutive OffsetCommit requests with NOT_COORDINATOR, not only the first, as a
+// broker does that has lost its role.
 func TestABrokerThatDoesNotLeadRefusesAll(t *testing.T) {
 	t.Parallel()
 	settings := settingsOf(t, "refused")
@@ -41,7 +43,7 @@ func TestABrokerThatDoesNotLeadRefusesAll(t *testing.T) {
 	}
 }
 
-// rule returns the fault rule of a failure.
+// rule returns the text of the fault rule that injects f, or "" if it needs none.
 func (f Failure) rule(t *testing.T) string {
 	t.Helper()
 	if f.Act == Nothing {
@@ -54,7 +56,9 @@ func (f Failure) rule(t *testing.T) string {
 	return k.ruleFor(&f.Step)
 }
 
-// Later runs get the output topic as the program had created it, and a run does not claim a commit that never happened.
+// For a program that creates its own output topic and waits for each write, the failure "kill-overtaken" loses and
+// duplicates nothing, and its description says that no commit came. Later runs get the topic as the program had created
+// it.
 func TestAProgramWithItsOwnTopicThatWaitsForItsWrites(t *testing.T) {
 	t.Parallel()
 	s := open(Options{Store: Store{t.TempDir()}, Settings: settingsOf(t, "own topic")}, "try")

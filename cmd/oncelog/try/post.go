@@ -176,7 +176,7 @@ func (t *traffic) mayHaveGot(record string) bool {
 	})
 }
 
-// refuse records the reason for a failed attempt, and returns the time since the current record first failed.
+// refuse records why the program did not accept a posted record, and returns the time since that record first failed.
 func (p *poster) refuse(why string) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -187,7 +187,7 @@ func (p *poster) refuse(why string) time.Duration {
 	return time.Since(p.since)
 }
 
-// state returns the number of accepted records, and why and for how long the next one has been rejected.
+// state returns the number of posted records that the program has accepted, and why and for how long it has rejected the next one.
 func (p *poster) state() (accepted int, refusal string, refusedFor time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -197,7 +197,7 @@ func (p *poster) state() (accepted int, refusal string, refusedFor time.Duration
 	return p.accepted, p.refusal, time.Since(p.since)
 }
 
-// setProgram sets the number of the instance that gets the next requests.
+// setProgram sets the number of the program instance to which the next POST requests are attributed in the request log.
 func (p *poster) setProgram(number int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A run ends even if the program keeps printing while it waits.
+// The runs of oncelog try end and are judged even if the program under test keeps printing log lines while it waits.
 func TestLogLinesDoNotKeepARunGoing(t *testing.T) {
 	t.Parallel()
 	for name, effects := range map[string][]string{"chatty": nil, "chatty printer": {"stdout"}} {
@@ -62,7 +62,8 @@ func TestNewResult(t *testing.T) {
 	}
 }
 
-// Only the start and the end of a program's output are kept; otherwise the runs would fill the disk.
+// printed.close cuts the middle out of captured output that is longer than maxKept, with a note, and keeps shorter
+// output whole. Otherwise the runs would fill the disk.
 func TestOnlyTheBeginningAndTheEndAreKept(t *testing.T) {
 	var p printed
 	if err := p.open(t.TempDir(), nil); err != nil {

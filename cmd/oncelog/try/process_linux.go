@@ -5,5 +5,6 @@ import (
 	"syscall"
 )
 
-// dieWithParent configures cmd so that the kernel kills it when oncelog exits. Its children are left to the guard.
+// dieWithParent configures cmd so that the kernel kills it when oncelog exits. Its children are left to the guard, a
+// separate cleanup process.
 func dieWithParent(cmd *exec.Cmd) { cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL }

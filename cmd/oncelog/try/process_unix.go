@@ -14,7 +14,8 @@ const canPause = true
 // asGroup configures cmd to start as the leader of a new process group.
 func asGroup(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
 
-// These functions signal a process group. They ignore errors, which mean that all its processes have exited.
+// killGroup sends SIGKILL to the process group that p leads. Like the other functions that signal a group, it ignores
+// errors, which mean that all its processes have exited.
 
 func killGroup(p *os.Process)      { _ = syscall.Kill(-p.Pid, syscall.SIGKILL) }
 func terminateGroup(p *os.Process) { _ = syscall.Kill(-p.Pid, syscall.SIGTERM) }

@@ -32,7 +32,8 @@ type program struct {
 	paused   bool // it is suspended, so the run does not wait for it
 }
 
-// start starts a new instance of the program, with its own proxy and services.
+// start starts a new instance of the program under test, with its own proxy to the brokers and its own relays and mocks
+// of external services.
 func (t *trial) start() (*program, error) {
 	t.starts++
 	p := &program{number: t.starts, faults: t.cluster.faults, began: time.Now()}
@@ -55,8 +56,8 @@ func (t *trial) start() (*program, error) {
 	return p, nil
 }
 
-// end cleans up after the instance p has exited: it closes its proxy and services, and removes its members from their
-// groups. If expires is true, it lets their sessions time out instead.
+// end cleans up after p, an instance of the program under test, has exited: it closes its proxy and services, and
+// removes its members from their groups. If expires is true, it lets their sessions time out instead.
 func (t *trial) end(ctx context.Context, p *program, expires bool) error {
 	err := p.close()
 	t.programs = slices.DeleteFunc(t.programs, func(o *program) bool { return o == p })
@@ -68,8 +69,8 @@ func (t *trial) end(ctx context.Context, p *program, expires bool) error {
 	return errors.Join(err, t.cluster.removeMembers(ctx, members))
 }
 
-// kill kills the instance p and starts a new one. If expires is true, p's group sessions time out; otherwise its
-// members are removed immediately.
+// kill kills p, an instance of the program under test, and starts a new one. If expires is true, p's group sessions
+// time out; otherwise its members are removed immediately.
 func (t *trial) kill(ctx context.Context, p *program, expires bool) error {
 	p.process.kill()
 	t.cluster.traffic.note(p.number, Killed, "SIGKILL")
@@ -80,7 +81,8 @@ func (t *trial) kill(ctx context.Context, p *program, expires bool) error {
 	return err
 }
 
-// stop terminates all instances gracefully, as an operator would. It reports whether one of them had to be killed.
+// stop sends SIGTERM to all instances of the program under test, kills those that do not exit in time, and cleans up
+// after them. It reports whether one of them had to be killed.
 func (t *trial) stop(ctx context.Context) (killed bool, err error) {
 	var errs []error
 	for _, p := range slices.Clone(t.programs) {
@@ -104,8 +106,9 @@ func (t *trial) connected() bool {
 	})
 }
 
-// ended handles an instance that has exited by itself: it cleans up, and then restarts the program, reports that the
-// run is over, or returns an error. done reports whether all input has been consumed.
+// ended handles an instance of the program under test that has exited by itself. It cleans up and, unless another
+// instance is running, restarts the program, reports that the run is over, or returns an error. done reports whether
+// all input has been consumed.
 func (t *trial) ended(ctx context.Context, p *program, done bool) (over bool, err error) {
 	how := p.process.ended()
 	t.cluster.traffic.note(p.number, Exited, how)

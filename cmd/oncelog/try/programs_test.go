@@ -64,12 +64,14 @@ func receipt(order *kgo.Record) *kgo.Record {
 
 func after(ctx context.Context) error { return commitAfterWork(ctx) }
 
-// latest starts at the end of the topic, as other clients do by default.
+// latest is a test program that writes a receipt for each order and then commits. Without a committed offset, it starts
+// at the end of the topic, as other clients do by default.
 func latest(ctx context.Context) error {
 	return commitAfterWork(ctx, kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
 }
 
-// ownTopic creates its output with more partitions than oncelog would, and writes to the last one.
+// ownTopic is a test program that creates its output topic with more partitions than oncelog would, and writes a
+// receipt for each order to the last one.
 func ownTopic(ctx context.Context) error {
 	c, err := kgo.NewClient(withBrokers(nil)[0])
 	if err != nil {
@@ -85,7 +87,8 @@ func ownTopic(ctx context.Context) error {
 	return commitAfterWork(ctx, kgo.RecordPartitioner(third))
 }
 
-// slower is slow on its first record after a restart, as on a busy machine.
+// slower is a test program that writes a receipt for each order and then commits. After a restart it is slow on its
+// first record, as on a busy machine.
 func slower(ctx context.Context) error {
 	if err := os.Mkdir("started", 0o700); err != nil {
 		slowly = 1500 * time.Millisecond
@@ -115,7 +118,8 @@ func commitAfterWork(ctx context.Context, opts ...kgo.Opt) error {
 	}
 }
 
-// racing commits each order concurrently with writing its receipt, except for the first order.
+// racing is a test program that commits each order's offset concurrently with writing its receipt. Only the first
+// receipt is written before the commit.
 func racing(ctx context.Context) error {
 	c, err := client(kgo.DisableAutoCommit())
 	if err != nil {
@@ -137,7 +141,7 @@ func racing(ctx context.Context) error {
 	}
 }
 
-// textbook commits after each poll, even if the poll was empty.
+// textbook is a test program that writes a receipt for each order, and commits after each poll, even if the poll was empty.
 func textbook(ctx context.Context) error {
 	c, err := client(kgo.DisableAutoCommit())
 	if err != nil {
@@ -166,7 +170,7 @@ func sharerClient() (*kgo.Client, error) {
 		kgo.ShareGroup("payments"), kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(500*time.Millisecond))
 }
 
-// sharer acknowledges an order when its receipt is stored.
+// sharer is a test program that consumes orders in a share group, and acknowledges each when its receipt is stored.
 func sharer(ctx context.Context) error {
 	c, err := sharerClient()
 	if err != nil {
@@ -182,7 +186,7 @@ func sharer(ctx context.Context) error {
 	}
 }
 
-// hastySharer acknowledges orders before it writes their receipts.
+// hastySharer is a test program that consumes orders in a share group, and acknowledges them before it writes their receipts.
 func hastySharer(ctx context.Context) error {
 	c, err := sharerClient()
 	if err != nil {
@@ -275,7 +279,7 @@ func autoCommitAsync(ctx context.Context) error {
 	}
 }
 
-// endless never stops sending requests.
+// endless is a test program that never stops producing records.
 func endless(ctx context.Context) error {
 	c, err := client()
 	if err != nil {
@@ -304,14 +308,15 @@ func elsewhere(ctx context.Context) error {
 	return err
 }
 
-// deaf ignores SIGTERM.
+// deaf is a test program that ignores SIGTERM, prints its process id, and writes a receipt for each order.
 func deaf(ctx context.Context) error {
 	signal.Ignore(syscall.SIGTERM)
 	fmt.Printf("process %d\n", os.Getpid())
 	return commitAfterWork(ctx)
 }
 
-// parent starts a child process, which outlives it unless it is killed too.
+// parent is a test program that starts a child process, prints both process ids, and writes a receipt for each order.
+// The child outlives it unless it is killed too.
 func parent(ctx context.Context) error {
 	child := exec.Command(os.Args[0], asProgram, "idle")
 	if err := child.Start(); err != nil {
@@ -326,7 +331,7 @@ func idle(context.Context) error {
 	return nil
 }
 
-// random writes a different subset of receipts in each run.
+// random is a test program that writes receipts for a different subset of the orders in each run.
 func random(ctx context.Context) error {
 	c, err := client(kgo.DisableAutoCommit())
 	if err != nil {
@@ -346,7 +351,8 @@ func random(ctx context.Context) error {
 	}
 }
 
-// oncelog runs a try of the program parent until it is killed.
+// oncelog is a test program that acts as oncelog try on the test program "parent", with os.Args[3] as the store, until
+// it is killed.
 func oncelog(ctx context.Context) error {
 	_, err := Do(ctx, Options{Store: Store{os.Args[3]}, Settings: Settings{
 		Program: []string{os.Args[0], asProgram, "parent"}, Inputs: []string{"orders"}, Partitions: 1, Brokers: 1, Quiet: time.Hour, Timeout: 2 * time.Hour, Budget: time.Hour,
@@ -357,7 +363,7 @@ func oncelog(ctx context.Context) error {
 // producer writes ten orders and exits.
 func producer(ctx context.Context) error { return produceOrders(ctx) }
 
-// careless is like producer, but without idempotence.
+// careless is a test program that writes ten orders without idempotence and exits.
 func careless(ctx context.Context) error { return produceOrders(ctx, kgo.DisableIdempotentWrite()) }
 
 func produceOrders(ctx context.Context, opts ...kgo.Opt) error {
@@ -374,7 +380,7 @@ func produceOrders(ctx context.Context, opts ...kgo.Opt) error {
 	return nil
 }
 
-// printer prints each order, then commits.
+// printer is a test program that prints the key of each order that it consumes, then commits.
 func printer(ctx context.Context) error {
 	c, err := client(kgo.DisableAutoCommit())
 	if err != nil {
@@ -390,7 +396,8 @@ func printer(ctx context.Context) error {
 	}
 }
 
-// server listens on the given address, so two instances cannot run concurrently.
+// server is a test program that writes a receipt for each order. It also listens on the address os.Args[3], so two
+// instances cannot run concurrently.
 func server(ctx context.Context) error {
 	l, err := net.Listen("tcp", os.Args[3])
 	if err != nil {
@@ -400,7 +407,8 @@ func server(ctx context.Context) error {
 	return commitAfterWork(ctx)
 }
 
-// once fails to start if a previous run has left its lock directory behind.
+// once is a test program that writes a receipt for each order, but fails to start if a previous run has left its lock
+// directory, os.Args[3], behind.
 func once(ctx context.Context) error {
 	if err := os.Mkdir(os.Args[3], 0o700); err != nil {
 		return err
@@ -408,7 +416,7 @@ func once(ctx context.Context) error {
 	return commitAfterWork(ctx)
 }
 
-// hasty exits if its topic does not exist on the first attempt.
+// hasty is a test program that writes a receipt for each order, but exits if its topic does not exist on the first attempt.
 func hasty(ctx context.Context) error {
 	return commitAfterWork(ctx, kgo.UnknownTopicRetries(0))
 }
@@ -432,7 +440,8 @@ func chat() {
 	}
 }
 
-// ledger stores its offsets and results in one file, which it replaces atomically.
+// ledger is a test program that consumes orders without a group, and stores its offsets and results in one file, which
+// it replaces atomically.
 func ledger(ctx context.Context) error {
 	next, results := map[int32]kgo.Offset{0: kgo.NewOffset().At(0), 1: kgo.NewOffset().At(0)}, []string{}
 	text, err := os.ReadFile("ledger")
@@ -504,7 +513,7 @@ func refused(ctx context.Context) error {
 	}
 }
 
-// forgetful writes no result for the second order.
+// forgetful is a test program that writes a receipt for each order except order-2, and commits the offsets of all.
 func forgetful(ctx context.Context) error {
 	c, err := client(kgo.DisableAutoCommit())
 	if err != nil {
@@ -525,7 +534,7 @@ func forgetful(ctx context.Context) error {
 	}
 }
 
-// blind prints an error for every record that it gets.
+// blind is a test program that prints an error for every record that it consumes, and writes nothing.
 func blind(ctx context.Context) error {
 	c, err := client()
 	if err != nil {

@@ -70,7 +70,8 @@ func (t *traffic) progressed() (steps int, circling time.Duration) {
 	return t.progress.steps, circling
 }
 
-// watchProgress resets the progress counters, and makes wait return errStalled if the program makes no progress from now on.
+// watchProgress resets the progress counters, and makes t.wait return errStalled if the program under test makes no
+// progress from now on.
 func (t *trial) watchProgress() {
 	t.recovering = true
 	t.fruitless = 0
@@ -92,8 +93,8 @@ func (t *trial) goesInCircles() bool {
 	return circling > limit
 }
 
-// restartAfterExit restarts a program that has exited after the failure. It returns errStalled instead if the program
-// keeps exiting without progress.
+// restartAfterExit restarts the program under test when it has exited after the injected failure. It returns errStalled
+// instead if the program keeps exiting without progress.
 func (t *trial) restartAfterExit() error {
 	steps, _ := t.cluster.traffic.progressed()
 	if t.fruitless++; steps != t.stepsAtExit {

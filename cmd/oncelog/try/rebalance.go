@@ -22,8 +22,8 @@ const (
 // errSingle ends a run whose failure needs a second instance.
 var errSingle = errors.New("a second instance cannot run beside the first")
 
-// joinSecond starts a second instance, and waits up to half the run's timeout until it joins the group. It returns
-// errSingle if the instance exits without joining.
+// joinSecond starts a second instance of the program under test, and waits up to half the run's timeout until it joins
+// the group. It returns errSingle if the instance exits without joining.
 func (t *trial) joinSecond(ctx context.Context, first *program) error {
 	joins := t.cluster.traffic.watch(func(l *Line) bool { return l.Program != first.number && l.joins })
 	second, err := t.start()
@@ -45,8 +45,8 @@ func (t *trial) joinSecond(ctx context.Context, first *program) error {
 	return nil
 }
 
-// rebalance starts a second instance while a request of p is held, waits until p learns of the rebalance, and then
-// releases the request.
+// rebalance starts a second instance of the program under test while a fault rule holds a request of the first, p. It
+// waits until p learns of the group rebalance, and then releases the request.
 func (t *trial) rebalance(ctx context.Context, p *program, in *injection) error {
 	if err := t.joinSecond(ctx, p); err != nil {
 		return err
@@ -106,8 +106,8 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// replace makes p a zombie: it suspends p, removes it from its group, lets a second instance do the work, and then
-// resumes p and releases its held request.
+// replace makes p, an instance of the program under test, a zombie: it suspends p, removes it from its group, lets a
+// second instance do the work, and then resumes p and releases its held request.
 func (t *trial) replace(ctx context.Context, p *program, in *injection) error {
 	pauseGroup(p.process.cmd.Process)
 	p.paused = true

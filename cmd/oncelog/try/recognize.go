@@ -49,8 +49,8 @@ type words map[remedy]string
 // alternatives are the parts of a remedy that differ for programs that write to topics, and for others.
 var alternatives = lazy.Regexp(`<([^|>]*)\|([^|>]*)>`)
 
-// advice returns the client's wording of the remedy r, or "" if it has none. writes selects the variant for programs
-// that write to topics.
+// advice returns the text that tells users of one client library how to apply the fix r, or "" if there is none. writes
+// selects the variant for programs that write to topics.
 func (w words) advice(r remedy, writes bool) string {
 	if writes {
 		return alternatives().ReplaceAllString(w[r], "$1")
@@ -64,7 +64,7 @@ type knownClient struct {
 	words       words
 }
 
-// clientWords returns the remedy texts of the named client, or nil if it is unknown.
+// clientWords returns the advice texts, by remedy, that are specific to the named Kafka client library, or nil if it is unknown.
 func clientWords(client string) words {
 	for _, c := range knownClients {
 		if c.name == client {

@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// Clients are recognized from the ids and software names that real programs send. The advice checked here is for
-// offsets that are committed too early.
+// recognize returns the name and version of a client library from the ids and software names that real programs send,
+// and the advice on offsets that are committed too early then uses that library's terms.
 func TestRecognise(t *testing.T) {
 	for _, c := range []struct {
 		shown         string
@@ -47,7 +47,8 @@ func TestRecognise(t *testing.T) {
 	}
 }
 
-// Advice uses only API names of the program's client. A program that writes to no topic is not told to flush.
+// For each known client library and mistake, the advice of oncelog try has no Java API names unless they apply, and no
+// unresolved alternatives. Advice on commits for a program that writes to no topic does not mention producing.
 func TestAdviceFitsTheProgram(t *testing.T) {
 	ofJava := regexp.MustCompile(`sendOffsetsToTransaction|commitSync`)
 	ofProducers := regexp.MustCompile(`(?i)produce|flush|send|publish|emit|WriteMessages|delivery report`)
@@ -73,7 +74,8 @@ func TestAdviceFitsTheProgram(t *testing.T) {
 	}
 }
 
-// With auto-commit off, offsets that are only stored are never committed.
+// No client library's advice on committing after the work suggests storing offsets: with auto-commit off, offsets that
+// are only stored are never committed.
 func TestAdviceFitsAProgramThatCommitsByItself(t *testing.T) {
 	for _, c := range knownClients {
 		if text := c.words[waitForWork]; regexp.MustCompile(`(?i)offset\.?store|store_?(offset|message)`).MatchString(text) {
@@ -82,8 +84,8 @@ func TestAdviceFitsAProgramThatCommitsByItself(t *testing.T) {
 	}
 }
 
-// kafka-go's Writer sends an empty client.id and no software name, so it is recognized from the linked libraries. These
-// do not count if the program identifies itself as another client.
+// recognize identifies kafka-go, whose Writer sends an empty client.id and no software name, from a Go program's linked
+// libraries, unless the program identifies itself as another client. goProgram finds the executable in a shell line.
 func TestAProgramHasLibraries(t *testing.T) {
 	linksBoth := libraries(&buildinfo.BuildInfo{Deps: []*debug.Module{
 		{Path: "github.com/klauspost/compress", Version: "v1.20.4"}, {Path: "github.com/segmentio/kafka-go", Version: "v0.4.51"},

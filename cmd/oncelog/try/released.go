@@ -26,8 +26,8 @@ var sentences = []struct {
 	{"the program has ended: ", "", Exited},
 }
 
-// fromSentences upgrades a line that an earlier release stored: it parses Fault and Text to set the structured fields
-// that the line lacks. Only this file knows those sentences.
+// fromSentences upgrades a request log entry that an earlier release stored: it parses the texts in Fault and Text to
+// set the structured fields that the entry lacks. Only this file knows those texts.
 func (l *Line) fromSentences() error {
 	if l.Fault != "" && l.Act == "" {
 		rule, err := fault.Parse(l.Fault)
@@ -50,8 +50,8 @@ func (l *Line) fromSentences() error {
 	return fmt.Errorf("%q is not known to this oncelog", l.Text)
 }
 
-// startsByTime maps client ports to instance numbers, like startsOf, for the story of an earlier release, which has no
-// ports. A connection is assigned to the instance that most often had a matching request in flight when the broker
+// startsByTime maps client ports to program instance numbers for story, a request log of an earlier release, which has
+// no ports. A connection is assigned to the instance that most often had a matching request in flight when the broker
 // handled one on that connection.
 func startsByTime(story []Line, events []event.Event, began time.Time) map[int32]int {
 	most, starts := map[int32]int{}, map[int32]int{}

@@ -11,7 +11,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// openEarlier opens a try stored by an earlier release, which recorded the events of a program only as sentences.
+// openEarlier copies the stored results of an oncelog try from release 2a4c054 to a temporary store, and returns both.
+// That release recorded the events of a program only as sentences.
 func openEarlier(t *testing.T) (Store, *Result) { return openRelease(t, "2a4c054") }
 
 func openRelease(t *testing.T, release string) (Store, *Result) {
@@ -88,7 +89,8 @@ func TestARunOfAnEarlierReleaseIsRepeated(t *testing.T) {
 	}
 }
 
-// Release 4ee7413 stored only the number of results of each record, not their values.
+// The stored results of an oncelog try from release 4ee7413, which kept only the number of each record's results and
+// not their values, can still be shown, checked against --expect and repeated.
 func TestATryWithoutValuesIsShownAndRepeated(t *testing.T) {
 	t.Parallel()
 	store, r := openRelease(t, "4ee7413")

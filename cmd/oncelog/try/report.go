@@ -23,8 +23,8 @@ type report struct {
 	shown  map[int]bool // runs that prove a guarantee
 }
 
-// HTML writes the result as a self-contained page: the guarantees with the simplest runs that prove them, then all
-// runs. story loads the lines of a run.
+// HTML writes the result as a self-contained page: the delivery guarantees with the simplest runs that prove them, then
+// all runs. story loads the request log of a run.
 func (r *Result) HTML(w io.Writer, story func(run int) ([]Line, error)) error {
 	name := protocol.Shorten(strings.Join(r.Settings.Program, " "), 80)
 	p := &report{page.New(w, "Delivery guarantee of "+name, style), r, story, map[int]bool{}}

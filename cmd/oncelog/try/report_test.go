@@ -9,7 +9,8 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// readOrder returns a Fetch of two orders.
+// readOrder returns the log entry of a Fetch of order-1 and order-12, sent by the given program instance and answered
+// at the time ms.
 func readOrder(program int, ms float64) Line {
 	return Line{Ms: ms, AnsweredMs: ms, Program: program, API: "Fetch", Parts: []Part{{Topic: "orders", Keys: []string{"order-1", "order-12"}, Records: 2}}}
 }

@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// If a program cannot be judged, the error says why.
+// If the program under test exits with an error, never stops, never connects or is not deterministic, Do returns an
+// error that says which.
 func TestProgramsThatCannotBeJudged(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
@@ -70,7 +71,7 @@ func started(t *testing.T, file string) (pids []int) {
 	return pids
 }
 
-// All processes end: those that ignore SIGTERM, and those that the program has started.
+// After oncelog try ends, no process of the program under test is left, even if it ignores SIGTERM or has started a child.
 func TestNothingIsLeftRunning(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"deaf", "parent"} {
@@ -101,7 +102,8 @@ func TestNothingIsLeftRunning(t *testing.T) {
 	}
 }
 
-// awaitStarted blocks until the first run of the only try has printed its process ids, and returns them.
+// awaitStarted blocks until the program in run 0 of the only try in store has printed two process ids, and returns
+// them. It fails the test on a timeout.
 func awaitStarted(t *testing.T, store Store) (pids []int) {
 	t.Helper()
 	for began := time.Now(); len(pids) < 2; {
@@ -137,7 +139,7 @@ func TestInterruptedTryLeavesNothing(t *testing.T) {
 	}
 }
 
-// When oncelog itself is killed, the guard ends the program and its children.
+// When oncelog try itself is killed, the program under test and its child process end too.
 func TestKilledOncelogLeavesNothing(t *testing.T) {
 	t.Parallel()
 	self, err := os.Executable()

@@ -7,8 +7,9 @@ import (
 	"syscall/js"
 )
 
-// serveRequest serves a request from the page, {method, path, body, port}, with handler. It posts {status, headers} to
-// the port, then the body in chunks, then null. Any message from the page on the port cancels the request.
+// serveRequest serves an HTTP request that the web page posted to this Web Worker as {method, path, body, port}. It
+// posts handler's {status, headers} to the message port, then the body in chunks, then null. Any message from the page
+// on the port cancels the request.
 func serveRequest(handler http.Handler, req js.Value) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
