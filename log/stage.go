@@ -47,10 +47,10 @@ type Piece struct {
 	Position    int64
 }
 
-// ReadPiece returns up to MaxPiece bytes of the clean prefix's file that p identifies, starting at p.Position, for a
-// replica that copies it. At the end of the file it returns no bytes.
+// ReadPiece returns up to MaxPiece bytes, starting at p.Position, of the file that p identifies in the clean prefix
+// (the log's compacted segments), for a replica that copies it. At the end of the file it returns no bytes.
 //
-// Errors: ErrNotFound if the boundary has changed or has no such file, file system errors.
+// Errors: ErrNotFound if the log's snapshot boundary is not the one in p or there is no such file, file system errors.
 func (l *Log) ReadPiece(p Piece) ([]byte, error) {
 	v := l.view.Load()
 	gone := fmt.Errorf("file %d of segment %d at boundary %d of term %d, the boundary is %d of term %d: %w",
@@ -81,12 +81,12 @@ func (l *Log) ReadPiece(p Piece) ([]byte, error) {
 	return nil, gone
 }
 
-// HasFiles reports whether the snapshot includes the files of a clean prefix, which Stage must download before ResetTo.
+// HasFiles reports whether the snapshot includes the files of compacted segments, which Stage must download before ResetTo.
 func (s Snapshot) HasFiles() bool { return len(s.clean) > 0 }
 
-// Stage downloads the files of a snapshot's clean prefix into the install directory by calling pull for each piece, and
-// verifies every batch. ResetTo then installs them. Calls of Stage and ResetTo must not overlap. A restart discards the
-// staged files.
+// Stage downloads the files of a snapshot's compacted segments into the install directory by calling pull for each
+// piece, and verifies every batch. ResetTo then installs them. Calls of Stage and ResetTo must not overlap. A restart
+// discards the staged files.
 //
 // Errors: those of pull, ErrCorrupt, ErrClosed, file system errors. The log is unchanged after an error.
 func (l *Log) Stage(ctx context.Context, s Snapshot, pull func(context.Context, Piece) ([]byte, error)) (err error) {
@@ -158,8 +158,8 @@ func (f *prefixFetch) fetchSegment(ctx context.Context, c cleanFile) error {
 	return f.verifySegment(ctx, c, x)
 }
 
-// fetchFile downloads one file of the segment and syncs it. size is the expected size, or -1 for the seal, whose size
-// is not known in advance.
+// fetchFile downloads one file of the segment from another replica and syncs it. size is the expected size in bytes, or
+// -1 for the seal file (the segment's summary), whose size is not known in advance.
 func (f *prefixFetch) fetchFile(ctx context.Context, which PrefixFile, size int64) (err error) {
 	name, _ := f.files.prefix(which)
 	file, err := f.log.fs.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, filePerm)
@@ -197,7 +197,8 @@ func (f *prefixFetch) fetchFile(ctx context.Context, which PrefixFile, size int6
 	return file.Sync()
 }
 
-// verifySegment checks the checksum and the offsets of every downloaded batch, and that the batches match the .heads file.
+// verifySegment checks the checksum and the offsets of every batch of the downloaded segment c, and that the batches
+// match its .heads file, whose size is recorded in x.
 func (f *prefixFetch) verifySegment(ctx context.Context, c cleanFile, x seal) (err error) {
 	var open [2]vfs.File
 	for i, name := range []string{f.files.log, f.files.heads} {

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// compactedSource returns a log with a clean prefix of several segments, followed by rows.
+// compactedSource returns a log with several compacted segments, followed by entries that are not compacted.
 func compactedSource(t *testing.T) *Log {
 	t.Helper()
 	source := mustOpen(t, newDisk(), compactConfig)
@@ -48,7 +48,8 @@ func copyRows(t *testing.T, from, to *Log) {
 	}
 }
 
-// A compacted log is installed together with its files. A crash at any disk change leaves either the old log or the new one.
+// A compacted log's snapshot is installed together with its files by Stage and ResetTo. A crash at any disk change
+// leaves either the old log or the new one, and no staged files.
 func TestCompactedLogIsInstalled(t *testing.T) {
 	source := compactedSource(t)
 	snapshot, err := source.Snapshot()
@@ -103,7 +104,8 @@ func TestCompactedLogIsInstalled(t *testing.T) {
 	}
 }
 
-// A compacted log is installed twice on a real disk. The second installation replaces the first.
+// A compacted log's snapshot can be installed twice on a real disk. Each time the copy ends up with the source's
+// records, also after a restart.
 func TestCompactedLogIsInstalledOnDisk(t *testing.T) {
 	source := compactedSource(t)
 	l := openOn(t, filepath.Join(t.TempDir(), "topic-0"), vfs.OS, compactConfig)
@@ -133,7 +135,8 @@ func TestCompactedLogIsInstalledOnDisk(t *testing.T) {
 	}
 }
 
-// Files that differ from the source's are not staged, and the log stays unchanged.
+// Stage rejects downloaded files that differ from the source's with ErrCorrupt. ResetTo then refuses the snapshot, and
+// the log stays unchanged.
 func TestStagedFilesAreChecked(t *testing.T) {
 	source := compactedSource(t)
 	snapshot, err := source.Snapshot()

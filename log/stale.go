@@ -53,9 +53,10 @@ func (b *bitmap) set(at int64) {
 // errManyKeys is returned when a segment has more keys than Config.CompactionKeys allows in memory.
 var errManyKeys = errors.New("log: more keys in a segment than one pass takes")
 
-// findStale identifies the input records of p that a newer record with the same key supersedes. If there are too many
-// keys, it shortens p.dirty; a single segment with too many keys is scanned once for each share of the keys. Memory use
-// is therefore bounded by Config.CompactionKeys, at about 50 bytes per key, plus one bit per record.
+// findStale identifies the input records of the compaction plan p that a newer record with the same key supersedes. If
+// there are too many keys, it shortens p.dirty; a single segment with too many keys is scanned once for each hash group
+// of the keys. Memory use is therefore bounded by Config.CompactionKeys, at about 50 bytes per key, plus one bit per
+// record.
 func (l *Log) findStale(ctx context.Context, p *plan) (stale, error) {
 	newest, err := l.newestOffsets(ctx, p, 0, 1)
 	if !errors.Is(err, errManyKeys) {

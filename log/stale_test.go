@@ -10,7 +10,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A segment with more keys than fit in memory is compacted in shares of its keys, with the same result as a single pass.
+// A segment with more keys than fit in memory is compacted in several passes over subsets of its keys, with the same
+// result as a single pass.
 func TestCompactionOfManyKeys(t *testing.T) {
 	left := func(keys int) []byte {
 		cfg := compactConfig
@@ -45,7 +46,8 @@ func TestCompactionOfManyKeys(t *testing.T) {
 	}
 }
 
-// If the dirty segments have too many keys together, they are compacted in several rounds.
+// If the dirty segments together have more keys than Config.CompactionKeys, each compaction takes only some of them,
+// and repeated compactions clean them all.
 func TestCompactionEndsWhereKeysAreTooMany(t *testing.T) {
 	cfg := compactConfig
 	cfg.CompactionKeys = 100
@@ -64,8 +66,9 @@ func TestCompactionEndsWhereKeysAreTooMany(t *testing.T) {
 	}
 }
 
-// As in Kafka, the maximum lag counts from a segment's first record, and the dirty ratio must exceed the threshold, so
-// a threshold of 1 is never reached.
+// Compaction runs only if the cleanup policy, the dirty ratio and the minimum and maximum lag call for it. As in Kafka,
+// the maximum lag counts from a segment's first record, and the dirty ratio must exceed the threshold, so a threshold
+// of 1 is never reached.
 func TestWhenCompactionIsDue(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -123,7 +126,7 @@ func TestSegmentsRollByAge(t *testing.T) {
 	})
 }
 
-// The search for the largest timestamp starts at the log start, even within a segment or a batch.
+// MaxTimestamp ignores records below the log start, even if the log start lies within a segment or a batch.
 func TestMaxTimestampBehindTheLogStart(t *testing.T) {
 	l := mustOpen(t, newDisk(), Config{SegmentBytes: 1000})
 	putKind(t, l, 1, KindNoop, nil)

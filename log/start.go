@@ -22,8 +22,9 @@ func LogStartOffset(payload []byte) (int64, error) {
 }
 
 // ApplyStart applies a committed log-start command: it raises the log start to offset, capped at highWatermark, and
-// never lowers it. Segments entirely below the new start are deleted and the boundary moves past them, but not beyond
-// applied, the newest index known to be applied (that of the command). The change is durable when ApplyStart returns.
+// never lowers it. Segments entirely below the new start are deleted and the Raft snapshot boundary moves past them,
+// but not beyond applied, the newest index known to be applied (that of the command). The change is durable when
+// ApplyStart returns.
 //
 // Errors: ErrFailed, ErrClosed, file system errors.
 func (l *Log) ApplyStart(offset, highWatermark int64, applied uint64) error {
@@ -76,8 +77,8 @@ func (l *Log) ApplyStart(offset, highWatermark int64, applied uint64) error {
 	return nil
 }
 
-// boundaryAfter returns the boundary that results from b when the leading segments in gone leave the Raft part. Its
-// configuration is the newest one in or before them.
+// boundaryAfter returns the Raft snapshot boundary b advanced to the last entry of gone, the leading segments that
+// leave the Raft log. Its configuration is the newest one in or before them.
 func (l *Log) boundaryAfter(b Boundary, gone []*segment) (Boundary, error) {
 	for _, s := range gone {
 		var newest Row
@@ -105,8 +106,8 @@ func (l *Log) boundaryAfter(b Boundary, gone []*segment) (Boundary, error) {
 	return b, nil
 }
 
-// commitMeta durably changes where the log begins. If the boundary moved, it first syncs the files that the new meta
-// file relies on. It then replaces the meta file with m and publishes the view next.
+// commitMeta durably changes where the log begins. If the Raft snapshot boundary moved, it first syncs the files that
+// the new meta file relies on. It then replaces the meta file with m and publishes next as the state that readers see.
 func (l *Log) commitMeta(m meta, next *view, boundaryMoved bool) error {
 	if boundaryMoved {
 		if err := l.flush(false); err != nil {
@@ -156,8 +157,8 @@ func cleanFiles(list []*segment) (files []cleanFile) {
 }
 
 // RetentionStart returns the log start offset that retention by time and size calls for: the end of a segment or the
-// point of a clock move, and at most the high watermark. ok is false if there is nothing to delete. It changes nothing;
-// the leader proposes the offset as a KindLogStart entry.
+// offset at which the broker's clock was moved forward, and at most the high watermark. ok is false if there is nothing
+// to delete. It changes nothing; the leader proposes the offset as a KindLogStart entry.
 func (l *Log) RetentionStart(now time.Time, highWatermark int64) (offset int64, ok bool) {
 	cfg, v := l.Config(), l.view.Load()
 	if !cfg.CleanupDelete {
@@ -184,8 +185,8 @@ func (l *Log) RetentionStart(now time.Time, highWatermark int64) (offset int64, 
 	return offset, offset > v.start
 }
 
-// age returns the age of the newest record of a segment, by the moved clock. For a segment without timestamps, it uses
-// the modification time of the file. Source: LogSegment.largestTimestamp.
+// age returns the age at now of the newest record of a segment, allowing for the forward moves of the clock c. For a
+// segment without timestamps, it uses the modification time of the file. Source: LogSegment.largestTimestamp.
 func (l *Log) age(s *segment, c *Clock, now time.Time) time.Duration {
 	if s.maxTimestamp >= 0 {
 		return now.Sub(time.UnixMilli(l.newestWritten(s, c)))

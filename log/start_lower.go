@@ -62,8 +62,8 @@ func (l *Log) lowerStart(end int64) error {
 	return nil
 }
 
-// capped returns a copy of e in which start offsets above end are lowered to end. Such offsets occur if the list was
-// trimmed to a log start that has since been lowered.
+// capped returns a copy of the leader epochs e in which start offsets above end are lowered to end. Such offsets occur
+// if the list was trimmed to a log start that has since been lowered.
 func (e epochs) capped(end int64) epochs {
 	list := slices.Clone(e)
 	for i := range list {

@@ -41,7 +41,9 @@ func endsBelowItsStart(t *testing.T, kept int64) (*vfs.Mem, []Entry) {
 	return left, entries
 }
 
-// eachRepair calls check with the log as Open repairs it, also after every crash during the repair.
+// eachRepair opens the log on disk, which repairs a log start above the log end. It then calls check with the log as
+// reopened after each kind of crash during and after that repair. only makes the replica the only member of its Raft
+// group.
 func eachRepair(t *testing.T, disk *vfs.Mem, only bool, check func(t *testing.T, l *Log, reopen func() *Log)) {
 	open := func(disk *vfs.Mem) *Log {
 		options := Options{FS: disk, OnlyMember: "b"}
@@ -115,7 +117,8 @@ func TestReplicaThatEndsBelowItsStartKeepsItsOffsets(t *testing.T) {
 	}
 }
 
-// After an unclean election, a replica may be truncated below the log start that it had applied.
+// TruncateSuffix below the log start, as after an unclean election, lowers the log start to the new log end. The log
+// stays usable after a crash at any point.
 func TestTruncationBelowTheLogStartLowersIt(t *testing.T) {
 	disk := newDisk()
 	l := mustOpen(t, disk, crashConfig)

@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// prefixCases returns workloads that end with a change of the members or the log start. None calls Sync.
+// prefixCases returns named workloads that end with an entry that changes the Raft members or the log start. None calls Sync.
 func prefixCases() map[string][]crashStep {
 	cases := map[string][]crashStep{}
 	changes := map[string]Entry{
@@ -40,7 +40,8 @@ func prefixCases() map[string][]crashStep {
 	return cases
 }
 
-// filmSteps runs the steps, and returns the disk before each change and after the last one.
+// filmSteps runs the steps on a new log. It returns the finished run, and copies of the disk before each disk change
+// and after the last one.
 func filmSteps(t *testing.T, steps []crashStep) (r *crashRun, disks []*vfs.Mem) {
 	t.Helper()
 	r = &crashRun{fs: newDisk()}
@@ -55,7 +56,7 @@ func filmSteps(t *testing.T, steps []crashStep) (r *crashRun, disks []*vfs.Mem) 
 	return r, append(disks, r.fs.Clone())
 }
 
-// afterCrash simulates a crash on a copy of the disk, and opens the log on that copy.
+// afterCrash simulates a crash on a copy of the disk, and returns the log opened on that copy, and the copy.
 func afterCrash(t *testing.T, disk *vfs.Mem, mode vfs.CrashMode, seed int) (*Log, *vfs.Mem) {
 	t.Helper()
 	disk = disk.Clone()
@@ -78,8 +79,8 @@ func TestChangeOfMembersOrLogStartIsDurableWhenAppendReturns(t *testing.T) {
 	}
 }
 
-// The process is killed at every write. A change that the next process finds in the log may be acknowledged,
-// so it must survive a power failure too.
+// A change of the Raft members or the log start that Open finds after the process was killed at any write also survives
+// a subsequent power failure, because it may be acknowledged.
 func TestChangeOfMembersOrLogStartIsDurableWhenOpenReturns(t *testing.T) {
 	for name, steps := range prefixCases() {
 		t.Run(name, func(t *testing.T) {
@@ -134,7 +135,8 @@ func TestFoundingSyncsNothing(t *testing.T) {
 	}
 }
 
-// A single voter loses entries that were noted as applied, and writes others with the same indexes and term.
+// If a single voter loses entries that its applied file notes as applied, and writes others with the same indexes and
+// term, the new entries do not count as applied after a restart.
 func TestAppliedNoteOfLostEntriesIsNotUsedAgain(t *testing.T) {
 	disk := newDisk()
 	l := mustOpen(t, disk, crashConfig)

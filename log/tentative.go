@@ -18,15 +18,16 @@ type TentativeProducers struct {
 	changed map[int64]producer
 }
 
-// TentativeProducers returns a tentative producer state at the current log end, in which an append round can check
-// batches before they are stored.
+// TentativeProducers returns a tentative producer state at the current log end, in which the leader can check the
+// batches of one append before they are stored.
 func (l *Log) TentativeProducers() *TentativeProducers {
 	end := l.EndOffset()
 	return &TentativeProducers{log: l, next: end, end: end}
 }
 
-// Check validates a client's batch against the producer state, including the batches accepted in this round, and
-// detects duplicates. The caller must pass an accepted batch to Install before the next Check.
+// Check validates a client's batch against the producer state, including the batches accepted but not yet stored, and
+// reports in the result whether it is a duplicate. The caller must pass an accepted batch to Install before the next
+// Check.
 //
 // Errors: InvalidProducerEpoch, OutOfOrderSequenceNumber, InvalidTxnState.
 func (t *TentativeProducers) Check(b record.Batch, info ProduceInfo) (CheckResult, error) {
@@ -39,8 +40,8 @@ func (t *TentativeProducers) Check(b record.Batch, info ProduceInfo) (CheckResul
 	return verdict, err
 }
 
-// CheckMarker validates a transaction marker against the producer state, including the batches accepted in this round.
-// If needAppend is false, the marker was already written, and the request succeeds once the current log end is
+// CheckMarker validates a transaction marker against the producer state, including the batches accepted but not yet
+// stored. If needAppend is false, the marker was already written, and the request succeeds once the current log end is
 // committed.
 //
 // Errors: TransactionCoordinatorFenced, InvalidProducerEpoch.
@@ -49,15 +50,15 @@ func (t *TentativeProducers) CheckMarker(m Marker) (needAppend bool, err error) 
 	return p.checkMarker(m)
 }
 
-// OpenTransaction reports whether a producer has an open transaction, counting the batches accepted in this round, and
-// returns the transaction's first offset and the producer's epoch.
+// OpenTransaction reports whether a producer has an open transaction, counting the batches accepted but not yet stored,
+// and returns the transaction's first offset and the producer's epoch.
 func (t *TentativeProducers) OpenTransaction(producerID int64) (firstOffset int64, epoch int16, ok bool) {
 	p := t.get(producerID)
 	return p.txnFirstOffset, p.epoch, p.txnFirstOffset != noOffset
 }
 
-// Install adds an accepted batch or marker to the tentative state, and returns the base offset that it will get if the
-// whole round is stored.
+// Install adds an accepted batch or marker to the tentative producer state, and returns the base offset that it will
+// get if all accepted batches are stored.
 func (t *TentativeProducers) Install(b record.Batch) (baseOffset int64, err error) {
 	row, err := batchRow(b)
 	if err != nil {
@@ -85,8 +86,8 @@ func (t *TentativeProducers) get(id int64) producer {
 	return t.log.state.producers.get(id)
 }
 
-// batchRow builds the row of a batch from its header and, for a marker, its control record. The caller sets the index,
-// the term and the positions.
+// batchRow builds the row (the Raft entry metadata) of a batch from its header and, for a marker, its control record.
+// The caller sets the index, the term and the positions.
 //
 // Errors: ErrCorrupt for an invalid offset delta, and the error of a control record that cannot be parsed.
 func batchRow(b record.Batch) (Row, error) {

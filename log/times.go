@@ -19,7 +19,7 @@ func (l *Log) OffsetForTime(ts, upTo int64) (offset, timestamp int64, leaderEpoc
 // MaxTimestamp finds the first record with the largest timestamp at or after the log start. ok is false if there is
 // none, or if it is not below the offset upTo.
 //
-// Errors: the same as for OffsetForTime.
+// Errors: ErrCorrupt, file system errors.
 func (l *Log) MaxTimestamp(upTo int64) (offset, timestamp int64, leaderEpoch int32, ok bool, err error) {
 	return l.findTime(upTo, l.largestTimestamp)
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// rowsNotSynced returns a log of 40 batches whose rows are not synced. If syncBatches is true, the batches are.
+// rowsNotSynced returns a disk and a log on it with 40 batches whose rows (their Raft entry metadata) are not synced.
+// If syncBatches is true, the batches themselves are synced.
 func rowsNotSynced(t *testing.T, syncBatches bool) (*vfs.Mem, *Log) {
 	t.Helper()
 	disk := newDisk()
@@ -31,8 +32,8 @@ func rowsNotSynced(t *testing.T, syncBatches bool) (*vfs.Mem, *Log) {
 	return disk, l
 }
 
-// The power fails during the sync of a row that must be durable. The disk may then hold this row and lack older ones.
-// That is not corruption: the log opens with all batches that were synced.
+// A power failure during the sync of a row (an entry's Raft metadata) may leave that row on the disk without older
+// ones. That is not corruption: the log opens with all batches that were synced.
 func TestPowerCutWhileARowIsSynced(t *testing.T) {
 	for _, mode := range vfs.Modes {
 		for seed := range uint64(100) {
@@ -56,8 +57,8 @@ func TestPowerCutWhileARowIsSynced(t *testing.T) {
 	}
 }
 
-// A batch's row after an immediately synced row proves that all older rows were on the disk. If one of them is
-// unreadable, it was damaged later.
+// Open fails with ErrCorrupt if a row (an entry's Raft metadata) is damaged and is followed by an immediately synced
+// row and a batch's row. Those prove that all older rows were on the disk, so the damage is not a torn write.
 func TestDamagedRowBeforeASyncedOne(t *testing.T) {
 	disk, l := rowsNotSynced(t, true)
 	putKind(t, l, 1, KindVoid, nil)

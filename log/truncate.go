@@ -14,8 +14,8 @@ import (
 // leader epochs and aborted transactions. A log start above the new log end is lowered to it. The removal is durable
 // when TruncateSuffix returns.
 //
-// Errors: ErrNotFound for an index at or below the boundary, ErrFailed, ErrClosed, file system errors (after which the
-// log accepts no more changes).
+// Errors: ErrNotFound for an index at or below the Raft snapshot boundary, ErrFailed, ErrClosed, file system errors
+// (after which the log accepts no more changes).
 func (l *Log) TruncateSuffix(fromIndex uint64) error {
 	l.writer.Lock()
 	defer l.writer.Unlock()
@@ -40,8 +40,8 @@ type truncation struct {
 }
 
 // truncate removes all entries from the index from on, including any that a failed append wrote only partly. It removes
-// later segments, then batches, then rows, so that a crash at any point leaves a prefix of the old log. The caller must
-// hold l.writer and l.syncer.
+// later segments, then batches, then rows (the entries' Raft metadata), so that a crash at any point leaves a prefix of
+// the old log. The caller must hold l.writer and l.syncer.
 func (l *Log) truncate(from uint64) error {
 	c, err := l.findTruncation(from)
 	if err != nil {
@@ -184,7 +184,7 @@ func truncateFile(file *handle, size int64) error {
 }
 
 // rebuild recomputes the in-memory state after the truncation c, from the newest remaining producer snapshot and the
-// rows after it, and publishes a new view.
+// entries after it, and publishes it to readers.
 func (l *Log) rebuild(c truncation) error {
 	v := *l.view.Load()
 	s := c.segment
@@ -227,8 +227,8 @@ func keepBefore(list []*segment, base int64) (kept []*segment) {
 	return kept
 }
 
-// replayActive replays all rows of s, which advances built from the segment's base to its end and rebuilds the
-// segment's in-memory indexes.
+// replayActive replays all entries of the active segment s, which advances the derived state built (producers and
+// leader epochs) from the segment's base to its end and rebuilds the segment's in-memory indexes.
 func (l *Log) replayActive(s *segment, built *state) error {
 	cfg, now := l.Config(), time.Now()
 	l.w.firstTimestamp = -1
@@ -238,7 +238,8 @@ func (l *Log) replayActive(s *segment, built *state) error {
 	})
 }
 
-// replayRow applies one row of the active segment s to the state built and to the segment's in-memory indexes.
+// replayRow applies the metadata of one entry of the active segment s to the derived state built (producers and leader
+// epochs) and to the segment's in-memory indexes.
 func (l *Log) replayRow(s *segment, built *state, row Row, cfg *Config, now time.Time) {
 	if txn, ok := built.add(row, now); ok {
 		s.aborted = append(s.aborted, txn)
@@ -250,8 +251,8 @@ func (l *Log) replayRow(s *segment, built *state, row Row, cfg *Config, now time
 	l.setFirstTimestamp(row, &cfg.Clock)
 }
 
-// producersAt returns the producer state at the offset base, where a segment of the Raft part begins. It loads the
-// newest valid snapshot up to that offset and replays the rows after it.
+// producersAt returns the producer state at the offset base, where a segment that is not compacted begins. It loads the
+// newest valid producer snapshot up to that offset and replays the entries after it.
 func (l *Log) producersAt(v *view, base int64) (*producers, error) {
 	now := time.Now()
 	segments := append(v.sealed[:len(v.sealed):len(v.sealed)], &v.active)
@@ -294,8 +295,8 @@ func (l *Log) producersAt(v *view, base int64) (*producers, error) {
 	return p, nil
 }
 
-// producersOfClean rebuilds the producer state from the batches of the clean prefix, for use when there is no snapshot.
-// State from batches that retention has deleted is lost.
+// producersOfClean rebuilds the producer state from the batches of the compacted segments, for use when there is no
+// producer snapshot. State from batches that retention has deleted is lost.
 func (l *Log) producersOfClean(v *view, now time.Time) (*producers, error) {
 	p := newProducers()
 	for _, s := range v.clean {

@@ -76,8 +76,9 @@ func (v *View) BatchSize(from int64) (size int, err error) {
 	return size, err
 }
 
-// ReadCommitted reads batches like Read, but for a read_committed consumer. It stops at the last stable offset, and
-// also appends to aborted the aborted transactions that overlap the batches. After an error it has appended nothing.
+// ReadCommitted appends to dst the complete batches in the offsets [from, upTo) that lie below the last stable offset,
+// and to aborted the aborted transactions that overlap them, for a read_committed consumer. It reads at most maxBytes,
+// but at least one batch if minOne is true. After an error it has appended nothing.
 func (v *View) ReadCommitted(
 	dst []byte, aborted []AbortedTxn, from, upTo int64, maxBytes int, minOne bool,
 ) (read []byte, list []AbortedTxn, err error) {

@@ -15,7 +15,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// racedHistory returns a script of aborted and committed transactions over several segments. The last one is aborted.
+// racedHistory returns a script that writes aborted and committed transactions over several segments of a log. The last
+// one is aborted.
 func racedHistory() *crashScript {
 	w := &crashScript{seq: map[int64]int32{}}
 	w.add("founding", Entry{Kind: KindNoop}, Entry{Kind: KindConfiguration, Data: []byte("a")})
@@ -92,7 +93,8 @@ var racedChanges = map[string]func(t *testing.T, w *crashScript){
 	"reopen":                       func(_ *testing.T, w *crashScript) { w.reopen() },
 }
 
-// installFrom adds a step that installs the snapshot of a leader, which is ahead and has shortened its log.
+// installFrom adds to w a step that installs the snapshot of a leader whose log is longer than racedHistory. shorten
+// adds the steps by which that leader deletes or compacts records first.
 func installFrom(t *testing.T, w *crashScript, shorten func(*crashScript)) {
 	history := racedHistory()
 	history.fill(4)
@@ -110,7 +112,8 @@ func installFrom(t *testing.T, w *crashScript, shorten func(*crashScript)) {
 	})
 }
 
-// startRun runs the steps on a new log, whose disk can be slowed down. The test fails if the log logs a warning.
+// startRun runs the steps on a new log, and returns the run and the fault injector of its disk. The test fails if the
+// log logs a warning.
 func startRun(t *testing.T, steps []crashStep) (*crashRun, *vfs.Err) {
 	t.Helper()
 	r := &crashRun{fs: newDisk(), cfg: crashConfig, now: compactionTime}
@@ -140,7 +143,7 @@ func runSteps(t *testing.T, r *crashRun, steps []crashStep, after func()) {
 	}
 }
 
-// outcomeOf returns a reader's result, or the error that its client would see.
+// outcomeOf returns got if err is nil, and otherwise describes err as "out of range", "closed" or "failed: " with its text.
 func outcomeOf(got string, err error) string {
 	switch {
 	case errors.Is(err, ErrOutOfRange):
@@ -185,8 +188,9 @@ func (c *race) findAllowed(t *testing.T) {
 	}
 }
 
-// run delays the reader, or the change, at its nth file operation, and runs the other meanwhile. It reports whether
-// there was such an operation.
+// run races a read of a log against a change of it: it delays the read (if slowReader) or the change at its nth file
+// operation, and runs the other meanwhile. The test fails unless the read's outcome is in c.allowed. run reports
+// whether there was an nth operation.
 func (c *race) run(t *testing.T, slowReader bool, n int) (raced bool) {
 	r, faults, change := c.start(t)
 	l := r.log
@@ -217,8 +221,9 @@ func (c *race) run(t *testing.T, slowReader bool, n int) (raced bool) {
 	return true
 }
 
-// Whichever file operation of a reader or a change is slow, the reader sees the log either before or after the change.
-// Only "read committed" is raced against every operation of a change, unless ONCELOG_SWEEP=full.
+// A read that races with a deletion, compaction, truncation, snapshot installation or reopening sees the log either
+// before or after that change, whichever file operation is slow. Only "read committed" is raced against every operation
+// of a change, unless ONCELOG_SWEEP=full.
 func TestReadersSeeOneConsistentLog(t *testing.T) {
 	for reader, read := range racedReaders {
 		for name, change := range racedChanges {
@@ -246,7 +251,8 @@ func TestReadersSeeOneConsistentLog(t *testing.T) {
 	}
 }
 
-// The caller's high watermark is older than a truncation that removed an abort marker.
+// If a truncation removes an abort marker after a View was taken, ReadCommitted returns none of that transaction's
+// records, and lowers the view's last stable offset and high watermark.
 func TestViewIsNotStableBeyondAMissingMarker(t *testing.T) {
 	r, _ := startRun(t, racedHistory().steps)
 	v := r.log.View(racedEnd)

@@ -47,9 +47,9 @@ func (a API) NewRequest() kmsg.Request {
 	return r
 }
 
-// On creates a Table row that serves versions lowest to highest of the request type's API key. The handler receives the
-// decoded request, which shares no memory with the frame, and fills in a response whose defaults and version are
-// already set.
+// On creates the API entry of a dispatch Table that serves versions lowest to highest of the request type's API key.
+// The handler receives the decoded request, which shares no memory with the frame, and fills in a response whose
+// defaults and version are already set.
 //
 // Handlers write the errors that Kafka defines into the response. An error that a handler returns fails the whole
 // request: it becomes the response's top-level error code and message, or closes the connection if this version has no
@@ -89,8 +89,8 @@ func On[Q, R any, PQ interface {
 	return a
 }
 
-// encodeCounted appends the encoded response to dst. It first reserves the size of a large response in the budget of
-// ctx, and fails if the budget cannot provide it.
+// encodeCounted appends the encoded response to dst. It first reserves the size of a large response in the memory
+// budget of ctx, and fails if the budget cannot provide it.
 func encodeCounted(ctx context.Context, dst []byte, response kmsg.Response) ([]byte, error) {
 	size := budget.Measure(response)
 	if size.Total() > budget.Free {
@@ -122,10 +122,10 @@ type Reply interface {
 	AppendTo(dst []byte) ([]byte, error)
 }
 
-// OnReply creates a Table row whose handler encodes its own response body, as those of Produce and Fetch do. A nil
-// Reply means that no response is sent (Produce with acks=0). The request's byte slices point into the frame, and the
-// request is valid only until the reply is encoded; then it is reused. empty must reset a request for reuse, keeping
-// the capacity of its slices.
+// OnReply creates the API entry of a dispatch Table for versions lowest to highest, whose handler encodes its own
+// response body, as those of Produce and Fetch do. A nil Reply means that no response is sent (Produce with acks=0).
+// The request's byte slices point into the frame, and the request is valid only until the reply is encoded; then it is
+// reused. empty must reset a request for reuse, keeping the capacity of its slices.
 func OnReply[Q any, PQ interface {
 	*Q
 	kmsg.Request
@@ -178,7 +178,8 @@ func newAPI(r kmsg.Request, newRequest func() kmsg.Request, lowest, highest int1
 	return a
 }
 
-// decode decodes body into r at the given version. The caller must have validated body against its shape. Errors wrap ErrClose.
+// decode decodes body into r at the given version. The caller must have validated body against its shape (the request's
+// wire layout). Errors wrap ErrClose.
 func (a *API) decode(r kmsg.Request, version int16, body []byte) error {
 	r.SetVersion(version)
 	if err := r.ReadFrom(body); err != nil {

@@ -12,7 +12,7 @@ func Append[T any, P interface {
 	return added
 }
 
-// ValueOr returns the value of a nullable kmsg field, or null if field is nil.
+// ValueOr returns the value of a nullable kmsg field, or the argument null if field is nil.
 func ValueOr[T any](field *T, null T) T {
 	if field == nil {
 		return null

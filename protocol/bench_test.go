@@ -59,7 +59,8 @@ func produceFrame(size, partitions int) []byte {
 	return requestFrame(r, 13)
 }
 
-// BenchmarkServe measures a frame from the socket to its response: read, header, shape, decode, validate, encode.
+// BenchmarkServe measures serving Produce, Metadata and Fetch requests, from reading the frame through checking and
+// decoding it to encoding the response.
 func BenchmarkServe(b *testing.B) {
 	for _, size := range []struct{ batch, partitions int }{{1 << 10, 1}, {16 << 10, 1}, {1 << 20, 1}, {1 << 10, 100}} {
 		b.Run(fmt.Sprintf("Produce/batch=%dKiB/partitions=%d", size.batch>>10, size.partitions), func(b *testing.B) {
@@ -100,7 +101,8 @@ func serveAll(b *testing.B, table *Table, frame []byte) {
 	}
 }
 
-// BenchmarkShape measures only the shape check, which is the cost of not trusting the counts.
+// BenchmarkShape measures checking a Produce request of 100 partitions against its wire layout before decoding, which
+// is the cost of not trusting its element counts.
 func BenchmarkShape(b *testing.B) {
 	frame := produceFrame(1<<10, 100)
 	s, err := shapeOf(kmsg.NewPtrProduceRequest(), 13)

@@ -29,17 +29,17 @@ func spanOf(b []byte) span {
 	return span{at, at + uintptr(cap(b))}
 }
 
-// around returns the smallest span that contains s and is aligned to size at both ends.
+// around returns the smallest address range that contains s and is aligned to size at both ends.
 func (s span) around(size uintptr) span {
 	return span{s.begin &^ (size - 1), (s.end + size - 1) &^ (size - 1)}
 }
 
-// within returns the largest span that s contains and that is aligned to size at both ends.
+// within returns the largest address range that s contains and that is aligned to size at both ends.
 func (s span) within(size uintptr) span {
 	return span{(s.begin + size - 1) &^ (size - 1), s.end &^ (size - 1)}
 }
 
-// advise calls madvise for the span. It ignores errors, such as that part of the span is not mapped.
+// advise calls madvise for the address range s. It ignores errors, such as that part of the range is not mapped.
 func (s span) advise(advice uintptr) {
 	if s.begin < s.end {
 		_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, s.begin, s.end-s.begin, advice)
@@ -63,8 +63,8 @@ func acquireHugePages(pages span) {
 	pages.advise(syscall.MADV_HUGEPAGE)
 }
 
-// releaseHugePages undoes acquireHugePages for a buffer that was garbage collected. It withdraws the advice for each
-// page that no other buffer uses.
+// releaseHugePages decrements the buffer count of each of the given pages, for a buffer that was garbage collected. It
+// withdraws the huge page advice for each page that no other buffer uses.
 func releaseHugePages(pages span) {
 	advised.Lock()
 	defer advised.Unlock()

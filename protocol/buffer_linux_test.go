@@ -28,8 +28,8 @@ func TestNewBufferAsksForHugePages(t *testing.T) {
 	}
 }
 
-// The huge page advice ends with its buffer. Otherwise whole huge pages would be allocated for the little data that
-// later occupies that memory.
+// The huge page advice that NewBuffer gives is withdrawn when the buffer is garbage collected. Otherwise whole huge
+// pages would be allocated for the little data that later occupies that memory.
 func TestNewBufferTakesItsAdviceBack(t *testing.T) {
 	if !hugeOnAdvice() {
 		t.Skip("this system does not give huge pages on advice")
@@ -44,7 +44,7 @@ func TestNewBufferTakesItsAdviceBack(t *testing.T) {
 	t.Error("the advice outlives the buffer")
 }
 
-// Buffers that are still in use keep their huge pages when a neighbor is collected.
+// Buffers from NewBuffer that are still in use keep their huge page advice when a neighbor is garbage collected.
 func TestNeighboursKeepTheirHugePages(t *testing.T) {
 	if !hugeOnAdvice() {
 		t.Skip("this system does not give huge pages on advice")
@@ -100,7 +100,7 @@ func TestFreePages(t *testing.T) {
 	}
 }
 
-// flagsOf finds the VmFlags of the mapping that holds an address.
+// flagsOf returns the VmFlags in /proc/self/smaps of the mapping that holds the address at.
 func flagsOf(t *testing.T, at uintptr) string {
 	f, err := os.Open("/proc/self/smaps")
 	if err != nil {

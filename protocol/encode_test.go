@@ -13,7 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A response that cannot be encoded yields an error, not an empty or missing response.
+// If a response has a string too long to encode, Serve responds with UNKNOWN_SERVER_ERROR or, without a top-level error
+// code, closes the connection. AppendResponse returns ErrTooLong.
 func TestAnswerThatDoesNotFit(t *testing.T) {
 	long := strings.Repeat("x", math.MaxInt16+1)
 	var told error

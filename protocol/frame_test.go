@@ -78,7 +78,8 @@ func TestReadFrameRefuses(t *testing.T) {
 	}
 }
 
-// 117: a frame of 100 MiB takes memory only as its bytes arrive.
+// ReadFrame allocates memory only as bytes arrive: at most 1 MiB for a frame that announces 100 MiB and ends after 200
+// KiB (row 117 of the catalog of hostile inputs).
 func TestReadFrameGrowsAsBytesArrive(t *testing.T) {
 	wire := binary.BigEndian.AppendUint32(nil, maxFrame)
 	wire = append(wire, make([]byte, 200<<10)...)

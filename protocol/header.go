@@ -60,7 +60,8 @@ func skipTags(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// uvarint reads an unsigned varint of at most 32 bits.
+// uvarint decodes an unsigned varint of at most 32 bits from the start of b, and returns it with the bytes after it. ok
+// is false if it is truncated or too large.
 func uvarint(b []byte) (value uint32, rest []byte, ok bool) {
 	if len(b) > 0 && b[0] < 0x80 {
 		return uint32(b[0]), b[1:], true

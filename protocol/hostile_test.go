@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// repeated returns a request of 8 MiB with an array, compact or not, of as many copies of element as fit.
+// repeated returns a request frame of 8 MiB: a header, the bytes before, and an array, compact or not, of as many
+// copies of element as fit.
 func repeated(key, version int16, before string, compact bool, element string) []byte {
 	const size = 8 << 20
 	n := size / len(element)
@@ -24,8 +25,8 @@ func repeated(key, version int16, before string, compact bool, element string) [
 	return append(b, bytes.Repeat([]byte(element), n)...)
 }
 
-// Decoding must not take much more memory than the size of the frame. Without the shapes, kmsg takes 300 MiB and more
-// for some of these frames.
+// Serve closes the connection for frames with millions of tiny elements or tags, and allocates at most 1 MiB for each.
+// Without the check before decoding, kmsg takes 300 MiB and more for some of them.
 func TestHostileCountsAllocateLittle(t *testing.T) {
 	table := allOfKmsg(t)
 	tests := []struct {
@@ -56,7 +57,7 @@ func TestHostileCountsAllocateLittle(t *testing.T) {
 	}
 }
 
-// A request with 100,000 topics is large but legitimate, and is served.
+// A Metadata request with 100,000 topics is large but legitimate, and is served.
 func TestLargeHonestRequestPasses(t *testing.T) {
 	r := kmsg.NewPtrMetadataRequest()
 	for range 100_000 {
@@ -71,7 +72,8 @@ func TestLargeHonestRequestPasses(t *testing.T) {
 	}
 }
 
-// The total decoded size of the requests in progress is bounded.
+// Serve closes the connection for a request that would raise the total decoded size of the requests in progress above
+// Table.MaxDecoded, and the total returns to zero afterwards.
 func TestDecodedRequestsHaveABound(t *testing.T) {
 	var table *Table
 	many := kmsg.NewPtrMetadataRequest()
@@ -104,8 +106,8 @@ func TestDecodedRequestsHaveABound(t *testing.T) {
 	}
 }
 
-// A compact length can exceed the maximum of a Kafka string. Such a string would not fit the int16 length of a stored
-// key, so the connection is closed.
+// Serve closes the connection for a compact string of more than 32,767 bytes, which would not fit the int16 length of a
+// stored key, and accepts one of exactly that size.
 func TestLongStringCloses(t *testing.T) {
 	table := allOfKmsg(t)
 	for size, want := range map[int]error{1<<15 - 1: nil, 1 << 15: ErrClose} {

@@ -32,8 +32,8 @@ func pair(t *testing.T) (near, far net.Conn) {
 	return near, far
 }
 
-// Frames of all sizes arrive complete, including small ones after large ones, however they are split into writes. A
-// reader that waits for more bytes than will come hangs here.
+// ReadFrame on a LargeFrameReader returns frames of all sizes complete, including small ones after large ones, however
+// they are split into writes. A reader that waits for more bytes than will come hangs here.
 func TestWholeReaderReadsEveryFrame(t *testing.T) {
 	near, far := pair(t)
 	sizes := []int{8, firstChunk, 100, firstChunk + 1, 8, 300_000, 8, wholeTestPiece, wholeTestPiece + 1, 9, 3*wholeTestPiece - 5, 2 << 20, 8}
@@ -66,7 +66,7 @@ func TestWholeReaderReadsEveryFrame(t *testing.T) {
 	}
 }
 
-// wholeTestPiece equals wholePiece on Linux; elsewhere it is an arbitrary size.
+// wholeTestPiece equals largeFrameWakeup on Linux; elsewhere it is an arbitrary size.
 const wholeTestPiece = 512 << 10
 
 func TestWholeReaderEnds(t *testing.T) {

@@ -37,7 +37,7 @@ func hello(t *testing.T, l net.Listener) {
 	})
 }
 
-// A program that resolves localhost only to ::1 is served as well.
+// Listen on localhost accepts connections at both 127.0.0.1 and ::1, and a second Listen on the same port fails.
 func TestLocalhostIsBothLoopbackAddresses(t *testing.T) {
 	if probe, err := net.Listen("tcp", "[::1]:0"); err != nil {
 		t.Skip("this machine has no IPv6: ", err)
@@ -89,7 +89,7 @@ func TestLocalhostWithoutIPv6(t *testing.T) {
 	}
 }
 
-// Listen fails if another program has the port at ::1, because clients would reach that program.
+// Listen on localhost fails if another program has the port at ::1, because clients would reach that program.
 func TestLocalhostWithAPortTakenAtOneAddress(t *testing.T) {
 	for address, want := range map[string]string{"localhost:" + freePort(t): "address already in use", "localhost:0": "no port that is free"} {
 		if l, err := Listen(refusing(syscall.EADDRINUSE, "[::1]"), address); err == nil {

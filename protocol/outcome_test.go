@@ -51,7 +51,8 @@ func TestTheFirstErrorOfAResponseIsFound(t *testing.T) {
 	}
 }
 
-// The outcome of every request is reported, even if the request is not served at all.
+// Serve reports the error code and reason of every request to Table.Answered, whether it succeeds, fails or has an API
+// key that is not served.
 func TestEveryOutcomeIsTold(t *testing.T) {
 	table, err := NewTable(On(0, 5, func(_ context.Context, req *kmsg.EndTxnRequest, resp *kmsg.EndTxnResponse) error {
 		switch req.TransactionalID {

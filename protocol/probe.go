@@ -52,7 +52,7 @@ func (p *probe) fill(v reflect.Value) {
 	}
 }
 
-// lengthen sets the slice f to n elements with default values.
+// lengthen sets the slice f to n elements with default values, in which each nested array has one element.
 func (p *probe) lengthen(f reflect.Value, n int) {
 	f.Set(reflect.MakeSlice(f.Type(), n, n))
 	for i := range n {
@@ -92,8 +92,8 @@ func (p *probe) structure(v reflect.Value) (*shape, error) {
 	return s, nil
 }
 
-// emptyTagged clears the tagged arrays of the struct v, so that its tag section contains only the field that is being
-// probed. The other arrays get one element.
+// emptyTagged clears the arrays of the struct v that are tagged fields, so that its tag section contains only the field
+// whose encoding is being examined. The other arrays get one element.
 func (p *probe) emptyTagged(v reflect.Value) {
 	for i := range v.NumField() {
 		f := v.Field(i)
@@ -179,7 +179,8 @@ func (p *probe) element(v reflect.Value) (*field, error) {
 }
 
 // inline returns the wire description of v, a struct that is nested directly in another, and reports whether it exists
-// in this version and whether it is tagged. If it is tagged, changing one leaf adds the whole struct to the encoding.
+// in this version and whether it is tagged. If it is tagged, changing one of its fields adds the whole struct to the
+// encoding.
 func (p *probe) inline(v reflect.Value) (f field, present, tagged bool, err error) {
 	f = field{kind: kindStruct}
 	plain := p.encode()
@@ -203,8 +204,8 @@ func (p *probe) inline(v reflect.Value) (f field, present, tagged bool, err erro
 	return f, present, tagged, err
 }
 
-// changed returns the encoding of the message with a different value in v, and then restores v. For an array, the
-// different value is the empty array.
+// changed returns the encoding of p.message with a different value in its field v, and then restores v. For an array,
+// the different value is the empty array.
 func (p *probe) changed(v reflect.Value) []byte {
 	before := reflect.New(v.Type()).Elem()
 	before.Set(v)
@@ -234,8 +235,7 @@ func (p *probe) nullable(v reflect.Value) (f field, present, tagged bool, err er
 	return f, true, false, err
 }
 
-// filled returns by how many bytes a struct of shape s exceeds its minimum encoded size after fill has given each array
-// one element.
+// filled returns by how many bytes a struct with the wire layout s exceeds its minimum encoded size if each array has one element.
 func (p *probe) filled(s *shape) int {
 	n := 0
 	for i := range s.fields {
@@ -289,7 +289,7 @@ func leaf(t reflect.Type) (field, error) {
 	return field{}, fmt.Errorf("a %s is not understood", t)
 }
 
-// setNonDefault gives a leaf a value that is not its default, one byte longer if its
+// setNonDefault gives the scalar, UUID, string or bytes field v a value that is not its default, one byte longer if its
 // length can vary.
 func setNonDefault(v reflect.Value) {
 	switch v.Kind() {

@@ -149,8 +149,8 @@ type requestContext struct {
 	outcome      Outcome
 }
 
-// Value returns the Request, the lease and the Conn directly, without walking up the chain of contexts. Other keys go
-// to the parent.
+// Value returns the Request, the lease on its frame or the Conn for their context keys, without walking up the chain of
+// contexts. Other keys go to the parent.
 func (c *requestContext) Value(key any) any {
 	switch key.(type) {
 	case requestKey:
@@ -174,7 +174,8 @@ func RequestFrom(ctx context.Context) *Request {
 
 type leaseKey struct{}
 
-// LeaseFrom returns the lease on the request frame whose handler was called with ctx, or nil outside a handler.
+// LeaseFrom returns the lease that keeps the frame's buffer from being reused, for the request whose handler was called
+// with ctx, or nil outside a handler.
 func LeaseFrom(ctx context.Context) *lease.Lease {
 	l, _ := ctx.Value(leaseKey{}).(*lease.Lease)
 	return l

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The deadline of a context derived from a request's may expire just as the request ends. The timer's goroutine then
-// still uses the request's context.
+// A context that a handler derives from its request's context still expires safely after Serve has returned, when the
+// timer's goroutine uses the request's context.
 func TestDeadlineOutlivesItsRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var left []context.Context

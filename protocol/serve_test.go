@@ -21,7 +21,8 @@ func (b body) AppendTo(dst []byte) ([]byte, error) { return append(dst, b...), n
 
 func emptyProduce(r *kmsg.ProduceRequest) { *r = kmsg.ProduceRequest{Topics: r.Topics[:0]} }
 
-// testTable returns a table with all relevant request shapes, whose handlers do nothing.
+// testTable returns a dispatch table for a representative set of APIs. Produce returns a fixed body, Heartbeat and
+// DescribeConfigs fail, and the other handlers do nothing.
 func testTable(t testing.TB) *Table {
 	t.Helper()
 	table, err := NewTable(
@@ -66,7 +67,8 @@ func requestFrame(r kmsg.Request, version int16) []byte {
 	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("c")).AppendRequest(nil, r, 7)[lengthSize:]
 }
 
-// The numbers are the rows of the catalog of hostile inputs. Kafka closes the connection for all but 19, where it is more lenient.
+// Serve returns ErrClose and no response for each malformed or unsupported request. The numbers in the case names are
+// the rows of the catalog of hostile inputs. Kafka closes the connection for all but 19, where it is more lenient.
 func TestServeCloses(t *testing.T) {
 	table := testTable(t)
 	fetch := requestFrame(kmsg.NewPtrFetchRequest(), 12) // ends with its number of tags, 0
@@ -179,7 +181,8 @@ func TestHandlerErrorWithoutAPlaceCloses(t *testing.T) {
 	}
 }
 
-// FetchResponse has its top level error code from v7 on.
+// An error from the Fetch handler becomes the response's top-level error code at v7, and closes the connection at v6,
+// which has no such code.
 func TestHandlerErrorNeedsTheVersion(t *testing.T) {
 	table, err := NewTable(On(4, 18, func(context.Context, *kmsg.FetchRequest, *kmsg.FetchResponse) error {
 		return kerr.FetchSessionIDNotFound
@@ -282,7 +285,7 @@ func TestUnknownTagsAreAccepted(t *testing.T) {
 	serve(t, testTable(t), frame(3, 12, "\x01\x05\x02ab"+string(body)), &got, 12)
 }
 
-// librdkafka 2.x ends its Metadata requests with three bytes too many.
+// Serve ignores bytes after the last field of a Metadata request at every version. librdkafka 2.x sends three bytes too many.
 func TestBytesAfterTheLastFieldAreIgnored(t *testing.T) {
 	table := testTable(t)
 	for version := int16(0); version <= 13; version++ {

@@ -65,15 +65,16 @@ var (
 	errDecoded   = errors.New("too many elements for its size")
 )
 
-// check validates an encoded body against the shape, and returns the bytes that decoding would allocate for structs.
-// Bytes after the last field are ignored, as in Kafka: librdkafka sends three after a Metadata request.
+// check validates an encoded body against the wire layout s, and returns the number of bytes that decoding would
+// allocate for structs. Bytes after the last field are ignored, as in Kafka: librdkafka sends three after a Metadata
+// request.
 func (s *shape) check(body []byte) (decoded int, err error) {
 	decoded, _, err = s.measure(body)
 	return decoded, err
 }
 
-// measure validates an encoded body against the shape. It returns the bytes that decoding would allocate for structs,
-// and the expanded size, an estimate of the memory needed to serve the request.
+// measure validates an encoded body against the wire layout s. It returns the number of bytes that decoding would
+// allocate for structs, and the expanded size, an estimate of the memory needed to serve the request.
 func (s *shape) measure(body []byte) (decoded int, expanded int64, err error) {
 	limit := min(decodedMax, decodedFloor+decodedFactor*len(body))
 	w := walker{rest: body, remaining: limit}

@@ -65,7 +65,7 @@ func (t *Table) row(key int16) *API {
 	return t.rows[key]
 }
 
-// Cap lowers the highest served version of a key, for demos (--api-max).
+// Cap lowers the highest served version of an API key, for demos (--api-max). It fails if the key or that version is not served.
 func (t *Table) Cap(key, highest int16) error {
 	a := t.row(key)
 	if a == nil {
@@ -78,7 +78,7 @@ func (t *Table) Cap(key, highest int16) error {
 	return nil
 }
 
-// APIs returns the table's rows, ordered by key.
+// APIs returns the APIs that the table serves, ordered by key.
 func (t *Table) APIs() []API {
 	var apis []API
 	for _, a := range t.rows {

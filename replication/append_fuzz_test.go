@@ -29,7 +29,7 @@ const soloEvery = 5
 // viaRaftEvery selects the single-voter runs that append through Raft, as during a membership change: one in this many.
 const viaRaftEvery = 2 * soloEvery
 
-// fuzzTime returns how long the append fuzz runs.
+// fuzzTime returns how long TestAppendFuzz runs: ONCELOG_FUZZ_SECONDS, or 5 seconds by default.
 func fuzzTime() time.Duration {
 	if s, err := strconv.Atoi(os.Getenv("ONCELOG_FUZZ_SECONDS")); err == nil {
 		return time.Duration(s) * time.Second
@@ -148,7 +148,9 @@ func (f *fuzz) violation(format string, args ...any) {
 	}
 }
 
-// runFuzz runs one bubble, and fails the test on any violation.
+// runFuzz runs the append fuzz test once in a synctest bubble with the given seed, fails the test on any violated
+// invariant, and returns the counts of faults and batches. faulty, if not nil, substitutes a deliberately broken
+// proposal tracker.
 func runFuzz(t *testing.T, seed uint64, faulty func(*proposer) proposalTracker) fuzzCount {
 	count, violations := fuzzBubble(t, seed, faulty)
 	if len(violations) > 0 {
@@ -221,8 +223,8 @@ func fuzzBubble(t *testing.T, seed uint64, faulty func(*proposer) proposalTracke
 	return count, violations
 }
 
-// recover ends all faults, and waits until everything is acknowledged and replicated. patience is the number of 10 s
-// waits for the producers.
+// recover ends all faults, and waits until the producers finish and the replicas are equal; otherwise it records a
+// violation. patience is the number of 10 s waits for the producers, after each of which it starts an election.
 func (f *fuzz) recover(producers *sync.WaitGroup, patience int) {
 	f.heal()
 	for _, id := range f.members {
@@ -319,7 +321,8 @@ func raftStacks() string {
 	return strings.Join(found, "\n\n")
 }
 
-// watch checks one node until ctx is done: its high watermark must never fall, and the batches below it must never change.
+// watch checks the replica on node id until ctx is done, and records a violation if its high watermark falls, its last
+// stable offset exceeds the high watermark, or the batches below it change.
 func (f *fuzz) watch(ctx context.Context, id int32) {
 	var last *Partition
 	var hw, from int64

@@ -24,8 +24,8 @@ type ballot struct {
 	closed      bool
 }
 
-// ballotOf returns the ballot of a term, or nil if a later term has begun. For a new term, it closes the previous
-// ballot and creates one for the given number of voters.
+// ballotOf returns the ballot (the tally of first vote responses) of a Raft term, or nil if a later term has begun. For
+// a new term, it closes the previous ballot and creates one for the given number of voters.
 func (c *campaign) ballotOf(term uint64, voters int) *ballot {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -46,7 +46,8 @@ func (b *ballot) decideLocked() {
 	}
 }
 
-// count records a voter's first response in b, and reports whether it is a granted vote that arrived before the ballot was decided.
+// count records a voter's first response in the vote tally b, and reports whether it is a granted vote that arrived
+// before a majority was reached or became impossible.
 func (c *campaign) count(b *ballot, granted bool) (counts bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -61,7 +62,7 @@ func (c *campaign) count(b *ballot, granted bool) (counts bool) {
 	return counts
 }
 
-// hasMajority reports whether a majority has granted its vote.
+// hasMajority reports whether a majority of the voters has granted its vote in the tally b.
 func (c *campaign) hasMajority(b *ballot) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -103,9 +104,10 @@ func (t *groupTransport) RequestVote(
 	return t.askForVote(id, &again, resp)
 }
 
-// checkVoteRequest returns an error if this replica must reject a vote request. A repeated request (see ballot) has no
-// log position to compare. A forgetful replica may grant it only in a term that began after its readmission, so the
-// first request also arrived during this run.
+// checkVoteRequest returns an error if this replica must reject a vote request. A request that a candidate repeats to
+// confirm a vote (see ballot) has no log position to compare. A forgetful replica (one that may have lost its state)
+// may grant it only in a term that began after it was allowed to vote again, so the first request also arrived since
+// its start.
 func (t *groupTransport) checkVoteRequest(r *raft.RequestVoteRequest) error {
 	candidate := logPosition{r.LastLogTerm, r.LastLogIndex}
 	if r.LastLogIndex == 0 {
@@ -114,7 +116,8 @@ func (t *groupTransport) checkVoteRequest(r *raft.RequestVoteRequest) error {
 	return t.checkVote(r.Term, candidate)
 }
 
-// askForVote sends one vote request, unless this replica may not campaign. It changes resp only if there is a response.
+// askForVote sends one vote request to the server id, or returns an error if this replica may not be a candidate. It
+// changes resp only if there is a response.
 func (t *groupTransport) askForVote(id raft.ServerID, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if err := t.checkCampaign(args.Term); err != nil {
 		return err

@@ -12,7 +12,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// The first leader of the metadata is killed at each write of its election.
+// A new metadata Raft group of three can still elect a leader if its first candidate is killed and restarted at any
+// disk write of its election.
 func TestFirstLeaderMayBeKilledAtAnyWrite(t *testing.T) {
 	for writes := range 14 {
 		t.Run(fmt.Sprint(writes), func(t *testing.T) {
@@ -43,7 +44,8 @@ func TestFirstLeaderMayBeKilledAtAnyWrite(t *testing.T) {
 	}
 }
 
-// Nodes 3 and 4 lose their disks one after the other, each after a vote for node 2.
+// In a Raft group of five, node 2 is not elected by the votes of nodes 3 and 4 if they lose their disks one after the
+// other, each after voting, while the old leader still acknowledges a batch.
 func TestTwoForgottenVotesElectNoLeader(t *testing.T) {
 	ledBy1(t, false, []int32{1, 2, 3, 4, 5}, func(t *testing.T, c *cluster) {
 		first4, second3 := make(chan struct{}), make(chan struct{})
@@ -89,7 +91,8 @@ func TestTwoForgottenVotesElectNoLeader(t *testing.T) {
 	})
 }
 
-// Two of four voters have no log at all, and one of their votes is needed.
+// A replica with the complete log wins an election among four voters when two of them have no log at all, so that one
+// of those must grant and confirm its vote.
 func TestEmptyReplicaRepeatsItsVote(t *testing.T) {
 	afterAMove(t, func(t *testing.T, c *cluster, joined Spec) {
 		c.grow(t, 3)

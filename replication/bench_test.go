@@ -19,7 +19,7 @@ func sizedBatch(size int) record.Batch {
 	return b.Build()
 }
 
-// BenchmarkLogAppend measures the bare log, as the baseline for BenchmarkAppend.
+// BenchmarkLogAppend measures appending 1 KiB batches directly to a log, without Raft, as the baseline for BenchmarkAppend.
 func BenchmarkLogAppend(b *testing.B) {
 	l, err := log.Open(b.TempDir(), log.Config{}, log.Options{})
 	if err != nil {
@@ -95,7 +95,8 @@ func benchPartition(b *testing.B, policy Fsync) (*Node, *Partition) {
 	return n, p
 }
 
-// BenchmarkOpenGroups measures the start of a node with many single-voter groups, when they are created and when they are reopened.
+// BenchmarkOpenGroups measures the start and the close of a node with many single-voter Raft groups, when they are
+// created and when they are reopened.
 func BenchmarkOpenGroups(b *testing.B) {
 	for _, groups := range []int32{1, 50, 1000} {
 		b.Run(fmt.Sprintf("groups=%d", groups), func(b *testing.B) {
@@ -120,7 +121,7 @@ func BenchmarkOpenGroups(b *testing.B) {
 	}
 }
 
-// openGroups opens partitions from 32 goroutines, and waits until all are ready as leaders.
+// openGroups opens the given number of single-voter partitions on n from 32 goroutines, and waits until all are ready as leaders.
 func openGroups(tb testing.TB, n *Node, groups int32) {
 	var next atomic.Int32
 	done := make(chan error, 32)

@@ -14,8 +14,9 @@ const (
 	callReadLease                 // the read leases of followers
 )
 
-// callHandler returns the handler for calls from other nodes. It dispatches on the first byte, handles this package's
-// calls itself, and passes calls for the broker to broker.
+// callHandler returns the handler for calls from other nodes, which takes the sender's node id and the request. It
+// dispatches on the first byte, handles the calls for replica status, log files and read leases itself, and passes
+// calls for the broker to broker.
 func (n *Node) callHandler(
 	broker func(context.Context, int32, []byte) ([]byte, error),
 ) func(context.Context, int32, []byte) ([]byte, error) {

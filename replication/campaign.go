@@ -38,7 +38,8 @@ type campaign struct {
 	ballot      *ballot   // of the newest term; nil if there has been none
 }
 
-// reset clears the end time of the last campaign, so that hasEnded returns false until another one ends.
+// reset clears the time at which the last election's vote requests completed, so that hasEnded returns false until
+// those of another one complete.
 func (c *campaign) reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -29,13 +29,14 @@ type verifyingBatch struct {
 	sequence int32 // its first sequence number
 }
 
-// Guard returns the producer's transaction verification guard, creating it if necessary. It returns nil if this replica
-// is not the leader.
+// Guard returns the producer's transaction verification guard, creating it if necessary. A batch needs it to open a
+// transaction, and a marker or a change of leader invalidates it. Guard returns nil if this replica is not the leader.
 func (p *Partition) Guard(producerID int64) *Guard { return p.GuardFrom(producerID, -1, -1) }
 
-// GuardFrom returns the producer's verification guard, like Guard, and registers on it a batch with this epoch and
-// first sequence. While the guard exists, no batch of that epoch with a higher sequence may open the transaction,
-// because it would skip this one. If the verification fails, the caller must call Withdraw.
+// GuardFrom returns the producer's transaction verification guard, creating it if necessary, or nil if this replica is
+// not the leader. It registers on the guard a batch with this producer epoch and first sequence. While the guard
+// exists, no batch of that epoch with a higher sequence may open the transaction, because it would skip this one. If
+// the verification fails, the caller must call Withdraw.
 func (p *Partition) GuardFrom(producerID int64, epoch int16, firstSequence int32) *Guard {
 	if p.found(context.Background()) != nil {
 		return nil
@@ -60,8 +61,8 @@ func (p *Partition) GuardFrom(producerID int64, epoch int16, firstSequence int32
 	return g
 }
 
-// Withdraw unregisters from g a batch that GuardFrom registered and that will not be appended. The guard is removed if
-// no other batch needs it.
+// Withdraw unregisters from the transaction verification guard g a batch that GuardFrom registered and that will not be
+// appended. The guard is removed if no other batch needs it.
 func (p *Partition) Withdraw(producerID int64, g *Guard, epoch int16, firstSequence int32) {
 	o := &p.proposer
 	o.mu.Lock()
@@ -77,8 +78,9 @@ func (p *Partition) Withdraw(producerID int64, g *Guard, epoch int16, firstSeque
 	}
 }
 
-// guardOf returns the producer's guard, or nil, and the lowest first sequence of the given epoch that is being verified
-// under it, or -1. Batches of a fenced epoch do not count for the next one. Source: VerificationStateEntry.
+// guardOf returns the producer's transaction verification guard, or nil, and the lowest first sequence of the given
+// producer epoch that is being verified under it, or -1. Batches of a fenced epoch do not count for the next one.
+// Source: VerificationStateEntry.
 func (o *proposer) guardOf(producerID int64, epoch int16) (g *Guard, lowest int32) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -100,7 +102,8 @@ func (o *proposer) dropGuard(producerID int64) {
 	o.mu.Unlock()
 }
 
-// expireGuards removes the guards created before the given time. Their verification requests never completed.
+// expireGuards removes the transaction verification guards created before the given time. Their requests to the
+// coordinator never completed.
 func (o *proposer) expireGuards(before time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -120,9 +123,10 @@ type roundCheck struct {
 	end, next int64 // log end before the round, and after the batches accepted so far
 }
 
-// checkOrRefuse checks the proposals of a round with checkRound. If that panics, which is a bug, it rejects all of
-// them. Otherwise the append token would never be released, and no append would ever complete again. Continuing
-// is safe because the check changes nothing.
+// checkOrRefuse validates the proposals that the leader is about to append together, and sets their outcomes. If the
+// check panics, which is a bug, it rejects all of them. Otherwise the append token (the exclusive right to append)
+// would never be released, and no append would ever complete again. Continuing is safe because the check changes
+// nothing.
 func (o *proposer) checkOrRefuse(lead *leaderTerm, batch []*proposal) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -136,7 +140,8 @@ func (o *proposer) checkOrRefuse(lead *leaderTerm, batch []*proposal) {
 }
 
 // checkProposals validates each proposal against the leader epoch and the producer state, in order, and sets its
-// outcome: accepted, duplicate or refused. The caller must hold the append token.
+// outcome: accepted, duplicate or refused. The caller must hold the append token (the exclusive right to append to the
+// partition).
 func (o *proposer) checkProposals(lead *leaderTerm, batch []*proposal) {
 	end := lead.group.log.EndOffset()
 	c := &roundCheck{proposer: o, lead: lead, tentative: lead.group.log.TentativeProducers(), end: end, next: end}
@@ -154,9 +159,10 @@ func (o *proposer) checkProposals(lead *leaderTerm, batch []*proposal) {
 	}
 }
 
-// checkBatch validates a producer's batch, sets the outcome of q, and adds an accepted batch to the round's tentative
-// state. A duplicate is reported as such even if something else is wrong. Among errors, a stale producer epoch takes
-// precedence, then an unverified transaction, then the sequence. Source: UnifiedLog.analyzeAndValidateProducerState.
+// checkBatch validates a producer's batch, sets the outcome of q, and adds an accepted batch to the tentative producer
+// state, against which the following batches are checked. A duplicate is reported as such even if something else is
+// wrong. Among errors, a stale producer epoch takes precedence, then an unverified transaction, then the sequence.
+// Source: UnifiedLog.analyzeAndValidateProducerState.
 func (c *roundCheck) checkBatch(q *proposal) {
 	b := q.batch()
 	id := b.ProducerID()
@@ -193,8 +199,8 @@ func (c *roundCheck) checkBatch(q *proposal) {
 	q.outcome = accepted
 }
 
-// checkGuard returns ErrGuardGone if b would open a transaction and guard is not the producer's current guard in this
-// term. The transaction may have ended since the coordinator verified it.
+// checkGuard returns ErrGuardGone if b would open a transaction and guard is not the producer's current verification
+// guard in this Raft term. The transaction may have ended since the coordinator verified it.
 func (c *roundCheck) checkGuard(b record.Batch, guard *Guard) error {
 	if !b.IsTransactional() || b.ProducerID() < 0 || c.isTransactionOpen(b) {
 		return nil
@@ -206,15 +212,15 @@ func (c *roundCheck) checkGuard(b record.Batch, guard *Guard) error {
 }
 
 // isTransactionOpen reports whether the batch's producer has an open transaction in the batch's epoch. If so, the
-// transaction is already verified, and a guard left behind by a late copy of an earlier batch is ignored.
+// transaction is already verified, and a verification guard left behind by a late copy of an earlier batch is ignored.
 func (c *roundCheck) isTransactionOpen(b record.Batch) bool {
 	_, epoch, open := c.tentative.OpenTransaction(b.ProducerID())
 	return open && epoch == b.ProducerEpoch()
 }
 
-// checkMarker validates a transaction marker, sets the outcome of q, and removes the producer's guard. A marker that
-// was already written is a duplicate: nothing is appended, and the caller gets its result once everything up to the
-// current log end is committed.
+// checkMarker validates a transaction marker, sets the outcome of q, and removes the producer's verification guard. A
+// marker that was already written is a duplicate: nothing is appended, and the caller gets its result once everything
+// up to the current log end is committed.
 func (c *roundCheck) checkMarker(q *proposal) {
 	need, err := c.tentative.CheckMarker(*q.marker)
 	c.proposer.dropGuard(q.marker.ProducerID)

@@ -70,7 +70,7 @@ func newCluster(t testing.TB, seed uint64, cfg Config, members ...int32) *cluste
 	return c
 }
 
-// start opens a node and its partition.
+// start opens the node id of the test cluster, and its replica of the cluster's partition.
 func (c *cluster) start(id int32) error { return c.startWith(id, c.spec) }
 
 func (c *cluster) startWith(id int32, spec Spec) error {
@@ -136,7 +136,8 @@ func (c *cluster) campaign(id int32) {
 	}
 }
 
-// silence sets whether a node misses the responses to its pings.
+// silence sets whether a node misses the responses to its pings, and so considers contact with all other nodes lost.
+// All other traffic continues.
 func (c *cluster) silence(id int32, silent bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -161,7 +162,7 @@ func (c *cluster) intn(n int) int {
 	return c.rng.IntN(n)
 }
 
-// anyone returns a random node.
+// anyone returns the id of a random node of the test cluster.
 func (c *cluster) anyone() int32 { return c.members[c.intn(len(c.members))] }
 
 func (c *cluster) chance(percent int) bool { return c.intn(100) < percent }
@@ -187,7 +188,8 @@ func (c *cluster) heal() {
 	c.passes = nil
 }
 
-// letPass delivers only those requests for which passes returns true.
+// letPass makes the test network deliver from now on only those requests between nodes for which passes returns true. A
+// nil passes delivers all.
 func (c *cluster) letPass(passes func(from, to int32, req any) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -209,8 +211,9 @@ type memoryLinks struct {
 
 var errUnreachable = errors.New("unreachable")
 
-// up returns a channel that waits for the next network change if the node is unreachable, but only if the nodes start
-// elections by themselves. Other tests need Raft to keep retrying.
+// up returns a channel to wait on before sending to the node to. It is already closed if the node is reachable or if
+// elections are manual, because such tests need Raft to keep retrying. Otherwise it is closed at the next change of the
+// test network.
 func (m memoryLinks) up(to int32) <-chan struct{} {
 	m.c.mu.Lock()
 	changed := m.c.changed.next()
@@ -260,7 +263,8 @@ func (c *cluster) node(id int32) *Node {
 	return c.nodes[id]
 }
 
-// contact fences a leader only if the test has silenced it. Fencing by lost contact is tested on a real mesh.
+// contact returns the state of this node's contact with the node to. It counts as recent unless the test has silenced
+// this node, so only that fences a leader. Fencing by lost contact is tested on real connections.
 func (m memoryLinks) contact(to int32) contact {
 	m.c.mu.Lock()
 	defer m.c.mu.Unlock()
@@ -274,8 +278,9 @@ var reachable = func() chan struct{} {
 	return c
 }()
 
-// send delivers the requests to a node in order, as a connection does. It pauses before it reads their bytes, like a
-// connection whose buffer is full.
+// send delivers a copy of req to the partition id on the node to in the background, in order as a connection does, and
+// calls done with the response or an error. It pauses before it reads the request's bytes, like a connection whose
+// buffer is full.
 func (m memoryLinks) send(to int32, id PartitionID, generation uint32, req any, done func(any, error)) {
 	m.linger()
 	req = m.c.copyRequest(req)

@@ -16,8 +16,8 @@ import (
 // shortMembers is the first byte of the short form; Raft's begins with 0x81.
 const shortMembers = 1
 
-// encodeMembers encodes the members of c, in order, in the short form. If the short form cannot express them, it uses
-// Raft's encoding.
+// encodeMembers encodes the members of c, in order, in the log's short form: a version byte and one varint for each
+// member. If that cannot express them, it uses Raft's encoding.
 func encodeMembers(c raft.Configuration) []byte {
 	b := []byte{shortMembers}
 	for _, s := range c.Servers {
@@ -30,7 +30,7 @@ func encodeMembers(c raft.Configuration) []byte {
 	return b
 }
 
-// decodeMembers parses a Raft configuration in either the short form or Raft's own encoding.
+// decodeMembers parses a Raft configuration in either the log's short form (one varint for each member) or Raft's own encoding.
 //
 // Errors: log.ErrCorrupt.
 func decodeMembers(b []byte) (c raft.Configuration, err error) {
@@ -59,7 +59,8 @@ func decodeRaftMembers(b []byte) (c raft.Configuration, err error) {
 	return raft.DecodeConfiguration(b), nil
 }
 
-// raftMembers converts a stored configuration from the short form to Raft's own encoding. Any other input is returned unchanged.
+// raftMembers converts a stored Raft configuration from the log's short form (one varint for each member) to Raft's own
+// encoding. Any other input is returned unchanged.
 //
 // Errors: log.ErrCorrupt.
 func raftMembers(b []byte) ([]byte, error) {
@@ -73,8 +74,8 @@ func raftMembers(b []byte) ([]byte, error) {
 	return raft.EncodeConfiguration(c), nil
 }
 
-// membersIn returns the newest Raft configuration in a log or at its boundary, or an empty one if there is none. It is
-// used before Raft runs on the log.
+// membersIn returns the newest Raft configuration in a log or at its snapshot boundary, or an empty one if there is
+// none. It is used before Raft runs on the log.
 func membersIn(l *log.Log) (raft.Configuration, error) {
 	for index := l.LastIndex(); index >= l.FirstIndex() && index > 0; index-- {
 		row, err := l.Row(index)

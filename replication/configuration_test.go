@@ -82,7 +82,8 @@ func FuzzMembers(f *testing.F) {
 	})
 }
 
-// A group that an older release created has its members in Raft's own encoding, in a payload file.
+// A partition whose log an older release created, with the members in Raft's own encoding, opens with the same voters
+// and accepts appends.
 func TestGroupOfAnOlderProgramOpens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()

@@ -44,7 +44,7 @@ type leaderlessGroup struct {
 
 func newDetector(n *Node) *detector { return &detector{node: n, changed: make(chan struct{}, 1)} }
 
-// wake triggers an immediate check by the detector. It never blocks.
+// wake makes the detector check immediately for Raft groups that have lost their leader. It never blocks.
 func (d *detector) wake() {
 	select {
 	case d.changed <- struct{}{}:
@@ -52,7 +52,7 @@ func (d *detector) wake() {
 	}
 }
 
-// run detects lost leaders in a loop until ctx is done. It checks the leaders of all groups after each wake, every
+// run detects lost leaders in a loop until ctx is done. It checks the leaders of all Raft groups after each wake, every
 // second, and more often while a group has no leader. On a node without peers it returns immediately.
 func (d *detector) run(ctx context.Context) {
 	if d.node.cfg.links == nil {
@@ -81,9 +81,10 @@ func (d *detector) run(ctx context.Context) {
 	}
 }
 
-// checkLeaders queries the other voters of each group whose leader is suspected or whose local replica is forgetful,
-// and acts on the responses: it updates the known leader, readmits the replica or starts an election. leaderless
-// carries the election timing between calls. It reports whether another check is needed soon.
+// checkLeaders queries the other voters of each Raft group whose leader may be gone or whose local replica may have
+// lost entries, and acts on the responses: it updates the known leader, lets that replica follow or vote again, or
+// starts an election. leaderless carries the election timing between calls. It reports whether another check is needed
+// soon.
 func (d *detector) checkLeaders(ctx context.Context, leaderless map[PartitionID]*leaderlessGroup) bool {
 	elects := !d.node.cfg.manualElections
 	var suspected []*Partition
@@ -148,7 +149,7 @@ func (d *detector) suspectsLeader(p *Partition) bool {
 }
 
 // campaignWhenDue starts an election for p once this replica's delay has passed. The delay grows with rank, the number
-// of voters that should campaign first, and backs off after a lost election.
+// of voters that should campaign first, and backs off after a lost election. t holds that timing between calls.
 func (d *detector) campaignWhenDue(p *Partition, rank int, t *leaderlessGroup) {
 	now := time.Now()
 	step, g := rankDelay, p.group.Load()

@@ -48,7 +48,8 @@ func TestFullDiskStopsAppendsOnly(t *testing.T) {
 	})
 }
 
-// A node that stops while a partition is still offline, although its disk has free space again, does not return the old error.
+// Node.Close succeeds if a partition is still offline after a full disk that has free space again: it does not return
+// the old error.
 func TestStopAfterAFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewErr(vfs.NewMem())
@@ -68,7 +69,8 @@ func TestStopAfterAFullDisk(t *testing.T) {
 	})
 }
 
-// A term or vote that cannot be stored is never acted on, and does not make Raft panic.
+// If a Raft term or vote cannot be stored, the partition rejects appends, and Raft does not panic. Once the disk works
+// again, it accepts them in a higher leader epoch.
 func TestSlotErrorTakesThePartitionOffline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewErr(vfs.NewMem())
@@ -128,7 +130,8 @@ func TestFsyncAlwaysSurvivesPowerLoss(t *testing.T) {
 	}
 }
 
-// cutPower discards the unsynced data of n, restarts the node, and checks the high watermark of partition 0.
+// cutPower simulates a power failure that discards the unsynced data on disk, and restarts the node n. It checks that
+// closing n reports the crash, and that partition 0 then has the given high watermark.
 func cutPower(t *testing.T, disk *vfs.Mem, n *Node, highWatermark int64) {
 	t.Helper()
 	disk.Crash(vfs.Lost, 1)
@@ -166,7 +169,8 @@ func (d slowClean) MkdirAll(name string, perm fs.FileMode) error {
 	return d.FS.MkdirAll(name, perm)
 }
 
-// A long compaction does not delay the periodic syncs that bound data loss.
+// With fsync=interval, a long compaction does not delay the periodic syncs: a batch appended during it survives a power
+// failure one interval later.
 func TestFsyncIntervalBesideACompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
@@ -186,7 +190,8 @@ func TestFsyncIntervalBesideACompaction(t *testing.T) {
 	})
 }
 
-// flush.messages and flush.ms bound the loss in a power failure.
+// A topic's flush.messages and flush.ms make the partition sync, also after they change: a power failure loses only the
+// record appended after that sync.
 func TestTopicFlushSettings(t *testing.T) {
 	for name, configs := range map[string][]log.Config{
 		"flush.messages=4":            {{FlushMessages: 4}},
@@ -261,7 +266,8 @@ func TestDeletedPartitionLeavesNothing(t *testing.T) {
 	})
 }
 
-// The leader proposes the new log start of retention through Raft.
+// The periodic retention check raises the log start and the Raft snapshot boundary of a partition above
+// retention.bytes, and leaves its high watermark unchanged.
 func TestRetentionRaisesTheLogStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())
@@ -282,7 +288,8 @@ func TestRetentionRaisesTheLogStart(t *testing.T) {
 	})
 }
 
-// A replica restarts correctly after its boundary has moved.
+// After DeleteRecords has removed all records and moved the Raft snapshot boundary, a restarted replica keeps its log
+// start and high watermark, and accepts the producer's next batch.
 func TestRestartAboveTheBoundary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
@@ -312,8 +319,8 @@ func TestRestartAboveTheBoundary(t *testing.T) {
 	})
 }
 
-// The log start only rises to committed offsets, so a restarted replica knows that much is committed before any leader
-// contacts it. Its boundary may be lower.
+// A restarted replica's high watermark and last stable offset are at least its log start before any leader contacts it,
+// because the log start only rises to committed offsets. Its Raft snapshot boundary may be lower.
 func TestReopenedReplicaIsCommittedUpToItsStart(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		for range 3 {
@@ -343,7 +350,7 @@ func goroutines() int {
 	return bytes.Count(buf[:runtime.Stack(buf, true)], []byte("\n\ngoroutine ")) + 1
 }
 
-// A leader costs four goroutines (see group), and none is left after Close.
+// Each single-voter Raft group costs at most four goroutines (see group), and none is left after Node.Close.
 func TestGoroutinesPerGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())
@@ -365,7 +372,7 @@ func TestGoroutinesPerGroup(t *testing.T) {
 	})
 }
 
-// A week on an idle node is cheap, because few timers fire.
+// A partition is still the ready leader after an idle week of virtual time. The week passes quickly, because few timers fire.
 func TestIdleWeek(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())

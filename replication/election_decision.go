@@ -10,7 +10,7 @@ type electionDecision struct {
 	leaderDenies  bool  // the previously known leader responded that it does not lead
 }
 
-// decideElection determines from the voters' responses who leads a group whose leader is suspected, or whether this
+// decideElection determines from the voters' responses who leads a Raft group whose leader may be gone, or whether this
 // replica (self) should campaign. expected reports which nodes are alive or may be starting. It has no side effects.
 //
 // Only a leader's own response proves that it leads. A replica campaigns only if a majority has the group open and

@@ -2,7 +2,8 @@ package replication
 
 import "testing"
 
-// The election decision of the replica on node 2, among voters 1, 2 and 3, follows from the others' responses.
+// For each set of responses from voters 1 and 3, decideElection returns the expected decision for the replica on node
+// 2: who leads, or whether it should campaign and after how many others.
 func TestDecideElection(t *testing.T) {
 	open := func(leader int32, index uint64) replicaStatus {
 		return replicaStatus{open: true, canVote: true, leader: leader, epoch: 3, lastTerm: 3, lastIndex: index}

@@ -57,8 +57,8 @@ func markerResult(commit bool) string {
 	return "abort"
 }
 
-// emitViewEventsLocked emits events for the differences between two views: on every replica a change of leadership, and
-// on the leader the new commit offsets.
+// emitViewEventsLocked emits events for the differences between two published states of the partition: on every replica
+// a change of leadership, and on the leader the new high watermark and last stable offset.
 func (o *proposer) emitViewEventsLocked(before, now view) {
 	sink := o.p.events()
 	if !sink.On() {

@@ -37,7 +37,8 @@ func hostOf(id int32) string { return fmt.Sprint("node ", id) }
 
 func addressOf(id int32) string { return fmt.Sprintf("127.0.0.1:%d", 7000+id) }
 
-// inFleet runs a test in a bubble with three nodes and the given number of partitions.
+// inFleet runs test in a synctest bubble with three nodes on an in-memory network, and the given number of partitions
+// replicated on all three.
 func inFleet(t *testing.T, partitions int, test func(t *testing.T, f *fleet)) {
 	t.Helper()
 	var replicas [][]int32
@@ -49,7 +50,8 @@ func inFleet(t *testing.T, partitions int, test func(t *testing.T, f *fleet)) {
 	inFleetOf(t, []int32{1, 2, 3}, replicas, test)
 }
 
-// inFleetOf is like inFleet, with the given nodes and the voters of each partition.
+// inFleetOf runs test in a synctest bubble with the nodes members on an in-memory network, and one partition for each
+// list of voters in replicas. It stops the nodes afterwards.
 func inFleetOf(t *testing.T, members []int32, replicas [][]int32, test func(t *testing.T, f *fleet)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -203,8 +205,8 @@ func TestFailoverWithinASecond(t *testing.T) {
 	}
 }
 
-// A replica must not campaign before its voters have opened the group: it would wait ten
-// seconds for their votes.
+// If the leader stops while another node runs but has not opened the partition yet, an append succeeds within a second
+// after that node opens it. A replica that campaigned earlier would wait ten seconds for that node's vote.
 func TestFailoverWhileAnotherNodeStarts(t *testing.T) {
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
 		leader := f.write(0).node.cfg.NodeID
@@ -224,8 +226,8 @@ func TestFailoverWhileAnotherNodeStarts(t *testing.T) {
 	})
 }
 
-// A replica that lost an election campaigns again soon. Raft itself would wait two minutes
-// or more.
+// After a split vote, the replicas campaign again soon, and an append succeeds within two seconds. Raft itself would
+// wait two minutes or more.
 func TestLostElectionIsRepeated(t *testing.T) {
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
 		leader := f.write(0).node.cfg.NodeID
@@ -241,9 +243,9 @@ func TestLostElectionIsRepeated(t *testing.T) {
 	})
 }
 
-// A replica that campaigned while it was cut off is many terms ahead. Its responses depose every leader of an older
-// term, and after an unclean shutdown it sends no vote requests, from which the others would learn its term. They must
-// not need one election for each term.
+// When a replica rejoins 30 terms ahead after an unclean shutdown, it does not campaign, and every append still
+// succeeds within two seconds. Its responses depose every leader of an older term, and it sends no vote requests from
+// which the others would learn its term. They must not need one election for each term.
 func TestLeaderMeetsAMuchNewerTerm(t *testing.T) {
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
 		f.existed = true
@@ -294,7 +296,8 @@ func TestRestartedReplicaKnowsTheLeaderAtOnce(t *testing.T) {
 	})
 }
 
-// A leader that is cut off must not accept records that it may lose, so even acks=1 fails within a second.
+// A leader that has been cut off for a second rejects appends with NOT_ENOUGH_REPLICAS, even with acks=0 or 1, because
+// it may lose them. It catches up with the new leader after it is reconnected.
 func TestIsolatedLeaderIsFenced(t *testing.T) {
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
 		old := f.write(0)
@@ -315,7 +318,8 @@ func TestIsolatedLeaderIsFenced(t *testing.T) {
 	})
 }
 
-// Restarted nodes find their leaders by status queries, and no healthy leader is deposed.
+// Restarting one node deposes no leader on another node, and after a restart of all nodes every partition accepts an
+// append within three seconds.
 func TestRestarts(t *testing.T) {
 	inFleet(t, 6, func(t *testing.T, f *fleet) {
 		for i := range f.specs {

@@ -119,9 +119,9 @@ func raise(number *atomic.Uint64, to uint64) bool {
 	}
 }
 
-// progressOf returns the progress of a follower in this term, with its contact times adjusted for quiescence. A
-// follower that holds the whole log is seldom sent an append (see quiesce). Until an append to it fails, any recent
-// contact with its node therefore counts as a response of the follower.
+// progressOf returns the leader's record of a follower's progress in this term, with its contact times adjusted for
+// idle periods. A follower that holds the whole log is seldom sent an append (see quiesce). Until an append to it
+// fails, any recent contact with its node therefore counts as a response of the follower.
 func (t *groupTransport) progressOf(node int32) followerProgress {
 	p := t.reportedProgress(node)
 	if !p.contact.IsZero() && !p.failed && p.match >= t.store.log.LastIndex() && t.links.contact(node).recent {
@@ -131,7 +131,8 @@ func (t *groupTransport) progressOf(node int32) followerProgress {
 	return p
 }
 
-// reportedProgress returns a follower's progress as its own responses showed it, without the adjustment that progressOf makes.
+// reportedProgress returns the leader's record of a follower's progress as the follower's own responses showed it.
+// Unlike progressOf, it does not count other contact with its node.
 func (t *groupTransport) reportedProgress(node int32) followerProgress {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -150,15 +151,16 @@ func (t *groupTransport) hasConfirmedSince(node int32, since time.Time) bool {
 	return !t.leaderSince.Before(since) || !t.followers[node].confirmed.Before(since)
 }
 
-// nextConfirmation returns a channel that is closed when a voter next confirms this
-// leader.
+// nextConfirmation returns a channel that is closed when a follower next responds to an append in this leader's term,
+// which confirms the leadership.
 func (t *groupTransport) nextConfirmation() <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.confirmation.next()
 }
 
-// addFollower resets the progress of a new member. It may have been a member before, with a log that has since been removed.
+// addFollower resets the leader's record of the progress of node, a new member of the Raft group. It may have been a
+// member before, with a log that has since been removed.
 func (t *groupTransport) addFollower(node int32) {
 	t.mu.Lock()
 	t.followers[node] = followerProgress{joined: time.Now()}

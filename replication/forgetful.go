@@ -42,27 +42,31 @@ type readmission struct {
 	voteFloor logPosition
 }
 
-// accepts reports whether the replica may follow the leader of a term. The leader of the
-// learned term may still count entries that the replica confirmed and then lost, so the
+// accepts reports whether a replica that may have lost entries may follow the leader of a term. The leader of r.term,
+// the term learned from the other voters, may still count entries that the replica confirmed and then lost, so the
 // replica must know where that leader's log ended.
 func (r *readmission) accepts(term uint64) bool {
 	return r.term > 0 && (term > r.term || term == r.term && r.end > 0)
 }
 
-// isCaughtUp reports whether a log contains everything that the replica may have confirmed
-// and that can still be committed. An entry of a later term follows all such entries.
+// isCaughtUp reports whether a log that ends at the given position contains everything that the replica may have
+// confirmed before it lost entries, and that can still be committed. An entry of a term after r.term follows all such
+// entries.
 func (r *readmission) isCaughtUp(at logPosition) bool {
 	return r.term > 0 && (at.term > r.term || at.term == r.term && r.end > 0 && at.index >= r.end)
 }
 
-// allowsVote reports whether the replica may vote in a term for a candidate with the given log.
+// allowsVote reports whether a replica that may have lost entries, and has not caught up, may vote in a term for a
+// candidate with the given log: only if r.voteAbove is set and below term, and the log is at least as complete as
+// r.voteFloor.
 func (r *readmission) allowsVote(term uint64, candidate logPosition) bool {
 	return r.voteAbove > 0 && term > r.voteAbove && candidate.compare(r.voteFloor) >= 0
 }
 
-// markForgetful records in the slot v that a replica being opened may have lost entries, if that is the case; empty
-// means that its log is empty. The mark is saved before the log changes, so that it survives the next restart. A slot
-// without a term needs no write: it is saved with its first term, before the first entry.
+// markForgetful records in the slot v (the replica's stored term and vote) that a replica being opened may have lost
+// entries, if that is the case; empty means that its log is empty. The mark is saved before the log changes, so that it
+// survives the next restart. A slot without a term needs no write: it is saved with its first term, before the first
+// entry.
 func (p *Partition) markForgetful(v *slot, empty bool) error {
 	next := v.value
 	lost := p.existed || v.value.term > 0
@@ -88,8 +92,8 @@ func (p *Partition) isForgetful(state hardState) bool {
 	return state.catchingUp || state.uncleanShutdown && !p.sync
 }
 
-// leavesUnsynced reports whether the previous run was killed and this run has not opened all the logs that it left, for
-// example because the disk was full. Those logs have not been synced.
+// leavesUnsynced reports whether the node's previous process was killed and this one has not opened all the logs that
+// it left, for example because the disk was full. Those logs have not been synced.
 func (n *Node) leavesUnsynced() bool {
 	return n.slots.previousKilled && slices.ContainsFunc(n.slots.unopened(), func(id PartitionID) bool {
 		_, err := n.cfg.FS.Stat(n.partitionDir(id))
@@ -97,8 +101,9 @@ func (n *Node) leavesUnsynced() bool {
 	})
 }
 
-// refuseLeader returns the response to an append or a snapshot that a forgetful replica must not pass to Raft yet, or
-// nil if the request may proceed. stale builds the response that deposes the leader of an older term.
+// refuseLeader returns the response to an append or a snapshot that a replica that may have lost entries must not pass
+// to Raft yet, or nil if the request may proceed. The response is errAwaitingTerm or, for the leader of an older term,
+// the one that stale builds to depose it.
 func (t *groupTransport) refuseLeader(leader raft.RPCHeader, term uint64, stale func(term uint64) any) transport.Wait {
 	r := t.forgetful.Load()
 	switch {
@@ -130,7 +135,7 @@ func (t *groupTransport) checkCampaign(term uint64) error {
 // nextTerm returns the lowest term in which this replica would campaign.
 func (t *groupTransport) nextTerm() uint64 { return max(t.term(), t.newestTerm.Load()) + 1 }
 
-// readmitIfCaughtUp marks a forgetful replica as intact, so that it may vote again, if its log has caught up. After a
+// readmitIfCaughtUp lets a replica that may have lost entries vote normally again, if its log has caught up. After a
 // write it is called before the response is sent, so a leader that sees a follower caught up can rely on its vote.
 func (t *groupTransport) readmitIfCaughtUp() {
 	if r := t.forgetful.Load(); r != nil && r.isCaughtUp(lastPosition(t.store.log)) {
@@ -138,8 +143,8 @@ func (t *groupTransport) readmitIfCaughtUp() {
 	}
 }
 
-// becomeIntact clears the forgetful state of a replica that has caught up or won an election, in memory and in its
-// slot, so that it votes normally again. It does nothing after a disk failure or during shutdown.
+// becomeIntact clears, in memory and on disk, the mark that a replica may have lost entries, so that it votes normally
+// again after it has caught up or won an election. It does nothing after a disk failure or during shutdown.
 func (t *groupTransport) becomeIntact() {
 	if t.forgetful.Load() == nil || t.store.failed.Load() || !t.background.begin() {
 		return
@@ -152,8 +157,8 @@ func (t *groupTransport) becomeIntact() {
 	})
 }
 
-// addInformants adds nodes to those that a forgetful replica queries, because they lead or vote in its group. It
-// reports whether any of them is new.
+// addInformants adds nodes to those that a replica that may have lost entries queries for their status, because they
+// lead or vote in its Raft group. It reports whether any of them is new.
 func (t *groupTransport) addInformants(nodes ...int32) (added bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -49,9 +49,10 @@ type readmissionDecision struct {
 	missing   []int32     // replicas that have not responded
 }
 
-// decideReadmission decides whether the responses of the other replicas suffice for the forgetful replica self to
-// rejoin its group, and returns the kind of quorum with the highest term and the most complete log. replicas lists the
-// replicas in the cluster's metadata, and is nil for the metadata group itself. It has no side effects.
+// decideReadmission decides whether the responses of the other replicas suffice for the replica self, which may have
+// lost entries, to rejoin its Raft group. The result says why they suffice, if they do, and gives the highest term and
+// the most complete log among them. replicas lists the replicas in the cluster's metadata, and is nil for the metadata
+// group itself. It has no side effects.
 func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissionDecision {
 	all := map[int32]replicaStatus{self: q.own}
 	for node, w := range q.replies {
@@ -105,8 +106,9 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 	return d
 }
 
-// hasHalfRemovedVoter reports whether a replica has stored its own removal, which the voters have not received. It neither
-// campaigns nor votes for their shorter logs, yet they still count it as a voter.
+// hasHalfRemovedVoter reports whether a replica has stored its own removal, which the voters have not received: its log
+// is ahead of best, the most complete log of a voter. It neither campaigns nor votes for their shorter logs, yet they
+// still count it as a voter.
 func hasHalfRemovedVoter(all map[int32]replicaStatus, voters []int32, best logPosition) bool {
 	for node, w := range all {
 		countsIt := func(voter int32) bool { return slices.Contains(all[voter].voters, node) }
@@ -117,8 +119,9 @@ func hasHalfRemovedVoter(all map[int32]replicaStatus, voters []int32, best logPo
 	return false
 }
 
-// intactCanElect reports whether an intact replica can win an election without the vote of a forgetful one. Each replica counts
-// the voters of its own log, which may lack the newest change.
+// intactCanElect reports whether one of the intact replicas in all (those that have lost no entries) can win an
+// election with only the votes of intact replicas. Each replica counts the voters of its own log, which may lack the
+// newest change.
 func intactCanElect(all map[int32]replicaStatus) bool {
 	for node, candidate := range all {
 		votes := 0
@@ -134,8 +137,9 @@ func intactCanElect(all map[int32]replicaStatus) bool {
 	return false
 }
 
-// newestVoters returns the voters according to the most complete log in all, because a forgetful replica cannot rely on
-// its own list. Earlier releases do not report their voters; if no replica does, it returns replicas.
+// newestVoters returns the voters according to the most complete log in all, because a replica that may have lost
+// entries cannot rely on its own list. Earlier releases do not report their voters; if no replica does, it returns
+// replicas.
 func newestVoters(all map[int32]replicaStatus, replicas []int32) []int32 {
 	newest := replicaStatus{voters: replicas}
 	for _, node := range slices.Sorted(maps.Keys(all)) {
@@ -162,8 +166,9 @@ func union(lists ...[]int32) []int32 {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
 }
 
-// apply returns a copy of r updated by a decision that reached a quorum: the learned term, its leader's last index and,
-// if there is neither an intact majority nor a leader, the conditions under which the replica may vote.
+// apply returns a copy of r, the state of a replica that may have lost entries, updated by a decision that reached a
+// quorum: the learned term, its leader's last index and, if there is neither a majority without losses nor a leader,
+// the conditions under which the replica may vote.
 func (r readmission) apply(d readmissionDecision) readmission {
 	if r.term == 0 {
 		r.term = d.term

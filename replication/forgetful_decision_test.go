@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// The readmission decision of the forgetful replica on node 1 follows from the others' responses.
+// For each set of responses from the other replicas, decideReadmission returns the expected decision on whether they
+// suffice for a replica that may have lost entries to rejoin, with the expected term and leader's last index.
 func TestDecideReadmission(t *testing.T) {
 	type replies = map[int32]replicaStatus
 	three, five := []int32{1, 2, 3}, []int32{1, 2, 3, 4, 5}
@@ -73,7 +74,8 @@ func TestDecideReadmission(t *testing.T) {
 	}
 }
 
-// The wait for readmission ends by a timeout only at the first start of a cluster.
+// readmissionWait.isOver lets a replica that may have lost entries rejoin immediately with a quorum, and never without
+// one. Only a majority of empty logs, as at the first start of a cluster, suffices after a timeout.
 func TestOnlyEmptyFoundersStopWaiting(t *testing.T) {
 	for quorum, want := range map[quorumKind][]bool{
 		noQuorum: {false, false, false}, intactMajority: {true, true, true}, allVoters: {true, true, true}, emptyMajority: {false, false, true},
@@ -88,7 +90,8 @@ func TestOnlyEmptyFoundersStopWaiting(t *testing.T) {
 	}
 }
 
-// A status query and its response survive encoding, also between this release and an earlier one.
+// A query for the status of replicas and its response survive encoding, also in the short form of an earlier release. A
+// truncated or overlong response is rejected.
 func TestReplicaStatusEncoding(t *testing.T) {
 	query := statusQuery{long: true, waiting: 1, groups: []PartitionID{{TopicID: [16]byte{1}}, {Partition: 7}}}
 	for _, q := range []statusQuery{query, {groups: query.groups}} {

@@ -33,7 +33,8 @@ func (t *groupTransport) awaitsLeader() bool {
 	return r != nil && !r.accepts(max(r.term, t.newestLeaderTerm.Load()))
 }
 
-// informantsOf returns the nodes that a forgetful replica must query: all that may be voters of g.
+// informantsOf returns the nodes that a replica that may have lost entries must query for their status: all that may be
+// voters of the Raft group g.
 func (p *Partition) informantsOf(g *group) []int32 {
 	g.transport.mu.Lock()
 	informants := slices.Clone(g.transport.informants)
@@ -41,8 +42,8 @@ func (p *Partition) informantsOf(g *group) []int32 {
 	return union(informants, p.Voters(), p.replicas())
 }
 
-// readmit updates the readmission state of a forgetful local replica from the responses in q, so that it can accept
-// appends or vote again once they suffice. It does nothing for an intact replica.
+// readmit updates the state of a local replica that may have lost entries from the other replicas' responses in q, so
+// that it can accept appends or vote again once they suffice. It does nothing for any other replica.
 func (d *detector) readmit(q *groupStatus) {
 	p, g := q.partition, q.group
 	t := g.transport
@@ -80,8 +81,9 @@ func (d *detector) readmit(q *groupStatus) {
 	})
 }
 
-// isOver reports whether the readmission decision d may be applied now. That requires a quorum and, for an empty
-// majority, that it has lasted for lateFounderDelay. It updates the wait's start times.
+// isOver reports whether a replica that may have lost entries can stop waiting for the others and apply the decision d.
+// That requires a quorum of responses and, if it is a majority with empty logs, that this has lasted for
+// lateFounderDelay. It updates the start times in w.
 func (w *readmissionWait) isOver(d readmissionDecision, now time.Time) bool {
 	if w.since.IsZero() {
 		w.since = now
@@ -96,7 +98,8 @@ func (w *readmissionWait) isOver(d readmissionDecision, now time.Time) bool {
 	return now.Sub(w.emptySince) >= lateFounderDelay
 }
 
-// warnOfWait logs a warning that names the nodes for which a forgetful replica is waiting, and what the operator can do.
+// warnOfWait logs a warning that a replica that may have lost entries is waiting for the nodes in missing to respond,
+// and what the operator can do.
 func (p *Partition) warnOfWait(missing []int32) {
 	if p.replicas() == nil {
 		p.logger.Warn("this broker has no copy of the metadata and waits for the other voters; "+
@@ -107,8 +110,8 @@ func (p *Partition) warnOfWait(missing []int32) {
 		"if none will return, request an unclean election", "not_responding", missing)
 }
 
-// reportUncleanVote logs and counts that a forgetful replica is allowed to vote before it has caught up. It does
-// nothing for a new group.
+// reportUncleanVote logs and counts that a replica that may have lost entries is allowed to vote before it has caught
+// up. It does nothing for a new Raft group.
 func (p *Partition) reportUncleanVote(d readmissionDecision) {
 	if d.term <= 1 {
 		return

@@ -14,7 +14,8 @@ import (
 
 // These tests of forgetful replicas need control over single Raft messages.
 
-// ledBy1 runs a test on the given voters, of which node 1 leads.
+// ledBy1 runs test in a synctest bubble on a cluster of the given voters, of which node 1 leads. If synced is true, the
+// partition syncs every write, like the metadata's Raft group.
 func ledBy1(t *testing.T, synced bool, voters []int32, test func(t *testing.T, c *cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, Config{}, voters...)
@@ -69,7 +70,8 @@ func (c *cluster) wins(id int32) bool {
 	return c.partition(id).Leadership().Ready
 }
 
-// sendOnlyTo delivers only appends: those without entries, and those to node whose previous index is below before.
+// sendOnlyTo makes the test network deliver only AppendEntries requests from now on: those without entries, and those
+// to node whose previous index is below before.
 func (c *cluster) sendOnlyTo(node int32, before uint64) {
 	c.letPass(func(_, to int32, req any) bool {
 		a, ok := req.(*raft.AppendEntriesRequest)
@@ -77,7 +79,8 @@ func (c *cluster) sendOnlyTo(node int32, before uint64) {
 	})
 }
 
-// Node 2 confirms a record and loses it in a power failure. Node 3 confirms it later. That makes only two copies among five voters.
+// A record is not acknowledged if a follower confirms it and loses it in a power failure, and another follower confirms
+// it later. That makes only two copies among five voters.
 func TestLostConfirmationDoesNotCount(t *testing.T) {
 	ledBy1(t, false, []int32{1, 2, 3, 4, 5}, func(t *testing.T, c *cluster) {
 		lead := c.partition(1)
@@ -102,8 +105,8 @@ func TestLostConfirmationDoesNotCount(t *testing.T) {
 	})
 }
 
-// The leader commits with a confirmation of node 2 before it learns that node 2 has lost the record.
-// Node 2 then gets a part of the log, and must not vote.
+// A follower that lost acknowledged records in a power failure, and has since received only a part of the leader's log,
+// neither wins an election nor helps a replica without the records to win.
 func TestForgetfulReplicaVotesOnlyWithTheLeadersWholeLog(t *testing.T) {
 	ledBy1(t, false, []int32{1, 2, 3, 4, 5}, func(t *testing.T, c *cluster) {
 		c.isolate(4)
@@ -128,7 +131,8 @@ func TestForgetfulReplicaVotesOnlyWithTheLeadersWholeLog(t *testing.T) {
 	})
 }
 
-// Node 3 elects node 2, gets a new disk, and then reaches only the deposed node 1.
+// A voter that elects a new leader and then gets a new disk does not help the deposed leader to acknowledge a record or
+// to win an election. The logs converge once all nodes are connected again.
 func TestLostTermDoesNotElectASecondLeader(t *testing.T) {
 	ledBy1(t, false, []int32{1, 2, 3}, func(t *testing.T, c *cluster) {
 		c.isolate(1)
@@ -154,7 +158,8 @@ func TestLostTermDoesNotElectASecondLeader(t *testing.T) {
 	})
 }
 
-// A replica on a new disk is still forgetful after a restart, also in the group of the metadata.
+// A replica on a new disk that has stored the term but no entries still refuses to vote after a restart, so a node
+// without an acknowledged record cannot win. That also holds for a log that is always synced, like the metadata's.
 func TestNewDiskIsRememberedAcrossARestart(t *testing.T) {
 	for _, synced := range []bool{false, true} {
 		t.Run(fmt.Sprint("synced ", synced), func(t *testing.T) {
@@ -178,8 +183,8 @@ func TestNewDiskIsRememberedAcrossARestart(t *testing.T) {
 	}
 }
 
-// Node 3 votes for node 2 and loses its disk. It learns the old term from 1, 4 and 5, and helps node 1 to commit. Only then
-// does node 4 get the vote request. The forgotten vote must not elect node 2.
+// A vote that its voter has forgotten does not elect a leader. Node 3 votes for node 2, loses its disk, and helps the
+// old leader to commit; node 2 must not win when node 4's vote then arrives.
 func TestForgottenVoteElectsNoLeader(t *testing.T) {
 	ledBy1(t, false, []int32{1, 2, 3, 4, 5}, func(t *testing.T, c *cluster) {
 		late := make(chan struct{})
@@ -204,7 +209,8 @@ func TestForgottenVoteElectsNoLeader(t *testing.T) {
 	})
 }
 
-// Two replicas lose their logs and vote. The third has the records, but is slow to campaign.
+// After two of three replicas lose their logs, neither of them can win an election, even if they campaign first. The
+// third wins with all its records.
 func TestForgetfulReplicasVoteOnlyForTheMostCompleteLog(t *testing.T) {
 	ledBy1(t, false, []int32{1, 2, 3}, func(t *testing.T, c *cluster) {
 		fill(t, c.partition(1), 0, 3, -1)
@@ -221,7 +227,8 @@ func TestForgetfulReplicasVoteOnlyForTheMostCompleteLog(t *testing.T) {
 	})
 }
 
-// The controller deletes the old replicas when SetVoters returns nil, so the result must be confirmed.
+// SetVoters fails on a deposed leader, and if a voter that is to stay is cut off. The controller deletes the old
+// replicas when it returns nil, so the result must be confirmed.
 func TestSetVotersNeedsAConfirmedResult(t *testing.T) {
 	t.Run("a deposed leader", func(t *testing.T) {
 		ledBy1(t, false, []int32{1, 2, 3}, func(t *testing.T, c *cluster) {
@@ -247,8 +254,9 @@ func TestSetVotersNeedsAConfirmedResult(t *testing.T) {
 	})
 }
 
-// A leader that lacks committed records can only result from a fault beyond the guarantees. Here two nodes with new
-// disks are started as if the partition were new. The third keeps its log, even after a restart.
+// A follower whose leader lacks committed records keeps its log and goes offline, even after a restart, whether the
+// leader sends entries or a snapshot. Such a leader can only result from a fault beyond the guarantees: here two nodes
+// with new disks are started as if the partition were new.
 func TestFollowerKeepsCommittedRecordsThatItsLeaderLacks(t *testing.T) {
 	for _, snapshot := range []bool{false, true} {
 		t.Run(fmt.Sprint("snapshot ", snapshot), func(t *testing.T) {
@@ -282,7 +290,8 @@ func TestFollowerKeepsCommittedRecordsThatItsLeaderLacks(t *testing.T) {
 	}
 }
 
-// Node 1 has records that are not synced when two more voters join. After a power failure it must still know of them.
+// A sole voter that has unsynced records when two more voters join still knows all three after a power failure, and
+// does not lead alone.
 func TestGrownGroupKeepsItsMembersAfterAPowerFailure(t *testing.T) {
 	ledBy1(t, false, []int32{1}, func(t *testing.T, c *cluster) {
 		c.spec.Replicas = []int32{1, 2, 3}
@@ -305,7 +314,8 @@ func TestGrownGroupKeepsItsMembersAfterAPowerFailure(t *testing.T) {
 	})
 }
 
-// Node 3 is the target of a move, is down, and has never been a member. The two voters do not need it.
+// Two voters accept appends again after one gets a new disk or both lose power. They do not wait for the target of a
+// reassignment that is down and has never been a member.
 func TestVotersDoNotWaitForTheTargetOfAMove(t *testing.T) {
 	for name, forget := range map[string]func(c *cluster){
 		"the follower gets a new disk": func(c *cluster) { c.reboot(2, vfs.Killed, true) },
@@ -329,8 +339,9 @@ func TestVotersDoNotWaitForTheTargetOfAMove(t *testing.T) {
 	}
 }
 
-// Only the leader has stored the promotion of an observer when it loses power. By its configuration, two of three
-// voters are intact. By their own configuration, they cannot elect a leader without it.
+// A leader with all records can be elected after the old leader loses power while only it has stored the promotion of a
+// non-voter. By its configuration, two of three voters have lost nothing. By their own configuration, they cannot elect
+// a leader without it.
 func TestLeaderAfterAPromotionThatOnlyAForgetfulReplicaHas(t *testing.T) {
 	ledBy1(t, false, []int32{1, 2}, func(t *testing.T, c *cluster) {
 		c.spec.Replicas = []int32{1, 2, 3}

@@ -27,7 +27,7 @@ func (f *fleet) empty(id int32) {
 	f.disks[id] = vfs.NewMem()
 }
 
-// leads returns the node that leads a partition, or 0 if there is none.
+// leads returns the id of the node that is the ready leader of partition i, or 0 if there is none.
 func (f *fleet) leads(i int) int32 {
 	for id, n := range f.nodes {
 		if n.Partition(f.specs[i].ID).Leadership().Ready {
@@ -50,7 +50,8 @@ func (f *fleet) uncleanVotes() (n int64) {
 	return n
 }
 
-// inLag runs a test in which the nodes lead and holder have acknowledged records that the cut-off node behind lacks.
+// inLag runs test on three nodes with one partition, after the leader (lead) and one follower (holder) have
+// acknowledged records that the other, cut-off follower (behind) lacks.
 func inLag(t *testing.T, test func(t *testing.T, f *fleet, lead, holder, behind int32)) {
 	t.Helper()
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
@@ -66,8 +67,9 @@ func inLag(t *testing.T, test func(t *testing.T, f *fleet, lead, holder, behind 
 	})
 }
 
-// Two of three replicas acknowledge an entry. One of them loses it in a power failure, the
-// other dies. The first must not elect the third, which never had the entry.
+// If two of three replicas acknowledge records, and one of them loses them while the other is down, no leader is
+// elected: the first must not vote for the third, which never had them. Once the other returns, no record is lost, and
+// the first votes again.
 func TestNoVoteAfterUncleanShutdown(t *testing.T) {
 	for name, forget := range map[string]func(f *fleet, id int32){
 		"power cut":    func(f *fleet, id int32) { f.crash(id, vfs.Lost) },
@@ -118,7 +120,8 @@ func TestNoVoteAfterUncleanShutdown(t *testing.T) {
 	}
 }
 
-// After a killed process or a clean shutdown of the machine, a replica votes immediately.
+// After a killed process or a clean shutdown of the machine, a replica takes part in elections immediately, so a new
+// leader with all acknowledged records is elected while the old one is down.
 func TestReplicaWithACompleteLogVotes(t *testing.T) {
 	for name, restart := range map[string]func(f *fleet, id int32){
 		"killed":  func(f *fleet, id int32) { f.crash(id, vfs.Killed) },
@@ -139,8 +142,8 @@ func TestReplicaWithACompleteLogVotes(t *testing.T) {
 	}
 }
 
-// If too few voters have complete logs, the others vote once all have responded, and the
-// replica with the longest log leads.
+// If a majority of the voters has lost power or its disks, they vote once all have responded, and the partition accepts
+// an append within a second. The acknowledged records survive if one replica still has them.
 func TestMajorityVotesAfterUncleanShutdowns(t *testing.T) {
 	for _, c := range []struct {
 		name      string

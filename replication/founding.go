@@ -56,7 +56,8 @@ func (p *Partition) awaitFirstUse() {
 	o.addAdvanceEventLocked(v, 0)
 }
 
-// emptyLog returns the empty, read-only log that readers see while the partition is unfounded, creating it on first use.
+// emptyLog returns the empty, read-only log that readers see until the partition's real log is created by its first
+// append. It allocates that stand-in on the first call.
 func (p *Partition) emptyLog() *log.Log {
 	if l := p.empty.Load(); l != nil {
 		return l
@@ -66,7 +67,7 @@ func (p *Partition) emptyLog() *log.Log {
 }
 
 // found creates the log and the Raft group of a partition that was never used, and blocks until its leader is ready or
-// ctx is done. It does nothing if the partition is already founded.
+// ctx is done. It does nothing if they already exist.
 //
 // Errors: KAFKA_STORAGE_ERROR, REQUEST_TIMED_OUT, ErrClosed.
 func (p *Partition) found(ctx context.Context) error {
@@ -85,8 +86,8 @@ func (p *Partition) found(ctx context.Context) error {
 	}
 }
 
-// startFounding starts to create the partition's log and Raft group in the background, or returns the founding already
-// in progress. It returns nil if the partition is already founded.
+// startFounding starts to create the partition's log and Raft group in the background, unless that is already in
+// progress, and returns a handle to wait for the result. It returns nil if they already exist.
 func (p *Partition) startFounding() *founding {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -117,8 +118,8 @@ func (p *Partition) startFounding() *founding {
 	return f
 }
 
-// createGroup creates the log, starts the Raft group, and blocks until the group has elected this node. After a failure
-// that follows the start, the partition is offline, as after any other failure.
+// createGroup creates the partition's log, starts its Raft group, and blocks until the group has elected this node.
+// After a failure that follows the start, the partition is offline, as after any other failure.
 func (p *Partition) createGroup() error {
 	p.node.foundings <- struct{}{}
 	g, err := p.openGroup()
@@ -137,8 +138,8 @@ func (p *Partition) createGroup() error {
 	}
 }
 
-// startFirstElection marks that a new group is electing this node, during which readers continue to see this node as
-// the leader. The returned channel receives nil when the leader is ready, or an error.
+// startFirstElection marks that a new Raft group is electing this node, during which readers continue to see this node
+// as the leader. The returned channel receives nil when the leader is ready, or an error.
 func (o *proposer) startFirstElection() <-chan error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -153,8 +154,9 @@ func (o *proposer) endFirstElectionLocked(err error) {
 	}
 }
 
-// closeUnfounded closes a partition that has no group. If remove is true, it deletes the partition's directory, part of
-// which a failed founding may have left; otherwise it does nothing.
+// closeUnfounded cleans up a partition whose Raft group was never created. If remove is true, it deletes the
+// partition's directory, part of which a failed attempt to create the log may have left. Otherwise there is nothing to
+// do.
 func (p *Partition) closeUnfounded(remove bool) error {
 	if !remove {
 		return nil
@@ -165,7 +167,7 @@ func (p *Partition) closeUnfounded(remove bool) error {
 // IsUnfounded reports whether the partition has never been used (Spec.OnDemand), and so has nothing on disk.
 func (p *Partition) IsUnfounded() bool { return p.unfounded.Load() }
 
-// hasFailed reports whether a disk error has stopped the partition's current group.
+// hasFailed reports whether a disk error has stopped the partition's current Raft group.
 func hasFailed(p *Partition) bool {
 	g := p.group.Load()
 	return g != nil && g.store.failed.Load()

@@ -116,7 +116,7 @@ func checkEmpty(t *testing.T, l *log.Log) {
 	}
 }
 
-// Concurrent first appends are each stored exactly once.
+// Concurrent first appends to partitions whose logs do not exist yet all succeed, at distinct consecutive offsets.
 func TestFirstAppendsTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())
@@ -146,7 +146,8 @@ func TestFirstAppendsTogether(t *testing.T) {
 	})
 }
 
-// The first batch may open a transaction, so its guard must survive the creation of the log.
+// The first write to a partition whose log does not exist yet may be a transactional batch, whose verification guard
+// must survive the creation of the log, or a transaction marker.
 func TestFirstAppendOfATransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())
@@ -163,8 +164,8 @@ func TestFirstAppendOfATransaction(t *testing.T) {
 	})
 }
 
-// A power failure at any change of the disk leaves a partition that was never founded, or
-// one with all that was acknowledged.
+// With fsync=always, a power failure at any disk change while the first appends create a partition's log loses no
+// acknowledged record, and the partition accepts appends after the restart.
 func TestFoundingSurvivesPowerLoss(t *testing.T) {
 	for _, mode := range []vfs.CrashMode{vfs.Lost, vfs.Partly, vfs.Torn} {
 		for at := range 40 {
@@ -198,8 +199,8 @@ func TestFoundingSurvivesPowerLoss(t *testing.T) {
 	}
 }
 
-// After a restart, an unused partition is still unused. A partition whose directory is missing is recognized as having
-// lost its records.
+// After a restart, a partition that was never used still has no log. A used one whose directory is missing is
+// recognized as having lost its records: it logs that, and starts in a higher leader epoch.
 func TestUnusedOrLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk, logged := vfs.NewMem(), new(bytes.Buffer)
@@ -231,8 +232,8 @@ func TestUnusedOrLost(t *testing.T) {
 	})
 }
 
-// While the disk cannot create a partition, the first append is rejected, and a later one succeeds. Deleting the
-// partition meanwhile leaves no files.
+// While the disk cannot create a partition's log, the first append is rejected with KAFKA_STORAGE_ERROR, and a later
+// one succeeds. Deleting the partition after such a failure leaves no files.
 func TestFoundingOnABadDisk(t *testing.T) {
 	for _, rule := range []vfs.Rule{
 		{Op: vfs.OpWrite, Pattern: "*.raft", Error: vfs.ENOSPC},

@@ -103,8 +103,9 @@ func (m *stateMachine) applyLogStarts(logs []*raft.Log, highWatermark int64) (st
 	return started, nil
 }
 
-// watermark returns the high watermark and last stable offset that hold once the entry l is committed. An index at or
-// below the boundary has no row; everything up to the boundary is committed.
+// watermark returns the high watermark and last stable offset that hold once the entry l is committed. For an index at
+// or below the log's snapshot boundary, whose entry is gone, it uses the boundary's offset: everything up to there is
+// committed.
 func (m *stateMachine) watermark(l *raft.Log) (watermark, error) {
 	if known := m.g.partition.proposer.currentWatermark(); known.index >= l.Index {
 		return known, nil
@@ -121,11 +122,13 @@ func (m *stateMachine) watermark(l *raft.Log) (watermark, error) {
 }
 
 // Snapshot implements raft.FSM and always returns errNoSnapshot. It is never called, because Raft's own snapshots are
-// disabled and the log's boundary is the only snapshot (snapshot.go).
+// disabled and the log's boundary, which stands for its deleted and compacted entries, is the only snapshot
+// (snapshot.go).
 func (m *stateMachine) Snapshot() (raft.FSMSnapshot, error) { return nil, errNoSnapshot }
 
 // Restore implements raft.FSM. It installs the snapshot received from the leader, and sets the applied index and the
-// watermark to its boundary. When Raft starts there is no received snapshot, and the state is already in the log.
+// high watermark to the snapshot's last entry. When Raft starts there is no received snapshot, and the state is already
+// in the log.
 //
 // After installing a snapshot, Raft still believes that it has the entries after it, and would request snapshots
 // forever. If there were such entries, Raft is therefore restarted.

@@ -19,8 +19,9 @@ func largeBatch(producerID int64, sequence int32) record.Batch {
 	return b.Build()
 }
 
-// After a failed sync, its bytes can still be read and a later sync succeeds, but they never reach the disk. No
-// acknowledgement may rely on them, either in the process that saw the error or in a later one within the same boot.
+// With fsync=always, every acknowledged record survives a power failure that follows a failed sync and the producer's
+// retries, also if the process was killed in between. The bytes of a failed sync can still be read and a later sync
+// succeeds, but they never reach the disk, so no acknowledgment may rely on them.
 func TestRetryAfterFailedFsync(t *testing.T) {
 	for _, file := range []string{"*.log", "*.raft", "*.snapshot", "*.seal", "*"} {
 		for _, killed := range []bool{false, true} {

@@ -7,7 +7,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// The fuzz test must find bugs. Each case is a proposer with one rule left out.
+// The append fuzz test finds a violation within 100 seeds for each of several deliberately broken versions of the
+// leader's append path, each with one rule left out.
 func TestFuzzFindsFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long test")

@@ -17,8 +17,8 @@ func seenOf(b record.Batch) seenBatch {
 	return seenBatch{ackKey{b.ProducerID(), b.BaseSequence()}, b.CRC(), crc32.ChecksumIEEE(b)}
 }
 
-// sample records the committed batches of p between from and hw, and reports a violation if one differs from what was
-// seen earlier at its offset. It returns the offset to continue from.
+// sample records the committed batches of p between the offset from and the high watermark hw, and reports a violation
+// if one is corrupt or differs from what was seen earlier at its offset. It returns the offset to continue from.
 func (f *fuzz) sample(p *Partition, from, hw int64) int64 {
 	from = max(from, p.StartOffset())
 	bytes, err := p.Log().Read(nil, from, hw, 1<<20, true)
@@ -45,7 +45,8 @@ func (f *fuzz) sample(p *Partition, from, hw int64) int64 {
 	return from
 }
 
-// judgeLogs checks that the final logs are byte for byte equal, have no gap, and contain each acknowledged batch once.
+// judgeLogs records a violation unless the replicas' final logs are byte for byte equal, have no gap, and contain each
+// acknowledged batch once, except those that retention has deleted.
 func (f *fuzz) judgeLogs() {
 	lead := f.leader()
 	if lead == nil {
@@ -90,8 +91,9 @@ func (f *fuzz) judgeLogs() {
 	}
 }
 
-// judgeOrder checks that the leader's log, whole, skips no offset and no sequence, and records all its batches as seen.
-// It returns false if a batch is corrupt or at the wrong offset.
+// judgeOrder checks that whole, the leader's batches from offset on, skips no offset and no producer sequence and
+// agrees with the batches seen earlier, and records all its batches as seen. It returns false if a batch is corrupt or
+// at the wrong offset; other failures only record a violation.
 func (f *fuzz) judgeOrder(offset int64, whole []byte) bool {
 	next, deleted := make(map[int64]int32), offset > 0
 	for len(whole) > 0 {

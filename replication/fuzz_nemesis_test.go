@@ -7,8 +7,9 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// temper randomizes the timing of the run: the network may have a delay, and the store may be slow enough for proposals
-// to queue up. A sole voter appends without Raft, except in one of viaRaftEvery runs.
+// temper randomizes the timing of a fuzz run: the network may have a delay, and the log store may be slow enough for
+// proposals to queue up. A sole voter appends without Raft, except in one of viaRaftEvery runs. faulty, if not nil,
+// substitutes a deliberately broken proposal tracker.
 func (f *fuzz) temper(faulty func(*proposer) proposalTracker) {
 	f.delay.Store(int64(f.intn(2) * f.intn(2000)))
 	slow := f.intn(2) == 0
@@ -24,8 +25,8 @@ func (f *fuzz) temper(faulty func(*proposer) proposalTracker) {
 	}
 }
 
-// keepLittle makes retention delete all but the newest segments, so that a replica that was offline finds the leader's
-// boundary beyond the end of its own log.
+// keepLittle makes retention delete all but the newest segments, so that a replica that was offline falls behind the
+// leader's first entry and needs a snapshot.
 func (f *fuzz) keepLittle() {
 	f.spec.Log.SegmentBytes, f.spec.Log.RetentionBytes = 1<<10, int64(1+f.intn(8))<<10
 	f.cfg.RetentionCheckInterval = time.Duration(20+f.intn(200)) * time.Millisecond
@@ -54,7 +55,8 @@ func (l slowTracker) claimProposal(term, ticket, storeTerm uint64) *proposal {
 // In one of badDisksEvery runs, about half of the faults are disk failures.
 const badDisksEvery = 4
 
-// nemesis injects a series of random faults.
+// nemesis injects 40 random faults into the cluster, one after the other: elections, network cuts, leadership
+// transfers, restarts and disk errors.
 func (f *fuzz) nemesis() {
 	faults := 10
 	if f.seed%badDisksEvery == 1 {
@@ -147,8 +149,8 @@ func (f *fuzz) reopen(id int32) {
 	}
 }
 
-// ambushLeader forces an election while the leader is storing a proposal, so that the rest of the round is still in
-// Raft's queue when the term ends.
+// ambushLeader arranges an election for the moment when the leader next stores a proposal, so that the proposals
+// submitted with it are still in Raft's queue when the term ends. It then sleeps for up to 100 ms.
 func (f *fuzz) ambushLeader() {
 	f.count.kicks++
 	f.ambush.Store(true)

@@ -66,7 +66,8 @@ func (p *fuzzProducer) target() *Partition {
 	return p.f.leader()
 }
 
-// send sends all pending batches concurrently. Those that are not acknowledged stay pending.
+// send appends all unacknowledged batches concurrently to the replica to, and waits a random time for the results.
+// Those that are not acknowledged stay pending.
 func (p *fuzzProducer) send(to *Partition) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	type result struct {
@@ -128,12 +129,14 @@ func (p *fuzzProducer) send(to *Partition) {
 	time.Sleep(time.Duration(p.f.intn(60)) * time.Millisecond)
 }
 
-// batch encodes a flight. It returns the same bytes for every retry.
+// batch encodes the in-flight batch fl with this producer's id. It returns the same bytes for every retry.
 func (p *fuzzProducer) batch(fl *flight) record.Batch {
 	return batchOf(p.id, 0, fl.sequence, fl.count)
 }
 
-// checkResponse validates the result of one append. It records an acknowledgment and reports whether there was one.
+// checkResponse reports whether the append of the in-flight batch fl, whose checksum is crc, was acknowledged, and if
+// so records its offset. It records a violation for an unexpected error, or if an earlier acknowledgment of the batch
+// differs.
 func (p *fuzzProducer) checkResponse(fl *flight, got Appended, err error, crc uint32) bool {
 	if err != nil {
 		for _, allowed := range []error{

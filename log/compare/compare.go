@@ -166,8 +166,9 @@ func (p *pair) findCommon() error {
 	return p.boundaries(a, b)
 }
 
-// boundaries compares the entry at the higher of two boundaries, which is committed, with the other replica's entry at
-// that index, and records a difference if their offsets disagree.
+// boundaries compares the last entry of the higher of the two replicas' Raft snapshot boundaries, which is committed,
+// with the other replica's entry at that index, and records a difference if their offsets disagree. If the other
+// replica holds an entry of another term there, it lowers p.common and p.end to the lower boundary.
 func (p *pair) boundaries(a, b log.Boundary) error {
 	if a.Index == b.Index {
 		if a.Term != b.Term || a.NextOffset != b.NextOffset {
@@ -195,7 +196,8 @@ func (p *pair) boundaries(a, b log.Boundary) error {
 	return nil
 }
 
-// rows compares the rows and data of the shared entries above both boundaries, and records the first difference.
+// rows compares the metadata and data of the entries that both replicas share above their Raft snapshot boundaries, and
+// records the first difference.
 func (p *pair) rows() error {
 	var x, y []byte
 	for index := max(p.a.Log.FirstIndex(), p.b.Log.FirstIndex()); index <= p.common; index++ {
@@ -234,7 +236,7 @@ func (p *pair) rows() error {
 	return nil
 }
 
-// rowsDiffer returns a description of the first field in which two rows differ.
+// rowsDiffer returns a description of the first field in which the metadata of two log entries differs.
 func rowsDiffer(a, b log.Row) string {
 	for _, f := range []struct {
 		name string

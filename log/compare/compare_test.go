@@ -32,7 +32,7 @@ func open(t *testing.T) *log.Log {
 	return l
 }
 
-// appendBatch stores a batch in a term, as its leader does.
+// appendBatch appends b to l as an entry of the given Raft term, as a leader does.
 func appendBatch(t *testing.T, l *log.Log, term uint64, b record.Batch) {
 	t.Helper()
 	if err := l.Append([]log.Entry{{Index: l.LastIndex() + 1, Term: term, Kind: log.KindBatch, Data: b, LeaderAppend: true}}); err != nil {
@@ -111,8 +111,8 @@ func compact(t *testing.T, l *log.Log, followers ...*log.Log) {
 	}
 }
 
-// install installs the snapshot of from in to, as for a follower that is behind the boundary, and copies the later
-// entries. bend, if not nil, modifies the snapshot first.
+// install installs the snapshot of from in to, as for a follower that is behind the leader's first entry, and copies
+// the later entries. bend, if not nil, modifies the snapshot first.
 func install(t *testing.T, from, to *log.Log, bend func(*log.Snapshot)) {
 	t.Helper()
 	s, err := from.Snapshot()
@@ -138,7 +138,7 @@ func replicas(logs ...*log.Log) (all []compare.Replica) {
 	return all
 }
 
-// Three replicas are equal: the original, a compacted one, and one that installed the compacted log.
+// Replicas finds no difference among an original log, a compacted copy, and a replica that installed the compacted log.
 func TestEqualReplicas(t *testing.T) {
 	raw := open(t)
 	cleaned := open(t)
@@ -159,7 +159,8 @@ func TestEqualReplicas(t *testing.T) {
 	}
 }
 
-// A replica that is behind, or that has uncommitted entries of its own, causes no difference.
+// Replicas reports no difference for a replica that is behind or has uncommitted entries of its own, only that the
+// replicas do not end with the same entry.
 func TestUnsettledReplicasAreNoDifference(t *testing.T) {
 	newest := open(t)
 	behind := open(t)
@@ -176,7 +177,8 @@ func TestUnsettledReplicasAreNoDifference(t *testing.T) {
 	}
 }
 
-// Each kind of difference is found and described.
+// Replicas finds and describes differences between two logs in their entries, compacted records, newest record of a
+// key, leader epochs and producer state.
 func TestDifferences(t *testing.T) {
 	for _, c := range []struct {
 		name, kind, detail string
@@ -283,7 +285,8 @@ func snapshotOf(t *testing.T, l *log.Log) []byte {
 	return s.Producers
 }
 
-// An older release stored the members of a group in more bytes than fit in a row.
+// Replicas reports no difference between Raft configuration entries if only one has the longer encoding of an older
+// release. Different members in the same encoding are a difference.
 func TestMembersOfAnOlderProgramAreEqual(t *testing.T) {
 	for _, c := range []struct {
 		name    string

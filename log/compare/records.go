@@ -97,8 +97,8 @@ func isAborted(aborted []log.AbortedTxn, b record.Batch) bool {
 	return false
 }
 
-// records compares the two replicas record by record, from the higher log start to the higher boundary, where
-// compaction may have rewritten the batches. It adds the differences to the report.
+// records compares the two replicas record by record, from the higher log start to the higher Raft snapshot boundary,
+// where compaction may have rewritten the batches. It adds the differences to the report.
 func (p *pair) records() error {
 	from := max(p.a.Log.StartOffset(), p.b.Log.StartOffset())
 	upTo := min(max(p.a.Log.Boundary().NextOffset, p.b.Log.Boundary().NextOffset), p.end)

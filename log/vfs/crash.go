@@ -90,7 +90,7 @@ func (n *node) crash(mode CrashMode, rng *rand.Rand) {
 	n.durable = maps.Clone(left)
 }
 
-// rollBack undoes all changes to the file since its last sync.
+// rollBack undoes all changes to the simulated file since its last sync.
 func (n *node) rollBack() {
 	for i := len(n.undo) - 1; i >= 0; i-- {
 		u := n.undo[i]
@@ -129,8 +129,8 @@ func (n *node) crashFile(mode CrashMode, rng *rand.Rand) {
 	}
 }
 
-// merge copies into the file the sectors of seen, its content before the crash, for which chosen returns true. The file
-// grows to the end of the last chosen sector or, if wholeSize is true, gets the size of seen.
+// merge copies into the simulated file the sectors of seen, its content before a crash, for whose number chosen returns
+// true. The file grows to the end of the last chosen sector or, if wholeSize is true, gets the size of seen.
 func (n *node) merge(seen []byte, chosen func(i int) bool, wholeSize bool) {
 	for at := 0; at < len(seen); at += sector {
 		part := seen[at:min(at+sector, len(seen))]

@@ -77,15 +77,15 @@ func (e *Err) SetRules(rules ...Rule) {
 	e.changed = make(chan struct{})
 }
 
-// Changed returns a channel that is closed when the rules next change.
+// Changed returns a channel that is closed when the fault rules next change.
 func (e *Err) Changed() <-chan struct{} {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.changed
 }
 
-// fault applies the rules to an operation: it sleeps for the delay of the rule that fires, and returns that rule and
-// its error. It returns nil, nil if the operation should proceed.
+// fault applies the fault rules to an operation on the file name: it sleeps for the delay of the rule that fires, and
+// returns that rule and its error. It returns nil, nil if the operation should proceed.
 func (e *Err) fault(op Op, name string) (*Rule, error) {
 	rule, changed := e.fires(op, name)
 	if rule == nil {
@@ -184,7 +184,7 @@ func (e *Err) SyncDir(name string) error {
 // Boot returns the boot id of the wrapped file system.
 func (e *Err) Boot() string { return e.fs.Boot() }
 
-// Lock acquires a lock file in the wrapped file system. No rule applies to it.
+// Lock acquires a lock file in the wrapped file system. No fault is injected.
 func (e *Err) Lock(name string) (io.Closer, error) { return e.fs.Lock(name) }
 
 type errFile struct {

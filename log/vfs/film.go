@@ -31,7 +31,8 @@ func (m *Mem) Film(seed uint64, look func(shoot func() *Mem)) {
 	}
 }
 
-// nextLocked calls the film's callback before a mutation, and lets it take a copy of m. The caller must hold m.mu.
+// nextLocked calls the callback set by Mem.Film before a mutation, and lets it take a copy of m in which a pending
+// write is partly stored. The caller must hold m.mu.
 func (f *film) nextLocked(m *Mem) {
 	f.look(func() *Mem {
 		copies := make(map[*node]*node)

@@ -47,7 +47,8 @@ func (n *node) synced() []byte {
 	return before.data
 }
 
-// touch marks the lost sectors that overlap the bytes [from, to) as dirty, so that the next sync writes them.
+// touch marks as dirty the sectors that a failed sync lost and that overlap the bytes [from, to), so that the next sync
+// writes them.
 func (n *node) touch(from, to int64) {
 	for number, p := range n.lost {
 		if number*sector < to && (number+1)*sector > from {
@@ -56,8 +57,8 @@ func (n *node) touch(from, to int64) {
 	}
 }
 
-// cutOff updates the lost sectors after a truncation to size: those that extend beyond it become dirty, and those
-// entirely beyond it get new blocks.
+// cutOff updates the sectors that a failed sync lost, after a truncation to size: those that extend beyond it become
+// dirty, and those entirely beyond it get new disk blocks.
 func (n *node) cutOff(size int64) {
 	for number, p := range n.lost {
 		if (number+1)*sector > size {
@@ -69,7 +70,8 @@ func (n *node) cutOff(size int64) {
 	}
 }
 
-// syncLost removes from the lost sectors those that a successful sync writes: the dirty ones that have a block.
+// syncLost updates the set of sectors that a failed sync lost, after a successful sync: it removes those that were
+// rewritten since and have a disk block.
 func (n *node) syncLost() {
 	for number, p := range n.lost {
 		if p.dirty && !p.noBlock {
@@ -78,7 +80,7 @@ func (n *node) syncLost() {
 	}
 }
 
-// revertLost replaces the content of each lost sector with its content on disk, as a power loss does.
+// revertLost replaces the content of each sector that a failed sync lost with its content on disk, as a power loss does.
 func (n *node) revertLost() {
 	for number, p := range n.lost {
 		if at := number * sector; at < int64(len(n.data)) {

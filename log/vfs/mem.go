@@ -56,7 +56,7 @@ type undo struct {
 
 func newDir() *node { return &node{dir: map[string]*node{}, durable: map[string]*node{}} }
 
-// NewMem returns an empty file system.
+// NewMem returns an empty in-memory file system.
 func NewMem() *Mem {
 	return &Mem{root: newDir(), locks: map[string]int{}, budget: -1, capacity: -1}
 }

@@ -30,7 +30,7 @@ func NewSharedSync(run func() error) *SharedSync {
 }
 
 // Do blocks until a run of the sync function that started after the call has finished, and returns its error. The first
-// caller of a round performs the run. Callers that arrive while it waits for the previous run share its result.
+// caller to need a new run performs it. Callers that arrive while it waits for the previous run share its result.
 func (s *SharedSync) Do() error {
 	s.mu.Lock()
 	round := s.waiting

@@ -47,7 +47,7 @@ func content(t *testing.T, f FS, name string) string {
 	return string(b)
 }
 
-// TestFileSystemsAgree runs the same steps on the operating system and in memory.
+// The OS, Mem and Err file systems give the same expected results and errors for basic file and directory operations.
 func TestFileSystemsAgree(t *testing.T) {
 	for name, f := range map[string]FS{"OS": OS, "Mem": NewMem(), "Err": NewErr(NewMem())} {
 		t.Run(name, func(t *testing.T) {
@@ -171,7 +171,8 @@ func TestKilledKeepsEverything(t *testing.T) {
 	}
 }
 
-// After a crash, each sector holds either the synced or the last written data.
+// After a Partly or Torn crash of a Mem, no sector mixes old and new data, the file's size lies between the synced and
+// the written one, and the outcome varies with the seed.
 func TestPartsThatSurvive(t *testing.T) {
 	old, changed := bytes.Repeat([]byte("o"), 4*sector), bytes.Repeat([]byte("n"), 6*sector)
 	outcomes := map[string]bool{}
@@ -227,7 +228,8 @@ func TestCrashAfterStopsTheDisk(t *testing.T) {
 	}
 }
 
-// TestUndoAgainstCopies compares the content after a crash with a copy taken at the last sync.
+// After random writes, truncations and syncs, a crash of a Mem that loses all unsynced data restores the file's content
+// as of its last sync.
 func TestUndoAgainstCopies(t *testing.T) {
 	rng := rand.New(rand.NewPCG(4, 4))
 	for range 500 {
@@ -345,7 +347,7 @@ func TestFilmShowsEveryMoment(t *testing.T) {
 	}
 }
 
-// A delayed operation resumes immediately when its rule is removed.
+// A fault rule with a Delay slows writes by that time, and a delayed write resumes immediately when the rule is removed.
 func TestRulesMakeOperationsSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := NewErr(NewMem(), Rule{Op: OpWrite, Delay: time.Second})

@@ -7,7 +7,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The index decides like a loop over all rules, written from Kafka's documentation.
+// For random rules, Authorizer.Allowed gives the same decisions as a simple loop over all rules, written from Kafka's
+// documentation.
 func TestAuthorizerIsAsTheModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		names := rapid.SampledFrom([]string{"", "a", "ab", "abc", "b", "*", "ü"})
@@ -34,7 +35,8 @@ func TestAuthorizerIsAsTheModel(t *testing.T) {
 	})
 }
 
-// modelAllows reports whether subject may perform op on the named topic, by checking every rule.
+// modelAllows reports whether subject may perform op on the named topic, by checking every rule. User:root may do
+// everything, and ifNone is the decision for a topic without rules.
 func modelAllows(rules []Rule, ifNone bool, subject Subject, op Operation, name string) bool {
 	if subject.Principal == "User:root" {
 		return true

@@ -41,7 +41,7 @@ type Pool struct {
 	unread []*Account // by Account.encoded, oldest first
 }
 
-// NewPool returns a pool in which one response may take limit bytes.
+// NewPool returns a memory budget for all responses, in which one response may take limit bytes, and all together a quarter more.
 func NewPool(limit int64) *Pool {
 	return &Pool{limit: limit, large: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
 }
@@ -63,14 +63,14 @@ type Account struct {
 
 type accountKey struct{}
 
-// Open returns an account for a connection, and a context from which From returns it. Work for the account ends when ctx does.
-// The pool calls drop, from any goroutine, to close the connection.
+// Open returns an account that tracks the response memory of a connection, and a context from which From returns it.
+// Work for the account ends when ctx does. The pool calls drop, from any goroutine, to close the connection.
 func (p *Pool) Open(ctx context.Context, drop func()) (context.Context, *Account) {
 	a := &Account{pool: p, ctx: ctx, drop: drop}
 	return context.WithValue(ctx, accountKey{}, a), a
 }
 
-// From returns the account of the connection that ctx belongs to, or nil.
+// From returns the response memory account of the connection that ctx belongs to, or nil.
 func From(ctx context.Context) *Account {
 	a, _ := ctx.Value(accountKey{}).(*Account)
 	return a
@@ -101,7 +101,9 @@ func (a *Account) Reserve(size int64) error {
 	return nil
 }
 
-// awaitSpace waits until unread responses leave space for size bytes. The caller must hold Pool.large.
+// awaitSpace charges size bytes to a, and waits until responses that clients have not read yet leave enough memory for
+// them. It closes the connections of clients that have stopped reading, and fails after maxWait. The caller must hold
+// Pool.large.
 func (a *Account) awaitSpace(size int64) error {
 	for deadline := time.Now().Add(maxWait); time.Now().Before(deadline); {
 		victims, wait := a.pool.growLarge(a, size)
@@ -126,7 +128,8 @@ func (p *Pool) errBusy() error {
 	return fmt.Errorf("other responses have used the memory of %s=%d for %v: %w", Setting, p.limit, maxWait, kerr.RequestTimedOut)
 }
 
-// growShared counts size bytes for a, if the shared quarter has space, and reports whether it did.
+// growShared sets the memory charged to a to size bytes, if all responses then stay within a quarter of the pool's
+// limit, and reports whether it did.
 func (p *Pool) growShared(a *Account, size int64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -186,7 +189,8 @@ func (a *Account) Encoded(size int) {
 	a.leaveLarge()
 }
 
-// Write writes the encoded response. If the response is counted, it notes the progress of the client, which keeps its connection open.
+// Write writes the encoded response to w. If the response is charged to the pool, it writes in pieces and notes the
+// client's progress, so that the pool does not close the connection as stalled.
 func (a *Account) Write(w io.Writer, response []byte) error {
 	const step = 256 << 10
 	for a.reserved > 0 && len(response) > step {
@@ -237,13 +241,14 @@ func (a *Account) leaveLarge() {
 	}
 }
 
-// Reserved returns the most memory that the current response was allowed to take.
+// Reserved returns the number of bytes reserved for the current response, or 0 if it is too small to be counted.
 func (a *Account) Reserved() int64 { return a.reserved }
 
-// Err returns the error for which Map rejected the elements of the current request, or nil.
+// Err returns the error for which Map rejected the elements of the current request, such as an exhausted memory budget, or nil.
 func (a *Account) Err() error { return a.err }
 
-// Map returns the result of build for each element of a request, and counts the results against the budget. Calls may be nested.
+// Map returns the result of build for each element of a request, and counts the results against the response memory
+// budget of ctx. Calls may be nested.
 //
 // If the budget is used up, or the connection's context ends during a large response, Map discards all results. It then returns
 // the result of refuse for each element, which must be small.

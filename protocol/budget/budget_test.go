@@ -30,7 +30,8 @@ func refused(_ int, err error) result {
 	return result{Code: -1}
 }
 
-// build maps count elements to 1 KiB each, and returns how many it had to build.
+// build calls Map on count elements with results of 1 KiB each. It returns the results, and how many of them Map built
+// before it finished or gave up.
 func build(ctx context.Context, count int) (results []result, built int) {
 	results = Map(ctx, make([]int, count), func(int) result {
 		built++

@@ -72,7 +72,8 @@ func layoutOf(t reflect.Type) *layout {
 	return l
 }
 
-// measure returns the variable part of v's size: the memory and the encoded bytes beyond l.memory and l.fixed.
+// measure returns the variable part of v's size: the memory and the encoded bytes beyond those that every value of its
+// type takes (l.memory and l.fixed).
 func (l *layout) measure(v reflect.Value) (s Size) {
 	switch l.kind {
 	case reflect.String:

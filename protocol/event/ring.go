@@ -40,8 +40,9 @@ type lane struct {
 // A block holds about 16 KiB.
 type block [43]Event
 
-// NewRing returns a ring that keeps the newest size events in each of its two lanes, or DefaultSize if size is not
-// positive. Memory is allocated as events arrive, about 380 bytes for each.
+// NewRing returns a ring that keeps the newest size events of the kinds that occur for every batch, and as many of the
+// other kinds. If size is not positive, it uses DefaultSize. Memory is allocated as events arrive, about 380 bytes for
+// each.
 func NewRing(size int) *Ring {
 	if size <= 0 {
 		size = DefaultSize
@@ -96,7 +97,7 @@ func (r *Ring) keep(e *Event, at int64, node int32) {
 	}
 }
 
-// slot returns the slot for the next event. If the lane is full, it evicts the oldest event.
+// slot returns the place for the next event in the circular buffer l. If l is full, it evicts the oldest event.
 func (l *lane) slot() *Event {
 	if l.kept < l.size {
 		if l.kept == len(l.blocks)*len(block{}) {
@@ -111,7 +112,7 @@ func (l *lane) slot() *Event {
 	return kept
 }
 
-// at returns the i-th oldest event in the lane, counting from 0.
+// at returns the i-th oldest event in the circular buffer l, counting from 0.
 func (l *lane) at(i int) *Event {
 	i = (l.next + i) % l.size
 	return &l.blocks[i/len(block{})][i%len(block{})]

@@ -16,7 +16,8 @@ func add(s Sink, kind Kind, topic string) {
 	s.Add(&e)
 }
 
-// read returns the concatenated topics of the events that follow the number after, and whether any events were dropped.
+// read reads at most most events numbered above after, and returns their concatenated topics, or "out of order" if
+// their numbers do not increase. missed reports whether the ring has evicted any event above after.
 func read(r *Ring, after uint64, most int) (topics string, missed bool) {
 	into := make([]Event, most)
 	n, dropped := r.Read(after, into)

@@ -70,7 +70,8 @@ func (e *Event) String() string {
 	return e.Kind.String()
 }
 
-// readable formats an Advance event as a sentence that states up to which offset consumers can read.
+// readable formats an Advance event (a partition's high watermark or last stable offset has moved) as a sentence that
+// states up to which offset consumers can read.
 func (e *Event) readable() string {
 	switch {
 	case e.HighWatermark <= 0:
@@ -128,8 +129,8 @@ func (e *Event) delivery() string {
 	return group + " gave up " + records + " after delivery " + number(e.Deliveries) + ", because " + e.Return()
 }
 
-// DeadLetters describes what a share group did with the dead letters of an event with the Action DeadLetter, without naming the
-// group. records is the text that stands for the records.
+// DeadLetters returns a verb phrase that says whether a share group wrote records to its dead-letter topic, is still
+// trying or has failed, for an event with the Action DeadLetter. records is the text that stands for the records.
 func (e *Event) DeadLetters(records string) string {
 	switch {
 	case e.DeadLetterOffset < 0 && e.State == "archiving":

@@ -15,7 +15,7 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// Every field is written and read again.
+// Every field of an Event survives a round trip through JSON.
 func TestAllFieldsAreReadAsTheyAreWritten(t *testing.T) {
 	for i := range reflect.TypeFor[event.Event]().NumField() {
 		e := event.Of(event.Fault)
@@ -42,7 +42,8 @@ func TestAllFieldsAreReadAsTheyAreWritten(t *testing.T) {
 	}
 }
 
-// Facts that releases up to 2a4c054 stored only in sentences are upgraded to fields, and are printed in the current wording.
+// Upgrade fills in the event fields that releases up to 2a4c054 stored only in sentences, and the upgraded events print
+// in the current wording.
 func TestEventsOfEarlierReleases(t *testing.T) {
 	f, err := os.Open("testdata/2a4c054.jsonl")
 	if err != nil {

@@ -21,7 +21,8 @@ func TestAddressGivesAPortOnce(t *testing.T) {
 	}
 }
 
-// The ports are outside the ephemeral range, so the system does not assign them to a program that requests any free port.
+// The ports that Listen chooses from lie below the system's ephemeral range, so the system does not assign them to a
+// program that requests any free port.
 func TestPortsAreNotThoseOfTheSystem(t *testing.T) {
 	text, err := os.ReadFile("/proc/sys/net/ipv4/ip_local_port_range")
 	if err != nil {

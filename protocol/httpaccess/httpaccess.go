@@ -26,13 +26,13 @@ type Server struct {
 	Restricted bool
 }
 
-// NeedsToken reports whether requests must carry a token. They need none only if every program that reaches
-// the server could do the same by Kafka's protocol.
+// NeedsToken reports whether HTTP requests must carry a token: if the server is not on loopback, holds credentials, or
+// its brokers restrict access. Otherwise every program that reaches the server could do the same by Kafka's protocol.
 func (s Server) NeedsToken() bool {
 	return !IsLoopback(s.Address) || s.Credentials || s.Restricted
 }
 
-// IsLoopback reports whether only this machine reaches a listener's address.
+// IsLoopback reports whether address is a TCP loopback address, which only this machine can reach.
 func IsLoopback(address net.Addr) bool {
 	tcp, ok := address.(*net.TCPAddr)
 	return ok && tcp.IP.IsLoopback()

@@ -25,7 +25,8 @@ func TestTryLock(t *testing.T) {
 	}
 }
 
-// The deadline can only pass if virtual time advances while a goroutine waits for the mutex.
+// LockContext returns the context's error if the mutex stays locked until the deadline, and locks a free mutex. In a
+// synctest bubble, the deadline can only pass if virtual time advances while a goroutine waits for the mutex.
 func TestLockContextEndsWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := iomutex.New()

@@ -11,14 +11,15 @@ type Lease struct {
 	free    func(frame []byte)
 }
 
-// Grant initializes the lease on frame with one reference. If free is not nil, it is called with the frame when the
-// last reference is released.
+// Grant initializes l as the reference count of frame, a request's buffer, with one reference. If free is not nil, it
+// is called with the frame when the last reference is released.
 func (l *Lease) Grant(frame []byte, free func(frame []byte)) {
 	l.frame, l.free = frame, free
 	l.readers.Store(1)
 }
 
-// Take adds a reference. The caller must know that another reference is still held.
+// Take adds a reference that keeps the request's frame readable until Release. The caller must know that another
+// reference is still held.
 func (l *Lease) Take() { l.readers.Add(1) }
 
 // Release drops a reference from Grant or Take. Dropping the last one passes the frame to the free callback.

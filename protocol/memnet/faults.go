@@ -17,7 +17,7 @@ func (n *Network) Heal(from, to string) {
 	n.setCuts(func(cuts map[direction]bool) { delete(cuts, direction{from, to}) })
 }
 
-// HealAll removes all cuts and delays.
+// HealAll removes all cuts and delays between hosts, and delivers the traffic that the cuts held back.
 func (n *Network) HealAll() {
 	n.mu.Lock()
 	clear(n.slow)

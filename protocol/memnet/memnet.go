@@ -30,7 +30,7 @@ type Network struct {
 // A direction is from one host to another.
 type direction struct{ from, to string }
 
-// New returns a network without listeners.
+// New returns an in-memory network without listeners.
 func New() *Network {
 	return &Network{
 		listeners: map[string]*memListener{}, nextPort: 40000,
@@ -47,12 +47,12 @@ type Host struct {
 // Host returns a handle for listening and dialing as the machine with the given name.
 func (n *Network) Host(name string) *Host { return &Host{n, name} }
 
-// Listen opens a listener of a host that is never cut off.
+// Listen opens an in-memory listener on an unnamed host, which is never cut off from other hosts.
 func (n *Network) Listen(network, address string) (net.Listener, error) {
 	return n.Host("").Listen(network, address)
 }
 
-// Dial connects from a host that is never cut off.
+// Dial connects to the in-memory listener on the address's port from an unnamed host, which is never cut off from other hosts.
 func (n *Network) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return n.Host("").Dial(ctx, network, address)
 }
@@ -203,7 +203,8 @@ type arrival struct {
 	at    time.Time
 }
 
-// arrivedLocked returns how many bytes of s.data are readable now, and drops the arrivals that are due. The caller must hold s.mu.
+// arrivedLocked returns how many bytes of s.data are readable now, excluding those that the network still delays, and
+// forgets the delays that have passed. The caller must hold s.mu.
 func (s *stream) arrivedLocked() int {
 	n, now := len(s.data), time.Now()
 	for len(s.late) > 0 && !now.Before(s.late[0].at) {

@@ -9,7 +9,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
-// Data sent in the slow direction arrives late and in order, as does the end of the connection. The other direction is not delayed.
+// After Network.Slow, data from the one host to the other arrives after the delay and in order, even if the delay is
+// removed meanwhile, and the end of the connection follows it.
 func TestSlowWayDeliversLateAndInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New()

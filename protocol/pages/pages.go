@@ -48,10 +48,11 @@ type Identity struct {
 	ID string `json:"page_id"`
 }
 
-// NewID returns a new id for a page.
+// NewID returns a new random id for a page (an HTTP server of oncelog).
 func NewID() string { return rand.Text() }
 
-// At returns the page with the given id that listens at an address.
+// At returns the Page (the description of an HTTP server of oncelog) with the given id that listens at address. Its
+// Host is empty if the server listens on every interface.
 func At(id string, address net.Addr) Page {
 	page := Page{ID: id}
 	if tcp, ok := address.(*net.TCPAddr); ok {
@@ -63,10 +64,11 @@ func At(id string, address net.Addr) Page {
 	return page
 }
 
-// On returns the address of the page's port on a host.
+// On returns "host:port" for the given host and the port of the HTTP server p.
 func (p Page) On(host string) string { return net.JoinHostPort(host, strconv.Itoa(p.Port)) }
 
-// Identify returns a handler that serves the id at Path, and passes all other requests to next.
+// Identify returns a handler that responds to GET requests for Path with the server's id as JSON, and passes all other
+// requests to next.
 func Identify(id string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != Path || r.Method != http.MethodGet {
@@ -83,10 +85,10 @@ func Identify(id string, next http.Handler) http.Handler {
 // It is safe for concurrent use.
 type List struct{ pages atomic.Pointer[[]Page] }
 
-// Set replaces the pages.
+// Set replaces the list of a broker's pages (its HTTP servers).
 func (l *List) Set(pages ...Page) { l.pages.Store(&pages) }
 
-// Get returns the pages. The caller must not change them.
+// Get returns a broker's pages (its HTTP servers), or nil before Set. The caller must not change them.
 func (l *List) Get() []Page {
 	if pages := l.pages.Load(); pages != nil {
 		return *pages
@@ -94,7 +96,8 @@ func (l *List) Get() []Page {
 	return nil
 }
 
-// Request returns an ApiVersions request that asks for the pages.
+// Request returns an ApiVersions request with the tagged field that asks an oncelog broker for its pages (the addresses
+// and ids of its HTTP servers).
 func Request() *kmsg.ApiVersionsRequest {
 	request := kmsg.NewPtrApiVersionsRequest()
 	request.Version = 3
@@ -103,13 +106,14 @@ func Request() *kmsg.ApiVersionsRequest {
 	return request
 }
 
-// Requested reports whether a request asks for the pages.
+// Requested reports whether an ApiVersions request has the tagged field that asks for the broker's pages (the addresses
+// and ids of its HTTP servers).
 func Requested(request *kmsg.ApiVersionsRequest) bool {
 	_, found := OfBroker.in(&request.UnknownTags)
 	return found
 }
 
-// Write encodes pages as JSON into the tagged field f of the response.
+// Write encodes pages (the addresses and ids of HTTP servers) as JSON into the tagged field f of the response.
 func (f Field) Write(response *kmsg.ApiVersionsResponse, pages []Page) error {
 	text, err := json.Marshal(pages)
 	if err == nil {
@@ -121,7 +125,8 @@ func (f Field) Write(response *kmsg.ApiVersionsResponse, pages []Page) error {
 // maxPages bounds the addresses that one response can make a command try.
 const maxPages = 8
 
-// Read returns the pages in a response. found is false if the response does not contain the field.
+// Read decodes at most maxPages pages (the addresses and ids of HTTP servers) from the tagged field f of the response.
+// found is false if the response does not contain the field.
 func (f Field) Read(response *kmsg.ApiVersionsResponse) (pages []Page, found bool, err error) {
 	text, found := f.in(&response.UnknownTags)
 	if !found {

@@ -18,7 +18,7 @@ type Budget struct {
 	used     atomic.Int64
 }
 
-// NewBudget returns a budget of maxBytes bytes.
+// NewBudget returns a budget that limits the memory of all concurrent decompressions to maxBytes bytes.
 func NewBudget(maxBytes int64) *Budget { return &Budget{maxBytes: maxBytes} }
 
 // Used returns the number of bytes that are currently reserved.

@@ -99,7 +99,8 @@ func TestBudgetOfTheProcess(t *testing.T) {
 	}
 }
 
-// Java's producer and others write zstd as a stream, whose frame omits the content size and may end a block anywhere.
+// decompress restores zstd data written as a stream, as by Java's producer, whose frame omits the content size and may
+// end a block anywhere. It returns errTooLarge if the limit is one byte too small.
 func TestZstdWithoutContentSize(t *testing.T) {
 	for _, block := range []int{50_000, 100_000, 1 << 20} {
 		for _, size := range []int{60_000, 70_000, 130_000, 300_000, 3_000_000} {

@@ -33,7 +33,8 @@ func TestCodecsAgreeWithFranz(t *testing.T) {
 	}
 }
 
-// Pooled codecs must not carry a channel from one bubble into the next.
+// Batches of every codec can be built and validated in two successive synctest bubbles: pooled codecs must not carry a
+// channel from one bubble into the next.
 func TestCodecsCrossBubbles(t *testing.T) {
 	for range 2 {
 		synctest.Test(t, func(t *testing.T) {

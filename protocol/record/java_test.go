@@ -38,8 +38,9 @@ func flagged(frame []byte, change func(flags, blockMax *byte)) []byte {
 	return frame
 }
 
-// A batch that a Java consumer cannot decompress blocks it at that offset forever, so it is rejected. Any batch that it
-// can read is stored, however odd. Each row was sent to Apache Kafka 4.3.1 and read with its client.
+// Validate rejects compressed batches that a Java consumer cannot decompress, which would block it at that offset
+// forever, and accepts those that it can read, however odd. The cases were sent to Apache Kafka 4.3.1 and read with its
+// client.
 func TestOnlyWhatJavaDecompressesIsStored(t *testing.T) {
 	data := []byte(batchOf(CodecNone, string(bytes.Repeat([]byte("some words "), 50)))[HeaderSize:])
 	half := len(data) / 2
@@ -106,7 +107,7 @@ func TestOnlyWhatJavaDecompressesIsStored(t *testing.T) {
 	}
 }
 
-// A batch of 70 MiB of one repeated word is accepted, since it fits any topic once compressed.
+// Validate accepts a gzip or zstd batch of 70 MiB of one repeated word, since it fits any topic once compressed.
 func TestBatchOf70MiBIsStored(t *testing.T) {
 	const size = 70 << 20
 	for _, codec := range []int8{CodecGzip, CodecZstd} {
@@ -119,7 +120,7 @@ func TestBatchOf70MiBIsStored(t *testing.T) {
 	}
 }
 
-// The expected hashes are from the reference implementation.
+// xxHash32 returns the same hashes as the reference implementation.
 func TestXXHash32(t *testing.T) {
 	for text, want := range map[string]uint32{"": 0x02cc5d05, "a": 0x550d7456, "abc": 0x32d153ff, "0123456789abcdef": 0xc2c45b69, "Nobody inspects the spammish repetition": 0xe2293b2f} {
 		if got := xxHash32([]byte(text)); got != want {

@@ -37,8 +37,9 @@ type Buffers struct {
 // Errors: ErrCorrupt ends the iteration. The checksum is not verified.
 func (b Batch) Records(buf *Buffers) iter.Seq2[Record, error] { return b.Select(buf, nil) }
 
-// Select is like Records, but yields only the records for which keep returns true; a nil keep accepts all. keep
-// receives each record without its headers, which are costly to decode, and the record's encoded bytes.
+// Select returns an iterator that decodes the batch's records in order, decompressing into buf as Records does, and
+// yields those for which keep returns true; a nil keep accepts all. keep receives each record without its headers,
+// which are costly to decode, and the record's encoded bytes.
 func (b Batch) Select(buf *Buffers, keep func(r *Record, encoded []byte) bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		data, err := b.payload(buf)

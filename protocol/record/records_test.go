@@ -56,7 +56,8 @@ func TestBuildAndRead(t *testing.T) {
 	}
 }
 
-// kmsg, an independent implementation of the format, reads and writes the same bytes.
+// kmsg, an independent implementation of the format, decodes a batch from Builder with the same header fields and
+// re-encodes it to the same bytes.
 func TestKmsgReadsTheSame(t *testing.T) {
 	b := build(CodecNone)
 	var other kmsg.RecordBatch
@@ -146,8 +147,8 @@ func TestRewrite(t *testing.T) {
 	}
 }
 
-// A topic's compression.*.level is used where the broker compresses, and nothing
-// of the batch changes but its payload.
+// Rewrite compresses at the topic's compression.*.level: a higher level gives a smaller batch, with the same records,
+// producer fields and maximum timestamp.
 func TestRewriteAtLevels(t *testing.T) {
 	b := NewBuilder(BuilderOptions{ProducerID: 7, ProducerEpoch: 2, BaseSequence: 40, Transactional: true})
 	for i := range 400 {

@@ -37,7 +37,8 @@ func TestRetain(t *testing.T) {
 	}
 }
 
-// checkRetained checks that got is a valid batch of count records with the same offsets, sequences, producer and epoch as b.
+// checkRetained checks that got is a valid batch of count records with the same offsets, sequences, producer id and
+// leader epoch as b.
 func checkRetained(t *testing.T, got, b Batch, count int32) {
 	t.Helper()
 	if got.CRC() != got.Checksum() || got.Size() != len(got) || got.Count() != count {

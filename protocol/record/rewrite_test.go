@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Each row was sent to Apache Kafka 4.3.1, which stored it in this form. The first rows are sent by programs that copy
-// the batches that they fetched.
+// Validate and Rewrite store batches with odd attributes, timestamps or offset deltas in the same form as Apache Kafka
+// 4.3.1, to which each case was sent. The first cases are sent by programs that copy the batches that they fetched.
 func TestRewriteStoresOddBatchesAsKafka(t *testing.T) {
 	const past = now - 3600_000
 	uneven := slices.Concat(raw(0, 0, 0, -1, 0, 0), raw(0, 0, 0, -1, 0, 0), raw(0, 0, 0, -1, 0, 0))
@@ -66,7 +66,8 @@ func TestRewriteStoresOddBatchesAsKafka(t *testing.T) {
 	}
 }
 
-// Like Apache Kafka 4.3.1, Rewrite cannot renumber the records of a compressed batch that keeps its codec.
+// Like Apache Kafka 4.3.1, Rewrite fails with UNKNOWN_SERVER_ERROR for a compressed batch whose offset deltas are not
+// consecutive, if the batch keeps its codec.
 func TestUnevenOffsetsNeedAnotherCodec(t *testing.T) {
 	uneven := append(raw(0, 0, 0, -1, 0, 0), raw(0, 0, 5, -1, 0, 0)...)
 	for _, codec := range []int8{CodecGzip, CodecSnappy, CodecLZ4, CodecZstd} {

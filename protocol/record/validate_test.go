@@ -15,7 +15,7 @@ import (
 
 const now = int64(1_700_000_000_000)
 
-// limits returns Kafka's default limits.
+// limits returns Kafka's default limits for validating a batch, with the broker's clock at the constant now.
 func limits() Limits {
 	return Limits{MaxBytes: 1048588, Now: now, TimestampAfter: time.Hour}
 }
@@ -39,7 +39,8 @@ func bend(change func(b Batch)) []byte {
 	return b
 }
 
-// around returns a batch whose records are the given raw bytes.
+// around returns a batch with a valid checksum whose records are the given raw bytes, and whose header claims count
+// records and has the given attributes.
 func around(count int32, records []byte, attributes uint16) []byte {
 	b := append(batchOf(CodecNone, "x")[:HeaderSize:HeaderSize], records...)
 	binary.BigEndian.PutUint32(b[lengthAt:], uint32(len(b)-LogOverhead))
@@ -50,7 +51,8 @@ func around(count int32, records []byte, attributes uint16) []byte {
 	return b
 }
 
-// raw encodes a record from varints and strings. If size is 0, the actual size is used.
+// raw encodes a record with the length prefix size, or its actual size if size is 0. After the attributes byte, it
+// writes each int in fields as a varint and each string as plain bytes.
 func raw(size int64, fields ...any) []byte {
 	body := []byte{0} // attributes
 	for _, f := range fields {
@@ -86,10 +88,11 @@ func stamped(timestamp int64) []byte {
 	return b.Build()
 }
 
-// broken returns a compressed batch with the given payload.
+// broken returns a batch that claims to hold one record compressed with codec, and has payload, which need not be
+// valid, as its compressed data.
 func broken(codec int8, payload []byte) []byte { return around(1, payload, uint16(codec)) }
 
-// bomb returns a gzip batch of 64 MiB of zeros that claims to hold five records.
+// bomb returns a gzip batch that claims to hold five records, but holds one whose value is 64 MiB of zeros.
 func bomb() []byte {
 	record := raw(0, 0, 0, -1, 64<<20, string(make([]byte, 64<<20)), 0)
 	return around(5, compress(nil, record, CodecGzip, DefaultLevel), uint16(CodecGzip))
@@ -101,8 +104,8 @@ func fromProducer(id int64, epoch int16, sequence int32, transactional bool) []b
 	return b.Build()
 }
 
-// The numbers are the rows of the catalog of hostile inputs, each recorded from Apache Kafka 4.3.1. "stricter" marks
-// where Kafka is more lenient.
+// Validate rejects each malformed or out-of-bounds batch with the expected error code. The numbers in the case names
+// are the rows of the catalog of hostile inputs, each recorded from Apache Kafka 4.3.1.
 func TestValidateRefuses(t *testing.T) {
 	sound := batchOf(CodecNone, "one", "two")
 	tests := []struct {
@@ -255,7 +258,8 @@ func TestInvalidNamesTheRecord(t *testing.T) {
 	}
 }
 
-// Kafka reports every record that it rejects, not only the first (KIP-467).
+// Like Kafka, Validate reports every record that it rejects, not only the first (KIP-467), up to maxRejected more. A
+// missing key takes precedence over a bad timestamp in the same record.
 func TestEveryRejectedRecordIsNamed(t *testing.T) {
 	keyless := func(codec int8, count int) Batch {
 		o := NoProducer()

@@ -29,8 +29,9 @@ type Step struct {
 	Got     string // the actual output, set by the test
 }
 
-// Run runs a subtest for each scenario file that matches pattern, in which play must set Got for every step. Run then
-// compares the outputs with the file or, if rewrite is set, writes them to it.
+// Run runs a subtest for each scenario file (a list of commands with their expected output) that matches pattern, in
+// which play must set Got for every step. Run then compares the outputs with the file or, if rewrite is set, writes
+// them to it.
 func Run(t *testing.T, pattern string, rewrite bool, play func(t *testing.T, steps []*Step)) {
 	t.Helper()
 	files, err := filepath.Glob(pattern)
@@ -54,7 +55,8 @@ func Run(t *testing.T, pattern string, rewrite bool, play func(t *testing.T, ste
 	}
 }
 
-// Read parses a scenario file into its steps. It fails the test if the file cannot be read or is malformed.
+// Read parses a scenario file into its steps, each a command with its expected output. It fails the test if the file
+// cannot be read or is malformed.
 func Read(t *testing.T, file string) (steps []*Step) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -102,19 +104,21 @@ func Args(command string) (name string, args map[string]string) {
 	return words[0], args
 }
 
-// Kafka returns the output that the step expects from Apache Kafka: Want without its oncelog part.
+// Kafka returns the output that the scenario step expects from Apache Kafka: Want without the part that gives oncelog's
+// different output.
 func (s *Step) Kafka() string {
 	output, _, _ := strings.Cut(s.Want, ownPart)
 	return output
 }
 
-// SetKafka sets Got to a newly recorded output of Apache Kafka, followed by the step's existing oncelog part.
+// SetKafka sets the scenario step's Got to output, newly recorded from Apache Kafka, followed by the part of Want that
+// gives oncelog's different output, if any.
 func (s *Step) SetKafka(output string) {
 	s.Got = output + strings.TrimPrefix(s.Want, s.Kafka())
 }
 
-// SetOwn sets Got to Kafka's expected output, followed by this broker's different output and the existing reason for
-// the difference. An empty output means that this broker behaves like Kafka.
+// SetOwn sets the scenario step's Got to Kafka's expected output, followed by the existing reason why oncelog differs
+// and by oncelog's output. An empty output means that oncelog behaves like Kafka, and nothing follows.
 func (s *Step) SetOwn(output string) {
 	s.Got = s.Kafka()
 	if output != "" {
