@@ -61,7 +61,7 @@ func (l *Log) Aborted(from, upTo int64, dst []AbortedTxn) (list []AbortedTxn, er
 	return list, err
 }
 
-// aborted appends to dst the aborted transactions of the view v that overlap the offsets [from, upTo).
+// aborted appends to dst the aborted transactions that overlap the offsets [from, upTo) in v, a snapshot of the log's segments.
 func (l *Log) aborted(v *view, from, upTo int64, dst []AbortedTxn) ([]AbortedTxn, error) {
 	switch {
 	case from < min(v.start, v.at(0).base):
@@ -115,7 +115,7 @@ func (l *Log) abortedOf(s *segment) ([]AbortedTxn, error) {
 	return list, nil
 }
 
-// readShared reads a whole file through a shared handle, so the file may be removed concurrently.
+// readShared reads a whole file through the log's shared file handles, so the file may be removed concurrently.
 func (l *Log) readShared(name string) ([]byte, error) {
 	file, err := l.handles.acquire(name)
 	if err != nil {

@@ -32,9 +32,10 @@ const (
 // Append stores entries at the end of the log, either all of them or none. It does not check sequence numbers: entries
 // that Raft has ordered are always stored, and TentativeProducers checks batches beforehand.
 //
-// Void, configuration and log-start rows are synced before Append returns, because recovery could not rebuild them.
-// Batches, a no-op that begins a term and the very first row are not; call Sync for those. An entry that changes the
-// members or the log start is written only after all earlier entries are synced, so it survives a power failure.
+// Void, configuration and log-start entries are synced before Append returns, because recovery could not rebuild their
+// rows in the Raft index. Batches, a no-op that begins a term and the very first entry are not; call Sync for those. An
+// entry that changes the members or the log start is written only after all earlier entries are synced, so it survives
+// a power failure.
 //
 // Errors: ErrMismatch, ErrCorrupt, ErrFailed, ErrClosed, file system errors.
 func (l *Log) Append(entries []Entry) error {
@@ -70,8 +71,8 @@ func (l *Log) rollBackAppend(from uint64, failed error) error {
 	return cmp.Or(undo, failed)
 }
 
-// prepareRows checks that the entries continue the log, sets their base offsets (and, for a leader's append, patches
-// the batch headers), and returns their rows. The rows have no file positions yet.
+// prepareRows checks that the Raft entries continue the log, sets their base offsets (and, for a leader's append,
+// patches the batch headers), and returns their rows (Raft index records). The rows have no file positions yet.
 func (l *Log) prepareRows(entries []Entry) ([]Row, error) {
 	v := l.view.Load()
 	index := v.lastIndex() + 1
@@ -172,9 +173,9 @@ func (l *Log) appendRun(entries []Entry, rows []Row) (n int, err error) {
 	return len(r.rows), nil
 }
 
-// nextRun returns the leading entries that can be written together, and assigns file positions to their rows. The run
-// ends before a roll, before a row that needs a synced prefix, or before a batch that follows a row that must be synced
-// first.
+// nextRun returns the run of leading entries that can be written together, and assigns file positions to their rows
+// (Raft index records). The run ends before a segment roll, before a row that needs all earlier entries synced, or
+// before a batch that follows a row that must be synced first.
 //
 // A row must be synced if recovery could not infer its place after losing it. That applies to every kind except
 // batches, with two exceptions: a no-op that begins a term, which the term of the following batches reveals (see
@@ -206,7 +207,8 @@ func (l *Log) nextRun(entries []Entry, rows []Row, cfg Config) appendRun {
 	return r
 }
 
-// writeAppended writes a run to the files: batches, payloads, then rows. It syncs the rows if the run requires it.
+// writeAppended writes the entries of r to the active segment's files: batches, other payloads, then rows (Raft index
+// records). If r.synced is set, it syncs the rows, and stops the log if that fails.
 func (l *Log) writeAppended(r *appendRun) error {
 	if err := l.writeBatches(r); err != nil {
 		return err
@@ -235,7 +237,8 @@ func (l *Log) writeAppended(r *appendRun) error {
 	return nil
 }
 
-// syncRows syncs the rows of the active segment, the payloads that they point to, and the directory if it has new files.
+// syncRows syncs the rows (Raft index records) of the active segment, the non-batch payloads that they point to, and
+// the directory if it has new files.
 func (l *Log) syncRows(r *appendRun) error {
 	if r.payload > 0 {
 		if err := l.syncFile(r.active.files.payload); err != nil {
@@ -261,7 +264,8 @@ func (l *Log) syncRows(r *appendRun) error {
 	return nil
 }
 
-// writeBatches writes the batches of a run.
+// writeBatches writes the record batches among r's entries to the active segment's .log file, without syncing. Small
+// batches are combined into one write.
 func (l *Log) writeBatches(r *appendRun) error {
 	if r.from == r.end {
 		return nil
@@ -310,7 +314,8 @@ func (l *Log) reserve(end int64) error {
 	return nil
 }
 
-// writePayloads writes the payloads of a run's non-batch entries to the payload file, except those stored inline in their rows.
+// writePayloads writes the payloads of r's non-batch entries to the active segment's payload file, which it creates if
+// necessary. It skips those stored inline in their rows (Raft index records).
 func (l *Log) writePayloads(r *appendRun) error {
 	file, err := l.handles.acquire(r.active.files.payload)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -335,7 +340,8 @@ func (l *Log) writePayloads(r *appendRun) error {
 	return nil
 }
 
-// installAppended applies the rows of a written run to the in-memory state and publishes a new view to readers. It cannot fail.
+// installAppended applies the entries of r, which are already written, to the in-memory state, and makes them visible
+// to readers. It cannot fail.
 func (l *Log) installAppended(r *appendRun, cfg Config) {
 	now := time.Now()
 	active := &r.active
@@ -358,15 +364,16 @@ func (l *Log) installAppended(r *appendRun, cfg Config) {
 	l.mu.Unlock()
 }
 
-// setFirstTimestamp records when the first batch of the active segment was written, unless that time is already set.
+// setFirstTimestamp records the timestamp of row's batch, adjusted by c, as the start of the active segment's age,
+// unless that is already set or the batch has no timestamp.
 func (l *Log) setFirstTimestamp(row Row, c *Clock) {
 	if l.w.firstTimestamp < 0 && row.MaxTimestamp >= 0 {
 		l.w.firstTimestamp = row.written(c)
 	}
 }
 
-// add applies one row to the leader epochs, the recent rows and the producer state. If the row is a marker that aborts
-// a transaction, add returns that transaction and true.
+// add applies the row (Raft index record) of one entry to the leader epochs, the cache of recent rows and the producer
+// state. If the entry is a marker that aborts a transaction, add returns that transaction and true.
 func (s *state) add(row Row, now time.Time) (AbortedTxn, bool) {
 	s.epochs = s.epochs.assign(int32(row.Term), row.BaseOffset)
 	s.recent = s.recent.add(row)
@@ -376,7 +383,8 @@ func (s *state) add(row Row, now time.Time) (AbortedTxn, bool) {
 	return s.producers.apply(row, now)
 }
 
-// mustRoll reports whether the batch of row must start a new segment. Source:
+// mustRoll reports whether the batch that row describes must start a new segment, because the active one would be too
+// large or too old, its index is full, or its relative offsets would overflow. Source:
 // org.apache.kafka.storage.internals.log.LogSegment.shouldRoll.
 func (l *Log) mustRoll(active *segment, row Row, cfg Config) bool {
 	if active.size == 0 {

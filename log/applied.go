@@ -28,8 +28,8 @@ func encodeApplied(a Boundary) []byte {
 	return be.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// decodeApplied parses the applied file; ok is false if it is invalid. Trailing bytes, which an earlier and longer
-// version may have left, are ignored.
+// decodeApplied parses the file that records the last applied Raft entry; ok is false if it is invalid. Trailing bytes,
+// which an earlier and longer version may have left, are ignored.
 func decodeApplied(b []byte) (a Boundary, ok bool) {
 	if len(b) < appliedSize || string(b[:4]) != appliedMagic {
 		return a, false
@@ -44,8 +44,9 @@ func decodeApplied(b []byte) (a Boundary, ok bool) {
 	return a, len(a.Configuration) > 0
 }
 
-// Applied returns the newest entry that NoteApplied has recorded, or the boundary if that is newer. All entries up to
-// it are committed. The Configuration of the result is the newest one up to that entry.
+// Applied returns the newest Raft entry that NoteApplied has recorded as applied, or the boundary (the entry just
+// before the stored Raft log) if that is newer. All entries up to it are committed. The Configuration of the result is
+// the newest one up to that entry.
 func (l *Log) Applied() Boundary {
 	b := l.Boundary()
 	if a := l.applied.Load(); a != nil && a.Index > b.Index {
@@ -90,7 +91,8 @@ func (l *Log) NoteApplied(index uint64) error {
 	return nil
 }
 
-// newestConfiguration updates the configuration in b, which is current as of b.Index, to the newest one at or below the index upTo.
+// newestConfiguration updates the Raft configuration in b, which is current as of b.Index, to the newest one at or
+// below the index upTo.
 func (l *Log) newestConfiguration(b *Boundary, upTo uint64) error {
 	v := l.view.Load()
 	var newest Row
@@ -119,7 +121,7 @@ func (l *Log) newestConfiguration(b *Boundary, upTo uint64) error {
 	return err
 }
 
-// ForgetApplied removes the record that NoteApplied wrote, so the next start replays all entries after the boundary.
+// ForgetApplied removes the applied index that NoteApplied stored, so the next start replays all stored Raft entries.
 // Call it before truncating a log below the applied index.
 func (l *Log) ForgetApplied() error {
 	l.writer.Lock()
@@ -132,9 +134,10 @@ func (l *Log) forgetApplied() error {
 	return l.handles.discard(filepath.Join(l.dir, appliedFile))
 }
 
-// readApplied loads the applied file if it matches this log, that is, if the log has an entry with the same index and
-// term, which identify an entry permanently. A power failure may have removed that entry, and an older release may have
-// stored others in its place. An unreadable row is not reported here, but when it is next read.
+// readApplied loads the file that records the last applied Raft entry, if it matches this log, that is, if the log has
+// an entry with the same index and term, which identify an entry permanently. A power failure may have removed that
+// entry, and an older release may have stored others in its place. An unreadable entry is not reported here, but when
+// it is next read.
 //
 // A file that points beyond the log end is removed. A sole voter that lost entries may reuse their term, and the file
 // would then match a different entry, preceded by a different configuration.

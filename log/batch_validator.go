@@ -51,7 +51,8 @@ func (c *batchValidator) check(position int64, b record.Batch) error {
 	return nil
 }
 
-// checkAll calls check for each of the consecutive complete batches in b, the first of which is at position.
+// checkAll verifies the offsets and leader epoch of each of the consecutive complete batches in b, the first of which
+// is at position in the segment.
 func (c *batchValidator) checkAll(position int64, b []byte) error {
 	for len(b) > 0 {
 		batch := record.Batch(b)[:record.Batch(b).Size()]
@@ -93,7 +94,8 @@ type headFile struct {
 
 var headFiles = sync.Pool{New: func() any { return new(headFile) }}
 
-// at returns the nth head of the file, counting from 0.
+// at returns the expected offsets, position, size and leader epoch of the nth batch of a compacted segment, counting
+// from 0, as its .heads file stores them.
 //
 // Errors: ErrCorrupt.
 func (f *headFile) at(n int64) (head, error) {
@@ -172,8 +174,9 @@ func (l *Log) validateFrom(v *view, s *segment, file vfs.File, offset int64) (c 
 	return c, position, nil
 }
 
-// findInHeads opens the segment's .heads file for c and positions c at the first batch whose last offset is at least
-// offset. It returns the position of that batch, or the segment's size if there is none.
+// findInHeads opens for c the .heads file, which indexes every batch of a compacted segment, and positions c at the
+// first batch whose last offset is at least offset. It returns the position of that batch, or the segment's size if
+// there is none.
 func (l *Log) findInHeads(c *batchValidator, offset int64) (position int64, err error) {
 	file, err := l.handles.acquire(c.s.files.heads)
 	if err != nil {
@@ -192,7 +195,7 @@ func (l *Log) findInHeads(c *batchValidator, offset int64) (position int64, err 
 	return h.position, err
 }
 
-// releaseValidator releases the .heads file that c holds, if any.
+// releaseValidator releases the batch index (.heads) file that c holds open, if any.
 func (l *Log) releaseValidator(c *batchValidator) {
 	if c.heads == nil {
 		return

@@ -27,7 +27,7 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkRead reads 1 MiB at a time, sequentially or not.
+// BenchmarkRead measures log reads of 1 MiB, at sequential and non-sequential offsets, for batches of 1 and 16 KiB.
 func BenchmarkRead(b *testing.B) {
 	for _, size := range []int{1 << 10, 16 << 10} {
 		for _, sequential := range []bool{true, false} {
@@ -84,7 +84,7 @@ func benchLog(b *testing.B) *Log {
 	return l
 }
 
-// BenchmarkOpen reopens a cleanly closed log with the given number of batches.
+// BenchmarkOpen opens and closes a cleanly closed log with no batches and with 50,000.
 func BenchmarkOpen(b *testing.B) {
 	for _, batches := range []int{0, 50_000} {
 		b.Run(fmt.Sprintf("batches=%d", batches), func(b *testing.B) {
@@ -128,7 +128,7 @@ func BenchmarkCreate(b *testing.B) {
 	}
 }
 
-// BenchmarkRow looks up rows that are no longer in memory.
+// BenchmarkRow measures Log.Row for Raft entries whose index records are no longer cached in memory.
 func BenchmarkRow(b *testing.B) {
 	l := benchLog(b)
 	for range 20_000 {

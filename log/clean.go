@@ -94,7 +94,8 @@ func newTxnTrace(aborted []AbortedTxn) *txnTrace {
 	return &txnTrace{pending: pending, aborted: map[int64]*tracedTxn{}, committed: map[int64]bool{}}
 }
 
-// addBatch updates the trace with the next batch, and reports whether it is a data batch of an aborted transaction.
+// addBatch updates the transaction tracking of a compaction with the next batch, and reports whether it is a data batch
+// of an aborted transaction.
 func (x *txnTrace) addBatch(b record.Batch) (discardable bool) {
 	for len(x.pending) > 0 && x.pending[0].FirstOffset <= b.LastOffset() {
 		x.aborted[x.pending[0].ProducerID] = &tracedTxn{txn: x.pending[0]}
@@ -112,9 +113,9 @@ func (x *txnTrace) addBatch(b record.Batch) (discardable bool) {
 	return false
 }
 
-// addMarker updates the trace with a control batch, after addBatch has seen it. The marker is discardable if its
-// transaction has no data left. If it aborts a transaction that still has data, ended is that transaction, which must
-// stay in the transaction index.
+// addMarker updates the transaction tracking of a compaction with a control batch, after addBatch has seen it. The
+// marker is discardable if its transaction has no data left. If it aborts a transaction that still has data, ended is
+// that transaction, which must stay in the transaction index.
 func (x *txnTrace) addMarker(b record.Batch) (discardable bool, ended *AbortedTxn, err error) {
 	control, isMarker, err := b.Control()
 	if err != nil || !isMarker {
@@ -134,8 +135,8 @@ func (x *txnTrace) addMarker(b record.Batch) (discardable bool, ended *AbortedTx
 	return false, &txn.txn, nil
 }
 
-// addBatchOrMarker calls addBatch and, for a control batch, addMarker. It reports whether compaction can ignore the
-// keys of the batch, because it is a control batch or was aborted.
+// addBatchOrMarker updates the transaction tracking of a compaction with the next data or control batch. It reports
+// whether compaction can ignore the keys of the batch, because it is a control batch or was aborted.
 func (x *txnTrace) addBatchOrMarker(b record.Batch) (discardable bool, err error) {
 	if discardable = x.addBatch(b); b.IsControl() {
 		_, _, err = x.addMarker(b)

@@ -24,7 +24,8 @@ type ClockMove struct {
 	At    int64         // the real time of the move, in ms since the Unix epoch
 }
 
-// aheadOf returns how far the clock was ahead when the record with the given offset and timestamp was written.
+// aheadOf returns how far a test had moved the cluster's clock ahead of real time when the record with the given offset
+// and timestamp was written.
 func (c *Clock) aheadOf(offset, timestamp int64) time.Duration {
 	for _, m := range slices.Backward(c.Moves) {
 		if offset >= m.From && (m.From >= 0 || timestamp > m.At) {
@@ -34,8 +35,9 @@ func (c *Clock) aheadOf(offset, timestamp int64) time.Duration {
 	return 0
 }
 
-// written converts the timestamp of a record to the time of the moved clock, in ms. If byBroker is true, the broker set
-// the timestamp with that clock, and it is returned unchanged.
+// written returns when a record was written, in ms by the cluster's clock, which a test may have moved ahead: its
+// timestamp plus the clock's lead at that time. If byBroker is true, the broker set the timestamp with that clock, and
+// it is returned unchanged.
 func (c *Clock) written(offset, timestamp int64, byBroker bool) int64 {
 	if byBroker {
 		return timestamp
@@ -43,8 +45,9 @@ func (c *Clock) written(offset, timestamp int64, byBroker bool) int64 {
 	return timestamp + c.aheadOf(offset, timestamp).Milliseconds()
 }
 
-// newestWritten returns when the newest record of a segment was written, in ms by the moved clock. The result may be
-// slightly late: records after the one with the largest timestamp are treated as having that timestamp.
+// newestWritten returns when the newest record of a segment was written, in ms by the clock c, which a test may have
+// moved ahead. The result may be slightly late: records after the one with the largest timestamp are treated as having
+// that timestamp.
 func (l *Log) newestWritten(s *segment, c *Clock) int64 {
 	if len(c.Moves) == 0 {
 		return s.maxTimestamp
@@ -61,9 +64,9 @@ func (l *Log) isStampedByBroker(s *segment) (stamped bool) {
 	return err == nil && stamped // a read of the segment will report the error
 }
 
-// expiredWithin returns the offset after the records at the start of s that had all expired by the end of a clock move,
-// or 0 if there are none. Had that time really passed, Kafka would have deleted their segment before the next record
-// arrived.
+// expiredWithin returns the offset after the records at the start of s whose retention had all expired when a test
+// moved the clock ahead, or 0 if there are none. Had that time really passed, Kafka would have deleted their segment
+// before the next record arrived.
 func (l *Log) expiredWithin(s *segment, cfg *Config, now time.Time) int64 {
 	for _, m := range slices.Backward(cfg.Clock.Moves) {
 		if m.From <= s.base || m.From >= s.next || cfg.Retention == Unlimited || s.maxTimestamp < 0 {
@@ -86,9 +89,9 @@ func (l *Log) expiredWithin(s *segment, cfg *Config, now time.Time) int64 {
 // log.cleaner.backoff.ms, so segments that become due at about the same time are compacted together.
 const skippedBackoff = 15 * time.Second
 
-// takeSkippedRounds returns, oldest first, the limits for each compaction that may have become due in the time that
-// clock moves skipped, and resets that time to zero. The retention of a tombstone starts at its first compaction, so
-// each round needs its own value of Now.
+// takeSkippedRounds returns, oldest first, the limits for each compaction that may have become due in the time that a
+// test skipped by moving the clock ahead, and resets the skipped time to zero. The retention of a tombstone starts at
+// its first compaction, so each compaction needs its own value of Now.
 func (l *Log) takeSkippedRounds(limits CompactLimits) (rounds []CompactLimits) {
 	l.mu.Lock()
 	cfg, skipped := l.cfg, l.skipped

@@ -8,7 +8,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A record's age depends on whether it was written before or after the clock was moved, not only on its timestamp.
+// After the log's clock is moved ahead past the retention time, RetentionStart expires the records written before the
+// move, whatever their timestamps, and keeps later ones for their full time. Timestamps decide only if the log end at
+// the move is unknown.
 func TestRetentionAfterAMoveOfTheClock(t *testing.T) {
 	const week, day = 7 * 24 * time.Hour, 24 * time.Hour
 	now := time.UnixMilli(1_700_000_000_000)
@@ -68,8 +70,8 @@ func moveClock(l *Log, now time.Time, d time.Duration) {
 	l.SetConfig(cfg)
 }
 
-// Kafka deletes whole segments. A record is deleted before the next one in its segment only if it had expired when that
-// one was written.
+// When the log's clock is moved ahead, retention still acts on whole segments, as in Kafka: a record is deleted before
+// the next one in its segment only if it had expired when that one was written.
 func TestRetentionKeepsASegmentWhole(t *testing.T) {
 	const day = 24 * time.Hour
 	now := time.UnixMilli(1_700_000_000_000)
@@ -100,7 +102,7 @@ func TestRetentionKeepsASegmentWhole(t *testing.T) {
 	}
 }
 
-// A segment's age follows the moved clock, but the log rolls only when the next batch is appended.
+// Moving the log's clock ahead past the segment age rolls the segment once, but only when the next batch is appended.
 func TestTheClockRollsSegments(t *testing.T) {
 	l := mustOpen(t, newDisk(), Config{SegmentAge: time.Hour})
 	putKind(t, l, 1, KindNoop, nil)
@@ -130,7 +132,7 @@ func TestTheClockExpiresProducers(t *testing.T) {
 	}
 }
 
-// The compaction lags and the retention of tombstones follow the moved clock.
+// Moving the log's clock ahead past the minimum compaction lag lets compaction run, and moving it further removes the tombstone.
 func TestTheClockLetsCompactionRun(t *testing.T) {
 	cfg := compactConfig
 	cfg.MinCompactionLag = time.Hour
@@ -160,7 +162,8 @@ func TestTheClockLetsCompactionRun(t *testing.T) {
 	}
 }
 
-// The retention of a tombstone starts when Kafka would first have compacted it, even if the clock jumps over that time.
+// The retention of a tombstone starts when Kafka would first have compacted it, even if the log's clock is moved ahead
+// over that time. The tombstone is removed only if its retention has passed since then.
 func TestTombstonesAgeWhileTheClockJumps(t *testing.T) {
 	const h = time.Hour
 	for _, test := range []struct {

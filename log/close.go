@@ -33,7 +33,7 @@ func (l *Log) Close() error {
 }
 
 // flushAtClose syncs the log and writes the indexes of the active segment, so that the directory needs no recovery and
-// Kafka's tools can read it. An active segment with many rows is sealed first.
+// Kafka's tools can read it. An active segment with many entries is rolled first, so that the next start is fast.
 func (l *Log) flushAtClose() error {
 	if active := &l.view.Load().active; active.size > 0 && active.rows > l.Config().maxReplayed {
 		if err := l.roll(); err != nil {

@@ -40,10 +40,11 @@ func (p plan) input() []*segment { return slices.Concat(p.clean, p.dirty) }
 func (p plan) upTo() int64       { return p.dirty[len(p.dirty)-1].next }
 func (p plan) dir(l *Log) string { return filepath.Join(l.dir, cleanName(p.generation)) }
 
-// Compact rewrites the clean prefix and the sealed segments below the limits into a new clean prefix, if the dirty
-// share is large enough. It keeps the newest record of each key, and moves the boundary to the end of the new prefix.
-// Each replica compacts independently. Appends and reads continue concurrently; only one compaction runs at a time.
-// After a clock move, Compact first runs the compactions that became due during the move, and returns the last result.
+// Compact rewrites the clean prefix (the already compacted segments) and the sealed segments below the limits into a
+// new clean prefix, if the dirty share is large enough. It keeps the newest record of each key, and moves the start of
+// the Raft log to the end of the new prefix. Each replica compacts independently. Appends and reads continue
+// concurrently; only one compaction runs at a time. If a test has moved the clock ahead, Compact first runs the
+// compactions that became due in the skipped time, and returns the last result.
 //
 // Errors: the context's error, ErrFailed, ErrClosed, file system errors. Only an error while committing the result stops the log.
 func (l *Log) Compact(ctx context.Context, limits CompactLimits) (CompactResult, error) {
@@ -148,13 +149,13 @@ func (l *Log) generation() uint32 {
 	return l.meta.generation
 }
 
-// samePrefix reports whether the view still begins with the input segments of the plan.
+// samePrefix reports whether the log, in its snapshot v, still begins with the input segments of the compaction p.
 func samePrefix(v *view, p plan) bool {
 	return slices.Equal(v.clean, p.clean) && len(v.sealed) >= len(p.dirty) && slices.Equal(v.sealed[:len(p.dirty)], p.dirty)
 }
 
-// commitCompaction atomically replaces the input of p with output as the new clean prefix, by one rename of the meta
-// file, and then deletes the input. It returns errOvertaken if the log no longer begins with that input.
+// commitCompaction atomically replaces the input segments of p with the compacted segments output, by one rename of the
+// meta file, and then deletes the input. It returns errOvertaken if the log no longer begins with that input.
 func (l *Log) commitCompaction(p plan, output []*segment) error {
 	l.writer.Lock()
 	defer l.writer.Unlock()

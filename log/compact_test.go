@@ -61,7 +61,7 @@ func mustCompact(t testing.TB, l *Log, now time.Time) CompactResult {
 	return result
 }
 
-// batchesOf reads the whole log.
+// batchesOf returns all batches of the log, and fails the test if one has a wrong checksum.
 func batchesOf(t testing.TB, l *Log) (list []record.Batch) {
 	t.Helper()
 	b, err := l.Read(nil, l.StartOffset(), l.EndOffset(), 1<<30, true)
@@ -196,8 +196,8 @@ func TestCompactionKeepsTheCommittedView(t *testing.T) {
 	}
 }
 
-// A producer's commit that follows its aborted transaction counts: the key's older record is removed, and does not
-// reappear when the tombstone is dropped.
+// Compaction honors a tombstone that a producer commits after an aborted transaction: the key's older record is
+// removed, and does not reappear when the tombstone is dropped. The aborted record replaces nothing.
 func TestCommittedBehindAbortedCounts(t *testing.T) {
 	for _, keys := range []int{0, 1} { // in one pass, and in shares
 		cfg := compactConfig
@@ -227,7 +227,7 @@ func TestCommittedBehindAbortedCounts(t *testing.T) {
 	}
 }
 
-// checkEveryOffset reads from each offset, and checks that the first batch does not end before it.
+// checkEveryOffset checks that a read from each offset of the log returns a batch that does not end before that offset.
 func checkEveryOffset(t *testing.T, l *Log) {
 	t.Helper()
 	for from := l.StartOffset(); from < l.EndOffset(); from++ {
@@ -238,7 +238,7 @@ func checkEveryOffset(t *testing.T, l *Log) {
 	}
 }
 
-// checkAbortedKept checks that each aborted transaction in before is still listed if its data still exists.
+// checkAbortedKept checks that Log.Aborted still lists each aborted transaction in before of which a batch remains in the log.
 func checkAbortedKept(t *testing.T, l *Log, before []AbortedTxn) {
 	t.Helper()
 	after, err := l.Aborted(l.StartOffset(), l.EndOffset(), nil)
@@ -415,7 +415,8 @@ func TestCrashDuringCompaction(t *testing.T) {
 	}
 }
 
-// TestReadersOutliveCompaction keeps reading while segments are replaced and deleted.
+// Concurrent reads return intact batches, and no error but ErrOutOfRange, while compaction replaces segments and a
+// rising log start deletes them.
 func TestReadersOutliveCompaction(t *testing.T) {
 	w, l := newKeyedWorkload(3), openOn(t, t.TempDir(), vfs.OS, compactConfig)
 	w.write(t, l, 50)

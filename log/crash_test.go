@@ -22,7 +22,7 @@ const sweepEach = 31
 // sweepAll reports whether all crash points are to be tested (ONCELOG_SWEEP=full).
 func sweepAll() bool { return os.Getenv("ONCELOG_SWEEP") == "full" }
 
-// contents returns a description of every entry, in index order.
+// contents returns a description of every Raft entry of the log, with its payload, in index order.
 func contents(t *testing.T, l *Log) (list []string) {
 	t.Helper()
 	for _, row := range rowsOf(t, l) {
@@ -51,9 +51,9 @@ func rowsOf(t *testing.T, l *Log) (rows []Row) {
 	return rows
 }
 
-// TestCrashAtEveryWrite crashes at each disk change of the workload, in every crash mode. It then crashes again at each
-// change of the recovery: always for a process that was killed during compaction, and otherwise for a sample, or for
-// all with ONCELOG_SWEEP=full.
+// After a crash at any disk write of a scripted workload, in any crash mode, the log reopens with all synced entries
+// and consistent state, and accepts appends. The test also crashes again at each write of the recovery: always for a
+// process that was killed during compaction, and otherwise for a sample, or for all with ONCELOG_SWEEP=full.
 func TestCrashAtEveryWrite(t *testing.T) {
 	crashes := filmWorkload(t)
 	var points, twice atomic.Int64
@@ -96,7 +96,8 @@ type crash struct {
 	again  vfs.CrashMode
 }
 
-// filmWorkload runs the workload, and returns all its crash points.
+// filmWorkload runs a scripted workload on a log, and returns a crash point for each change of the disk: a snapshot of
+// the disk, and the log's content before and after the interrupted operation.
 func filmWorkload(t *testing.T) (crashes []crash) {
 	t.Helper()
 	r := &crashRun{fs: newDisk(), cfg: crashConfig, now: compactionTime}
@@ -132,8 +133,8 @@ func filmWorkload(t *testing.T) (crashes []crash) {
 	return crashes
 }
 
-// run simulates the crash, and opens and checks the log. For the sampled crashes, it returns snapshots of the disk
-// during the recovery.
+// run simulates the crash, reopens the log, and checks its content and that it accepts appends. For a sample of
+// crashes, it returns a snapshot of the disk at each write of the recovery.
 func (c crash) run(t *testing.T) (recovery []*vfs.Mem) {
 	t.Helper()
 	defer func() {
@@ -163,9 +164,10 @@ func (c crash) run(t *testing.T) (recovery []*vfs.Mem) {
 	return recovery
 }
 
-// judge compares the recovered log with the pictures before and after the interrupted step. The meta file changes
-// atomically, and with it the boundary, the log start and the clean prefix. The entries must be a prefix of one of the
-// two pictures. They must include all that were synced or, if only the process died, all that were written.
+// judge checks the recovered log l against its recorded contents before and after the operation that the crash
+// interrupted. The meta file changes atomically, and with it the start of the Raft log, the log start offset and the
+// compacted segments. The entries must be a prefix of one of the two recordings. They must include all that were synced
+// or, if only the process died, all that were written.
 func (c crash) judge(t *testing.T, l *Log) {
 	t.Helper()
 	p := c.before
@@ -197,8 +199,8 @@ func (c crash) judge(t *testing.T, l *Log) {
 	judgeReads(t, l)
 }
 
-// judgeState compares the recovered state with the state derived from rows. Producers may have expired, and compaction
-// drops transactions without data.
+// judgeState checks that the producers, last stable offset, leader epochs and aborted transactions of the recovered log
+// l match those that replaying rows yields. Producers may have expired, and compaction drops transactions without data.
 func judgeState(t *testing.T, l *Log, rows []Row) {
 	t.Helper()
 	want := state{producers: newProducers()}
@@ -239,7 +241,8 @@ func judgeState(t *testing.T, l *Log, rows []Row) {
 	checkAbortedKept(t, l, aborted)
 }
 
-// judgeReads checks reads from every offset, and the lookup of each timestamp.
+// judgeReads checks that a read from every offset of l succeeds without a damaged or earlier batch, and that
+// OffsetForTime finds each record whose timestamp is a new maximum.
 func judgeReads(t *testing.T, l *Log) {
 	t.Helper()
 	if l.StartOffset() == l.EndOffset() {
@@ -269,7 +272,7 @@ func judgeReads(t *testing.T, l *Log) {
 	}
 }
 
-// checkUsable checks that the log accepts an append and returns it.
+// checkUsable checks that the log accepts an appended batch and reads it back unchanged.
 func checkUsable(t *testing.T, l *Log) {
 	t.Helper()
 	putKind(t, l, l.LastTerm()+1, KindNoop, nil)

@@ -60,7 +60,7 @@ type crashScript struct {
 	made  int64 // batches so far, which gives them rising timestamps
 }
 
-// members returns a configuration payload that is too large to be stored inline in a row.
+// members returns list padded into a Raft configuration payload that is too large to be stored inline in the Raft index.
 func members(list string) []byte { return []byte(list + strings.Repeat(" .", maxInline/2)) }
 
 func (w *crashScript) begin() {
@@ -87,8 +87,8 @@ func (w *crashScript) begin() {
 	w.sync()
 }
 
-// cleanTwice adds compactions with and without a clean prefix, with aborted transactions, tombstones, and a transaction
-// that stays open across a roll.
+// cleanTwice adds to the crash test's script the steps for a first and later compactions, with aborted transactions,
+// tombstones, and a transaction that stays open across a segment roll.
 func (w *crashScript) cleanTwice() {
 	w.add("transaction", w.of(8, true, "a=10", "l=1"), w.of(8, true, "b=10"))
 	w.add("commit", w.marker(8, true))
@@ -113,7 +113,8 @@ func (w *crashScript) cleanTwice() {
 	w.compact()
 }
 
-// shorten adds a truncation after a clean prefix, and a retention step.
+// shorten adds to the crash test's script a truncation of the end of an already compacted log, deletion by retention,
+// and a reopening.
 func (w *crashScript) shorten() {
 	w.add("configuration", Entry{Kind: KindConfiguration, Data: members("a b c d")})
 	w.fill(2)
@@ -134,7 +135,8 @@ func (w *crashScript) shorten() {
 	w.reopen()
 }
 
-// afterwards adds steps with new producers, because the earlier ones may or may not have expired.
+// afterwards adds the last steps of the crash test's script: transactions, deletion of all records, and compactions.
+// They use new producers, because the earlier ones may or may not have expired.
 func (w *crashScript) afterwards() {
 	w.add("transaction", w.of(18, true, "a=13"), w.of(19, true, "b=13"))
 	w.fill(2)
@@ -160,7 +162,8 @@ func (w *crashScript) step(name string, run func(r *crashRun) error) {
 	w.steps = append(w.steps, crashStep{name: name, run: run})
 }
 
-// add adds a step that appends entries. A noop starts a new term.
+// add adds to the script a step, called name, that appends entries to the log as a leader. If the first is a no-op, it
+// starts a new term.
 func (w *crashScript) add(name string, entries ...Entry) {
 	w.step(name, func(r *crashRun) error {
 		if entries[0].Kind == KindNoop {
@@ -175,7 +178,7 @@ func (w *crashScript) add(name string, entries ...Entry) {
 	})
 }
 
-// fill adds n batches, each of which takes about half a segment.
+// fill adds n steps to the script, each of which appends a batch of about half a segment.
 func (w *crashScript) fill(n int) {
 	for range n {
 		w.add("filler", w.plain(fmt.Sprintf("filler=%0300d", w.made)))
@@ -214,7 +217,7 @@ func (w *crashScript) later(d time.Duration) {
 	w.step("time goes by", func(r *crashRun) error { r.now = r.now.Add(d); return nil })
 }
 
-// time returns the timestamp of the next batch, in milliseconds.
+// time returns the timestamp of the next batch, in milliseconds, one higher at each call.
 func (w *crashScript) time() int64 {
 	w.made++
 	return compactionTime.UnixMilli() + w.made
@@ -244,10 +247,11 @@ type picture struct {
 	synced   int      // number of entries that must survive a power failure
 }
 
-// last returns the last index.
+// last returns the Raft index of the last entry in the recorded log content.
 func (p picture) last() int { return len(p.entries) }
 
-// picture describes the log after a step. It takes the entries below the boundary from the previous picture.
+// picture returns the complete content of the log after step, and how many entries must survive a power failure. It
+// takes the entries that compaction or retention has removed from before, the previous result.
 func (r *crashRun) picture(t *testing.T, before picture, step crashStep) picture {
 	t.Helper()
 	first := int(r.log.FirstIndex())
@@ -266,7 +270,7 @@ func (r *crashRun) picture(t *testing.T, before picture, step crashStep) picture
 	return p
 }
 
-// cleanOf reads the batches of the clean prefix, as text.
+// cleanOf returns the batches of the log's compacted segments, each in hex.
 func cleanOf(t *testing.T, l *Log) (list []string) {
 	t.Helper()
 	for _, s := range l.view.Load().clean {

@@ -82,14 +82,15 @@ func (r Row) WithoutPosition() Row {
 	return r
 }
 
-// needsSyncedPrefix reports whether all earlier entries must be synced before the row is written. Recovery ends the log
-// at the first missing batch, so syncing the row alone would not preserve it. The first configuration is exempt: it
-// changes nothing, and all voters write the same one.
+// needsSyncedPrefix reports whether all earlier entries must be synced before r's entry is written, which holds for
+// configuration and log-start entries. Recovery ends the log at the first missing batch, so syncing the entry alone
+// would not preserve it. The first configuration is exempt: it changes nothing, and all voters write the same one.
 func (r Row) needsSyncedPrefix() bool {
 	return r.Index > 1 && (r.Kind == KindConfiguration || r.Kind == KindLogStart)
 }
 
-// payloadBytes returns the number of bytes that the entry occupies in the payload file.
+// payloadBytes returns the number of bytes that the entry occupies in the segment's payload file: 0 for a batch or a
+// payload stored inline.
 func (r Row) payloadBytes() int64 {
 	if r.Kind == KindBatch || r.Inline() {
 		return 0
@@ -107,7 +108,7 @@ const (
 // NextOffset returns the log end offset after this entry.
 func (r Row) NextOffset() int64 { return r.BaseOffset + int64(r.Count) }
 
-// written returns when the newest record of the batch was written, in ms by the moved clock.
+// written returns when the newest record of the batch was written, in ms by the clock c, which a test may have moved ahead.
 func (r Row) written(c *Clock) int64 {
 	return c.written(r.BaseOffset, r.MaxTimestamp, r.Attributes&logAppendTimeBit != 0)
 }

@@ -140,8 +140,8 @@ func TestRetention(t *testing.T) {
 	}
 }
 
-// A timestamp before 1970 gives no age. As in Kafka, the file's modification time counts instead, and no lookup by time
-// finds such records. Source: LogSegment.largestTimestamp.
+// For segments whose timestamps are all before 1970, retention uses the file's modification time, as in Kafka, and no
+// lookup by time finds their records. Source: LogSegment.largestTimestamp.
 func TestRecordsBefore1970(t *testing.T) {
 	l := mustOpen(t, newDisk(), Config{SegmentBytes: 1000, Retention: time.Hour})
 	for range 12 {
@@ -392,8 +392,8 @@ func (f killedRemoval) RemoveAll(name string) error {
 	return errors.Join(f.FS.RemoveAll(filepath.Join(name, entries[0].Name())), errKilled)
 }
 
-// An interrupted removal leaves nothing that is mistaken for a log, because the replica may return and must not be
-// blocked by leftovers.
+// If Log.Remove is interrupted, the same directory opens as an empty log, and the next Remove deletes the leftovers.
+// The replica may return and must not be blocked by them.
 func TestRemovalIsCutShort(t *testing.T) {
 	files := newDisk()
 	l := openOn(t, "topic-0", killedRemoval{files}, compactConfig)

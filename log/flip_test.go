@@ -103,7 +103,8 @@ func filesUnder(t *testing.T, disk vfs.FS, dir string) (names []string) {
 	return names
 }
 
-// kindOf returns a file's name without its numbers.
+// kindOf returns the type of a log's file: its extension or, if it has none, its name, with a prefix if it is in the
+// directory of compacted segments.
 func kindOf(name string) string {
 	kind := filepath.Base(name)
 	if ext := filepath.Ext(name); ext != "" {
@@ -129,8 +130,8 @@ func (d damage) String() string {
 	return fmt.Sprintf("%s byte %d xor %#02x", d.name, d.at, d.flip)
 }
 
-// about returns the text that an error must contain: the file's name, or the partition for a segment file, whose damage
-// may show only in the next segment.
+// about returns the text that an error about the damage must contain: the damaged file's name or, for a segment file,
+// whose damage may show only in the next segment, the log's directory.
 func (d damage) about() string {
 	if base := filepath.Base(d.name); !strings.HasPrefix(base, "0000") {
 		return base
@@ -159,7 +160,8 @@ func (d damage) do(t *testing.T, disk vfs.FS) {
 	}
 }
 
-// judge damages the disk, opens the log, and compares its content with want. It reports whether the log reported the damage.
+// judge applies the damage to disk and opens the log. It checks that every read either matches want or fails with an
+// ErrCorrupt or ErrNewerFormat that names the place, and reports whether the log returned an error.
 func (d damage) judge(t *testing.T, disk *vfs.Mem, want *contentOf) (reported bool) {
 	t.Helper()
 	d.do(t, disk)
@@ -195,8 +197,9 @@ type contentOf struct {
 	answers map[string]string
 }
 
-// readContent runs every query on a log. It passes errors to failed and omits their results. If failed is nil, it
-// returns the errors.
+// readContent returns the results of reading a log in every way: by offset, Raft index and timestamp, and its aborted
+// transactions, producers and epochs. It passes errors to failed and omits their results. If failed is nil, it returns
+// the errors.
 func readContent(l *Log, failed func(error)) (*contentOf, error) {
 	c := &contentOf{answers: map[string]string{}}
 	var unexpected error
@@ -241,7 +244,7 @@ func readContent(l *Log, failed func(error)) (*contentOf, error) {
 	return c, unexpected
 }
 
-// differs describes the results in got that differ from those in c.
+// differs returns a message for each query result in got that differs from the one in c. Results that got lacks are ignored.
 func (c *contentOf) differs(got *contentOf) (list []string) {
 	for _, what := range slices.Sorted(maps.Keys(got.answers)) {
 		if want := c.answers[what]; got.answers[what] != want {
@@ -251,7 +254,8 @@ func (c *contentOf) differs(got *contentOf) (list []string) {
 	return list
 }
 
-// A crash may damage unsynced data in any way. The log then ends before the damage, or reports that synced data is missing.
+// If the unsynced tail of the active segment has a changed byte or is truncated, the log opens with a prefix of its
+// entries and accepts appends, or Open fails with ErrCorrupt.
 func TestDamagedTail(t *testing.T) {
 	r := &crashRun{fs: newDisk(), cfg: crashConfig, now: compactionTime}
 	if err := r.open(); err != nil {
@@ -319,7 +323,8 @@ func TestDamagedTail(t *testing.T) {
 	t.Logf("%d damages recovered to a prefix, %d were of what had been synced", opened, refused)
 }
 
-// The producer state at the start of the log is in one file. Without it duplicates would be accepted, so its damage is reported.
+// If the producer state snapshot at the start of the log is damaged, Open fails with an ErrCorrupt that names the file.
+// Without that state, duplicates would be accepted.
 func TestDamagedStateAtTheBoundary(t *testing.T) {
 	fs := newDisk()
 	l, err := Open(filepath.FromSlash(testDir), Config{}, Options{FS: fs})

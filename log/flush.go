@@ -29,7 +29,8 @@ const (
 	syncRowsEvery = 1 << 20
 )
 
-// coversRow reports whether row n, counted from 0, of the segment at base is on the disk.
+// coversRow reports whether row (Raft index record) n, counted from 0, of the segment with the base offset base is
+// known to be synced to disk.
 func (f flushed) coversRow(base int64, n int) bool {
 	return base < f.base || base == f.base && int64(n) < f.rows
 }
@@ -41,8 +42,8 @@ func (f flushed) encode() []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// decodeFlushed parses the flushed file. If it is missing or torn, the result is the zero value, which means that
-// nothing is flushed.
+// decodeFlushed parses the file that records how much of the log is synced. If it is missing or torn, the result is the
+// zero value, which means that nothing is.
 func decodeFlushed(b []byte) flushed {
 	if len(b) != flushSize || string(b[:4]) != flushMagic || checksum(b[:flushSize-4]) != binary.BigEndian.Uint32(b[flushSize-4:]) {
 		return flushed{}
@@ -54,8 +55,8 @@ func decodeFlushed(b []byte) flushed {
 }
 
 // Sync makes all appended entries durable. That takes one fdatasync of the active segment, unless segments were sealed
-// or a term began since the last sync. Rows of batches need not be synced, because recovery rebuilds them from the
-// batches.
+// or a term began since the last sync. The Raft index records of batches need not be synced, because recovery rebuilds
+// them from the batches.
 //
 // Errors: file system errors. After an error the log accepts no more writes, because a second sync could report success
 // for bytes that are lost.
@@ -125,7 +126,7 @@ func (l *Log) flushUnsynced(active bool) error {
 	return l.writeFlushed()
 }
 
-// syncRowsAndPayloads syncs the rows and payloads of the active segment.
+// syncRowsAndPayloads syncs the active segment's files of rows (Raft index records) and of non-batch payloads.
 func (l *Log) syncRowsAndPayloads(v *view) error {
 	return l.syncExisting([]string{v.active.files.payload, v.active.files.rows})
 }
@@ -149,7 +150,8 @@ func (l *Log) syncFile(name string) error {
 	return file.Sync()
 }
 
-// writeFlushed writes l.f to the flushed file, followed by a mark if a sync has failed. It does not sync the file.
+// writeFlushed writes l.f, the point up to which the log is synced, to the file named flushed, followed by a mark if a
+// sync has failed. It does not sync the file.
 func (l *Log) writeFlushed() error {
 	b := l.f.encode()
 	if l.syncFailed.Load() {
@@ -176,8 +178,9 @@ func (l *Log) writeAdvisoryFile(name string, b []byte) error {
 	return err
 }
 
-// lowerFlushed durably lowers the flushed point to at most the given position and row count in the segment at base.
-// Call it before the later data is truncated and rewritten. The caller must hold l.syncer.
+// lowerFlushed durably lowers the recorded point up to which the log is synced to at most the given byte position and
+// number of entries in the segment at base. Call it before the later data is truncated and rewritten. The caller must
+// hold l.syncer.
 func (l *Log) lowerFlushed(base, position, rows int64) error {
 	if l.f.base < base || l.f.base == base && l.f.position <= position && l.f.rows <= rows {
 		return nil

@@ -10,8 +10,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A failed flush has already taken the sealed segments off the list, so the next flush must not record them as durable.
-// The append fuzz found that a power failure then lost synced batches.
+// After a flush fails to sync a sealed segment, the next flush fails too instead of recording the segment as durable,
+// and the log is readable after a power failure. The append fuzz found that synced batches were lost here.
 func TestFailedFlushIsNotNotedByTheNext(t *testing.T) {
 	disk := newDisk()
 	faulty := vfs.NewErr(disk)
@@ -39,8 +39,9 @@ func (slowError) Error() string {
 	return "disk full"
 }
 
-// A failed append is rolled back, which can remove segments. If the rollback fails too, a waiting flush must not record
-// a removed segment as flushed, or the log would not open after a power failure. The append fuzz found this.
+// If the rollback of a failed append, which can remove segments, fails too, a waiting flush returns ErrFailed and the
+// log opens after a power failure. It would not if the flush recorded a removed segment as synced. The append fuzz
+// found this.
 func TestFailedTruncationIsNotNotedAsFlushed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := newDisk()
@@ -69,9 +70,8 @@ func TestFailedTruncationIsNotNotedAsFlushed(t *testing.T) {
 	})
 }
 
-// The sync of an append fails on the rows, and Linux reports the error only once. A flush that syncs the same file a
-// moment later must not record these rows as flushed: the next Open would not rewrite them, and after a power failure
-// the log would be damaged.
+// If an append fails to sync the Raft index file, a concurrent Log.Sync fails too, although Linux reports the error
+// only once. Otherwise the next Open would not rewrite the unsynced data, and a power failure would damage the log.
 func TestFlushAfterAnAppendFailedToSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := newDisk()

@@ -9,9 +9,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// TestOpenOnAFullDisk kills the process at crash points of the workload, and fills the disk at each write of the
-// recovery, and again during a second attempt. No partial file may remain, and with free space the log must open with
-// all its content.
+// If the disk fills at any write of the recovery of a killed log, and again during a second attempt, Open fails with a
+// full-disk error and leaves no temporary file. With free space, the log then opens with all its content.
 func TestOpenOnAFullDisk(t *testing.T) {
 	points := 0
 	for n, c := range filmWorkload(t) {
@@ -63,7 +62,7 @@ func TestOpenOnAFullDisk(t *testing.T) {
 	t.Logf("the disk was full at %d writes", points)
 }
 
-// checkNothingHalf checks that no temporary file is left.
+// checkNothingHalf checks that no temporary file is left in the test log's directory.
 func checkNothingHalf(t *testing.T, disk vfs.FS) {
 	t.Helper()
 	entries, err := disk.ReadDir(filepath.FromSlash(testDir))

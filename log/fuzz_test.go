@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// For arbitrary bytes, each file decoder returns either an error or a value that encodes to the same bytes.
+// For arbitrary bytes, decodeRow returns either an error or a Raft index record that survives encoding and decoding unchanged.
 
 func FuzzRow(f *testing.F) {
 	f.Add(appendRow(nil, Row{Index: 1, Term: 2, Kind: KindBatch, Size: 100, Count: 3, CRC: 9, ProducerID: 4, Commit: true}))
@@ -29,7 +29,8 @@ func FuzzRow(f *testing.F) {
 	})
 }
 
-// summed returns the row in b with correct checksums, without which all fuzzed input would be rejected.
+// summed returns a copy of the encoded row (Raft index record) in b with correct checksums, without which all fuzzed
+// input would be rejected. Input that is too short is returned unchanged.
 func summed(b []byte) []byte {
 	if len(b) < rowSize {
 		return b

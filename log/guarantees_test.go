@@ -15,8 +15,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A producer's age counts from its last local append, not from its records' timestamps. After a restart it counts from
-// the restart. A producer with an open transaction does not expire.
+// Log.ExpireProducers counts a producer's age from its last local append, not from its records' timestamps, and after a
+// restart from the restart. A producer with an open transaction does not expire.
 func TestProducerExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs, cfg := newDisk(), Config{ProducerExpiration: time.Hour}
@@ -48,7 +48,8 @@ func TestProducerExpiry(t *testing.T) {
 	})
 }
 
-// Transactions that ended long ago cost neither memory nor time when the high watermark moves.
+// The producer state keeps only a bounded number of ended transactions as the high watermark passes them, and the last
+// stable offset stays correct.
 func TestEndedTransactionsAreForgotten(t *testing.T) {
 	s := newProducers()
 	offset := int64(0)
@@ -75,8 +76,8 @@ func TestEndedTransactionsAreForgotten(t *testing.T) {
 	}
 }
 
-// An epoch starts at the log end offset at which its first entry of any kind was stored. It is removed with truncated
-// entries, follows the log start, and survives a restart.
+// A leader epoch starts at the log end offset at which its first Raft entry of any kind was stored. It is removed with
+// truncated entries, follows the log start, and survives a restart.
 func TestEpochsBeginWithTheirFirstEntry(t *testing.T) {
 	fs := newDisk()
 	l := mustOpen(t, fs, Config{})
@@ -117,8 +118,8 @@ func TestEpochsBeginWithTheirFirstEntry(t *testing.T) {
 	}
 }
 
-// A log start that the replicas agreed on only rises. It removes whole segments, moves the boundary to the edge of a
-// segment, and survives a restart.
+// Log.ApplyStart only raises the log start offset, and never beyond the high watermark. It removes whole segments with
+// their Raft entries, keeps the producer state, and survives a restart.
 func TestAgreedLogStart(t *testing.T) {
 	fs, cfg := newDisk(), Config{SegmentBytes: 300}
 	l := mustOpen(t, fs, cfg)
@@ -193,8 +194,8 @@ func TestAgreedLogStart(t *testing.T) {
 	}
 }
 
-// Compaction removes the rows. Lookups by time or by epoch then use the rewritten segments
-// and the epoch checkpoint, also after a restart.
+// Lookups by timestamp and by leader epoch return correct results for compacted segments, whose Raft index is gone,
+// also after a restart.
 func TestLookupsInTheCleanPrefix(t *testing.T) {
 	l := mustOpen(t, newDisk(), compactConfig)
 	for term := range uint64(3) {
@@ -240,7 +241,7 @@ func TestLookupsInTheCleanPrefix(t *testing.T) {
 	check(reopened(t, l))
 }
 
-// If any checksummed byte changes on the disk after it was synced, the log reports that and does not serve the batch.
+// If any checksummed byte of a batch changes on the disk after it was synced, Log.Read returns ErrCorrupt and no data.
 func TestChangedBytesAreNotServed(t *testing.T) {
 	fs := newDisk()
 	l := mustOpen(t, fs, Config{SegmentBytes: 500})

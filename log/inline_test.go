@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A payload is stored inline in its row if it fits, and otherwise in a separate file. Both forms survive a restart,
-// clean or not, and work after a truncation.
+// The payload of a non-batch entry is stored inline in its Raft index record if it has at most 28 bytes, and otherwise
+// in a separate file. Both forms survive a restart, clean or not, and work after a truncation.
 func TestWhereAPayloadLies(t *testing.T) {
 	const inlineLimit = 28 // of docs/format/raft-sidecar.md
 	for _, size := range []int{0, 1, 16, 17, inlineLimit, inlineLimit + 1, 400} {
@@ -55,7 +55,8 @@ func TestWhereAPayloadLies(t *testing.T) {
 	}
 }
 
-// filed returns the number of bytes that a payload takes in the payload file.
+// filed returns the number of bytes that a payload of the given size takes in the payload file: size, or 0 if it is at
+// most inlineLimit and so stored inline.
 func filed(size, inlineLimit int) int {
 	if size > inlineLimit {
 		return size
@@ -73,7 +74,8 @@ func hexOf(b []byte) string {
 	return text.String()
 }
 
-// A missing payload file is reported, and not mistaken for one that never existed.
+// If the file with a segment's non-batch payloads was deleted, Open fails with an error that names it, whether or not
+// the log was closed cleanly.
 func TestMissingPayloadFileIsReported(t *testing.T) {
 	for _, closed := range []bool{true, false} {
 		fs := newDisk()
@@ -97,7 +99,7 @@ func TestMissingPayloadFileIsReported(t *testing.T) {
 	}
 }
 
-// Decoding rejects a row whose inline payload is too long, inconsistent, or not allowed for its kind.
+// decodeRow returns ErrCorrupt for a Raft index record whose inline payload is too long, inconsistent, or not allowed for its kind.
 func TestRowOfAnImpossiblePayload(t *testing.T) {
 	for name, r := range map[string]Row{
 		"too long":       {Index: 1, Kind: KindConfiguration, Size: maxInline + 1, CRC: checksum([]byte("a")), inline: "a"},
@@ -112,8 +114,8 @@ func TestRowOfAnImpossiblePayload(t *testing.T) {
 	}
 }
 
-// The directory testdata/older was left by a killed older release, which wrote a format file per partition and stored
-// all payloads in a file.
+// A log directory that a killed older release left (testdata/older, with a format file per partition and all payloads
+// in a file) opens with all its entries, accepts appends and reopens unchanged.
 func TestFolderOfAnOlderProgram(t *testing.T) {
 	fs := newDisk()
 	dir := filepath.FromSlash(testDir)

@@ -7,9 +7,9 @@ import (
 )
 
 // removeLeftovers removes the files that, according to the meta file m, are not part of the log, and returns the sorted
-// base offsets of the Raft part's segments. If the previous process was killed, the current meta file may not be synced
-// yet. It is synced first, because a power failure would otherwise restore the older one, which still refers to the
-// removed files.
+// base offsets of the remaining uncompacted segments. If the previous process was killed, the current meta file may not
+// be synced yet. It is synced first, because a power failure would otherwise restore the older one, which still refers
+// to the removed files.
 func (l *Log) removeLeftovers(m meta) (bases []int64, err error) {
 	entries, err := l.fs.ReadDir(l.dir)
 	if err != nil {

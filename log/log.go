@@ -135,17 +135,18 @@ func (l *Log) reportError(err error) {
 	}
 }
 
-// FirstIndex returns the Raft index of the oldest row, which is Boundary().Index + 1. It is greater than LastIndex if
-// there are no rows.
+// FirstIndex returns the index of the oldest stored Raft entry, which is Boundary().Index + 1. It is greater than
+// LastIndex if there are no entries.
 func (l *Log) FirstIndex() uint64 { return l.view.Load().boundary.Index + 1 }
 
-// LastIndex returns the Raft index of the newest row, or that of the boundary if there are no rows.
+// LastIndex returns the index of the newest Raft entry or, if none is stored, that of the last one that was removed (see Boundary).
 func (l *Log) LastIndex() uint64 { return l.view.Load().lastIndex() }
 
-// LastTerm returns the term of the newest row, or that of the boundary if there are no rows.
+// LastTerm returns the term of the newest Raft entry or, if none is stored, that of the last one that was removed (see Boundary).
 func (l *Log) LastTerm() uint64 { return l.view.Load().lastTerm }
 
-// Boundary returns the point at which the Raft part begins: the newest entry that retention or compaction has removed from it.
+// Boundary returns the point at which the stored Raft log begins: the newest entry that retention or compaction has
+// removed from it.
 func (l *Log) Boundary() Boundary { return *l.view.Load().boundary }
 
 // StartOffset returns the log start offset.

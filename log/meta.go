@@ -70,7 +70,8 @@ func (m meta) encode() []byte {
 	return be.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// decodeMeta parses the contents of a meta file.
+// decodeMeta parses the contents of a log's meta file, which records where its Raft entries begin, its start offset and
+// its compacted segments.
 //
 // Errors: ErrNewerFormat, ErrCorrupt.
 func decodeMeta(b []byte) (m meta, err error) {

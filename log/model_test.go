@@ -52,7 +52,7 @@ func (m *logModel) end() int64 {
 	return m.entries[len(m.entries)-1].row.NextOffset()
 }
 
-// Append stores one to four entries of any kind.
+// Append appends one to four random entries, sometimes in a new term, to both the log and the model.
 func (m *logModel) Append(t *rapid.T) {
 	if rapid.IntRange(0, 5).Draw(t, "new term") == 0 {
 		m.term++
@@ -99,7 +99,8 @@ func (m *logModel) note(t *rapid.T, entries []Entry) {
 	}
 }
 
-// batch draws a plain batch, one of a producer, or a marker.
+// batch returns a random batch: one without a producer id, one with the next sequence number of a producer, or a
+// transaction marker.
 func (m *logModel) batch(t *rapid.T) record.Batch {
 	n, size := rapid.IntRange(1, 3).Draw(t, "records"), rapid.IntRange(0, 120).Draw(t, "size")
 	pid := rapid.Int64Range(-1, 3).Draw(t, "producer")
@@ -118,7 +119,7 @@ func (m *logModel) batch(t *rapid.T) record.Batch {
 	return b
 }
 
-// Truncate removes a suffix and starts the next term, as after a change of leader.
+// Truncate removes a random suffix from both the log and the model, and starts the next term, as after a change of leader.
 func (m *logModel) Truncate(t *rapid.T) {
 	if len(m.entries) == 0 {
 		return
@@ -140,7 +141,7 @@ func (m *logModel) cut(keep int) {
 	}
 }
 
-// Note records a random index as applied.
+// Note records a random Raft index as applied, and checks that Log.Applied returns the highest one recorded.
 func (m *logModel) Note(t *rapid.T) {
 	index := rapid.IntRange(0, len(m.entries)).Draw(t, "applied")
 	if err := m.log.NoteApplied(uint64(index)); err != nil {
@@ -153,7 +154,8 @@ func (m *logModel) Note(t *rapid.T) {
 	}
 }
 
-// configuration finds the newest configuration up to an index, by a linear scan.
+// configuration returns the model's newest Raft configuration up to index, found by a linear scan. Only the
+// configuration fields of b are set.
 func (m *logModel) configuration(index int) (b Boundary) {
 	for _, e := range m.entries[:index] {
 		if e.row.Kind == KindConfiguration {
@@ -163,7 +165,8 @@ func (m *logModel) configuration(index int) (b Boundary) {
 	return b
 }
 
-// checkApplied compares the applied state that the next start would use with the entries.
+// checkApplied checks that Log.Applied, which the next start would use, is not beyond the index recorded as applied,
+// and has that entry's term, offset and configuration in the model.
 func (m *logModel) checkApplied(t *rapid.T) {
 	got := m.log.Applied()
 	if got.Index == 0 {
@@ -182,7 +185,7 @@ func (m *logModel) checkApplied(t *rapid.T) {
 	}
 }
 
-// Sync makes all entries durable.
+// Sync syncs the log, and notes in the model that all entries must now survive a crash.
 func (m *logModel) Sync(t *rapid.T) {
 	if err := m.log.Sync(); err != nil {
 		t.Fatalf("sync: %v", err)
@@ -190,7 +193,7 @@ func (m *logModel) Sync(t *rapid.T) {
 	m.synced = len(m.entries)
 }
 
-// Reopen closes the log and opens it again.
+// Reopen closes the log, opens it again, and checks that its applied index is unchanged.
 func (m *logModel) Reopen(t *rapid.T) {
 	if err := m.log.Close(); err != nil {
 		t.Fatalf("close: %v", err)
@@ -203,7 +206,8 @@ func (m *logModel) Reopen(t *rapid.T) {
 	}
 }
 
-// Crash discards unsynced bytes, and checks that the log is a prefix that contains all synced entries.
+// Crash simulates a random kind of crash and reopens the log. It checks that all synced entries remain (after a mere
+// kill, all entries) and that the applied index is one that was recorded, and truncates the model to match.
 func (m *logModel) Crash(t *rapid.T) {
 	mode := rapid.SampledFrom([]vfs.CrashMode{vfs.Killed, vfs.Lost, vfs.Partly, vfs.Torn}).Draw(t, "mode")
 	m.log.tasks.Wait()
@@ -228,7 +232,8 @@ func (m *logModel) Crash(t *rapid.T) {
 	}
 }
 
-// Check compares everything readable with the model.
+// Check checks that the log matches the model: its end, every entry and payload, a read from a random offset, and the
+// producer, epoch, transaction and applied state.
 func (m *logModel) Check(t *rapid.T) {
 	l := m.log
 	if got, want := l.LastIndex(), uint64(len(m.entries)); got != want {

@@ -7,7 +7,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// Raft panics if a committed entry is not found, so a disk error must never look like a missing entry.
+// If a disk read fails, Log.Payload returns the disk's error and never reports a missing entry, because Raft panics if
+// a committed entry is not found.
 func TestFailedReadOfAPayloadIsNotAMissingEntry(t *testing.T) {
 	disk := vfs.NewErr(newDisk())
 	l := mustOpen(t, disk, Config{})

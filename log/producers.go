@@ -211,7 +211,8 @@ func span(first, last int32) string {
 // sequenceDistance returns to - from, modulo 2^31, where sequence numbers wrap around.
 func sequenceDistance(from, to int32) int32 { return (to - from) & math.MaxInt32 }
 
-// find returns the batch in the producer's window with exactly these first and last sequence numbers, and whether there is one.
+// find returns the one of the producer's five most recent batches that has exactly these first and last sequence
+// numbers, and whether there is one.
 func (p *producer) find(first, last int32) (batchRange, bool) {
 	for _, seen := range p.window[:p.count] {
 		if first >= 0 && seen.firstSequence == first && seen.lastSequence == last {
@@ -221,8 +222,8 @@ func (p *producer) find(first, last int32) (batchRange, bool) {
 	return batchRange{}, false
 }
 
-// apply updates the producer with a stored batch or marker, keeping the newest five batches. It returns the transaction
-// that the row ended, or nil.
+// apply updates the producer with the stored batch or marker that r describes, keeping the newest five batches. It
+// returns the transaction that a marker ended, or nil.
 func (p *producer) apply(r Row) (ended *completedTxn) {
 	if r.ProducerEpoch > p.epoch {
 		p.epoch, p.count = r.ProducerEpoch, 0
@@ -252,8 +253,8 @@ func (p *producer) apply(r Row) (ended *completedTxn) {
 // checkMarker validates the epochs of a transaction marker against the producer's state. needAppend is false if the
 // marker was already written.
 //
-// With TV1 all transactions of a producer have the same epoch, so a marker is a duplicate only if no transaction is
-// open. With TV2 each transaction has its own epoch.
+// With transaction version 1 all transactions of a producer have the same epoch, so a marker is a duplicate only if no
+// transaction is open. With version 2 each transaction has its own epoch.
 //
 // Errors: TransactionCoordinatorFenced, InvalidProducerEpoch. Source: KIP-890.
 func (p *producer) checkMarker(m Marker) (needAppend bool, err error) {
@@ -309,8 +310,8 @@ func (s *producers) get(id int64) producer {
 	return newProducer(id)
 }
 
-// apply updates the producer state with one stored row; rows must be applied in log order. If the row aborts a
-// transaction, apply returns that transaction and true.
+// apply updates the producer state with the stored entry that r describes; entries must be applied in log order. If it
+// is a marker that aborts a transaction, apply returns that transaction and true.
 func (s *producers) apply(r Row, now time.Time) (AbortedTxn, bool) {
 	if r.Kind != KindBatch || r.ProducerID < 0 {
 		return AbortedTxn{}, false

@@ -18,7 +18,7 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// sent returns a batch of n records with the first sequence seq, as a client sends it.
+// sent returns a non-transactional batch of n records of producer 1, with the first sequence seq, as a client sends it.
 func sent(epoch int16, seq int32, n int) record.Batch { return data(1, epoch, seq, n, 1, false) }
 
 func TestIdempotentProducer(t *testing.T) {

@@ -29,8 +29,8 @@ func (l *Log) Read(dst []byte, from, upTo int64, maxBytes int, minOne bool) (rea
 	return read, err
 }
 
-// vanished reports whether err indicates missing, closed, short or corrupt files, as a read gets from a view that a
-// deletion, compaction or truncation has made stale.
+// vanished reports whether err indicates missing, closed, short or corrupt files, as a read gets when a concurrent
+// deletion, compaction or truncation has removed its data.
 func vanished(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrClosed) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, ErrCorrupt)
 }
@@ -188,7 +188,7 @@ var rowBuffers = sync.Pool{New: func() any { return new([rowSize]byte) }}
 
 // Row returns the row (the metadata) of the entry at a Raft index.
 //
-// Errors: ErrNotFound if index is at or below the boundary or above the last index, ErrCorrupt.
+// Errors: ErrNotFound if the entry was removed by retention or compaction or is above the last index, ErrCorrupt.
 func (l *Log) Row(index uint64) (Row, error) {
 	for try := 1; ; try++ {
 		s := l.view.Load().holder(index)
@@ -209,7 +209,7 @@ func (l *Log) Row(index uint64) (Row, error) {
 }
 
 // BytesFrom returns the size in bytes of the batches from a Raft index to the end of the log, or 0 if the log has no
-// row at that index.
+// entry at that index.
 func (l *Log) BytesFrom(index uint64) int64 {
 	v := l.view.Load()
 	s := v.holder(index)
@@ -250,8 +250,8 @@ func (l *Log) readRow(s *segment, index uint64) (Row, error) {
 	return row, err
 }
 
-// Payload appends the data of an entry to buf: the batch or, for other kinds, the payload. It verifies the checksum and
-// looks the row up again after reading, so it never returns bytes of a truncated entry.
+// Payload appends to buf the data of the Raft entry that row describes: the batch or, for other kinds, the payload. It
+// verifies the checksum and looks the entry up again after reading, so it never returns bytes of a truncated entry.
 //
 // Errors: ErrNotFound if the entry was removed or replaced, ErrCorrupt.
 func (l *Log) Payload(row Row, buf []byte) ([]byte, error) {

@@ -17,8 +17,8 @@ import (
 // rejected. A missing file means this format.
 const formatText = "oncelog partition log 1\n"
 
-// Open opens or creates the log in dir. It checks the rows of the segments that are not known to be flushed, usually
-// only the active one, and truncates the log at the first row or batch that is missing or damaged; see
+// Open opens or creates the partition log in dir. It checks the entries of the segments that are not known to be
+// flushed, usually only the active one, and truncates the log at the first entry that is missing or damaged; see
 // docs/format/log.md.
 //
 // Errors: ErrNewerFormat, ErrCorrupt if synced data is damaged, file system errors.
@@ -49,8 +49,8 @@ func Open(dir string, cfg Config, opts Options) (*Log, error) {
 	return l, nil
 }
 
-// recover loads the log from its directory, creating that if necessary, repairs it after a crash, and publishes the
-// first view. If rewrite is true, it first rewrites all data that is not known to be on disk.
+// recover loads the log from its directory, creating that if necessary, repairs it after a crash, and makes it
+// readable. If rewrite is true, it first rewrites all data that is not known to be on disk.
 func (l *Log) recover(rewrite bool) error {
 	l.fs = vfs.LastWithParent(l.fs, l.dir)
 	fresh, err := l.makeDirectory()
@@ -81,8 +81,8 @@ func (l *Log) recover(rewrite bool) error {
 	return l.readApplied()
 }
 
-// recoverFrom rebuilds the log's state from the meta file m and the segments of the Raft part, whose base offsets are
-// bases, and publishes the view.
+// recoverFrom rebuilds the log's state from the meta file m and the uncompacted segments, whose base offsets are bases,
+// and makes it visible to readers.
 func (l *Log) recoverFrom(m meta, bases []int64) (err error) {
 	l.meta = m
 	boundary := m.boundary
@@ -128,8 +128,8 @@ func firstLine(b []byte) string {
 	return line
 }
 
-// readMeta reads the meta file, and completes a snapshot installation that a crash interrupted. It returns the zero
-// value if the file does not exist.
+// readMeta reads the meta file, which records where the log begins and its compacted segments, and completes a snapshot
+// installation that a crash interrupted. It returns the zero value if the file does not exist.
 func (l *Log) readMeta() (meta, error) {
 	b, found, err := readFile(l.fs, filepath.Join(l.dir, metaFile))
 	if err != nil || !found {
@@ -147,7 +147,7 @@ func (l *Log) readMeta() (meta, error) {
 
 func cleanName(generation uint32) string { return fmt.Sprintf("%s%08d", cleanDir, generation) }
 
-// cleanSegments loads the segments of the clean prefix that m lists from their seal files.
+// cleanSegments loads the compacted segments that m lists from their seal files, which summarize finished segments.
 //
 // Errors: those of readSeal, ErrCorrupt if a seal does not match m.
 func (l *Log) cleanSegments(m meta) (list []*segment, err error) {
@@ -218,8 +218,8 @@ func (r *recovery) run(bases []int64) error {
 	return r.finish()
 }
 
-// loadStateAt loads the producer state and the leader epochs as of offset base, where the first segment without a
-// trusted seal begins. Later calls do nothing.
+// loadStateAt loads the producer state and the leader epochs as of offset base, where the first segment that recovery
+// must scan begins. Later calls do nothing.
 func (r *recovery) loadStateAt(base int64) error {
 	if r.stateLoaded {
 		return nil
@@ -239,8 +239,9 @@ func (r *recovery) loadStateAt(base int64) error {
 	return nil
 }
 
-// trustSeal adds the flushed segment at base to the recovered log from its seal file, without scanning its rows. It
-// returns false if the seal or a file is damaged; the segment must then be recovered from its rows.
+// trustSeal adds the flushed segment at base to the recovered log from its seal file, a checksummed summary, without
+// scanning its entries, and returns true. It returns false if the seal or a file is damaged; the segment must then be
+// scanned.
 //
 // Errors: ErrCorrupt, ErrNewerFormat, file system errors.
 func (r *recovery) trustSeal(base int64) (bool, error) {
@@ -270,8 +271,8 @@ func (r *recovery) trustSeal(base int64) (bool, error) {
 	return true, nil
 }
 
-// checkAgainstSeal runs the cheap checks of a sealed segment against its seal (file sizes, transaction index, first and
-// last row), and returns its last row.
+// checkAgainstSeal runs the cheap checks of a finished segment against its seal, the stored summary (file sizes,
+// transaction index, first and last entry), and returns the row of its last entry.
 //
 // Errors: ErrCorrupt, file system errors.
 func (l *Log) checkAgainstSeal(s *segment) (last Row, err error) {
@@ -305,8 +306,8 @@ func (l *Log) checkAgainstSeal(s *segment) (last Row, err error) {
 	return last, err
 }
 
-// finish completes the recovery: it creates an active segment if there is none, publishes the view, and syncs or starts
-// to sync the data that requires it.
+// finish completes the recovery: it creates an active segment if there is none, makes the log visible to readers, and
+// syncs or starts to sync the data that requires it.
 func (r *recovery) finish() error {
 	l, v := r.log, &r.view
 	if !r.stateLoaded {

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// recoverSegment recovers the segment at base: it keeps the valid rows, rebuilds the lost rows of the batches that
-// follow, and truncates the rest. Unless last is true, it then seals the segment. end, if not negative, is the offset
-// up to which the segment was synced.
+// recoverSegment recovers the segment at base: it keeps the valid rows (Raft index records), rebuilds the lost rows of
+// the batches that follow, and truncates the rest. Unless it is the last segment, it then seals it. end, if not
+// negative, is the offset up to which the segment was synced.
 func (r *recovery) recoverSegment(base int64, last bool, end int64) error {
 	l := r.log
 	s := emptySegment(l.dir, base)
@@ -78,9 +78,10 @@ func (l *Log) openSegment(files *segmentFiles) (w writerState, err error) {
 	return w, err
 }
 
-// recoverRows adds the rows of a segment to the recovered log in order, and stops at the first row that does not
-// continue the log or whose data is missing. Batches below the position checked were synced and are not verified. The
-// valid rows after an unreadable one are returned by index, because rebuilt rows must agree with them.
+// recoverRows adds the rows (Raft index records) of a segment to the recovered log in order, and stops at the first row
+// that does not continue the log or whose data is missing. Batches below the position checked were synced and are not
+// verified. The valid rows after an unreadable one are returned by Raft index, because rebuilt rows must agree with
+// them.
 //
 // Errors: ErrCorrupt if a row that had been synced is unreadable.
 func (r *recovery) recoverRows(s *segment, scan *scanner, checked int64) (survivors map[uint64]Row, err error) {
@@ -108,7 +109,8 @@ func (r *recovery) recoverRows(s *segment, scan *scanner, checked int64) (surviv
 	return nil, nil
 }
 
-// survivors returns, by index, the valid rows that follow an unreadable row, starting at position at in the row file.
+// survivors returns, by Raft index, the valid rows (Raft index records) that follow an unreadable row, starting at
+// position at in the row file.
 //
 // Rows of some kinds are synced immediately, together with all earlier rows, before any later batch is written. So if a
 // batch's row follows such a row, the unreadable row was synced too. Without a later batch, the power may have failed
@@ -175,8 +177,9 @@ func (r *recovery) hasBytes(s *segment, scan *scanner, row Row, checked int64) (
 	return row.checkBytes(b) == nil, nil
 }
 
-// wasSynced reports whether a row with a payload had certainly reached the disk: the flushed file covers it, or a batch
-// was written after it. The latter proves nothing for the very first row, which is not synced by itself.
+// wasSynced reports whether a non-batch entry with a payload had certainly reached the disk: the recorded sync point
+// covers it, or a batch was written after it. The latter proves nothing for the very first entry, which is not synced
+// by itself.
 func (r *recovery) wasSynced(s *segment, scan *scanner, row Row) bool {
 	if r.log.f.coversRow(s.base, s.rows) {
 		return true
@@ -192,7 +195,8 @@ func ignoreEOF(err error) error {
 	return err
 }
 
-// addRow appends a row to the recovered segment s and applies it to the recovered state.
+// addRow adds the entry that row describes to the recovered segment s and to the recovered producer and epoch state, in
+// memory only.
 func (r *recovery) addRow(s *segment, row Row) {
 	r.log.replayRow(s, &r.state, row, &r.log.cfg, time.Now())
 	if row.needsSyncedPrefix() && !r.log.f.coversRow(s.base, s.rows) {
@@ -209,9 +213,9 @@ func (r *recovery) addRow(s *segment, row Row) {
 	r.next = s.next
 }
 
-// reindex rebuilds the rows that a power failure lost from the intact batches after the last valid row, adds them to s,
-// and returns them encoded. Surviving rows of other kinds are inserted between them. It stops at the first row that
-// neither survived nor can be rebuilt.
+// reindex rebuilds the rows (Raft index records) that a power failure lost from the intact batches after the last valid
+// row, adds them to s, and returns them encoded. Non-batch rows from survivors, the valid rows after the loss, are
+// inserted between them. It stops at the first row that neither survived nor can be rebuilt.
 //
 // Errors: ErrCorrupt if a surviving row contradicts the batches.
 func (r *recovery) reindex(s *segment, scan *scanner, survivors map[uint64]Row) (rebuilt []byte, err error) {
@@ -246,7 +250,8 @@ func survivorMismatch(s *segment, survivor Row) error {
 		s.files.rows, survivor.Index, survivor.BaseOffset, survivor.Position, ErrCorrupt)
 }
 
-// nextSurvivor returns the surviving row at the next index, if it is not a batch, continues the log and has an intact payload.
+// nextSurvivor returns the row for the next Raft index from survivors, the valid rows found after a damaged one. found
+// is true only if it is not a batch, continues the log and has an intact payload.
 func (r *recovery) nextSurvivor(s *segment, scan *scanner, survivors map[uint64]Row) (row Row, found bool, err error) {
 	row, found = survivors[r.index+1]
 	if !found || row.Kind == KindBatch || !r.isNext(s, row) {
@@ -256,9 +261,10 @@ func (r *recovery) nextSurvivor(s *segment, scan *scanner, survivors map[uint64]
 	return row, found, err
 }
 
-// rowOfNextBatch rebuilds the row of the next batch in the .log file, if that batch is intact and continues the log.
-// Its index can be inferred only within one term: rows of other kinds are synced before a later batch is written, so no
-// index lies in between; and a term begins with a no-op, whose loss the leader epoch of the following batches reveals.
+// rowOfNextBatch rebuilds the row (Raft index record) of the next batch in the .log file; found is false unless that
+// batch is intact and continues the log. Its index can be inferred only within one term: rows of other kinds are synced
+// before a later batch is written, so no index lies in between; and a term begins with a no-op, whose loss the leader
+// epoch of the following batches reveals.
 func (r *recovery) rowOfNextBatch(s *segment, scan *scanner) (row Row, found bool, err error) {
 	if s.size >= scan.end {
 		return row, false, nil
@@ -283,8 +289,8 @@ func (r *recovery) rowOfNextBatch(s *segment, scan *scanner) (row Row, found boo
 	return row, true, nil
 }
 
-// truncateToRecovered truncates the files of s to the recovered data, and writes the rebuilt rows to the end of the row
-// file. logSize is the current size of the .log file.
+// truncateToRecovered truncates the files of s to the recovered data, and writes rebuilt, the encoded Raft index
+// records that recovery reconstructed, to the end of the .raft file. logSize is the current size of the .log file.
 func (l *Log) truncateToRecovered(s *segment, rebuilt []byte, logSize int64) error {
 	rowsSize, err := l.w.rows.Size()
 	if err != nil {
@@ -313,8 +319,9 @@ func (l *Log) truncateToRecovered(s *segment, rebuilt []byte, logSize int64) err
 	return l.truncatePayloads(s.files.payload, l.w.payloadSize)
 }
 
-// sealRecovered seals the segment that was just recovered, because more segments follow. If the segment was truncated
-// or has no batch, it stays active and the log ends there.
+// sealRecovered finishes the segment that was just recovered, because more segments follow: it writes its indexes and
+// producer snapshot, and marks it sealed. If the segment was truncated or has no batch, it stays active and the log
+// ends there.
 func (r *recovery) sealRecovered() error {
 	l, s := r.log, r.view.active
 	r.cut = r.cut || s.size == 0 // a segment is sealed only after a batch

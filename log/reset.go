@@ -20,7 +20,8 @@ type Snapshot struct {
 	clean []cleanFile // the segments of the clean prefix
 }
 
-// Snapshot returns the state of the log at its current boundary, from which another replica can start with ResetTo.
+// Snapshot returns the state of the log at its boundary, the newest Raft entry that retention or compaction has
+// removed. Another replica can start from it with ResetTo.
 //
 // Errors: ErrCorrupt, file system errors.
 func (l *Log) Snapshot() (Snapshot, error) {
@@ -75,7 +76,8 @@ func DecodeSnapshot(b []byte) (Snapshot, error) {
 	return Snapshot{Boundary: m.boundary, LogStart: m.start, Producers: m.install.producers, Epochs: m.install.epochs, clean: m.clean}, nil
 }
 
-// inOrder reports whether the clean segments in list are in ascending order, do not overlap, and end at or below the offset end.
+// inOrder reports whether the compacted segments in list are in ascending order, do not overlap, and end at or below
+// the offset end.
 func inOrder(list []cleanFile, end int64) bool {
 	at := int64(0)
 	for _, c := range list {
@@ -87,8 +89,8 @@ func inOrder(list []cleanFile, end int64) bool {
 	return true
 }
 
-// ResetTo discards the whole log and restarts it at the boundary of a snapshot. One rename of the meta file commits the
-// change, so a crash leaves either the old log or the new one.
+// ResetTo discards the whole log and replaces it with the snapshot s, so that it continues after the snapshot's last
+// Raft entry. One rename of the meta file commits the change, so a crash leaves either the old log or the new one.
 //
 // Errors: ErrCorrupt for an invalid snapshot, ErrFailed, ErrClosed, file system errors (after which the log accepts no
 // more changes).
@@ -114,8 +116,8 @@ func (l *Log) ResetTo(s Snapshot) error {
 	return l.withSyncLock(func() error { return l.resetTo(m, p) })
 }
 
-// resetTo commits the meta file m, deletes the old log's files, and reopens the log at m's boundary with the producer
-// state p. The caller must hold l.writer and l.syncer.
+// resetTo commits the meta file m of a snapshot, deletes the old log's files, and reopens the log at the snapshot's
+// position with the producer state p. The caller must hold l.writer and l.syncer.
 func (l *Log) resetTo(m meta, p *producers) error {
 	if err := l.forgetApplied(); err != nil {
 		return err
@@ -148,8 +150,8 @@ func (l *Log) resetTo(m meta, p *producers) error {
 	return l.recoverFrom(m, nil)
 }
 
-// publishEmpty publishes a view of an empty log that begins at m's boundary, with the producer state p. It is called
-// before the old log's files are removed, so that readers do not look for them.
+// publishEmpty makes readers see an empty log that begins at the snapshot position in m, with the producer state p. It
+// is called before the old log's files are removed, so that readers do not look for them.
 func (l *Log) publishEmpty(m meta, p *producers) {
 	next := &view{boundary: &m.boundary, start: m.start, lastTerm: m.boundary.Term, epochs: m.install.epochs}
 	next.installing = len(m.clean) > 0
@@ -193,8 +195,9 @@ func (l *Log) finishInstall(m meta) (meta, error) {
 	return m, replaceFile(l.fs, filepath.Join(l.dir, metaFile), m.encode())
 }
 
-// adoptStaged renames the install directory to the directory of m's clean prefix. It does nothing if m has no clean
-// prefix or the rename happened before a crash.
+// adoptStaged moves the compacted segments that were received with a snapshot into place, by renaming the install
+// directory to the one that m names. It does nothing if m has no compacted segments or the rename happened before a
+// crash.
 func (l *Log) adoptStaged(m meta) error {
 	if len(m.clean) == 0 {
 		return nil

@@ -60,8 +60,8 @@ func (t unsyncedTail) name(dir string) string {
 	return [...]string{files.log, files.rows, files.payload}[t.part]
 }
 
-// markSyncFailed records a failed sync in the flushed file, so that the next Open rewrites the unsynced data. It is
-// safe for concurrent use.
+// markSyncFailed marks a failed sync in the file that records how much of the log is synced, so that the next Open
+// rewrites the unsynced data. It is safe for concurrent use.
 func (l *Log) markSyncFailed() {
 	l.syncFailed.Store(true)
 	file, err := l.fs.OpenFile(l.flushName(), os.O_RDWR|os.O_CREATE, filePerm)
@@ -79,9 +79,9 @@ func (l *Log) SyncFailed() bool { return l.syncFailed.Load() }
 
 func (l *Log) flushName() string { return filepath.Join(l.dir, flushFile) }
 
-// rewriteUnsynced loads the flushed point into l.f. If a sync failed or force is true, it rewrites the later data of
-// the segments at bases to new disk blocks, because after a failed sync the page cache may hold data that never reaches
-// the disk.
+// rewriteUnsynced loads into l.f the recorded point up to which the log is synced. If a sync failed or force is true,
+// it rewrites the later data of the segments at bases to new disk blocks, because after a failed sync the page cache
+// may hold data that never reaches the disk.
 func (l *Log) rewriteUnsynced(bases []int64, force bool) error {
 	head, found, err := readHead(l.fs, l.flushName(), firstTail)
 	if err != nil {
@@ -110,8 +110,8 @@ func (l *Log) rewriteUnsynced(bases []int64, force bool) error {
 	return l.cutFile(l.flushName(), flushSize)
 }
 
-// cutTails truncates the files at the start of their tails, none of which needs a copy, and syncs them. If marked is
-// true, it then removes the mark from the flushed file.
+// cutTails truncates the segment files where their unsynced tails begin, and syncs them; none of the tails may need a
+// copy. If marked is true, it then clears the stored mark of a failed sync.
 func (l *Log) cutTails(tails []unsyncedTail, marked bool) error {
 	var cuts []func() error
 	for _, t := range tails {
@@ -175,8 +175,9 @@ func (l *Log) tails(bases []int64) (list []unsyncedTail, err error) {
 	return list, nil
 }
 
-// unbuildableRows returns the size in bytes of the part of a .raft file's tail that recovery could not rebuild from the
-// batches: everything up to and including the last non-batch row. An unreadable row counts as a non-batch row.
+// unbuildableRows returns the size in bytes of the part of t, the unsynced end of a Raft index (.raft) file, that
+// recovery could not rebuild from the batches: everything up to and including the last non-batch row. An unreadable row
+// counts as a non-batch row.
 func (l *Log) unbuildableRows(t unsyncedTail) (size int64, err error) {
 	file, err := l.fs.OpenFile(t.name(l.dir), os.O_RDONLY, 0)
 	if err != nil {
@@ -197,7 +198,8 @@ func (l *Log) unbuildableRows(t unsyncedTail) (size int64, err error) {
 	return size, nil
 }
 
-// copyTails atomically replaces the flushed file with one that also holds a copy of the tails.
+// copyTails saves a synced copy of tails, the unsynced ends of segment files, by atomically replacing the file that
+// records the log's sync point with one that also holds them.
 func (l *Log) copyTails(tails []unsyncedTail) (err error) {
 	be := binary.BigEndian
 	b := be.AppendUint32(append(l.f.encode(), 1, 1), uint32(len(tails)))
@@ -244,7 +246,8 @@ func (l *Log) copyOut(to vfs.File, at int64, t unsyncedTail) error {
 	return errors.Join(copyBytes(to, at, from, t.from, t.size), from.Close())
 }
 
-// rewriteTails writes the tails from their copy in the flushed file back to the segment files, in new disk blocks, and syncs them.
+// rewriteTails writes the unsynced ends of the segment files back from the copy that copyTails saved, in new disk
+// blocks, and syncs them.
 func (l *Log) rewriteTails() (err error) {
 	file, err := l.fs.OpenFile(l.flushName(), os.O_RDONLY, 0)
 	if err != nil {
@@ -279,7 +282,8 @@ func (l *Log) rewrite(t unsyncedTail, copied vfs.File, at int64) error {
 	return errors.Join(err, to.Close())
 }
 
-// readTails parses the list of copied tails in the flushed file, and returns it with the position at which the copied data begins.
+// readTails parses the list of unsynced segment file ends whose copies are saved in file, and returns it with the
+// position at which the copied data begins.
 //
 // Errors: ErrCorrupt, file system errors.
 func readTails(file vfs.File) (list []unsyncedTail, begin int64, err error) {

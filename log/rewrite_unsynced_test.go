@@ -10,9 +10,9 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// TestEverySyncFailsOnce runs the workload repeatedly, and fails a different sync each time. The log must reopen with
-// all its entries, in the same process or after a kill. What it syncs afterward must survive a power failure, although
-// the bytes whose sync failed never reached the disk.
+// Whichever single sync of a scripted workload fails, the log reopens with all its entries, in the same process or
+// after a kill. What it syncs afterward survives a power failure, although the bytes whose sync failed never reached
+// the disk.
 func TestEverySyncFailsOnce(t *testing.T) {
 	n := 0
 	for ; ; n++ {
@@ -37,7 +37,8 @@ func TestEverySyncFailsOnce(t *testing.T) {
 	}
 }
 
-// untilFailure runs the workload up to the first step that fails.
+// untilFailure opens the log, runs the scripted workload and closes the log. It stops at the first step that fails, and
+// returns that step's name and error, or "close" and nil if none does.
 func (r *crashRun) untilFailure() (step string, err error) {
 	if err := r.open(); err != nil {
 		return "open", err
@@ -51,7 +52,8 @@ func (r *crashRun) untilFailure() (step string, err error) {
 	return "close", r.log.Close()
 }
 
-// afterFailedSync reopens the log, appends, syncs, simulates a power failure, and checks that nothing is lost.
+// afterFailedSync checks that a log whose sync failed in the named workload step loses no entries: when it is reopened,
+// at a crash during that recovery, or at a power failure after a further append and sync. mode is the kind of crash.
 func (r *crashRun) afterFailedSync(t *testing.T, step string, mode vfs.CrashMode) {
 	var had []string
 	if r.log != nil && step != "close" && step != "reopen" && step != "truncate" {

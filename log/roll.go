@@ -13,8 +13,8 @@ type unsynced struct {
 	rows      bool       // the active segment has unsynced non-batch rows
 }
 
-// roll seals the active segment and starts a new one at the log end. It writes the sealed segment's indexes, seal and
-// producer snapshot without syncing them, and starts a background flush. On error the log is unchanged.
+// roll seals the active segment and starts a new one at the log end. It writes the sealed segment's indexes, summary
+// file and producer snapshot without syncing them, and starts a background flush. On error the log is unchanged.
 func (l *Log) roll() (err error) {
 	v := l.view.Load()
 	old := v.active
@@ -93,8 +93,9 @@ func (l *Log) releaseWriterState(w *writerState) {
 	w.log, w.rows = nil, nil
 }
 
-// writeIndexes writes the index files and the seal of a segment, without syncing them, and stores the seal in s.sums.
-// upTo lists the leader epochs up to the segment's end. It does not write the .heads file.
+// writeIndexes writes the offset, time and transaction indexes of a segment and its seal, a checksummed summary,
+// without syncing them, and stores the seal in s.sums. upTo lists the leader epochs up to the segment's end. It does
+// not write the .heads file.
 func (l *Log) writeIndexes(s *segment, upTo epochs) error {
 	x := s.sparseIndex
 	x.times = x.times[:len(x.times):len(x.times)]

@@ -50,7 +50,7 @@ func (s seal) encode() []byte {
 	return be.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// decodeSeal parses the contents of a seal file.
+// decodeSeal parses the contents of a seal file, which holds a finished segment's size, offsets, leader epochs and index checksums.
 //
 // Errors: ErrNewerFormat, ErrCorrupt.
 func decodeSeal(b []byte) (s seal, err error) {
@@ -92,7 +92,7 @@ func (d *decoder) epochs() (list epochs) {
 	return list
 }
 
-// readSeal reads the seal of a segment.
+// readSeal reads a finished segment's seal file, which holds its size, offsets, leader epochs and index checksums.
 //
 // Errors: those of decodeSeal, ErrCorrupt if the file is missing, file system errors.
 func (l *Log) readSeal(files *segmentFiles) (seal, error) {
@@ -110,7 +110,7 @@ func (l *Log) readSeal(files *segmentFiles) (seal, error) {
 	return s, nil
 }
 
-// fillFromSeal fills in a segment's fields from its seal.
+// fillFromSeal sets a segment's size, entry count, end offset, largest timestamp and checksums from its stored summary x.
 func (s *segment) fillFromSeal(x seal) {
 	s.size = x.size
 	s.rows = int(x.rows)
@@ -134,8 +134,8 @@ func (s *segment) markRemoved() {
 	}
 }
 
-// hasValidIndexes reports whether the offset index and the time index of a sealed segment match its seal, and caches
-// the result. If they do not, reads work without them, and the next Open rebuilds them.
+// hasValidIndexes reports whether the offset index and the time index of a sealed segment match their stored checksums,
+// and caches the result. If they do not, reads work without them, and the next Open rebuilds them.
 func (l *Log) hasValidIndexes(s *segment) (bool, error) {
 	if known := s.sums.usable.Load(); known != nil {
 		return *known, nil

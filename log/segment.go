@@ -47,7 +47,7 @@ func emptySegment(dir string, base int64) segment {
 	}
 }
 
-// lastIndex returns the Raft index of the segment's last row, or firstIndex-1 if it has no rows.
+// lastIndex returns the Raft index of the segment's last entry, or firstIndex-1 if it has none.
 func (s *segment) lastIndex() uint64 { return s.firstIndex + uint64(s.rows) - 1 }
 
 // abortedList caches the aborted transactions of a sealed segment, if they are few.
@@ -111,7 +111,7 @@ func (v *view) find(offset int64) int {
 	return sort.Search(len(v.clean)+len(v.sealed), func(n int) bool { return v.at(n).next > offset })
 }
 
-// holder returns the segment that contains the row at a Raft index, or nil if there is none.
+// holder returns the segment that contains the entry at a Raft index, or nil if there is none.
 func (v *view) holder(index uint64) *segment {
 	if index <= v.boundary.Index || index > v.lastIndex() {
 		return nil

@@ -63,7 +63,7 @@ func appendRow(dst []byte, r Row) []byte {
 	return be.AppendUint32(dst, crc32.Checksum(dst[at:], castagnoli))
 }
 
-// putInline stores payload in an encoded row, in the fields that only batches use.
+// putInline stores a small non-batch payload in row, an encoded Raft index record, in the fields that only batches use.
 func putInline(row []byte, payload string) {
 	clear(row[inlineAt : inlineAt+inlineFirst])
 	clear(row[inlineThenAt : inlineThenAt+inlineSecond])
@@ -92,7 +92,7 @@ func (r *Row) decodeInline(b []byte) error {
 	return r.checkBytes(payload[:r.Size])
 }
 
-// decodeRow decodes the row at the start of b.
+// decodeRow decodes and validates the row (the fixed-size metadata record of one Raft entry) at the start of b.
 //
 // Errors: ErrCorrupt.
 func decodeRow(b []byte) (Row, error) {
@@ -149,7 +149,8 @@ func (r recentRows) get(index uint64) (Row, bool) {
 // rowPosition returns the byte position of the row for a Raft index in the segment's .raft file.
 func (s *segment) rowPosition(index uint64) int64 { return int64(index-s.firstIndex) * rowSize }
 
-// eachRow calls fn for each row of s, from the Raft index first to the segment's last index, and stops at the first error.
+// eachRow calls fn with the row (metadata) of each entry of s, from the Raft index first to the segment's last index,
+// and stops at the first error.
 //
 // Errors: ErrCorrupt for a damaged row, errors of fn.
 func (l *Log) eachRow(s *segment, first uint64, fn func(Row) error) error {

@@ -2,7 +2,7 @@ package log
 
 import "testing"
 
-// SizeBefore may omit the bytes since the previous index entry, but never overcounts.
+// Log.SizeBefore may omit the bytes since the previous offset index entry, but never overcounts.
 func TestSizeBefore(t *testing.T) {
 	const interval = 200
 	l := mustOpen(t, newDisk(), Config{SegmentBytes: 1000, IndexIntervalBytes: interval})

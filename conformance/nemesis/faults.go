@@ -83,7 +83,7 @@ func (n *Nemesis) longDuration() time.Duration {
 	return 1500*time.Millisecond + time.Duration(n.random.Int64N(int64(2*time.Second)))
 }
 
-// anyDuration returns a random fault duration: a short one a third of the time, otherwise a long one.
+// anyDuration returns a random fault duration: below one second a third of the time, otherwise 1.5 to 3.5 s.
 func (n *Nemesis) anyDuration() time.Duration {
 	if n.random.IntN(3) == 0 {
 		return n.shortDuration()
@@ -101,7 +101,7 @@ func (n *Nemesis) killVictim(ctx context.Context) error {
 	return errors.Join(n.kill(n.victim), hold(ctx, n.shortDuration()))
 }
 
-// killTwice kills the victim, restarts it, and kills it again while it starts.
+// killTwice kills the broker that the fault targets, restarts it, and kills it again while it starts.
 func (n *Nemesis) killTwice(ctx context.Context) error {
 	return errors.Join(n.kill(n.victim), n.cluster.Start(n.victim), hold(ctx, n.shortDuration()/4), n.kill(n.victim))
 }
@@ -121,8 +121,8 @@ func (n *Nemesis) killAll(ctx context.Context) error {
 	return errors.Join(append(errs, hold(ctx, n.shortDuration()))...)
 }
 
-// pauseVictim suspends the victim's process for a random time, usually long enough for others to take its place, and
-// then resumes it with its stale state.
+// pauseVictim suspends the targeted broker's process for a random time, usually long enough for others to take its
+// place, and then resumes it with its stale state.
 func (n *Nemesis) pauseVictim(ctx context.Context) error {
 	if err := n.cluster.Pause(n.victim); err != nil {
 		return err
@@ -130,8 +130,8 @@ func (n *Nemesis) pauseVictim(ctx context.Context) error {
 	return errors.Join(hold(ctx, n.anyDuration()), n.cluster.Resume(n.victim))
 }
 
-// isolate returns a fault that cuts, for a random time, the traffic from the victim to the other brokers (out), from
-// them to the victim (in), or both.
+// isolate returns a fault that cuts the traffic from the targeted broker to the other brokers (out), from them to it
+// (in), or both, and then waits for a random time.
 func isolate(out, in bool) func(*Nemesis, context.Context) error {
 	return func(n *Nemesis, ctx context.Context) error {
 		var errs []error
@@ -147,8 +147,8 @@ func isolate(out, in bool) func(*Nemesis, context.Context) error {
 	}
 }
 
-// cutTwo cuts both directions between the victim and one other broker, while both can still reach the rest, and waits
-// long enough for an election.
+// cutTwo cuts both directions between the targeted broker and one random other, while both can still reach the rest,
+// and waits long enough for an election.
 func (n *Nemesis) cutTwo(ctx context.Context) error {
 	other := pick(n.random, n.linked(n.victim))
 	return errors.Join(n.cluster.Cut(n.victim, other), n.cluster.Cut(other, n.victim), hold(ctx, n.longDuration()))

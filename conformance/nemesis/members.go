@@ -42,7 +42,8 @@ func (n *Nemesis) members(ctx context.Context) error {
 	return n.reassign(ctx)
 }
 
-// duringKill retries do until it succeeds, while one of the original brokers is concurrently killed and restarted.
+// duringKill retries do until it succeeds or memberTimeout passes, while one of the original brokers is concurrently
+// killed and restarted.
 func (n *Nemesis) duringKill(ctx context.Context, do func(context.Context) error) error {
 	victim, first, then := pick(n.random, n.founders()), n.shortDuration(), n.shortDuration()
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
@@ -61,5 +62,5 @@ func (n *Nemesis) founders() []int32 {
 	return without(n.cluster.Nodes(), n.added)
 }
 
-// linked returns the original brokers other than node.
+// linked returns the cluster's original brokers (not one added later), except node.
 func (n *Nemesis) linked(node int32) []int32 { return without(n.founders(), node) }

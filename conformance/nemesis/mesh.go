@@ -116,7 +116,8 @@ func (m *Mesh) Down(node int32) error { return m.set(m.down, node, true) }
 // Up records that a node's process is about to listen again, so that the proxies to it accept connections.
 func (m *Mesh) Up(node int32) error { return m.set(m.down, node, false) }
 
-// set stores is for node in of, which is m.isolated or m.down, and applies the change to the links.
+// set marks node as isolated or down, or clears the mark, and updates the proxies. of is m.isolated or m.down, and is
+// is the new value.
 func (m *Mesh) set(of map[int32]bool, node int32, is bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -124,7 +125,8 @@ func (m *Mesh) set(of map[int32]bool, node int32, is bool) error {
 	return m.changedLocked()
 }
 
-// wayLocked returns the effective state of direction p, which is also cut if either node is isolated. The caller must hold m.mu.
+// wayLocked returns whether traffic in direction p is cut and how much it is delayed. It also counts as cut if either
+// node is isolated. The caller must hold m.mu.
 func (m *Mesh) wayLocked(p pair) way {
 	w := m.ways[p]
 	w.Cut = w.Cut || m.isolated[p.from] || m.isolated[p.to]

@@ -16,7 +16,7 @@ type pipe struct {
 	dialled, accepted net.Conn
 }
 
-// newPair returns a mesh of two nodes, and a listener for each.
+// newPair returns a proxy mesh between nodes 1 and 2, and each node's own listener by node id.
 func newPair(t *testing.T) (*Mesh, map[int32]net.Listener) {
 	t.Helper()
 	targets, listeners := map[int32]string{}, map[int32]net.Listener{}
@@ -40,7 +40,7 @@ func newPair(t *testing.T) (*Mesh, map[int32]net.Listener) {
 	return m, listeners
 }
 
-// open dials node 2 as node 1 does.
+// open connects node 1 to node 2 through the mesh's proxy and returns both ends of the connection.
 func open(t *testing.T, m *Mesh, listeners map[int32]net.Listener) pipe {
 	t.Helper()
 	dialled, err := net.Dial("tcp", m.Address(1, 2))
@@ -179,7 +179,7 @@ func TestASlowWayTakesItsTime(t *testing.T) {
 	p.expect(p.accepted, "b")
 }
 
-// The faults of a link are independent: ending one leaves the others.
+// Mesh.Rejoin ends only the given node's isolation: cut links and the isolation of other nodes remain until Heal.
 func TestRejoinLeavesOtherCuts(t *testing.T) {
 	m, err := NewMesh(map[int32]string{1: "127.0.0.1:1", 2: "127.0.0.1:1", 3: "127.0.0.1:1"}) // never dialed
 	must(t, err)

@@ -58,9 +58,9 @@ type Nemesis struct {
 	skipped  map[string]bool
 }
 
-// Run injects faults for the duration in o, and at least one of each, and leaves the cluster healthy. It returns the
-// number of rounds and the names of the faults that the brokers do not support. An error means that a cluster operation
-// failed or that clients made no progress; it is not an anomaly.
+// Run injects faults one at a time for the duration in o, and at least one of each, and leaves the cluster healthy. It
+// returns the number of faults attempted and the names of those that the brokers do not support. An error means that a
+// cluster operation failed or that clients made no progress; it is not an anomaly.
 func Run(ctx context.Context, c Cluster, r *verify.Recorder, targets verify.Targets, o Options) (rounds int, skipped []string, err error) {
 	client, err := newClient(c.Bootstrap())
 	if err != nil {
@@ -111,7 +111,7 @@ func Run(ctx context.Context, c Cluster, r *verify.Recorder, targets verify.Targ
 	return rounds, skipped, err
 }
 
-// choose returns the faults with the given names, or the usual ones if names is empty. An unknown name is an error.
+// choose returns the faults with the given names, or the default ones if names is empty. An unknown name is an error.
 func choose(names []string) ([]fault, error) {
 	if len(names) == 0 {
 		names = Usual()
@@ -127,7 +127,7 @@ func choose(names []string) ([]fault, error) {
 	return chosen, nil
 }
 
-// round waits until clients have made progress, injects one fault, and heals the cluster.
+// round waits until clients have made progress, injects the fault f, and heals the cluster. number is only logged.
 func (n *Nemesis) round(ctx context.Context, number int, f fault) error {
 	began := time.Now()
 	n.recorder.Add(verify.Event{Kind: verify.Round})
@@ -151,8 +151,8 @@ func (n *Nemesis) round(ctx context.Context, number int, f fault) error {
 
 // await blocks until clients have made progress: enough new acknowledgements and ended transactions, one
 // acknowledgement in each partition, and a random number of further events, so that faults hit at arbitrary moments. If
-// last is set, it also waits for the pipelines, whose groups are slow to notice that a member is gone. It fails if that
-// takes too long.
+// last is set, it also waits for the consume-transform-produce pipelines, whose groups are slow to notice that a member
+// is gone. It fails if that takes too long.
 func (n *Nemesis) await(ctx context.Context, last bool) error {
 	before, more := n.recorder.Tally(), n.random.IntN(1000)
 	waiting, cancel := context.WithTimeout(ctx, progress)

@@ -18,7 +18,7 @@ func area(id string) string {
 	return first
 }
 
-// areas groups results by area, in order of first appearance.
+// areas groups results by area (the part of the case id before the first slash), in order of first appearance.
 func areas(results []conformance.Result) (all []areaCases) {
 	at := map[string]int{}
 	for _, one := range results {
@@ -51,7 +51,7 @@ func (a areaCases) kept() int    { return a.count(conformance.Pass, conformance.
 func (a areaCases) broken() int  { return a.count(conformance.Fail, conformance.ExpectedFail) }
 func (a areaCases) differs() int { return a.count(conformance.Note) }
 
-// tested returns the number of rules in the area that were run and not skipped.
+// tested returns the number of the area's conformance cases that were run and not skipped.
 func (a areaCases) tested() int { return a.kept() + a.broken() + a.differs() }
 
 // shown returns the results that the report explains in detail: those with a failed check, and unexpected passes.

@@ -19,7 +19,7 @@ type Change struct {
 	Why    string              `json:"why,omitempty"` // the first failed check, in the later report if it has one
 }
 
-// Worse reports whether the case passed before, and was run but did not pass afterwards.
+// Worse reports whether the case passed in the earlier report, and was run but neither passed nor was skipped in the later one.
 func (c Change) Worse() bool {
 	kept := c.Before == conformance.Pass || c.Before == conformance.UnexpectedPass
 	return kept && c.After != conformance.Pass && c.After != conformance.UnexpectedPass && c.After != conformance.Skip && c.After != ""
@@ -48,7 +48,8 @@ func Diff(before, after conformance.Report) []Change {
 	return changes
 }
 
-// why describes the first failed check of now, or its Reason. If now has neither, it describes that of was.
+// why explains a changed verdict: it describes the first failed check of the later result now, or else returns its
+// Reason. If now has neither, it does the same with the earlier result was.
 func why(was, now conformance.Result) string {
 	if s := firstDifference(now); s != "" {
 		return s

@@ -45,7 +45,8 @@ func HTML(w io.Writer, r conformance.Report) error {
 	return p.Close()
 }
 
-// htmlAreas writes a table with the number of kept and broken rules in each area, with links to the differences.
+// htmlAreas writes an HTML table with the numbers of passed, failed, acceptably differing and untested conformance
+// cases in each area, with links to the differences.
 func htmlAreas(p *page.Writer, all []areaCases) {
 	p.Put("<h2>By area</h2>\n<table class=\"areas\"><thead><tr><th>area</th><th>rules kept</th><th>broken</th><th>differs (allowed)</th><th>not supported or not run</th></tr></thead><tbody>\n")
 	for _, a := range all {

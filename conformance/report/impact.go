@@ -157,7 +157,8 @@ var impacts = map[string]impact{
 	"quota/partitions": {"one client overloads the cluster with new topics", "admin tools with quotas"},
 }
 
-// impactOf returns the consequence of breaking the rule with the given case id, or the zero impact if none is known.
+// impactOf returns what applications notice if a broker fails the conformance case id. It falls back to the entry for
+// the case's section, and then to the zero impact.
 func impactOf(id string) impact {
 	if found, ok := impacts[id]; ok {
 		return found

@@ -73,7 +73,8 @@ func publishedJUnit(t *testing.T) xsd {
 	return s
 }
 
-// problems returns the violations of the schema in a document.
+// problems validates the XML document against s and returns a message for each violation. It fails the test if the
+// document is malformed.
 func (s xsd) problems(t *testing.T, document []byte) []string {
 	t.Helper()
 	var root node
@@ -94,7 +95,8 @@ func (s xsd) problems(t *testing.T, document []byte) []string {
 	return s.element(s.Elements[i], root, "/"+root.Name.Local)
 }
 
-// element returns the violations of e in the element n.
+// element validates the XML element n, whose path is at, against the schema declaration e, and returns a message for
+// each violation.
 func (s xsd) element(e xsdElement, n node, at string) []string {
 	kind := e.Own
 	if i := slices.IndexFunc(s.Types, func(c xsdType) bool { return c.Name == e.Type }); i >= 0 {
@@ -117,7 +119,8 @@ func (s xsd) element(e xsdElement, n node, at string) []string {
 	return append(append(found, judgeAttributes(attributes, n, at)...), s.sequence(kind.Elements, n, at)...)
 }
 
-// sequence returns the violations in the order and number of the children of n, and within them.
+// sequence validates the children of the XML element n, whose path is at, against the declarations in want: their
+// order, number and content. It returns a message for each violation.
 func (s xsd) sequence(want []xsdElement, n node, at string) (found []string) {
 	rest := n.Nodes
 	for _, e := range want {
@@ -157,7 +160,8 @@ func judgeAttributes(want []xsdAttribute, n node, at string) (found []string) {
 	return found
 }
 
-// simple returns a violation if text is not a valid value of the simple type kind.
+// simple returns one message, prefixed with the path at, if text is not a valid value of the XML Schema simple type
+// kind, and otherwise nil.
 func simple(kind, text, at string) []string {
 	var err error
 	switch kind {

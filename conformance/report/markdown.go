@@ -36,7 +36,8 @@ func Markdown(w io.Writer, r conformance.Report) error {
 	return err
 }
 
-// markdownAreas writes a table with the number of kept and broken rules in each area, with links to the differences.
+// markdownAreas writes a Markdown table with the numbers of passed, failed, acceptably differing and untested
+// conformance cases in each area, with links to the differences.
 func markdownAreas(b *strings.Builder, all []areaCases) {
 	b.WriteString("\n| area | rules kept | broken | differs (allowed) | not supported or not run |\n|---|---|---|---|---|\n")
 	for _, a := range all {

@@ -20,8 +20,8 @@ var cells = map[conformance.Verdict]string{
 	conformance.Note: "differs", conformance.ExpectedFail: "**fails**", conformance.UnexpectedPass: "✓",
 }
 
-// Matrix writes a Markdown comparison of several targets: a table with the counts of each target, and a table with a
-// row for each case and a column for each target.
+// Matrix writes a Markdown comparison of the conformance reports of several brokers: a table with the verdict counts of
+// each broker, and a table with a row for each case and a column for each broker.
 func Matrix(w io.Writer, reports []Named) error {
 	var b strings.Builder
 	b.WriteString("| target | kept | fails | differs (allowed) | not offered | seconds |\n|---|---|---|---|---|---|\n")

@@ -22,7 +22,7 @@ import (
 // hostile is text that a broker could send to break a report's markup.
 const hostile = "<script>alert(1)</script> | `x` & \"y\" ]]> \x01 \xff"
 
-// sample returns a report with each verdict.
+// sample returns a conformance report with one result for each verdict, and with text that needs escaping.
 func sample() conformance.Report {
 	r := conformance.Report{
 		Schema: conformance.SchemaVersion, Suite: "0.1", Run: "0a0b0c0d", Started: time.Date(2026, 11, 3, 4, 5, 6, 0, time.UTC), Seconds: 1.5,
@@ -156,7 +156,8 @@ func TestHTMLIsOnePageAndEscaped(t *testing.T) {
 	}
 }
 
-// A report starts with the number of rules passed in each area, and links from there to the failures.
+// The HTML and Markdown reports start with the number of rules passed in each area, and link from there to the failures
+// and their impact on applications.
 func TestReportsBeginWithTheAreas(t *testing.T) {
 	r := sample()
 	r.Results[1].ID = "idempotence/window/1"
@@ -180,7 +181,8 @@ func TestReportsBeginWithTheAreas(t *testing.T) {
 	}
 }
 
-// Every MUST rule has a description of its impact, and no impact refers to a rule that does not exist.
+// Every MUST conformance case has a description of its impact on applications, every area has a description, and no
+// impact refers to a case that does not exist.
 func TestImpacts(t *testing.T) {
 	used := map[string]bool{}
 	for _, c := range conformance.Cases() {
@@ -198,7 +200,8 @@ func TestImpacts(t *testing.T) {
 	}
 }
 
-// No report format presents a case that was not run as unsupported by the target.
+// No report format presents a conformance case that was not run as unsupported by the broker, and Diff does not count
+// it as a regression.
 func TestWhatWasNotRunIsNotSkipped(t *testing.T) {
 	r := sample()
 	r.Results = append(r.Results, conformance.Result{ID: "e/f/1", Verdict: conformance.Skip, NotRun: true, Reason: "the run was stopped"})

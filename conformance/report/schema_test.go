@@ -41,7 +41,8 @@ func published(t *testing.T) schema {
 	return s
 }
 
-// problems returns the violations of s in the value v, whose path is at.
+// problems validates the decoded JSON value v, whose path is at, against s, and returns a message for each violation.
+// References are resolved in root.
 func (root schema) problems(s schema, at string, v any) (found []string) {
 	if s.Ref != "" {
 		s = root.Defs[strings.TrimPrefix(s.Ref, "#/$defs/")]

@@ -49,7 +49,8 @@ var languages = []language{
 	}},
 }
 
-// levelRules returns one rule for each schema type and compatibility level, and one for transitive compatibility.
+// levelRules returns the schema registry conformance rules for compatibility levels: one for each schema type at each
+// of BACKWARD, FORWARD and FULL, and one for transitive compatibility.
 func levelRules() (all []rule) {
 	for _, l := range languages {
 		for _, level := range []string{"BACKWARD", "FORWARD", "FULL"} {

@@ -19,7 +19,8 @@ const (
 	userAddress = `{"type":"record","name":"User","namespace":"com.shop","fields":[{"name":"home","type":"com.shop.Address"}]}`
 )
 
-// enum returns a request body with an Avro enum schema that is unique to this session.
+// enum returns a request body with an Avro enum schema whose name is unique to s's subject. symbols is inserted, within
+// quotes, as its list of symbols.
 func (s *session) enum(symbols string) requestBody {
 	return avro(fmt.Sprintf(`{"type":"enum","name":"E%x","symbols":["%s"]}`, s.subject, symbols))
 }

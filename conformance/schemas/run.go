@@ -43,7 +43,7 @@ type rule struct {
 // Prefix is the first part of every rule's id.
 const Prefix = "registry"
 
-// Cases returns the registry rules as conformance cases, for listing and filtering. Their Run is nil.
+// Cases returns the schema registry rules as conformance cases, for listing and filtering. Their Run is nil.
 func Cases() []conformance.Case {
 	var cases []conformance.Case
 	for _, r := range slices.Concat(rules, levelRules()) {
@@ -87,8 +87,8 @@ func Run(ctx context.Context, c Config) (conformance.Report, error) {
 	return report, ctx.Err()
 }
 
-// judge runs one rule against the registry, deletes its subjects, and returns the result. run is the run's id, which is
-// part of the subject names.
+// judge runs the conformance case one against the schema registry, deletes the subjects that it created, and returns
+// the result. run identifies this run of the suite and is part of the subject names.
 func (c *Config) judge(ctx context.Context, run string, one conformance.Case) conformance.Result {
 	result := conformance.Result{
 		ID: one.ID, Title: one.Title, Requirement: one.Requirement, Level: one.Level, Verdict: conformance.Pass, Runs: 1,
@@ -141,8 +141,8 @@ type reply struct {
 // maxReply limits a response, in bytes.
 const maxReply = 16 << 20
 
-// do sends an HTTP request to the registry and returns its response. A string body is sent unchanged; any other non-nil
-// body is encoded as JSON.
+// do sends an HTTP request to the schema registry and returns its response, whatever the status. A string body is sent
+// unchanged; any other non-nil body is encoded as JSON.
 func (c *Config) do(ctx context.Context, method, path string, body any) (*reply, error) {
 	content, isText := body.(string)
 	if !isText && body != nil {
@@ -177,7 +177,8 @@ func (c *Config) do(ctx context.Context, method, path string, body any) (*reply,
 	return resp, nil
 }
 
-// do sends an HTTP request to the registry and returns its response. If there is none, it records a failed check and ends the rule.
+// do sends an HTTP request to the schema registry and returns its response. If there is none, it records a failed check
+// and ends the current conformance case by exiting the goroutine.
 func (s *session) do(method, path string, body any) *reply {
 	resp, err := s.config.do(s.ctx, method, path, body)
 	if err != nil {
@@ -187,14 +188,14 @@ func (s *session) do(method, path string, body any) *reply {
 	return resp
 }
 
-// expect records a check that got and want are equal when formatted with fmt.Sprint.
+// expect records a check named what, which passes if got and want are equal when formatted with fmt.Sprint.
 func (s *session) expect(what string, got, want any) {
 	g, w := fmt.Sprint(got), fmt.Sprint(want)
 	s.checks = append(s.checks, conformance.Check{What: what, Want: w, Got: g, OK: g == w})
 }
 
-// refused checks that r has the registry error code code, and the HTTP status given by its first three digits. It also
-// accepts the status alone as the error code, as older versions send it.
+// refused records a check named what: that r has the schema registry error code code, and the HTTP status given by its
+// first three digits. It also accepts the status alone as the error code, as older versions send it.
 func (s *session) refused(what string, r *reply, code int) {
 	got, status := fmt.Sprint(r.field("error_code")), code/100
 	if got == fmt.Sprint(status) {
@@ -209,7 +210,8 @@ func (r *reply) field(name string) any {
 	return object[name]
 }
 
-// versions returns the URL path of the versions of the subject s.subject+addition, and registers that subject for cleanup.
+// versions returns the schema registry's URL path for the versions of the subject s.subject+addition, and remembers
+// that subject for cleanup.
 func (s *session) versions(addition string) string {
 	name := s.subject + addition
 	if !slices.Contains(s.used, name) {
@@ -224,7 +226,7 @@ type requestBody map[string]any
 func avro(schema string) requestBody { return requestBody{"schema": schema} }
 
 // register registers a schema under the subject s.subject+addition and returns its id. If the registry rejects it, the
-// rule ends as failed.
+// current conformance case ends as failed.
 func (s *session) register(addition string, schema requestBody) any {
 	r := s.do(http.MethodPost, s.versions(addition), schema)
 	if r.status != http.StatusOK {
@@ -234,7 +236,8 @@ func (s *session) register(addition string, schema requestBody) any {
 	return r.field("id")
 }
 
-// cleanUp deletes the session's subjects in reverse order of use, so that referenced subjects go last.
+// cleanUp permanently deletes the schema registry subjects that s used, with their mode and config, in reverse order of
+// use, so that referenced subjects go last.
 func (s *session) cleanUp() {
 	ctx := context.WithoutCancel(s.ctx)
 	for _, name := range slices.Backward(s.used) {

@@ -81,7 +81,8 @@ const (
 	Inconclusive Outcome = "inconclusive" // no violation was found, but too little was done or checked
 )
 
-// Outcome returns Failed if there is an anomaly, Inconclusive if a floor was missed or a check abandoned, and otherwise Passed.
+// Outcome returns Failed if there is an anomaly, Inconclusive if the run did less than the required minimum of work or
+// a check was abandoned, and otherwise Passed.
 func (v Verdict) Outcome() Outcome {
 	switch {
 	case len(v.Anomalies) > 0:
@@ -92,7 +93,8 @@ func (v Verdict) Outcome() Outcome {
 	return Passed
 }
 
-// Judge runs all checks on a history, counts the work that it contains, and compares the counts with the floors.
+// Judge runs all anomaly checks on a history of client operations, counts the work that it contains, and compares the
+// counts with the required minimums in f.
 func Judge(h History, f Floors) Verdict {
 	figures, x := figuresOf(h), newIndex(h)
 	v := Verdict{Allowed: x.run(allowedCycles), Missed: missed(h, f, figures), Figures: figures}

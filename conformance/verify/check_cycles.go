@@ -39,7 +39,7 @@ func (x *index) writesReads(g *graph) {
 }
 
 // writesWrites adds the write-write (ww) dependencies to g: an edge between transactions whose records are adjacent in
-// a partition's committed view.
+// the final read_committed read of a partition.
 func (x *index) writesWrites(g *graph) {
 	for _, p := range partitions(x.shown) {
 		before := ""
@@ -55,14 +55,15 @@ func (x *index) writesWrites(g *graph) {
 	}
 }
 
-// committed reports whether the named transaction's commit was confirmed, or one of its records is in the committed view.
+// committed reports whether the named transaction's commit was confirmed to the client, or the final read_committed
+// read returned one of its records.
 func (x *index) committed(name string) bool {
 	t := x.txns[name]
 	return t != nil && (t.confirmed(true) || slices.ContainsFunc(t.sends, func(i int) bool { return len(x.view[x.history[i].Value]) > 0 }))
 }
 
-// circularReads reports G1c-circular-information-flow: a cycle of committed transactions in which each read what the
-// next one wrote. Since they read only committed data, one of them was read before it committed.
+// circularReads reports the anomaly G1c-circular-information-flow: a cycle of committed transactions in which each read
+// what the next one wrote. Since they read only committed data, one of them was read before it committed.
 func circularReads(x *index) {
 	g := &graph{edges: make(map[string]map[string]string)}
 	x.writesReads(g)
@@ -80,7 +81,8 @@ func allowedCycles(x *index) {
 	x.cycles(g, "G1c-with-write-order")
 }
 
-// cycles reports one anomaly with the given name for each strongly connected component of g, with a short cycle as an example.
+// cycles reports one anomaly with the given name for each strongly connected component of g that has several
+// transactions, with a short cycle as an example.
 func (x *index) cycles(g *graph, name string) {
 	for _, set := range g.components() {
 		steps := g.shortest(set)

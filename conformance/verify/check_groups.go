@@ -17,7 +17,7 @@ func (p groupPartition) compare(other groupPartition) int {
 	return cmp.Or(cmp.Compare(p.group, other.group), p.partition.compare(other.partition))
 }
 
-// finalPositions returns the last committed offset that was fetched for each group and partition.
+// finalPositions returns, for each group and partition, the committed offset that was fetched last in h.
 func finalPositions(h History) map[groupPartition]int64 {
 	final := make(map[groupPartition]int64)
 	for _, e := range h.each(Position) {
@@ -32,8 +32,9 @@ type commitAttempt struct {
 	txn *transaction // nil for a direct commit
 }
 
-// positions checks that each fetched committed offset was requested, lies within the log, and does not go back without
-// a request. It reports group-offset-phantom, group-offset-beyond-end and group-offset-regress.
+// positions checks that each committed group offset that was fetched had been sent in a commit, lies within the log,
+// and does not go back unless a later commit says so. It reports the anomalies group-offset-phantom,
+// group-offset-beyond-end and group-offset-regress.
 func positions(x *index) {
 	requested := make(map[groupPartition]map[int64][]commitAttempt)
 	known := make(map[groupPartition]runningMax)
@@ -85,8 +86,9 @@ func (x *index) position(i int, requested map[int64][]commitAttempt, known runni
 	}
 }
 
-// pipelines compares each pipeline's output with its input in the committed view. It reports etl-duplicate, etl-lost,
-// etl-phantom, etl-order, and no-progress for input that the pipeline never reached.
+// pipelines checks, in the final read_committed read, that each consume-transform-produce pipeline made exactly one
+// output record from each input record, in order. It reports the anomalies etl-duplicate, etl-lost, etl-phantom,
+// etl-order, and no-progress for input that the pipeline never reached.
 func pipelines(x *index) {
 	final := finalPositions(x.history)
 	for _, line := range x.history.each(Pipeline) {
@@ -136,8 +138,8 @@ func (x *index) pipeline(line *Event, final map[groupPartition]int64) {
 	}
 }
 
-// source returns the partition and offset of the record with the given value in the committed view of topic, and
-// reports whether there is one.
+// source returns the partition and offset at which the final read_committed read of topic found the record with the
+// given value, and reports whether there is one.
 func (x *index) source(value, topic string) (place, bool) {
 	for _, e := range x.history.only(x.view[value]) {
 		if e.Topic == topic {

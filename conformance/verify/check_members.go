@@ -39,7 +39,8 @@ func owners(x *index) {
 	}
 }
 
-// taken checks that each consumer group with Take events received every committed record, and reports group-lost-record.
+// taken checks that each consumer group whose deliveries are in the history (as Take events) received every committed
+// record, and reports the anomaly group-lost-record.
 func taken(x *index) {
 	groups := map[string]map[place]bool{}
 	for _, e := range x.history.each(Take) {

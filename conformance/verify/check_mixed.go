@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// balances checks that, for each read_committed reader, the transfers that it has seen by the end sum to zero over all
-// accounts, and reports bank-imbalance. Before the end a reader may see half of a transfer, because the last stable
-// offsets of two partitions do not move at the same moment.
+// balances checks that, for each read_committed reader, the bank transfers that it has seen by the end sum to zero over
+// all accounts, and reports the anomaly bank-imbalance. Before the end a reader may see half of a transfer, because the
+// last stable offsets of two partitions do not move at the same moment.
 func balances(x *index) {
 	books := make(map[string]map[string]int64) // by reader, by account
 	last := make(map[string]int)
@@ -46,8 +46,9 @@ func balances(x *index) {
 	}
 }
 
-// polls compares the records that transactions read with the final log and the committed view, and reports vanished,
-// nonmonotonic-poll and poll-skip. A session may start at any offset and need not reach the end.
+// polls checks the records that transactions read. It reports the anomalies vanished (not in the final log),
+// nonmonotonic-poll (an offset did not increase) and poll-skip (a committed record was skipped). A client session may
+// start at any offset and need not reach the end.
 func polls(x *index) {
 	newest := make(map[following]int64)
 	for i, e := range x.history.each(Poll) {
@@ -67,7 +68,8 @@ func polls(x *index) {
 	}
 }
 
-// between returns the history positions of the records in p's committed view with offsets strictly between after and before.
+// between returns the history positions of the records in the final read_committed read of p whose offsets lie strictly
+// between after and before.
 func (x *index) between(p partition, after, before int64) []int {
 	find := func(offset int64) int {
 		n, _ := slices.BinarySearchFunc(x.shown[p], offset, func(i int, o int64) int { return int(x.history[i].Offset - o) })

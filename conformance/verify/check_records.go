@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// writes compares sent and acknowledged records with the final log, and reports lost-write, inconsistent-offsets,
-// duplicate and phantom.
+// writes compares sent and acknowledged records with the final log, and reports the anomalies lost-write,
+// inconsistent-offsets (not at the acknowledged offset), duplicate and phantom (never sent to that partition).
 func writes(x *index) {
 	for i, e := range x.history.each() {
 		switch e.Kind {
@@ -33,7 +33,8 @@ func writes(x *index) {
 	}
 }
 
-// order reports nonmonotonic-send for records of one session that appear in the log in a different order than they were sent.
+// order reports the anomaly nonmonotonic-send for records of one producer session that appear in a partition in a
+// different order than they were sent.
 func order(x *index) {
 	for _, p := range partitions(x.log) {
 		newest := make(map[string]int) // by session: position of the newest Send
@@ -79,8 +80,8 @@ type following struct {
 	partition
 }
 
-// reads compares the records that tailing readers received with the final log, and reports vanished, nonmonotonic-poll,
-// poll-skip and unseen.
+// reads compares the records that tailing readers received with the final log. It reports the anomalies vanished (no
+// longer in the log), nonmonotonic-poll (an offset did not increase), poll-skip (skipped) and unseen (never reached).
 func reads(x *index) {
 	newest := make(map[following]int64)
 	seen := make(map[string]map[place]bool) // by process
@@ -123,8 +124,8 @@ func reads(x *index) {
 	}
 }
 
-// losses reports vanished for each data loss that a client detected itself, because the log was truncated below its
-// position (KIP-320).
+// losses reports the anomaly "vanished" for each data loss that a client detected itself, because the log was truncated
+// below its position (KIP-320).
 func losses(x *index) {
 	for i, e := range x.history.each(Loss) {
 		x.report(i, "vanished", "%s noticed at %s: %s", e.Process, e.place(), e.Error)
@@ -142,8 +143,8 @@ func sequences(x *index) {
 	}
 }
 
-// producerIDs reports pid-reuse if two sessions had the same producer id and epoch, and epoch-regress if a producer's
-// epoch went back.
+// producerIDs reports the anomaly pid-reuse if two client sessions had the same producer id and epoch, and
+// epoch-regress if a producer's epoch went back.
 func producerIDs(x *index) {
 	type identity struct {
 		id    int64

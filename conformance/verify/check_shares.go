@@ -99,9 +99,9 @@ func (s *shareCheck) delivered(i int, e *Event) {
 	*r = sharedRecord{last: i, done: r.done, counted: r.counted}
 }
 
-// overtaken reports whether the broker may have made the delivery e, at position i, before the newest delivery of r, although
-// its worker received it later. A broker that reads slowly can respond long after it has locked a record. If the order is
-// unknown, overtaken keeps e as r.rival.
+// overtaken reports whether the broker may have made the share group delivery e, at history position i, before the
+// newest known delivery of the same record r, although its consumer received it later. A broker that reads slowly can
+// respond long after it has locked a record. If the order is unknown, overtaken keeps e as r.rival.
 func (s *shareCheck) overtaken(i int, e *Event, r *sharedRecord) bool {
 	newest := &s.history[r.last]
 	if e.Since == 0 || e.Since > r.last || e.Process == newest.Process || e.Deliveries > newest.Deliveries {
@@ -115,9 +115,9 @@ func (s *shareCheck) overtaken(i int, e *Event, r *sharedRecord) bool {
 	return lockEnded && e.Deliveries < newest.Deliveries
 }
 
-// locked reports whether the worker that last received r certainly still holds its lock at position i. The lock started
-// no earlier than the worker's fetch, and ends when it expires, the worker acknowledges or loses its connection, or the
-// partition's leader changes.
+// locked reports whether the share consumer that last received r certainly still holds its lock at history position i.
+// The lock started no earlier than the consumer's fetch, and ends when it expires, the consumer acknowledges or loses
+// its connection, or the partition's leader changes.
 func (s *shareCheck) locked(r *sharedRecord, i int) bool {
 	e := &s.history[r.last]
 	if e.Since == 0 || r.ackType != "" && r.ackType != renew || s.closed[e.Process] > r.last {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// isolation reports records that a read_committed reader received but must not see: G1a-aborted-read and precommitted-read.
+// isolation reports records that a read_committed reader received but must not see, as the anomalies G1a-aborted-read
+// (the transaction was not committed) and precommitted-read (its commit had not been requested yet).
 func isolation(x *index) {
 	for i, e := range x.history.each(View, Poll, Read, Take) {
 		sent, ok := x.sent[e.Value]
@@ -139,8 +140,8 @@ func doubled(x *index) {
 	}
 }
 
-// markers recomputes the committed view from the control records of the final log, compares it with the view that was
-// read, and reports marker-mismatch.
+// markers computes from the final log's transaction markers which records a read_committed reader must see, and reports
+// the anomaly marker-mismatch for each difference from the final read_committed read.
 func markers(x *index) {
 	if len(x.shown) == 0 || x.markersHidden() {
 		return // the view or the markers were not read
@@ -178,9 +179,10 @@ func markers(x *index) {
 	}
 }
 
-// watermarks checks that the reported offsets of a partition never go back, and reports hw-regress, lso-regress,
-// lso-above-hw and log-start-moved. A response is compared with those that arrived before its request was sent, and
-// with the previous response to the same process.
+// watermarks checks that a partition's reported high watermark and last stable offset never go back or cross, and that
+// its log start offset stays 0. It reports the anomalies hw-regress, lso-regress, lso-above-hw and log-start-moved. A
+// response is compared with those that arrived before its request was sent, and with the previous response to the same
+// process.
 //
 // As in Kafka, a deposed leader that does not know it yet may report stale values. So a response with a leader epoch is
 // compared only with responses of the same or an older epoch.
@@ -217,8 +219,9 @@ type observed struct {
 	last map[string]int64 // by process
 }
 
-// before returns the lowest watermark that the response e may report: the highest value among the earlier responses
-// that it is compared with, or -1.
+// before returns the lowest watermark that the response e may report, or -1: the highest one of its partition that was
+// reported before e was requested or, last, to the same process. If e has a leader epoch, only responses of the same or
+// an older epoch count.
 func (t watermarkLog) before(e *Event) int64 {
 	highest := int64(-1)
 	for epoch, told := range t[e.partition()] {
@@ -278,8 +281,8 @@ func hanging(x *index) {
 	}
 }
 
-// progress checks that a record is acknowledged soon after each heal, and one in each partition somewhat later, and
-// reports no-progress.
+// progress checks that a record is acknowledged soon after the cluster is healed from each fault, and one in each
+// partition somewhat later, and reports the anomaly no-progress.
 func progress(x *index) {
 	for _, r := range recoveries(x.history) {
 		if e := &x.history[r.at]; r.took > e.Within {

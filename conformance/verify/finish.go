@@ -19,9 +19,9 @@ const waitTime = 20 * time.Second
 // show every record as lost.
 var ErrLogsNotRead = errors.New("the logs could not be read")
 
-// Finish stops the load and completes the history; the brokers must stay up meanwhile. The producers leave, some in the
-// middle of a transaction, and their open transactions are aborted. The pipeline and the readers run to the end of the
-// logs, and the final log is added to the history.
+// Finish stops the workload and completes its history; the brokers must stay up meanwhile. The producers leave, some in
+// the middle of a transaction, and their open transactions are aborted. The consume-transform-produce pipeline and the
+// readers run to the end of the logs, and the final log is added to the history.
 func (l *Load) Finish(ctx context.Context) error {
 	client, err := l.client()
 	if err != nil {
@@ -101,7 +101,8 @@ func (l *Load) eventually(ctx context.Context, timeout time.Duration, cond func(
 	return held
 }
 
-// await blocks until count of the recorder's tally reaches want. It gives up when the count has not risen for waitTime.
+// await blocks until count, applied to the running totals of recorded events, reaches want. It gives up silently when
+// ctx is done or the count has not risen for waitTime.
 func (l *Load) await(ctx context.Context, count func(Tally) int, want int) {
 	for before := -1; ; {
 		now := count(l.recorder.Tally())
@@ -118,7 +119,7 @@ func (l *Load) await(ctx context.Context, count func(Tally) int, want int) {
 	}
 }
 
-// Remove deletes the topics and groups of the load. The load must have ended.
+// Remove deletes the topics and groups that the workload created. The workload must have ended.
 func (l *Load) Remove(ctx context.Context) error {
 	client, err := l.client()
 	if err != nil {
@@ -214,7 +215,8 @@ func (l *Load) readTo(ctx context.Context, isolation kgo.IsolationLevel, topics 
 }
 
 // collect polls until every partition in ends has been read to its end offset, or nothing has arrived for waitTime, and
-// returns the records as Log events. It deletes each finished partition from ends.
+// returns the records as Log events, marked as read_committed if stable is set. It deletes each finished partition from
+// ends.
 func collect(ctx context.Context, poll func(context.Context) kgo.Fetches, ends map[partition]int64, stable bool) (all []Event) {
 	for len(ends) > 0 {
 		quiet, cancel := context.WithTimeout(ctx, waitTime)

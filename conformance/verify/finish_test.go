@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A log that takes longer than waitTime is read to its end as long as records keep arriving. Partitions that stall remain in ends.
+// collect reads a log to its end as long as records keep arriving, even if that takes longer than its timeout waitTime.
+// A partition that stalls is left as unfinished.
 func TestLogsAreReadWhileRecordsCome(t *testing.T) {
 	for name, c := range map[string]struct{ stored, left int }{"all come": {10, 0}, "the last is missing": {9, 1}} {
 		synctest.Test(t, func(t *testing.T) {
@@ -36,7 +37,7 @@ func TestLogsAreReadWhileRecordsCome(t *testing.T) {
 	}
 }
 
-// The logs of a dead broker are reported as not read, not as lost.
+// If no broker can be reached, Load.readTo returns ErrLogsNotRead, so that the records do not count as lost.
 func TestLogsOfADeadBrokerAreNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &Load{options: Options{Brokers: []string{"127.0.0.1:9092"}, Pace: 1, Dial: func(context.Context, string, string) (net.Conn, error) {
@@ -48,9 +49,9 @@ func TestLogsOfADeadBrokerAreNotRead(t *testing.T) {
 	})
 }
 
-// While a broker delivers only transaction markers, no worker gets a record. The load used to end then, and an
-// available record after the markers counted as lost. The wait must still end for a stalled group, so that Judge names
-// its records.
+// Load.awaitNoLag waits as long as a share group's lag falls, even though no consumer gets a record, as when a broker
+// delivers only transaction markers; otherwise a record after the markers would count as lost. It still returns for a
+// stalled group, so that Judge names its records.
 func TestAShareGroupIsAwaitedWhileItsLagFalls(t *testing.T) {
 	for name, stopsAt := range map[string]int64{"all are delivered": 0, "one never is": 1} {
 		synctest.Test(t, func(t *testing.T) {

@@ -73,7 +73,7 @@ func figuresOf(h History) Figures {
 	return f
 }
 
-// missed returns a description of each floor in f that the history, with the figures got, did not reach.
+// missed returns a description of each minimum amount of work in f that the history h, whose totals are got, did not reach.
 func missed(h History, f Floors, got Figures) []string {
 	var all []string
 	want := func(what string, got, want int) {

@@ -13,7 +13,8 @@ import (
 	"testing"
 )
 
-// A history written by an earlier release is read completely, and is written back identically.
+// ReadHistory reads a file that an earlier release wrote, with every event kind and field, and History.Write writes it
+// back identically.
 func TestSavedHistoriesStayReadable(t *testing.T) {
 	written, err := os.ReadFile("testdata/written.jsonl")
 	if err != nil {
@@ -47,7 +48,7 @@ func TestSavedHistoriesStayReadable(t *testing.T) {
 	}
 }
 
-// Every Kind of the package is known to ReadHistory.
+// Every declared event Kind is in the list of kinds that ReadHistory accepts.
 func TestKindsAreListed(t *testing.T) {
 	file, err := parser.ParseFile(token.NewFileSet(), "history.go", nil, 0)
 	if err != nil {
@@ -86,7 +87,7 @@ func TestHistoriesAreReadAsEditorsSaveThem(t *testing.T) {
 	}
 }
 
-// An invalid event is rejected with its line number, because a skipped event could be the one that shows the bug.
+// ReadHistory rejects an invalid event with its line number, because a skipped event could be the one that shows the bug.
 func TestWrongEventsAreNamedByTheirLines(t *testing.T) {
 	for line, want := range map[string]string{
 		`{"kind":"acked","process":"a","topic":"t","value":"x"}`:         `line 3: kind "acked" is not known`,

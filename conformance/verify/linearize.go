@@ -75,9 +75,9 @@ func steps(operations []registerOperation) []registerStep {
 // searchBounds limit a search: once it has done more than work, it follows at most states states.
 type searchBounds struct{ work, states int }
 
-// linearize searches for a linearization of a register's commits and fetches. It returns the index of the first fetch
-// that no order explains, or -1 if there is none. known is false if the search exceeded its bounds and reached no
-// result.
+// linearize searches for a linearization of the commits (writes) and fetches (reads) of one committed offset. It
+// returns the index of the first fetch that no order explains, or -1 if there is none. known is false if the search
+// exceeded its bounds and reached no result.
 func linearize(operations []registerOperation, bounds searchBounds) (unexplained int, known bool) {
 	s := &registerSearch{
 		operations: operations, began: make([]int, len(operations)), ended: make([]bool, len(operations)), lastFetch: make(map[int64]int),
@@ -109,7 +109,8 @@ func linearize(operations []registerOperation, bounds searchBounds) (unexplained
 	return -1, true
 }
 
-// begin registers operation i as open. It changes no state: a commit takes effect only when a fetch needs it, or when it ends.
+// begin notes that operation i, an offset commit or fetch, has started. It changes no candidate state of the
+// linearizability search: a commit takes effect only when a fetch needs it, or when it ends.
 func (s *registerSearch) begin(i int) {
 	o := s.operations[i]
 	if !o.set {
@@ -128,8 +129,8 @@ func (s *registerSearch) begin(i int) {
 	s.commits[o.offset] = slices.Insert(s.commits[o.offset], at, i)
 }
 
-// end processes the end of operation i: it replaces each state with those in which the operation has taken effect, and
-// drops the states in which that is impossible.
+// end advances the linearizability search past the end of operation i: it replaces each candidate state with those in
+// which the operation has taken effect, and drops the states in which that is impossible.
 func (s *registerSearch) end(i int) {
 	o := s.operations[i]
 	var next []registerState
@@ -151,7 +152,7 @@ func (s *registerSearch) end(i int) {
 	s.retire()
 }
 
-// close removes operation i from the lists of open commits or fetches.
+// close removes operation i from the search's lists of offset commits or fetches that are in progress.
 func (s *registerSearch) close(i int) {
 	o, open := s.operations[i], s.commits
 	if o.set {
@@ -194,25 +195,27 @@ func (s *registerSearch) endCommit(next []registerState, state registerState, i 
 	return append(next, state)
 }
 
-// explained reports whether, in state, the register has held the offset of the open fetch i at some time since that fetch started.
+// explained reports whether, in state, the register has held the offset that fetch i returned at some time since that
+// fetch started.
 func (s *registerSearch) explained(state registerState, i int) bool {
 	offset := s.operations[i].offset
 	return state.value == offset || state.held[offset] >= s.began[i]
 }
 
-// waits reports whether an open fetch that returned offset is not yet explained in state.
+// waits reports whether a fetch that returns offset is in progress and, in state, the register has not held that offset
+// since the fetch started.
 func (s *registerSearch) waits(state registerState, offset int64) bool {
 	open := s.fetches[offset]
 	return len(open) > 0 && !s.explained(state, open[len(open)-1])
 }
 
-// wanted reports whether an open or future fetch may still need the register to hold offset.
+// wanted reports whether a fetch in progress or a future one may still need the register to hold offset.
 func (s *registerSearch) wanted(state registerState, offset int64) bool {
 	return s.lastFetch[offset] > s.now || s.waits(state, offset)
 }
 
-// available returns an open commit of offset that has not yet taken effect in state, and reports whether there is one.
-// It picks the one that ends first, because the others stay usable for longer.
+// available returns the index of a commit of offset that is in progress and has not yet taken effect in state, and
+// reports whether there is one. It picks the one that ends first, because the others stay usable for longer.
 func (s *registerSearch) available(state registerState, offset int64) (int, bool) {
 	for _, i := range s.commits[offset] {
 		s.work++
@@ -223,9 +226,10 @@ func (s *registerSearch) available(state registerState, offset int64) (int, bool
 	return 0, false
 }
 
-// effects appends to next the states in which commit has taken effect, starting from state. Other open commits may have
-// taken effect just before it, to explain open fetches. Each of those is either applied or saved for a later fetch; if
-// there is no later fetch, it is applied.
+// effects appends to next the states that follow from state when the operation with index commit takes effect, and
+// returns the result. Other commits in progress may have taken effect just before it, to supply the offsets that
+// fetches in progress return. Each of those is either applied or saved for a later fetch; if there is no later fetch,
+// it is applied.
 func (s *registerSearch) effects(next []registerState, state registerState, commit int) []registerState {
 	made := []registerState{state}
 	for _, offset := range s.waiting(state, s.operations[commit].offset) {
@@ -251,7 +255,8 @@ func (s *registerSearch) effects(next []registerState, state registerState, comm
 	return append(next, made...)
 }
 
-// waiting returns the sorted offsets, other than but, that have both an open fetch that is unexplained in state and an open commit.
+// waiting returns the sorted offsets, other than but, that a commit in progress writes and that a fetch in progress
+// returns without the register having held them yet in state.
 func (s *registerSearch) waiting(state registerState, but int64) (offsets []int64) {
 	fewer := s.commits
 	if len(s.fetches) < len(fewer) {
@@ -275,7 +280,8 @@ func (s *registerSearch) take(state *registerState, commit int) {
 	state.value, state.effect, state.used = s.operations[commit].offset, s.now, slices.Insert(state.used, at, commit)
 }
 
-// leave records in state that the register held its current value until now, if an open fetch returned that value.
+// leave records in state that the register held its current value until now, if a fetch in progress returns that value.
+// It is called before the value is replaced.
 func (s *registerSearch) leave(state *registerState) {
 	if len(s.fetches[state.value]) == 0 {
 		return
@@ -286,8 +292,8 @@ func (s *registerSearch) leave(state *registerState) {
 	state.held[state.value] = s.now
 }
 
-// settle normalizes state after the operation ended has ended, by removing the held offsets, value and used commits
-// that no longer affect any fetch.
+// settle normalizes state at the end of the operation with index ended, by removing the past values, current value and
+// applied commits that no longer affect any fetch.
 func (s *registerSearch) settle(state *registerState, ended int) {
 	if offset := s.operations[ended].offset; len(s.fetches[offset]) == 0 {
 		delete(state.held, offset)

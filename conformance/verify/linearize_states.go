@@ -60,14 +60,15 @@ func (s *registerSearch) allows(a, b registerState) bool {
 	return subset(a.used, b.used) && s.explainsAll(a, b)
 }
 
-// due returns the index in s.ending of the first open commit that still has to take effect in state.
+// due returns the index in s.ending, the commits in progress that get a response, of the first one that still has to
+// take effect in state, or len(s.ending) if there is none.
 func (s *registerSearch) due(state registerState) int {
 	at, _ := slices.BinarySearchFunc(s.ending, state.effect+1, func(i, from int) int { return cmp.Compare(s.began[i], from) })
 	return at
 }
 
-// explainsAll reports whether every open fetch that is explained by b's held offsets is also explained in a. It does
-// not return early, so that the counted work does not depend on map order.
+// explainsAll reports whether every fetch in progress that a past register value of state b can satisfy is also
+// satisfied in state a. It does not return early, so that the counted work does not depend on map order.
 func (s *registerSearch) explainsAll(a, b registerState) bool {
 	all := true
 	for offset, until := range b.held {

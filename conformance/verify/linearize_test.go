@@ -29,8 +29,8 @@ func someOperations(r *rand.Rand) []registerOperation {
 	return all
 }
 
-// The search that prunes redundant states agrees with one that tries every order, and it names the first response that
-// cannot be explained.
+// For random offset commits and fetches, linearize agrees with the Porcupine checker on whether they are linearizable,
+// and names the first fetch that no order explains.
 func TestSearchAgreesWithEveryOrder(t *testing.T) {
 	legal := func(operations []registerOperation) bool {
 		return porcupine.CheckOperations(register, porcupineOperations(operations))
@@ -66,8 +66,9 @@ func TestSearchAgreesWithEveryOrder(t *testing.T) {
 	}
 }
 
-// answeredBefore returns the operations as they were known when operations[answered] returned. with is whether to
-// include that operation's response.
+// answeredBefore returns the operations as they were known when operations[answered] returned: later ones and
+// unfinished fetches are omitted, and unfinished commits have no response. with is whether to include
+// operations[answered] itself.
 func answeredBefore(operations []registerOperation, answered int, with bool) (known []registerOperation) {
 	end := operations[answered].returned
 	for i, o := range operations {
@@ -109,8 +110,8 @@ func (h History) then(offsets ...int64) History {
 	return h
 }
 
-// The search time grows only with the length of the history, even for kinds that used to be slow: commits without a
-// response, responses whose request time is unknown, and many clients that use the same few offsets.
+// linearize accepts long valid histories within its work bounds, even of kinds that used to be slow: commits without a
+// response, responses whose request time is unknown, and several clients that use the same few offsets.
 func TestSearchGrowsWithTheHistory(t *testing.T) {
 	const rounds = 20_000
 	for name, add := range map[string]func(i int) []registerOperation{
@@ -135,7 +136,8 @@ func TestSearchGrowsWithTheHistory(t *testing.T) {
 	}
 }
 
-// A stale offset is found after many concurrent commits, and after many events.
+// Judge reports the fetch of a stale committed offset as group-offset-nonlinearizable, even after many concurrent
+// commits or 200,000 events.
 func TestOldOffsetIsFoundInALongHistory(t *testing.T) {
 	long := commits(1)
 	for i := range int64(66_000) {
@@ -154,7 +156,8 @@ func TestOldOffsetIsFoundInALongHistory(t *testing.T) {
 	}
 }
 
-// An abandoned search gives no verdict, and both Judge and Check report that.
+// If the linearizability search exceeds its bounds, Judge is inconclusive and Check reports NotJudged. A real anomaly
+// in the same history still makes it fail.
 func TestASearchThatIsGivenUpIsNotJudged(t *testing.T) {
 	file, err := os.Open("testdata/undecided.jsonl")
 	if err != nil {

@@ -111,7 +111,8 @@ func (c *workGroup) stop() error {
 	return errors.Join(c.errs...)
 }
 
-// Start creates the topics and starts the clients, which record their events in r.
+// Start starts a client workload against the brokers in o: it creates the topics and starts the producers and
+// consumers, which record their events in r.
 func Start(ctx context.Context, r *Recorder, o Options) (*Load, error) {
 	o.Name, o.Settle, o.Pace = cmp.Or(o.Name, "verify"), cmp.Or(o.Settle, time.Second), max(o.Pace, 1)
 	o.Lock = cmp.Or(o.Lock, 15*time.Second)
@@ -177,7 +178,7 @@ func (l *Load) createTopics(ctx context.Context, configs map[string]*string, top
 // dialTimeout is how long a client keeps dialing a broker that is down.
 const dialTimeout = 3 * time.Second
 
-// clientOf creates the Kafka client of a session. The client is closed when the session ends.
+// clientOf creates the Kafka client for sess, one lifetime of a simulated application. The client is closed when sess ends.
 func (l *Load) clientOf(sess *clientSession, options ...kgo.Opt) (*kgo.Client, error) {
 	client, err := l.client(append(sess.options(l.dialAgain), options...)...)
 	if err == nil {
@@ -229,8 +230,9 @@ func (l *Load) random(process string) *rand.Rand {
 	return rand.New(rand.NewPCG(l.options.Seed, id))
 }
 
-// sessions calls session repeatedly, each time with a new name and clientSession, until it returns an error or ctx is
-// done. It paces the calls, so that a broker that is down is not retried too fast.
+// sessions simulates an application that keeps restarting: it calls session repeatedly, each time with a new name
+// (process/n) and clientSession, until it returns an error or ctx is done. It paces the calls, so that a broker that is
+// down is not retried too fast.
 func (l *Load) sessions(ctx context.Context, process string, session func(name string, sess *clientSession) error) (err error) {
 	n := 0
 	l.paced(ctx, 20*time.Millisecond, func() bool {
@@ -279,10 +281,10 @@ func (l *Load) send(ctx context.Context, client *kgo.Client, session string, e E
 	})
 }
 
-// pause returns d multiplied by the load's pace factor.
+// pause returns d multiplied by Options.Pace, the factor that slows the clients down. It does not sleep.
 func (l *Load) pause(d time.Duration) time.Duration { return d * time.Duration(l.options.Pace) }
 
-// paced calls work at most once per interval every, scaled by the load's pace, until ctx is done or work returns false.
+// paced calls work at most once per interval every, multiplied by Options.Pace, until ctx is done or work returns false.
 func (l *Load) paced(ctx context.Context, every time.Duration, work func() bool) {
 	ticker := time.NewTicker(l.pause(every))
 	defer ticker.Stop()

@@ -54,8 +54,8 @@ func (l *Load) transform(ctx context.Context, process string) error {
 	})
 }
 
-// transformOnce polls records and transforms them in one transaction named txn. It reports whether the session can be
-// used for another.
+// transformOnce polls records, produces one output record for each, and commits the output and offsets in one
+// transaction, named txn in the history; it aborts if a send failed. It reports whether s can be used for another.
 func (l *Load) transformOnce(ctx context.Context, s *kgo.GroupTransactSession, session, txn string) bool {
 	fetches := s.PollRecords(ctx, 50)
 	if ctx.Err() != nil {
@@ -105,7 +105,8 @@ func (l *Load) consumeSession(name string, sess *clientSession) error {
 	return nil
 }
 
-// consumeOnce polls up to 200 records, commits the resulting offsets, and records the commit and its confirmation.
+// consumeOnce polls up to 200 records, commits the resulting offsets, and records the commit and, if it succeeds, its
+// confirmation in the history.
 func (l *Load) consumeOnce(ctx context.Context, client *kgo.Client, process string) {
 	client.PollRecords(ctx, 200)
 	offsets := client.UncommittedOffsets()

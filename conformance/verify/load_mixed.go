@@ -37,8 +37,9 @@ type owner struct {
 	epoch   int16
 }
 
-// takeover records that session was granted epoch, and returns the session that has lost the id: the previous holder,
-// if any, or session itself if another was granted a newer epoch meanwhile.
+// takeover records that session was granted the producer epoch for a shared transactional id, and returns the session
+// that is now fenced: the previous holder, "" if there is none, or session itself if another was granted a newer epoch
+// meanwhile.
 func (o *owner) takeover(session string, epoch int16) (lost string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -92,8 +92,8 @@ func deliveryLimit(ctx context.Context, admin *kadm.Client) (int32, error) {
 	return 0, fmt.Errorf("%w: they have no group.share.delivery.count.limit", errNoShareGroups)
 }
 
-// share returns the body of a process that works as a member of the share group. A slow worker acknowledges its records
-// long after their locks have expired.
+// share returns a function that consumes and acknowledges records as a member of the share group until its context is
+// done. If slow is set, it acknowledges them long after their locks have expired.
 func (l *Load) share(slow bool) func(ctx context.Context, process string) error {
 	return func(ctx context.Context, process string) error {
 		admin, err := l.client()
@@ -167,7 +167,8 @@ func (w *worker) onAckResults(_ *kgo.Client, results kgo.ShareAckResults) {
 	}
 }
 
-// work polls once, acknowledges each record with a randomly chosen type, and records the acknowledgements and their responses.
+// work polls the share group once, acknowledges each record, usually with accept but sometimes with release or reject,
+// and records the acknowledgements and their responses in the history.
 func (w *worker) work(ctx context.Context, client *kgo.Client) {
 	polling, cancel := context.WithTimeout(ctx, time.Second)
 	records := client.PollFetches(polling).Records()
@@ -214,8 +215,8 @@ func (w *worker) work(ctx context.Context, client *kgo.Client) {
 	}
 }
 
-// chooseAck returns the acknowledgement type for a record: release if it always fails, otherwise accept, or at random a
-// release (5%) or reject (2%).
+// chooseAck returns the share group acknowledgement type for r: release if its value marks it as always failing,
+// otherwise accept, or at random a release (5%) or reject (2%).
 func (w *worker) chooseAck(r *kgo.Record) kgo.AckStatus {
 	chance := w.random.IntN(100)
 	switch {
@@ -227,8 +228,9 @@ func (w *worker) chooseAck(r *kgo.Record) kgo.AckStatus {
 	return kgo.AckAccept
 }
 
-// awaitShared waits until the share group has acknowledged or given up all records of view, for as long as it makes
-// progress. The history shows what is missing.
+// awaitShared waits until the share group has no lag in the partitions that have records in view, the final
+// read_committed read. It gives up silently when the group stops making progress; the history then shows what is
+// missing.
 func (l *Load) awaitShared(ctx context.Context, client *kgo.Client, view []Event) {
 	var written kadm.TopicsSet
 	for i := range view {
@@ -253,9 +255,9 @@ func (l *Load) awaitShared(ctx context.Context, client *kgo.Client, view []Event
 	})
 }
 
-// awaitNoLag polls getLag until it returns 0, for as long as the lag falls or workers receive records. The latter alone
-// is not enough: brokers also deliver transaction markers, one at a time near the delivery limit, and the client does
-// not show them to its worker.
+// awaitNoLag polls getLag until it returns 0, and gives up once the share group's lag stops falling and its consumers
+// receive no records. Received records alone do not show progress: brokers also deliver transaction markers, one at a
+// time near the delivery limit, and the client hides them.
 func (l *Load) awaitNoLag(ctx context.Context, getLag func(context.Context) (int64, error)) {
 	lowest := int64(math.MaxInt64)
 	for ctx.Err() == nil {

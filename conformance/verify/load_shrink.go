@@ -76,9 +76,9 @@ func (w shrinkWriter) run(ctx context.Context) error {
 	})
 }
 
-// write produces a few random records and tombstones, in a transaction if the writer is transactional; a plain writer
-// occasionally also deletes older records. After an error the client is unusable or its broker is down, and a new
-// session continues.
+// write produces a few random records and tombstones. A transactional writer does so in a transaction that it commits
+// or aborts at random; a plain writer occasionally also deletes older records. After an error the client is unusable or
+// its broker is down, and a new one must continue.
 func (w shrinkWriter) write(ctx context.Context, client *kgo.Client) error {
 	if w.transactions {
 		if err := client.BeginTransaction(); err != nil {

@@ -34,7 +34,8 @@ type transactor struct {
 // noOffsets is the partition of a transactor that commits no offsets.
 const noOffsets = -1
 
-// transact returns the body of a process that runs a transactor. set customizes the transactor before it starts.
+// transact returns a function that runs a transactional producer under the process name that it is given, until its
+// context is done. set customizes the producer before it starts.
 func (l *Load) transact(set func(*transactor)) func(context.Context, string) error {
 	return func(ctx context.Context, id string) error {
 		t := &transactor{Load: l, id: id, name: l.options.Name + "-" + id, partition: noOffsets, random: l.random(id), took: make(chan struct{})}
@@ -105,7 +106,7 @@ func (t *transactor) take(sess *clientSession, client *kgo.Client, session strin
 	return true
 }
 
-// several returns one to six records for the transaction txn, each for a random partition.
+// several returns one to six records to send in the transaction txn, as events, each for a random partition.
 func (t *transactor) several(txn string) []Event {
 	all := make([]Event, 1+t.random.IntN(6))
 	for i := range all {
@@ -226,8 +227,8 @@ func (t *transactor) forceCommit(ctx context.Context, client *kgo.Client, sessio
 	t.ended(session, txn, true, err)
 }
 
-// include adds the transactor's next group offset to the transaction. It sends raw requests, because the client does
-// this only as a group member, and only when it commits.
+// include commits a consumer group offset, one higher than the last time, within the open transaction, and records that
+// in the history. It sends raw requests, because the client does this only as a group member, and only when it commits.
 func (t *transactor) include(ctx context.Context, client *kgo.Client, session, txn string) error {
 	id, epoch, err := client.ProducerID(ctx)
 	if err != nil {
@@ -267,8 +268,8 @@ func (t *transactor) include(ctx context.Context, client *kgo.Client, session, t
 const hastyTime = time.Second
 
 // end commits or aborts a transaction, records the result, and reports whether the outcome is known. The client retries
-// until it gets a response, unless it is hasty. Without a response the client is unusable, because the commit may have
-// happened.
+// until it gets a response or, if t.hasty is set, for one second. Without a response the client is unusable, because
+// the commit may have happened.
 func (t *transactor) end(ctx context.Context, client *kgo.Client, session, txn string, how kgo.TransactionEndTry) bool {
 	if t.hasty {
 		var cancel context.CancelFunc

@@ -13,12 +13,14 @@ const upgraders = 5
 // upgradeStep is the time from one member's change of protocol to the next one's, at any pace.
 const upgradeStep = 3 * time.Second
 
-// usesNewProtocol reports whether the given member uses the new group protocol (KIP-848) after that many steps. The
-// members switch to it one per step, and then back to the classic protocol.
+// usesNewProtocol reports whether the group member with the given index uses the new group protocol (KIP-848) after
+// that many steps of a rolling upgrade. The members switch to it one per step, then back to the classic protocol, and
+// so on.
 func usesNewProtocol(member, steps int) bool { return (steps+upgraders-1-member)/upgraders%2 == 1 }
 
-// upgrade returns the body of a process that consumes all topics as the given member of a group whose members change
-// their protocol one by one. After Calm, each member keeps its current protocol.
+// upgrade returns a function that consumes all topics as the given member of a group whose members switch between the
+// classic and the KIP-848 protocol one by one. After Calm has ended fault injection, each member keeps its current
+// protocol.
 func (l *Load) upgrade(member int) func(ctx context.Context, process string) error {
 	began := time.Now()
 	return func(ctx context.Context, process string) error {
@@ -42,8 +44,8 @@ func (l *Load) upgrade(member int) func(ctx context.Context, process string) err
 	}
 }
 
-// groupMember creates a client for the group that changes its protocol, using KIP-848 if modern is set. The client
-// records Own and Disown events when its assignment changes.
+// groupMember creates a member of the consumer group that tests protocol changes, using KIP-848 if modern is set and
+// otherwise the classic protocol. The client records Own and Disown events when it gains and loses partitions.
 func (l *Load) groupMember(sess *clientSession, session string, modern bool) (*kgo.Client, error) {
 	record := func(kind Kind) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, client *kgo.Client, moved map[string][]int32) {
@@ -63,7 +65,8 @@ func (l *Load) groupMember(sess *clientSession, session string, modern bool) (*k
 	return kgo.NewClient(options...)
 }
 
-// takeOnce polls a few records, records a Take event for each, and commits their offsets. Rebalances are blocked until it returns.
+// takeOnce polls up to 200 records, adds each delivery to the history as a Take event, and commits their offsets.
+// Rebalances are blocked until it returns.
 func (l *Load) takeOnce(ctx context.Context, client *kgo.Client, session string) {
 	defer client.AllowRebalance()
 	polling, cancel := context.WithTimeout(ctx, time.Second)

@@ -13,8 +13,8 @@ import (
 // requestTimeout limits one poll of the watcher and similar requests, so that a broker that is down is tried again.
 const requestTimeout = 5 * time.Second
 
-// watch polls the log end offsets and the groups' committed offsets, and requests a new producer id, until ctx is done.
-// It records all results.
+// watch repeatedly fetches the high watermarks, last stable offsets and committed group offsets, and requests a new
+// producer id, until ctx is done. It records all results in the history.
 func (l *Load) watch(ctx context.Context) error {
 	client, err := l.client()
 	if err != nil {

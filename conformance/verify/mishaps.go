@@ -59,8 +59,8 @@ type clientSession struct {
 	dead   bool
 }
 
-// newSession starts a client session with the given name. If the process has a lifetime, it schedules a kill of the
-// client at a random time.
+// newSession returns the state for one lifetime, named session, of a client of the given process. If such clients are
+// to be killed, it schedules the kill at a random time.
 func (l *Load) newSession(ctx context.Context, process, session string) *clientSession {
 	sess := &clientSession{load: l, name: session, random: l.random(session), conns: map[net.Conn]struct{}{}}
 	sess.ctx, sess.leave = context.WithCancel(ctx)
@@ -172,8 +172,8 @@ func (sess *clientSession) killedAlready() bool {
 	return sess.dead
 }
 
-// record adds e to the history unless the client was killed, in which case other workers may already have received the
-// same records.
+// record adds e to the history unless the client was killed, in which case other share consumers may already have
+// received the same records.
 func (sess *clientSession) record(e Event) {
 	sess.mu.Lock()
 	defer sess.mu.Unlock()
@@ -211,8 +211,8 @@ func (sess *clientSession) awake() {
 
 var errDead = errors.New("verify: this client was killed")
 
-// dial wraps the dial function through, so that its connections belong to the session and can be frozen, killed and
-// disturbed by it.
+// dial wraps the dial function through, so that its connections belong to the session, which can block them, close them
+// when the client is killed, and inject faults into their requests.
 func (sess *clientSession) dial(through func(context.Context, string, string) (net.Conn, error)) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		sess.awake()
@@ -274,8 +274,9 @@ var keyed = []uint16{0, 24, 25, 26, 28, 79}
 
 const shareFetch = 78
 
-// Write sends b, which franz-go passes as one whole request. At random it cuts the connection midway, schedules a late
-// copy, or arranges to drop the response. It blocks while the client is frozen, and fails once it is killed.
+// Write sends b, which franz-go passes as one whole request. For produce, transaction and share acknowledgement
+// requests, it may at random cut the connection midway, schedule a delayed duplicate, or arrange to drop the response.
+// It blocks while the client is frozen, and fails once it is killed.
 func (w *faultConn) Write(b []byte) (int, error) {
 	w.sess.awake()
 	if w.sess.killedAlready() { // otherwise it could acknowledge a record that is missing from the history

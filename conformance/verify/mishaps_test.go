@@ -63,7 +63,7 @@ func frame(key uint16) []byte {
 	return append(b, make([]byte, 8)...)
 }
 
-// newTestSession returns a client session with the given mishaps, and a connection from it to s.
+// newTestSession returns a client session that injects the client faults m, and a connection from it to s.
 func newTestSession(t *testing.T, s *server, m Mishaps) (*clientSession, net.Conn) {
 	t.Helper()
 	l := &Load{options: Options{Mishaps: m, Dial: new(net.Dialer).DialContext}, recorder: NewRecorder()}
@@ -184,8 +184,9 @@ func TestAKilledClientSaysNothingMore(t *testing.T) {
 	}
 }
 
-// A worker used to be able to acknowledge a record while it was being killed. The history did not show that it had
-// received the record, so the record counted as lost.
+// Once a client is marked as killed, writes fail with errDead even though its connections are still open. Otherwise a
+// share consumer could acknowledge a record whose delivery is missing from the history, and the record would count as
+// lost.
 func TestAKilledClientSendsNothingWhileItsConnectionsAreStillOpen(t *testing.T) {
 	sess, c := newTestSession(t, newServer(t), Mishaps{})
 	sess.dead = true // the first step of kill

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// transfers returns a history of two bank transfers that a reader saw. An amount moves between two accounts in two
-// partitions, and half of it moves back.
+// transfers returns a history of two committed bank transfers, with the final log and a reader that saw them. An amount
+// moves between two accounts in two partitions, and half of it moves back.
 func transfers() History {
 	var h History
 	for n, amount := range []int64{8, -4} {
@@ -26,8 +26,8 @@ func transfers() History {
 	return append(h, stored(h)...)
 }
 
-// stored returns the final log of a history whose transactions all committed, each with a marker after its records. It
-// includes the matching Read and View events.
+// stored returns the events of the final log for a history whose transactions all committed: each acknowledged record
+// followed by a commit marker, and the matching read_committed reads (Read and View events).
 func stored(h History) (log History) {
 	offsets := make(map[partition]int64)
 	epochs := make(map[string]int16)
@@ -122,8 +122,8 @@ func TestBentAppends(t *testing.T) {
 // insert returns a copy of h with e inserted at index i.
 func (h History) insert(i int, e Event) History { return slices.Insert(slices.Clone(h), i, e) }
 
-// Transactions whose records have different orders in two partitions are reported as an allowed cycle, not as an
-// anomaly, even with reads between them.
+// The history checker reports transactions whose records have different orders in two partitions as an allowed write
+// cycle (G0), not as a cycle of reads.
 func TestCyclesThatKafkaAllows(t *testing.T) {
 	h := appended(3).drop(func(e *Event) bool { return e.Kind == Poll })
 	for i := range h { // reverse the order in partition 1
@@ -140,7 +140,7 @@ func TestCyclesThatKafkaAllows(t *testing.T) {
 	}
 }
 
-// A long path is not a cycle, and is checked quickly.
+// graph.components finds no cycle in a path of 5,000 edges, and one with all nodes once an edge closes the path.
 func TestNoCycleInALongPath(t *testing.T) {
 	g := &graph{edges: map[string]map[string]string{}}
 	for i := range 5_000 {
@@ -189,7 +189,7 @@ func TestCommittedOffsetsAsRegisters(t *testing.T) {
 	}
 }
 
-// Commits that got no response and were never read do not lengthen the search.
+// The linearizability check of committed offsets leaves out commits that got no response and whose offset was never fetched.
 func TestIdleCommitsAreLeftOut(t *testing.T) {
 	var h History
 	for i := range int64(1000) {
@@ -227,7 +227,8 @@ func TestViewOfRegisters(t *testing.T) {
 	}
 }
 
-// Two instances that requested epochs concurrently may receive them in any order, and the one with the older epoch has lost the id.
+// Two producers that requested epochs of one producer id concurrently may receive them in any order; otherwise a lower
+// epoch is reported as epoch-regress. owner.takeover names the one with the older epoch as fenced.
 func TestTakeovers(t *testing.T) {
 	grants := func(since int) History {
 		return History{{Kind: Grant, Process: "a", ProducerID: 1, Epoch: 5}, {Kind: Grant, Process: "b", ProducerID: 1, Epoch: 4, Since: since}}
@@ -296,7 +297,8 @@ func TestAConnectionIsCut(t *testing.T) {
 	}
 }
 
-// Each workload and each enabled mishap has its own floor.
+// FloorsOf requires a minimum of work for each workload and each enabled client fault, and Judge lists those minimums
+// as missed for an empty run.
 func TestFloorsOfWorkloads(t *testing.T) {
 	for _, workload := range append(Workloads(), Upgrade, Share) {
 		if f := FloorsOf([]string{workload}, Mishaps{}, 2); workload != Idem && fmt.Sprintf("%+v", f) == fmt.Sprintf("%+v", FloorsOf(nil, Mishaps{}, 2)) {
@@ -312,7 +314,8 @@ func TestFloorsOfWorkloads(t *testing.T) {
 	}
 }
 
-// The verdict names a late copy of an older transaction's EndTxn that arrived in between.
+// A G1a-aborted-read anomaly mentions a delayed duplicate of an earlier transaction's EndTxn that arrived during the
+// aborted transaction, but only if the same client session sent it.
 func TestALateEndIsNamed(t *testing.T) {
 	h := transfers().change(1, func(e *Event) bool { return e.Kind == Ended }, func(e *Event) { e.Commit = false })
 	second := h.find(0, of(Send, "t/0/1#0"))

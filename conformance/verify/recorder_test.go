@@ -9,8 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A partition counts as waiting from its first record, and after each Healed event, until a record is acknowledged in
-// it. Partitions that pipelines write to are counted separately.
+// Recorder.Tally counts a partition as waiting from its first send, and again after each repair of the cluster (a
+// Healed event), until a record is acknowledged in it. Output partitions of consume-transform-produce pipelines are
+// counted separately.
 func TestTallyOfPartitionsThatWait(t *testing.T) {
 	r := NewRecorder()
 	for i, step := range []struct {
@@ -35,7 +36,8 @@ func TestTallyOfPartitionsThatWait(t *testing.T) {
 	}
 }
 
-// A high watermark and a last stable offset from different leaders are recorded as separate events.
+// watermarkEvents returns one event for a high watermark and a last stable offset of the same leader epoch, and
+// separate events if the epochs differ.
 func TestEndsToldByTwoLeaders(t *testing.T) {
 	listed := func(offset int64, epoch int32) kadm.ListedOffset {
 		return kadm.ListedOffset{Topic: "t", Partition: 2, Offset: offset, LeaderEpoch: epoch}
@@ -52,7 +54,8 @@ func TestEndsToldByTwoLeaders(t *testing.T) {
 	}
 }
 
-// Data loss that any reader notices is recorded; an unavailable broker is not.
+// Load.noteLosses records a Loss event for the fetch errors ErrDataLoss and OFFSET_OUT_OF_RANGE, but not for
+// NOT_LEADER_FOR_PARTITION.
 func TestLossesAreRecorded(t *testing.T) {
 	l := &Load{recorder: NewRecorder()}
 	for i, err := range []error{&kgo.ErrDataLoss{Topic: "t"}, kerr.OffsetOutOfRange, kerr.NotLeaderForPartition} {

@@ -24,7 +24,8 @@ func (q *queue) add(kind Kind, worker string, offset int64, delivery int32, how 
 	return &q.History[len(q.History)-1]
 }
 
-// gives adds a Watermark event, followed by the delivery of a record to a worker.
+// gives adds to the history the delivery of the record at offset to a share group worker, with the delivery count
+// delivery and a lock of 10 s. An empty Watermark event before it marks the time of the fetch.
 func (q *queue) gives(worker string, offset int64, delivery int32) {
 	looked := q.add(Watermark, "watcher", 0, 0, "")
 	looked.HighWatermark, looked.LastStable = -1, -1
@@ -33,16 +34,17 @@ func (q *queue) gives(worker string, offset int64, delivery int32) {
 	e.Since, e.Within = asked, 10*time.Second
 }
 
-// takes adds an acknowledgment that the broker accepts.
+// takes adds to the history a share group worker's acknowledgment, of type how, of the record at offset, and the
+// broker's successful response. delivery is the record's delivery count.
 func (q *queue) takes(worker, how string, offset int64, delivery int32) {
 	q.add(Acknowledge, worker, offset, delivery, how)
 	q.add(Acknowledged, worker, offset, delivery, how)
 }
 
-// happens adds an event that concerns no record.
+// happens adds to the history an event of the given kind that concerns no record. to names the affected worker or broker.
 func (q *queue) happens(kind Kind, to string) { q.add(kind, to, 0, 0, "") }
 
-// ends adds the records that a reader sees at the end, and returns the history.
+// ends adds a final read_committed read of the given number of records, from offset 0, and returns the history.
 func (q *queue) ends(records int64) History {
 	for offset := range records {
 		q.add(View, "end", offset, 0, "").Value = "a record"
@@ -50,9 +52,9 @@ func (q *queue) ends(records int64) History {
 	return q.History
 }
 
-// sharedWell returns a history without anomalies. The first record is accepted immediately. The second is released and
-// then accepted. The worker with the third is killed, and another rejects it. The fourth goes to a worker that is too
-// slow, and is finally given up.
+// sharedWell returns a share group history without anomalies. The first record is accepted immediately. The second is
+// released and then accepted. The worker with the third disconnects, and another rejects it. The fourth goes to a
+// worker that is too slow, and finally reaches the delivery limit.
 func sharedWell() History {
 	q := newQueue()
 	q.gives("a", 0, 1)
@@ -93,7 +95,9 @@ func TestRecordsAreSharedWell(t *testing.T) {
 	}
 }
 
-// The check finds a lock that never expires: a worker stops with a record, and the broker never gives it to another worker.
+// The share group check finds a record lock that never expires: it reports share-lost-record if a stopped worker's
+// record is never redelivered, and share-lock-kept if the broker accepts an acknowledgment long after the lock should
+// have ended.
 func TestALockThatDoesNotExpireIsFound(t *testing.T) {
 	q := newQueue()
 	q.gives("stopped", 0, 1)
@@ -112,8 +116,8 @@ func TestALockThatDoesNotExpireIsFound(t *testing.T) {
 	}
 }
 
-// The next leader of a partition restarts a record's delivery count at 1. That is allowed only for deliveries that the
-// old leader had not stored.
+// If a new partition leader restarts a record's delivery count at 1, the share group check reports share-count-lost,
+// but only if the old leader had confirmed a release and so stored the count.
 func TestACountThatIsLostAtAFailoverIsFound(t *testing.T) {
 	for stored, lost := range map[bool]bool{true: true, false: false} {
 		q := newQueue()
@@ -173,7 +177,9 @@ func TestRecordsThatAreNotSharedWell(t *testing.T) {
 	}
 }
 
-// A new leader does not know the old leader's locks, and an acknowledgment without a response may have been applied.
+// The share group check reports no anomaly if a new leader redelivers a record that the old one had locked, if an
+// acknowledgment's response is lost or its retry refused, or if the last deliveries may have been lost with a
+// connection.
 func TestWhatAShareGroupMayDo(t *testing.T) {
 	for name, bend := range map[string]func(*queue){
 		"the partition gets another leader": func(q *queue) {
@@ -221,8 +227,9 @@ func TestWhatAShareGroupMayDo(t *testing.T) {
 	}
 }
 
-// overtaken returns a history in which worker a fetches, worker b receives delivery count of the record after delay, and only
-// then a receives delivery 1. between adds events before that.
+// overtaken builds a share group history in which worker a fetches, worker b receives a record after delay with the
+// delivery count count, and only then a receives the same record with delivery count 1. between adds events between the
+// two deliveries.
 func overtaken(delay time.Duration, count int32, between func(*queue)) *queue {
 	q := newQueue()
 	q.happens(Round, "")
@@ -235,7 +242,9 @@ func overtaken(delay time.Duration, count int32, between func(*queue)) *queue {
 	return q
 }
 
-// A broker that reads slowly can respond after the locks in its response have expired, and after the next delivery.
+// The share group check allows a record's older delivery to arrive after its newer one, as from a slow broker, if the
+// older lock may have expired or the leader may have changed. It still reports wrong redeliveries, lost counts and
+// records that nobody accepted.
 func TestAShareDeliveryCanBeOvertaken(t *testing.T) {
 	const expired, locked = 11 * time.Second, time.Second
 	nothing := func(*queue) {}

@@ -14,7 +14,7 @@ import (
 
 // sound returns a small history without anomalies. It has two idempotent records; three transactions, of which the
 // first commits, the second aborts and the third is left open; a pipeline that transforms the committed records; a
-// group; readers of each isolation level; a watcher; and rounds.
+// group; readers of each isolation level; watermarks; and a broker kill.
 func sound() History {
 	var h History
 	add := func(e Event) int {
@@ -76,7 +76,8 @@ func sound() History {
 	return append(h, soundLog(len(h))...)
 }
 
-// soundLog returns the final log of sound, the records that its readers got, and the committed view.
+// soundLog returns the last events of the anomaly-free sample history: its final log, the records that its tailing
+// readers got, and the final read_committed read. from is unused.
 func soundLog(from int) (h History) {
 	type stored struct {
 		topic         string
@@ -142,21 +143,21 @@ func (h History) drop(pick func(*Event) bool) History {
 	return slices.DeleteFunc(slices.Clone(h), func(e Event) bool { return pick(&e) })
 }
 
-// also returns a copy of h with a changed copy of the nth matching event appended.
+// also returns a copy of h with one event appended: a copy of the nth event that matches pick, counting from 0, modified by change.
 func (h History) also(n int, pick func(*Event) bool, change func(*Event)) History {
 	e := h[h.find(n, pick)]
 	change(&e)
 	return append(slices.Clone(h), e)
 }
 
-// change returns a copy of h in which the nth matching event is changed.
+// change returns a copy of h in which change has been applied to the nth event that matches pick, counting from 0.
 func (h History) change(n int, pick func(*Event) bool, change func(*Event)) History {
 	bent := slices.Clone(h)
 	change(&bent[h.find(n, pick)])
 	return bent
 }
 
-// TestBentHistoriesAreFound corrupts a sound history in one place at a time, and checks that the expected anomaly is found.
+// For each way of corrupting a valid history of client operations in one place, Check reports the expected anomaly.
 func TestBentHistoriesAreFound(t *testing.T) {
 	h := sound()
 	kind := func(k Kind) func(*Event) bool { return func(e *Event) bool { return e.Kind == k } }
@@ -245,7 +246,8 @@ func TestBentHistoriesAreFound(t *testing.T) {
 	}
 }
 
-// Behavior that clients may legitimately observe is not reported as an anomaly.
+// Check reports no anomaly for behavior that clients may legitimately observe, such as an unconfirmed commit, a
+// deliberate offset reset or a stale watermark of a deposed leader.
 func TestWhatIsNoAnomaly(t *testing.T) {
 	h := sound()
 	now := len(h)
@@ -272,13 +274,14 @@ func TestWhatIsNoAnomaly(t *testing.T) {
 	}
 }
 
-// leave makes event i a Left event, so that the following events occur while transactions are open and have not timed out.
+// leave changes event i of h in place to a Left event, which says that the last transactional client of topic "in" has
+// left and that its transactions must end within a second. It returns h.
 func (h History) leave(i int) History {
 	h[i].Kind, h[i].Topic, h[i].Within = Left, "in", time.Second
 	return h
 }
 
-// An anomaly that a history declares as tolerated is reported as allowed; all others remain anomalies.
+// Judge lists an anomaly that the history declares as tolerated under Allowed; all others remain anomalies.
 func TestTolerated(t *testing.T) {
 	bent := sound().change(0, func(e *Event) bool { return e.Kind == Watermark }, func(e *Event) { e.LastStable = 6 }).drop(of(Log, "b"))
 	strict, v := Judge(bent, Floors{}), Judge(append(bent, Event{Kind: Tolerate, Value: "lso-above-hw"}), Floors{})
@@ -361,7 +364,8 @@ func TestAwaitWaitsForATally(t *testing.T) {
 	})
 }
 
-// withZombie returns sound with a transaction that t/0 tries to commit after another client has taken over, followed by tail.
+// withZombie returns the anomaly-free sample history, extended by a transaction that client t/0 starts and then resumes
+// after another client has taken over its transactional id, followed by tail.
 func withZombie(tail ...Event) History {
 	h := append(sound(), Event{Kind: Send, Process: "t/0", Topic: "in", Value: "t/0/9#0", Txn: "t/0/9"}, Event{Kind: Zombie, Process: "t/0", Txn: "t/0/9"})
 	return append(h, tail...)
@@ -401,7 +405,7 @@ func TestFloorsOfMishaps(t *testing.T) {
 	}
 }
 
-// The members of a group change to the new protocol one by one, and back.
+// usesNewProtocol moves the members of a group to the KIP-848 protocol one per step, and then back one per step.
 func TestMembersChangeTheirProtocolOneByOne(t *testing.T) {
 	before := 0
 	for steps := range 4*upgraders + 1 {

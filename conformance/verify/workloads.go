@@ -44,7 +44,7 @@ type process struct {
 	work  func(ctx context.Context, process string) error
 }
 
-// processes returns all processes that a load may run, in the order in which they start.
+// processes returns all simulated client applications that a load may run, in the order in which they start.
 func (l *Load) processes() []process {
 	appends, owner := []string{Append}, &owner{}
 	all := []process{
@@ -100,7 +100,7 @@ func (l *Load) does(workload string) bool {
 }
 
 // FloorsOf returns the minimum work that a load with the given workloads and client faults must do in that many rounds
-// for its result to count. Client faults happen at random, so their floors apply to the whole run.
+// of broker faults for its result to count. Client faults happen at random, so their minimums apply to the whole run.
 func FloorsOf(workloads []string, m Mishaps, rounds int) Floors {
 	f := Floors{Acked: 20, Read: 50 * rounds, Grants: 5 * rounds}
 	for _, workload := range workloads {

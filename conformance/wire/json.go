@@ -119,8 +119,8 @@ func secretPair(v reflect.Value) bool {
 	return name.IsValid() && name.Kind() == reflect.String && secretConfig().MatchString(name.String())
 }
 
-// bytes appends the byte field name as JSON: record batches as their headers, valid UTF-8 as a string, and anything
-// else as hex of at most 1 KiB.
+// bytes appends b, the value of the field name, as JSON: null if null is set, record batches as their headers, valid
+// UTF-8 as a string, and anything else as hex of at most 1 KiB.
 func (t *jsonWriter) bytes(name string, b []byte, null bool) {
 	switch {
 	case null:

@@ -16,8 +16,8 @@ var timelineStyle string
 // A Fact is one name and value in the header of a timeline.
 type Fact struct{ Name, Value string }
 
-// Timeline writes an HTML page with the facts and a row for each recorded request and response, in order. Each row
-// expands to the decoded fields.
+// Timeline writes an HTML page with facts (names and values) in its header, and a row for each recorded request and
+// response, in order. Each row expands to the decoded fields.
 func (r *Recorder) Timeline(w io.Writer, title string, facts []Fact) error {
 	p := page.New(w, title, timelineStyle)
 	p.Put("<dl>")

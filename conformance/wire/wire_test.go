@@ -31,7 +31,7 @@ func newTalk(t *testing.T) *talk {
 	return &talk{t: t, r: r, client: r.Wrap(near, "b:9092"), server: far, format: kmsg.NewRequestFormatter(kmsg.FormatterClientID("me"))}
 }
 
-// send writes raw bytes in pieces and lets the server read them.
+// send writes raw to the client end of the recorded connection, piece bytes at a time, and reads it at the server end.
 func (k *talk) send(raw []byte, piece int) {
 	k.t.Helper()
 	sent := make(chan error, 1)
@@ -52,7 +52,7 @@ func (k *talk) send(raw []byte, piece int) {
 	}
 }
 
-// answer lets the server write raw bytes and the client read them in pieces.
+// answer writes raw to the server end of the recorded connection, and reads it at the client end, piece bytes at a time.
 func (k *talk) answer(raw []byte, piece int) {
 	k.t.Helper()
 	sent := make(chan error, 1)
@@ -69,7 +69,7 @@ func (k *talk) answer(raw []byte, piece int) {
 	}
 }
 
-// exchange sends a request and its response, in pieces of the given size.
+// exchange passes req and then resp over the recorded connection, piece bytes at a time.
 func (k *talk) exchange(req kmsg.Request, resp kmsg.Response, piece int) {
 	k.t.Helper()
 	k.next++
@@ -242,7 +242,8 @@ func TestTimelineIsEscaped(t *testing.T) {
 	}
 }
 
-// Decoding a header that claims 2^32 tags stops at the end of its bytes.
+// A recorded request whose header claims more tagged fields than it has bytes for is reported as cut short; decoding
+// does not loop over the claimed count.
 func TestHeaderOfManyTags(t *testing.T) {
 	r := new(Recorder)
 	frame := []byte("\x00#\x00\x0500\xb5\xb5\xb5\xb5\xb5\xb5\xb50") // DescribeLogDirs 5
