@@ -11,20 +11,20 @@ var consumerOffsetCases = []Case{{
 		old := a.epoch
 		b := t.newConsumer(group, "", tp).join()
 		t.balanced(1, a, b)
-		caseRecord, moved := a.has[0], b.has[0]
+		kept, moved := a.has[0], b.has[0]
 		commit := func(as *member, p partition) int16 {
 			return t.commitOffset(group, p, commitCall{member: as, offset: 5})
 		}
-		t.code("the newest epoch", commit(a.as(a.epoch), caseRecord), codeNone)
-		t.code("an older epoch, for a partition that it still has", commit(a.as(old), caseRecord), codeNone)
+		t.code("the newest epoch", commit(a.as(a.epoch), kept), codeNone)
+		t.code("an older epoch, for a partition that it still has", commit(a.as(old), kept), codeNone)
 		t.code("an older epoch, for a partition that has moved", commit(a.as(old), moved), codeStaleMemberEpoch)
-		t.code("an epoch that does not exist yet", commit(a.as(a.epoch+1), caseRecord), codeStaleMemberEpoch)
-		t.code("nobody, while the group has members", t.commitOffset(group, caseRecord, commitCall{offset: 5}), codeUnknownMemberID)
+		t.code("an epoch that does not exist yet", commit(a.as(a.epoch+1), kept), codeStaleMemberEpoch)
+		t.code("nobody, while the group has members", t.commitOffset(group, kept, commitCall{offset: 5}), codeUnknownMemberID)
 		t.equal("committed offset of the moved partition", t.fetchOffset(group, moved, false).offset, -1)
 		t.code("leave", a.leave(), codeNone)
 		t.code("leave", b.leave(), codeNone)
-		t.code("nobody, in the empty group", t.commitOffset(group, caseRecord, commitCall{offset: 7}), codeNone)
-		t.equal("committed offset", t.fetchOffset(group, caseRecord, false).offset, 7)
+		t.code("nobody, in the empty group", t.commitOffset(group, kept, commitCall{offset: 7}), codeNone)
+		t.equal("committed offset", t.fetchOffset(group, kept, false).offset, 7)
 	},
 }, {
 	ID:          "consumer/offset/2",

@@ -9,7 +9,7 @@ var groupCoordinatorCases = []Case{{
 	Needs:       []Need{api(keyFindCoordinator, 4)},
 	Run: func(t *T) {
 		a, b := t.name("group"), t.name("group")
-		rpc := func(version int16, kind int8, keys ...string) *kmsg.FindCoordinatorResponse {
+		find := func(version int16, kind int8, keys ...string) *kmsg.FindCoordinatorResponse {
 			req := kmsg.NewPtrFindCoordinatorRequest()
 			req.Version = version
 			req.CoordinatorType = kind
@@ -19,16 +19,16 @@ var groupCoordinatorCases = []Case{{
 		}
 		t.coordinate(groupCoordinator, a, func(int32) int16 { return codeNone })
 		for _, version := range []int16{0, 3} {
-			old := rpc(version, groupCoordinator, a)
+			old := find(version, groupCoordinator, a)
 			t.code("one key by the old shape", old.ErrorCode, codeNone)
 			t.equal("a broker of the cluster", t.cluster.brokers[old.NodeID] != "", true)
 		}
-		several := rpc(4, groupCoordinator, a, b)
+		several := find(4, groupCoordinator, a, b)
 		if t.equal("keys answered", len(several.Coordinators), 2) {
 			t.equal("first key", several.Coordinators[0].Key, a)
 			t.code("its code", several.Coordinators[0].ErrorCode, codeNone)
 		}
-		unknown := rpc(4, 77, a)
+		unknown := find(4, 77, a)
 		if t.equal("keys of an unknown kind answered", len(unknown.Coordinators), 1) {
 			t.code("an unknown kind", unknown.Coordinators[0].ErrorCode, codeInvalidRequest)
 		}

@@ -13,18 +13,18 @@ var offsetsListCases = []Case{{
 	Needs:       []Need{api(keyListOffsets, 9)},
 	Run: func(t *T) {
 		log := t.oneLog()
-		rpc := func(timestamp int64) string {
+		lookup := func(timestamp int64) string {
 			result := t.listOffset(log, timestamp, readUncommitted)
 			return fmt.Sprintf("%s %d", codeName(result.ErrorCode), result.Offset)
 		}
-		t.equal("latest of an empty log", rpc(offsetLatest), "NONE 0")
-		t.equal("earliest of an empty log", rpc(offsetEarliest), "NONE 0")
-		t.equal("newest timestamp of an empty log", rpc(offsetMaxTimestamp), "NONE -1")
+		t.equal("latest of an empty log", lookup(offsetLatest), "NONE 0")
+		t.equal("earliest of an empty log", lookup(offsetEarliest), "NONE 0")
+		t.equal("newest timestamp of an empty log", lookup(offsetMaxTimestamp), "NONE -1")
 		now := t.stamp(log, 300, 100, 200)
-		t.equal("latest", rpc(offsetLatest), "NONE 3")
-		t.equal("earliest", rpc(offsetEarliest), "NONE 0")
-		t.equal("earliest local", rpc(offsetLocal), "NONE 0")
-		t.equal("latest tiered", rpc(offsetTiered), "NONE -1")
+		t.equal("latest", lookup(offsetLatest), "NONE 3")
+		t.equal("earliest", lookup(offsetEarliest), "NONE 0")
+		t.equal("earliest local", lookup(offsetLocal), "NONE 0")
+		t.equal("latest tiered", lookup(offsetTiered), "NONE -1")
 		top := t.listOffset(log, offsetMaxTimestamp, readUncommitted)
 		t.equal("newest timestamp", fmt.Sprint(top.Offset, top.Timestamp-now), "0 300")
 	},

@@ -93,8 +93,8 @@ var produceBatchCases = []Case{{
 		t.code("LogAppendTime", t.produce(log, call{}, copied(attributeAppendTime)).ErrorCode, codeNone)
 		t.code("delete horizon", t.produce(log, call{}, copied(attributeDeleteHorizon)).ErrorCode, codeNone)
 		if all := t.log(log); t.equal("batches", len(all), 2) {
-			caseRecord := fmt.Sprint(all[0].appendTime(), all[0].MaxTimestamp == hourAgo)
-			t.equal("LogAppendTime is now CreateTime, of the same time", caseRecord, "false true")
+			kept := fmt.Sprint(all[0].appendTime(), all[0].MaxTimestamp == hourAgo)
+			t.equal("LogAppendTime is now CreateTime, of the same time", kept, "false true")
 			t.equal("the largest timestamp is that of the records again", all[1].MaxTimestamp > hourAgo, true)
 		}
 		stamped := t.oneLog("message.timestamp.type", "LogAppendTime")

@@ -13,11 +13,11 @@ var protocolOrderCases = []Case{{
 	Run: func(t *T) {
 		log := t.oneLog()
 		c := t.dialNode(log.leader())
-		var awaitTarget []func() *kmsg.ProduceResponse
+		var responses []func() *kmsg.ProduceResponse
 		for i := range 50 {
-			awaitTarget = append(awaitTarget, send[*kmsg.ProduceResponse](t, c, t.produceRequest(log, call{}, plain(fmt.Sprint(i)).encode())))
+			responses = append(responses, send[*kmsg.ProduceResponse](t, c, t.produceRequest(log, call{}, plain(fmt.Sprint(i)).encode())))
 		}
-		for i, result := range awaitTarget {
+		for i, result := range responses {
 			one := t.produced(result())
 			t.mustCode("Produce", one.ErrorCode, codeNone)
 			t.equal("base offset", one.BaseOffset, i)

@@ -72,11 +72,11 @@ var topicCreateCases = []Case{{
 			for _, name := range names {
 				all = append(all, kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1})
 			}
-			awaitTarget := map[string]kmsg.CreateTopicsResponseTopic{}
+			responses := map[string]kmsg.CreateTopicsResponseTopic{}
 			for _, one := range t.createTopics(only, all...) {
-				awaitTarget[one.Topic] = one
+				responses[one.Topic] = one
 			}
-			return awaitTarget
+			return responses
 		}
 		name, other := t.name("topic"), t.name("topic")
 		judged := create(true, name)[name]

@@ -45,14 +45,14 @@ var topicDeleteCases = []Case{{
 	Title:       "a transaction whose topic was deleted still ends, and its id goes on",
 	Requirement: "TransactionMarkerChannelManager drops partitions that are gone",
 	Run: eachProtocol(func(t *T, tv int) {
-		gone, caseRecord := t.oneLog(), t.oneLog()
-		p := t.transactional(tv).begin(gone, caseRecord)
+		gone, kept := t.oneLog(), t.oneLog()
+		p := t.transactional(tv).begin(gone, kept)
 		p.append(gone, 1)
-		p.append(caseRecord, 1)
+		p.append(kept, 1)
 		t.mustCode("DeleteTopics", t.deleteTopic(gone.topic), codeNone)
 		t.gone(gone.topic)
-		p.endSettled(true, caseRecord)
-		p.transact(caseRecord, 1, true)
-		t.equal("records shown", len(t.committed(caseRecord)), 2)
+		p.endSettled(true, kept)
+		p.transact(kept, 1, true)
+		t.equal("records shown", len(t.committed(kept)), 2)
 	}),
 }}

@@ -15,7 +15,7 @@ func TestCommandsAreNamedAsTheyWereTyped(t *testing.T) {
 		filepath.Join(t.TempDir(), "site-packages", "bin", "oncelog"): "oncelog",
 	} {
 		if got := commandName(started); got != want {
-			t.Errorf("typed(%q) = %q, want %q", started, got, want)
+			t.Errorf("commandName(%q) = %q, want %q", started, got, want)
 		}
 	}
 }

@@ -18,10 +18,9 @@ import (
 
 // Parameters of CompareAcks.
 const (
-	acksPartitions = 6                      // so that one broker leads at least two
-	acksLoad       = 200                    // acknowledgements to wait for before a fault, and again after it
-	acksBehind     = 50                     // acknowledgements of records that the followers lack when the leader is killed
-	acksSlow       = 200 * time.Millisecond // how far followers are behind then
+	acksPartitions = 6   // so that one broker leads at least two
+	acksLoad       = 200 // acknowledgements to wait for before a fault, and again after it
+	acksBehind     = 50  // acknowledgements of records that the followers lack when the leader is killed
 	acksTimeout    = time.Minute
 )
 
