@@ -333,6 +333,11 @@ func TestPortInUseIsTheCallers(t *testing.T) {
 	if code != exitUsage || !strings.Contains(errOut, "choose another port") || strings.Contains(errOut, "tried") {
 		t.Errorf("exit %d, errors %q; want %d and what to do", code, errOut, exitUsage)
 	}
+	taken := "localhost:" + p.port()
+	code, _, errOut = execute(t, "", "proxy", "--upstream", taken, "--listen", taken)
+	if code != exitUsage || !strings.Contains(errOut, "choose another port (--listen)") {
+		t.Errorf("proxy: exit %d, errors %q; want %d and its own flag", code, errOut, exitUsage)
+	}
 }
 
 // With a group, oncelog consume commits the offset after the last record printed, not after the last record fetched.

@@ -199,8 +199,12 @@ func (a *app) accessToControl(ctx context.Context, f *proxyFlags, control *contr
 // openProxy opens a proxy. It returns a usage error if the proxy cannot listen on its port.
 func openProxy(config proxy.Config) (*proxy.Proxy, error) {
 	p, err := proxy.Open(config)
-	if err != nil {
-		return nil, startError(err)
+	var listening *net.OpError
+	switch {
+	case errors.As(err, &listening):
+		return nil, usage("start the proxy: %w; choose another port (--listen), or 0 for a free one", err)
+	case err != nil:
+		return nil, fmt.Errorf("start the proxy: %w", err)
 	}
 	return p, nil
 }
