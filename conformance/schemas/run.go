@@ -220,7 +220,7 @@ func (s *session) versions(addition string) string {
 	return "/subjects/" + url.PathEscape(name) + "/versions"
 }
 
-// A sent is the body of a request about a schema.
+// A requestBody is the body of a request about a schema.
 type requestBody map[string]any
 
 func avro(schema string) requestBody { return requestBody{"schema": schema} }
