@@ -47,7 +47,9 @@ func (tb *tab) until(t *testing.T, limit time.Duration, what, expression string)
 func (tb *tab) since(t *testing.T, watch stopwatch, limit time.Duration, what, expression string) {
 	t.Helper()
 	end, _ := tb.ctx.Deadline()
-	_, err := chromedp.Run(tb.ctx, chromedp.Poll[bool](`Boolean(`+expression+`)`, chromedp.WithPollingTimeout(time.Until(end)-toTell)))
+	// A TypeError means that the page has not drawn an element yet, so polling continues.
+	poll := `(() => { try { return Boolean(` + expression + `) } catch (e) { if (e instanceof TypeError) return false; throw e } })()`
+	_, err := chromedp.Run(tb.ctx, chromedp.Poll[bool](poll, chromedp.WithPollingTimeout(time.Until(end)-toTell)))
 	took := watch.elapsed()
 	if err != nil {
 		t.Fatalf("%s: not after %v (%v):\n%s", what, took, err, eval[string](t, tb, `document.querySelector('main:not([hidden])').innerText`))

@@ -224,6 +224,7 @@ func TestALessonInAnotherPage(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t, "--faults").HTTP+"/#lesson=duplicates&only", look{390, true})
 	tb.until(t, patience, "the lesson", `document.querySelector('[data-lesson="duplicates"]').checkVisibility()`)
+	tb.until(t, patience, "its log", `document.querySelector('#lanes [data-partition^="lesson-"]')?.checkVisibility()`)
 	const seen = `['header', 'footer', '.lesson nav', '#sending', '#faults', '#lanes', '#wire', '#story', '#counts'].filter(s => document.querySelector(s)?.checkVisibility()).join()`
 	if got := eval[string](t, tb, seen); got != "#sending,#faults,#lanes" {
 		t.Errorf("beside the lesson there are %s", got)

@@ -119,6 +119,7 @@ func TestAPhoneShowsALessonAtOnce(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t, "--faults").HTTP+"#lesson=duplicates", look{390, false})
 	tb.until(t, patience, "the lesson", `document.querySelector('[data-lesson="duplicates"]')`)
+	tb.until(t, patience, "its log", `document.querySelector('#lanes [data-partition^="lesson-"]')`)
 	tb.press(t, "Send")
 	tb.until(t, patience, "its first batch", `document.querySelector('#lanes .batch')`)
 	const end = `Math.round(document.querySelector('#lanes .batch').getBoundingClientRect().bottom + scrollY)`
