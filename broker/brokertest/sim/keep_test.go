@@ -80,8 +80,8 @@ func (o *outcome) report(t *testing.T) {
 	}
 }
 
-// frozenTime is the real time after which a run counts as frozen. Most runs take a second.
-const frozenTime = 3 * time.Minute
+// frozenTime is the real time after which a run counts as frozen. Most runs take a second, but .ci/run gives them a low priority.
+const frozenTime = 10 * time.Minute
 
 // reportFrozen saves the fault plan and the log of a simulation that hangs, and panics with the stacks of all goroutines.
 func (o *outcome) reportFrozen() {
