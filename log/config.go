@@ -44,7 +44,7 @@ const (
 	Nothing = -2
 )
 
-// withDefaults returns a copy of c with every zero field set to Kafka's default.
+// withDefaults returns a copy of c with every zero field set to its default, which is Kafka's where Kafka has one.
 func (c Config) withDefaults() Config {
 	setDefault(&c.SegmentBytes, 1<<30)
 	setDefault(&c.SegmentAge, 7*24*time.Hour)

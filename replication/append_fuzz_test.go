@@ -37,7 +37,7 @@ func fuzzTime() time.Duration {
 	return 5 * time.Second
 }
 
-// TestAppendFuzz runs three replicas and idempotent producers with five batches in flight,
+// TestAppendFuzz runs three replicas, or in some runs one, and idempotent producers with five batches in flight,
 // while leaders change, disks fail and nodes are cut off. Every acknowledged batch must be
 // in the log once, at its offset and in order.
 func TestAppendFuzz(t *testing.T) {

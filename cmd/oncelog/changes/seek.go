@@ -41,7 +41,8 @@ func ParseTarget(to string) (Target, error) {
 	return Target{"offset", number}, nil
 }
 
-// Offsets returns the target's offset in each partition of a topic.
+// Offsets returns, for each partition of a topic, the offset to which t moves a group: the start, the end, a given
+// offset, or the first record from a time on.
 func (t Target) Offsets(ctx context.Context, admin *kadm.Client, topic string) (kadm.Offsets, error) {
 	var listed kadm.ListedOffsets
 	var err error

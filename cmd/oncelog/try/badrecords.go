@@ -101,7 +101,7 @@ func (b *badRun) run(ctx context.Context) (*BadRecords, error) {
 }
 
 // corruptInput corrupts the values of two input records, moves all records to partition 0, and holds the last one back
-// in b.last. It returns an error if too few records have distinct results.
+// in b.last. It returns an error if too few input records can be told apart by the output that they cause.
 func (b *badRun) corruptInput() error {
 	m, err := b.matcher()
 	if err != nil {

@@ -70,7 +70,7 @@ func (t *trial) end(ctx context.Context, p *program, expires bool) error {
 }
 
 // kill kills p, an instance of the program under test, and starts a new one. If expires is true, p's group sessions
-// time out; otherwise its members are removed immediately.
+// time out first, because the brokers' clock is advanced past them; otherwise its members are removed immediately.
 func (t *trial) kill(ctx context.Context, p *program, expires bool) error {
 	p.process.kill()
 	t.cluster.traffic.note(p.number, Killed, "SIGKILL")

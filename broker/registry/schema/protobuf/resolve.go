@@ -60,7 +60,7 @@ type fileSet struct {
 }
 
 // newFileSet returns the set of file, its imports and its references. It replaces the names of types and options in all
-// of them with full names.
+// of them with full names. A name that cannot be resolved is no error here; it is recorded in file.refusal.
 func newFileSet(file *source, references map[string]string) (*fileSet, error) {
 	s := &fileSet{
 		root: file, references: references, byPath: map[string]*source{}, types: map[string]*symbol{}, extensions: map[string]*symbol{},
