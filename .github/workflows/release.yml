@@ -18,6 +18,7 @@ jobs:
         with: {fetch-depth: 0}
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with: {go-version: "1.26"}
+      - run: sudo apt-get update && sudo apt-get install -y debian-archive-keyring # for tools/image/build.sh
       - run: make release
       - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:

@@ -30,7 +30,7 @@ jobs:
           - {run: make patterns ONLY=all, apt: postgresql redis-server, minutes: 180}
           - run: make find-kafka
           - run: make avro-compare protobuf-compare
-          - {run: make image containers, minutes: 45}
+          - {run: make image containers, apt: debian-archive-keyring, minutes: 45}
           - {run: make packages, minutes: 45}
           # Long runs
           - {run: make fuzz, minutes: 60}

@@ -1,6 +1,7 @@
 #!/bin/bash
 # build.sh [VERSION]: builds the container image for amd64 and arm64, from nothing but the static binary, Debian's
 # bash-static and busybox-static, and the folder root. Needs go, docker, and apt-get, which fetches the two packages without installing them.
+# On Ubuntu it also needs the package debian-archive-keyring.
 # Tags: VERSION-amd64 and VERSION-arm64, which publish.sh joins into one. For this machine's architecture also VERSION, latest, and 8.0.0 for Testcontainers:
 # they take the tag for the version of Confluent's image, and start older ones with ZooKeeper.
 # Environment: BINARIES is a folder with programs that are already built, such as linux-amd64/oncelog.
@@ -22,6 +23,10 @@ packages() { # ARCH: the folder with the unpacked packages, fetched once
     touch "$state/status"
     local apt=(apt-get -qq -o "APT::Architecture=$arch" -o "APT::Architectures=$arch" -o "Dir::State::Lists=$state/lists"
       -o "Dir::State::status=$state/status" -o "Dir::Cache=$state" -o APT::Sandbox::User=root)
+    if ! grep -qx ID=debian /etc/os-release; then # Ubuntu's sources have no packages for arm64
+      echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian bookworm main" >"$state/sources.list"
+      apt+=(-o "Dir::Etc::SourceList=$state/sources.list" -o Dir::Etc::SourceParts=-)
+    fi
     "${apt[@]}" update >&2
     (cd "$state/debs" && "${apt[@]}" download "bash-static:$arch" "busybox-static:$arch" >&2)
     for deb in "$state"/debs/*.deb; do dpkg-deb -x "$deb" "$to"; done

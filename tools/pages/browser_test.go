@@ -21,8 +21,9 @@ import (
 // machine may be busy.
 const patience = 4 * time.Minute
 
-// programs lists the executable names of Chromium.
-var programs = []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"}
+// programs lists the executable names of Chromium, in order of preference. On GitHub's Ubuntu runners, only
+// google-chrome may use its sandbox.
+var programs = []string{"chromium-headless-shell", "google-chrome", "chromium", "chromium-browser"}
 
 // browse starts a Chromium browser that runs until the test ends, and returns its chromedp context. If none is
 // installed, it skips the test, or fails it if CHROMIUM=must is set.
