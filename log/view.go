@@ -115,6 +115,12 @@ func offsetAfter(batches []byte) (next int64) {
 	return next
 }
 
+// awaitWriter blocks until the change of the log that is in progress, if any, has ended.
+func (l *Log) awaitWriter() {
+	l.writer.Lock()
+	defer l.writer.Unlock()
+}
+
 // retryRead calls read, and calls it again if it fails because files of its view were removed concurrently. read must
 // take all its results from one view. A truncation and a snapshot installation change files before they publish their
 // view, so a read that fails while no new view is visible waits for the writer; no other read does. The caller must not
@@ -127,8 +133,7 @@ func (l *Log) retryRead(read func() error) error {
 			return err
 		}
 		if l.removals.Load() == before {
-			l.writer.Lock()
-			l.writer.Unlock()
+			l.awaitWriter()
 		}
 		if l.removals.Load() != before {
 			continue
