@@ -21,7 +21,6 @@ type Control struct {
 	server   *http.Server
 	served   chan struct{}
 	requests sync.WaitGroup
-	cancel   context.CancelFunc // cancels the contexts of all requests
 }
 
 // Serve starts an HTTP server for p's control API at address, protected by Guard with token. Without a token, address
@@ -53,11 +52,11 @@ func ServeBehind(p *Proxy, address string, guard func(next http.Handler) http.Ha
 		defer c.requests.Done()
 		guarded.ServeHTTP(w, r)
 	})}
-	var base context.Context
-	base, c.cancel = context.WithCancel(context.Background())
+	base, cancel := context.WithCancel(context.Background())
 	c.server.BaseContext = func(net.Listener) context.Context { return base }
 	go func() {
 		defer close(c.served)
+		defer cancel() // closing a connection does not cancel a request whose body is unread
 		if err := c.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			p.logger.Error("the control port is closed", "error", err)
 		}
@@ -71,7 +70,6 @@ func (c *Control) Address() string { return c.listener.Addr().String() }
 // Close stops the server, cancels all requests and waits for them.
 func (c *Control) Close() error {
 	err := c.server.Close()
-	c.cancel() // closing a connection does not cancel a request whose body is unread
 	<-c.served
 	c.requests.Wait()
 	return err
