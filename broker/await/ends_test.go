@@ -28,13 +28,16 @@ func TestAnOffsetBeyondTheEndDoesNotCount(t *testing.T) {
 		if missing := s.hasRead("billing"); !strings.HasPrefix(missing, want) {
 			s.Errorf("while the log grows: %q, want %q", missing, want)
 		}
+		committed := make(chan struct{})
 		time.AfterFunc(100*time.Millisecond, func() {
+			defer close(committed)
 			s.produce(producer, 1)
 			s.commit("billing", 7)
 		})
 		if missing := s.hasRead("billing"); missing != "" {
 			s.Errorf("an offset behind records that came during the wait: %s", missing)
 		}
+		<-committed
 	})
 }
 
