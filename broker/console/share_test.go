@@ -13,6 +13,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/conformance/sharegroup"
+	"github.com/oncelog/oncelog/conformance/sharegroup/sharetest"
 )
 
 // shared returns one line with the state, start offset, lag and delivered record ranges of a share group in s, or "no such group".
@@ -41,6 +42,11 @@ func shared(t *testing.T, s *console.State, group string) string {
 	return "no such group"
 }
 
+// slowPolls is a franz-go hook that delays the end of each poll, as a busy machine can. It needs virtual time.
+type slowPolls struct{}
+
+func (slowPolls) OnFetchRecordUnbuffered(*kgo.Record, bool) { synctest.Wait() }
+
 // The console's /api/state shows the delivery state of each record of a share group, as long as the group has members.
 func TestTheRecordsOfAShareGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -63,6 +69,7 @@ func TestTheRecordsOfAShareGroup(t *testing.T) {
 		}
 		worker, err := kgo.NewClient(r.client(
 			kgo.ClientID("worker"), kgo.ShareGroup("billing"), kgo.ConsumeTopics("orders"), kgo.ShareMaxRecords(4), kgo.ShareMaxRecordsStrict(),
+			sharetest.NoPrefetch(t), kgo.WithHooks(slowPolls{}),
 		)...)
 		if err != nil {
 			t.Fatal(err)

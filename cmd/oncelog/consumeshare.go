@@ -32,8 +32,9 @@ func (f *consumeFlags) checkShare(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// shareOptions returns the client options for consuming the topics in a share group. They fetch no more records than
-// will be printed, because each delivery is counted.
+// shareOptions returns the client options for consuming the topics in a share group. They fetch only during a poll,
+// and at most --count records at a time, because each delivery is counted. On a busy machine, franz-go can still start
+// one more fetch as a poll ends; it releases those records when it closes.
 func (f *consumeFlags) shareOptions(topics []string) []kgo.Opt {
 	options := []kgo.Opt{kgo.ShareGroup(f.share), kgo.ConsumeTopics(topics...), kgo.MaxConcurrentFetches(0)}
 	if f.count > 0 {

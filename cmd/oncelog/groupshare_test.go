@@ -15,6 +15,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/deadletters"
 	"github.com/oncelog/oncelog/conformance/sharegroup"
+	"github.com/oncelog/oncelog/conformance/sharegroup/sharetest"
 )
 
 // oncelog consume --share accepts exactly the records that it prints, and oncelog group describe, list, seek and delete
@@ -82,7 +83,7 @@ func lockFour(t *testing.T, p *process) (*kgo.Client, []*kgo.Record) {
 		t.Fatal(err)
 	}
 	f := consumeFlags{share: "packers", count: 4}
-	worker, err := kgo.NewClient(append(f.shareOptions([]string{"orders"}), seeds, kgo.ClientID("worker-1"))...)
+	worker, err := kgo.NewClient(append(f.shareOptions([]string{"orders"}), seeds, kgo.ClientID("worker-1"), sharetest.NoPrefetch(t))...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -30,7 +30,23 @@ func configureShipping(t *testing.T, b broker, name, value string) {
 func worker(t *testing.T, b broker, id string) *kgo.Client {
 	t.Helper()
 	configureShipping(t, b, "share.auto.offset.reset", "earliest")
-	return producer(t, b, id, kgo.ShareGroup("shipping"), kgo.ConsumeTopics(topic), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict())
+	return producer(t, b, id, kgo.ShareGroup("shipping"), kgo.ConsumeTopics(topic), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(),
+		kgo.WithHooks(&noPrefetch{t: t}))
+}
+
+// noPrefetch is the hook of sharetest.NoPrefetch, which this module cannot import.
+type noPrefetch struct {
+	t      *testing.T
+	client *kgo.Client
+}
+
+func (p *noPrefetch) OnNewClient(client *kgo.Client) { p.client = client }
+
+func (p *noPrefetch) OnFetchRecordBuffered(*kgo.Record) {
+	//lint:ignore SA1012 with a nil context, franz-go does not wait
+	if got := p.client.PollRecords(nil, 1); len(got) > 0 {
+		p.t.Errorf("noPrefetch took %d records and the error %v from the client", got.NumRecords(), got.Err())
+	}
 }
 
 // take makes worker, a share consumer, fetch a record and acknowledge it with how. If how is 0, the record stays unacknowledged.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/conformance/sharegroup"
+	"github.com/oncelog/oncelog/conformance/sharegroup/sharetest"
 )
 
 // worker configures a share group to start at the earliest offset with a delivery limit of 2, and returns a named
@@ -19,10 +20,17 @@ func (s *stage) worker(name, group string, more ...kgo.Opt) *kgo.Client {
 	s.must(sharegroup.Configure(s.t.Context(), s.client("admin"), group, map[string]string{
 		sharegroup.OffsetReset: "earliest", sharegroup.DeliveryLimit: "2",
 	}))
+	return s.shareMember(name, group, more...)
+}
+
+// shareMember returns a named member of a share group that fetches one record at a time. The member joins at once, which fixes the
+// start offset of a new group.
+func (s *stage) shareMember(name, group string, more ...kgo.Opt) *kgo.Client {
+	s.t.Helper()
 	c, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial), kgo.ClientID(name),
 		kgo.ShareGroup(group), kgo.ConsumeTopics(topic), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(),
-		kgo.ConnIdleTimeout(10 * time.Minute),
+		kgo.ConnIdleTimeout(10 * time.Minute), sharetest.NoPrefetch(s.t),
 	}, more...)...)
 	s.must(err)
 	s.t.Cleanup(c.Close)
@@ -94,10 +102,11 @@ func TestWhatShareGroupsDid(t *testing.T) {
 			s.takes(anna, kgo.AckRelease)
 		}, true},
 		{"older than the group", func(s *stage) {
-			late := s.worker("anna", "g")
 			s.must(sharegroup.Configure(s.t.Context(), s.client("admin"), "g", map[string]string{sharegroup.OffsetReset: "latest"}))
-			time.AfterFunc(time.Minute, func() { s.must(s.send(sending{id: -1, epoch: -1, first: -1})) })
-			s.takes(late, kgo.AckAccept)
+			sent := make(chan error, 1)
+			time.AfterFunc(time.Minute, func() { sent <- s.send(sending{id: -1, epoch: -1, first: -1}) })
+			s.takes(s.shareMember("anna", "g"), kgo.AckAccept)
+			s.must(<-sent)
 		}, true},
 		{"two groups", func(s *stage) {
 			s.takes(s.worker("anna", "g"), kgo.AckAccept)
