@@ -149,10 +149,12 @@ func TestNobodyListensWhereANodeIsDown(t *testing.T) {
 	c, err := net.Dial("tcp", m.Address(1, 2))
 	must(t, err)
 	c.Close()
+	must(t, m.Up(2)) // or Heal would close the proxy's listener, and reset the dial if it is not accepted yet
 	must(t, m.Heal())
 	held, err := listeners[2].Accept() // the held dial completes now
 	must(t, err)
 	held.Close()
+	must(t, m.Down(2))
 	must(t, m.Up(2))
 	p := open(t, m, listeners)
 	p.send(p.dialled, "a")
