@@ -147,7 +147,7 @@ func relay(ctx context.Context, producer, reader *Client, name string, n, size i
 
 // size returns the sum of the end offsets of sc.Topic, which counts records and transaction markers.
 func (sc *Scene) size(ctx context.Context) (sum int64) {
-	ends, err := sc.ends(ctx, sc.Topic)
+	ends, err := sc.awaitEnds(ctx, sc.Topic, kgo.ReadUncommitted())
 	sc.must(err)
 	for _, end := range ends {
 		sum += end

@@ -6,10 +6,13 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Every demo runs to its end on brokers that it starts itself, each of its scenes has the expected outcome, and every
@@ -84,22 +87,28 @@ func TestNothingIsExplainedDuringAMeasuredWait(t *testing.T) {
 	}
 }
 
-// A failed action in a demo scene, here a rejected produce, ends the scene as Fatal ends a test: deferred calls still
-// run, and Play returns the error.
-func TestAFailedStepEndsItsScene(t *testing.T) {
-	demo := Demo{Name: "failing", Needs: Needs{Brokers: 1}}
-	s, err := open(t.Context(), &demo, &Options{})
+// openStage returns a stage with one broker, which is closed when the test ends.
+func openStage(t *testing.T) *Stage {
+	t.Helper()
+	s, err := open(t.Context(), &Demo{Name: "test", Needs: Needs{Brokers: 1}}, &Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() {
+	t.Cleanup(func() {
 		if err := s.close(); err != nil {
 			t.Error(err)
 		}
-	}()
+	})
+	return s
+}
+
+// A failed action in a demo scene, here a rejected produce, ends the scene as Fatal ends a test: deferred calls still
+// run, and Play returns the error.
+func TestAFailedStepEndsItsScene(t *testing.T) {
+	s := openStage(t)
 	undone := false
 	small := map[string]string{"max.message.bytes": "100"}
-	err = s.Play(t.Context(), Plan{Name: "a batch that is too large", Configs: small, Play: func(ctx context.Context, sc *Scene) {
+	err := s.Play(t.Context(), Plan{Name: "a batch that is too large", Configs: small, Play: func(ctx context.Context, sc *Scene) {
 		defer func() { undone = true }()
 		photo := []byte(rand.Text() + rand.Text() + rand.Text() + rand.Text())
 		sc.Producer("producer").send(ctx, &kgo.Record{Key: []byte("photo-1"), Value: photo})
@@ -107,5 +116,35 @@ func TestAFailedStepEndsItsScene(t *testing.T) {
 	}})
 	if !errors.Is(err, kerr.MessageTooLarge) || !undone {
 		t.Errorf("got %v, undone: %v; want MESSAGE_TOO_LARGE", err, undone)
+	}
+}
+
+// afterMetadata is a franz-go hook that is called after each Metadata response.
+type afterMetadata func()
+
+func (f afterMetadata) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.BrokerE2E) {
+	if key == kmsg.Metadata.Int16() {
+		f()
+	}
+}
+
+// A scene can read a topic although a broker does not know its leader yet, as happens with new topics in a cluster.
+func TestASceneWaitsForTheLeaderOfATopicThatItReads(t *testing.T) {
+	play := func(ctx context.Context, sc *Scene) {
+		creator, late := sc.stage.plain, sc.Topic+"-late"
+		create := sync.OnceFunc(func() {
+			if _, err := kadm.NewClient(creator).CreateTopic(ctx, 1, 1, nil, late); err != nil {
+				t.Error(err)
+			}
+		})
+		hooked, err := kgo.NewClient(kgo.SeedBrokers(sc.stage.address...), kgo.WithHooks(afterMetadata(create)))
+		sc.must(err)
+		defer hooked.Close()
+		sc.stage.plain = hooked
+		defer func() { sc.stage.plain = creator }()
+		sc.must(sc.read(ctx, late, kgo.ReadUncommitted(), func(r *kgo.Record) { t.Errorf("the new topic has the record %v", r) }))
+	}
+	if err := openStage(t).Play(t.Context(), Plan{Name: "late", Play: play}); err != nil {
+		t.Error(err)
 	}
 }

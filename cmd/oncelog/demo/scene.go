@@ -100,10 +100,8 @@ func (sc *Scene) createTopic(ctx context.Context, name string) {
 		sc.must(fmt.Errorf("create topic %s: %w", name, err))
 	}
 	sc.stage.topics = append(sc.stage.topics, name)
-	sc.must(until(ctx, func() error { // the brokers learn of it at different times
-		_, err := sc.ends(ctx, name)
-		return err
-	}))
+	_, err := sc.awaitEnds(ctx, name, kgo.ReadUncommitted())
+	sc.must(err)
 }
 
 func (sc *Scene) createNow(ctx context.Context, name string, configs map[string]*string) error {
@@ -233,7 +231,7 @@ func (sc *Scene) ReadCommitted(ctx context.Context, topic string, each func(*kgo
 // read calls each for the records of a topic, up to the high watermark or, with read_committed, the last stable offset.
 // It bypasses the proxy.
 func (sc *Scene) read(ctx context.Context, topic string, level kgo.IsolationLevel, each func(*kgo.Record)) error {
-	ends, err := sc.endsFor(ctx, topic, level)
+	ends, err := sc.awaitEnds(ctx, topic, level)
 	if err != nil {
 		return err
 	}
@@ -255,6 +253,18 @@ func (sc *Scene) Reaches(ctx context.Context, partition int32, n int64) {
 // ends returns the high watermark of each partition of a topic.
 func (sc *Scene) ends(ctx context.Context, topic string) (map[int32]int64, error) {
 	return sc.endsFor(ctx, topic, kgo.ReadUncommitted())
+}
+
+// awaitEnds retries endsFor for up to a minute. Brokers learn of a topic and its leaders at different times, so a
+// request can fail after an earlier one has succeeded.
+func (sc *Scene) awaitEnds(ctx context.Context, topic string, level kgo.IsolationLevel) (ends map[int32]int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute) // a demo that pauses for the learner has no deadline
+	defer cancel()
+	err = until(ctx, func() error {
+		ends, err = sc.endsFor(ctx, topic, level)
+		return err
+	})
+	return ends, err
 }
 
 func (sc *Scene) endsFor(ctx context.Context, topic string, level kgo.IsolationLevel) (map[int32]int64, error) {
