@@ -1,0 +1,35 @@
+package search
+
+import kgo "github.com/twmb/franz-go/pkg/kgo"
+
+type Record struct {
+	Topic         string
+	Partition     int32
+	Offset        int64
+	Timestamp     int64
+	State         string
+	ProducerID    int64
+	ProducerEpoch int16
+	Sequence      int32
+	Key           *Part
+	Value         *Part
+	Headers       []Header
+	MoreHeaders   int
+	Digest        string
+	Stored        *kgo.Record
+}
+type Part struct {
+	Format   string
+	Text     string
+	Size     int
+	Cut      bool
+	From     int
+	SchemaID int32
+	Error    string
+	Base64   *string
+}
+type Header struct {
+	Key       string
+	KeyBase64 []byte
+	Value     *Part
+}
