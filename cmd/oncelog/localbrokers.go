@@ -23,7 +23,6 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/httpaccess"
 	"github.com/oncelog/oncelog/protocol/pages"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // closeTimeout bounds a clean shutdown; after it, the process exits as if killed, which loses nothing that was
@@ -68,24 +67,12 @@ func (a *app) runBrokers(ctx context.Context, f *brokerFlags, c *local.Cluster, 
 		err = ready(s, r)
 	}
 	if err == nil {
-		idleUntilDone(ctx)
+		<-ctx.Done()
 	}
 	err = errors.Join(err, s.close())
 	closing, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	return errors.Join(err, r.Close(closing))
-}
-
-// pageRelease is the delay after the start until the memory pages of the executable are released. Mapping those that
-// are in use again takes less than a millisecond.
-const pageRelease = 5 * time.Second
-
-// idleUntilDone blocks until ctx is done. After pageRelease, it releases the memory pages of the executable.
-func idleUntilDone(ctx context.Context) {
-	if sleep.For(ctx, pageRelease) {
-		releaseProgramPages()
-		<-ctx.Done()
-	}
 }
 
 // open starts the brokers, then the HTTP servers.
