@@ -45,6 +45,9 @@ func (s *localBrokers) banner(title string, security *devSecurity) {
 	if len(s.cluster.Nodes) > 1 {
 		line["brokers"] = s.bannerNodes()
 	}
+	if len(s.warnings) > 0 {
+		line["warnings"] = s.warnings
+	}
 	if security.On() {
 		line["client"] = security.client(bootstrap)
 	}

@@ -37,6 +37,7 @@ type devFlags struct {
 	processes bool // run each broker in its own process
 	faults    bool
 	tethered  bool // exit when standard input ends
+	isolated  bool // skip the KAFKA_* variables that are not meant for this broker
 
 	security devSecurity
 }
@@ -79,7 +80,11 @@ each broker is a separate process. A broker that ends is not restarted.
 replica in their rack (broker.rack, replica.selector.class).
 
 --schema-registry also runs a schema registry with the API of Confluent's, at
-http://localhost:8081.
+http://localhost:8081. With --port 0, it takes a free port if that one is taken.
+
+KAFKA_* variables are settings, as in Kafka's container image. With --isolated, which the test
+packages pass, those that set an address or a directory, or that a broker would reject, are
+skipped with a warning: they are probably meant for your application or for another broker.
 
 With --faults, a proxy in front of the brokers injects faults into requests,
 transactions, disks and brokers. Control it with oncelog fault, or on the page.
@@ -96,7 +101,14 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 			if portGiven && !cmd.Flags().Changed("console-port") {
 				f.httpPort = consolePort(f.port)
 			}
+			f.registryFree = f.port == 0
 			ctx := cmd.Context()
+			if f.isolated {
+				f.inherited = inherit(ctx, os.Environ(), f.brokers)
+				for _, warning := range f.inherited.warnings() {
+					fmt.Fprintln(a.err, "oncelog: warning:", warning)
+				}
+			}
 			if f.tethered {
 				ctx = a.untilEOF(ctx)
 			}
@@ -120,6 +132,7 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 	flags.BoolVar(&f.headless, "headless", false, "do not serve HTTP: no page, no metrics")
 	flags.StringVar(&f.logDirs, "log-dirs", "", "keep the data in this folder")
 	flags.BoolVar(&f.tethered, untilEOF, false, "end when standard input ends, as it does when the program that started this one dies")
+	flags.BoolVar(&f.isolated, "isolated", false, "skip KAFKA_* variables that set addresses or directories, or are invalid for a broker")
 	a.formatFlag(cmd)
 	return cmd
 }

@@ -39,7 +39,7 @@ const clusterPageFlag = "cluster-page"
 func (a *app) runProcesses(
 	ctx context.Context, f *devFlags, properties map[string]string, topics []broker.NewTopic, data *fixture.Prepared, dir string,
 ) (err error) {
-	s := &localBrokers{app: a, began: time.Now(), logger: a.logger(f.verbose)}
+	s := &localBrokers{app: a, began: time.Now(), logger: a.logger(f.verbose), warnings: f.inherited.warnings()}
 	if err := f.setCommon(properties, dir); err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (s *localBrokers) openProcesses(f *devFlags, brokers *processes.Brokers) er
 	if err := s.serve(config, true, true); err != nil {
 		return err
 	}
-	if err := s.serveRegistry(f.registry, secure, len(f.security.Users) > 0); err != nil {
+	if err := s.serveRegistry(&f.brokerFlags, secure, len(f.security.Users) > 0); err != nil {
 		return err
 	}
 	brokers.OnChange(s.cluster.Update)

@@ -43,7 +43,8 @@ type localBrokers struct {
 
 	pages pages.List // the pages that the brokers report to commands
 
-	registry string // URL of the schema registry; empty if there is none
+	registry string   // URL of the schema registry; empty if there is none
+	warnings []string // for the JSON banner, from which the test packages show them
 }
 
 // A server serves HTTP on one port.
@@ -60,7 +61,7 @@ type server struct {
 func (a *app) runBrokers(ctx context.Context, f *brokerFlags, c *local.Cluster, withConsole bool, ready func(*localBrokers, *rig.Rig) error) error {
 	r := new(rig.Rig)
 	c.Brokers = local.Here{Rig: r}
-	s := &localBrokers{app: a, began: time.Now(), cluster: c, logger: a.logger(f.verbose)}
+	s := &localBrokers{app: a, began: time.Now(), cluster: c, logger: a.logger(f.verbose), warnings: f.inherited.warnings()}
 	s.pages.Set(f.clusterPage...)
 	err := s.open(ctx, f, r, withConsole)
 	if err == nil {
@@ -115,7 +116,7 @@ func (s *localBrokers) open(ctx context.Context, f *brokerFlags, r *rig.Rig, wit
 	if err := s.serve(console.Config{Software: title(), Command: commandName(os.Args[0])}, withConsole, faults); err != nil {
 		return err
 	}
-	return s.serveRegistry(f.registry, access.Server, access.Client.Mechanism != "")
+	return s.serveRegistry(f, access.Server, access.Client.Mechanism != "")
 }
 
 // configs returns the configuration of each broker. The brokers share one event buffer.

@@ -33,9 +33,10 @@ const (
 	registryVariable = "SCHEMA_REGISTRY_URL"
 )
 
-// serveRegistry starts the schema registry's HTTP server at address, with TLS if secure is not nil. An empty address
-// disables it, and "on" selects the default. login reports whether the first listener has SASL.
-func (s *localBrokers) serveRegistry(address string, secure *tls.Config, login bool) error {
+// serveRegistry starts the schema registry's HTTP server at the address in f, with TLS if secure is not nil. An empty
+// address disables it, and "on" selects the default. login reports whether the first listener has SASL.
+func (s *localBrokers) serveRegistry(f *brokerFlags, secure *tls.Config, login bool) error {
+	address := f.registry
 	switch address {
 	case "":
 		return nil
@@ -43,6 +44,10 @@ func (s *localBrokers) serveRegistry(address string, secure *tls.Config, login b
 		address = defaultRegistry
 	}
 	l, err := protocol.Listen(net.Listen, address)
+	if err != nil && f.registry == "on" && f.registryFree {
+		address = "localhost:0"
+		l, err = protocol.Listen(net.Listen, address)
+	}
 	if err != nil {
 		return usage("run the schema registry: %w; choose another port, such as --schema-registry=localhost:0 for a free one", err)
 	}

@@ -33,6 +33,9 @@ type brokerFlags struct {
 	asImage  bool      // read environment variables as Kafka's container images do
 	registry string    // address of the schema registry; empty if there is none
 
+	inherited    *inherited // replaces the process's KAFKA_* variables; nil without dev --isolated
+	registryFree bool       // the schema registry takes a free port if its default is taken
+
 	clusterPage []pages.Page // page of the dev --processes that started this broker, if any
 
 	providers *broker.ConfigProviders // resolve the placeholders in the properties
@@ -64,7 +67,11 @@ func (f *brokerFlags) properties() (map[string]string, error) {
 		}
 		maps.Copy(properties, read)
 	}
-	fromEnvironment, err := environmentProperties(os.Environ(), f.asImage)
+	variables := os.Environ()
+	if f.inherited != nil {
+		variables = f.inherited.variables
+	}
+	fromEnvironment, err := environmentProperties(variables, f.asImage)
 	if err != nil {
 		return nil, err
 	}
