@@ -32,6 +32,7 @@ type oldest struct {
 	count   int // the number to keep; 0 for all
 	records []aged
 	bytes   int64
+	more    bool // it was offered more than count
 }
 
 func (o *oldest) Len() int           { return len(o.records) }
@@ -50,6 +51,7 @@ func (o *oldest) Pop() any {
 // heap is full of older records.
 func (o *oldest) offer(r aged) bool {
 	if o.count > 0 && o.Len() == o.count {
+		o.more = true
 		if r.compare(o.records[0]) > 0 {
 			return false
 		}

@@ -16,13 +16,18 @@ import (
 
 // Records waits until a topic has count committed records, and returns the oldest count of them, sorted by partition
 // and offset. Age is decided by timestamps between partitions, and by offsets within one. At the timeout, it returns
-// the records found so far with the error. A count of 0 returns all current records.
+// the records found so far with the error. A count of 0 returns all current records. If the topic has more than count
+// records, Records calls Note, because a test that compares the result would miss a duplicate.
 func (c *Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.Record, error) {
 	r := &records{Cluster: c, admin: kadm.NewClient(c.Client), topic: topic, at: map[int32]cursor{}, found: oldest{count: max(count, 0)}}
 	err := c.until(ctx, func(ctx context.Context) (bool, error) {
 		err := r.read(ctx)
 		return r.found.Len() >= count, err
 	}, func(ctx context.Context) string { return r.missing(ctx, count) })
+	if err == nil && r.found.more && c.Note != nil {
+		c.Note(fmt.Sprintf("%s has more than the %s that you asked for, and you get only the oldest. "+
+			"To see duplicates, read all records: leave out the count", topic, protocol.Count(count, "committed record")))
+	}
 	return r.found.sorted(), err
 }
 

@@ -44,6 +44,19 @@ func TestTheOldestRecordsAreReturned(t *testing.T) {
 	})
 }
 
+func TestFurtherRecordsAreNoted(t *testing.T) {
+	onStage(t, func(s stage) {
+		s.produce(s.client(), 4)
+		for count, noted := range []bool{false, true, true, true, false} {
+			response := s.get(s.Context(), fmt.Sprint("/api/wait/records?topic=orders&count=", count))
+			note := response.Header().Get("Oncelog-Note")
+			if response.Code != 200 || strings.HasPrefix(note, "orders has more than the") != noted {
+				s.Errorf("count %d of 4 records: status %d, note %q", count, response.Code, note)
+			}
+		}
+	})
+}
+
 // Records returns only the records of committed transactions, even if one producer's aborted and committed transactions
 // alternate within one Fetch response.
 func TestOnlyCommittedRecordsAreReturned(t *testing.T) {
