@@ -70,6 +70,10 @@ func (h *Hit) finish(outcome string) {
 	s.hits = append(s.hits, *h)
 	h.rule.Hits++
 	h.rule.undone--
+	if h.Failed {
+		h.rule.failed++
+		h.rule.reason = outcome
+	}
 	if h.next != nil {
 		h.rule.Lasting++
 		s.lasts++

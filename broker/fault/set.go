@@ -31,6 +31,7 @@ const (
 type Set struct {
 	mu        sync.Mutex // guards the fields below
 	rules     []*activeRule
+	removed   []*activeRule // the newest MaxRules that were removed, for Finish
 	nextID    int
 	serial    int64
 	hits      []Hit         // the newest maxHits that are done
@@ -45,7 +46,10 @@ type activeRule struct {
 	Standing
 	counts map[string]int64
 	undone int64           // hits that are not done yet
+	failed int64           // hits that could not be carried out
+	reason string          // the outcome of the last of those
 	gone   chan struct{}   // closed when the rule is removed
+	ended  chan struct{}   // closed by Finish
 	last   []chan struct{} // one for each lasting hit, the oldest first; closed to end it
 }
 
@@ -107,13 +111,13 @@ func (s *Set) Add(r Rule) (string, error) {
 		if at < 0 {
 			return "", fmt.Errorf("there are already %d rules, which is the limit: remove some first", len(s.rules))
 		}
-		s.rules = slices.Delete(s.rules, at, at+1)
+		s.removeLocked(at)
 	}
 	r.Nth = max(r.Nth, 1)
 	s.nextID++
 	id := strconv.Itoa(s.nextID)
 	standing := Standing{ID: id, Rule: r, Line: r.String(), Does: r.Sentence()}
-	one := &activeRule{Standing: standing, counts: map[string]int64{}, gone: make(chan struct{})}
+	one := &activeRule{Standing: standing, counts: map[string]int64{}, gone: make(chan struct{}), ended: make(chan struct{})}
 	s.rules = append(s.rules, one)
 	if r.AtOnce() {
 		one.Matched = 1
@@ -167,10 +171,19 @@ func (s *Set) Remove(id string) error {
 	if at < 0 {
 		return fmt.Errorf("rule %q: %w", shorten(id), ErrNoRule)
 	}
+	s.removeLocked(at)
+	return nil
+}
+
+// removeLocked removes the rule at an index of s.rules, which ends its lasting faults.
+func (s *Set) removeLocked(at int) {
 	close(s.rules[at].gone)
+	if len(s.removed) == MaxRules {
+		s.removed = slices.Delete(s.removed, 0, 1)
+	}
+	s.removed = append(s.removed, s.rules[at])
 	s.rules = slices.Delete(s.rules, at, at+1)
 	s.signalChangeLocked()
-	return nil
 }
 
 // ErrNoRule is returned if no active rule has the given ID.
@@ -201,11 +214,9 @@ var ErrNothingLasts = errors.New("it has no lasting fault to end, and no request
 func (s *Set) Clear() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, r := range s.rules {
-		close(r.gone)
+	for len(s.rules) > 0 {
+		s.removeLocked(0)
 	}
-	s.rules = nil
-	s.signalChangeLocked()
 }
 
 // End removes all rules and waits until their lasting faults are over, so that, for example, a killed broker runs again.

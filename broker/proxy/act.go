@@ -11,7 +11,6 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/conformance/wire"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // applyFault carries out the fault of e.hit on a request, given decoded and as its frame, or arranges for it to be
@@ -44,7 +43,7 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 		if rule.Act == fault.Delay && rule.At == "answer" && answered {
 			return s.forward(ctx, e, frame, true)
 		}
-		outcome, err := s.delayRequest(ctx, rule)
+		outcome, err := s.delayRequest(ctx, e.hit)
 		e.takeHit().Done(outcome)
 		if err != nil {
 			return err
@@ -69,12 +68,10 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 
 // delayRequest blocks for the duration of a Delay rule or, for a Reorder rule, until enough other requests have
 // overtaken this one or the rule's time is over. It returns a description of the outcome.
-func (s *session) delayRequest(ctx context.Context, rule fault.Rule) (outcome string, err error) {
+func (s *session) delayRequest(ctx context.Context, hit *fault.Hit) (outcome string, err error) {
+	rule := hit.Rule
 	if rule.Act == fault.Delay {
-		if !sleep.For(ctx, rule.For) {
-			return "the connection ended first", context.Cause(ctx)
-		}
-		return fmt.Sprintf("delayed by %v", rule.For), nil
+		return delay(ctx, hit)
 	}
 	o := s.p.startReorder(s.id, rule)
 	defer s.p.endReorder(o)
@@ -85,6 +82,21 @@ func (s *session) delayRequest(ctx context.Context, rule fault.Rule) (outcome st
 		return fmt.Sprintf("overtaken by %d", rule.Behind), nil
 	case <-timer.C:
 		return fmt.Sprintf("no other request overtook it within %v", rule.For), nil
+	case <-hit.Finished():
+		return "no other request overtook it before the test ended", nil
+	case <-ctx.Done():
+		return "the connection ended first", context.Cause(ctx)
+	}
+}
+
+// delay blocks for the duration of the Delay rule of hit, or until its test has ended. It returns a description of the
+// outcome, and an error if ctx ends first.
+func delay(ctx context.Context, hit *fault.Hit) (outcome string, err error) {
+	select {
+	case <-time.After(hit.Rule.For):
+		return fmt.Sprintf("delayed by %v", hit.Rule.For), nil
+	case <-hit.Finished():
+		return "delayed until the test ended", nil
 	case <-ctx.Done():
 		return "the connection ended first", context.Cause(ctx)
 	}
@@ -156,7 +168,15 @@ func (s *session) sendDuplicate(e *exchange, answered bool) {
 	e.frame = nil
 	p.wg.Go(func() {
 		defer p.held.Release(int64(len(frame)))
-		sleep.For(p.ctx, hit.Rule.After)
+		if hit.Rule.After > 0 {
+			select {
+			case <-time.After(hit.Rule.After):
+			case <-p.ctx.Done():
+			case <-hit.Finished():
+				hit.Fail(fmt.Errorf("the test ended before the request was sent again, %v later", hit.Rule.After))
+				return
+			}
+		}
 		outcome, err := p.resend(e.request, frame, node, answered)
 		if err != nil {
 			outcome = fmt.Sprint("not sent again: ", err)
@@ -303,10 +323,11 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 		_, err := s.client.Write(frame[:len(frame)/2])
 		return errors.Join(s.closeClient(ctx, e, outcome+", but only half of the answer was sent"), err)
 	case fault.Delay:
-		if !sleep.For(ctx, rule.For) {
-			return context.Cause(ctx)
+		delayed, err := delay(ctx, e.hit)
+		if err != nil {
+			return err
 		}
-		outcome += fmt.Sprintf(", which was delayed by %v", rule.For)
+		outcome += ", which was " + delayed
 	case fault.Error:
 		outcome += ", which was made " + wire.CodeName(rule.Code)
 		if !setErrorCodes(response, rule.Code) {

@@ -19,6 +19,7 @@ import (
 //	DELETE /api/faults            removes all
 //	DELETE /api/faults/ID         removes one
 //	POST   /api/faults/ID/next    ends its oldest lasting fault, or releases its oldest held request
+//	POST   /api/faults/ID/end     ends it with its test; fails if its fault never happened
 //	GET    /api/faults/ID/hits    its hits; ?wait=N&timeout=10s waits until there are N
 //	GET    /api/hits              the hits of all rules
 //	GET    /api/monitor           messages that match ?match=, one JSON object a line
@@ -31,6 +32,7 @@ func (p *Proxy) Handler() http.Handler {
 	mux.HandleFunc("DELETE /api/faults", h.clear)
 	mux.HandleFunc("DELETE /api/faults/{id}", h.remove)
 	mux.HandleFunc("POST /api/faults/{id}/next", h.next)
+	mux.HandleFunc("POST /api/faults/{id}/end", h.end)
 	mux.HandleFunc("GET /api/faults/{id}/hits", h.hits)
 	mux.HandleFunc("GET /api/hits", h.hits)
 	mux.HandleFunc("GET /api/monitor", h.monitor)
@@ -121,6 +123,22 @@ func (h handler) remove(w http.ResponseWriter, r *http.Request) {
 
 func (h handler) next(w http.ResponseWriter, r *http.Request) {
 	switch err := h.faults.Next(r.PathValue("id")); {
+	case errors.Is(err, fault.ErrNoRule):
+		http.Error(w, err.Error(), http.StatusNotFound)
+	case err != nil:
+		http.Error(w, err.Error(), http.StatusConflict)
+	default:
+		h.list(w, r)
+	}
+}
+
+// endTime bounds how long the faults of a rule may take to end, for example until a killed broker runs again.
+const endTime = 30 * time.Second
+
+func (h handler) end(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), endTime)
+	defer cancel()
+	switch err := h.faults.Finish(ctx, r.PathValue("id")); {
 	case errors.Is(err, fault.ErrNoRule):
 		http.Error(w, err.Error(), http.StatusNotFound)
 	case err != nil:

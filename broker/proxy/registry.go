@@ -1,13 +1,11 @@
 package proxy
 
 import (
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // BeforeRegistry returns a handler that injects faults in front of the schema registry handler: it applies the rules in
@@ -32,8 +30,8 @@ func applyToRegistry(w http.ResponseWriter, r *http.Request, hit *fault.Hit, reg
 	const givenUp = "the client gave up first"
 	switch hit.Act {
 	case fault.Delay:
-		outcome := fmt.Sprintf("delayed by %v", hit.Rule.For)
-		if !sleep.For(r.Context(), hit.Rule.For) {
+		outcome, err := delay(r.Context(), hit)
+		if err != nil {
 			outcome = givenUp
 		}
 		hit.Done(outcome)

@@ -1,0 +1,73 @@
+package proxy
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// end ends a rule as the test packages do, and returns the status and the body of the response.
+func (s *stand) end(id string) (int, string) {
+	response := httptest.NewRecorder()
+	s.proxy.Handler().ServeHTTP(response, httptest.NewRequest(http.MethodPost, "/api/faults/"+id+"/end", nil))
+	return response.Code, response.Body.String()
+}
+
+func TestTheEndOfARuleFailsUnlessItsFaultHappened(t *testing.T) {
+	for _, c := range []struct {
+		rule    string
+		cleared bool   // as by a reset, after the record was written
+		reason  string // empty if the fault happened
+	}{
+		{"lose-answer api=Produce topic=orders", false, ""},
+		{"lose-answer api=Produce topic=orders", true, ""},
+		{"duplicate api=Produce", false, ""},
+		{"lose-answer api=Produce topic=odrers", false, "no request matched the rule"},
+		{"lose-answer api=Produce nth=2", false, "the rule matched 1 of the requests"},
+		{"lose-answer api=EndTxn", true, "A reset removes all rules"},
+		{"duplicate api=Produce after=1h", false, "the test ended before the request was sent again"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStand(t)
+			client, id := s.ready(), s.rule(c.rule)
+			s.produce(client, "a")
+			synctest.Wait()
+			if c.cleared {
+				s.faults.Clear()
+			}
+			status, body := s.end(id)
+			if (status == http.StatusOK) != (c.reason == "") || !strings.Contains(body, c.reason) {
+				t.Errorf("%s: %d %s, want %q", c.rule, status, body, c.reason)
+			}
+			if left := s.faults.List(); len(left) > 0 {
+				t.Errorf("%s: the rules %v are left", c.rule, left)
+			}
+			if status, _ := s.end("99"); status != http.StatusNotFound {
+				t.Errorf("an unknown rule: %d", status)
+			}
+		})
+	}
+}
+
+func TestTheEndOfARuleReleasesItsRequests(t *testing.T) {
+	for _, rule := range []string{"delay for=5s", "delay for=5s at=answer", "reorder for=5s", "hold"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStand(t)
+			client, id := s.ready(kgo.ProducerLinger(0)), s.rule(rule+" api=Produce")
+			began, done := time.Now(), make(chan error)
+			client.Produce(t.Context(), &kgo.Record{Topic: "orders"}, func(_ *kgo.Record, err error) { done <- err })
+			synctest.Wait()
+			if status, body := s.end(id); status != http.StatusOK {
+				t.Errorf("%s: %d %s", rule, status, body)
+			}
+			if err := <-done; err != nil || time.Since(began) > time.Second {
+				t.Errorf("%s: the record took %v: %v", rule, time.Since(began), err)
+			}
+		})
+	}
+}
