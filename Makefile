@@ -115,6 +115,9 @@ image: ## build the container image, for amd64 and arm64
 packages: ## build the packages for Python, JavaScript and Java into dist/packages, and print how to install them
 	tools/packages/build.sh $(or $(ONLY),pypi npm maven)
 
+test-packages: ## build these packages, and test them with the steps of docs/testing.md; ALL=1 adds the slow tests
+	tools/packages/test.sh $(or $(ONLY),pypi npm maven)
+
 site: ## build the playground, a page with the broker inside, into dist/site
 	rm -rf dist/site
 	$(GO) run ./cmd/oncelog/playground/site dist/site

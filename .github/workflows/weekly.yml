@@ -31,7 +31,7 @@ jobs:
           - run: make find-kafka
           - run: make avro-compare protobuf-compare
           - {run: make image containers, apt: debian-archive-keyring, minutes: 45}
-          - {run: make packages, minutes: 45}
+          - {run: make test-packages ALL=1, minutes: 45}
           # Long runs
           - {run: make fuzz, minutes: 60}
           - run: make failover

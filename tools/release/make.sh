@@ -35,7 +35,7 @@ module() {
   rm -rf "$folder"
 }
 
-packages() { tools/packages/build.sh pypi npm maven; }
+packages() { ALL=1 tools/packages/test.sh pypi npm maven; }
 
 site() { make site; }
 

@@ -1,0 +1,79 @@
+#!/bin/bash
+# test.sh [pypi] [npm] [maven]: builds the packages, and tests each one outside the checkout. It does what docs/testing.md says, with a
+# correct service and with faulty ones, runs the command that the package brings, and checks that the broker ends with the test runner.
+# Environment: that of build.sh. ALL=1 adds the slow tests: more test runners and frameworks, and the installation from a git URL.
+set -euo pipefail
+. "$(dirname "$0")/settings.sh"
+export page=$root/docs/testing.md works=$root/tools/release/works.sh examples=$root/examples/testing
+
+# snippet LANGUAGE TITLE [N]: the first or the Nth example in that language below that title of the page.
+snippet() {
+  awk -v title="## $2" -v begin="\`\`\`$1" -v n="${3:-1}" \
+    '/^## / {below = $0 == title} /^```$/ {if (inside) exit} inside; below && $0 == begin && --n == 0 {inside = 1}' "$page"
+}
+
+# variant FILE EXPRESSION: changes the copy of an example in this directory by a sed expression, which must have an effect.
+variant() {
+  sed -E "$2" "$examples/$1" >"$1"
+  if cmp -s "$examples/$1" "$1"; then
+    echo "$2 does not change $1" >&2
+    return 1
+  fi
+}
+
+# fails PATTERN COMMAND...: runs a test that must fail, for a reason that the extended regular expression finds in its output.
+fails() {
+  local pattern=$1
+  shift
+  if "$@" >"$scratch/failed.log" 2>&1; then
+    echo "this passed, but must fail: $*" >&2
+  elif grep -Eq -- "$pattern" "$scratch/failed.log"; then
+    return 0
+  else
+    echo "this failed for another reason than $pattern: $*" >&2
+  fi
+  tail -50 "$scratch/failed.log" >&2
+  return 1
+}
+
+# killed COMMAND...: runs a test that writes the process id of its broker into the file $PID_FILE and then waits. It kills the
+# command and the process that started the broker, if that is another, and waits until the broker is gone.
+killed() {
+  export PID_FILE=$scratch/pid
+  rm -f "$PID_FILE"
+  "$@" >"$scratch/killed.log" 2>&1 &
+  local runner=$! broker deadline
+  until test -s "$PID_FILE"; do # on a busy machine, Maven takes minutes
+    if gone "$runner"; then
+      echo "the test ended before it had started its broker:" >&2
+      tail -20 "$scratch/killed.log" >&2
+      return 1
+    fi
+    sleep 0.05
+  done
+  broker=$(cat "$PID_FILE")
+  kill -KILL "$(ps -o ppid= -p "$broker" | tr -d ' ')" "$runner" 2>/dev/null || true # the first may end the second
+  wait "$runner" 2>/dev/null || true
+  deadline=$((SECONDS + 300))
+  until gone "$broker"; do
+    if test $SECONDS -gt $deadline; then
+      echo "broker $broker still runs five minutes after its test runner was killed" >&2
+      kill -KILL "$broker"
+      return 1
+    fi
+    sleep 0.05
+  done
+}
+gone() { ! kill -0 "$1" 2>/dev/null; }
+export -f snippet variant fails killed gone
+
+./build.sh "$@" >/dev/null
+export BINARIES=${BINARIES:-$root/dist/packages/binaries}
+for package; do
+  scratch=$(mktemp -d)
+  export scratch DIST=$root/dist/packages/$package
+  trap 'rm -rf "$scratch"' EXIT
+  "$package/test.sh"
+  rm -rf "$scratch"
+  echo "ok   $package"
+done
