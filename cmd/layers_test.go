@@ -20,6 +20,7 @@ const module = "github.com/oncelog/oncelog"
 // layers lists, for each part of the module, the parts that it may import. A package belongs to the longest key that is
 // a prefix of its path.
 var layers = map[string][]string{
+	"internal":                 {},
 	"protocol/freeport":        {},
 	"protocol/textfile":        {},
 	"protocol/lazy":            {},
@@ -49,11 +50,13 @@ var layers = map[string][]string{
 	"broker/console":        {"protocol", "broker/logread", "broker/internal/search", "broker/fault", "broker/console", "broker/brokertest", "conformance/wire", "conformance/sharegroup"},
 	"broker/proxy":          {"protocol", "broker/fault", "broker/proxy", "conformance/wire"},
 	"broker/brokertest/sim": {"protocol", "log", "replication", "broker", "conformance/verify", "conformance/sharegroup"}, // tests only
-	"cmd":                   {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd"},
+	"cmd":                   {"protocol", "log", "replication", "txn", "broker", "conformance", "internal", "cmd"},
 	"examples":              {"broker"},
 
 	"replication": {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "protocol/iomutex", "log", "replication"},
-	"conformance": {"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "protocol/iomutex", "conformance"},
+	"conformance": {
+		"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "protocol/iomutex", "internal/procgroup", "conformance",
+	},
 
 	"broker/internal/deadletter": {"protocol/record", "log"},
 }

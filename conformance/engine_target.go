@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
+	"runtime"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/procgroup"
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
@@ -23,9 +24,9 @@ const (
 type target struct {
 	command string
 	mu      iomutex.Mutex // guards the fields below
-	cmd     *exec.Cmd
+	group   *procgroup.Group
 	alive   *os.File      // reaches EOF when no process holds the other end of the pipe
-	ended   chan struct{} // closed when cmd and its children have exited
+	ended   chan struct{} // closed when the command and its children have exited
 	starts  int
 	dead    bool // it died and cannot be started
 }
@@ -94,10 +95,12 @@ func (tg *target) restart(ctx context.Context, config Config) (*cluster, error) 
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command("sh", "-c", tg.command)
-	group(cmd, held)
-	err = errors.Join(cmd.Start(), held.Close())
-	if err != nil {
+	cmd := procgroup.Shell(tg.command)
+	if runtime.GOOS != "windows" { // there, a process cannot inherit more files, and Kill waits for all processes
+		cmd.ExtraFiles = []*os.File{held}
+	}
+	group, err := procgroup.Start(cmd)
+	if err := errors.Join(err, held.Close()); err != nil {
 		return nil, fmt.Errorf("the target cannot be started: %w", errors.Join(err, alive.Close()))
 	}
 	ended := make(chan struct{})
@@ -106,7 +109,7 @@ func (tg *target) restart(ctx context.Context, config Config) (*cluster, error) 
 		_, _ = alive.Read([]byte{'?'}) // nothing is ever written; returns when all processes have exited or alive is closed
 		close(ended)
 	}()
-	tg.cmd = cmd
+	tg.group = group
 	tg.alive = alive
 	tg.ended = ended
 	tg.starts++
@@ -146,17 +149,18 @@ func (tg *target) stop() {
 }
 
 func (tg *target) end() {
-	if tg.cmd == nil {
+	if tg.group == nil {
 		return
 	}
-	defer func() { tg.cmd = nil }()
-	terminate(tg.cmd)
+	defer func() { tg.group = nil }()
+	tg.group.Terminate()
 	if !tg.endsWithin(stopTimeout) {
-		kill(tg.cmd)
+		tg.group.Kill()
 		tg.endsWithin(stopTimeout)
 	}
 	_ = tg.alive.Close() // wakes the reader if a child has left the process group and still runs
 	<-tg.ended
+	_ = tg.group.Release() // its processes have ended, so a failure leaves nothing behind
 }
 
 func (tg *target) endsWithin(d time.Duration) bool {

@@ -157,10 +157,20 @@ func (f *tryFlags) check() (err error) {
 	if f.Users, err = login.ParseUsers(f.users); err != nil {
 		return usage("%w", err)
 	}
-	if _, err := exec.LookPath(f.Program[0]); err != nil {
-		return usage("cannot start %s: %w", f.Program[0], err)
+	return checkProgram(f.Program[0])
+}
+
+// checkProgram returns a usage error if name, the first word of the program under test, cannot be started.
+func checkProgram(name string) error {
+	_, err := exec.LookPath(name)
+	if err == nil {
+		return nil
 	}
-	return nil
+	here := "." + string(filepath.Separator) + name
+	if _, err := exec.LookPath(here); err == nil {
+		return usage("cannot start %s, because it is not in your PATH; for the program in this directory, write %s", name, here)
+	}
+	return usage("cannot start %s: %w", name, err)
 }
 
 // checkServices validates the flags of oncelog try for topics, schemas, --key-field and the mock HTTP service

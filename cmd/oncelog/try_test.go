@@ -106,3 +106,20 @@ func TestTryMistakes(t *testing.T) {
 		}
 	}
 }
+
+func TestProgramInThisDirectoryNeedsItsPath(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("sample.exe", nil, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	here := "." + string(filepath.Separator) + "sample.exe"
+	if err := checkProgram("sample.exe"); err == nil || !strings.HasSuffix(err.Error(), "write "+here) {
+		t.Errorf("the error is %v, want the advice %s", err, here)
+	}
+	if err := checkProgram(here); err != nil {
+		t.Error(err)
+	}
+	if err := checkProgram("absent.exe"); err == nil || strings.Contains(err.Error(), "this directory") {
+		t.Errorf("the error for a program that does not exist is %v", err)
+	}
+}

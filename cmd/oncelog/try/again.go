@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 // errDiverged ends a repeated run that does not reach the point at which the original run failed.
@@ -19,6 +21,9 @@ var errDiverged = errors.New("the program did not come to this step as it did be
 func Again(ctx context.Context, o Options, earlier *Result, n int) (Run, error) {
 	if n < 1 || n > len(earlier.Tried) {
 		return Run{}, fmt.Errorf("%s has no run %d (it has 1-%d)", earlier.Try, n, len(earlier.Tried))
+	}
+	if k, err := kindOf(earlier.Tried[n-1].Failure.Act); err == nil && k.signals && !procgroup.HasSignals {
+		return Run{}, fmt.Errorf("run %d pauses the program or asks it to end, which is not supported on Windows", n)
 	}
 	story, err := o.Store.Story(earlier.Try, n)
 	if err != nil {

@@ -74,7 +74,7 @@ func atSteps(l *Learned, s *Settings, random *rand.Rand) (all []candidate) {
 				continue
 			}
 			for _, k := range kindsAt(api) {
-				if k.applies == nil || k.applies(&step, l, s) {
+				if k.isTriedAt(&step, l, s) {
 					all = append(all, k.candidates(last[step.kind()], random)...)
 				}
 			}

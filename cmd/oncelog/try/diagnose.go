@@ -155,6 +155,19 @@ func busyWith(story []Line) (apis []string, last time.Duration) {
 // unsent is the advice for a program that exits before its client has sent anything.
 const unsent = "Clients send records in the background. Have the program call flush() or close() on its producer before it ends"
 
+// withShutdownAdvice returns advice, for a program without results, and adds a possible cause if the system could not
+// let the program shut down.
+func (l *Learned) withShutdownAdvice(advice string) string {
+	const killed = "Windows has no SIGTERM, so the program was killed: if it writes its results only when it shuts down, let it flush each one"
+	switch {
+	case !l.NoSignals || !l.Stays:
+		return advice
+	case advice == "":
+		return killed
+	}
+	return advice + ". " + killed
+}
+
 // whyNoEffects returns an explanation and advice for the user if the program under test produced no recognizable
 // results in its run without failures.
 func (t *trial) whyNoEffects(l *Learned) (why, advice string) {

@@ -164,3 +164,12 @@ func TestAnInterruptedTryTellsWhatIsKnown(t *testing.T) {
 		t.Errorf("%v: %d runs judged, %d not tried, effects %v", err, r.Runs, r.Untried, r.Effects)
 	}
 }
+
+func TestAdviceForAProgramThatCouldNotShutDown(t *testing.T) {
+	if advice := (&Learned{Stays: true}).withShutdownAdvice("Use --data"); advice != "Use --data" {
+		t.Errorf("with signals, the advice is %q", advice)
+	}
+	if advice := (&Learned{Stays: true, NoSignals: true}).withShutdownAdvice("Use --data"); !strings.HasPrefix(advice, "Use --data. Windows") {
+		t.Errorf("without signals, the advice is %q", advice)
+	}
+}

@@ -207,17 +207,11 @@ func (t *trial) readEffect(ctx context.Context, from string) ([]byte, error) {
 		}
 		return text, err
 	}
-	cmd, err := t.shell(ctx, from)
-	if err != nil {
-		return nil, err
-	}
-	var errs bytes.Buffer
-	cmd.Stderr = &errs
-	text, err := cmd.Output()
-	if err != nil {
+	var text, errs bytes.Buffer
+	if err := t.runShell(ctx, from, &text, &errs); err != nil {
 		return nil, fmt.Errorf("--effects %s: %w: %s", from, err, tail(t.settings.secrets.hideBytes(errs.Bytes())))
 	}
-	return text, nil
+	return text.Bytes(), nil
 }
 
 // colors matches ANSI color escape sequences.

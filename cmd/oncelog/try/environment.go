@@ -3,6 +3,7 @@ package try
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 // brokerVariables are the environment variables from which programs and frameworks read their bootstrap servers.
@@ -96,27 +98,19 @@ func absolute(arg string) string {
 	return strings.Join(parts, string(filepath.ListSeparator))
 }
 
-// shell returns a command that runs line, from --before or --effects, in the system's shell. No fault hits its requests
-// to the brokers or to a service.
-func (t *trial) shell(ctx context.Context, line string) (*exec.Cmd, error) {
+// runShell runs line, from --before or --effects, in the system's shell. No fault hits its requests to the brokers or
+// to a service.
+func (t *trial) runShell(ctx context.Context, line string, stdout, stderr io.Writer) error {
 	brokers, err := t.cluster.commandBrokers()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	program, flag := "sh", "-c"
-	if !canPause { // Windows
-		program, flag = "cmd", "/C"
-	}
-	cmd := exec.CommandContext(ctx, program, flag, t.settings.unfold(line))
+	cmd := procgroup.Shell(t.settings.unfold(line))
 	cmd.Dir = t.workDir()
 	cmd.Env = t.environment(brokers)
+	cmd.Stdout, cmd.Stderr = stdout, stderr
 	cmd.WaitDelay = time.Second
-	asGroup(cmd)
-	cmd.Cancel = func() error {
-		killGroup(cmd.Process)
-		return nil
-	}
-	return cmd, nil
+	return procgroup.Run(ctx, cmd)
 }
 
 // workDir returns the working directory of the program and the user's commands, or "" for oncelog's own.

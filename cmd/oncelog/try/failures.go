@@ -44,6 +44,8 @@ type kind struct {
 	second bool
 	// arriving failures write most of the input themselves, while they happen.
 	arriving bool
+	// signals failures pause the program or ask it to end, which Windows cannot do.
+	signals bool
 	// rank is above 0 if the failure is rare, or races with the program's own work. Among runs with the same harm, the
 	// verdict cites one with the lowest rank.
 	rank    int
@@ -177,6 +179,7 @@ var kinds = []kind{
 		rank:       1,
 		rule:       "hold",
 		priorities: map[string]int{"OffsetCommit": 2, "ShareAcknowledge": 3, "Produce": 4, apiCall: 4},
+		signals:    true,
 		applies:    func(step *Step, l *Learned, s *Settings) bool { return restartable(step, l, s) && l.Stays },
 		perform:    (*trial).interrupt,
 	},
@@ -255,9 +258,15 @@ var kinds = []kind{
 		},
 		slow:    true,
 		second:  true,
-		applies: func(step *Step, l *Learned, s *Settings) bool { return canPause && staysInGroup(step, l, s) },
+		signals: true,
+		applies: staysInGroup,
 		perform: (*trial).replace,
 	},
+}
+
+// isTriedAt reports whether the failure k is tried at step, given the program and the system that it runs on.
+func (k *kind) isTriedAt(step *Step, l *Learned, s *Settings) bool {
+	return !(k.signals && l.NoSignals) && (k.applies == nil || k.applies(step, l, s))
 }
 
 // restartable reports whether the program may be killed and restarted. That excludes a producer that does not remember

@@ -5,6 +5,8 @@ import (
 	"io"
 	"os/exec"
 	"sync"
+
+	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 // guardScript reads process group IDs from stdin, and kills those groups when stdin closes. That happens when oncelog
@@ -25,20 +27,24 @@ type guard struct {
 	mu    sync.Mutex
 	stdin io.WriteCloser
 	cmd   *exec.Cmd
+	group *procgroup.Group
 }
 
 func startGuard() *guard {
 	shell, err := exec.LookPath("sh")
-	if err != nil || !canPause { // Windows has no process groups
+	if err != nil || !procgroup.HasSignals { // Windows kills the programs itself
 		return nil
 	}
 	cmd := exec.Command(shell, "-c", guardScript)
-	asGroup(cmd)
 	stdin, err := cmd.StdinPipe()
-	if err != nil || cmd.Start() != nil {
+	if err != nil {
 		return nil
 	}
-	return &guard{stdin: stdin, cmd: cmd}
+	group, err := procgroup.Start(cmd) // so that a signal to the group of oncelog does not reach it
+	if err != nil {
+		return nil
+	}
+	return &guard{stdin: stdin, cmd: cmd, group: group}
 }
 
 func (g *guard) add(group int)    { g.send("add", group) }
@@ -61,4 +67,5 @@ func (g *guard) close() {
 	}
 	_ = g.stdin.Close()
 	_ = g.cmd.Wait()
+	_ = g.group.Release() // it fails only on Windows
 }

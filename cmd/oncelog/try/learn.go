@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 // learn runs the program under test without failures, and stores its requests and results in s.result.Learned as the
@@ -27,7 +29,7 @@ func (s *session) learn(ctx context.Context) error {
 	}
 	if err == nil && learned.Out == 0 {
 		why, advice := t.whyNoEffects(learned)
-		err = errors.New(withPrinted(why, t.dir, advice))
+		err = errors.New(withPrinted(why, t.dir, learned.withShutdownAdvice(advice)))
 	}
 	if err != nil {
 		return t.describe(err)
@@ -77,7 +79,7 @@ func (s *session) observeWork(ctx context.Context, t *trial) (l *Learned, err er
 	if err := t.workWithoutFailure(ctx); err != nil {
 		return nil, err
 	}
-	l = &Learned{Seconds: time.Since(t.began).Seconds(), In: len(s.Input), Stays: t.phase != exited}
+	l = &Learned{Seconds: time.Since(t.began).Seconds(), In: len(s.Input), Stays: t.phase != exited, NoSignals: !procgroup.HasSignals}
 	after := readLoad()
 	working := t.cluster.traffic.story() // requests sent during the shutdown are not steps for failures
 	if l.IgnoresSIGTERM, err = t.stop(ctx); err != nil {

@@ -192,7 +192,7 @@ func (t *trial) killUnconfirmed(ctx context.Context, p *program, _ *injection) e
 func (t *trial) interrupt(ctx context.Context, p *program, in *injection) error {
 	t.cluster.traffic.note(p.number, Interrupted, "SIGTERM")
 	answered := t.cluster.traffic.watch(func(l *Line) bool { return l.Program == p.number && l.Act != "" && !l.HeldBack && l.AnsweredMs > 0 })
-	terminateGroup(p.process.cmd.Process)
+	p.process.group.Terminate()
 	if _, err := waitFor(ctx, drain, p.process.done); err != nil {
 		return err
 	}

@@ -7,10 +7,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"time"
 )
 
 const (
+	// removesOpenFiles reports whether the system can remove a file that is open.
+	removesOpenFiles = runtime.GOOS != "windows"
 	// maxPrinted limits the bytes that the instances of a run may print.
 	maxPrinted = 64 << 20
 	// maxKept limits the bytes of stdout, and of stderr, that are kept when the run is over.
@@ -36,7 +39,7 @@ func (p *printed) open(dir string, hide secrets) (err error) {
 			return os.Create(filepath.Join(dir, name))
 		}
 		file, err := os.CreateTemp("", "oncelog-try-*")
-		if err == nil && canPause { // Windows cannot remove an open file
+		if err == nil && removesOpenFiles {
 			err = os.Remove(file.Name())
 		}
 		return file, err
@@ -132,7 +135,7 @@ func (p *printed) close() error {
 			errs = append(errs, shorten(file, maxKept), file.Close())
 		default:
 			errs = append(errs, p.storeMasked(file, name), file.Close())
-			if !canPause {
+			if !removesOpenFiles {
 				errs = append(errs, os.Remove(file.Name()))
 			}
 		}

@@ -6,13 +6,17 @@ import (
 	"os/exec"
 	"runtime"
 	"time"
+
+	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 // A process is a started program together with its child processes.
 type process struct {
 	cmd   *exec.Cmd
+	group *procgroup.Group
 	done  chan struct{} // closed when it has exited and its children are killed
 	guard *guard
+	err   error // of the release of the group; set before done is closed
 }
 
 // startProcess starts cmd as the leader of a new process group, and registers the group with g. The command must write
@@ -24,10 +28,9 @@ func startProcess(cmd *exec.Cmd, g *guard) (*process, error) {
 		// The system kills the program when the thread that has started it is gone.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		asGroup(cmd)
 		dieWithParent(cmd)
-		err := cmd.Start()
-		if err == nil {
+		var err error
+		if p.group, err = procgroup.Start(cmd); err == nil {
 			g.add(cmd.Process.Pid)
 		}
 		began <- err
@@ -36,7 +39,8 @@ func startProcess(cmd *exec.Cmd, g *guard) (*process, error) {
 		}
 		defer close(p.done)
 		_ = cmd.Wait() // the exit status is in ProcessState
-		killGroup(cmd.Process)
+		p.group.Kill()
+		p.err = p.group.Release()
 		g.remove(cmd.Process.Pid)
 	}()
 	if err := <-began; err != nil {
@@ -57,18 +61,18 @@ func (p *process) over() bool {
 // kill kills the process and its children, and waits until it has exited.
 func (p *process) kill() {
 	if !p.over() {
-		killGroup(p.cmd.Process)
+		p.group.Kill()
 	}
 	<-p.done
 }
 
 // stop sends SIGTERM to the process group, and kills it if it has not exited within the given time. It reports whether
-// the kill was necessary.
+// the kill was necessary. On Windows, it kills the group at once and returns false.
 func (p *process) stop(within time.Duration) (killed bool) {
 	if p.over() {
 		return false
 	}
-	terminateGroup(p.cmd.Process)
+	p.group.Terminate()
 	if ended, _ := waitFor(context.Background(), within, p.done); ended {
 		return false
 	}

@@ -7,4 +7,4 @@ import (
 
 // dieWithParent configures cmd so that the kernel kills it when oncelog exits. Its children are left to the guard, a
 // separate cleanup process.
-func dieWithParent(cmd *exec.Cmd) { cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL }
+func dieWithParent(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }

@@ -59,7 +59,7 @@ func (t *trial) start() (*program, error) {
 // end cleans up after p, an instance of the program under test, has exited: it closes its proxy and services, and
 // removes its members from their groups. If expires is true, it lets their sessions time out instead.
 func (t *trial) end(ctx context.Context, p *program, expires bool) error {
-	err := p.close()
+	err := errors.Join(p.process.err, p.close())
 	t.programs = slices.DeleteFunc(t.programs, func(o *program) bool { return o == p })
 	t.used += p.process.used()
 	members := t.cluster.traffic.forget(p.number)

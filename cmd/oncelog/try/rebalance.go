@@ -109,7 +109,7 @@ func isClosed(c <-chan struct{}) bool {
 // replace makes p, an instance of the program under test, a zombie: it suspends p, removes it from its group, lets a
 // second instance do the work, and then resumes p and releases its held request.
 func (t *trial) replace(ctx context.Context, p *program, in *injection) error {
-	pauseGroup(p.process.cmd.Process)
+	p.process.group.Pause()
 	p.paused = true
 	t.cluster.traffic.note(p.number, Paused, "SIGSTOP")
 	if err := t.cluster.removeMembers(ctx, t.cluster.traffic.forget(p.number)); err != nil {
@@ -134,6 +134,6 @@ func (t *trial) replace(ctx context.Context, p *program, in *injection) error {
 	}
 	t.cluster.traffic.note(p.number, Resumed, "SIGCONT")
 	p.paused = false
-	resumeGroup(p.process.cmd.Process)
+	p.process.group.Resume()
 	return errors.Join(in.release(), t.held.release())
 }

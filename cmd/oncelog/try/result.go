@@ -101,6 +101,7 @@ type Learned struct {
 	StartsAtEnd    bool           `json:"late,omitempty"`
 	Stays          bool           `json:"stays,omitempty"`      // it keeps running after its work, as a consumer does
 	IgnoresSIGTERM bool           `json:"deaf,omitempty"`       // so it must be killed
+	NoSignals      bool           `json:"no_signals,omitempty"` // it ran on Windows, which cannot pause it or ask it to end
 	Session        int            `json:"session_ms,omitempty"` // the session timeout of its group
 	CPUShare       float64        `json:"cpu_share,omitempty"`  // the fraction of one processor that it used
 	FreeProcessors float64        `json:"free_processors"`      // processors that were idle meanwhile

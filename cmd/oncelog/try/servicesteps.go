@@ -57,7 +57,7 @@ func serviceSteps(story []Line, services, encrypted []string) (all []ServiceStep
 func (k *kind) atServices(l *Learned, s *Settings, random *rand.Rand) (all []candidate) {
 	position := map[string]float64{}
 	for _, step := range l.ServiceSteps {
-		if k.slow && step.Step != l.mainStep(step.Service) || k.applies != nil && !k.applies(&step.Step, l, s) {
+		if k.slow && step.Step != l.mainStep(step.Service) || !k.isTriedAt(&step.Step, l, s) {
 			continue
 		}
 		rank := float64(k.priorities[apiRequest]) + 7*float64(step.Round) + random.Float64()

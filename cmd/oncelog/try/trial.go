@@ -1,6 +1,7 @@
 package try
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -128,12 +129,9 @@ func (t *trial) before(ctx context.Context) error {
 	if t.settings.Before == "" {
 		return nil
 	}
-	cmd, err := t.shell(ctx, t.settings.Before)
-	if err != nil {
-		return err
-	}
-	if said, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("--before %s: %w: %s", t.settings.Before, err, tail(t.settings.secrets.hideBytes(said)))
+	var said bytes.Buffer
+	if err := t.runShell(ctx, t.settings.Before, &said, &said); err != nil {
+		return fmt.Errorf("--before %s: %w: %s", t.settings.Before, err, tail(t.settings.secrets.hideBytes(said.Bytes())))
 	}
 	return nil
 }

@@ -63,6 +63,7 @@ func unchecked(r *Result) (all []string) {
 	if s.isProducer() && !l.Remembers {
 		all = append(all, "The program was not killed, because it does not continue where it was when it is started again.")
 	}
+	all = append(all, uncheckedSignals(l, s)...)
 	if len(s.Uses) == 0 && (len(s.Effects) > 0 || l.Remembers) {
 		all = append(all, "The program's database did not fail. If it has one on a TCP port, name the variable with its address: "+
 			"--uses DATABASE_URL.")
@@ -87,6 +88,19 @@ func unchecked(r *Result) (all []string) {
 		if text := s.uncompared(&l.Yields[i], l); text != "" {
 			all = append(all, text)
 		}
+	}
+	return all
+}
+
+// uncheckedSignals returns a sentence for each failure that was left out because the system has no signals.
+func uncheckedSignals(l *Learned, s *Settings) (all []string) {
+	if l.NoSignals && l.Stays {
+		all = append(all, "The program was never asked to end, because Windows has no SIGTERM. "+
+			"It was killed at the end of each run, so its shutdown code did not run.")
+	}
+	if l.NoSignals && staysInGroup(nil, l, s) {
+		all = append(all, "The program was not paused until a second instance had taken over, "+
+			"because oncelog cannot pause a process on Windows. To try this failure too, run oncelog on Linux or macOS.")
 	}
 	return all
 }

@@ -102,3 +102,21 @@ func TestEveryStepOfTheFirstRecordFails(t *testing.T) {
 		}
 	}
 }
+
+// A failure that the system cannot cause is left out, and the verdict names it.
+func TestFailuresThatNeedSignalsAreNamedAsUnchecked(t *testing.T) {
+	for _, noSignals := range []bool{false, true} {
+		r := &Result{Settings: Settings{Inputs: []string{"orders"}, Calls: []string{"PAYMENTS_URL"}, Runs: 1000}}
+		call := ServiceStep{Step: Step{API: apiCall, Service: "PAYMENTS_URL", Nth: 1}}
+		r.Learned = Learned{Stays: true, NoSignals: noSignals, Steps: []Step{{API: "OffsetCommit", Nth: 1}}, ServiceSteps: []ServiceStep{call}}
+		chosen, text := choose(&r.Learned, &r.Settings), strings.Join(unchecked(r), "\n")
+		for act, sentence := range map[Act]string{"stop": "Windows has no SIGTERM", "zombie": "cannot pause a process on Windows"} {
+			if tried := slices.ContainsFunc(chosen, func(f Failure) bool { return f.Act == act }); tried == noSignals {
+				t.Errorf("without signals: %v; %s is tried: %v", noSignals, act, tried)
+			}
+			if strings.Contains(text, sentence) != noSignals {
+				t.Errorf("without signals: %v; not checked: %s", noSignals, text)
+			}
+		}
+	}
+}
