@@ -21,7 +21,7 @@ class AgainTest {
                 billing.interrupt();
                 billing.join();
             }
-            var receipts = kafka.records("receipts", 2);
+            var receipts = kafka.records("receipts");
             assertEquals(List.of("paid order 1", "paid order 2"), receipts.stream().map(StoredRecord::value).toList());
             kafka.clock("8d");
             assertEquals(List.of(), kafka.records("orders"));

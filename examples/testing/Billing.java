@@ -1,6 +1,7 @@
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ExecutionException;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -18,19 +19,22 @@ class Billing extends Thread {
 
     @Override
     public void run() {
-        var settings = Map.<String, Object>of("bootstrap.servers", broker, "group.id", "billing", "auto.offset.reset", "earliest");
-        try (var orders = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
-                var producer = new KafkaProducer<>(Map.<String, Object>of("bootstrap.servers", broker), new StringSerializer(), new StringSerializer())) {
+        var reading = Map.<String, Object>of(
+                "bootstrap.servers", broker, "group.id", "billing", "auto.offset.reset", "earliest", "enable.auto.commit", false);
+        var writing = Map.<String, Object>of("bootstrap.servers", broker, "enable.idempotence", true);
+        try (var orders = new KafkaConsumer<>(reading, new StringDeserializer(), new StringDeserializer());
+                var producer = new KafkaProducer<>(writing, new StringSerializer(), new StringSerializer())) {
             orders.subscribe(List.of("orders"));
             while (true) {
                 for (var order : orders.poll(Duration.ofSeconds(1))) {
-                    producer.send(new ProducerRecord<>("receipts", "paid " + order.value()));
+                    producer.send(new ProducerRecord<>("receipts", "paid " + order.value())).get();
                 }
-                producer.flush();
                 orders.commitSync();
             }
-        } catch (InterruptException e) {
+        } catch (InterruptException | InterruptedException e) {
             // The test is over.
+        } catch (ExecutionException e) {
+            throw new IllegalStateException("cannot write a receipt", e);
         }
     }
 }

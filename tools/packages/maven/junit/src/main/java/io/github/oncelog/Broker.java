@@ -1,0 +1,131 @@
+package io.github.oncelog;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonPrimitive;
+import io.github.oncelog.internal.BrokerProcess;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.URI;
+import java.net.http.HttpRequest;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** A broker that {@link Oncelog} injects. It ends with the JVM. */
+public final class Broker {
+    private static final Map<List<String>, Broker> RUNNING = new HashMap<>();
+
+    private final BrokerProcess process;
+    private final Api api; // null with --headless
+
+    /** Returns the broker with these flags. The first call for them starts it. */
+    static synchronized Broker running(List<String> flags) {
+        return RUNNING.computeIfAbsent(flags, Broker::new);
+    }
+
+    private Broker(List<String> flags) {
+        List<String> all = new ArrayList<>(List.of("--verbose"));
+        if (!flags.contains("--headless") && !flags.contains("--headless=true")) {
+            all.add("--faults");
+        }
+        all.addAll(flags);
+        try {
+            process = new BrokerProcess(all, System.getenv());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e.getMessage(), e);
+        }
+        api = process.banner("console").map(URI::create).map(Api::new).orElse(null);
+    }
+
+    /** Returns where clients connect: host:port. */
+    public String bootstrap() {
+        return process.banner("bootstrap").orElseThrow();
+    }
+
+    /**
+     * Returns the URL of the schema registry.
+     *
+     * @throws IllegalStateException unless the broker has the flag {@code --schema-registry}
+     */
+    public String schemaRegistry() {
+        return process.banner("schema_registry").orElseThrow(() -> new IllegalStateException(
+                "this broker has no schema registry; use @Oncelog(flags = \"--schema-registry\")"));
+    }
+
+    /**
+     * Injects a fault, such as {@code lose-answer api=Produce topic=receipts}. docs/faults.md describes the rules.
+     *
+     * <p>The rule ends with the running test, and fails the test if the fault never happened. A rule from {@code @BeforeAll} ends
+     * with the class. It affects all clients of the broker, so tests that run in parallel must name their own topics or clients.
+     *
+     * @throws IOException if the rule is invalid
+     * @throws IllegalStateException if the rule would belong to no test, as in the constructor of a test class
+     */
+    public void fault(String rule) throws IOException, InterruptedException {
+        FaultScope.current().add(api(), rule);
+    }
+
+    /**
+     * Waits until a consumer group has read all records that are in a topic now.
+     *
+     * @throws MissingException after 30 s; it says what is missing
+     */
+    public void waitFor(String group, String topic) throws IOException, InterruptedException {
+        api().get("/api/wait/group", "group", group, "topic", topic);
+    }
+
+    /**
+     * Waits until a consumer group has a number of members, and they fetch their partitions, so that they receive the next record.
+     * If one has not fetched after 5 s, it returns, and logs a warning that names the member.
+     */
+    public void waitForMembers(String group, int members) throws IOException, InterruptedException {
+        api().get("/api/wait/group", "group", group, "members", String.valueOf(members));
+    }
+
+    /** Waits until the newest transaction has ended and consumers can read on. Returns whether it was committed. */
+    public boolean waitForTransaction(String transactionalId) throws IOException, InterruptedException {
+        return api().get("/api/wait/transaction", "id", transactionalId).getAsJsonObject().get("committed").getAsBoolean();
+    }
+
+    /** Returns the committed records that are in a topic now. */
+    public List<StoredRecord> records(String topic) throws IOException, InterruptedException {
+        return records(topic, 0);
+    }
+
+    /** Waits until a topic has a number of committed records, and returns the oldest that many. To find duplicates, compare all records. */
+    public List<StoredRecord> records(String topic, int count) throws IOException, InterruptedException {
+        List<StoredRecord> records = new ArrayList<>();
+        for (JsonElement line : api().get("/api/wait/records", "topic", topic, "count", String.valueOf(count)).getAsJsonArray()) {
+            records.add(StoredRecord.of(line.getAsJsonObject()));
+        }
+        return records;
+    }
+
+    /** Lets a time such as {@code 1h} or {@code 8d} go by at once: records, offsets and transactions expire. A reset sets the clock back. */
+    public void clock(String by) throws IOException, InterruptedException {
+        api().post("/api/clock", HttpRequest.BodyPublishers.ofString("{\"by\": " + new JsonPrimitive(by) + "}"));
+    }
+
+    /** Deletes all topics, groups and transactions, so that the next test starts with an empty broker. */
+    public void reset() throws IOException, InterruptedException {
+        api().post("/api/reset", HttpRequest.BodyPublishers.noBody());
+    }
+
+    /** Does the same, and then starts from a file with topics, records and offsets of groups, such as {@code oncelog save} writes it. */
+    public void reset(Path fixture) throws IOException, InterruptedException {
+        api().post("/api/reset?keep_times=false", HttpRequest.BodyPublishers.ofFile(fixture)); // so that an empty file is refused
+    }
+
+    String log() {
+        return process.log();
+    }
+
+    private Api api() {
+        if (api == null) {
+            throw new IllegalStateException("this method needs the broker's HTTP API; remove --headless from the flags of @Oncelog");
+        }
+        return api;
+    }
+}

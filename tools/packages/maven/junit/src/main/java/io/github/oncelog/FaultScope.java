@@ -1,0 +1,95 @@
+package io.github.oncelog;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The fault rules of one running test or test class. */
+final class FaultScope {
+    private record Rule(Api api, String id) {}
+
+    /** The scopes that have begun and not ended, oldest first. */
+    private static final List<FaultScope> OPEN = new ArrayList<>();
+
+    /** The id of the scope in which a test class is constructed. It takes no rules, because the test may never run. */
+    static final String CONSTRUCTOR = "constructor";
+
+    private final String id;
+    private final Thread thread = Thread.currentThread();
+    private final List<Rule> rules = new ArrayList<>();
+    private boolean ended;
+
+    private FaultScope(String id) {
+        this.id = id;
+    }
+
+    /** Begins the scope of the test or class with this unique id of JUnit, which runs in the calling thread. */
+    static FaultScope begin(String id) {
+        FaultScope scope = new FaultScope(id);
+        synchronized (OPEN) {
+            OPEN.add(scope);
+        }
+        return scope;
+    }
+
+    /** Returns the innermost scope of the calling thread. For a thread that a test has started, it returns the only running test. */
+    static FaultScope current() {
+        List<FaultScope> open;
+        synchronized (OPEN) {
+            open = List.copyOf(OPEN);
+        }
+        List<FaultScope> own = open.stream().filter(scope -> scope.thread == Thread.currentThread()).toList();
+        if (!own.isEmpty()) {
+            return own.get(own.size() - 1);
+        }
+        List<FaultScope> innermost = open.stream().filter(scope -> open.stream().noneMatch(scope::contains)).toList();
+        if (innermost.isEmpty()) {
+            throw new IllegalStateException("no test with @Oncelog is running, so the rule would never end; put @Oncelog on the test class");
+        }
+        if (innermost.size() > 1) {
+            throw new IllegalStateException("several tests are running; call fault() in the thread of the test that the rule belongs to");
+        }
+        return innermost.get(0);
+    }
+
+    private boolean contains(FaultScope other) {
+        return other.id.startsWith(id + "/");
+    }
+
+    synchronized void add(Api api, String rule) throws IOException, InterruptedException {
+        if (id.equals(CONSTRUCTOR)) {
+            throw new IllegalStateException("fault() cannot be called in a constructor; call it in the test, @BeforeEach or @BeforeAll");
+        }
+        if (ended) {
+            throw new IllegalStateException("the test has ended; call fault() while it runs");
+        }
+        rules.add(new Rule(api, api.addFault(rule)));
+    }
+
+    /**
+     * Ends all rules, even if one of them fails.
+     *
+     * @param mustHappen whether a fault that never happened is an AssertionError
+     */
+    synchronized void end(boolean mustHappen) throws InterruptedException {
+        ended = true;
+        synchronized (OPEN) {
+            OPEN.remove(this);
+        }
+        boolean interrupted = Thread.interrupted(); // A test that was interrupted must not leave its rules behind.
+        List<String> failures = new ArrayList<>();
+        for (Rule rule : rules) {
+            try {
+                rule.api.endFault(rule.id).filter(reason -> mustHappen).ifPresent(failures::add);
+            } catch (IOException e) {
+                failures.add("cannot end fault rule " + rule.id + ": " + e);
+            }
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+        if (!failures.isEmpty()) {
+            throw new AssertionError(String.join("\n", failures));
+        }
+    }
+}

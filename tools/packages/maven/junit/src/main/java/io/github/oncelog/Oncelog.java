@@ -1,0 +1,35 @@
+package io.github.oncelog;
+
+import java.lang.annotation.Documented;
+import java.lang.annotation.ElementType;
+import java.lang.annotation.Inherited;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.lang.annotation.Target;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/**
+ * Runs a Kafka-compatible broker for your tests.
+ *
+ * <p>On a {@code String} parameter of a test, it injects the broker's address, and on a {@link Broker} parameter the
+ * broker, which the test can reset. On a test class, it sets the properties {@code spring.kafka.bootstrap-servers} and
+ * {@code kafka.bootstrap.servers}, which Spring and Quarkus read when they start.
+ *
+ * <p>All tests of a JVM with the same {@link #flags} share one broker, because Spring and Quarkus keep their connections from one
+ * test class to the next. It ends with the JVM. If a test fails, the broker's log is printed to standard error.
+ */
+@Documented
+@Inherited
+@Retention(RetentionPolicy.RUNTIME)
+@Target({ElementType.TYPE, ElementType.PARAMETER})
+@ExtendWith(OncelogExtension.class)
+public @interface Oncelog {
+    /**
+     * Returns more flags of {@code oncelog dev}, such as {@code {"--brokers", "3"}}. Each distinct list has its own broker.
+     *
+     * <p>A parameter without flags gets the broker of its class. Flags on a parameter do not change the properties of Spring and
+     * Quarkus. Spring keeps one application context for each list. Quarkus keeps one application, so its test classes must all
+     * have the same flags.
+     */
+    String[] flags() default {};
+}

@@ -1,0 +1,126 @@
+package io.github.oncelog;
+
+import java.lang.reflect.Constructor;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import org.junit.jupiter.api.extension.AfterAllCallback;
+import org.junit.jupiter.api.extension.AfterEachCallback;
+import org.junit.jupiter.api.extension.BeforeAllCallback;
+import org.junit.jupiter.api.extension.BeforeEachCallback;
+import org.junit.jupiter.api.extension.DynamicTestInvocationContext;
+import org.junit.jupiter.api.extension.ExtensionContext;
+import org.junit.jupiter.api.extension.InvocationInterceptor;
+import org.junit.jupiter.api.extension.ParameterContext;
+import org.junit.jupiter.api.extension.ParameterResolver;
+import org.junit.jupiter.api.extension.ReflectiveInvocationContext;
+import org.junit.jupiter.api.extension.TestWatcher;
+import org.opentest4j.TestAbortedException;
+
+/** What {@link Oncelog} does. */
+final class OncelogExtension implements BeforeAllCallback, AfterAllCallback, BeforeEachCallback, AfterEachCallback,
+        InvocationInterceptor, ParameterResolver, TestWatcher {
+    private static final ExtensionContext.Namespace NAMESPACE = ExtensionContext.Namespace.create(OncelogExtension.class);
+
+    /** The brokers of the class or the test for which JUnit has created this extension. */
+    private final Set<Broker> used = new LinkedHashSet<>();
+
+    @Override
+    public void beforeAll(ExtensionContext context) {
+        Class<?> testClass = context.getRequiredTestClass();
+        Optional<List<String>> flags = classFlags(context);
+        if (flags.isPresent() || Flags.injectsDefault(testClass)) {
+            use(flags.orElse(List.of()));
+            Frameworks.publish(testClass, flags.orElse(List.of()));
+        }
+        beginFaults(context);
+    }
+
+    @Override
+    public void afterAll(ExtensionContext context) throws InterruptedException {
+        endFaults(context);
+    }
+
+    @Override
+    public void beforeEach(ExtensionContext context) {
+        beginFaults(context);
+    }
+
+    @Override
+    public void afterEach(ExtensionContext context) throws InterruptedException {
+        endFaults(context);
+    }
+
+    @Override
+    public <T> T interceptTestClassConstructor(
+            Invocation<T> invocation, ReflectiveInvocationContext<Constructor<T>> constructor, ExtensionContext context) throws Throwable {
+        return inScope(FaultScope.CONSTRUCTOR, invocation);
+    }
+
+    @Override
+    public void interceptDynamicTest(Invocation<Void> invocation, DynamicTestInvocationContext test, ExtensionContext context)
+            throws Throwable {
+        inScope(context.getUniqueId(), invocation);
+    }
+
+    @Override
+    public boolean supportsParameter(ParameterContext parameter, ExtensionContext context) {
+        Class<?> type = parameter.getParameter().getType();
+        return parameter.isAnnotated(Oncelog.class) && (type == String.class || type == Broker.class);
+    }
+
+    @Override
+    public Object resolveParameter(ParameterContext parameter, ExtensionContext context) {
+        List<String> own = List.of(parameter.findAnnotation(Oncelog.class).orElseThrow().flags());
+        Broker broker = use(own.isEmpty() ? classFlags(context).orElse(own) : own);
+        if (own.isEmpty()) {
+            Frameworks.publishFirst(broker);
+        }
+        return parameter.getParameter().getType() == Broker.class ? broker : broker.bootstrap();
+    }
+
+    @Override
+    public synchronized void testFailed(ExtensionContext context, Throwable cause) {
+        used.forEach(broker -> System.err.print("Log of the broker at " + broker.bootstrap() + ":\n" + broker.log()));
+    }
+
+    private synchronized Broker use(List<String> flags) {
+        Broker broker = Broker.running(flags);
+        used.add(broker);
+        return broker;
+    }
+
+    private static Optional<List<String>> classFlags(ExtensionContext context) {
+        return context.getTestClass().flatMap(Flags::of).or(() -> context.getParent().flatMap(OncelogExtension::classFlags));
+    }
+
+    private static void beginFaults(ExtensionContext context) {
+        context.getStore(NAMESPACE).put(context.getUniqueId(), FaultScope.begin(context.getUniqueId()));
+    }
+
+    /** Ends the rules. A test that an assumption has aborted does not fail for a fault that never happened. */
+    private static void endFaults(ExtensionContext context) throws InterruptedException {
+        FaultScope scope = context.getStore(NAMESPACE).remove(context.getUniqueId(), FaultScope.class);
+        if (scope != null) { // It is null if another extension has failed before the scope began.
+            scope.end(!(context.getExecutionException().orElse(null) instanceof TestAbortedException));
+        }
+    }
+
+    private static <T> T inScope(String id, Invocation<T> invocation) throws Throwable {
+        FaultScope scope = FaultScope.begin(id);
+        T result;
+        try {
+            result = invocation.proceed();
+        } catch (Throwable failure) {
+            try {
+                scope.end(!(failure instanceof TestAbortedException));
+            } catch (AssertionError e) {
+                failure.addSuppressed(e);
+            }
+            throw failure;
+        }
+        scope.end(true);
+        return result;
+    }
+}

@@ -1,0 +1,123 @@
+package io.github.oncelog.internal;
+
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A running {@code oncelog dev}. It ends with the JVM at the latest, because its standard input ends then.
+ *
+ * <p>This class is public only for oncelog-spring, and can change in any release.
+ */
+public final class BrokerProcess {
+    private static final int STOP_SECONDS = 30;
+
+    private final StringBuffer log = new StringBuffer();
+    private final Process process;
+    private final JsonObject banner;
+
+    /**
+     * Starts a broker on a free port, and waits until it is ready. Its warnings from that time go to standard error.
+     *
+     * @param flags more flags of {@code oncelog dev}
+     * @param environment the broker's environment variables
+     * @throws IOException if the broker does not start; the message contains its output
+     */
+    public BrokerProcess(List<String> flags, Map<String, String> environment) throws IOException {
+        List<String> command = new ArrayList<>(List.of(Program.path().toString(), "dev", "--until-eof", "--isolated", "--port", "0"));
+        command.addAll(flags);
+        command.addAll(List.of("-o", "json"));
+        // One pipe keeps the order, so all warnings of the start come before the banner.
+        ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
+        builder.environment().keySet().retainAll(environment.keySet());
+        environment.forEach(builder.environment()::putIfAbsent);
+        process = builder.start();
+        BufferedReader output = process.inputReader(StandardCharsets.UTF_8);
+        banner = readBanner(output);
+        log().lines().forEach(BrokerProcess::showWarning);
+        Thread logging = new Thread(() -> copyLog(output), "oncelog-log");
+        logging.setDaemon(true);
+        logging.start();
+    }
+
+    /**
+     * Returns a field of the JSON object that the broker prints when it is ready.
+     *
+     * @param name the field, such as {@code bootstrap}
+     * @return its value, unless the broker does not print this field
+     */
+    public Optional<String> banner(String name) {
+        return Optional.ofNullable(banner.get(name)).map(value -> value.getAsString()).filter(value -> !value.isEmpty());
+    }
+
+    /**
+     * Returns the broker's log.
+     *
+     * @return all lines so far
+     */
+    public String log() {
+        return log.toString();
+    }
+
+    /**
+     * Ends the broker, and waits until it has released its ports and deleted its data.
+     *
+     * @throws IOException if the broker has failed, or had to be killed
+     * @throws InterruptedException if the thread is interrupted; the broker still ends
+     */
+    public void stop() throws IOException, InterruptedException {
+        process.getOutputStream().close();
+        if (!process.waitFor(STOP_SECONDS, TimeUnit.SECONDS)) {
+            process.destroyForcibly().waitFor();
+            throw new IOException("oncelog did not end within " + STOP_SECONDS + " s, and was killed:\n" + log());
+        }
+        if (process.exitValue() != 0) {
+            throw new IOException("oncelog ended with status " + process.exitValue() + ":\n" + log());
+        }
+    }
+
+    private JsonObject readBanner(BufferedReader output) throws IOException {
+        for (String line = output.readLine(); line != null; line = output.readLine()) {
+            if (line.startsWith("{") && !isLogEntry(line) && line.contains("\"bootstrap\":")) {
+                return JsonParser.parseString(line).getAsJsonObject();
+            }
+            log.append(line).append('\n');
+        }
+        process.destroy();
+        throw new IOException("oncelog did not start:\n" + log().strip());
+    }
+
+    private static boolean isLogEntry(String line) {
+        return line.startsWith("{\"time\":");
+    }
+
+    private static void showWarning(String line) {
+        if (!isLogEntry(line)) {
+            System.err.println(line);
+            return;
+        }
+        JsonObject entry = JsonParser.parseString(line).getAsJsonObject();
+        entry.remove("time");
+        if (List.of("WARN", "ERROR").contains(entry.remove("level").getAsString())) {
+            String message = entry.remove("msg").getAsString();
+            System.err.println("oncelog: " + message + (entry.isEmpty() ? "" : " " + entry));
+        }
+    }
+
+    private void copyLog(BufferedReader output) {
+        try {
+            for (String line = output.readLine(); line != null; line = output.readLine()) {
+                log.append(line + "\n");
+            }
+        } catch (IOException e) {
+            log.append("cannot read more of the log: " + e + "\n");
+        }
+    }
+}

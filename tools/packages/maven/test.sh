@@ -1,0 +1,76 @@
+#!/bin/bash
+# Called by ../test.sh: installs the artifacts from dist/packages/maven, and runs the projects in tests/ with them, outside the checkout.
+# With ALL=1, it also runs Quarkus, and @EmbeddedKafka on the oldest and the newest Spring.
+set -euo pipefail
+: "${scratch:?}" "${examples:?}" "${page:?}" # ../test.sh sets them
+cd "$(dirname "$0")"
+. ./common.sh
+
+# Versions of Spring Boot. The usual one has spring-kafka 3.3, which has brokers both with ZooKeeper and with KRaft.
+oldest=3.0.0 usual=3.5.16 newest=4.2.1
+
+install() {
+  local artifact files
+  rm -rf "$repository/io/github/oncelog"
+  for artifact in oncelog-junit oncelog-spring; do
+    files=$DIST/io/github/oncelog/$artifact/$VERSION/$artifact-$VERSION
+    mvn install:install-file "-Dfile=$files.jar" "-DpomFile=$files.pom"
+  done
+}
+
+# depend PROJECT PAGE TITLE: adds the dependency that a page shows to a project.
+depend() {
+  page=$(dirname "$page")/$2 snippet xml "$3" >lines.xml
+  # The page names the last release. The packages of a release must be those that it names.
+  test "$VERSION" = 0.0.0-dev || grep -q "<version>$VERSION</version>" lines.xml || {
+    echo "docs/$2 names another version than $VERSION: run make record-release" >&2
+    return 1
+  }
+  sed -i.old "s|<version>.*</version>|<version>$VERSION</version>|" lines.xml
+  sed -i.old -e "/the lines of docs.$2/r lines.xml" "$1/pom.xml"
+}
+
+# billing PACKAGE [EXPRESSION]: writes the documented tests and their service into a Java package. The sed expression changes the service.
+billing() (
+  mkdir -p "plain/src/test/java/$1"
+  cd "plain/src/test/java/$1"
+  if test $# = 2; then variant Billing.java "$2"; else cp "$examples/Billing.java" .; fi
+  snippet java Java >BillingTest.java
+  snippet java Java 2 >LostResponseTest.java
+  sed -i.old "1s/^/package $1; /" Billing.java BillingTest.java LostResponseTest.java
+)
+
+# run PROJECT [OPTION...]: runs the tests of a project, with variables that an application might have.
+run() {
+  KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://elsewhere.invalid:9093 KAFKA_LOG_DIR=$scratch/application KAFKA_COMPRESSION_TYPE=none \
+    KAFKA_MESSAGE_MAX_BYTES=654321 KAFKA_LOG_RETENTION_HOURS=100 \
+    mvn test -DfailIfNoTests -Dmaven.test.redirectTestOutputToFile=true -Dsurefire.timeout=900 -DargLine="$quick" -f "$@"
+  echo "ok   $*"
+}
+
+cp -r tests "$scratch/tests"
+cd "$scratch/tests"
+sed -i.old "s/0-SNAPSHOT/$VERSION/" ./*/pom.xml
+install
+depend plain testing.md Java
+depend embedded spring.md 'Add the dependency'
+
+cp "$examples/shop.jsonl" plain
+sed '1s/^/package orders; /' "$examples/AgainTest.java" >plain/src/test/java/orders/AgainTest.java
+billing orders
+# This one bills all orders, and then all again, as a service does that is restarted before it commits.
+billing duplicates 's/for \(var order : (orders.poll.*)\) \{/var all = \1; for (var twice : List.of(all, all)) for (var order : twice) {/'
+billing loses 's/producer.send/if (!order.key().equals("ben")) &/'
+billing retries 's/("enable.idempotence"), true/\1, false/'
+billing misspelled
+sed -i.old 's/topic=receipts/topic=reciepts/' plain/src/test/java/misspelled/LostResponseTest.java
+
+run plain
+killed mvn surefire:test -f plain -Dtest=Waits
+run boot
+run embedded -Dboot.version=$usual
+if test -n "${ALL-}"; then
+  run embedded -Dboot.version=$oldest
+  run embedded -Dboot.version=$newest
+  run quarkus
+fi

@@ -1,0 +1,34 @@
+package orders;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.List;
+import java.util.Map;
+import org.junit.platform.engine.discovery.DiscoverySelectors;
+import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
+import org.junit.platform.launcher.core.LauncherFactory;
+import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
+import org.junit.platform.launcher.listeners.TestExecutionSummary;
+
+/** The result of a test class that another test runs, in order to check how it ends. */
+record Run(long passed, List<Throwable> failures) {
+    static Run of(Class<?> testClass) {
+        return of(testClass, Map.of());
+    }
+
+    static Run of(Class<?> testClass, Map<String, String> configuration) {
+        var listener = new SummaryGeneratingListener();
+        var request = LauncherDiscoveryRequestBuilder.request().selectors(DiscoverySelectors.selectClass(testClass));
+        LauncherFactory.create().execute(request.configurationParameters(configuration).build(), listener);
+        TestExecutionSummary summary = listener.getSummary();
+        return new Run(summary.getTestsSucceededCount(), summary.getFailures().stream().map(failure -> failure.getException()).toList());
+    }
+
+    /** Asserts that this number of tests passed, and that there is one failure, whose message contains a text. */
+    void assertOneFailure(long wantPassed, String text) {
+        assertEquals(1, failures.size(), toString());
+        assertTrue(failures.get(0).getMessage().contains(text), toString());
+        assertEquals(wantPassed, passed, toString());
+    }
+}
