@@ -11,9 +11,9 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/oserr"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -116,7 +116,7 @@ func explainHandshake(err error, security string) error {
 	var noTLS tls.RecordHeaderError
 	var invalid x509.CertificateInvalidError
 	switch {
-	case errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.ECONNRESET):
+	case errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || oserr.IsReset(err):
 		return net.ErrClosed
 	case errors.As(err, &noTLS):
 		_, _ = noTLS.Conn.Write(append(slices.Clone(fatalAlert), internalError)) // as Java does; some clients recognize it

@@ -39,7 +39,7 @@ var layers = map[string][]string{
 	"broker/internal/search":   {"protocol", "broker/internal/logfetch", "broker/internal/search"},
 	"broker/group/consumer":    {},
 	"broker/share/delivery":    {},
-	"broker":                   {"protocol", "log", "replication", "txn", "broker"},
+	"broker":                   {"protocol", "log", "replication", "txn", "broker", "internal/oserr"},
 	"broker/share/store":       {"protocol", "replication/shard", "broker/share"},
 	"broker/auth":              {"protocol/lazy", "protocol/textfile"},
 	"broker/registry":          {"protocol/record", "protocol/iomutex", "broker/registry"},
@@ -55,7 +55,7 @@ var layers = map[string][]string{
 
 	"replication": {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "protocol/iomutex", "log", "replication"},
 	"conformance": {
-		"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "protocol/iomutex", "internal/procgroup", "conformance",
+		"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "protocol/iomutex", "internal", "conformance",
 	},
 
 	"broker/internal/deadletter": {"protocol/record", "log"},

@@ -4,10 +4,11 @@ import (
 	"errors"
 	"io"
 	"net"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/oserr"
 )
 
 // apiVersions sends ApiVersions on c and returns the response. Every broker accepts this request at any time.
@@ -32,7 +33,7 @@ func (t *T) closed(what string, c *conn) {
 	case err == nil:
 		t.record(what, false, "connection closed", "an answer")
 		t.observe(what+", bytes", string(frame))
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, net.ErrClosed):
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), oserr.IsReset(err), errors.Is(err, net.ErrClosed):
 		t.record(what, true, "connection closed", "connection closed")
 	default:
 		t.record(what, false, "connection closed", err.Error())

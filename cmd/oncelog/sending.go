@@ -11,12 +11,12 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/clients"
+	"github.com/oncelog/oncelog/internal/oserr"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
@@ -227,7 +227,7 @@ func (s *sender) flushOutput() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	err := s.out.Flush()
-	if errors.Is(err, syscall.EPIPE) {
+	if oserr.IsBrokenPipe(err) {
 		fmt.Fprintf(s.app.err, "standard output was closed; %s\n", s.outcomeLocked(true))
 		return nil
 	}
