@@ -201,7 +201,7 @@ func (f *suiteFlags) write(r conformance.Report) error {
 
 // terminal returns standard error if it is an interactive terminal and the variable CI is not set. Otherwise it returns nil.
 func (a *app) terminal() io.Writer {
-	if file, ok := a.err.(*os.File); ok && term.IsTerminal(int(file.Fd())) && os.Getenv("CI") == "" {
+	if file, ok := a.err.(*os.File); ok && term.IsTerminal(int(file.Fd())) && os.Getenv("CI") == "" && enableEscapes(file) {
 		return file
 	}
 	return nil

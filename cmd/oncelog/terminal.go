@@ -28,7 +28,7 @@ type terminal struct {
 // files and pipes get every byte unchanged.
 func forPeople(out io.Writer) io.Writer {
 	if file, ok := out.(*os.File); ok && term.IsTerminal(int(file.Fd())) {
-		return &terminal{screen: file, plain: os.Getenv("NO_COLOR") != "" || os.Getenv("TERM") == "dumb"}
+		return &terminal{screen: file, plain: os.Getenv("NO_COLOR") != "" || os.Getenv("TERM") == "dumb" || !enableEscapes(file)}
 	}
 	return out
 }
