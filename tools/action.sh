@@ -19,7 +19,9 @@ if ! test -e "$folder/installed"; then # an earlier step may have done it
   gh release download ${VERSION:+"$VERSION"} --repo "$repository" --pattern "oncelog_*_$archive" --pattern checksums.txt --clobber --dir "$folder"
   (
     cd "$folder"
-    shasum --algorithm 256 --check --ignore-missing checksums.txt
+    sum=(shasum --algorithm 256)
+    command -v shasum >/dev/null || sum=(sha256sum) # as on Windows
+    "${sum[@]}" --check --ignore-missing checksums.txt
     case $ending in zip) unzip -qo ./*.zip ;; *) tar -xzf ./*.tar.gz ;; esac
     touch installed
   )

@@ -44,9 +44,9 @@ func newActionRun(t *testing.T) actionRun {
 
 func (r actionRun) file(name string) string { return filepath.Join(r.dir, name) }
 
-// step runs tools/action.sh, the GitHub Action, with input (such as TRY=...) added to its environment, and returns its
+// step runs tools/action.sh, the GitHub Action, with inputs (such as TRY=...) added to its environment, and returns its
 // combined output.
-func (r actionRun) step(t *testing.T, input string) (string, error) {
+func (r actionRun) step(t *testing.T, inputs ...string) (string, error) {
 	t.Helper()
 	script, err := filepath.Abs(filepath.Join("..", "..", "tools", "action.sh"))
 	if err != nil {
@@ -56,7 +56,8 @@ func (r actionRun) step(t *testing.T, input string) (string, error) {
 	step.Dir = r.dir
 	step.Env = append(os.Environ(), asProgram+"=1", "PATH="+r.file("bin")+string(os.PathListSeparator)+os.Getenv("PATH"),
 		"RUNNER_OS=Linux", "RUNNER_ARCH=X64", "RUNNER_TEMP="+r.dir, "GITHUB_PATH="+r.file("path"), "GITHUB_ENV="+r.file("env"),
-		"GITHUB_STEP_SUMMARY="+r.file("summary"), "TRY=", "DEV=", "VERSION=", input)
+		"GITHUB_STEP_SUMMARY="+r.file("summary"), "TRY=", "DEV=", "VERSION=")
+	step.Env = append(step.Env, inputs...)
 	out, err := step.CombinedOutput()
 	return string(out), err
 }
@@ -134,6 +135,29 @@ func (r actionRun) withProgram(t *testing.T, script string) {
 	saveFile(t, r.file("oncelog/installed"), "")
 	if err := os.WriteFile(r.file("oncelog/oncelog"), []byte("#!/bin/sh\n"+script), 0o700); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// The bash of Windows has sha256sum, but no shasum.
+func TestActionChecksTheDownloadWithoutShasum(t *testing.T) {
+	for _, damaged := range []bool{false, true} {
+		run := newActionRun(t)
+		for _, name := range strings.Fields("bash dirname mkdir cp sha256sum tar gzip touch tee grep cat") {
+			path, err := exec.LookPath(name)
+			if err != nil {
+				t.Skipf("needs %s", name)
+			}
+			if err := os.Symlink(path, run.file("bin/"+name)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if damaged {
+			saveFile(t, run.file("release/checksums.txt"), strings.Repeat("0", 64)+"  oncelog_1.2.3_linux_amd64.tar.gz\n")
+		}
+		out, err := run.step(t, "TRY=--help", "PATH="+run.file("bin"))
+		if (err != nil) != damaged || damaged && !strings.Contains(out, "FAILED") {
+			t.Errorf("with a wrong checksum: %v; the step ends with %v:\n%s", damaged, err, out)
+		}
 	}
 }
 
