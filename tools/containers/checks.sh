@@ -26,6 +26,8 @@ ok "a second container runs beside it" up 2 "$b"
 ok "clients write to the first" writes "$a" 3 orders
 ok "clients write to the second" writes "$b" 5 orders
 ok "the health check passes" docker exec "$name-1" oncelog health
+ok "a script with /usr/bin/env runs from /opt/kafka, as that of Testcontainers for Rust does" docker exec "$name-1" \
+  sh -ec 'echo "#!/usr/bin/env bash" >/opt/kafka/start.sh; chmod +x /opt/kafka/start.sh; /opt/kafka/start.sh'
 down 1; down 2
 
 ok "the root file system is read-only" up 1 "$a" --read-only

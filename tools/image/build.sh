@@ -50,6 +50,7 @@ root() { # ARCH: writes root.tar
   # Compose files call Kafka's scripts by their names, and by their paths in the images of Confluent, Apache and Bitnami.
   mkdir -p "$root"/{usr/bin,opt/kafka/bin,opt/bitnami/kafka/bin}
   ln -s /usr/sbin/kafka-topics "$root/usr/bin/cub"
+  ln -s ../../bin/busybox "$root/usr/bin/env" # for scripts that begin with #!/usr/bin/env
   for tool in kafka-{topics,broker-api-versions,cluster,configs,acls,consumer-groups,console-producer,console-consumer}; do
     for link in {bin,usr/bin}/$tool {usr/bin,opt/kafka/bin,opt/bitnami/kafka/bin}/$tool.sh; do ln -s /usr/sbin/kafka-topics "$root/$link"; done
   done
@@ -59,8 +60,8 @@ root() { # ARCH: writes root.tar
     GOARCH=$arch GOOS=linux CGO_ENABLED=0 go build -buildvcs=true -trimpath -ldflags="-s -w" -o "$root/usr/local/bin/oncelog" ./cmd/oncelog
   fi
   local as=(--sort=name --mtime="$created" --numeric-owner --group=0 -C "$root")
-  # Scripts of Testcontainers change files in the folder of Confluent's scripts, as the user of the image.
-  local own=(etc/confluent/docker home/appuser var/lib/kafka)
+  # Scripts of Testcontainers change files in the folders of Confluent's and Apache's scripts, as the user of the image.
+  local own=(etc/confluent/docker home/appuser opt/kafka var/lib/kafka)
   chmod -R go-w "$root"; chmod -R g+w "${own[@]/#/$root/}"; chmod 1777 "$root/tmp"
   tar -cf "$tar" "${as[@]}" --owner=0 "${own[@]/#/--exclude=./}" .
   tar -rf "$tar" "${as[@]}" --owner=1000 "${own[@]}"
