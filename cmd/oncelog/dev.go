@@ -68,6 +68,8 @@ group does not wait for others (group.initial.rebalance.delay.ms=0), the broker 
 events for oncelog why and the console (oncelog.events), and oncelog reset may delete all
 topics (oncelog.reset.enable).
 
+Data that will be deleted is never synced to the disk, unless you set oncelog.fsync.
+
 --topic creates topics at the start. --fixture loads a file with topics, records and offsets of
 groups, unless the broker has topics already, as it has with --log-dirs at the next start.
 oncelog save writes such files.
@@ -168,8 +170,9 @@ func (a *app) dev(ctx context.Context, f *devFlags, portGiven bool) error {
 	}
 	dir := cmp.Or(properties["log.dirs"], properties["log.dir"])
 	if dir == "" {
+		f.disk.temporary = true
 		var held io.Closer
-		if dir, held, err = temporaryDir(); err != nil {
+		if dir, held, err = a.temporaryDir(); err != nil {
 			return err
 		}
 		defer func() {
@@ -194,6 +197,9 @@ func (a *app) dev(ctx context.Context, f *devFlags, portGiven bool) error {
 	}
 	if f.processes {
 		return a.runProcesses(ctx, f, properties, topics, data, dir)
+	}
+	if f.faults {
+		f.disk.boot = newBootID() // for brokers that a fault kills
 	}
 	c := &local.Cluster{Dir: dir, Fixtures: local.FixtureNames(f.fixtures), Loads: data != nil}
 	if c.Nodes, err = f.nodes(properties, dir); err != nil {
@@ -288,14 +294,14 @@ const devLock = ".dev.lock"
 
 // temporaryDir creates and locks the temporary directory of this run; closing held releases the lock. It first removes
 // the directories that killed runs left behind, which are those that no process has locked.
-func temporaryDir() (dir string, held io.Closer, err error) {
+func (a *app) temporaryDir() (dir string, held io.Closer, err error) {
 	left, err := filepath.Glob(filepath.Join(os.TempDir(), devPrefix+"*"))
 	if err != nil {
 		return "", nil, err
 	}
 	for _, dir := range left {
-		if err := removeIfStale(dir); err != nil {
-			return "", nil, err
+		if err := removeIfStale(dir); err != nil { // on Windows, a virus scanner may hold one of its files
+			fmt.Fprintf(a.err, "oncelog: warning: %v\n", err)
 		}
 	}
 	if dir, err = os.MkdirTemp("", devPrefix+"*"); err != nil {

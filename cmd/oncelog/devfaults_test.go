@@ -50,6 +50,18 @@ func (f *faulty) produce(value string, args ...string) {
 	}
 }
 
+// A broker with temporary data skips its syncs below the layer that injects faults.
+func TestDiskFaultsHitATemporaryBroker(t *testing.T) {
+	f := newFaulty(t)
+	f.produce("a")
+	f.fault(new(proxy.NewRule), "add", "fail-disk", "node=1")
+	if code, out, _ := execute(t, "b\n", "produce", "orders", "--timeout", "1s", "-b", f.p.Bootstrap); code == exitOK {
+		t.Errorf("a failing disk has stored a record: %s", out)
+	}
+	f.fault(new(proxy.Rules), "clear")
+	f.produce("c")
+}
+
 // In oncelog dev --faults with one broker and with three, no record is lost or duplicated after a lost response and
 // after the leader is killed and restarts.
 func TestDevFaults(t *testing.T) {

@@ -163,6 +163,9 @@ func (a *app) processes(f *devFlags, logs func(id int32) io.Writer) (p *processe
 	if p.Token, err = f.page.token(); err != nil {
 		return nil, err
 	}
+	disk := f.disk
+	disk.boot = newBootID() // the machine cannot restart while this process runs
+	p.Args = append(p.Args, disk.arguments()...)
 	if f.page.file != "" {
 		p.Args = append(p.Args, "--token-file", f.page.file)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/httpaccess"
@@ -139,6 +140,7 @@ func (s *localBrokers) configs(f *brokerFlags) (all []broker.Config, err error) 
 	for _, n := range nodes {
 		one := common
 		one.Properties = n.Properties
+		one.FS = f.disk.wrap(vfs.OS, n.Properties)
 		if len(nodes) > 1 {
 			one.Logger = common.Logger.With("node", n.Properties["node.id"])
 		}

@@ -36,6 +36,8 @@ type brokerFlags struct {
 	inherited    *inherited // replaces the process's KAFKA_* variables; nil without dev --isolated
 	registryFree bool       // the schema registry takes a free port if its default is taken
 
+	disk diskOptions
+
 	clusterPage []pages.Page // page of the dev --processes that started this broker, if any
 
 	providers *broker.ConfigProviders // resolve the placeholders in the properties
@@ -165,6 +167,7 @@ A broker serves once a majority of them is there.`,
 	}
 	cmd.Flags().StringVar(&f.httpAddr, "http", "", "address for /metrics, /healthz, /readyz and, with oncelog.events or oncelog.reset.enable, the console, such as :10092; none if empty")
 	f.page.on(cmd, tokenOfPage)
+	f.disk.on(cmd.Flags())
 	a.formatFlag(cmd)
 	return cmd
 }

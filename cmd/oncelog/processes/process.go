@@ -33,7 +33,7 @@ type process struct {
 // A running is one start of a process, which may have exited.
 type running struct {
 	cmd     *exec.Cmd
-	alive   io.Closer     // standard input; its end signals to the process that its parent is gone
+	alive   io.Closer     // standard input; when it ends, also with this process, the broker shuts down
 	serving chan struct{} // closed when it has printed its banner
 	done    chan struct{} // closed when it has exited
 	paused  bool
@@ -145,7 +145,8 @@ func (p *process) kill() error {
 // stopTime is twice the time that a broker allows for its own shutdown.
 const stopTime = 40 * time.Second
 
-// stop asks the process to terminate and waits until it has exited. After stopTime, it kills the process and returns an error.
+// stop closes the standard input of the process, because Windows has no SIGTERM, and waits until it has exited. After
+// stopTime, it kills the process and returns an error.
 func (p *process) stop() error {
 	r, err := p.running()
 	if err != nil {
@@ -154,7 +155,7 @@ func (p *process) stop() error {
 	if err := p.resume(); err != nil {
 		return err
 	}
-	if err := terminate(r.cmd.Process); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if err := r.alive.Close(); err != nil && !errors.Is(err, os.ErrClosed) { // Wait closes it, too
 		return fmt.Errorf("stop broker %d: %w", p.ID, err)
 	}
 	select {

@@ -34,7 +34,7 @@ import (
 // Brokers manages the brokers of one cluster, each in its own process, and the proxies through which they reach each
 // other. It never restarts a broker automatically.
 type Brokers struct {
-	Args   []string                 // arguments of oncelog serve, shared by all brokers
+	Args   []string                 // arguments of oncelog serve, shared by all brokers; with --until-eof
 	Logs   func(id int32) io.Writer // where each writes its log
 	Access demo.Access              // how this process connects to them
 	Token  string                   // of their pages; empty if they need none
