@@ -134,6 +134,9 @@ LONG_PACKAGES = $(shell $(GO) list ./... | sed 's|^github.com/oncelog/oncelog|.|
 test-long: ## like test-all, but without the packages that make test runs in full
 	$(call run_all_tests,$(LONG_PACKAGES))
 
+wine: ## run the end-to-end test of the program for Windows under Wine
+	GO=$(GO) tools/wine.sh
+
 fuzz: ## run each fuzz target for FUZZTIME
 	tools/fuzz.sh $(FUZZTIME)
 

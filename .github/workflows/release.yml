@@ -84,7 +84,8 @@ jobs:
           for file in $(ls -r dist/packages/npm); do
             npm publish "./dist/packages/npm/$file" --access public --tag ${{ contains(github.ref_name, '-') && 'next' || 'latest' }}
           done
-  maven:
+  maven: # no release candidates: one jar with all programs uses up the free quota of Maven Central for a month
+    if: ${{ !contains(github.ref_name, '-') }}
     needs: build
     runs-on: ubuntu-latest
     env:
@@ -114,9 +115,25 @@ jobs:
           git add Formula
           git -c user.name="github-actions[bot]" -c user.email="github-actions[bot]@users.noreply.github.com" commit -m "release: install $GITHUB_REF_NAME with Homebrew"
           git push
+  brew-install: # with the commands of docs/install.md
+    needs: homebrew
+    runs-on: macos-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - shell: bash
+        run: |
+          grep -oE 'brew (trust|tap|install) [^`]+' docs/install.md >"$RUNNER_TEMP/brew.sh"
+          bash -ex "$RUNNER_TEMP/brew.sh"
+          oncelog version | grep -F "${GITHUB_REF_NAME#v}"
   action: # action.yml, with the release that it downloads
     needs: files
-    runs-on: ubuntu-latest
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - uses: ./
@@ -124,6 +141,7 @@ jobs:
           version: ${{ github.ref_name }}
           dev: --topic orders:3
       - run: seq 3 | oncelog produce orders
+        shell: bash
       - uses: ./
         with:
           version: ${{ github.ref_name }}
