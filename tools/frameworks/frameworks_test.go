@@ -27,11 +27,24 @@ func TestOneBadSeedDecides(t *testing.T) {
 		{Program: "default", Runs: 21, Lost: "b", Doubled: "c"},
 		{Program: "safe", Runs: 22},
 	}}
-	if got, want := f.together("default"), (judged{"none", verdict{Lost: "b", Doubled: "a"}, 2, 41}); got != want {
+	if got, want := f.together("default"), (judged{"none", verdict{Lost: "b", Doubled: "a"}, 2, 41, true}); got != want {
 		t.Errorf("by default: %+v, want %+v", got, want)
 	}
-	if got, want := f.together("safe"), (judged{"effectively once", verdict{}, 1, 22}); got != want {
+	if got, want := f.together("safe"), (judged{"effectively once", verdict{}, 1, 22, true}); got != want {
 		t.Errorf("with the change: %+v, want %+v", got, want)
+	}
+}
+
+func TestAnUnfinishedTrySaysSoFar(t *testing.T) {
+	for want, verdicts := range map[string][]verdict{
+		"effectively once so far": {{Untried: 36}, {Untried: 1}},
+		"at least once so far":    {{Untried: 31, Doubled: "a"}},
+		"effectively once":        {{Untried: 36}, {}},
+		"none":                    {{Untried: 42, Doubled: "a", Lost: "b"}},
+	} {
+		if got := (&framework{Verdicts: verdicts}).together("").Verdict(); got != want {
+			t.Errorf("%+v: %s, want %s", verdicts, got, want)
+		}
 	}
 }
 

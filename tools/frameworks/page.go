@@ -30,7 +30,7 @@ func (r row) Helps() bool {
 
 // short formats the framework's name and delivery guarantees as a row of the README's Markdown table.
 func (r row) short() string {
-	return fmt.Sprintf("| %s | %s | %s: %s |", r.Name, r.Default.Guarantee, r.Change, r.Safe.Guarantee)
+	return fmt.Sprintf("| %s | %s | %s: %s |", r.Name, r.Default.Verdict(), r.Change, r.Safe.Verdict())
 }
 
 // judged combines all verdicts on one program: a failure that happened once can happen.
@@ -38,6 +38,15 @@ type judged struct {
 	Guarantee   string
 	failures    verdict // the failures that show the guarantee
 	Tries, Runs int
+	finished    bool // one of the tries has caused all failures of its plan
+}
+
+// Verdict returns the guarantee, with "so far" if failures that were not tried could make it worse.
+func (j judged) Verdict() string {
+	if j.finished || j.Guarantee == "none" {
+		return j.Guarantee
+	}
+	return j.Guarantee + " so far"
 }
 
 // writePage writes docs/frameworks.md with the table of all frameworks that have verdicts.
@@ -79,6 +88,7 @@ func (f *framework) together(program string) (j judged) {
 		}
 		j.Tries++
 		j.Runs += v.Runs
+		j.finished = j.finished || v.Untried == 0
 		all.Lost = cmp.Or(all.Lost, v.Lost)
 		all.Doubled = cmp.Or(all.Doubled, v.Doubled)
 		all.Stops = cmp.Or(all.Stops, v.Stops)

@@ -1,0 +1,139 @@
+package brokertest
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/protocol/memnet"
+)
+
+// faultTime bounds how long it may take to start or to end a fault.
+const faultTime = 30 * time.Second
+
+// Fault injects a fault into the requests of clients until the test t ends, such as "lose-answer api=Produce
+// topic=receipts". It fails the test if the fault has not happened by then. It also affects clients that are connected
+// already and, in a cluster, the requests to all brokers. A reset removes the rule.
+//
+// The rules are those of docs/faults.md for requests. To break a broker, use the methods of Cluster.
+func (s *Server) Fault(t testing.TB, rule string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), faultTime)
+	defer cancel()
+	id, err := s.faults.add(ctx, s, rule)
+	if err != nil {
+		t.Fatalf("fault %q: %v", rule, err)
+	}
+	t.Cleanup(func() {
+		t.Helper()
+		ctx, cancel := context.WithTimeout(context.Background(), faultTime)
+		defer cancel()
+		if err := s.faults.rules.Finish(ctx, id); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// Fault injects a fault into the requests to all brokers, as Server.Fault does.
+func (c *Cluster) Fault(t testing.TB, rule string) {
+	t.Helper()
+	s := c.anyServer()
+	if s == nil {
+		t.Fatalf("fault %q: no broker runs", rule)
+	}
+	s.Fault(t, rule)
+}
+
+// faults holds the fault rules of a broker or a cluster, and the proxy that applies them.
+type faults struct {
+	rules fault.Set
+	proxy atomic.Pointer[proxy.Proxy] // nil until the first rule
+	own   sync.Map                    // the local addresses of this package's clients, which no rule affects
+
+	founders []string // the addresses of a cluster's first brokers
+}
+
+// add activates a rule, and returns its id.
+func (f *faults) add(ctx context.Context, s *Server, line string) (id string, err error) {
+	rule, err := fault.Parse(line)
+	switch {
+	case err != nil:
+		return "", err
+	case rule.Act.Inside() || rule.OfRegistry():
+		return "", errors.New("brokertest has rules only for the requests to brokers; " +
+			"break a broker with the methods of Cluster, or use package rig")
+	case plaintextPort(s.properties) == "":
+		return "", errors.New("faults need a listener with the name PLAINTEXT")
+	}
+	if f.proxy.Load() == nil {
+		if err := f.open(ctx, s); err != nil {
+			return "", err
+		}
+	}
+	if id, err = f.rules.Add(rule); err != nil || !rule.AtOnce() {
+		return id, err
+	}
+	return id, f.rules.Wait(ctx, id, 1)
+}
+
+// open starts the proxy, unless a parallel test is faster.
+func (f *faults) open(ctx context.Context, s *Server) error {
+	private := memnet.New()
+	config := proxy.Config{
+		Upstream: append([]string{s.Address()}, f.founders...), Dial: s.dialOwn,
+		Listen: "127.0.0.1:0", Listener: private.Listen, Faults: &f.rules,
+	}
+	p, err := proxy.Open(config)
+	if err != nil {
+		return err
+	}
+	// Requests name topics by their ids. The proxy learns those from metadata, which connected clients have already.
+	client, err := kgo.NewClient(kgo.SeedBrokers(p.Address()), kgo.Dialer(private.Dial))
+	if err == nil {
+		_, err = client.SeedBrokers()[0].Request(ctx, kmsg.NewPtrMetadataRequest())
+		client.Close()
+	}
+	if err != nil || !f.proxy.CompareAndSwap(nil, p) {
+		return errors.Join(err, p.Close())
+	}
+	return nil
+}
+
+// close stops the proxy, if there is one.
+func (f *faults) close() error {
+	if p := f.proxy.Swap(nil); p != nil {
+		return p.Close()
+	}
+	return nil
+}
+
+// dialOwn opens a connection that no fault rule affects.
+func (s *Server) dialOwn(ctx context.Context, network, address string) (net.Conn, error) {
+	c, err := s.Dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	local := c.LocalAddr().String()
+	s.faults.own.Store(local, true)
+	return &ownConn{c, func() { s.faults.own.Delete(local) }}, nil
+}
+
+// An ownConn is a connection of dialOwn.
+type ownConn struct {
+	net.Conn
+	forget func()
+}
+
+func (c *ownConn) Close() error {
+	c.forget()
+	return c.Conn.Close()
+}

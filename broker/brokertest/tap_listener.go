@@ -1,0 +1,87 @@
+package brokertest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/oncelog/oncelog/protocol/memnet"
+)
+
+// A listenFunc has the signature of net.Listen.
+type listenFunc = func(network, address string) (net.Listener, error)
+
+// plaintextPort returns the configured port of the listener PLAINTEXT, or "" if there is none.
+func plaintextPort(properties map[string]string) string {
+	for listener := range strings.SplitSeq(properties["listeners"], ",") {
+		if address, ok := strings.CutPrefix(strings.TrimSpace(listener), "PLAINTEXT://"); ok {
+			return address[strings.LastIndexByte(address, ':')+1:]
+		}
+	}
+	return ""
+}
+
+// tapped returns a function like listen, whose listener PLAINTEXT puts a tap on each connection.
+func (s *Server) tapped(listen listenFunc) listenFunc {
+	return func(network, address string) (net.Listener, error) {
+		l, err := listen(network, address)
+		if port := plaintextPort(s.properties); err != nil || port == "" || !strings.HasSuffix(address, ":"+port) {
+			return l, err
+		}
+		return &tapListener{l, s}, nil
+	}
+}
+
+// A tapListener accepts the connections of a server's clients.
+type tapListener struct {
+	net.Listener
+	server *Server
+}
+
+func (l *tapListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return &tap{Conn: c, divert: func(client func() net.Conn) net.Conn { return l.server.divert(c, client) }}, nil
+}
+
+// divert implements tap.divert for the connection c.
+func (s *Server) divert(c net.Conn, client func() net.Conn) net.Conn {
+	p := s.faults.proxy.Load()
+	if p == nil {
+		return nil
+	}
+	if _, own := s.faults.own.Load(c.RemoteAddr().String()); own {
+		return nil
+	}
+	near, far := pipe()
+	// The broker has checked the id, and may not have finished starting.
+	node, _ := strconv.Atoi(cmp.Or(s.properties["node.id"], s.properties["broker.id"], "1"))
+	p.Relay(client(), near, int32(node))
+	return far
+}
+
+// pipe returns the two ends of a connection in memory. Unlike those of net.Pipe, they have buffers, as sockets do.
+func pipe() (near, far net.Conn) {
+	const address = "127.0.0.1:1"
+	network := memnet.New()
+	l, err := network.Listen("tcp", address)
+	var both errgroup.Group
+	if err == nil {
+		both.Go(func() (err error) {
+			far, err = l.Accept()
+			return err
+		})
+		near, err = network.Dial(context.Background(), "tcp", address)
+	}
+	if err := errors.Join(err, both.Wait()); err != nil {
+		panic(err) // nothing else uses this network
+	}
+	return near, far
+}

@@ -1,0 +1,78 @@
+#!/bin/bash
+# Called by ../test.sh: checks the source, installs the package into an empty folder as docs/testing.md says, and tests it there.
+set -euo pipefail
+: "${scratch:?}" "${examples:?}" "${works:?}" "${npm:?}" # ../test.sh sets them
+cd "$(dirname "$0")"
+here=$PWD
+npx eslint .
+main=$(printf '%s\n' "$DIST"/*.tgz | grep -v -e -linux- -e -darwin- -e -win32-)
+own=$(ls "$DIST"/*"-$(node -p 'process.platform + "-" + process.arch')-"*.tgz)
+
+upstream=$(npm config get registry) node registry.mjs >"$scratch/registry" &
+registry=$!
+trap 'kill "$registry"' EXIT
+until test -s "$scratch/registry"; do kill -0 "$registry"; sleep 0.05; done
+export npm_config_registry npm_config_audit=false npm_config_fund=false npm_config_cache=$scratch/cache
+npm_config_registry=$(cat "$scratch/registry")
+mkdir "$scratch/empty"
+cd "$scratch/empty"
+cp "$examples/billing.mjs" "$examples/shop.jsonl" .
+snippet js JavaScript >billing.test.mjs
+# The packages are built already, and after a release there is one for each platform.
+snippet sh JavaScript | sed -e '/^make /d' -e "s|~/oncelog/[^ ]*|'$main' '$own'|" | sh -eux
+PATH=$PWD/node_modules/.bin:$PATH "$works"
+cp "$here"/tests/* "$examples/again.test.mjs" .
+{ grep '^import' billing.test.mjs; snippet js JavaScript 2; } >lost.test.mjs
+node --test again.test.mjs lost.test.mjs package.test.js
+killed node waits.js
+
+differs='Expected values to be strictly deep-equal'
+variant billing.mjs 's/messages: \[(.*)\]/messages: [\1, \1]/' # duplicates
+fails "$differs" node --test billing.test.mjs
+variant billing.mjs "s/=> producer.send/=> message.offset === '1' || producer.send/" # loses
+fails "$differs" node --test billing.test.mjs
+variant billing.mjs 's/idempotent: true//'
+node --test billing.test.mjs
+fails "$differs" node --test lost.test.mjs
+cp "$examples/billing.mjs" .
+sed -i.old 's/topic=receipts/topic=reciepts/' lost.test.mjs
+fails 'never happened: no request matched' node --test lost.test.mjs
+
+# runs_faults SUMMARY COMMAND...: runs faults.js, of which four tests pass and two fail.
+runs_faults() {
+  fails "$@"
+  grep 'topic=odrers.*never happened' "$scratch/failed.log"
+  grep 'INVALID_RECORD.*never happened' "$scratch/failed.log"
+}
+export NO_COLOR=1
+echo "require('./faults')(require('node:test'))" >node.js
+runs_faults '^# fail 2' node --test --test-reporter=tap node.js
+echo "require('oncelog').start().then(kafka => kafka.fault('drop topic=odrers'))" >plain.js
+fails 'never happened' node plain.js
+if test -n "${ALL-}"; then
+  npm install --silent --save-dev vitest@3 jest@30 mocha@11
+  echo "require('./faults')({ describe, it, beforeEach, before, after })" >mocha.js
+  fails '1 failing' npx mocha mocha.js # Mocha stops at a hook that fails
+  grep -q '"after each" hook.*fails with a misspelled topic' "$scratch/failed.log"
+  echo "require('./faults')({ describe, it, beforeEach, before: beforeAll, after: afterAll })" >jest.spec.js
+  runs_faults '2 failed, 4 passed' npx jest jest.spec.js
+  echo "let late; beforeAll(() => { late = require('oncelog') }); it('imports late', async () => (await late.start()).stop())" >late.spec.js
+  npx jest late.spec.js
+  echo "import * as v from 'vitest'; import faults from './faults.js'; faults({ ...v, before: v.beforeAll, after: v.afterAll })" >vitest.spec.mjs
+  runs_faults '2 failed \| 4 passed' npx vitest run vitest.spec.mjs
+  snippet js 'Switch an existing suite' >setup.mjs
+  echo "export default { test: { globalSetup: './setup.mjs' } }" >vitest.config.mjs
+  echo "import { expect, it } from 'vitest'; it('has it', () => expect(process.env.KAFKA_BROKERS).toMatch(/:/))" >address.spec.mjs
+  npx vitest run address.spec.mjs
+fi
+
+# From a registry, npm installs only this platform's program. Without that, a user is told to install it.
+mkdir "$scratch/published" "$scratch/half"
+cd "$scratch/published"
+npm install --silent "$npm"
+test "$(find node_modules -maxdepth 1 -name "$npm-*" | wc -l)" -eq 1
+cd "$scratch/half"
+npm install --silent --omit=optional "$main"
+fails "npm install $npm-.*@$VERSION" npx oncelog version
+npm install --silent "$main" "$own"
+npx oncelog version

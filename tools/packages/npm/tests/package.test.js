@@ -1,0 +1,35 @@
+// Tests of the installed package.
+const assert = require('node:assert/strict')
+const { once } = require('node:events')
+const { test } = require('node:test')
+const oncelog = require('oncelog')
+
+test('two brokers have their own registries', async () => {
+  const [one, other] = await Promise.all([oncelog.start('--schema-registry'), oncelog.start('--schema-registry')])
+  assert.notEqual(one.schemaRegistry, other.schemaRegistry)
+  assert.deepEqual(await (await fetch(`${other.schemaRegistry}/subjects`)).json(), [])
+  await Promise.all([one.stop(), other.stop()])
+})
+
+test('what is missing is named', async () => {
+  const kafka = await oncelog.start('--headless')
+  await assert.rejects(kafka.records('orders'), /without --headless/)
+  assert.throws(() => kafka.schemaRegistry, /--schema-registry/)
+  await kafka.stop()
+})
+
+test('stop fails if a fault has not happened, and ends the broker', async () => {
+  const kafka = await oncelog.start()
+  await assert.rejects(kafka.fault('loose-answer'), /lose-answer/)
+  await kafka.fault('drop topic=odrers')
+  await assert.rejects(kafka.stop(), /never happened/)
+  assert.throws(() => process.kill(kafka.pid, 0), { code: 'ESRCH' })
+})
+
+test('a variable of the project is skipped', async t => {
+  process.env.KAFKA_COMPRESSION_TYPE = 'none'
+  t.after(() => { delete process.env.KAFKA_COMPRESSION_TYPE })
+  const [[warning], kafka] = await Promise.all([once(process, 'warning'), oncelog.start()])
+  assert.match(warning.message, /KAFKA_COMPRESSION_TYPE is skipped/)
+  await kafka.stop()
+})

@@ -1,0 +1,60 @@
+"""The fault rules that this process has added and not yet ended."""
+
+import json
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+
+from oncelog.api import ask
+
+
+@dataclass(frozen=True, eq=False)
+class Rule:
+    """A rule of the broker whose page is at ``console``."""
+
+    console: str
+    id: str
+
+
+_active: list[Rule] = []
+
+
+def add(console: str, rule: str) -> None:
+    """Add a rule to a broker."""
+    response = ask(console, "POST", "/api/faults", json.dumps({"rule": rule}).encode())
+    _active.append(Rule(console, json.loads(response)["id"]))
+
+
+def active() -> list[Rule]:
+    """Return the rules of all brokers."""
+    return list(_active)
+
+
+def end(rules: Iterable[Rule]) -> list[str]:
+    """End those of the rules that are still active. Return a message for each whose fault has not happened."""
+    problems = []
+    for rule in rules:
+        if rule in _active:
+            _active.remove(rule)
+            try:
+                ask(rule.console, "POST", f"/api/faults/{rule.id}/end")
+            except (RuntimeError, OSError) as error:
+                problems.append(str(error))
+    return problems
+
+
+def check(rules: Iterable[Rule]) -> None:
+    """End the rules, and raise an AssertionError if the fault of one has not happened."""
+    __tracebackhide__ = True  # pytest then shows only the message
+    if problems := end(rules):
+        raise AssertionError("\n".join(problems))
+
+
+@contextmanager
+def of_broker(console: str) -> Iterator[None]:
+    """Check the rules of one broker when the block ends. If the block fails, only forget them: the broker ends, too."""
+    try:
+        yield
+        check([rule for rule in _active if rule.console == console])
+    finally:
+        _active[:] = [rule for rule in _active if rule.console != console]

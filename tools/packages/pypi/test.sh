@@ -1,0 +1,51 @@
+#!/bin/bash
+# Called by ../test.sh: checks the source, installs the package into a fresh virtualenv as docs/testing.md says, and tests it there.
+set -euo pipefail
+: "${scratch:?}" "${examples:?}" "${works:?}" "${pypi:?}" "${root:?}" # ../test.sh sets them
+cd "$(dirname "$0")"
+here=$PWD
+export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1
+tools=$CACHE/python
+"$tools/bin/pip" install -r requirements.txt
+"$tools/bin/ruff" check --no-cache --config pyproject.toml . "$examples"
+"$tools/bin/ruff" format --no-cache --config pyproject.toml --check . "$examples"
+"$tools/bin/mypy" --cache-dir "$scratch/mypy" oncelog hatch_build.py
+
+grep '==' requirements.txt >"$scratch/constraints"
+export PIP_CONSTRAINT=$scratch/constraints
+python3 -m venv "$scratch/clean"
+# shellcheck source=/dev/null # the line above creates it
+. "$scratch/clean/bin/activate"
+mkdir "$scratch/empty"
+cd "$scratch/empty"
+wheel=(pip install --no-index --no-deps --force-reinstall --pre --find-links "$DIST" "$pypi")
+# A page that names the published package gets our wheel.
+snippet sh Python | grep -q '/tools/packages/pypi' || "${wheel[@]}"
+cp "$examples/billing.py" "$examples/shop.jsonl" .
+snippet python Python >test_billing.py
+snippet sh Python | sed "s|~/oncelog|'$root'|" | sh -eux
+
+if test -n "${ALL-}"; then
+  pip install --force-reinstall "git+file://$root#subdirectory=tools/packages/pypi"
+  pytest -q test_billing.py
+fi
+
+"${wheel[@]}"
+"$works"
+cp "$here"/tests/*.py "$examples/test_again.py" .
+{ grep '^import' test_billing.py; snippet python Python 2; } >test_lost_response.py
+{ snippet python 'Switch an existing suite'; echo 'def test_has_an_address(bootstrap_servers): assert ":" in bootstrap_servers'; } >test_session.py
+pytest -q --disable-warnings test_*.py
+killed pytest waits.py
+
+differs="assert \[b'paid order"
+variant billing.py 's/^    producer.send.*/&\n&/' # duplicates
+fails "$differs" pytest test_billing.py
+variant billing.py 's/^    (producer.send.*)/    if order.offset != 1:\n        \1/' # loses
+fails "$differs" pytest test_billing.py
+variant billing.py 's/enable_idempotence=True/enable_idempotence=False/'
+pytest -q --disable-warnings test_billing.py
+fails "$differs" pytest test_lost_response.py
+cp "$examples/billing.py" .
+sed -i.old 's/topic=receipts/topic=reciepts/' test_lost_response.py
+fails 'never happened: no request matched' pytest test_lost_response.py

@@ -1,0 +1,131 @@
+"""Tests of the installed package."""
+
+import json
+import multiprocessing
+import os
+from urllib.request import urlopen
+
+import pytest
+
+import oncelog
+
+pytest_plugins = ["pytester"]
+
+SHARED = """
+import oncelog, pytest
+from kafka import KafkaProducer
+
+@pytest.fixture(scope="session")
+def kafka():
+    with oncelog.start("--topic", "orders") as broker:
+        yield broker
+
+def write(kafka):
+    producer = KafkaProducer(bootstrap_servers=kafka.bootstrap, enable_idempotence=False, retries=0)
+    try:
+        producer.send("orders", b"one").get()
+    finally:
+        producer.close()
+
+REJECT = "error api=Produce code=INVALID_RECORD times=all"
+"""
+
+
+def test_a_fault_ends_with_its_test(pytester):
+    pytester.makepyfile(
+        SHARED
+        + """
+def test_passes(kafka):
+    kafka.fault(REJECT)
+    with pytest.raises(Exception, match="InvalidRecord"):
+        write(kafka)
+
+def test_fails(kafka):
+    kafka.fault(REJECT)
+    write(kafka)
+
+def test_without_fault(kafka):
+    write(kafka)
+"""
+    )
+    result = pytester.runpytest_subprocess()
+    result.assert_outcomes(passed=2, failed=1)
+    result.stdout.fnmatch_lines(["FAILED *::test_fails*"])
+
+
+def test_a_fault_of_a_fixture_lasts_as_long_as_that(pytester):
+    pytester.makepyfile(
+        SHARED
+        + """
+@pytest.fixture(scope="class")
+def rejecting(kafka):
+    kafka.fault(REJECT)
+
+@pytest.mark.usefixtures("rejecting")
+class TestRejected:
+    def test_writes_nothing(self):
+        pass
+
+    def test_writes(self, kafka):
+        with pytest.raises(Exception, match="InvalidRecord"):
+            write(kafka)
+
+def test_without_fault(kafka):
+    write(kafka)
+
+@pytest.mark.usefixtures("rejecting")
+class TestNeverRejected:
+    def test_writes_nothing(self):
+        pass
+"""
+    )
+    result = pytester.runpytest_subprocess()
+    result.assert_outcomes(passed=4, errors=1)
+    result.stdout.fnmatch_lines(["*never happened: no request matched*", "ERROR *::TestNeverRejected::*"])
+
+
+def test_a_fault_that_never_happens_fails_the_block():
+    with pytest.raises(AssertionError, match="never happened"), oncelog.start() as kafka:
+        kafka.fault("drop topic=odrers")
+
+
+def test_a_wrong_rule_is_rejected(kafka):
+    with pytest.raises(RuntimeError, match="lose-answer"):
+        kafka.fault("loose-answer api=Produce")
+
+
+@pytest.mark.oncelog("--schema-registry")
+def test_two_brokers_have_their_own_registries(kafka):
+    with oncelog.start("--schema-registry") as other:
+        assert other.schema_registry != kafka.schema_registry
+        with urlopen(f"{other.schema_registry}/subjects") as response:
+            assert json.load(response) == []
+
+
+def test_what_is_missing_is_named():
+    with oncelog.start("--headless") as kafka:
+        with pytest.raises(RuntimeError, match="without --headless"):
+            kafka.records("orders")
+        with pytest.raises(RuntimeError, match="--schema-registry"):
+            _ = kafka.schema_registry
+
+
+def test_variables_of_the_project_are_skipped(monkeypatch, tmp_path):
+    monkeypatch.setenv("KAFKA_LOG_DIR", str(tmp_path))
+    monkeypatch.setenv("KAFKA_COMPRESSION_TYPE", "none")
+    with pytest.warns(RuntimeWarning, match="KAFKA_(LOG_DIR|COMPRESSION_TYPE) is skipped") as seen, oncelog.start():
+        assert list(tmp_path.iterdir()) == []
+    assert len(seen) == 2
+
+
+def test_a_forked_worker_does_not_keep_the_broker():
+    fork = multiprocessing.get_context("fork")
+    done = fork.Event()
+    worker = fork.Process(target=done.wait, args=[60], daemon=True)
+    with oncelog.start() as kafka:
+        worker.start()
+    assert worker.is_alive()
+    done.set()
+    worker.join()
+    with pytest.raises(ProcessLookupError):
+        os.kill(kafka.pid, 0)
