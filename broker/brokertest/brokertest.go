@@ -1,5 +1,5 @@
 // Package brokertest starts brokers in memory, for tests of programs that use Kafka: a whole broker with its own
-// network and file system, without ports or files.
+// network and file system, without ports or files. For clients that take no dialer, Options.TCP gives it a real port.
 //
 // It works inside a testing/synctest bubble, where an hour passes in an instant: start the broker and the clients in
 // the bubble. Tests may run in parallel; each broker is isolated. When the test ends, the broker is closed and leaves
@@ -13,6 +13,8 @@ package brokertest
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"net"
@@ -21,6 +23,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
@@ -33,6 +36,11 @@ type Options struct {
 	// Properties are broker settings, by Kafka's names. Unlike Kafka's, the defaults have one partition for each internal
 	// topic and no delay before a group's first generation.
 	Properties map[string]string
+	// Topics are created at the start. A reset deletes them.
+	Topics []broker.NewTopic
+	// TCP makes the brokers listen on free ports of 127.0.0.1, so that any client and any process can connect without
+	// Dial. There is no Network then, and the test cannot run in a testing/synctest bubble.
+	TCP bool
 	// Features are finalized levels, such as transaction.version.
 	Features map[string]int16
 	// FS and Network may be set to restart a broker on its previous disk and network, or to inject faults. If nil, new
@@ -57,9 +65,11 @@ type Options struct {
 type Server struct {
 	*broker.Broker
 	FS      vfs.FS
-	Network *memnet.Network
+	Network *memnet.Network // nil with Options.TCP
 
 	properties map[string]string
+	faults     *faults
+	inCluster  bool              // the cluster closes faults
 	note       func(text string) // receives notes on conditions that a wait could not confirm
 }
 
@@ -96,28 +106,74 @@ func Start(t testing.TB, options Options) *Server {
 
 // Open starts an in-memory broker outside of a test. The caller must stop it.
 func Open(ctx context.Context, options Options) (*Server, error) {
-	s := &Server{FS: cmp.Or[vfs.FS](options.FS, vfs.NewMem()), Network: cmp.Or(options.Network, memnet.New())}
-	s.note = func(text string) { cmp.Or(options.Logger, slog.Default()).Warn(text) }
-	all := maps.Clone(properties)
-	maps.Copy(all, options.Properties)
-	host := s.Network.Host(options.Host)
-	b, err := broker.Open(ctx, broker.Config{
-		Properties: all, Features: options.Features, FS: s.FS, Listen: host.Listen, Dial: host.Dial, Logger: options.Logger, Events: options.Events,
-		HoldTransaction: options.HoldTransaction,
-	})
+	s, err := open(ctx, options, new(faults))
 	if err != nil {
 		return nil, err
 	}
-	s.Broker, s.properties = b, all
+	if err := s.createTopics(ctx, options.Topics); err != nil {
+		return nil, errors.Join(err, s.Stop())
+	}
 	return s, nil
 }
 
-// Address returns the broker's address, which clients use as the bootstrap server.
-func (s *Server) Address() string { return s.Addr().String() }
+// open starts a broker whose clients get the given faults.
+func open(ctx context.Context, options Options, faults *faults) (*Server, error) {
+	s := &Server{FS: cmp.Or[vfs.FS](options.FS, vfs.NewMem()), properties: maps.Clone(properties), faults: faults}
+	s.note = func(text string) { cmp.Or(options.Logger, slog.Default()).Warn(text) }
+	config := broker.Config{
+		Properties: s.properties, Features: options.Features, FS: s.FS, Logger: options.Logger, Events: options.Events,
+		HoldTransaction: options.HoldTransaction,
+	}
+	switch {
+	case options.TCP && options.Network != nil:
+		return nil, errors.New("the options TCP and Network cannot be used together")
+	case options.TCP:
+		s.properties["listeners"] = "PLAINTEXT://127.0.0.1:0"
+		config.Listen = s.tapped(net.Listen)
+	default:
+		s.Network = cmp.Or(options.Network, memnet.New())
+		host := s.Network.Host(options.Host)
+		config.Listen, config.Dial = s.tapped(host.Listen), host.Dial
+	}
+	maps.Copy(s.properties, options.Properties)
+	b, err := broker.Open(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	s.Broker = b
+	return s, nil
+}
 
-// Dial connects to an address on the broker's in-memory network. Pass it to a client, for example with franz-go's
-// kgo.Dialer(s.Dial).
+func (s *Server) createTopics(ctx context.Context, topics []broker.NewTopic) error {
+	for _, topic := range topics {
+		if err := s.EnsureNewTopic(ctx, topic); err != nil {
+			return fmt.Errorf("create topic %s: %w", topic.Name, err)
+		}
+	}
+	return nil
+}
+
+// memoryHost is the host in the addresses of brokers in memory. No name server has it (RFC 6761), so a client without
+// the dialer cannot reach a real broker, and its error says what it lacks. Dial ignores the host.
+const memoryHost = "use-brokertest-server-dial-or-option-tcp.invalid."
+
+// Address returns the address that clients use as the bootstrap server. Without Options.TCP, only Dial can connect to
+// it. A listener with TLS keeps its own host, because its certificate names that.
+func (s *Server) Address() string {
+	if s.Network == nil || s.Access().Server != nil {
+		return s.Addr().String()
+	}
+	return memoryAddress(protocol.PortOf(s.Addr()))
+}
+
+func memoryAddress(port int32) string { return fmt.Sprint(memoryHost, ":", port) }
+
+// Dial connects to an address on the broker's network. Pass it to a client, for example with franz-go's
+// kgo.Dialer(s.Dial). With Options.TCP, clients do not need it.
 func (s *Server) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if s.Network == nil {
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}
 	return s.Network.Dial(ctx, network, address)
 }
 
@@ -125,17 +181,23 @@ func (s *Server) Dial(ctx context.Context, network, address string) (net.Conn, e
 func (s *Server) Stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
 	defer cancel()
-	return s.Close(ctx)
+	if s.inCluster {
+		return s.Close(ctx)
+	}
+	return errors.Join(s.Close(ctx), s.faults.close())
 }
 
 // Reset returns the broker, or the cluster that it belongs to, to the state of a new one while clients stay connected,
-// as broker.Broker.Reset does. It first clears all faults: the cuts and delays of the Network, and the rules of an FS
-// that is a vfs.Err.
+// as broker.Broker.Reset does. It first clears all faults: the rules of Fault, the cuts and delays of the Network, and
+// the rules of an FS that is a vfs.Err.
 func (s *Server) Reset(ctx context.Context) error {
 	if !s.ResetAllowed() {
 		return broker.ErrResetDisabled
 	}
-	s.Network.HealAll()
+	s.faults.rules.Clear()
+	if s.Network != nil {
+		s.Network.HealAll()
+	}
 	if disk, ok := s.FS.(*vfs.Err); ok {
 		disk.SetRules()
 	}

@@ -38,7 +38,8 @@ func (s *Server) WaitForTransaction(ctx context.Context, id string) (committed b
 }
 
 // Records waits until a topic has count committed records, and returns the oldest ones, sorted by partition and offset.
-// A count of 0 returns all current records.
+// If there are more, it says so in the log of the test. A count of 0 returns all current records, as a test needs them
+// to find duplicates.
 func (s *Server) Records(ctx context.Context, topic string, count int) (records []*kgo.Record, err error) {
 	err = s.await(func(c *await.Cluster) (err error) {
 		records, err = c.Records(ctx, topic, count)
@@ -50,8 +51,8 @@ func (s *Server) Records(ctx context.Context, topic string, count int) (records 
 // Clock advances the cluster's clock by the given duration, so that records, offsets and transactions expire; see Broker.PassTime.
 func (s *Server) Clock(ctx context.Context, by time.Duration) error { return s.PassTime(ctx, by) }
 
-// ResetTo resets the broker and then loads a fixture: a file with topics, records and group offsets, such as oncelog
-// save writes. If the file is invalid, nothing is changed.
+// ResetTo resets the broker, removes the rules of Fault, and then loads a fixture: a file with topics, records and group
+// offsets, such as oncelog save writes. If the file is invalid, nothing is changed.
 func (s *Server) ResetTo(ctx context.Context, file string) error {
 	f, err := fixture.ReadFiles(file)
 	if err != nil {
@@ -65,11 +66,12 @@ func (s *Server) ResetTo(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
+	s.faults.rules.Clear()
 	return ready.Replace(ctx, s.Broker, s.reach()...)
 }
 
 func (s *Server) reach() []kgo.Opt {
-	return []kgo.Opt{kgo.SeedBrokers(s.Address()), kgo.Dialer(s.Dial)}
+	return []kgo.Opt{kgo.SeedBrokers(s.Address()), kgo.Dialer(s.dialOwn)}
 }
 
 func (s *Server) await(wait func(*await.Cluster) error) error {

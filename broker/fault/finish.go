@@ -17,7 +17,8 @@ func (s *Set) Finish(ctx context.Context, id string) error {
 	}
 	for {
 		s.mu.Lock()
-		over, moved, verdict := r.undone == 0 && r.Lasting == 0, s.changedLocked(), r.checkHappened(wasActive)
+		over, verdict := r.undone == 0 && r.Lasting == 0, r.checkHappened(wasActive)
+		moved := s.changedLocked()
 		s.mu.Unlock()
 		if over {
 			return verdict
@@ -63,7 +64,7 @@ func (r *activeRule) checkHappened(wasActive bool) error {
 	case !wasActive:
 		reason = "the rule was removed before the test ended. A reset removes all rules, so add the fault after it"
 	case r.Matched > 0:
-		reason = fmt.Sprintf("the rule matched %d of the requests, but its nth= or chance= selected none, or an earlier rule took them", r.Matched)
+		reason = fmt.Sprintf("the rule matched %d of the requests, but nth= or chance= selected none, or an earlier rule took them", r.Matched)
 	default:
 		reason = "no request matched the rule. Check its names, and add it before the client sends the request"
 	}

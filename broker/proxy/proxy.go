@@ -225,12 +225,40 @@ func (p *Proxy) serve(c net.Conn, id int32) {
 		}
 		return
 	}
+	p.runSession(newSession(p, c, up, id))
+}
+
+// Relay applies the fault rules to the rest of a client's connection to the broker node. It forwards the requests of
+// client to broker, and closes both when one ends. It leaves the addresses in responses unchanged, so it suits a caller
+// that intercepts connections at the broker's own address. It returns at once.
+func (p *Proxy) Relay(client, broker net.Conn, node int32) {
+	host, _, err := net.SplitHostPort(client.LocalAddr().String())
+	if err == nil { // for the faults that open a connection of their own
+		_, err = p.listenForBroker(node, host, protocol.PortOf(client.LocalAddr()))
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err != nil || p.closed {
+		p.logger.Info("connection closed", "peer", client.RemoteAddr().String(), "error", errors.Join(err, client.Close(), broker.Close()))
+		return
+	}
+	p.conns[client] = struct{}{}
+	p.wg.Go(func() {
+		defer p.untrackConn(client)
+		s := newSession(p, client, broker, node)
+		s.relayed = true
+		p.runSession(s)
+	})
+}
+
+// runSession runs s until it ends, and closes its connection to the broker.
+func (p *Proxy) runSession(s *session) {
+	c, up := s.client.Conn, s.upstream.Conn
 	defer p.untrackConn(up)
 	if p.trackConn(up) != nil {
 		return
 	}
-	s := newSession(p, c, up, id)
-	err = s.run()
+	err := s.run()
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) && p.ctx.Err() == nil {
 		p.logger.Info("connection closed", "peer", c.RemoteAddr().String(), "broker", up.RemoteAddr().String(), "error", err)
 	}

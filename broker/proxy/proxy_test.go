@@ -11,21 +11,49 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
 // A stand is an in-memory broker with a proxy in front of it.
 type stand struct {
 	*testing.T
-	broker *brokertest.Server
+	broker memoryBroker
 	proxy  *Proxy
 	faults *fault.Set
 }
 
+// A memoryBroker is a broker on a network in memory. These tests cannot use package brokertest, which imports this one.
+type memoryBroker struct {
+	*broker.Broker
+	*memnet.Network
+}
+
+func (b memoryBroker) Address() string { return b.Addr().String() }
+
+func openBroker(t *testing.T) memoryBroker {
+	t.Helper()
+	network := memnet.New()
+	b, err := broker.Open(t.Context(), broker.Config{FS: vfs.NewMem(), Listen: network.Listen, Dial: network.Dial, Properties: map[string]string{
+		"listeners": "PLAINTEXT://127.0.0.1:9092", "group.initial.rebalance.delay.ms": "0",
+		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := b.Close(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	return memoryBroker{b, network}
+}
+
 func newStand(t *testing.T) *stand {
 	t.Helper()
-	s := &stand{T: t, broker: brokertest.Start(t, brokertest.Options{Properties: map[string]string{"auto.create.topics.enable": "true"}}), faults: new(fault.Set)}
+	s := &stand{T: t, broker: openBroker(t), faults: new(fault.Set)}
 	s.proxy = openBefore(t, s.faults, s.broker.Network, s.broker.Address())
 	return s
 }

@@ -107,7 +107,7 @@ func (s *session) rewriteAddresses(response kmsg.Response) (changed bool, err er
 // rewriteAddress replaces the host and port of the broker id with those of the proxy's listener for it. An empty
 // address, as in a response that no coordinator is known, stays empty.
 func (s *session) rewriteAddress(id int32, host *string, port *int32) error {
-	if id < 0 || *host == "" || *port <= 0 {
+	if id < 0 || *host == "" || *port <= 0 || s.relayed {
 		return nil
 	}
 	at, err := s.p.listenForBroker(id, *host, *port)

@@ -39,6 +39,7 @@ type session struct {
 	queue            chan *exchange
 	arrived          chan error    // bytes from the broker are available, or its connection has failed
 	next             chan struct{} // they were read
+	relayed          bool          // the client has dialed the broker's own address; see Proxy.Relay
 }
 
 // An exchange is a request and the plan for its response.

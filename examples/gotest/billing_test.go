@@ -58,8 +58,8 @@ func TestBillsTheSameOrdersAgain(t *testing.T) {
 			t.Error(err)
 		}
 		stop()
-		receipts, err := server.Records(t.Context(), "receipts", 2)
-		if err != nil || string(receipts[1].Value) != "paid order 2" {
+		receipts, err := server.Records(t.Context(), "receipts", 0)
+		if err != nil || len(receipts) != 2 || string(receipts[0].Value) != "paid order 1" || string(receipts[1].Value) != "paid order 2" {
 			t.Errorf("receipts %v, %v; want one for each order", receipts, err)
 		}
 		if err := server.Clock(t.Context(), 8*24*time.Hour); err != nil {

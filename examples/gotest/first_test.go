@@ -2,6 +2,7 @@ package gotest
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,13 +15,41 @@ func TestBillsEachOrder(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer startBilling(t, server)()
-	receipts, err := server.Records(t.Context(), "receipts", 2)
-	if err != nil || string(receipts[0].Value) != "paid order 1" {
-		t.Errorf("receipts %v, %v; want one for each order", receipts, err)
+	if err := server.WaitFor(t.Context(), "billing", "orders"); err != nil {
+		t.Fatal(err)
+	}
+	receipts, err := server.Records(t.Context(), "receipts", 0) // all of them
+	var got []string
+	for _, receipt := range receipts {
+		got = append(got, string(receipt.Value))
+	}
+	if want := []string{"paid order 1", "paid order 2"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("receipts %q, %v; want %q", got, err, want)
 	}
 }
 
-// docs/testing.md shows the current source of TestBillsEachOrder and the content of shop.jsonl.
+func TestBillsEachOrderOnce(t *testing.T) {
+	server := brokertest.Start(t, brokertest.Options{})
+	if err := server.ResetTo(t.Context(), "../testing/shop.jsonl"); err != nil {
+		t.Fatal(err)
+	}
+	server.Fault(t, "lose-answer api=Produce topic=receipts")
+	defer startBilling(t, server)()
+	if err := server.WaitFor(t.Context(), "billing", "orders"); err != nil {
+		t.Fatal(err)
+	}
+	receipts, err := server.Records(t.Context(), "receipts", 0) // all of them
+	var got []string
+	for _, receipt := range receipts {
+		got = append(got, string(receipt.Value))
+	}
+	if want := []string{"paid order 1", "paid order 2"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("receipts %q, %v; want %q", got, err, want)
+	}
+}
+
+// docs/testing.md shows the current source of TestBillsEachOrder, the line that TestBillsEachOrderOnce adds, and
+// the content of shop.jsonl.
 func TestPageShowsTheFirstTest(t *testing.T) {
 	page, err := os.ReadFile("../../docs/testing.md")
 	if err != nil {
@@ -38,5 +67,10 @@ func TestPageShowsTheFirstTest(t *testing.T) {
 	body, _, _ := strings.Cut(after, "\n}\n")
 	if !strings.Contains(string(page), "```go\nfunc TestBillsEachOrder"+body+"\n}\n```\n") {
 		t.Error("docs/testing.md shows another version of TestBillsEachOrder; copy it from first_test.go")
+	}
+	const fault = "server.Fault(t, \"lose-answer api=Produce topic=receipts\")\n"
+	withFault := "func TestBillsEachOrderOnce" + strings.Replace(body, "defer ", fault+"\tdefer ", 1)
+	if !strings.Contains(string(page), "```go\n"+fault+"```\n") || !strings.Contains(string(source), withFault) {
+		t.Error("docs/testing.md does not show how TestBillsEachOrderOnce differs from TestBillsEachOrder")
 	}
 }
