@@ -116,7 +116,7 @@ packages: ## build the packages for Python, JavaScript and Java into dist/packag
 	tools/packages/build.sh $(or $(ONLY),pypi npm maven)
 
 test-packages: ## build these packages, and test them with the steps of docs/testing.md; ALL=1 adds the slow tests
-	tools/packages/test.sh $(or $(ONLY),pypi npm maven)
+	tools/packages/test.sh $(or $(ONLY),pypi npm maven go)
 
 site: ## build the playground, a page with the broker inside, into dist/site
 	rm -rf dist/site

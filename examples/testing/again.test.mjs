@@ -16,7 +16,7 @@ test('bills the same orders again', async () => {
       service.kill()
       await once(service, 'exit')
     }
-    const receipts = await kafka.records('receipts', 2)
+    const receipts = await kafka.records('receipts')
     assert.deepEqual(receipts.map(receipt => String(receipt.value)), ['paid order 1', 'paid order 2'])
     await kafka.clock('8d')
     assert.deepEqual(await kafka.records('orders'), [])

@@ -2,7 +2,7 @@
 import { Kafka } from 'kafkajs'
 
 const kafka = new Kafka({ brokers: [process.argv[2]] })
-const producer = kafka.producer()
+const producer = kafka.producer({ idempotent: true })
 const orders = kafka.consumer({ groupId: 'billing' })
 await Promise.all([producer.connect(), orders.connect()])
 await orders.subscribe({ topic: 'orders', fromBeginning: true })

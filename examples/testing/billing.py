@@ -5,7 +5,7 @@ import sys
 from kafka import KafkaConsumer, KafkaProducer
 
 broker = sys.argv[1]
-producer = KafkaProducer(bootstrap_servers=broker)
+producer = KafkaProducer(bootstrap_servers=broker, enable_idempotence=True)
 orders = KafkaConsumer(
     "orders", group_id="billing", bootstrap_servers=broker, auto_offset_reset="earliest", enable_auto_commit=False
 )

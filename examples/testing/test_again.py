@@ -25,6 +25,6 @@ def test_bills_the_same_orders_again(kafka: oncelog.Broker) -> None:
         kafka.reset(fixture="shop.jsonl")
         with billing(kafka):
             kafka.wait_for("billing", topic="orders")
-        assert [receipt.value for receipt in kafka.records("receipts", 2)] == [b"paid order 1", b"paid order 2"]
+        assert [receipt.value for receipt in kafka.records("receipts")] == [b"paid order 1", b"paid order 2"]
         kafka.clock("8d")
         assert kafka.records("orders") == []

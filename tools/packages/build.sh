@@ -14,6 +14,7 @@ if test -z "${BINARIES-}"; then
 fi
 installs=()
 for package; do
+  test "$package" != go || continue # Go builds its package from the source
   scratch=$(mktemp -d)
   export scratch
   trap 'rm -rf "$scratch"' EXIT

@@ -1,7 +1,17 @@
 #!/bin/bash
-# docs.sh v1.2.3: puts this version into docs/testing.md, and removes what it and docs/install.md say about the time before the first release.
+# docs.sh v1.2.3: puts this version and the names of the published packages into the manual, and removes what it says about the time
+# before the first release.
 set -euo pipefail
 cd "$(dirname "$0")/../../docs"
-sed -i.old -e '/# until the first release/{N;d;}' -e "s|<version>.*</version>|<version>${1#v}</version>|" testing.md
-sed -i.old '/docs.sh removes this line/{N;d;}' install.md testing.md
-rm testing.md.old install.md.old
+# shellcheck source=tools/release/names
+. ../tools/release/names
+pages=(testing.md spring.md)
+sed -i.old -e '/docs.sh removes this line/{N;d;}' -e '/# until the first release/d' -e '/^make -C ~\/oncelog packages/d' \
+  -e "s|~/oncelog/tools/packages/pypi|$pypi|" -e "s|\"git+https:[^\"]*/pypi\"|$pypi|" -e "s|~/oncelog/dist/packages/npm/\*.tgz|$npm|" \
+  -e "/<artifactId>oncelog-/{n;s|<version>.*<|<version>${1#v}<|;}" "${pages[@]}"
+rm "${pages[@]/%/.old}"
+
+rows="| pip | \`pip install $pypi\` |\n| npm | \`npm install --save-dev $npm\` |"
+grep -q '^| pip |' install.md && rows=
+awk -v rows="$rows" '/docs.sh removes this line/ {getline; next} {print} /^\| Scoop/ && rows {print rows}' install.md >install.md.new
+mv install.md.new install.md

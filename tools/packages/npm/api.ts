@@ -16,6 +16,7 @@ export interface StoredRecord {
 
 /** Sends a request to the page of a broker, and returns the answer. */
 export async function ask(console: string, method: string, path: string, query: Partial<Record<string, string | number>>, body?: Buffer | string): Promise<string> {
+  if (console === '') throw new Error("waits, resets and faults need the broker's page: start it without --headless")
   const url = new URL(path, console)
   for (const [name, value] of Object.entries(query)) if (value !== undefined) url.searchParams.set(name, String(value))
   const token = new URL(console).searchParams.get('token') // if clients must log in

@@ -15,4 +15,6 @@ function path(): string {
 
 const child = spawn(path(), process.argv.slice(2), { stdio: 'inherit' })
 child.on('exit', (code, signal) => { process.exitCode = code ?? 128 + constants.signals[signal ?? 'SIGKILL'] })
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => { child.kill(signal) })
+process.on('SIGTERM', () => { child.kill('SIGTERM') })
+// On Windows, Ctrl-C reaches the program, too, which then ends cleanly. There, kill would end it by force.
+process.on('SIGINT', () => { if (process.platform !== 'win32') child.kill('SIGINT') })

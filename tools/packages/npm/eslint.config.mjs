@@ -5,4 +5,8 @@ export default defineConfig({
   files: ['*.ts'],
   extends: [ts.configs.strictTypeChecked, ts.configs.stylisticTypeChecked],
   languageOptions: { parserOptions: { projectService: true } }
+}, {
+  files: ['*.mjs', 'tests/*.js'],
+  extends: [ts.configs.recommended],
+  rules: { '@typescript-eslint/no-require-imports': 'off' } // Jest runs CommonJS
 })

@@ -5,6 +5,7 @@ import { readFile } from 'node:fs/promises'
 import { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { ask, recordsOf, type StoredRecord } from './api'
+import { Faults } from './faults'
 import { program } from './program'
 
 export type { StoredRecord }
@@ -26,8 +27,10 @@ export interface Patience {
 export interface Broker {
   /** Where clients connect: host:port. */
   readonly bootstrap: string
-  /** The web page that shows its records, groups and transactions. */
+  /** The web page that shows its records, groups and transactions. It is empty with `--headless`. */
   readonly console: string
+  /** The URL of the schema registry, which the flag `--schema-registry` starts. Without that flag, reading it throws an error. */
+  readonly schemaRegistry: string
   /** Its process id. */
   readonly pid: number
   /** What it has logged. It is printed if this process exits with an error, as with `node --test` after a failed test. */
@@ -39,18 +42,40 @@ export interface Broker {
   waitFor(group: string, until: { topic?: string, members?: number } & Patience): Promise<void>
   /** Waits until the newest transaction has ended and consumers can read on. Returns whether it was committed. */
   waitForTransaction(transactionalId: string, patience?: Patience): Promise<boolean>
-  /** Waits until a topic has so many committed records, and returns them. Without a count, it returns those of now. */
+  /**
+   * Returns all committed records of a topic. With a count, it waits until there are so many, and returns only the oldest.
+   * A process warning then reports further ones.
+   */
   records(topic: string, count?: number, patience?: Patience): Promise<StoredRecord[]>
+  /**
+   * Injects a fault, such as `lose-answer api=Produce topic=receipts`, until the test ends. The test fails if the fault has not
+   * happened by then. With a test runner other than Node's, Vitest, Jest and Mocha, call `endFaults` or `stop` after each test.
+   */
+  fault(rule: string): Promise<void>
+  /** Ends all faults now, and fails if one has not happened. */
+  endFaults(): Promise<void>
   /** Lets a time such as `1h` or `8d` go by at once: records, offsets and transactions expire. A reset sets the clock back. */
   clock(by: string): Promise<void>
   /**
-   * Deletes all topics, groups and transactions. Then it starts from a file, if one is given: `oncelog save` writes such a file,
+   * Deletes all topics, groups, transactions and faults. Then it starts from a file, if one is given: `oncelog save` writes such a file,
    * with topics, records and offsets of groups.
    */
   reset(from?: { fixture?: string | URL }): Promise<void>
-  /** Ends the broker. It also ends when this process does. */
+  /** Ends the broker, and fails if one of its faults has not happened. The broker also ends when this process does. */
   stop(): Promise<void>
 }
+
+/** What the broker prints when it is ready. */
+interface Banner {
+  bootstrap: string
+  console?: string
+  pid: number
+  schema_registry?: string
+  warnings?: string[]
+}
+
+// The proxy that injects faults needs the page, and it would change what these flags set up.
+const withoutFaults = /^--(headless|tls|user|config)(=|$)|^-c|listeners *=/
 
 /**
  * Starts an empty broker on free ports, and waits until it is ready.
@@ -58,7 +83,8 @@ export interface Broker {
  * The flags are those of `oncelog dev`, such as `'--topic', 'orders:3'`.
  */
 export async function start(...flags: string[]): Promise<Broker> {
-  const broker = spawn(program(), ['dev', '--until-eof', '--verbose', '--port', '0', '-o', 'json', ...flags])
+  const proxy = flags.some(flag => withoutFaults.test(flag)) ? [] : ['--faults']
+  const broker = spawn(program(), ['dev', '--until-eof', '--isolated', '--verbose', '--port', '0', '-o', 'json', ...proxy, ...flags])
   const ended = once(broker, 'close')
   let log = ''
   broker.stderr.setEncoding('utf8').on('data', (text: string) => { log += text })
@@ -70,10 +96,36 @@ export async function start(...flags: string[]): Promise<Broker> {
   const handles = [broker, ...broker.stdio.filter(stream => stream instanceof Socket)]
   for (const handle of handles) handle.unref()
 
-  const { bootstrap, console, pid } = JSON.parse(banner[0] as string) as Pick<Broker, 'bootstrap' | 'console' | 'pid'>
-  return {
+  const { bootstrap, console = '', pid, schema_registry: registry, warnings = [] } = JSON.parse(banner[0] as string) as Banner
+  for (const warning of warnings) process.emitWarning(warning, 'OncelogWarning')
+  const faults = new Faults(console)
+  const own = {
     bootstrap, console, pid,
     log: () => log,
+    fault: (rule: string) => faults.add(rule),
+    endFaults: () => faults.end(),
+    async stop() {
+      try {
+        await faults.end()
+      } finally {
+        for (const handle of handles) handle.ref()
+        broker.stdin.end()
+        await ended
+      }
+    }
+  }
+  // It is not enumerable, so that a broker without a registry can be copied and printed.
+  return Object.defineProperty({ ...own, ...requestsTo(console) }, 'schemaRegistry', {
+    get(): string {
+      if (registry === undefined) throw new Error("this broker has no schema registry: use oncelog.start('--schema-registry')")
+      return registry
+    }
+  }) as Broker
+}
+
+/** Returns the methods of a broker that each send one request to its page. */
+function requestsTo(console: string): Pick<Broker, 'waitFor' | 'waitForTransaction' | 'records' | 'clock' | 'reset'> {
+  return {
     async waitFor(group, { topic, members, timeout }) {
       await ask(console, 'GET', '/api/wait/group', { group, topic, members, ...within(timeout) })
     },
@@ -91,11 +143,6 @@ export async function start(...flags: string[]): Promise<Broker> {
       if (fixture === undefined) await ask(console, 'POST', '/api/reset', {})
       // With keep_times, the broker refuses an empty file.
       else await ask(console, 'POST', '/api/reset', { keep_times: 'false' }, await readFile(fixture))
-    },
-    async stop() {
-      for (const handle of handles) handle.ref()
-      broker.stdin.end()
-      await ended
     }
   }
 }

@@ -12,6 +12,6 @@ export function program(): string {
     return require.resolve(`${name}/oncelog${process.platform === 'win32' ? '.exe' : ''}`)
   } catch (cause) {
     throw new Error(`the package ${name} is missing, which has the program for this computer. ` +
-      `Install it with: npm install ${name}@${version}. If you have installed oncelog from a file, install the file of this package, too.`, { cause })
+      `If you have installed oncelog from a file, install the file of this package, too. If it is from a registry: npm install ${name}@${version}`, { cause })
   }
 }

@@ -1,6 +1,11 @@
-"""Puts the binary of one platform into the wheel, and names the platform in its tag."""
+"""Puts the program of one platform into the wheel, and names the platform in its tag."""
 
 import os
+import shutil
+import subprocess
+import sys
+import sysconfig
+import tempfile
 from pathlib import Path
 from typing import Any
 
@@ -8,11 +13,38 @@ from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 
 class BinaryHook(BuildHookInterface[Any]):
-    """BINARY is the file, PLATFORM the wheel's platform tag."""
+    """ONCELOG_BINARY is a built program, and ONCELOG_PLATFORM its platform tag. Without them, Go builds the program."""
 
-    def initialize(self, version: str, build_data: dict[str, Any]) -> None:  # noqa: ARG002
-        """Add the binary."""
-        binary = Path(os.environ["BINARY"])
+    _built: "tempfile.TemporaryDirectory[str] | None" = None
+
+    def initialize(self, version: str, build_data: dict[str, Any]) -> None:
+        """Add the program."""
+        if version == "editable":
+            raise RuntimeError("oncelog contains a compiled program, so it cannot be editable: install it without -e")
+        if "ONCELOG_BINARY" in os.environ:
+            binary, platform = Path(os.environ["ONCELOG_BINARY"]), os.environ["ONCELOG_PLATFORM"]
+        else:
+            binary, platform = self._build(), sysconfig.get_platform().replace("-", "_").replace(".", "_")
         build_data["pure_python"] = False
-        build_data["tag"] = f"py3-none-{os.environ['PLATFORM']}"
+        build_data["tag"] = f"py3-none-{platform}"
         build_data["force_include"] |= {str(binary): f"oncelog/{binary.name}"}
+
+    def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:  # noqa: ARG002
+        """Remove the program that Go has built."""
+        if self._built:
+            self._built.cleanup()
+
+    def _build(self) -> Path:
+        """Build the program for this machine from the clone that contains this file."""
+        clone = Path(self.root, "..", "..", "..").resolve()
+        if not (clone / "cmd" / "oncelog").is_dir():
+            raise RuntimeError(f"{self.root} must be tools/packages/pypi in a whole clone of oncelog")
+        go = shutil.which("go")
+        if go is None:
+            raise RuntimeError("to install oncelog from its source, install Go (https://go.dev/dl) and put it in PATH")
+        self._built = tempfile.TemporaryDirectory()
+        binary = Path(self._built.name, "oncelog.exe" if sys.platform == "win32" else "oncelog")
+        environment = os.environ | {"CGO_ENABLED": "0", "GOOS": "", "GOARCH": "", "GOWORK": "off"}
+        command = [go, "build", "-trimpath", "-ldflags=-s -w", "-o", str(binary), "./cmd/oncelog"]
+        subprocess.run(command, cwd=clone, env=environment, check=True)
+        return binary

@@ -1,19 +1,27 @@
 """A Kafka-compatible broker for your tests, without Docker."""
 
 import json
+import re
 import subprocess
 import sys
+import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from os import PathLike
 from pathlib import Path
 
+from oncelog import _faults
 from oncelog.api import Record, ask, records_of
 
 __all__ = ["Broker", "Record", "start"]
 
 BINARY = Path(__file__).with_name("oncelog.exe" if sys.platform == "win32" else "oncelog")
+
+# The proxy that injects faults needs the page, and it would change what these flags set up.
+_WITHOUT_FAULTS = re.compile(r"--(headless|tls|user|config)(=|$)|-c|.*listeners *=")
+# Seconds that the broker may take to stop before it is killed.
+_STOP_TIME = 30
 
 
 @dataclass(frozen=True)
@@ -27,9 +35,27 @@ class Broker:
     bootstrap: str
     """Where clients connect: host:port."""
     console: str
-    """The web page that shows its records, groups and transactions."""
+    """The web page that shows its records, groups and transactions. It is empty with ``--headless``."""
     pid: int
     """Its process id."""
+    _registry: str | None = field(default=None, repr=False)
+
+    @property
+    def schema_registry(self) -> str:
+        """The URL of the schema registry, which the flag ``--schema-registry`` starts."""
+        if self._registry is None:
+            raise RuntimeError(
+                'this broker has no schema registry: use oncelog.start("--schema-registry"), '
+                'or @pytest.mark.oncelog("--schema-registry") on the test'
+            )
+        return self._registry
+
+    def fault(self, rule: str) -> None:
+        """Inject a fault, such as ``lose-answer api=Produce topic=receipts``, until the test ends.
+
+        The test fails if the fault has not happened by then. Without pytest, the end of ``oncelog.start`` checks that.
+        """
+        _faults.add(self.console, rule)
 
     def wait_for(
         self, group: str, *, topic: str | None = None, members: int | None = None, timeout: float = 30
@@ -47,7 +73,10 @@ class Broker:
         return bool(json.loads(answer)["committed"])
 
     def records(self, topic: str, count: int = 0, *, timeout: float = 30) -> list[Record]:
-        """Wait until a topic has so many committed records, and return them. Without a count, return those of now."""
+        """Return all committed records of a topic.
+
+        With a count, wait until there are so many, and return only the oldest. A RuntimeWarning reports further ones.
+        """
         return records_of(ask(self.console, "GET", "/api/wait/records", timeout=timeout, topic=topic, count=count))
 
     def clock(self, by: str) -> None:
@@ -58,7 +87,7 @@ class Broker:
         ask(self.console, "POST", "/api/clock", json.dumps({"by": by}).encode())
 
     def reset(self, *, fixture: str | PathLike[str] | None = None) -> None:
-        """Delete all topics, groups and transactions. Then start from a file, if one is given.
+        """Delete all topics, groups, transactions and faults. Then start from a file, if one is given.
 
         ``oncelog save`` writes such a file, with topics, records and offsets of groups.
         """
@@ -75,11 +104,37 @@ def start(*flags: str) -> Iterator[Broker]:
     The flags are those of ``oncelog dev``, such as ``"--topic", "orders:3"``. The broker logs to standard error.
     It also ends when this process dies, because its standard input ends then.
     """
-    command = [str(BINARY), "dev", "--until-eof", "--port", "0", "-o", "json", *flags]
+    faults = [] if any(_WITHOUT_FAULTS.match(str(flag)) for flag in flags) else ["--faults"]
+    command = [str(BINARY), "dev", "--until-eof", "--isolated", "--port", "0", "-o", "json", *faults, *flags]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
-        assert process.stdout
-        banner = process.stdout.readline()  # comes when the broker is ready
-        if not banner:
-            raise RuntimeError(f"oncelog did not start (exit code {process.wait()}); standard error says why")
-        content = json.loads(banner)
-        yield Broker(content["bootstrap"], content["console"], content["pid"])
+        try:
+            broker = _await_banner(process)
+            with _faults.of_broker(broker.console):
+                yield broker
+        finally:
+            _stop(process)
+
+
+def _await_banner(process: "subprocess.Popen[bytes]") -> Broker:
+    """Wait until the broker prints its addresses, which it does when it is ready."""
+    assert process.stdout
+    banner = process.stdout.readline()
+    if not banner:
+        raise RuntimeError(f"oncelog did not start (exit code {process.wait()}); standard error says why")
+    content = json.loads(banner)
+    for warning in content.get("warnings", []):
+        warnings.warn(f"oncelog: {warning}", RuntimeWarning, stacklevel=4)  # at the caller's "with"
+    return Broker(content["bootstrap"], content.get("console", ""), content["pid"], content.get("schema_registry"))
+
+
+def _stop(process: "subprocess.Popen[bytes]") -> None:
+    """End the broker, and kill it if it takes too long."""
+    assert process.stdin
+    process.stdin.close()
+    if sys.platform != "win32":  # a forked worker keeps the standard input open; on Windows, terminate would kill
+        process.terminate()
+    try:
+        process.wait(_STOP_TIME)
+    except subprocess.TimeoutExpired:
+        process.kill()
+        raise

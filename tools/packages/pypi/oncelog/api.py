@@ -26,6 +26,8 @@ class Record:
 
 def ask(console: str, method: str, path: str, body: bytes = b"", *, timeout: float = 60, **query: object) -> bytes:
     """Send a request to the page of a broker, and return the answer."""
+    if not console:
+        raise RuntimeError("waits, resets and faults need the broker's page: start it without --headless")
     page = urlsplit(console)
     query = {name: value for name, value in query.items() if value is not None}
     if method == "GET":

@@ -1,14 +1,53 @@
-"""The pytest fixture."""
+"""The pytest fixture, and the hooks that end faults with the test or the fixture that has added them."""
 
 from collections.abc import Iterator
+from typing import Any
 
 import pytest
 
-from oncelog import Broker, start
+from oncelog import Broker, _faults, start
+
+# The rules of fixtures that serve several tests.
+_shared: set[_faults.Rule] = set()
 
 
 @pytest.fixture
-def kafka() -> Iterator[Broker]:
+def kafka(request: pytest.FixtureRequest) -> Iterator[Broker]:
     """Run an empty broker for this test. If the test fails, pytest shows the broker's log."""
-    with start("--verbose") as broker:
+    marks = reversed(list(request.node.iter_markers("oncelog")))  # the test's own flags come last, and win
+    with start("--verbose", *(flag for mark in marks for flag in mark.args)) as broker:
         yield broker
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Declare the mark."""
+    config.addinivalue_line("markers", "oncelog(*flags): flags of oncelog dev for the broker of the fixture kafka")
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_fixture_setup(fixturedef: "pytest.FixtureDef[Any]") -> Iterator[None]:
+    """Let the rules of a fixture for several tests last until that fixture ends."""
+    before = _faults.active()
+    yield
+    added = [rule for rule in _faults.active() if rule not in before and rule not in _shared]
+    if added and fixturedef.scope != "function":
+        _shared.update(added)
+        fixturedef.addfinalizer(lambda: _faults.check(added))
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_call() -> None:
+    """Fail a test whose fault has not happened. pytest calls this after the test, if that has passed."""
+    __tracebackhide__ = True
+    _faults.check(_of_test())
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_teardown(item: pytest.Item) -> None:
+    """End the rules of a test that has failed or was skipped, and add those without a fault to its report."""
+    if problems := _faults.end(_of_test()):
+        item.add_report_section("teardown", "oncelog", "\n".join(problems))
+
+
+def _of_test() -> list[_faults.Rule]:
+    return [rule for rule in _faults.active() if rule not in _shared]
