@@ -2,6 +2,7 @@ package oserr
 
 import (
 	"errors"
+	"io"
 	"net"
 	"os"
 	"testing"
@@ -25,7 +26,11 @@ func TestIsReset(t *testing.T) {
 	if err := errors.Join(server.(*net.TCPConn).SetLinger(0), server.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := client.Read(make([]byte, 1)); !IsReset(err) || IsBrokenPipe(err) {
+	_, err = client.Read(make([]byte, 1))
+	if err == io.EOF { // Wine sometimes reports a reset only to the next write
+		_, err = client.Write([]byte{0})
+	}
+	if !IsReset(err) || IsBrokenPipe(err) {
 		t.Errorf("%v is not recognized as a reset", err)
 	}
 }

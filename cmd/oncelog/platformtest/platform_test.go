@@ -94,7 +94,7 @@ func killTwoOfThree(u *user, mode string) {
 	cluster("restart", "3")
 	d.client("c\n", "produce", "orders")
 	d.expectRecords("orders", "a b c")
-	d.stop("may be lost", "did not stop")
+	d.stop("did not stop")
 	u.expectNoTemporaryFiles()
 }
 
