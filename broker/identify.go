@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/oncelog/oncelog/internal/oserr"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/oserr"
 )
 
 // secure wraps an accepted connection in a TLS server if the listener uses TLS, and otherwise returns c.

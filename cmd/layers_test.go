@@ -20,10 +20,11 @@ const module = "github.com/oncelog/oncelog"
 // layers lists, for each part of the module, the parts that it may import. A package belongs to the longest key that is
 // a prefix of its path.
 var layers = map[string][]string{
-	"internal":                 {},
 	"protocol/freeport":        {},
 	"protocol/textfile":        {},
 	"protocol/lazy":            {},
+	"protocol/oserr":           {},
+	"protocol/procgroup":       {},
 	"protocol/acl":             {},
 	"protocol/budget":          {},
 	"protocol/iomutex":         {"protocol/iomutex"},
@@ -39,7 +40,7 @@ var layers = map[string][]string{
 	"broker/internal/search":   {"protocol", "broker/internal/logfetch", "broker/internal/search"},
 	"broker/group/consumer":    {},
 	"broker/share/delivery":    {},
-	"broker":                   {"protocol", "log", "replication", "txn", "broker", "internal/oserr"},
+	"broker":                   {"protocol", "log", "replication", "txn", "broker"},
 	"broker/share/store":       {"protocol", "replication/shard", "broker/share"},
 	"broker/auth":              {"protocol/lazy", "protocol/textfile"},
 	"broker/registry":          {"protocol/record", "protocol/iomutex", "broker/registry"},
@@ -50,12 +51,13 @@ var layers = map[string][]string{
 	"broker/console":        {"protocol", "broker/logread", "broker/internal/search", "broker/fault", "broker/console", "broker/brokertest", "conformance/wire", "conformance/sharegroup"},
 	"broker/proxy":          {"protocol", "broker/fault", "broker/proxy", "conformance/wire"},
 	"broker/brokertest/sim": {"protocol", "log", "replication", "broker", "conformance/verify", "conformance/sharegroup"}, // tests only
-	"cmd":                   {"protocol", "log", "replication", "txn", "broker", "conformance", "internal", "cmd"},
+	"cmd":                   {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd"},
 	"examples":              {"broker"},
 
 	"replication": {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "protocol/iomutex", "log", "replication"},
 	"conformance": {
-		"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "protocol/iomutex", "internal", "conformance",
+		"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "protocol/iomutex", "protocol/oserr", "protocol/procgroup",
+		"conformance",
 	},
 
 	"broker/internal/deadletter": {"protocol/record", "log"},

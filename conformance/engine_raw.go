@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/internal/oserr"
+	"github.com/oncelog/oncelog/protocol/oserr"
 )
 
 // apiVersions sends ApiVersions on c and returns the response. Every broker accepts this request at any time.

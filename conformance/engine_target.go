@@ -8,8 +8,8 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/oncelog/oncelog/internal/procgroup"
 	"github.com/oncelog/oncelog/protocol/iomutex"
+	"github.com/oncelog/oncelog/protocol/procgroup"
 )
 
 const (

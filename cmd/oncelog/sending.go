@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/clients"
-	"github.com/oncelog/oncelog/internal/oserr"
+	"github.com/oncelog/oncelog/protocol/oserr"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 

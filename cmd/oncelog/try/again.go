@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/oncelog/oncelog/internal/procgroup"
+	"github.com/oncelog/oncelog/protocol/procgroup"
 )
 
 // errDiverged ends a repeated run that does not reach the point at which the original run failed.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/proxy"
-	"github.com/oncelog/oncelog/internal/procgroup"
+	"github.com/oncelog/oncelog/protocol/procgroup"
 )
 
 // brokerVariables are the environment variables from which programs and frameworks read their bootstrap servers.

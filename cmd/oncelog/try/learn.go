@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/oncelog/oncelog/internal/procgroup"
+	"github.com/oncelog/oncelog/protocol/procgroup"
 )
 
 // learn runs the program under test without failures, and stores its requests and results in s.result.Learned as the

@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/oncelog/oncelog/internal/procgroup"
+	"github.com/oncelog/oncelog/protocol/procgroup"
 )
 
 // A process is a started program together with its child processes.
