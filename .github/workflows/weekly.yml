@@ -32,6 +32,7 @@ jobs:
           - run: make avro-compare protobuf-compare
           - {run: make image containers, apt: debian-archive-keyring, minutes: 45}
           - {run: make test-packages ALL=1, minutes: 45}
+          - {run: make wine, apt: wine wine64 binutils-mingw-w64-x86-64}
           # Long runs
           - {run: make fuzz, minutes: 60}
           - run: make failover
@@ -41,7 +42,7 @@ jobs:
           - run: make chaos MOVES=1 && make chaos GROUPS=1 && make chaos SHARES=1
           - {run: make flood, minutes: 135}
           - {run: make listeners, minutes: 45}
-          - {run: make test-all, minutes: 45}
+          - {run: make test-all, apt: strace, minutes: 45}
           - {run: make race RACE=./cmd/... && make race RACE=./protocol/..., minutes: 60}
           # The disk tests skip themselves unless they may mount file systems.
           - {run: 'sudo env "PATH=$PATH" GOFLAGS=-buildvcs=false make fulldisk baddisk', minutes: 90}
