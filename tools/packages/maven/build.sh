@@ -1,5 +1,5 @@
 #!/bin/bash
-# Called by ../build.sh: deploys oncelog-junit, which contains the programs, and oncelog-spring into the Maven repository dist/packages/maven.
+# Called by ../build.sh: deploys oncelog-junit, which contains the programs, and oncelog-spring into the repository dist/packages/maven.
 set -euo pipefail
 : "${scratch:?}" # ../build.sh sets it
 cd "$(dirname "$0")"

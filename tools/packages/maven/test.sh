@@ -44,8 +44,8 @@ billing() (
 run() {
   KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://elsewhere.invalid:9093 KAFKA_LOG_DIR=$scratch/application KAFKA_COMPRESSION_TYPE=none \
     KAFKA_MESSAGE_MAX_BYTES=654321 KAFKA_LOG_RETENTION_HOURS=100 \
-    mvn test -DfailIfNoTests -Dmaven.test.redirectTestOutputToFile=true -Dsurefire.timeout=900 -DargLine="$quick" -f "$@"
-  echo "ok   $*"
+    mvn test -DfailIfNoTests -Dmaven.test.redirectTestOutputToFile=true -Dsurefire.timeout=900 -DargLine="$quick" -f "$@" &&
+    echo "ok   $*"
 }
 
 cp -r tests "$scratch/tests"
@@ -73,4 +73,5 @@ if test -n "${ALL-}"; then
   run embedded -Dboot.version=$oldest
   run embedded -Dboot.version=$newest
   run quarkus
+  fails 'give all Quarkus tests the same flags' run quarkus -Dtest=QuarkusAppTest,WithOtherFlags
 fi

@@ -80,6 +80,7 @@ class ByHandTest {
     void refusesWhatItCannotServe(Kind kind) throws Exception {
         assertRefuses(kind.create(6), "count must be 1 to 5");
         assertRefuses(with(kind, 1, "listeners", "SASL_PLAINTEXT://localhost:0"), "must use PLAINTEXT");
+        assertRefuses(with(kind, 1, "listener.security.protocol.map", "EXTERNAL:SSL,CONTROLLER:PLAINTEXT"), "must use PLAINTEXT");
         assertRefuses(with(kind, 1, "listeners", "PLAINTEXT://:0,EXTERNAL://:0"), "exactly one listener");
         assertRefuses(with(kind, 3, "listeners", "PLAINTEXT://:" + Ports.free()), "cannot share listeners");
         assertRefuses(with(kind, 1, "advertised.listeners", "PLAINTEXT://localhost:" + Ports.free()), "its port must be");
@@ -100,7 +101,8 @@ class ByHandTest {
                 .isInstanceOf(UnsupportedOperationException.class)
                 .hasMessageContaining(kind.internals() + "() is not supported");
         if (!kind.isKraft()) {
-            assertThatThrownBy(() -> ReflectionTestUtils.invokeMethod(broker, "restart", 0)).hasMessageContaining("restart() is not supported");
+            assertThatThrownBy(() -> ReflectionTestUtils.invokeMethod(broker, "restart", 0))
+                    .hasMessageContaining("restart() is not supported");
         }
     }
 

@@ -92,7 +92,8 @@ class ContextTest {
             var settings = admin.describeConfigs(List.of(node)).all().get().get(node);
             assertThat(settings.get("message.max.bytes").value()).isEqualTo("54321");
             assertThat(settings.get("num.partitions").value()).isEqualTo("3");
-            assertThat(settings.get("log.retention.hours").value()).isEqualTo("168").isNotEqualTo(System.getenv("KAFKA_LOG_RETENTION_HOURS"));
+            assertThat(System.getenv("KAFKA_LOG_RETENTION_HOURS")).isEqualTo("100");
+            assertThat(settings.get("log.retention.hours").value()).isEqualTo("168");
         }
     }
 

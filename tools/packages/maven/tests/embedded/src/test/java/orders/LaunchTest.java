@@ -18,6 +18,7 @@ import org.springframework.kafka.test.context.EmbeddedKafka;
 /** Checks the ways to start tests: each runs them on oncelog, or fails and names the reason. */
 class LaunchTest {
     private static final String LINE = "oncelog-spring: the embedded broker is oncelog, at ";
+    private static final String GLOBAL = "-Dspring.kafka.global.embedded.enabled=true";
     private static final String PLATFORM = Launches.Platform.class.getName();
 
     @TempDir
@@ -27,7 +28,12 @@ class LaunchTest {
 
     @Test
     void theGlobalBrokerIsOncelog() throws Exception {
-        assertThat(java(0, "-Dspring.kafka.global.embedded.enabled=true", PLATFORM, Launches.Global.class.getName())).containsOnlyOnce(LINE);
+        assertThat(java(0, GLOBAL, PLATFORM, Launches.Global.class.getName())).containsOnlyOnce(LINE);
+    }
+
+    @Test
+    void aLauncherNeedsNoSessionListeners() throws Exception {
+        assertThat(java(0, GLOBAL, "-Dwithout.sessions=true", PLATFORM, Launches.Global.class.getName())).containsOnlyOnce(LINE);
     }
 
     @Test
@@ -44,7 +50,9 @@ class LaunchTest {
     void aPropertyTurnsItOff() throws Exception {
         String test = Launches.TurnedOff.class.getName();
         assertThat(java(0, "-Doncelog.spring.enabled=false", PLATFORM, test)).doesNotContain("oncelog-spring");
-        assertThat(java(1, "-Doncelog.spring.enabled=no", PLATFORM, test)).contains("must be true or false");
+        Files.writeString(directory.resolve("spring.properties"), "oncelog.spring.enabled=no");
+        classPath += File.pathSeparator + directory;
+        assertThat(java(1, PLATFORM, test)).contains("must be true or false");
     }
 
     @Test
@@ -65,7 +73,8 @@ class LaunchTest {
 
     /** Runs a JVM with the options of this one, asserts its exit status, and returns its output. */
     private String java(int status, String... arguments) throws Exception {
-        List<String> command = new ArrayList<>(List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-cp", classPath));
+        Path java = Path.of(System.getProperty("java.home"), "bin", "java");
+        List<String> command = new ArrayList<>(List.of(java.toString(), "-cp", classPath));
         command.addAll(ManagementFactory.getRuntimeMXBean().getInputArguments());
         command.addAll(List.of(arguments));
         Path log = directory.resolve("output");

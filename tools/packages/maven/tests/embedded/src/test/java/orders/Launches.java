@@ -6,6 +6,7 @@ import io.github.oncelog.spring.EmbeddedOncelog;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
+import org.junit.platform.launcher.core.LauncherConfig;
 import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
 import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
@@ -25,7 +26,8 @@ final class Launches {
         public static void main(String[] arguments) {
             var listener = new SummaryGeneratingListener();
             var request = LauncherDiscoveryRequestBuilder.request().selectors(DiscoverySelectors.selectClass(arguments[0]));
-            LauncherFactory.create().execute(request.build(), listener);
+            var config = LauncherConfig.builder().enableLauncherSessionListenerAutoRegistration(!Boolean.getBoolean("without.sessions"));
+            LauncherFactory.create(config.build()).execute(request.build(), listener);
             assertThat(listener.getSummary().getFailures()).map(failure -> failure.getException()).isEmpty();
             assertThat(listener.getSummary().getTestsSucceededCount()).isOne();
             System.exit(0);

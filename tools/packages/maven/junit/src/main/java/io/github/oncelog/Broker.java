@@ -94,7 +94,10 @@ public final class Broker {
         return records(topic, 0);
     }
 
-    /** Waits until a topic has a number of committed records, and returns the oldest that many. To find duplicates, compare all records. */
+    /**
+     * Waits until a topic has a number of committed records, and returns the oldest ones. To find duplicates, wait for
+     * the group and use {@link #records(String)}.
+     */
     public List<StoredRecord> records(String topic, int count) throws IOException, InterruptedException {
         List<StoredRecord> records = new ArrayList<>();
         for (JsonElement line : api().get("/api/wait/records", "topic", topic, "count", String.valueOf(count)).getAsJsonArray()) {

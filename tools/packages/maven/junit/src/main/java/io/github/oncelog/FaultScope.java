@@ -44,7 +44,7 @@ final class FaultScope {
         }
         List<FaultScope> innermost = open.stream().filter(scope -> open.stream().noneMatch(scope::contains)).toList();
         if (innermost.isEmpty()) {
-            throw new IllegalStateException("no test with @Oncelog is running, so the rule would never end; put @Oncelog on the test class");
+            throw new IllegalStateException("no test with @Oncelog is running, so the rule would never end; put it on the test class");
         }
         if (innermost.size() > 1) {
             throw new IllegalStateException("several tests are running; call fault() in the thread of the test that the rule belongs to");

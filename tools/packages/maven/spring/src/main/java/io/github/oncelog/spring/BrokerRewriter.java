@@ -40,7 +40,7 @@ final class BrokerRewriter extends ClassVisitor {
         missing.removeAll(Bytecode.members(original));
         if (!missing.isEmpty()) {
             String name = Type.getObjectType(original.getClassName()).getClassName();
-            throw EmbeddedOncelog.refusal("this version of spring-kafka-test is not supported, because " + name + " lacks " + missing, null);
+            throw EmbeddedOncelog.refusal("this version of spring-kafka-test is not supported: " + name + " lacks " + missing, null);
         }
         ClassWriter writer = new ClassWriter(ClassWriter.COMPUTE_MAXS);
         original.accept(new BrokerRewriter(writer, Bytecode.methodsUsing(original, SERVER_FIELDS)), 0);

@@ -22,6 +22,13 @@ final class Listeners {
 
     /** Returns the port in the setting {@code listeners}, if it is set. It refuses all but one plaintext listener on this machine. */
     static OptionalInt port(Map<String, String> settings) {
+        if (!settings.containsKey("listeners")) { // The map alone can secure the listener that Spring gives to Kafka.
+            for (String entry : protocols(settings)) {
+                if (entry.matches("(PLAINTEXT|EXTERNAL):.*") && !entry.endsWith(":PLAINTEXT")) {
+                    throw refusal(settings, "listener.security.protocol.map", "the listener must use PLAINTEXT");
+                }
+            }
+        }
         return port(settings, "listeners");
     }
 
@@ -47,7 +54,8 @@ final class Listeners {
             if (controllers.contains(listener.group(1))) {
                 continue;
             }
-            if (!isPlaintext(settings, listener.group(1)) || !LOCAL_HOSTS.contains(listener.group(2).toLowerCase(Locale.ROOT))) {
+            boolean plaintext = protocols(settings).contains(listener.group(1) + ":PLAINTEXT");
+            if (!plaintext || !LOCAL_HOSTS.contains(listener.group(2).toLowerCase(Locale.ROOT))) {
                 throw refusal(settings, setting, "the listener must use PLAINTEXT on localhost");
             }
             ports.add(Integer.parseInt(listener.group(3)));
@@ -58,10 +66,9 @@ final class Listeners {
         return OptionalInt.of(ports.get(0));
     }
 
-    private static boolean isPlaintext(Map<String, String> settings, String listener) {
+    private static List<String> protocols(Map<String, String> settings) {
         // Kafka's test kit names its listener EXTERNAL.
-        return list(settings.getOrDefault("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,EXTERNAL:PLAINTEXT"))
-                .contains(listener + ":PLAINTEXT");
+        return list(settings.getOrDefault("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,EXTERNAL:PLAINTEXT"));
     }
 
     private static List<String> list(String value) {

@@ -36,6 +36,9 @@ final class Plan {
         if (brokers != spring.count()) {
             notes.add(brokers + " brokers for count = " + spring.count());
         }
+        if (brokers > 1) {
+            notes.add("the broker ids begin at 1, not at 0");
+        }
         Map<String, String> settings = spring.settings();
         int port = firstPort(settings);
         Listeners.checkAdvertised(settings, port);
@@ -91,7 +94,8 @@ final class Plan {
         if (consecutive && IntStream.range(0, brokers).allMatch(i -> isFree(ports[0] + i))) {
             return ports[0];
         }
-        notes.add("ports " + Arrays.toString(ports) + " are " + (consecutive ? "taken" : "not consecutive") + ", and ignored as in KRaft mode");
+        String reason = consecutive ? "taken" : "not consecutive";
+        notes.add("ports " + Arrays.toString(ports) + " are " + reason + ", and ignored as in KRaft mode");
         return 0;
     }
 
