@@ -1,6 +1,8 @@
 package main
 
 import (
+	"encoding/json"
+	"errors"
 	"maps"
 	"os"
 	"path/filepath"
@@ -77,5 +79,23 @@ func TestTwoRegistriesStartWithPortZero(t *testing.T) {
 	first, second := start(t, "dev", "--port", "0", "--schema-registry"), start(t, "dev", "--port", "0", "--schema-registry")
 	if first.SchemaRegistry == "" || second.SchemaRegistry == "" || first.SchemaRegistry == second.SchemaRegistry {
 		t.Errorf("the registries are at %q and %q", first.SchemaRegistry, second.SchemaRegistry)
+	}
+}
+
+func TestABrokerDeletesItsDataWhenItsParentDies(t *testing.T) {
+	t.Parallel()
+	cmd := command(t, "dev", "--until-eof", "--verbose", "--port", "0", "-o", "json")
+	in, inErr := cmd.StdinPipe()
+	out, outErr := cmd.StdoutPipe()
+	log, logErr := cmd.StderrPipe()
+	if err := errors.Join(inErr, outErr, logErr, cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+	var started banner
+	if err := errors.Join(json.NewDecoder(out).Decode(&started), log.Close(), in.Close(), cmd.Wait()); err != nil {
+		t.Error(err)
+	}
+	if _, err := os.Stat(started.LogDirs); err == nil {
+		t.Errorf("%s is left", started.LogDirs)
 	}
 }

@@ -11,7 +11,9 @@ import (
 	"maps"
 	"net"
 	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -241,6 +243,8 @@ const untilEOF = "until-eof"
 // untilEOF returns a context that is canceled when standard input ends. Its goroutine may read until the process exits,
 // because a read of standard input cannot be canceled.
 func (a *app) untilEOF(ctx context.Context) context.Context {
+	// A parent that has died no longer reads the log either. SIGPIPE would end this process before it has deleted its data.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer cancel()
