@@ -194,12 +194,14 @@ func (s *Server) Reset(ctx context.Context) error {
 	if !s.ResetAllowed() {
 		return broker.ErrResetDisabled
 	}
-	s.faults.rules.Clear()
 	if s.Network != nil {
 		s.Network.HealAll()
 	}
 	if disk, ok := s.FS.(*vfs.Err); ok {
 		disk.SetRules()
+	}
+	if err := s.faults.rules.End(ctx); err != nil {
+		return err
 	}
 	return s.Broker.Reset(ctx)
 }

@@ -72,7 +72,7 @@ func (f *faults) add(ctx context.Context, s *Server, line string) (id string, er
 		return "", errors.New("brokertest has rules only for the requests to brokers; " +
 			"break a broker with the methods of Cluster, or use package rig")
 	case plaintextPort(s.properties) == "":
-		return "", errors.New("faults need a listener with the name PLAINTEXT")
+		return "", errors.New("faults need PLAINTEXT as the first listener, without TLS or SASL")
 	}
 	if f.proxy.Load() == nil {
 		if err := f.open(ctx, s); err != nil {

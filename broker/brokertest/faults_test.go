@@ -2,7 +2,9 @@ package brokertest_test
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"testing"
@@ -12,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/brokertest"
@@ -218,6 +221,92 @@ func TestAddressesInMemoryAreNotReal(t *testing.T) {
 				t.Fatal(err)
 			}
 			conn.Close()
+		}
+	})
+}
+
+// The proxy's own response must not overtake that to a long poll from before the first fault.
+func TestTheFirstFaultKeepsTheOrderOfResponses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := brokertest.Start(t, brokertest.Options{Topics: withOrders})
+		conn, err := s.Dial(t.Context(), "tcp", s.Address())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		for id, wait := range []int32{5000, 0} {
+			fetch := &kmsg.FetchRequest{Version: 4, ReplicaID: -1, MaxWaitMillis: wait, MinBytes: 1, MaxBytes: 100}
+			fetch.Topics = []kmsg.FetchRequestTopic{{Topic: "orders", Partitions: []kmsg.FetchRequestTopicPartition{{PartitionMaxBytes: 100}}}}
+			if _, err := conn.Write(new(kmsg.RequestFormatter).AppendRequest(nil, fetch, int32(id))); err != nil {
+				t.Fatal(err)
+			}
+			if synctest.Wait(); id == 0 {
+				s.Fault(t, "error api=Fetch code=NOT_LEADER_OR_FOLLOWER")
+			}
+		}
+		for want := range int32(2) {
+			var head struct{ Size, Correlation int32 }
+			if err := binary.Read(conn, binary.BigEndian, &head); err != nil || head.Correlation != want {
+				t.Fatalf("response %d, %v; want %d", head.Correlation, err, want)
+			}
+			if _, err := io.CopyN(io.Discard, conn, int64(head.Size-4)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
+
+// When a rule has ended, its request is stored or its connection is closed, so the next test does not inherit it.
+func TestAFaultLeavesNothingPending(t *testing.T) {
+	for _, rule := range []string{"hold", "delay for=8s", "lose-answer then=hang", "duplicate after=8s"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := brokertest.Start(t, brokertest.Options{Topics: withOrders})
+			client, test := ordersClient(t, s, nil, kgo.DisableIdempotentWrite()), &failureLog{TB: t}
+			s.Fault(test, rule+" api=Produce")
+			client.Produce(t.Context(), &kgo.Record{Value: []byte("a")}, nil)
+			synctest.Wait()
+			began := time.Now()
+			test.cleanup()
+			if !strings.HasPrefix(rule, "lose-answer") {
+				wantOrders(t, s, "a")
+			}
+			if err := client.Flush(t.Context()); err != nil || time.Since(began) > 2*time.Second {
+				t.Errorf("%s: the client was done %v after the test: %v", rule, time.Since(began), err)
+			}
+		})
+	}
+}
+
+func TestAResetEndsDelays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := brokertest.Start(t, brokertest.Options{Topics: withOrders})
+		s.Fault(t, "delay api=Produce for=8s")
+		stored := make(chan error, 1)
+		ordersClient(t, s, nil).Produce(t.Context(), new(kgo.Record), func(_ *kgo.Record, err error) { stored <- err })
+		synctest.Wait()
+		if err := s.Reset(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if synctest.Wait(); len(stored) == 0 || <-stored != nil {
+			t.Error("the delayed record was not stored before the reset")
+		}
+	})
+}
+
+func TestFaultsLeaveOtherListenersAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := brokertest.Start(t, brokertest.Options{Topics: withOrders, Properties: map[string]string{
+			"listeners": "PLAINTEXT://127.0.0.1:0,OTHER://127.0.0.1:0", "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT",
+		}})
+		s.Fault(t, "error api=Produce code=INVALID_RECORD times=all")
+		other := fmt.Sprint("127.0.0.1:", s.Addr().(*net.TCPAddr).Port+1) // the network in memory counts its ports up
+		client, err := kgo.NewClient(kgo.SeedBrokers(other), kgo.Dialer(s.Dial), kgo.DefaultProduceTopic("orders"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+		if first, second := writeOrder(t, ordersClient(t, s, nil), 0, "a"), writeOrder(t, client, 0, "b"); first == nil || second != nil {
+			t.Errorf("the first listener responds %v, and the second %v", first, second)
 		}
 	})
 }

@@ -6,16 +6,12 @@ import (
 	"errors"
 	"io"
 	"net"
-	"slices"
 	"sync"
 	"time"
-)
 
-const (
-	// requestHead and responseHead are the bytes of a frame up to the end of its correlation id.
-	requestHead, responseHead = 12, 8
-	// maxUnanswered limits the correlation ids that a tap remembers. Requests with acks=0 are never answered.
-	maxUnanswered = 1024
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // A tap is the broker's end of a client's connection. It passes all bytes unchanged until the test has its first fault.
@@ -28,35 +24,60 @@ type tap struct {
 	divert func(client func() net.Conn) net.Conn
 
 	requests, responses frames // of Read and of Write
-	toClient            bool   // the response that Write is passing answers a request from before the proxy
 
 	mu          sync.Mutex // guards the fields below
 	proxy       net.Conn   // nil until the connection is diverted
-	unanswered  []uint32   // the correlation ids of the requests from before the proxy
+	due         int        // the responses to requests from before the proxy that the client has not got yet
+	caughtUp    func()     // lets the proxy read, once due is 0; nil until the connection is diverted
 	read, write time.Time  // the broker's deadlines
 }
 
 // frames follows the frames in a stream of bytes.
 type frames struct {
-	head []byte // the first bytes of the current frame; empty between two frames
-	left int64  // the bytes after head that belong to the frame, once head is complete
+	head []byte // the start of the current frame, from its size on
+	seen int64  // the bytes of the current frame so far; 0 between two frames
 }
 
-// next consumes the bytes of b that belong to the current frame, and returns their number. When the frame's first size
-// bytes have arrived, it calls begin with the last four of them, the correlation id.
-func (f *frames) next(b []byte, size int, begin func(correlation uint32)) (n int) {
-	if n = min(len(b), size-len(f.head)); n > 0 {
-		if f.head = append(f.head, b[:n]...); len(f.head) < size {
-			return n
-		}
-		f.left = max(0, int64(binary.BigEndian.Uint32(f.head))+4-int64(size))
-		begin(binary.BigEndian.Uint32(f.head[size-4:]))
-	}
-	body := min(int64(len(b)-n), f.left)
-	if f.left -= body; f.left == 0 {
+// maxHead is enough for the longest client id, and the fields of a Produce request up to acks.
+const maxHead = 33 << 10
+
+// next consumes the bytes of b that belong to the current frame, and returns their number. If they complete the frame,
+// it also returns the frame's start, without its size.
+func (f *frames) next(b []byte) (n int, head []byte) {
+	if f.seen == 0 {
 		f.head = f.head[:0]
 	}
-	return n + int(body)
+	if f.seen < 4 {
+		n = min(len(b), 4-len(f.head))
+		if f.head = append(f.head, b[:n]...); len(f.head) < 4 {
+			f.seen += int64(n)
+			return n, nil
+		}
+	}
+	size := 4 + int64(binary.BigEndian.Uint32(f.head))
+	end := int(min(int64(len(b)), size-f.seen))
+	f.head = append(f.head, b[n:min(end, n+maxHead-len(f.head))]...)
+	if f.seen += int64(end); f.seen < size {
+		return end, nil
+	}
+	f.seen = 0
+	return end, f.head[4:]
+}
+
+// getsResponse reports whether the request that begins with head gets a response, as all do but Produce with acks=0.
+func getsResponse(head []byte) bool {
+	request, body, err := protocol.ParseRequest(head)
+	if err != nil || request.Key != int16(kmsg.Produce) {
+		return true
+	}
+	noAcks := []byte{0, 0, 0} // no transactional id, and acks=0
+	switch {
+	case request.Version < 3:
+		noAcks = noAcks[1:]
+	case request.Version < 9:
+		noAcks = []byte{0xff, 0xff, 0, 0}
+	}
+	return !bytes.HasPrefix(body, noAcks)
 }
 
 func (t *tap) Read(b []byte) (int, error) {
@@ -64,14 +85,17 @@ func (t *tap) Read(b []byte) (int, error) {
 		return proxy.Read(b)
 	}
 	n, err := t.Conn.Read(b)
-	for at := 0; at < n; at += t.requests.next(b[at:n], requestHead, t.remember) {
-		if len(t.requests.head) > 0 || !t.tryDivert(b[at:n]) {
-			continue
+	for at := 0; at < n; {
+		if t.requests.seen == 0 && t.tryDivert(b[at:n]) {
+			if at == 0 {
+				return t.Read(b)
+			}
+			return at, nil
 		}
-		if at == 0 {
-			return t.Read(b)
+		size, head := t.requests.next(b[at:n])
+		if at += size; head != nil && getsResponse(head) {
+			t.addDue(1)
 		}
-		return at, nil
 	}
 	return n, err
 }
@@ -82,7 +106,12 @@ func (t *tap) tryDivert(unread []byte) bool {
 	defer t.mu.Unlock()
 	t.proxy = t.divert(func() net.Conn {
 		_ = t.Conn.SetDeadline(time.Time{}) // it fails only if the connection is closed, which the proxy's first read reports
-		return &prefixed{t.Conn, io.MultiReader(bytes.NewReader(bytes.Clone(unread)), t.Conn)}
+		ready := make(chan struct{})
+		t.caughtUp = sync.OnceFunc(func() { close(ready) })
+		if t.due == 0 {
+			t.caughtUp()
+		}
+		return &handedOver{t.Conn, io.MultiReader(bytes.NewReader(bytes.Clone(unread)), t.Conn), ready, t.caughtUp}
 	})
 	if t.proxy != nil {
 		_ = errors.Join(t.proxy.SetReadDeadline(t.read), t.proxy.SetWriteDeadline(t.write)) // as above
@@ -90,38 +119,32 @@ func (t *tap) tryDivert(unread []byte) bool {
 	return t.proxy != nil
 }
 
-// Write passes a response to the proxy if that has forwarded its request, and otherwise to the client. The broker
-// writes the start of a response, up to its correlation id, in one call.
+// Write passes the responses to requests from before the proxy to the client, and later ones to the proxy.
 func (t *tap) Write(b []byte) (written int, err error) {
 	for written < len(b) && err == nil {
-		part := b[written:]
-		part = part[:t.responses.next(part, responseHead, t.answer)]
-		to := t.diverted()
-		if to == nil || t.toClient {
-			to = t.Conn
-		}
+		t.mu.Lock()
+		proxy, due := t.proxy, t.due
+		t.mu.Unlock()
 		var n int
-		n, err = to.Write(part)
-		written += n
+		if proxy != nil && due == 0 {
+			n, err = proxy.Write(b[written:])
+			return written + n, err
+		}
+		size, head := t.responses.next(b[written:])
+		n, err = t.Conn.Write(b[written : written+size])
+		if written += n; head != nil {
+			t.addDue(-1)
+		}
 	}
 	return written, err
 }
 
-func (t *tap) remember(correlation uint32) {
+func (t *tap) addDue(n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.unanswered = append(t.unanswered[max(0, len(t.unanswered)+1-maxUnanswered):], correlation)
-}
-
-// answer decides where a response goes. Responses are in order, so earlier requests will get none.
-func (t *tap) answer(correlation uint32) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	at := slices.Index(t.unanswered, correlation)
-	if t.toClient = at >= 0; !t.toClient {
-		at = len(t.unanswered) - 1
+	if t.due = max(0, t.due+n); t.due == 0 && t.caughtUp != nil {
+		t.caughtUp()
 	}
-	t.unanswered = t.unanswered[at+1:]
 }
 
 func (t *tap) diverted() net.Conn {
@@ -162,10 +185,20 @@ func (t *tap) currentLocked() net.Conn {
 	return t.Conn
 }
 
-// A prefixed is a connection whose first bytes were read already.
-type prefixed struct {
+// A handedOver is the client's connection as the proxy gets it.
+type handedOver struct {
 	net.Conn
-	all io.Reader
+	all     io.Reader       // the bytes that the tap has read already, and then the connection
+	ready   <-chan struct{} // closed when the client has all earlier responses, which the proxy's own must not overtake
+	release func()          // closes ready
 }
 
-func (p *prefixed) Read(b []byte) (int, error) { return p.all.Read(b) }
+func (h *handedOver) Read(b []byte) (int, error) {
+	<-h.ready
+	return h.all.Read(b)
+}
+
+func (h *handedOver) Close() error {
+	defer h.release()
+	return h.Conn.Close()
+}

@@ -10,29 +10,33 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
 // A listenFunc has the signature of net.Listen.
 type listenFunc = func(network, address string) (net.Listener, error)
 
-// plaintextPort returns the configured port of the listener PLAINTEXT, or "" if there is none.
+// plaintextPort returns the configured port of the first listener, or "" unless that is PLAINTEXT in name and protocol.
 func plaintextPort(properties map[string]string) string {
-	for listener := range strings.SplitSeq(properties["listeners"], ",") {
-		if address, ok := strings.CutPrefix(strings.TrimSpace(listener), "PLAINTEXT://"); ok {
-			return address[strings.LastIndexByte(address, ':')+1:]
-		}
+	first, _, _ := strings.Cut(properties["listeners"], ",")
+	address, plain := strings.CutPrefix(strings.TrimSpace(first), "PLAINTEXT://")
+	if !plain || strings.Contains(","+strings.ReplaceAll(properties["listener.security.protocol.map"], " ", ""), ",PLAINTEXT:S") {
+		return ""
 	}
-	return ""
+	return address[strings.LastIndexByte(address, ':')+1:]
 }
 
-// tapped returns a function like listen, whose listener PLAINTEXT puts a tap on each connection.
+// tapped returns a function like listen that puts a tap on each connection of the first listener, if that is PLAINTEXT.
 func (s *Server) tapped(listen listenFunc) listenFunc {
+	var port string // of the first listener, once it is open; localhost opens it for two addresses
 	return func(network, address string) (net.Listener, error) {
 		l, err := listen(network, address)
-		if port := plaintextPort(s.properties); err != nil || port == "" || !strings.HasSuffix(address, ":"+port) {
+		configured := plaintextPort(s.properties)
+		if err != nil || configured == "" || !strings.HasSuffix(address, ":"+cmp.Or(port, configured)) {
 			return l, err
 		}
+		port = strconv.Itoa(int(protocol.PortOf(l.Addr())))
 		return &tapListener{l, s}, nil
 	}
 }

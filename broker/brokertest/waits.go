@@ -66,7 +66,9 @@ func (s *Server) ResetTo(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
-	s.faults.rules.Clear()
+	if err := s.faults.rules.End(ctx); err != nil {
+		return err
+	}
 	return ready.Replace(ctx, s.Broker, s.reach()...)
 }
 

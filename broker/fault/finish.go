@@ -4,12 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 )
 
 // Finish ends the rule id at the end of the test that added it. It removes the rule, cuts its delays short, and waits
-// until its faults are over. It returns an error if no fault of the rule was carried out, because the test then has not
-// checked what it was written for. The rule may have been removed before, as a reset does; the error wraps ErrNoRule
-// if the set does not remember it.
+// until its faults are over. It returns an error if its fault has not happened as often as the rule says, because
+// the test then has not checked what it was written for. The rule may have been removed before, as a reset does; the
+// error wraps ErrNoRule if the set does not remember it.
 func (s *Set) Finish(ctx context.Context, id string) error {
 	r, wasActive := s.end(id)
 	if r == nil {
@@ -17,7 +18,7 @@ func (s *Set) Finish(ctx context.Context, id string) error {
 	}
 	for {
 		s.mu.Lock()
-		over, verdict := r.undone == 0 && r.Lasting == 0, r.checkHappened(wasActive)
+		over, verdict := r.undone == 0 && r.Lasting == 0 && r.behind == 0, r.checkHappened(wasActive)
 		moved := s.changedLocked()
 		s.mu.Unlock()
 		if over {
@@ -43,34 +44,62 @@ func (s *Set) end(id string) (r *activeRule, wasActive bool) {
 	if at < 0 {
 		return nil, false
 	}
-	r = s.removed[at]
+	s.removed[at].endLocked()
+	return s.removed[at], wasActive
+}
+
+// endLocked signals the hits of r that it is finished.
+func (r *activeRule) endLocked() {
 	select {
 	case <-r.ended:
 	default:
 		close(r.ended)
 	}
-	return r, wasActive
 }
 
-// checkHappened returns an error that names the reason if no fault of r was carried out. wasActive is false if the rule
-// was removed before its test ended.
+// checkHappened returns an error that names the reason if the fault of r has not happened as often as it says.
+// wasActive is false if the rule was removed before its test ended.
 func (r *activeRule) checkHappened(wasActive bool) error {
 	var reason string
-	switch {
-	case r.Hits > r.failed:
+	switch happened := r.Hits - r.failed; {
+	case happened > 0 && happened < r.Rule.Times && r.Rule.Chance == 0:
+		return fmt.Errorf("the fault %q happened only %d of %d times. For any number of times, write times=all", r.Line, happened, r.Rule.Times)
+	case happened > 0:
 		return nil
 	case r.failed > 0:
 		reason = r.reason
 	case !wasActive:
 		reason = "the rule was removed before the test ended. A reset removes all rules, so add the fault after it"
 	case r.Matched > 0:
-		reason = fmt.Sprintf("the rule matched %d of the requests, but nth= or chance= selected none, or an earlier rule took them", r.Matched)
+		reason = fmt.Sprintf("the rule matched %d of the requests, but nth= or chance= selected none, or an earlier rule took them. "+
+			"To affect the retry after another rule's fault, write nth=2", r.Matched)
 	default:
 		reason = "no request matched the rule. Check its names, and add it before the client sends the request"
 	}
 	return fmt.Errorf("the fault %q never happened: %s", r.Line, reason)
 }
 
-// Finished returns a channel that is closed when Set.Finish ends the rule of h. A fault that waits for a time stops
+// Finished returns a channel that is closed when Set.Finish or Set.End ends the rule of h. A fault that waits for a time stops
 // waiting then, so that it does not reach the next test.
 func (h *Hit) Finished() <-chan struct{} { return h.rule.ended }
+
+// Miss records that h has acted, but without the effect that its rule describes, such as a request that no other has
+// overtaken. It is like Done, except that Set.Finish does not count it as a fault that has happened.
+func (h *Hit) Miss(outcome string) {
+	h.missed = true
+	h.finish(outcome)
+}
+
+// HoldBack records that h keeps a request from the broker for a while. Set.Finish and Set.End then wait until the caller
+// calls executed, so that the request does not take effect in the next test.
+func (h *Hit) HoldBack() (executed func()) {
+	add := func(n int) {
+		h.set.mu.Lock()
+		defer h.set.mu.Unlock()
+		h.rule.behind += n
+		h.set.lasts += n
+		h.set.signalChangeLocked()
+	}
+	add(1)
+	return sync.OnceFunc(func() { add(-1) })
+}

@@ -46,12 +46,20 @@ func (h *Hit) Last(ctx context.Context) error {
 	}
 }
 
+// NothingHeld is the description for Over of a fault that was to hold back transactions, but met none. Set.Finish does
+// not count it as a fault that has happened.
+const NothingHeld = "no transaction that matches it has ended"
+
 // Over records that the lasting fault started with Begin has ended. how describes the end.
 func (h *Hit) Over(how string) {
 	h.emitEvent(how, false)
 	s := h.set
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if how == NothingHeld {
+		h.rule.failed++
+		h.rule.reason = how
+	}
 	h.rule.Lasting--
 	s.lasts--
 	h.rule.last = slices.DeleteFunc(h.rule.last, func(c chan struct{}) bool { return c == h.next })
@@ -70,7 +78,7 @@ func (h *Hit) finish(outcome string) {
 	s.hits = append(s.hits, *h)
 	h.rule.Hits++
 	h.rule.undone--
-	if h.Failed {
+	if h.Failed || h.missed {
 		h.rule.failed++
 		h.rule.reason = outcome
 	}

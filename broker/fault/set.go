@@ -36,7 +36,7 @@ type Set struct {
 	serial    int64
 	hits      []Hit         // the newest maxHits that are done
 	immediate []*Hit        // hits of immediate rules, until AtOnce returns them
-	lasts     int           // lasting hits that are not over, including those of removed rules
+	lasts     int           // lasting hits that are not over and requests that are behind, including those of removed rules
 	moved     chan struct{} // closed and replaced whenever a hit is queued or done, or a rule is removed
 	events    *event.Ring
 }
@@ -46,10 +46,11 @@ type activeRule struct {
 	Standing
 	counts map[string]int64
 	undone int64           // hits that are not done yet
-	failed int64           // hits that could not be carried out
+	failed int64           // hits whose fault did not happen
 	reason string          // the outcome of the last of those
 	gone   chan struct{}   // closed when the rule is removed
-	ended  chan struct{}   // closed by Finish
+	ended  chan struct{}   // closed by Finish and End
+	behind int             // requests that it has held back, and that the broker has not executed yet
 	last   []chan struct{} // one for each lasting hit, the oldest first; closed to end it
 }
 
@@ -92,6 +93,8 @@ type Hit struct {
 	set  *Set
 	rule *activeRule
 	next chan struct{} // closed by Set.Next; nil until it lasts
+
+	missed bool // see Miss
 }
 
 // Tell makes the set emit an event to r for each future hit, that is, whenever one of its fault rules has acted.
@@ -219,9 +222,15 @@ func (s *Set) Clear() {
 	}
 }
 
-// End removes all rules and waits until their lasting faults are over, so that, for example, a killed broker runs again.
+// End removes all rules, cuts their delays short, and waits until their lasting faults are over, so that, for example,
+// a killed broker runs again.
 func (s *Set) End(ctx context.Context) error {
 	s.Clear()
+	s.mu.Lock()
+	for _, r := range s.removed {
+		r.endLocked()
+	}
+	s.mu.Unlock()
 	for {
 		s.mu.Lock()
 		lasts, moved := s.lasts, s.changedLocked()

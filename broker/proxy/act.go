@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,25 +40,11 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 			return err
 		}
 		return s.enqueue(ctx, e)
-	case fault.Delay, fault.Reorder:
+	case fault.Delay, fault.Reorder, fault.Hold:
 		if rule.Act == fault.Delay && rule.At == "answer" && answered {
 			return s.forward(ctx, e, frame, true)
 		}
-		outcome, err := s.delayRequest(ctx, e.hit)
-		e.takeHit().Done(outcome)
-		if err != nil {
-			return err
-		}
-		return s.forward(ctx, e, frame, answered)
-	case fault.Hold:
-		hit := e.takeHit()
-		hit.Begin("held")
-		if hit.Last(ctx) != nil {
-			hit.Over("the connection ended first")
-			return context.Cause(ctx)
-		}
-		hit.Over("let go")
-		return s.forward(ctx, e, frame, answered)
+		return s.holdBack(ctx, e, frame, answered)
 	case fault.Duplicate:
 		return s.duplicate(ctx, e, frame, answered)
 	case fault.Error:
@@ -66,27 +53,55 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 	panic("an act that nobody does: " + rule.Act)
 }
 
-// delayRequest blocks for the duration of a Delay rule or, for a Reorder rule, until enough other requests have
-// overtaken this one or the rule's time is over. It returns a description of the outcome.
-func (s *session) delayRequest(ctx context.Context, hit *fault.Hit) (outcome string, err error) {
-	rule := hit.Rule
-	if rule.Act == fault.Delay {
-		return delay(ctx, hit)
+// stores lists the requests that store records or offsets, and that a broker answers without waiting for other clients.
+var stores = []kmsg.Key{kmsg.Produce, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.EndTxn}
+
+// holdBack forwards a request once its Delay, Reorder or Hold rule lets it go.
+func (s *session) holdBack(ctx context.Context, e *exchange, frame []byte, answered bool) (err error) {
+	hit := e.takeHit()
+	if answered && slices.Contains(stores, kmsg.Key(e.request.Key)) {
+		e.executed = hit.HoldBack()
 	}
-	o := s.p.startReorder(s.id, rule)
+	switch hit.Act {
+	case fault.Delay:
+		var outcome string
+		outcome, err = delay(ctx, hit)
+		hit.Done(outcome)
+	case fault.Reorder:
+		err = s.reorder(ctx, hit)
+	default:
+		hit.Begin("held")
+		if hit.Last(ctx) != nil {
+			err = context.Cause(ctx)
+			hit.Over("the connection ended first")
+		} else {
+			hit.Over("let go")
+		}
+	}
+	if err != nil {
+		e.settle()
+		return err
+	}
+	return s.forward(ctx, e, frame, answered)
+}
+
+// reorder blocks until enough other requests have overtaken that of hit, or the time of its Reorder rule is over. It
+// records the outcome, and returns an error if ctx ends first.
+func (s *session) reorder(ctx context.Context, hit *fault.Hit) error {
+	o := s.p.startReorder(s.id, hit.Rule)
 	defer s.p.endReorder(o)
-	timer := time.NewTimer(rule.For)
-	defer timer.Stop()
 	select {
 	case <-o.done:
-		return fmt.Sprintf("overtaken by %d", rule.Behind), nil
-	case <-timer.C:
-		return fmt.Sprintf("no other request overtook it within %v", rule.For), nil
+		hit.Done(fmt.Sprintf("overtaken by %d", hit.Rule.Behind))
+	case <-time.After(hit.Rule.For):
+		hit.Miss(fmt.Sprintf("no other request overtook it within %v", hit.Rule.For))
 	case <-hit.Finished():
-		return "no other request overtook it before the test ended", nil
+		hit.Miss("no other request overtook it before the test ended")
 	case <-ctx.Done():
-		return "the connection ended first", context.Cause(ctx)
+		hit.Miss("the connection ended first")
+		return context.Cause(ctx)
 	}
+	return nil
 }
 
 // delay blocks for the duration of the Delay rule of hit, or until its test has ended. It returns a description of the
@@ -179,7 +194,8 @@ func (s *session) sendDuplicate(e *exchange, answered bool) {
 		}
 		outcome, err := p.resend(e.request, frame, node, answered)
 		if err != nil {
-			outcome = fmt.Sprint("not sent again: ", err)
+			hit.Miss(fmt.Sprint("not sent again: ", err))
+			return
 		}
 		hit.Done(outcome)
 	})
@@ -219,6 +235,12 @@ func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Req
 	switch {
 	case !answered: // a broker can reject a Produce with acks=0 only by disconnecting
 		e.ends, e.silent = true, true
+		if rule.At == "answer" {
+			if _, err := s.upstream.Write(frame); err != nil {
+				s.abandon(e)
+				return err
+			}
+		}
 		return s.enqueue(ctx, e)
 	case rule.At == "answer":
 		return s.forward(ctx, e, frame, true)
@@ -249,20 +271,27 @@ func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 		return nil
 	}
 	outcome := "dropped before it reached the broker"
-	if e.hit.Rule.Act == fault.Close || e.hit.Rule.Act == fault.LoseAnswer {
+	if rule := e.hit.Rule; rule.Act == fault.Close || rule.Act == fault.LoseAnswer || rule.At == "answer" {
 		outcome = "sent to the broker, without waiting for the answer"
 	}
 	return s.closeClient(ctx, e, outcome)
 }
 
 // closeClient records outcome as the result of the fault injected into e, and returns an error that ends the client's
-// connection. If the rule has then=hang, it first blocks until ctx ends, so that the client waits without a response.
+// connection. If the rule has then=hang, it first blocks until ctx or the test ends, so that the client waits without a response.
 func (s *session) closeClient(ctx context.Context, e *exchange, outcome string) error {
 	hit := e.takeHit()
-	hit.Done(outcome)
+	if e.silent && hit.Act == fault.LoseAnswer {
+		hit.Miss(outcome + ": with acks=0, there is none to lose")
+	} else {
+		hit.Done(outcome)
+	}
 	if hit.Rule.Then == "hang" {
-		<-ctx.Done() // the client gives up, or the proxy closes
-		return context.Cause(ctx)
+		select {
+		case <-ctx.Done(): // the client gives up, or the proxy closes
+			return context.Cause(ctx)
+		case <-hit.Finished():
+		}
 	}
 	return errFault
 }
@@ -325,6 +354,7 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 	case fault.Delay:
 		delayed, err := delay(ctx, e.hit)
 		if err != nil {
+			e.takeHit().Done(delayed) // the client has given up, which is an effect of the delay
 			return err
 		}
 		outcome += ", which was " + delayed

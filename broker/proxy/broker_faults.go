@@ -66,6 +66,8 @@ func (p *Proxy) applyBrokerFault(ctx context.Context, hit *fault.Hit) {
 		outcome, end, err = p.config.Inside.Do(ctx, hit.Rule, hit.Event)
 	}
 	switch {
+	case errors.Is(err, errNoProducer):
+		hit.Miss(outcome + "; " + err.Error())
 	case err != nil:
 		p.logger.Warn("could not inject a fault", "rule", hit.RuleID, "act", hit.Act, "error", err)
 		hit.Fail(err)
@@ -94,6 +96,9 @@ func (p *Proxy) endBrokerFault(hit *fault.Hit, end End) {
 	hit.Over(how)
 }
 
+// errNoProducer accompanies the outcome of bumpEpoch if the transactional id was new.
+var errNoProducer = errors.New("no producer had this transactional id, so none was fenced")
+
 // bumpEpoch fences the producer of txid by sending InitProducerID to its coordinator, as a new producer would, and
 // returns a description of the outcome. It works with any broker.
 func (p *Proxy) bumpEpoch(ctx context.Context, txid string) (string, error) {
@@ -119,7 +124,10 @@ func (p *Proxy) bumpEpoch(ctx context.Context, txid string) (string, error) {
 			err = kerr.ErrorForCode(given.ErrorCode)
 		}
 		if err == nil {
-			return fmt.Sprintf("a newer producer of %s has producer id %d and epoch %d", txid, given.ProducerID, given.ProducerEpoch), nil
+			if given.ProducerEpoch == 0 {
+				err = errNoProducer
+			}
+			return fmt.Sprintf("a newer producer of %s has producer id %d and epoch %d", txid, given.ProducerID, given.ProducerEpoch), err
 		}
 		if !kerr.IsRetriable(err) && !errors.Is(err, kerr.ConcurrentTransactions) || !sleep.For(ctx, bumpPause) {
 			return "", fmt.Errorf("the broker rejected a new producer for %s: %w", txid, err)

@@ -30,6 +30,11 @@ func TestTheEndOfARuleFailsUnlessItsFaultHappened(t *testing.T) {
 		{"lose-answer api=Produce topic=odrers", false, "no request matched the rule"},
 		{"lose-answer api=Produce nth=2", false, "the rule matched 1 of the requests"},
 		{"lose-answer api=EndTxn", true, "A reset removes all rules"},
+		{"drop api=Produce times=all chance=0.000001 seed=1", false, "selected none"},
+		{"delay api=Produce for=1ms times=3", false, "happened only 1 of 3 times"},
+		{"delay api=Produce for=1ms times=all", false, ""},
+		{"reorder api=Produce for=1s", false, "no other request overtook it"},
+		{"bump-epoch txid=misspelled", false, "none was fenced"},
 		{"duplicate api=Produce after=1h", false, "the test ended before the request was sent again"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -62,12 +67,46 @@ func TestTheEndOfARuleReleasesItsRequests(t *testing.T) {
 			began, done := time.Now(), make(chan error)
 			client.Produce(t.Context(), &kgo.Record{Topic: "orders"}, func(_ *kgo.Record, err error) { done <- err })
 			synctest.Wait()
-			if status, body := s.end(id); status != http.StatusOK {
+			if status, body := s.end(id); (status == http.StatusOK) == strings.HasPrefix(rule, "reorder") { // nothing overtook it
 				t.Errorf("%s: %d %s", rule, status, body)
 			}
 			if err := <-done; err != nil || time.Since(began) > time.Second {
 				t.Errorf("%s: the record took %v: %v", rule, time.Since(began), err)
 			}
+		})
+	}
+}
+
+func TestAFaultIsNotCountedIfItsClientLeavesFirst(t *testing.T) {
+	for _, rule := range []string{"error code=NOT_LEADER_OR_FOLLOWER at=answer", "duplicate", "lose-answer"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStand(t)
+			s.ready()
+			id := s.rule(rule + " api=Fetch")
+			consumer := s.client(kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().At(1)))
+			synctest.Wait() // for its long poll
+			consumer.Close()
+			if status, body := s.end(id); !strings.Contains(body, "never happened: the connection ended first") {
+				t.Errorf("%s: %d %s", rule, status, body)
+			}
+		})
+	}
+}
+
+func TestFaultsOfTheResponseWithoutAcks(t *testing.T) {
+	for rule, happens := range map[string]bool{"lose-answer": false, "error code=NOT_ENOUGH_REPLICAS at=answer": true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStand(t)
+			client := s.ready(kgo.RequiredAcks(kgo.NoAck()))
+			synctest.Wait()
+			id := s.rule(rule + " api=Produce")
+			s.produce(client, "a")
+			synctest.Wait()
+			if status, body := s.end(id); (status == http.StatusOK) != happens {
+				t.Errorf("%s: %d %s", rule, status, body)
+			}
+			s.produce(s.client(), "last")
+			s.want(rule, strings.Join(s.stored("orders", 2), " "), "first a last")
 		})
 	}
 }

@@ -51,6 +51,15 @@ type exchange struct {
 	frame   []byte       // of a request that is sent again
 	silent  bool         // no response of the broker is awaited
 	ends    bool         // nothing on this connection is forwarded after it
+
+	executed func() // of Hit.HoldBack; nil unless a fault has held the request back
+}
+
+// settle reports that the broker has executed the request of e, or never will.
+func (e *exchange) settle() {
+	if e.executed != nil {
+		e.executed()
+	}
 }
 
 // takeHit returns the injected fault that applies to e, if any, and clears it, so that only one caller records its outcome.
@@ -300,6 +309,7 @@ func (s *session) respond(ctx context.Context, e *exchange, arrived *bool) error
 			return context.Cause(ctx)
 		}
 	}
+	e.settle()
 	if err := s.forwardResponse(ctx, e); err != nil {
 		return err
 	}
@@ -315,8 +325,9 @@ func (s *session) respond(ctx context.Context, e *exchange, arrived *bool) error
 // abandon cleans up a request whose connection has ended: it records that as the outcome of its injected fault, if any,
 // and releases the memory of its kept frame.
 func (s *session) abandon(e *exchange) {
+	e.settle()
 	if e.hit != nil {
-		e.hit.Done("the connection ended first")
+		e.hit.Miss("the connection ended first")
 	}
 	if e.frame != nil {
 		s.p.held.Release(int64(len(e.frame)))

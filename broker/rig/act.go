@@ -101,6 +101,7 @@ func (r *Rig) targetOf(ctx context.Context, e fault.Event) (int32, error) {
 				return leader, nil
 			}
 		}
+		return -1, fmt.Errorf("%s-%d does not exist, or has no leader at the moment", e.Parts[0].Topic, max(e.Parts[0].Partition, 0))
 	}
 	return -1, errors.New("no such broker")
 }

@@ -14,6 +14,7 @@ type hold struct {
 	act   fault.Act
 	match fault.Match
 	over  chan struct{}
+	used  bool // it has held a transaction; guarded by Rig.mu
 }
 
 // holdTransaction injects a fault that blocks the markers or the completion of transactions: those that an immediate
@@ -46,6 +47,9 @@ func (r *Rig) holdTransaction(rule fault.Rule, e fault.Event) (string, proxy.End
 		if at := slices.Index(r.holds, h); at >= 0 {
 			r.holds = slices.Delete(r.holds, at, at+1)
 			close(h.over)
+		}
+		if !h.used {
+			return fault.NothingHeld, nil
 		}
 		return whose + " that end are complete", nil
 	}, nil
@@ -80,6 +84,7 @@ func (r *Rig) findHold(act fault.Act, e *fault.Event) *hold {
 	defer r.mu.Unlock()
 	for _, h := range r.holds {
 		if h.act == act && h.match.Matches(e) {
+			h.used = true
 			return h
 		}
 	}
