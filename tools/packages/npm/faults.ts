@@ -10,11 +10,15 @@ export class Faults {
 
   /** Adds a rule until the current test ends. */
   async add(rule: string): Promise<void> {
-    const added: string[] = []
-    await atEndOfTest(() => this.end(added))
-    const { id } = JSON.parse(await ask(this.console, 'POST', '/api/faults', {}, JSON.stringify({ rule }))) as { id: string }
-    added.push(id)
-    this.active.add(id)
+    const added: Promise<string> = atEndOfTest(async () => {
+      const [result] = await Promise.allSettled([added]) // the test may not have waited for it
+      if (result.status === 'fulfilled') await this.end([result.value])
+    }).then(async () => {
+      const { id } = JSON.parse(await ask(this.console, 'POST', '/api/faults', {}, JSON.stringify({ rule }))) as { id: string }
+      this.active.add(id)
+      return id
+    })
+    await added
   }
 
   /** Ends those of the rules that are still active, by default all. It fails if the fault of one has not happened. */

@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline'
 import { ask, recordsOf, type StoredRecord } from './api'
 import { Faults } from './faults'
 import { program } from './program'
+import { loadRunner } from './runners'
 
 export type { StoredRecord }
 
@@ -92,6 +93,7 @@ export async function start(...flags: string[]): Promise<Broker> {
 
   const banner = await Promise.race([once(createInterface(broker.stdout), 'line'), ended.then(() => undefined)])
   if (banner === undefined) throw new Error(`oncelog did not start:\n${log}`)
+  await loadRunner()
   // A test that forgets to stop its broker can end all the same.
   const handles = [broker, ...broker.stdio.filter(stream => stream instanceof Socket)]
   for (const handle of handles) handle.unref()

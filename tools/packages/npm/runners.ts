@@ -17,9 +17,18 @@ async function runWaiting(): Promise<void> {
 process.on('beforeExit', () => { if (waiting.length > 0) void runWaiting() })
 
 const inVitest = process.env.VITEST !== undefined
-const { afterEach } = globalThis as { afterEach?: (hook: Hook) => void }
+const { beforeEach, afterEach } = globalThis as Partial<Record<'beforeEach' | 'afterEach', (hook: () => unknown) => void>>
+/** Whether a test of Jest or Mocha is running. It is undefined if this package has no hooks there. */
+let inTest: boolean | undefined
 // Jest and Mocha take hooks only while they collect the tests, which is when a test file imports this package.
-if (!inVitest && afterEach !== undefined && !jestHasStarted()) afterEach(runWaiting)
+if (!inVitest && beforeEach !== undefined && afterEach !== undefined && !jestHasStarted()) {
+  inTest = false
+  beforeEach(() => { inTest = true })
+  afterEach(() => {
+    inTest = false
+    return runWaiting()
+  })
+}
 
 /** Reports whether Jest is already running tests. It would then fail the file for a new hook. */
 function jestHasStarted(): boolean {
@@ -27,18 +36,30 @@ function jestHasStarted(): boolean {
   return state !== undefined && (Reflect.get(globalThis, state) as { hasStarted?: boolean }).hasStarted === true
 }
 
+let vitest: { onTestFinished(hook: Hook): void } | Error = new Error('Vitest is not loaded yet')
+
+/** Loads Vitest, if it runs the tests. atEndOfTest cannot wait for that, because a test may end without waiting for its fault. */
+export async function loadRunner(): Promise<void> {
+  const name = 'vitest' // in a variable, because only its users have it
+  // Only faults need it, so only they report that it is missing.
+  if (inVitest) vitest = await import(name).catch((cause: unknown) => new Error('faults cannot import vitest', { cause })) as typeof vitest
+}
+
 /** Arranges that hook runs when the current test ends, and that the test fails if the hook does. It may run twice. */
 export async function atEndOfTest(hook: Hook): Promise<void> {
-  if (inVitest) return afterVitest(hook)
+  if (inVitest) {
+    afterVitest(hook)
+    return
+  }
+  if (inTest === false) throw new Error(outsideOfTest)
   waiting.push(hook)
   if (process.env.NODE_TEST_CONTEXT !== undefined && afterEach === undefined) await afterNodeTest(hook)
 }
 
-const outsideOfTest = 'a fault ends with its test, so add it in a test or in beforeEach'
+const outsideOfTest = 'a fault ends with its test, so add it in beforeEach, or in a test that does not run concurrently'
 
-async function afterVitest(hook: Hook): Promise<void> {
-  const name = 'vitest' // in a variable, because only its users have it
-  const vitest = await import(name) as { onTestFinished(hook: Hook): void }
+function afterVitest(hook: Hook): void {
+  if (vitest instanceof Error) throw vitest
   try {
     vitest.onTestFinished(hook)
   } catch (cause) {
@@ -52,13 +73,16 @@ async function afterNodeTest(hook: Hook): Promise<void> {
     resolve()
     throw error
   })))
-  const { after, before } = await import('node:test')
-  let context: TestContext | SuiteContext | undefined
+  // eslint-disable-next-line @typescript-eslint/no-require-imports -- it must not wait, and other runners must not load it
+  const { after, before } = require('node:test') as typeof import('node:test')
+  let context = undefined as TestContext | SuiteContext | undefined
   before(running => { context = running }) // it runs at once, and gets the test even if this is its beforeEach
+  // This runs when the caller's test or hook ends. After a hook, the test has neither passed nor failed.
+  after(async running => {
+    const { passed, error } = running as { passed?: boolean, error?: unknown }
+    if (passed === true || error) await hook().catch(fail)
+    else if ('after' in running) running.after(hook)
+  })
   await new Promise(setImmediate)
-  if (context === undefined) return
-  if (!('after' in context)) throw new Error(outsideOfTest)
-  let inBeforeEach = false // there, Node would not attribute an uncaught error to the test
-  context.after(() => inBeforeEach ? hook() : hook().catch(fail))
-  after(() => { inBeforeEach = true }) // in beforeEach, it runs before the test; in a test, after the hook above
+  if (context !== undefined && !('after' in context)) throw new Error(outsideOfTest)
 }

@@ -38,7 +38,7 @@ cp "$examples/billing.mjs" .
 sed -i.old 's/topic=receipts/topic=reciepts/' lost.test.mjs
 fails 'never happened: no request matched' node --test lost.test.mjs
 
-# runs_faults SUMMARY COMMAND...: runs faults.js, of which four tests pass and two fail.
+# runs_faults SUMMARY COMMAND...: runs faults.js, of which four tests pass and three fail.
 runs_faults() {
   fails "$@"
   grep 'topic=odrers.*never happened' "$scratch/failed.log"
@@ -46,7 +46,7 @@ runs_faults() {
 }
 export NO_COLOR=1
 echo "require('./faults')(require('node:test'))" >node.js
-runs_faults '^# fail 2' node --test --test-reporter=tap node.js
+runs_faults '^# fail 3' node --test --test-reporter=tap node.js
 echo "require('oncelog').start().then(kafka => kafka.fault('drop topic=odrers'))" >plain.js
 fails 'never happened' node plain.js
 if test -n "${ALL-}"; then
@@ -55,11 +55,11 @@ if test -n "${ALL-}"; then
   fails '1 failing' npx mocha mocha.js # Mocha stops at a hook that fails
   grep -q '"after each" hook.*fails with a misspelled topic' "$scratch/failed.log"
   echo "require('./faults')({ describe, it, beforeEach, before: beforeAll, after: afterAll })" >jest.spec.js
-  runs_faults '2 failed, 4 passed' npx jest jest.spec.js
+  runs_faults '3 failed, 4 passed' npx jest jest.spec.js
   echo "let late; beforeAll(() => { late = require('oncelog') }); it('imports late', async () => (await late.start()).stop())" >late.spec.js
   npx jest late.spec.js
   echo "import * as v from 'vitest'; import faults from './faults.js'; faults({ ...v, before: v.beforeAll, after: v.afterAll })" >vitest.spec.mjs
-  runs_faults '2 failed \| 4 passed' npx vitest run vitest.spec.mjs
+  runs_faults '3 failed \| 4 passed' npx vitest run vitest.spec.mjs
   snippet js 'Switch an existing suite' >setup.mjs
   echo "export default { test: { globalSetup: './setup.mjs' } }" >vitest.config.mjs
   echo "import { expect, it } from 'vitest'; it('has it', () => expect(process.env.KAFKA_BROKERS).toMatch(/:/))" >address.spec.mjs

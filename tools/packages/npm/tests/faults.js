@@ -1,4 +1,4 @@
-// Tests of faults on a broker that several tests share, for each test runner. Exactly the two tests named "fails ..." must fail.
+// Tests of faults on a broker that several tests share, for each test runner. Exactly the three tests named "fails ..." must fail.
 const assert = require('node:assert/strict')
 const { Kafka, logLevel } = require('kafkajs')
 const oncelog = require('oncelog')
@@ -6,7 +6,10 @@ const oncelog = require('oncelog')
 module.exports = ({ describe, it, beforeEach, before, after }) => describe('faults', () => {
   const reject = 'error api=Produce code=INVALID_RECORD times=all'
   let kafka
-  before(async () => { kafka = await oncelog.start('--topic', 'orders') })
+  before(async () => {
+    kafka = await oncelog.start('--topic', 'orders')
+    await assert.rejects(kafka.fault(reject), /ends with its test/)
+  })
   after(() => kafka.stop())
 
   async function write() {
@@ -28,6 +31,7 @@ module.exports = ({ describe, it, beforeEach, before, after }) => describe('faul
     await kafka.fault('drop api=Produce topic=odrers')
     await write()
   })
+  it('fails without waiting for its fault', () => { kafka.fault(reject) })
   it('does not get that failure', write)
 
   describe('from beforeEach', () => {

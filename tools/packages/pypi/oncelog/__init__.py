@@ -57,6 +57,10 @@ class Broker:
         """
         _faults.add(self.console, rule)
 
+    def end_faults(self) -> None:
+        """End this broker's faults now, so that a killed broker runs again. Fail if one has not happened."""
+        _faults.check([rule for rule in _faults.active() if rule.console == self.console])
+
     def wait_for(
         self, group: str, *, topic: str | None = None, members: int | None = None, timeout: float = 30
     ) -> None:

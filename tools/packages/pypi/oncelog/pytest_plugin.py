@@ -42,10 +42,12 @@ def pytest_runtest_call() -> None:
     _faults.check(_of_test())
 
 
-@pytest.hookimpl(tryfirst=True)
-def pytest_runtest_teardown(item: pytest.Item) -> None:
-    """End the rules of a test that has failed or was skipped, and add those without a fault to its report."""
-    if problems := _faults.end(_of_test()):
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_teardown(item: pytest.Item) -> Iterator[None]:
+    """End the rules of a test that has failed or was skipped, and then those that its fixtures add as they end."""
+    problems = _faults.end(_of_test())
+    yield
+    if problems := problems + _faults.end(_of_test()):
         item.add_report_section("teardown", "oncelog", "\n".join(problems))
 
 

@@ -44,12 +44,20 @@ def test_fails(kafka):
     kafka.fault(REJECT)
     write(kafka)
 
-def test_without_fault(kafka):
+@pytest.fixture
+def rejecting_at_the_end(kafka):
+    yield
+    kafka.fault(REJECT)
+
+def test_without_fault(kafka, rejecting_at_the_end):
+    write(kafka)
+
+def test_again_without_fault(kafka):
     write(kafka)
 """
     )
     result = pytester.runpytest_subprocess()
-    result.assert_outcomes(passed=2, failed=1)
+    result.assert_outcomes(passed=3, failed=1)
     result.stdout.fnmatch_lines(["FAILED *::test_fails*"])
 
 
@@ -87,6 +95,21 @@ class TestNeverRejected:
 def test_a_fault_that_never_happens_fails_the_block():
     with pytest.raises(AssertionError, match="never happened"), oncelog.start() as kafka:
         kafka.fault("drop topic=odrers")
+
+
+def test_a_killed_broker_returns_when_its_fault_ends(kafka):
+    kafka.fault("kill node=1")
+    with pytest.raises(RuntimeError, match="did not answer"):
+        kafka.records("orders", timeout=0.2)
+    kafka.end_faults()
+    assert kafka.records("orders") == []
+
+
+@pytest.mark.parametrize("rule", ["hold-markers txid=misspelled", "hold-coordinator txid=misspelled"])
+def test_a_hold_that_holds_nothing_has_not_happened(kafka, rule):
+    kafka.fault(rule)
+    with pytest.raises(AssertionError, match="never happened: no transaction"):
+        kafka.end_faults()
 
 
 def test_a_wrong_rule_is_rejected(kafka):
