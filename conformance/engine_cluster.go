@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -89,6 +90,10 @@ func Local(ctx context.Context, addr string) error {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return err
+	}
+	// No machine has such a name (RFC 6761). Only a dialer in memory connects to it, as that of package brokertest does.
+	if strings.HasSuffix(host, ".invalid.") {
+		return nil
 	}
 	ips, err := net.DefaultResolver.LookupIPAddr(ctx, host)
 	if err != nil {
