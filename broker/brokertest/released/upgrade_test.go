@@ -29,6 +29,9 @@ func TestShareGroupsComeWithAnUpgrade(t *testing.T) {
 			upgrade := kmsg.NewPtrUpdateFeaturesRequest()
 			feature := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
 			feature.Feature, feature.MaxVersionLevel = "share.version", 1
+			if want == nil && !strings.Contains(t.Name(), "/4ee7413/") {
+				feature.MaxVersionLevel = 2 // these releases begin with it, and 1 would be a downgrade
+			}
 			upgrade.FeatureUpdates = append(upgrade.FeatureUpdates, feature)
 			answer, err := upgrade.RequestWith(t.Context(), c.client)
 			if err == nil {
