@@ -9,6 +9,11 @@ import org.junit.platform.launcher.TestExecutionListener;
 public final class ExecutionListener implements TestExecutionListener {
     /** Installs oncelog. A listener's methods would be too late, and JUnit only logs their exceptions. */
     public ExecutionListener() {
-        EmbeddedOncelog.install();
+        try {
+            EmbeddedOncelog.install();
+        } catch (IllegalStateException refusal) {
+            System.err.println(refusal.getMessage()); // The service loader wraps it, and Surefire prints only the wrapper.
+            throw refusal;
+        }
     }
 }

@@ -92,6 +92,7 @@ final class Plan {
         }
         // In KRaft mode, Spring ignores the ports. So tests that pass on Kafka may name a port that is taken.
         if (consecutive && IntStream.range(0, brokers).allMatch(i -> isFree(ports[0] + i))) {
+            notes.add("Kafka would ignore ports in KRaft mode");
             return ports[0];
         }
         String reason = consecutive ? "taken" : "not consecutive";
