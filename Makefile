@@ -149,6 +149,9 @@ demos: build ## run all demos, and check what each loses and duplicates
 try: build ## check the verdicts of oncelog try on programs in Go, Python, JavaScript and Java
 	tools/try/run.sh -seeds 3 $(if $(ONLY),-run TestSamples/$(ONLY)) $(if $(AGAIN),-again $(AGAIN))
 
+family: build ## check the verdicts of oncelog try on generated consumers whose guarantee is known
+	cd tools && $(GO) run ./try/family $(if $(JOBS),-jobs $(JOBS)) $(if $(DRAW),-draw $(DRAW)) $(ONLY)
+
 waits: build ## check with real clients that oncelog wait is never early, and that consumers survive resets
 	tools/waits/run.sh $(WAITS)
 
@@ -158,8 +161,9 @@ followers: build ## check that real clients go on when their follower fails, and
 frameworks: build ## have oncelog try judge the programs of examples/frameworks, and write docs/frameworks.md
 	cd tools && $(GO) run ./frameworks -again "$(AGAIN)"
 
-test-patterns: build ## check the verdicts of oncelog try on ten programs of examples/patterns
+test-patterns: build ## check the verdicts of oncelog try on ten programs of examples/patterns, and a few of make family
 	tools/patterns/run.sh test
+	cd tools && $(GO) test -count=1 -parallel 8 -timeout 30m -run '^TestVerdicts$$' -v ./try/family -oncelog $(CURDIR)/bin/oncelog
 
 patterns: build ## have oncelog try judge the programs of examples/patterns, and write docs/patterns.md
 	tools/patterns/run.sh -only "$(ONLY)" $(if $(JOBS),-jobs $(JOBS))

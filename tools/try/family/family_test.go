@@ -1,0 +1,103 @@
+package main
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+var oncelog = flag.String("oncelog", "", "the program for TestVerdicts; make test-patterns sets it")
+
+func TestMain(m *testing.M) {
+	if isConsumer() {
+		main()
+	}
+	os.Exit(m.Run())
+}
+
+func mustParse(t *testing.T, text string) combination {
+	t.Helper()
+	c, err := parse(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// TestVerdicts checks that oncelog try finds the true guarantee of a few consumers.
+func TestVerdicts(t *testing.T) {
+	if *oncelog == "" {
+		t.Skip("make test-patterns runs this test")
+	}
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{
+		"size,transaction,retry,topic,no,one,text",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := mustParse(t, name)
+			v, err := (&judge{oncelog: *oncelog, consumer: self}).try(t.Context(), c, t.TempDir())
+			if err == nil {
+				err = v.check(c)
+			}
+			if err != nil {
+				t.Errorf("%v; the true guarantee is %s", err, c.guarantee())
+			}
+		})
+	}
+}
+
+func TestPairwiseCoversEveryValidPair(t *testing.T) {
+	chosen, covered := pairwise(), map[[2]string]bool{}
+	for _, c := range chosen {
+		for _, pair := range c.pairs() {
+			covered[pair] = true
+		}
+	}
+	for _, c := range combinations() {
+		for _, pair := range c.pairs() {
+			if !covered[pair] {
+				t.Fatalf("no combination has %v", pair)
+			}
+		}
+	}
+	if len(chosen) < 40 {
+		t.Errorf("%d combinations, want 40 or more", len(chosen))
+	}
+}
+
+func TestOnlyTheTrueVerdictPasses(t *testing.T) {
+	const safe, repeats = "one,after,retry,calls,yes,one,text", "one,after,retry,calls,no,one,text"
+	for _, c := range []struct{ combination, effects, want string }{
+		{safe, `{"guarantee": "effectively-once"}`, "<nil>"},
+		{safe, `{"guarantee": "at-most-once"}`, "false alarm"},
+		{safe, `{"differs": 1}`, "false alarm"},
+		{safe, ``, "no verdict"},
+		{repeats, `{"guarantee": "at-least-once"}`, "<nil>"},
+		{repeats, `{"guarantee": "at-least-once", "stops": 1}`, "false alarm"},
+		{repeats, `{"guarantee": "none"}`, "false alarm"},
+		{repeats, `{"guarantee": "effectively-once"}`, "too good"},
+	} {
+		var v verdict
+		if err := json.Unmarshal([]byte(`{"effects": [`+c.effects+`]}`), &v); err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(v.check(mustParse(t, c.combination))); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s with %s: %s, want %s", c.combination, c.effects, got, c.want)
+		}
+	}
+}
+
+func TestInvalidCombinationsAreRefused(t *testing.T) {
+	for _, text := range []string{"", "one", "one,after,retry,calls,maybe,one,text", "one,transaction,retry,calls,no,one,text"} {
+		if _, err := parse(text); err == nil {
+			t.Errorf("%q is accepted", text)
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"time"
+)
+
+const (
+	records = 24
+	// tryTime bounds one try.
+	tryTime = 30 * time.Minute
+)
+
+// A judge runs oncelog try on the consumer.
+type judge struct {
+	oncelog  string
+	consumer string   // a program that runs consume
+	flags    []string // for oncelog try, in addition to those that name the input and the results
+}
+
+// A verdict is the part of the output of oncelog try that is checked.
+type verdict struct {
+	Runs, Planned int
+	Seconds       float64
+	Effects       []struct {
+		Guarantee      string
+		Stops, Differs int
+	}
+}
+
+// try runs oncelog try in dir, which it empties first, on the consumer with the switches c.
+func (j *judge) try(ctx context.Context, c combination, dir string) (v verdict, err error) {
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755), writeInput(c, filepath.Join(dir, "orders.jsonl"))); err != nil {
+		return v, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, tryTime)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, j.oncelog, j.arguments(c)...)
+	if c.is("result", "database") {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return v, err
+		}
+		defer l.Close()
+		go (&database{file: filepath.Join(dir, "table")}).serve(l)
+		cmd.Env = append(os.Environ(), databaseVariable+"="+l.Addr().String())
+	}
+	var stderr bytes.Buffer
+	cmd.Dir = dir
+	cmd.Stderr = &stderr
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // so that it stops the consumer
+	cmd.WaitDelay = time.Minute
+	out, err := cmd.Output()
+	if err != nil {
+		return v, fmt.Errorf("no verdict: %w: %s", err, bytes.TrimSpace(stderr.Bytes()))
+	}
+	return v, json.Unmarshal(out, &v)
+}
+
+// arguments returns those of oncelog. They name the input and the results, and say nothing about the pace or the keys.
+func (j *judge) arguments(c combination) []string {
+	all := append([]string{"try", "-o", "json", "--input", inputTopic, "--data", "orders.jsonl", "--key-field", "order"}, j.flags...)
+	all = append(all, map[string][]string{
+		"topic":    {"--output", resultTopic},
+		"database": {"--uses", databaseVariable, "--before", ": > table", "--effects", "cat table"},
+		"calls":    {"--calls", callsVariable},
+	}[c["result"]]...)
+	return append(all, "--topic", retryTopic, "--topic", deadTopic, "--", j.consumer, consumeCommand, c.String())
+}
+
+func writeInput(c combination, file string) error {
+	var lines bytes.Buffer
+	for n := range records {
+		o := order{Event: 1001 + n, Quantity: 1 + n%5}
+		o.Key = map[string]any{"text": fmt.Sprint("order-", n+1), "numbers": n + 1, "repeated": fmt.Sprint("account-", 1+n%6)}[c["keys"]]
+		if err := json.NewEncoder(&lines).Encode(o); err != nil {
+			return err
+		}
+	}
+	return os.WriteFile(file, lines.Bytes(), 0o644)
+}
+
+// check returns an error unless the verdict is the true guarantee of c, without a stop or a difference.
+func (v *verdict) check(c combination) error {
+	if len(v.Effects) != 1 {
+		return fmt.Errorf("no verdict: %d outputs were judged", len(v.Effects))
+	}
+	e := v.Effects[0]
+	lost := e.Guarantee == "none" || e.Guarantee == "at-most-once"
+	duplicated := e.Guarantee == "none" || e.Guarantee == "at-least-once"
+	switch {
+	case e.Stops+e.Differs > 0:
+		return fmt.Errorf("false alarm: %d runs stop, and %d differ", e.Stops, e.Differs)
+	case lost && !c.loses(), duplicated && !c.duplicates():
+		return fmt.Errorf("false alarm: %s", e.Guarantee)
+	case e.Guarantee != c.guarantee():
+		return fmt.Errorf("too good: %s", e.Guarantee)
+	}
+	return nil
+}

@@ -1,0 +1,121 @@
+// Family checks oncelog try against a family of consumers whose delivery guarantee is known. One program (consumer.go,
+// sinks.go) has a switch for each way in which real consumers differ (switches.go), and truth.go derives the guarantee of
+// each combination. If oncelog try disagrees, settle it from the files of the runs, never by changing truth.go alone.
+//
+//	family [FLAG...]                 tries combinations that cover every valid pair of switches
+//	family [FLAG...] -draw 20        tries others, at random
+//	family [FLAG...] COMBINATION...  tries these, such as timer,after,retry,calls,no,many,numbers
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// consumeCommand is the first argument with which this program is the consumer. The second is its combination.
+const consumeCommand = "consume"
+
+func main() {
+	run := run
+	if isConsumer() {
+		run = runConsumer
+	}
+	if err := run(); err != nil {
+		fmt.Fprintln(os.Stderr, "family:", err)
+		os.Exit(1)
+	}
+}
+
+func isConsumer() bool { return len(os.Args) == 3 && os.Args[1] == consumeCommand }
+
+func runConsumer() error {
+	c, err := parse(os.Args[2])
+	if err != nil {
+		return err
+	}
+	return consume(context.Background(), c)
+}
+
+func run() error {
+	oncelog := flag.String("oncelog", "../bin/oncelog", "the program to check")
+	dir := flag.String("dir", "../out/family", "the directory for the files of the runs")
+	jobs := flag.Int("jobs", 4, "how many combinations to try concurrently")
+	n := flag.Int("draw", 0, "try this many random combinations")
+	seed := flag.Uint64("seed", uint64(time.Now().Unix()), "of -draw")
+	flags := flag.String("flags", "", "more flags for oncelog try")
+	flag.Parse()
+	if *jobs < 1 {
+		return errors.New("-jobs must be 1 or more")
+	}
+	all, err := selected(flag.Args(), *n, *seed)
+	if err != nil {
+		return err
+	}
+	j := &judge{flags: strings.Fields(*flags)}
+	if j.consumer, err = os.Executable(); err != nil {
+		return err
+	}
+	if j.oncelog, err = filepath.Abs(*oncelog); err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	return j.tryAll(ctx, all, *dir, *jobs)
+}
+
+// selected returns the named combinations, or else n random ones, or else those that cover all pairs.
+func selected(names []string, n int, seed uint64) (all []combination, err error) {
+	for _, name := range names {
+		c, err := parse(name)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, c)
+	}
+	switch {
+	case len(all) > 0:
+		return all, nil
+	case n > 0:
+		fmt.Println("seed", seed)
+		return draw(n, seed), nil
+	}
+	return pairwise(), nil
+}
+
+// tryAll prints a line for each combination, and returns an error unless all got their true verdict.
+func (j *judge) tryAll(ctx context.Context, all []combination, dir string, jobs int) error {
+	var wrong atomic.Int32
+	var tries sync.WaitGroup
+	semaphore := make(chan struct{}, jobs)
+	for _, c := range all {
+		semaphore <- struct{}{}
+		tries.Go(func() {
+			defer func() { <-semaphore }()
+			v, err := j.try(ctx, c, filepath.Join(dir, c.String()))
+			if err == nil {
+				err = v.check(c)
+			}
+			outcome := "right"
+			if err != nil {
+				wrong.Add(1)
+				outcome = err.Error()
+			}
+			fmt.Printf("%-62s %-16s %2d/%2d runs %4.0f s  %s\n", c, c.guarantee(), v.Runs, v.Planned, v.Seconds, outcome)
+		})
+	}
+	tries.Wait()
+	if n := wrong.Load(); n > 0 {
+		return fmt.Errorf("%d of %d verdicts are wrong; the runs are in %s", n, len(all), dir)
+	}
+	fmt.Printf("all %d verdicts are right\n", len(all))
+	return nil
+}

@@ -1,0 +1,136 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+)
+
+// switches lists the ways in which real consumers differ. consumer.go describes each value.
+var switches = []struct {
+	name   string
+	values []string
+}{
+	{"pace", []string{"one", "size", "timer", "workers"}},
+	{"commit", []string{"before", "after", "timer", "completion", "transaction"}},
+	{"error", []string{"retry", "give-up", "skip", "no-seek", "exit", "memory", "retry-topic", "retry-topic-once", "dead-letter"}},
+	{"result", []string{"topic", "database", "calls"}},
+	{"dedup", []string{"no", "yes"}},
+	{"records", []string{"one", "many"}},
+	{"keys", []string{"text", "numbers", "repeated"}},
+}
+
+// A combination has a value for each switch, by its name.
+type combination map[string]string
+
+// String returns the values in the order of the switches, such as "one,after,retry,topic,no,one,text".
+func (c combination) String() string {
+	var values []string
+	for _, s := range switches {
+		values = append(values, c[s.name])
+	}
+	return strings.Join(values, ",")
+}
+
+// parse returns the valid combination whose String is text.
+func parse(text string) (combination, error) {
+	c, values := combination{}, strings.Split(text, ",")
+	for i, s := range switches {
+		if len(values) != len(switches) || !slices.Contains(s.values, values[i]) {
+			return nil, fmt.Errorf("%q must have %d values, and number %d must be one of %v", text, len(switches), i+1, s.values)
+		}
+		c[s.name] = values[i]
+	}
+	if !c.valid() {
+		return nil, fmt.Errorf("no consumer can have the switches %s together", c)
+	}
+	return c, nil
+}
+
+// valid reports whether a consumer can have these switches together.
+func (c combination) valid() bool {
+	switch {
+	case c.is("commit", "completion") && !c.is("pace", "workers"): // other programs finish their records in order
+	case c.is("commit", "transaction") && !(c.is("result", "topic") && c.is("error", "retry", "exit")): // an error aborts it
+	case c.is("records", "many") && !c.is("pace", "size", "timer"):
+	case c.is("dedup", "yes") && c.is("result", "topic"):
+	case c.is("dedup", "yes") && c.is("result", "calls") && c.is("records", "many"): // one Idempotency-Key cannot name a changing batch
+	default:
+		return true
+	}
+	return false
+}
+
+// combinations returns all valid combinations.
+func combinations() []combination {
+	all := []combination{{}}
+	for _, s := range switches {
+		var longer []combination
+		for _, c := range all {
+			for _, value := range s.values {
+				one := maps.Clone(c)
+				one[s.name] = value
+				longer = append(longer, one)
+			}
+		}
+		all = longer
+	}
+	return slices.DeleteFunc(all, func(c combination) bool { return !c.valid() })
+}
+
+// pairs returns each two switches of c with their values. The guarantee counts as a switch: a program that loses and
+// duplicates records anyway can show no false alarm, so each value must also occur in programs that do neither.
+func (c combination) pairs() (all [][2]string) {
+	settings := []string{c.guarantee()}
+	for _, s := range switches {
+		setting := s.name + "=" + c[s.name]
+		for _, earlier := range settings {
+			all = append(all, [2]string{earlier, setting})
+		}
+		settings = append(settings, setting)
+	}
+	return all
+}
+
+// pairwise returns combinations that together contain every pair of any valid combination, always the same ones.
+func pairwise() (chosen []combination) {
+	all := shuffled(0)
+	var pairs [][][2]string
+	for _, c := range all {
+		pairs = append(pairs, c.pairs())
+	}
+	covered := map[[2]string]bool{}
+	for {
+		best := 0
+		for i := range pairs {
+			pairs[i] = slices.DeleteFunc(pairs[i], func(p [2]string) bool { return covered[p] })
+			if len(pairs[i]) > len(pairs[best]) {
+				best = i
+			}
+		}
+		if len(pairs[best]) == 0 {
+			return chosen
+		}
+		for _, p := range pairs[best] {
+			covered[p] = true
+		}
+		chosen = append(chosen, all[best])
+	}
+}
+
+// draw returns up to n random combinations that pairwise does not return.
+func draw(n int, seed uint64) []combination {
+	known := pairwise()
+	others := slices.DeleteFunc(shuffled(seed), func(c combination) bool {
+		return slices.ContainsFunc(known, func(k combination) bool { return maps.Equal(c, k) })
+	})
+	return others[:min(n, len(others))]
+}
+
+func shuffled(seed uint64) []combination {
+	all := combinations()
+	rand.New(rand.NewPCG(seed, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all
+}
