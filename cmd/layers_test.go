@@ -60,8 +60,21 @@ var layers = map[string][]string{
 		"conformance",
 	},
 
+	// The parts of oncelog try that start nothing. None imports the package that performs the runs.
+	"cmd/oncelog/try/story":   {"protocol", "broker/fault", "cmd/oncelog/explain"},
+	"cmd/oncelog/try/match":   {"protocol/lazy", "cmd/oncelog/try/story"},
+	"cmd/oncelog/try/judge":   {"protocol", "broker/fault", "cmd/oncelog/try/story", "cmd/oncelog/try/internal/values"},
+	"cmd/oncelog/try/config":  {"protocol/lazy", "cmd/oncelog/login", "cmd/oncelog/try/match", "cmd/oncelog/try/internal/address"},
+	"cmd/oncelog/try/plan":    {"cmd/oncelog/try/story", "cmd/oncelog/try/match", "cmd/oncelog/try/judge", "cmd/oncelog/try/config"},
+	"cmd/oncelog/try/verdict": slices.Concat(belowVerdict, []string{"protocol", "broker/console", "cmd/oncelog/explain"}),
+	"cmd/oncelog/try/report": slices.Concat(belowVerdict,
+		[]string{"protocol", "broker/console", "broker/fault", "conformance", "cmd/oncelog/explain", "cmd/oncelog/try/verdict"}),
+
 	"broker/internal/deadletter": {"protocol/record", "log"},
 }
+
+// belowVerdict lists the parts of oncelog try that a verdict is made from.
+var belowVerdict = []string{"cmd/oncelog/try/story", "cmd/oncelog/try/judge", "cmd/oncelog/try/config", "cmd/oncelog/try/plan"}
 
 // forTests lists the additional imports allowed in the tests of a part.
 var forTests = map[string][]string{

@@ -19,7 +19,7 @@ var readers = map[string]string{
 	"broker/registry/schema/protobuf/source.go": "bufbuild/protocompile",
 	"cmd/oncelog/exit.go":                       "cobra",
 	"cmd/oncelog/topic.go":                      "franz-go repeats the message of a broker",
-	"cmd/oncelog/try/released.go":               "runs that earlier releases stored",
+	"cmd/oncelog/try/story/released.go":         "runs that earlier releases stored",
 	"conformance/verify/check_records.go":       "stored histories have Kafka's error codes only in the text of an error",
 	"protocol/event/older.go":                   "events of earlier releases",
 	"protocol/record/zstd.go":                   "klauspost/compress",

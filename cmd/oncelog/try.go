@@ -16,11 +16,15 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 	"github.com/oncelog/oncelog/cmd/oncelog/try"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/report"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // tryFlags holds the flags of the try command.
 type tryFlags struct {
-	try.Settings
+	config.Settings
 	users    []string // NAME:PASSWORD
 	topics   []string // NAME or NAME:PARTITIONS
 	response string   // the file for CallsResponse
@@ -125,7 +129,7 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 
 // tries returns the store, below the current directory, in which oncelog try keeps its results and the files of each
 // run of the tested program.
-func tries() try.Store { return try.Store{Dir: filepath.FromSlash(try.Folder)} }
+func tries() verdict.Store { return verdict.Store{Dir: filepath.FromSlash(verdict.Folder)} }
 
 // check validates the flags of oncelog try, completes the settings from them, and verifies that the program to test can
 // be found. It returns a usage error for the first problem.
@@ -145,7 +149,8 @@ func (f *tryFlags) check() (err error) {
 		return usage("--runs must be 1 or more, not %d", f.Runs)
 	case f.Quiet <= 0 || f.Timeout <= f.Quiet || f.Budget <= 0:
 		return usage("--quiet and --budget must be above 0, and --timeout above --quiet")
-	case f.expect != "" && !slices.Contains([]try.Guarantee{try.AtMostOnce, try.AtLeastOnce, try.EffectivelyOnce}, try.Guarantee(f.expect)):
+	case f.expect != "" && !slices.Contains([]verdict.Guarantee{verdict.AtMostOnce, verdict.AtLeastOnce, verdict.EffectivelyOnce},
+		verdict.Guarantee(f.expect)):
 		return usage("--expect must be at-most-once, at-least-once or effectively-once, not %q", f.expect)
 	}
 	if err := f.checkServices(); err != nil {
@@ -232,31 +237,31 @@ func (a *app) try(ctx context.Context, f *tryFlags) error {
 	if err := a.printTry(r, f); err != nil || f.expect == "" {
 		return err
 	}
-	if why := r.Fails(try.Guarantee(f.expect)); why != "" {
+	if why := r.Fails(verdict.Guarantee(f.expect)); why != "" {
 		return failed(exitFailed, "%s", why)
 	}
-	if bad := r.BadRecords; bad != nil && bad.Outcome == try.BadUnknown {
+	if bad := r.BadRecords; bad != nil && bad.Outcome == verdict.BadUnknown {
 		fmt.Fprintf(a.err, "oncelog: --expect %s was judged without bad records. %s\n", f.expect, bad.What)
 	}
-	if why := r.Unproven(try.Guarantee(f.expect)); why != "" {
+	if why := r.Unproven(verdict.Guarantee(f.expect)); why != "" {
 		fmt.Fprintf(a.err, "oncelog: --expect %s holds so far. %s\n", f.expect, why)
 	}
 	return nil
 }
 
 // printTry prints the result of oncelog try as text or JSON, and writes the --junit and --html reports if they were requested.
-func (a *app) printTry(r *try.Result, f *tryFlags) error {
+func (a *app) printTry(r *verdict.Result, f *tryFlags) error {
 	if a.format == "json" {
 		if err := a.printJSON(r); err != nil {
 			return err
 		}
 	} else {
-		r.Write(a.out)
+		report.Write(r, a.out)
 	}
 	for name, write := range map[string]func(io.Writer) error{
-		f.junit: func(w io.Writer) error { return r.JUnit(w, try.Guarantee(f.expect)) },
+		f.junit: func(w io.Writer) error { return report.JUnit(r, w, verdict.Guarantee(f.expect)) },
 		f.html: func(w io.Writer) error {
-			return r.HTML(w, func(run int) ([]try.Line, error) { return tries().Story(r.Try, run) })
+			return report.HTML(r, w, func(run int) ([]story.Line, error) { return tries().Story(r.Try, run) })
 		},
 	} {
 		if name == "" {
@@ -293,7 +298,8 @@ func (a *app) tryProgress() func(try.Progress) {
 			fmt.Fprintf(a.out, "%s, %d kinds of requests (%.1f s)\n", records, len(l.Kinds), l.Seconds)
 		}
 		done := wide * p.Done / max(p.Total, 1)
-		line := fmt.Sprintf("Trying %d failures %s%s %d/%d  %v", p.Total, strings.Repeat("█", done), strings.Repeat("░", wide-done), p.Done, p.Total, time.Since(began).Round(time.Second))
+		line := fmt.Sprintf("Trying %d failures %s%s %d/%d  %v", p.Total, strings.Repeat("█", done), strings.Repeat("░", wide-done), p.Done,
+			p.Total, time.Since(began).Round(time.Second))
 		switch {
 		case live && !t.plain:
 			fmt.Fprintf(t.screen, "\r%s", line) // t would escape the carriage return

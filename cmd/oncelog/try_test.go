@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/try"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 )
 
 func TestReadInput(t *testing.T) {
@@ -33,7 +33,7 @@ func TestReadInput(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		records, err := readInput(&try.Settings{Data: file})
+		records, err := readInput(&config.Settings{Data: file})
 		var got []string
 		for _, r := range records {
 			got = append(got, string(r.Key)+"="+string(r.Value))
@@ -61,7 +61,7 @@ func TestReadInputWithAKeyField(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		records, err := readInput(&try.Settings{Data: file, KeyField: c.field, Schema: c.schema})
+		records, err := readInput(&config.Settings{Data: file, KeyField: c.field, Schema: c.schema})
 		got := fmt.Sprint(err)
 		if err == nil {
 			got = fmt.Sprintf("%s=%s", records[0].Key, records[0].Value)

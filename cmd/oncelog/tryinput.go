@@ -15,6 +15,8 @@ import (
 
 	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/try"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/match"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
@@ -24,7 +26,7 @@ const (
 )
 
 // tryOptions returns the options of oncelog try for the settings, including the input records that it reads from --data.
-func tryOptions(s *try.Settings) (try.Options, error) {
+func tryOptions(s *config.Settings) (try.Options, error) {
 	input, err := readInput(s)
 	encoder := func(ctx context.Context, registry *serde.Client, topic string) (func([]byte) ([]byte, error), error) {
 		return encoderOf(ctx, registry, topic, s.Schema, s.SchemaMessage)
@@ -33,7 +35,7 @@ func tryOptions(s *try.Settings) (try.Options, error) {
 }
 
 // readInput reads the input records from the --data file, as CSV or JSON lines. It returns nil if the flag is not set.
-func readInput(s *try.Settings) (records []*kgo.Record, err error) {
+func readInput(s *config.Settings) (records []*kgo.Record, err error) {
 	if s.Data == "" {
 		return nil, nil
 	}
@@ -66,7 +68,7 @@ func readCSVWithKey(in io.Reader, column string) ([]*kgo.Record, error) {
 		return records, err
 	}
 	for _, r := range records {
-		key, found := try.JSONField(r.Value, column)
+		key, found := match.JSONField(r.Value, column)
 		if !found {
 			return nil, fmt.Errorf("--key-field: there is no column %q", column)
 		}
@@ -77,7 +79,7 @@ func readCSVWithKey(in io.Reader, column string) ([]*kgo.Record, error) {
 
 // readJSONRecords reads one record per line, in the format of produce --input json. With --key-field, each line is
 // instead the value, and that field is the key.
-func readJSONRecords(in io.Reader, s *try.Settings) (records []*kgo.Record, err error) {
+func readJSONRecords(in io.Reader, s *config.Settings) (records []*kgo.Record, err error) {
 	lines := textfile.NewScanner(in, maxInputLine)
 	for lines.Scan() && len(records) <= maxInput {
 		if lines.Blank() {
@@ -92,11 +94,11 @@ func readJSONRecords(in io.Reader, s *try.Settings) (records []*kgo.Record, err 
 	return records, lines.Err()
 }
 
-func decodeInput(line []byte, s *try.Settings) (*kgo.Record, error) {
+func decodeInput(line []byte, s *config.Settings) (*kgo.Record, error) {
 	var fields map[string]json.RawMessage
 	isObject := json.Unmarshal(line, &fields) == nil
 	if s.KeyField != "" {
-		key, found := try.JSONField(line, s.KeyField)
+		key, found := match.JSONField(line, s.KeyField)
 		switch {
 		case !isObject:
 			return nil, errors.New("a line must be a JSON object")

@@ -13,6 +13,9 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 	"github.com/oncelog/oncelog/cmd/oncelog/try"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/report"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // tryNameFlag adds the flag --try, which selects one of the stored results of oncelog try by name.
@@ -56,9 +59,9 @@ For the run with bad records: 0: all good records were processed.`,
 // findRun loads the stored result of oncelog try with the given name, or the newest if name is empty. It returns it
 // with number, parsed and validated as the number of one of its runs (executions of the tested program). If the newest
 // result failed before it reached that run, it uses the newest one that has the run.
-func (a *app) findRun(name, number string) (*try.Result, int, error) {
+func (a *app) findRun(name, number string) (*verdict.Result, int, error) {
 	r, err := tries().Load(name)
-	if errors.Is(err, try.ErrNoTry) {
+	if errors.Is(err, verdict.ErrNoTry) {
 		return nil, 0, usage("%w", err)
 	}
 	if err != nil {
@@ -82,13 +85,13 @@ func (a *app) findRun(name, number string) (*try.Result, int, error) {
 	if err != nil || n < 0 || n > last {
 		return nil, 0, usage("RUN must be 1 to %d, not %q", last, number)
 	}
-	if n > 0 && n <= len(r.Tried) && r.Tried[n-1].Outcome == try.Untried {
+	if n > 0 && n <= len(r.Tried) && r.Tried[n-1].Outcome == verdict.Untried {
 		return nil, 0, usage("run %d was not tried: %s", n, r.Tried[n-1].Problem)
 	}
 	return r, n, nil
 }
 
-func (a *app) tryAgain(ctx context.Context, r *try.Result, n int) error {
+func (a *app) tryAgain(ctx context.Context, r *verdict.Result, n int) error {
 	if n == 0 {
 		return usage("RUN must be 1 to %d: run 0 is the one without a failure", len(r.Tried))
 	}
@@ -109,12 +112,12 @@ func (a *app) tryAgain(ctx context.Context, r *try.Result, n int) error {
 	if a.format == "json" {
 		err = a.printJSON(run)
 	} else {
-		run.Write(a.out)
-		if run.Outcome == try.Broken {
+		report.WriteRun(&run, a.out)
+		if run.Outcome == verdict.Broken {
 			err = a.tryPage(r, n, &run, false)
 		}
 	}
-	if err == nil && run.Outcome != try.Kept {
+	if err == nil && run.Outcome != verdict.Kept {
 		err = failed(exitFailed, "run %d: %s", n, run.Result())
 	}
 	return err
@@ -145,7 +148,7 @@ func (a *app) attempts(run int) func(try.Progress) {
 	}
 }
 
-func (a *app) tryBadRecordsAgain(ctx context.Context, o try.Options, r *try.Result) error {
+func (a *app) tryBadRecordsAgain(ctx context.Context, o try.Options, r *verdict.Result) error {
 	bad, err := try.BadRecordsAgain(ctx, o, r)
 	if err != nil {
 		return err
@@ -153,9 +156,9 @@ func (a *app) tryBadRecordsAgain(ctx context.Context, o try.Options, r *try.Resu
 	if a.format == "json" {
 		err = a.printJSON(bad)
 	} else {
-		bad.Write(a.out)
+		report.WriteBadRecords(bad, a.out)
 	}
-	if err == nil && (bad.Outcome == try.BadUnknown || bad.Breaks(try.EffectivelyOnce)) {
+	if err == nil && (bad.Outcome == verdict.BadUnknown || bad.Breaks(verdict.EffectivelyOnce)) {
 		err = failed(exitFailed, "run %d: %s", bad.Run, bad.What)
 	}
 	return err
@@ -186,7 +189,7 @@ that needs no server.`,
 	return cmd
 }
 
-func (a *app) tryShow(r *try.Result, n int, open bool) error {
+func (a *app) tryShow(r *verdict.Result, n int, open bool) error {
 	story, err := tries().Story(r.Try, n)
 	if err != nil {
 		return err
@@ -194,42 +197,42 @@ func (a *app) tryShow(r *try.Result, n int, open bool) error {
 	if n > len(r.Tried) && n > 0 {
 		return a.tryShowBadRecords(r, story)
 	}
-	run := &try.Run{What: "no failure", Outcome: try.Kept}
+	run := &verdict.Run{What: "no failure", Outcome: verdict.Kept}
 	switch {
 	case n > 0:
 		run = &r.Tried[n-1]
 	case len(r.Tried) == 0:
-		run = &try.Run{What: "no failure", Outcome: try.Crashed, Problem: r.Problem}
+		run = &verdict.Run{What: "no failure", Outcome: verdict.Crashed, Problem: r.Problem}
 	}
 	if a.format == "json" {
 		return a.printJSON(map[string]any{"run": run, "story": story})
 	}
-	run.Write(a.out)
+	report.WriteRun(run, a.out)
 	a.tryStory(r, n, story)
 	return a.tryPage(r, n, nil, open)
 }
 
-func (a *app) tryShowBadRecords(r *try.Result, story []try.Line) error {
+func (a *app) tryShowBadRecords(r *verdict.Result, story []story.Line) error {
 	if a.format == "json" {
 		return a.printJSON(map[string]any{"bad_records": r.BadRecords, "story": story})
 	}
-	r.BadRecords.Write(a.out)
+	report.WriteBadRecords(r.BadRecords, a.out)
 	a.tryStory(r, r.BadRecords.Run, story)
 	return nil
 }
 
 // tryStory prints story, the timeline of run n of an oncelog try result, and the path of the file with the tested program's output.
-func (a *app) tryStory(r *try.Result, n int, story []try.Line) {
+func (a *app) tryStory(r *verdict.Result, n int, story []story.Line) {
 	fmt.Fprintln(a.out)
-	try.WriteStory(a.out, story)
-	fmt.Fprintf(a.out, "\nThe program's output: %s\n", filepath.Join(tries().RunFolder(r.Try, n), try.StdoutFile))
+	report.WriteStory(a.out, story)
+	fmt.Fprintf(a.out, "\nThe program's output: %s\n", filepath.Join(tries().RunFolder(r.Try, n), verdict.StdoutFile))
 }
 
 // tryPage writes the HTML page for run n of an oncelog try result, or for its repetition if again is not nil, and
 // prints its URL or why there is no page. If open is set and the output is a terminal, it opens the page in a browser.
-func (a *app) tryPage(r *try.Result, n int, again *try.Run, open bool) error {
-	file, err := tries().WritePage(r, n, again)
-	var none *try.NoPageError
+func (a *app) tryPage(r *verdict.Result, n int, again *verdict.Run, open bool) error {
+	file, err := report.WritePage(tries(), r, n, again)
+	var none *report.NoPageError
 	if errors.As(err, &none) {
 		fmt.Fprintf(a.out, "This run has no page: %s\n", none.Why)
 		return nil

@@ -9,22 +9,24 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // storeTry writes r to the store of oncelog try without running a program. Each of its runs gets an empty timeline file.
-func storeTry(t *testing.T, r *try.Result) {
+func storeTry(t *testing.T, r *verdict.Result) {
 	t.Helper()
 	text, err := json.Marshal(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	files := map[string][]byte{filepath.Join(r.Try, try.ResultFile): text}
+	files := map[string][]byte{filepath.Join(r.Try, verdict.ResultFile): text}
 	for n := range r.LastRun() + 1 {
 		folder := tries().RunFolder(r.Try, n)
 		if err := os.MkdirAll(folder, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		files[filepath.Join(r.Try, filepath.Base(folder), try.StoryFile)] = nil
+		files[filepath.Join(r.Try, filepath.Base(folder), verdict.StoryFile)] = nil
 	}
 	for name, content := range files {
 		if err := os.WriteFile(filepath.Join(tries().Dir, name), content, 0o600); err != nil {
@@ -37,9 +39,9 @@ func storeTry(t *testing.T, r *try.Result) {
 // run, unless --try names one.
 func TestTheNewestTryWithTheRunIsMeant(t *testing.T) {
 	t.Chdir(t.TempDir())
-	runs := []try.Run{{N: 1, Outcome: try.Kept}, {N: 2, Outcome: try.Kept, What: "killed early"}}
-	storeTry(t, &try.Result{Try: "20260101-100000", Settings: try.Settings{Program: []string{"pay", "all"}}, Tried: runs})
-	storeTry(t, &try.Result{Try: "20260101-100001", Problem: "SyntaxError"})
+	runs := []verdict.Run{{N: 1, Outcome: verdict.Kept}, {N: 2, Outcome: verdict.Kept, What: "killed early"}}
+	storeTry(t, &verdict.Result{Try: "20260101-100000", Settings: config.Settings{Program: []string{"pay", "all"}}, Tried: runs})
+	storeTry(t, &verdict.Result{Try: "20260101-100001", Problem: "SyntaxError"})
 	for _, c := range []struct {
 		line, out, err string
 		code           int

@@ -8,6 +8,10 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 	"github.com/oncelog/oncelog/protocol/procgroup"
 )
 
@@ -18,44 +22,44 @@ var errDiverged = errors.New("the program did not come to this step as it did be
 // failure, in several attempts if necessary, and returns the result. Options.Progress is called at the start of each
 // attempt: Done is the number of earlier attempts, and Total the maximum. An attempt that cannot be judged is retried.
 // The count restarts if Again switches to another failure.
-func Again(ctx context.Context, o Options, earlier *Result, n int) (Run, error) {
+func Again(ctx context.Context, o Options, earlier *verdict.Result, n int) (verdict.Run, error) {
 	if n < 1 || n > len(earlier.Tried) {
-		return Run{}, fmt.Errorf("%s has no run %d (it has 1-%d)", earlier.Try, n, len(earlier.Tried))
+		return verdict.Run{}, fmt.Errorf("%s has no run %d (it has 1-%d)", earlier.Try, n, len(earlier.Tried))
 	}
-	if k, err := kindOf(earlier.Tried[n-1].Failure.Act); err == nil && k.signals && !procgroup.HasSignals {
-		return Run{}, fmt.Errorf("run %d pauses the program or asks it to end, which is not supported on Windows", n)
+	if k, err := plan.KindOf(earlier.Tried[n-1].Failure.Act); err == nil && k.Signals && !procgroup.HasSignals {
+		return verdict.Run{}, fmt.Errorf("run %d pauses the program or asks it to end, which is not supported on Windows", n)
 	}
 	story, err := o.Store.Story(earlier.Try, n)
 	if err != nil {
-		return Run{}, err
+		return verdict.Run{}, err
 	}
 	usual, err := o.Store.Story(earlier.Try, 0)
 	if err != nil {
-		return Run{}, err
+		return verdict.Run{}, err
 	}
 	s, dir, end, err := reopen(ctx, o, earlier)
 	if err != nil {
-		return Run{}, errors.Join(err, end())
+		return verdict.Run{}, errors.Join(err, end())
 	}
 	was := earlier.Tried[n-1]
 	s.earlier = traceOf(story, usual)
-	failure := was.Failure.atSameRequest(story, usual)
-	r, err := s.repetition(ctx, dir, &was).repeat(ctx, failure, failure.atCommit(was.Effects, &s.earlier, usual))
+	failure := atSameRequest(was.Failure, story, usual)
+	r, err := s.repetition(ctx, dir, &was).repeat(ctx, failure, atCommit(failure, was.Effects, &s.earlier, usual))
 	return r, errors.Join(err, context.Cause(ctx), end())
 }
 
 // reopen creates a session with the settings of an earlier oncelog try, to repeat one of its runs of the program under
 // test. It also returns the cleared directory for that run's files, and a cleanup function that the caller must call
 // even after an error.
-func reopen(ctx context.Context, o Options, earlier *Result) (s *session, dir string, end func() error, err error) {
+func reopen(ctx context.Context, o Options, earlier *verdict.Result) (s *session, dir string, end func() error, err error) {
 	o.Settings = earlier.Settings
 	if err := o.resolve(ctx); err != nil {
 		return nil, "", func() error { return nil }, err
 	}
 	s = open(o, earlier.Try)
 	s.result.Learned = earlier.Learned
-	dir = filepath.Join(o.Store.Dir, earlier.Try, AgainFolder)
-	removeLogin, err := s.result.Settings.openLogin()
+	dir = filepath.Join(o.Store.Dir, earlier.Try, verdict.AgainFolder)
+	removeLogin, err := openLogin(&s.result.Settings)
 	end = func() error {
 		s.guard.close()
 		return removeLogin()
@@ -63,36 +67,26 @@ func reopen(ctx context.Context, o Options, earlier *Result) (s *session, dir st
 	return s, dir, end, errors.Join(err, os.RemoveAll(dir)) // it may contain files that this run will not overwrite
 }
 
-// againCommand returns the oncelog try again command line that repeats the run with the given number. It includes a
-// --user flag for each user, because passwords are not stored.
-func (s *Settings) againCommand(run int) string {
-	command := fmt.Sprintf("oncelog try again %d", run)
-	for _, user := range s.Users {
-		command += fmt.Sprintf(" --user %s:PASSWORD", user.Name)
-	}
-	return command
-}
-
 // atSameRequest returns the injected failure f with its target narrowed to the request that it hit in run, the request
 // log of an earlier run, so that a repetition hits the same one. With several producers or partitions, the order of
 // requests varies. So the target names the transactional ID and the partition, provided that usual, the log of the run
 // without failures, has the same request. It does not if the ID changes at each start, or if the client batches records
 // as they arrive.
-func (f Failure) atSameRequest(run, usual []Line) Failure {
-	hit := slices.IndexFunc(run, func(l Line) bool { return l.Act != "" && l.stepAPI() == f.Step.API })
+func atSameRequest(f plan.Failure, run, usual []story.Line) plan.Failure {
+	hit := slices.IndexFunc(run, func(l story.Line) bool { return l.Act != "" && l.StepAPI() == f.Step.API })
 	if hit < 0 || f.Step.Service != "" { // a service step is identified by its name
 		return f
 	}
 	f.Step.Txid = knownTxid(run[hit].Txid, usual)
-	f.Step.Nth = f.Step.count(run[:hit+1])
+	f.Step.Nth = f.Step.Count(run[:hit+1])
 	if f.Step.API != "Produce" || len(run[hit].Parts) != 1 {
 		return f
 	}
 	exact := f
-	exact.Step.partition = run[hit].Parts[0].Partition + 1
-	exact.Step.Nth = exact.Step.count(run[:hit+1])
+	exact.Step.Partition = run[hit].Parts[0].Partition + 1
+	exact.Step.Nth = exact.Step.Count(run[:hit+1])
 	for i := range usual {
-		same := exact.Step.is(&usual[i]) && exact.Step.count(usual[:i+1]) == exact.Step.Nth
+		same := exact.Step.Is(&usual[i]) && exact.Step.Count(usual[:i+1]) == exact.Step.Nth
 		if same && slices.Equal(usual[i].Parts[0].Keys, run[hit].Parts[0].Keys) {
 			return exact
 		}
@@ -106,27 +100,27 @@ func (f Failure) atSameRequest(run, usual []Line) Failure {
 // committed but the work is not done. A kill depends on timing if it follows a response after a delay, or if it depends
 // on how the client batched its Produce requests. A failure at TxnOffsetCommit moves to EndTxn, and others are returned
 // unchanged.
-func (f Failure) atCommit(effects []Wrong, t *trace, usual []Line) Failure {
+func atCommit(f plan.Failure, effects []judge.Wrong, t *trace, usual []story.Line) plan.Failure {
 	if f.Step.API == "TxnOffsetCommit" {
-		return f.atEnd(t)
+		return atEnd(f, t)
 	}
-	doubled := slices.ContainsFunc(effects, func(w Wrong) bool { return len(w.Doubled) > 0 })
-	packed := f.Step.API == "Produce" && (f.Act == KillBefore || f.Act == KillApplied)
-	if f.Act != KillAnswered && !(packed && doubled) || f.Step.Service != "" {
+	doubled := slices.ContainsFunc(effects, func(w judge.Wrong) bool { return len(w.Doubled) > 0 })
+	packed := f.Step.API == "Produce" && (f.Act == plan.KillBefore || f.Act == plan.KillApplied)
+	if f.Act != plan.KillAnswered && !(packed && doubled) || f.Step.Service != "" {
 		return f
 	}
 	seen := make([]int, len(t.inAll))
 	for i := range usual {
 		for j, kind := range t.inAll {
-			if !kind.is(&usual[i]) || kind.API == "Produce" {
+			if !kind.Is(&usual[i]) || kind.API == "Produce" {
 				continue
 			}
 			switch seen[j]++; {
 			case seen[j] == kind.Nth && !doubled:
-				f = Failure{Act: KillApplied, Step: kind.Step}
+				f = plan.Failure{Act: plan.KillApplied, Step: kind.Step}
 			case seen[j] > kind.Nth && doubled:
 				kind.Nth++
-				return Failure{Act: KillBefore, Step: kind.Step}
+				return plan.Failure{Act: plan.KillBefore, Step: kind.Step}
 			}
 		}
 	}
@@ -135,8 +129,8 @@ func (f Failure) atCommit(effects []Wrong, t *trace, usual []Line) Failure {
 
 // atEnd returns the injected failure f with its target moved from a TxnOffsetCommit to the EndTxn of the same
 // transaction. Clients commit offsets before or after they send the records, but EndTxn is always last.
-func (f Failure) atEnd(t *trace) Failure {
-	end := Step{API: "EndTxn", Txid: f.Step.Txid, Nth: 1}
+func atEnd(f plan.Failure, t *trace) plan.Failure {
+	end := story.Step{API: "EndTxn", Txid: f.Step.Txid, Nth: 1}
 	for _, then := range t.untilFailure {
 		if then.API == end.API && then.Txid == end.Txid {
 			end.Nth += then.Nth

@@ -6,6 +6,10 @@ import (
 	"errors"
 	"os"
 	"slices"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // Limits on the attempts to repeat a run. A program's timing varies between runs, so a run that once broke a guarantee
@@ -21,15 +25,15 @@ const (
 // A repetition holds the state of the attempts to repeat one run.
 type repetition struct {
 	*session
-	was    *Run
-	dir    string            // contains the files of the latest attempt
-	run    func(Failure) Run // runs one attempt
-	judged int               // judged attempts, including those before reproduce switched to another failure
-	other  *Run              // the first attempt whose harm differs from that of was; its files are in asideDir()
+	was    *verdict.Run
+	dir    string                         // contains the files of the latest attempt
+	run    func(plan.Failure) verdict.Run // runs one attempt
+	judged int                            // judged attempts, including those before reproduce switched to another failure
+	other  *verdict.Run                   // the first attempt whose harm differs from that of was; its files are in asideDir()
 }
 
-func (s *session) repetition(ctx context.Context, dir string, was *Run) *repetition {
-	return &repetition{session: s, was: was, dir: dir, run: func(f Failure) Run { return s.runOne(ctx, dir, was.N, f) }}
+func (s *session) repetition(ctx context.Context, dir string, was *verdict.Run) *repetition {
+	return &repetition{session: s, was: was, dir: dir, run: func(f plan.Failure) verdict.Run { return s.runOne(ctx, dir, was.N, f) }}
 }
 
 func (p *repetition) asideDir() string { return p.dir + "-aside" }
@@ -37,9 +41,9 @@ func (p *repetition) asideDir() string { return p.dir + "-aside" }
 // repeat reruns the program under test with the injected failure f, or with its fallback atCommit. It returns the
 // attempt that reproduced the original harm, such as lost or duplicate records, or else one that did other harm, or
 // else the last one. The files of that attempt are left in p.dir.
-func (p *repetition) repeat(ctx context.Context, f, atCommit Failure) (Run, error) {
+func (p *repetition) repeat(ctx context.Context, f, atCommit plan.Failure) (verdict.Run, error) {
 	r := p.reproduce(ctx, f, atCommit)
-	if r.repeats(p.was) || p.other == nil {
+	if repeats(&r, p.was) || p.other == nil {
 		r.Attempts = p.judged
 		return r, os.RemoveAll(p.asideDir())
 	}
@@ -50,17 +54,17 @@ func (p *repetition) repeat(ctx context.Context, f, atCommit Failure) (Run, erro
 // reproduce reruns the program under test with the injected failure f and returns the last attempt. If f is a timed
 // kill, it first tries atCommit, the equivalent kill at an offset commit. A program that commits on a timer may never
 // send that commit; reproduce then falls back to f.
-func (p *repetition) reproduce(ctx context.Context, f, atCommit Failure) Run {
+func (p *repetition) reproduce(ctx context.Context, f, atCommit plan.Failure) verdict.Run {
 	past := p.earlier
 	past.untilFailure = slices.Clone(past.untilFailure) // retarget modifies it
 	first := f
-	if f.Act == KillAnswered && atCommit != f {
+	if f.Act == plan.KillAnswered && atCommit != f {
 		first = atCommit
 		p.earlier = trace{} // this failure depends only on its step
 	}
 	r := p.attempt(ctx, first, atCommit)
 	replaced := r.Failure.Act != f.Act || r.Failure.Step.API != f.Step.API
-	if r.Outcome != Missed || !replaced {
+	if r.Outcome != verdict.Missed || !replaced {
 		return r
 	}
 	p.earlier = past
@@ -70,20 +74,20 @@ func (p *repetition) reproduce(ctx context.Context, f, atCommit Failure) Run {
 // attempt runs the program under test with the injected failure f until it breaks the same delivery guarantee as the
 // original run, or the attempts are used up, and returns the last run. If the program repeatedly fails to reach the
 // same point, the failure atCommit replaces f.
-func (p *repetition) attempt(ctx context.Context, f, atCommit Failure) (r Run) {
+func (p *repetition) attempt(ctx context.Context, f, atCommit plan.Failure) (r verdict.Run) {
 	var judged, unjudged, diverged, moved int
-	for total := p.was.attempts(); judged < total && unjudged < maxUnjudged; {
+	for total := attemptsFor(p.was); judged < total && unjudged < maxUnjudged; {
 		p.reportProgress(Progress{Total: total, Done: judged})
-		p.earlier.strict = p.was.Outcome == Broken && diverged < maxDiverged
+		p.earlier.strict = p.was.Outcome == verdict.Broken && diverged < maxDiverged
 		r = p.run(f)
-		counts := r.Outcome == Kept || r.Outcome == Broken // even if the run had no failure
+		counts := r.Outcome == verdict.Kept || r.Outcome == verdict.Broken // even if the run had no failure
 		if counts {
 			p.judged++
 		}
 		switch {
-		case p.was.Outcome != Broken || r.repeats(p.was) || ctx.Err() != nil:
+		case p.was.Outcome != verdict.Broken || repeats(&r, p.was) || ctx.Err() != nil:
 			return r
-		case r.diverged:
+		case r.Diverged:
 			diverged++
 			if diverged == maxDiverged && atCommit != f {
 				f = atCommit
@@ -91,19 +95,19 @@ func (p *repetition) attempt(ctx context.Context, f, atCommit Failure) (r Run) {
 			}
 			continue
 		}
-		lines, err := readStory(p.dir)
+		lines, err := verdict.ReadStory(p.dir)
 		if err = errors.Join(err, p.keepHarm(r)); err != nil {
-			r.Outcome = Crashed
+			r.Outcome = verdict.Crashed
 			r.Problem = cmp.Or(r.Problem, err.Error())
 			return r
 		}
 		at := f.Step
-		p.earlier.retarget(&f.Step, lines, r.Outcome == Missed)
+		p.earlier.retarget(&f.Step, lines, r.Outcome == verdict.Missed)
 		switch {
 		case counts:
 			judged++
 			unjudged = 0
-		case r.Outcome == Missed && f.Step != at && moved < maxMoved:
+		case r.Outcome == verdict.Missed && f.Step != at && moved < maxMoved:
 			moved++
 		default:
 			unjudged++
@@ -114,8 +118,8 @@ func (p *repetition) attempt(ctx context.Context, f, atCommit Failure) (r Run) {
 
 // keepHarm saves r and its files if it is the first attempt in which the program under test broke a delivery guarantee,
 // so that later attempts cannot hide it.
-func (p *repetition) keepHarm(r Run) error {
-	if r.Outcome != Broken || p.other != nil {
+func (p *repetition) keepHarm(r verdict.Run) error {
+	if r.Outcome != verdict.Broken || p.other != nil {
 		return nil
 	}
 	if err := replaceDir(p.asideDir(), p.dir); err != nil {
@@ -132,29 +136,29 @@ func replaceDir(old, with string) error {
 	return os.Rename(with, old)
 }
 
-// attempts returns how many runs with a verdict may be made to reproduce r: 1 if r broke no guarantee, maxRaces if a
+// attemptsFor returns how many runs with a verdict may be made to reproduce r: 1 if r broke no guarantee, maxRaces if a
 // reused producer sequence number caused the harm, and otherwise maxAttempts.
-func (r *Run) attempts() int {
+func attemptsFor(r *verdict.Run) int {
 	switch {
-	case r.Outcome != Broken:
+	case r.Outcome != verdict.Broken:
 		return 1
-	case r.reusedSequence():
+	case hasReusedSequence(r):
 		return maxRaces
 	}
 	return maxAttempts
 }
 
-func (r *Run) reusedSequence() bool {
-	return slices.ContainsFunc(r.Causes, func(c Cause) bool { return c.Name == reusedSequence })
+func hasReusedSequence(r *verdict.Run) bool {
+	return slices.ContainsFunc(r.Causes, func(c judge.Cause) bool { return c.Name == judge.ReusedSequence })
 }
 
 // repeats reports whether the run r shows the same kind of harm (losses, duplicates or a stalled program) as the
 // earlier run was. A reused producer sequence number is reproduced only by a loss, because duplicates also occur
 // without it.
-func (r *Run) repeats(was *Run) bool {
-	return r.Stops != nil && was.Stops != nil || alike(r.Effects, was.Effects) && (r.lost() || !was.reusedSequence())
+func repeats(r *verdict.Run, was *verdict.Run) bool {
+	return r.Stops != nil && was.Stops != nil || verdict.Alike(r.Effects, was.Effects) && (hasLoss(r) || !hasReusedSequence(was))
 }
 
-func (r *Run) lost() bool {
-	return slices.ContainsFunc(r.Effects, func(w Wrong) bool { return len(w.Lost) > 0 })
+func hasLoss(r *verdict.Run) bool {
+	return slices.ContainsFunc(r.Effects, func(w judge.Wrong) bool { return len(w.Lost) > 0 })
 }

@@ -5,33 +5,38 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // outcomes maps each letter of a script to the run that it stands for.
-var outcomes = map[byte]Run{
-	'k': {Outcome: Kept},
-	'l': {Outcome: Broken, Effects: []Wrong{{Lost: []string{"a"}}}},
-	'd': {Outcome: Broken, Effects: []Wrong{{Doubled: []string{"a"}}}},
-	'm': {Outcome: Missed},
-	'c': {Outcome: Crashed},
-	't': {Outcome: Late},
+var outcomes = map[byte]verdict.Run{
+	'k': {Outcome: verdict.Kept},
+	'l': {Outcome: verdict.Broken, Effects: []judge.Wrong{{Lost: []string{"a"}}}},
+	'd': {Outcome: verdict.Broken, Effects: []judge.Wrong{{Doubled: []string{"a"}}}},
+	'm': {Outcome: verdict.Missed},
+	'c': {Outcome: verdict.Crashed},
+	't': {Outcome: verdict.Late},
 }
 
 // scripted returns a fake repetition of the run was, and a counter of its attempts. Each letter of script gives one
 // attempt's result from outcomes; the last letter stands for all further attempts. Each attempt has its number in N,
 // and in the Ms of its request log.
-func scripted(t *testing.T, was Run, script string) (p *repetition, made *int) {
+func scripted(t *testing.T, was verdict.Run, script string) (p *repetition, made *int) {
 	t.Helper()
 	made = new(int)
-	p = &repetition{session: &session{}, was: &was, dir: filepath.Join(t.TempDir(), AgainFolder)}
-	p.run = func(f Failure) Run {
+	p = &repetition{session: &session{}, was: &was, dir: filepath.Join(t.TempDir(), verdict.AgainFolder)}
+	p.run = func(f plan.Failure) verdict.Run {
 		r := outcomes[script[min(*made, len(script)-1)]]
 		*made++
 		r.N, r.Failure = *made, f
 		if err := os.MkdirAll(p.dir, 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if err := writeLines(filepath.Join(p.dir, StoryFile), []Line{{Ms: float64(r.N), API: "Metadata"}}); err != nil {
+		if err := verdict.WriteLines(filepath.Join(p.dir, verdict.StoryFile), []story.Line{{Ms: float64(r.N), API: "Metadata"}}); err != nil {
 			t.Fatal(err)
 		}
 		return r
@@ -41,9 +46,10 @@ func scripted(t *testing.T, was Run, script string) (p *repetition, made *int) {
 
 func TestAttempts(t *testing.T) {
 	lost := outcomes['l']
-	race := Run{Outcome: Broken, Effects: []Wrong{{Lost: []string{"a"}, Doubled: []string{"b"}}}, Causes: []Cause{{Name: reusedSequence}}}
+	race := verdict.Run{Outcome: verdict.Broken, Effects: []judge.Wrong{{Lost: []string{"a"}, Doubled: []string{"b"}}},
+		Causes: []judge.Cause{{Name: judge.ReusedSequence}}}
 	for name, c := range map[string]struct {
-		was            Run
+		was            verdict.Run
 		script         string
 		made, returned int
 	}{
@@ -62,14 +68,14 @@ func TestAttempts(t *testing.T) {
 		"a race, and some misses":         {race, "mmkmmkmml", 9, 9},
 	} {
 		p, made := scripted(t, c.was, c.script)
-		r, err := p.repeat(t.Context(), Failure{Act: Nothing}, Failure{Act: Nothing})
+		r, err := p.repeat(t.Context(), plan.Failure{Act: plan.Nothing}, plan.Failure{Act: plan.Nothing})
 		if err != nil || *made != c.made || r.N != c.returned {
 			t.Errorf("%s: attempt %d of %d, %v; want %d of %d", name, r.N, *made, err, c.returned, c.made)
 		}
-		if judged := *made - strings.Count(c.script, "m") - strings.Count(c.script, "c"); r.Outcome != Late && r.Attempts != judged {
+		if judged := *made - strings.Count(c.script, "m") - strings.Count(c.script, "c"); r.Outcome != verdict.Late && r.Attempts != judged {
 			t.Errorf("%s: %d attempts were judged, want %d", name, r.Attempts, judged)
 		}
-		if story, err := readStory(p.dir); err != nil || story[0].Ms != float64(r.N) {
+		if story, err := verdict.ReadStory(p.dir); err != nil || story[0].Ms != float64(r.N) {
 			t.Errorf("%s: the story is %v, %v; want that of attempt %d", name, story, err, r.N)
 		}
 		if _, err := os.Stat(p.asideDir()); !os.IsNotExist(err) {

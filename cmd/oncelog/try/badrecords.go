@@ -9,6 +9,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/match"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // MinWithBad is the minimum number of input records with distinct results that the bad-records run needs, so that each
@@ -38,11 +43,11 @@ type badRun struct {
 // tryBadRecords runs the program under test on input with two unreadable records, as run n with its files in dir, and
 // returns how the program handled them. A run that fails has the outcome BadUnknown; the error is non-nil only if ctx
 // ends.
-func (s *session) tryBadRecords(ctx context.Context, dir string, n int) (*BadRecords, error) {
+func (s *session) tryBadRecords(ctx context.Context, dir string, n int) (*verdict.BadRecords, error) {
 	s.reportProgress(Progress{BadRecords: true})
 	s.concurrent = false
 	settings := s.result.Settings
-	settings.inOrder = true
+	settings.InOrder = true
 	b := &badRun{trial: s.laterTrial(dir)}
 	b.settings = &settings
 	began := time.Now()
@@ -52,7 +57,7 @@ func (s *session) tryBadRecords(ctx context.Context, dir string, n int) (*BadRec
 		return nil, context.Cause(ctx)
 	}
 	if err != nil {
-		r = &BadRecords{Outcome: BadUnknown, What: "What the program does with bad records is not known: " + err.Error() + "."}
+		r = &verdict.BadRecords{Outcome: verdict.BadUnknown, What: "What the program does with bad records is not known: " + err.Error() + "."}
 	}
 	r.Run = n
 	r.Seconds = time.Since(began).Seconds()
@@ -61,7 +66,7 @@ func (s *session) tryBadRecords(ctx context.Context, dir string, n int) (*BadRec
 
 // BadRecordsAgain reruns the program of an earlier oncelog try on input with unreadable records, and returns how the
 // program handled them.
-func BadRecordsAgain(ctx context.Context, o Options, earlier *Result) (*BadRecords, error) {
+func BadRecordsAgain(ctx context.Context, o Options, earlier *verdict.Result) (*verdict.BadRecords, error) {
 	s, dir, end, err := reopen(ctx, o, earlier)
 	if err != nil {
 		return nil, errors.Join(err, end())
@@ -70,7 +75,7 @@ func BadRecordsAgain(ctx context.Context, o Options, earlier *Result) (*BadRecor
 	return r, errors.Join(err, end())
 }
 
-func (b *badRun) run(ctx context.Context) (*BadRecords, error) {
+func (b *badRun) run(ctx context.Context) (*verdict.BadRecords, error) {
 	if err := b.prepare(ctx); err != nil {
 		return nil, err
 	}
@@ -96,7 +101,7 @@ func (b *badRun) run(ctx context.Context) (*BadRecords, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.advise(b.bad(), offsetsAtCrashes(b.cluster.traffic.story()))
+	advise(r, b.bad(), offsetsAtCrashes(b.cluster.traffic.story()))
 	return r, nil
 }
 
@@ -155,14 +160,14 @@ func (b *badRun) corruptInput() error {
 
 // nameOf returns the key by which the program's output in the run without failures refers to the input record r, or ""
 // if it has no output for r.
-func (b *badRun) nameOf(m *matcher, r *kgo.Record) string {
+func (b *badRun) nameOf(m *match.Matcher, r *kgo.Record) string {
 	hasResults := func(name string) bool {
-		return slices.ContainsFunc(b.learned.Yields, func(y Yield) bool { return y.Counts[name] > 0 })
+		return slices.ContainsFunc(b.learned.Yields, func(y judge.Yield) bool { return y.Counts[name] > 0 })
 	}
-	if name := identity(r.Key, nil); name != "" && hasResults(name) {
+	if name := story.Identity(r.Key, nil); name != "" && hasResults(name) {
 		return name
 	}
-	if name, ok := m.line(string(r.Value)); ok && b.settings.Match != "" && hasResults(name) {
+	if name, ok := m.Line(string(r.Value)); ok && b.settings.Match != "" && hasResults(name) {
 		return name
 	}
 	return ""
@@ -208,7 +213,7 @@ func (b *badRun) play(ctx context.Context) error {
 func (b *badRun) awaitLastRecord(ctx context.Context) (goesOn bool, err error) {
 	half := *b.settings
 	half.Timeout /= 2
-	within, cancel := half.bound(ctx, b.learned)
+	within, cancel := boundRun(&half, ctx, b.learned)
 	defer cancel()
 	for {
 		_, err := b.wait(within, nil)
@@ -241,7 +246,7 @@ func (b *badRun) awaitLastRecord(ctx context.Context) (goesOn bool, err error) {
 
 // processed reports whether got, the counts of the program's outputs, contains all results that the input record w has
 // in the run without failures.
-func (b *badRun) processed(w *watched, got []Yield) bool {
+func (b *badRun) processed(w *watched, got []judge.Yield) bool {
 	for i, want := range b.learned.Yields {
 		if got[i].Counts[w.name] < want.Counts[w.name] {
 			return false
@@ -263,7 +268,7 @@ func (b *badRun) good() []watched {
 }
 
 // missing returns the uncorrupted input records that lack results in got, the counts of the program's outputs.
-func (b *badRun) missing(got []Yield) (all []watched) {
+func (b *badRun) missing(got []judge.Yield) (all []watched) {
 	for _, w := range b.watched {
 		if w.flaw == "" && !b.processed(&w, got) {
 			all = append(all, w)
@@ -274,7 +279,7 @@ func (b *badRun) missing(got []Yield) (all []watched) {
 
 // judge classifies how the program handled the bad records, from its results got, its printed output and the topics
 // that it wrote to.
-func (b *badRun) judge(ctx context.Context, got []Yield) (*BadRecords, error) {
+func (b *badRun) judge(ctx context.Context, got []judge.Yield) (*verdict.BadRecords, error) {
 	missing := b.missing(got)
 	if !b.processed(&b.watched[len(b.watched)-1], got) {
 		return b.stops(missing), nil
@@ -297,7 +302,7 @@ func (b *badRun) judge(ctx context.Context, got []Yield) (*BadRecords, error) {
 			return nil, err
 		}
 		if len(f.topics) == 0 {
-			f.topics, f.givenUp = deadLetterTopicsOf(&w, letters), true
+			f.topics, f.givenUp = deadLetterTopicsOf(&w, judge.LettersIn(letters, b.cluster.input)), true
 		}
 		_, f.report = linesAbout(said, &w, b.good(), b.settings.Inputs)
 		if f.processed, err = b.processedAsGood(ctx, &w, got); err != nil {
@@ -310,12 +315,12 @@ func (b *badRun) judge(ctx context.Context, got []Yield) (*BadRecords, error) {
 
 // processedAsGood reports whether the program produced results for the bad record w. A copy of the record in an output
 // topic counts as a result; a line that reports a problem with it does not.
-func (b *badRun) processedAsGood(ctx context.Context, w *watched, got []Yield) (bool, error) {
+func (b *badRun) processedAsGood(ctx context.Context, w *watched, got []judge.Yield) (bool, error) {
 	isCopy := func(r *kgo.Record) bool { return bytes.Equal(r.Value, w.value) }
 	for i, y := range got {
 		counted := y.Counts[w.name] > 0 && b.learned.Yields[i].Counts[w.name] > 0
 		isTopic := slices.Contains(b.settings.Outputs, y.Effect)
-		if source := b.settings.effectSource(y.Effect); counted && source != "" && b.settings.Match == "" {
+		if source := b.settings.EffectSource(y.Effect); counted && source != "" && b.settings.Match == "" {
 			text, err := b.readEffect(ctx, source)
 			if err != nil {
 				return false, err
@@ -340,10 +345,10 @@ func (b *badRun) processedAsGood(ctx context.Context, w *watched, got []Yield) (
 // to which it writes nothing in the run without failures.
 func (b *badRun) asideTopics(ctx context.Context, w *watched) (topics []string, err error) {
 	isAbout := func(r *kgo.Record) bool {
-		return mentions(string(r.Key), w.name) || mentions(string(r.Value), w.name) || bytes.Equal(r.Value, w.value)
+		return story.Mentions(string(r.Key), w.name) || story.Mentions(string(r.Value), w.name) || bytes.Equal(r.Value, w.value)
 	}
-	for _, topic := range written(b.cluster.traffic.story(), b.settings.Inputs) {
-		if b.learned.writesTo(topic) {
+	for _, topic := range story.Written(b.cluster.traffic.story(), b.settings.Inputs) {
+		if slices.Contains(b.learned.Topics(), topic) {
 			continue
 		}
 		found, err := b.topicContains(ctx, topic, isAbout)

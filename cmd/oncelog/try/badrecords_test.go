@@ -14,6 +14,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/report"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // strict is a test program that consumes JSON orders and produces a receipt for each. Its command-line argument selects
@@ -73,18 +77,18 @@ func handle(ctx context.Context, c *kgo.Client, order *kgo.Record, err error) er
 func TestBadRecords(t *testing.T) {
 	t.Parallel()
 	for does, want := range map[string]struct {
-		outcome BadOutcome
+		outcome verdict.BadOutcome
 		keys    string
 		says    string
 	}{
-		"end":            {BadStops, "order-8", "order-9"},
-		"hang":           {BadStops, "order-8", "order-9"},
-		"skip":           {BadSkipped, "order-8 order-16", "skipped"},
-		"log":            {BadPutAside, "order-8 order-16", "Unreadable record"},
-		"dead letter":    {BadPutAside, "order-8 order-16", "orders.DLT"},
-		"drop the batch": {BadLosesOthers, "order-8 order-16", "order-9"},
-		"copy":           {BadProcessed, "8 16", "like a good record"},
-		"not look":       {BadProcessed, "order-8 order-16", "like a good record"},
+		"end":            {verdict.BadStops, "order-8", "order-9"},
+		"hang":           {verdict.BadStops, "order-8", "order-9"},
+		"skip":           {verdict.BadSkipped, "order-8 order-16", "skipped"},
+		"log":            {verdict.BadPutAside, "order-8 order-16", "Unreadable record"},
+		"dead letter":    {verdict.BadPutAside, "order-8 order-16", "orders.DLT"},
+		"drop the batch": {verdict.BadLosesOthers, "order-8 order-16", "order-9"},
+		"copy":           {verdict.BadProcessed, "8 16", "like a good record"},
+		"not look":       {verdict.BadProcessed, "order-8 order-16", "like a good record"},
 	} {
 		t.Run(does, func(t *testing.T) {
 			t.Parallel()
@@ -100,7 +104,7 @@ func TestBadRecords(t *testing.T) {
 				s.Timeout = 30 * time.Second
 			}
 			s.Runs, s.BadRecords = 1, true
-			store := Store{t.TempDir()}
+			store := verdict.Store{Dir: t.TempDir()}
 			r, err := Do(t.Context(), Options{Store: store, Settings: s})
 			if err != nil {
 				t.Fatal(err)
@@ -166,35 +170,37 @@ func TestTheWorstOutcomeIsNamed(t *testing.T) {
 // of the BadRecords result say so. An exit without an error is no crash.
 func TestCrashesAtBadRecordsAreTold(t *testing.T) {
 	bad := []watched{{name: "order-8", offset: 7}, {name: "order-16", offset: 15}}
-	commits := func(offset int64) Line {
-		return Line{API: "OffsetCommit", AnsweredMs: 1, Parts: []Part{{Topic: "orders", Offset: offset}, {Topic: "orders", Partition: 1}}}
+	commits := func(offset int64) story.Line {
+		return story.Line{API: "OffsetCommit", AnsweredMs: 1,
+			Parts: []story.Part{{Topic: "orders", Offset: offset}, {Topic: "orders", Partition: 1}}}
 	}
-	crash, end := Line{Change: Exited, Detail: "exit code 1"}, Line{Change: Exited, Detail: "exit code 0"}
-	skips := BadRecords{Outcome: BadSkipped, What: "The program skipped order-8 and order-16."}
+	crash, end := story.Line{Change: story.Exited, Detail: "exit code 1"}, story.Line{Change: story.Exited, Detail: "exit code 0"}
+	skips := verdict.BadRecords{Outcome: verdict.BadSkipped, What: "The program skipped order-8 and order-16."}
 	for name, c := range map[string]struct {
-		BadRecords
-		story   []Line
+		verdict.BadRecords
+		story   []story.Line
 		crashes int
 		title   string
 		what    string
 	}{
 		"at each one": {
-			skips, []Line{commits(8), crash, commits(16), crash, commits(24)}, 2, "CRASHES, THEN SKIPS THEM",
+			skips, []story.Line{commits(8), crash, commits(16), crash, commits(24)}, 2, "CRASHES, THEN SKIPS THEM",
 			"The program ended with an error at each bad record, and went on only because it was started again. " + skips.What,
 		},
 		"once": {
-			skips, []Line{commits(8), crash, commits(24)}, 1, "CRASHES, THEN SKIPS THEM",
+			skips, []story.Line{commits(8), crash, commits(24)}, 1, "CRASHES, THEN SKIPS THEM",
 			"The program ended with an error once, and went on only because it was started again. " + skips.What,
 		},
-		"without an error": {skips, []Line{commits(8), end, commits(24)}, 0, "SKIPS THEM", skips.What},
+		"without an error": {skips, []story.Line{commits(8), end, commits(24)}, 0, "SKIPS THEM", skips.What},
 		"for ever": {
-			BadRecords{Outcome: BadStops, What: "The program stops at order-8."}, []Line{commits(7), crash, crash}, 2, "STOPS FOR EVER",
+			verdict.BadRecords{Outcome: verdict.BadStops, What: "The program stops at order-8."}, []story.Line{commits(7), crash, crash}, 2,
+			"STOPS FOR EVER",
 			"The program stops at order-8.",
 		},
 	} {
-		c.advise(bad, offsetsAtCrashes(c.story))
-		if c.Crashes != c.crashes || c.What != c.what || c.BadRecords.title() != c.title || c.Advice == "" {
-			t.Errorf("%s: %s: %+v", name, c.BadRecords.title(), c.BadRecords)
+		advise(&c.BadRecords, bad, offsetsAtCrashes(c.story))
+		if c.Crashes != c.crashes || c.What != c.what || c.BadRecords.Title() != c.title || c.Advice == "" {
+			t.Errorf("%s: %s: %+v", name, c.BadRecords.Title(), c.BadRecords)
 		}
 	}
 }
@@ -202,11 +208,12 @@ func TestCrashesAtBadRecordsAreTold(t *testing.T) {
 // The JUnit, HTML and text reports all describe how the program handled unreadable records. JUnit counts good records
 // lost that way as a failure only if the expected guarantee forbids losses.
 func TestBadRecordsAreInEachReport(t *testing.T) {
-	bad := &BadRecords{Run: 3, Outcome: BadStops, Lost: []string{"order-9"}, What: "It stops at <order-8>.", Advice: "Go on."}
-	r := &Result{BadRecords: bad}
-	for expected, failures := range map[Guarantee]int{"": 0, AtMostOnce: 0, AtLeastOnce: 1, EffectivelyOnce: 1} {
+	bad := &verdict.BadRecords{Run: 3, Outcome: verdict.BadStops, Lost: []string{"order-9"}, What: "It stops at <order-8>.", Advice: "Go on."}
+	r := &verdict.Result{BadRecords: bad}
+	for expected, failures := range map[verdict.Guarantee]int{"": 0, verdict.AtMostOnce: 0, verdict.AtLeastOnce: 1,
+		verdict.EffectivelyOnce: 1} {
 		var cases strings.Builder
-		if err := r.JUnit(&cases, expected); err != nil {
+		if err := report.JUnit(r, &cases, expected); err != nil {
 			t.Fatal(err)
 		}
 		if got := strings.Count(cases.String(), "<failure"); got != failures || !strings.Contains(cases.String(), "&lt;order-8&gt;") {
@@ -214,10 +221,10 @@ func TestBadRecordsAreInEachReport(t *testing.T) {
 		}
 	}
 	var page, text strings.Builder
-	if err := r.HTML(&page, nil); err != nil {
+	if err := report.HTML(r, &page, nil); err != nil {
 		t.Fatal(err)
 	}
-	r.Write(&text)
+	report.Write(r, &text)
 	for _, want := range []string{"&lt;order-8&gt;", "Go on.", "oncelog try again 3"} {
 		if !strings.Contains(page.String(), want) || !strings.Contains(text.String(), html.UnescapeString(want)) {
 			t.Errorf("%q is missing in the page or in the text:\n%s\n%s", want, &page, &text)

@@ -3,76 +3,27 @@ package try
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 	"github.com/oncelog/oncelog/protocol"
-)
-
-// BadRecords describes how the program handles records that it cannot read.
-type BadRecords struct {
-	Run     int        `json:"run"`
-	Outcome BadOutcome `json:"outcome"`
-	Keys    []string   `json:"keys"`              // of the bad records with this outcome
-	Lost    []string   `json:"lost,omitempty"`    // keys of good records that were not processed
-	Topics  []string   `json:"topics,omitempty"`  // topics that received the bad records
-	Crashes int        `json:"crashes,omitempty"` // number of exits with an error, each followed by a restart
-	What    string     `json:"what"`              // what happened, in sentences
-	Advice  string     `json:"advice,omitempty"`  // what to do
-	Seconds float64    `json:"seconds"`
-}
-
-// A BadOutcome classifies what happens to bad records and to the records after them.
-type BadOutcome string
-
-// The outcomes, the worst first.
-const (
-	BadStops       BadOutcome = "stops"        // the program never gets past a bad record
-	BadLosesOthers BadOutcome = "loses-others" // it continues, but good records are missing
-	BadSkipped     BadOutcome = "skips"        // it drops them without a trace
-	BadProcessed   BadOutcome = "processes"    // it does not notice that they are bad
-	BadPutAside    BadOutcome = "puts-aside"   // it writes them to another topic, or prints a line that identifies them
-	BadUnknown     BadOutcome = "unknown"      // the run could not be judged
 )
 
 // endedWell is the Line.Detail of an instance that exited without an error.
 const endedWell = "exit code 0"
 
-// badTexts holds the headline and the advice for each outcome.
-var badTexts = map[BadOutcome]struct{ title, advice string }{
-	BadStops: {"STOPS FOR EVER", "Catch the error, write the record to a dead-letter topic, and go on with the next one."},
-	BadLosesOthers: {"LOSES GOOD RECORDS",
-		"Catch the error of each record by itself, and commit an offset only after the work for all records before it."},
-	BadSkipped: {"SKIPS THEM",
-		"Write such records to a dead-letter topic, or log their topic, partition and offset, so that somebody can repair them."},
-	BadProcessed: {"PROCESSES THEM", "If the programs after this one need a good value, check it here."},
-	BadPutAside:  {"PUTS THEM ASIDE", "Make sure that somebody looks there."},
-	BadUnknown:   {title: "NOT KNOWN"},
-}
-
-// title returns the outcome as an uppercase headline.
-func (r *BadRecords) title() string {
-	if r.needsRestarts() {
-		return "CRASHES, THEN " + badTexts[r.Outcome].title
-	}
-	return badTexts[r.Outcome].title
-}
-
-// needsRestarts reports whether the program crashed, and got past the bad records only because it was restarted.
-func (r *BadRecords) needsRestarts() bool {
-	return r.Crashes > 0 && r.Outcome != BadStops && r.Outcome != BadUnknown
-}
-
 // advise sets r.Advice and r.Crashes for a run with the corrupted records bad, and adds a sentence to r.What if the
 // program needed restarts. restartedAt holds, for each crash, the offset from which the next instance continued.
-func (r *BadRecords) advise(bad []watched, restartedAt []int64) {
-	r.Advice = badTexts[r.Outcome].advice
+func advise(r *verdict.BadRecords, bad []watched, restartedAt []int64) {
+	r.Advice = verdict.BadTexts[r.Outcome].Advice
 	r.Crashes = len(restartedAt)
-	if !r.needsRestarts() {
+	if !r.NeedsRestarts() {
 		return
 	}
-	r.Advice = badTexts[BadStops].advice
+	r.Advice = verdict.BadTexts[verdict.BadStops].Advice
 	when := protocol.Count(r.Crashes, "time")
 	switch {
 	case !slices.ContainsFunc(bad, func(w watched) bool { return !slices.Contains(restartedAt, w.offset+1) }):
@@ -85,34 +36,28 @@ func (r *BadRecords) advise(bad []watched, restartedAt []int64) {
 
 // offsetsAtCrashes returns, for each error exit of the program in the run log story, the offset that it had committed
 // in partition 0, or -1 if it had committed none. The run with corrupted records has all records in that partition.
-func offsetsAtCrashes(story []Line) (offsets []int64) {
+func offsetsAtCrashes(lines []story.Line) (offsets []int64) {
 	committed := int64(-1)
-	for i := range story {
-		l := &story[i]
-		if l.commits() && l.OK() {
+	for i := range lines {
+		l := &lines[i]
+		if l.Commits() && l.OK() {
 			for _, p := range l.Parts {
 				if p.Partition == 0 {
 					committed = max(p.Offset, p.Last+1)
 				}
 			}
 		}
-		if l.Change == Exited && l.Detail != endedWell {
+		if l.Change == story.Exited && l.Detail != endedWell {
 			offsets = append(offsets, committed)
 		}
 	}
 	return offsets
 }
 
-// Breaks reports whether good records went unprocessed although the expected guarantee forbids losses.
-func (r *BadRecords) Breaks(expected Guarantee) bool {
-	missing := Wrong{Lost: r.Lost}
-	return missing.breaks(expected)
-}
-
 // stops returns the result for a program that got stuck at a corrupted record and never processed the good records in
 // missing. It blames the first bad record after the last processed one. If the program processed nothing, it works in
 // batches, and all bad records are named.
-func (b *badRun) stops(missing []watched) *BadRecords {
+func (b *badRun) stops(missing []watched) *verdict.BadRecords {
 	furthest := int64(-1)
 	for _, w := range b.watched {
 		isMissing := func(m watched) bool { return m.offset == w.offset }
@@ -131,18 +76,18 @@ func (b *badRun) stops(missing []watched) *BadRecords {
 	if b.crashes != "" {
 		why = b.crashes
 	}
-	return &BadRecords{
-		Outcome: BadStops, Keys: namesOf(at), Lost: namesOf(missing),
+	return &verdict.BadRecords{
+		Outcome: verdict.BadStops, Keys: namesOf(at), Lost: namesOf(missing),
 		What: fmt.Sprintf("The program stops at %s: %s. It never processed %s.",
-			describe(at, " or "), why, listOf(namesOf(missing), len(missing))),
+			describe(at, " or "), why, story.ListOf(namesOf(missing), len(missing))),
 	}
 }
 
-func (b *badRun) losesOthers(missing []watched) *BadRecords {
-	return &BadRecords{
-		Outcome: BadLosesOthers, Keys: namesOf(b.bad()), Lost: namesOf(missing),
+func (b *badRun) losesOthers(missing []watched) *verdict.BadRecords {
+	return &verdict.BadRecords{
+		Outcome: verdict.BadLosesOthers, Keys: namesOf(b.bad()), Lost: namesOf(missing),
 		What: fmt.Sprintf("When the program read %s, it lost good records: %s. It processed later ones.",
-			describe(b.bad(), " and "), listOf(namesOf(missing), len(missing))),
+			describe(b.bad(), " and "), story.ListOf(namesOf(missing), len(missing))),
 	}
 }
 
@@ -155,25 +100,25 @@ type badResult struct {
 	report    string   // a line that the program printed about it, or ""
 }
 
-func (f *badResult) outcome() BadOutcome {
+func (f *badResult) outcome() verdict.BadOutcome {
 	switch {
 	case len(f.topics) > 0:
-		return BadPutAside
+		return verdict.BadPutAside
 	case f.processed:
-		return BadProcessed
+		return verdict.BadProcessed
 	case f.report != "":
-		return BadPutAside
+		return verdict.BadPutAside
 	}
-	return BadSkipped
+	return verdict.BadSkipped
 }
 
 // summarizeBad combines the results for single bad records into one BadRecords. The worst of them determines the outcome.
-func summarizeBad(results []badResult) *BadRecords {
+func summarizeBad(results []badResult) *verdict.BadRecords {
 	rank := func(f badResult) int {
-		return slices.Index([]BadOutcome{BadSkipped, BadProcessed, BadPutAside}, f.outcome())
+		return slices.Index([]verdict.BadOutcome{verdict.BadSkipped, verdict.BadProcessed, verdict.BadPutAside}, f.outcome())
 	}
 	slices.SortStableFunc(results, func(a, b badResult) int { return cmp.Compare(rank(a), rank(b)) })
-	r := &BadRecords{Outcome: results[0].outcome()}
+	r := &verdict.BadRecords{Outcome: results[0].outcome()}
 	for len(results) > 0 {
 		first := results[0]
 		var came []watched
@@ -222,7 +167,7 @@ const maxReport = 300
 func describe(all []watched, between string) string {
 	var texts []string
 	for _, w := range all {
-		texts = append(texts, fmt.Sprintf("%s (%s)", protocol.Shorten(w.name, maxName), w.flaw))
+		texts = append(texts, fmt.Sprintf("%s (%s)", protocol.Shorten(w.name, judge.MaxName), w.flaw))
 	}
 	return strings.Join(texts, between)
 }
@@ -232,12 +177,4 @@ func namesOf(all []watched) (names []string) {
 		names = append(names, w.name)
 	}
 	return names
-}
-
-// Write prints to w, as text, how the program under test handled unreadable records: the outcome, its description and the advice.
-func (r *BadRecords) Write(w io.Writer) {
-	fmt.Fprintf(w, "  bad records  %s\n  run %-3d %s\n", r.title(), r.Run, r.What)
-	if r.Advice != "" {
-		fmt.Fprintf(w, "  What to do: %s\n", r.Advice)
-	}
 }

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/relay"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/match"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -52,7 +54,7 @@ func (c *callLog) add(one call, key idempotencyKey) {
 	switch {
 	case known && first != one && c.reused == "":
 		c.reused = fmt.Sprintf("it sent the same Idempotency-Key to %s for different requests, of %s and of %s",
-			one.service, inLine(first.record), inLine(one.record))
+			one.service, story.InLine(first.record), story.InLine(one.record))
 	case known, len(c.calls) == maxCalls:
 	case key.key == "":
 		c.calls = append(c.calls, one)
@@ -85,7 +87,7 @@ func (c *callLog) checkKeys() error {
 
 // openCalls starts the mock HTTP service whose URL the program under test gets in the --calls variable name. program is
 // the number of the program's instance, and m finds the input record that a call refers to.
-func (t *trial) openCalls(program int, name string, m *matcher) (*service, error) {
+func (t *trial) openCalls(program int, name string, m *match.Matcher) (*service, error) {
 	l, err := relay.Listen()
 	if err != nil {
 		return nil, err
@@ -99,8 +101,8 @@ func (t *trial) openCalls(program int, name string, m *matcher) (*service, error
 			return
 		}
 		key := cmp.Or(r.Header.Get("Idempotency-Key"), r.Header.Get("X-Idempotency-Key"))
-		line := &Line{Program: program, API: apiCall, Service: name, Word: r.Method, Record: recordOfCall(m, r, body, key)}
-		line.IdempotencyKey = protocol.Shorten(t.settings.secrets.hide(key), maxIdempotencyKey)
+		line := &story.Line{Program: program, API: story.APICall, Service: name, Word: r.Method, Record: recordOfCall(m, r, body, key)}
+		line.IdempotencyKey = protocol.Shorten(t.settings.Secrets.Hide(key), maxIdempotencyKey)
 		endpoint := r.Method + " " + r.URL.Path
 		one := call{name, line.Record, t.comparable(endpoint + " " + string(body))}
 		takeEffect := func() { t.calls.add(one, idempotencyKey{name, endpoint, key}) }
@@ -142,7 +144,7 @@ func (t *trial) serveCall(w http.ResponseWriter, r *http.Request, s *service, x 
 
 // recordOfCall returns the key of the input record that an HTTP call mentions in its body, its URL or its
 // Idempotency-Key key, or "" if there is none. If the program has no input, the text of the call serves as the key.
-func recordOfCall(m *matcher, r *http.Request, body []byte, key string) string {
+func recordOfCall(m *match.Matcher, r *http.Request, body []byte, key string) string {
 	texts := []string{string(body), r.URL.RequestURI(), key}
 	for _, text := range texts[:2] {
 		if plain, err := url.QueryUnescape(text); err == nil { // otherwise it is not a form or a query
@@ -150,12 +152,12 @@ func recordOfCall(m *matcher, r *http.Request, body []byte, key string) string {
 		}
 	}
 	for _, text := range texts {
-		if record, found := m.line(text); found && strings.TrimSpace(text) != "" {
-			return identity([]byte(record), nil)
+		if record, found := m.Line(text); found && strings.TrimSpace(text) != "" {
+			return story.Identity([]byte(record), nil)
 		}
 	}
 	for _, text := range texts { // --match may be meant for another effect
-		if record, found := m.find(text); found {
+		if record, found := m.Find(text); found {
 			return record
 		}
 	}

@@ -22,6 +22,8 @@ import (
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/clients"
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -37,8 +39,8 @@ type cluster struct {
 	nodes         []proxy.Node
 	plain         *kgo.Client
 	traffic       *traffic
-	ends          map[topicPartition]int64 // end offsets of the input
-	input         []*kgo.Record            // as it was written, with offsets
+	ends          map[story.TopicPartition]int64 // end offsets of the input
+	input         []*kgo.Record                  // as it was written, with offsets
 	login         *login.Setup
 	commands      *proxy.Proxy // for --before and --effects; nil until one runs
 	created       []string     // topics that the program requested before they existed
@@ -62,17 +64,18 @@ const (
 	closeTime = 10 * time.Second
 )
 
-func startCluster(ctx context.Context, s *Settings) (c *cluster, err error) {
-	c = &cluster{events: event.NewRing(maxEvents), traffic: newTraffic(), ends: map[topicPartition]int64{}, login: &s.Setup}
-	c.traffic.secrets, c.traffic.working = s.secrets, s.isProducer()
-	c.shareSettings = s.shareSettings()
+func startCluster(ctx context.Context, s *config.Settings) (c *cluster, err error) {
+	c = &cluster{events: event.NewRing(maxEvents), traffic: newTraffic(), ends: map[story.TopicPartition]int64{}, login: &s.Setup}
+	c.traffic.secrets, c.traffic.working = s.Secrets, s.IsProducer()
+	c.shareSettings = shareSettings(s)
 	c.resetFaults()
 	properties := map[string]string{
 		"num.partitions": fmt.Sprint(s.Partitions), "offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
 		"share.coordinator.state.topic.num.partitions": "1",
 		"group.initial.rebalance.delay.ms":             "0", "auto.create.topics.enable": "true", "auto.leader.rebalance.enable": "false",
-		"group.consumer.min.heartbeat.interval.ms": "500", "group.consumer.heartbeat.interval.ms": "500", "group.consumer.assignment.interval.ms": "0",
-		"group.consumer.session.timeout.ms": fmt.Sprint(consumerSession),
+		"group.consumer.min.heartbeat.interval.ms": "500", "group.consumer.heartbeat.interval.ms": "500",
+		"group.consumer.assignment.interval.ms": "0",
+		"group.consumer.session.timeout.ms":     fmt.Sprint(consumerSession),
 
 		"group.share.min.heartbeat.interval.ms": "500",
 		"group.share.heartbeat.interval.ms":     "500",
@@ -92,7 +95,7 @@ func startCluster(ctx context.Context, s *Settings) (c *cluster, err error) {
 		c.nodes = append(c.nodes, proxy.Node{ID: b.NodeID(), Upstream: b.Addr().String(), Listen: "127.0.0.1:0"})
 	}
 	partitioner := kgo.StickyKeyPartitioner(nil)
-	if s.inOrder {
+	if s.InOrder {
 		partitioner = kgo.ManualPartitioner()
 	}
 	c.plain, err = kgo.NewClient(append(c.directOpts(), kgo.RecordPartitioner(partitioner))...)
@@ -114,18 +117,15 @@ func startCluster(ctx context.Context, s *Settings) (c *cluster, err error) {
 	return c, nil
 }
 
-// ownClient is the client ID with which oncelog writes the input and reads the output.
-const ownClient = "oncelog-try"
-
 // directOpts returns the options for a client that bypasses the proxies, so that no fault hits it. Compression is off,
 // because not every program can read compressed records.
 func (c *cluster) directOpts() []kgo.Opt {
 	return append(asBroker(c.login),
-		kgo.SeedBrokers(c.seeds...), kgo.ClientID(ownClient), kgo.MetadataMinAge(10*time.Millisecond),
+		kgo.SeedBrokers(c.seeds...), kgo.ClientID(story.OwnClient), kgo.MetadataMinAge(10*time.Millisecond),
 		kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
 }
 
-func (c *cluster) createTopics(ctx context.Context, s *Settings) error {
+func (c *cluster) createTopics(ctx context.Context, s *config.Settings) error {
 	bySize := map[int32][]string{}
 	all := slices.Concat(s.Inputs, s.Outputs, slices.Collect(maps.Keys(s.Topics)))
 	if s.DeadLetterTopic != "" {
@@ -151,7 +151,7 @@ func (c *cluster) createTopics(ctx context.Context, s *Settings) error {
 }
 
 // ownPartitions returns the partition count of each output topic whose count differs from s.Partitions.
-func (c *cluster) ownPartitions(ctx context.Context, s *Settings) (map[string]int32, error) {
+func (c *cluster) ownPartitions(ctx context.Context, s *config.Settings) (map[string]int32, error) {
 	topics, err := kadm.NewClient(c.plain).ListTopics(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the topics: %w", err)
@@ -194,7 +194,7 @@ func (c *cluster) write(ctx context.Context, topics []string, input []*kgo.Recor
 		if r.Err != nil {
 			return fmt.Errorf("write the input to %s: %w", r.Record.Topic, r.Err)
 		}
-		at := topicPartition{r.Record.Topic, r.Record.Partition}
+		at := story.At(r.Record.Topic, r.Record.Partition)
 		c.ends[at] = max(c.ends[at], r.Record.Offset+1)
 	}
 	c.input = append(c.input, records...)

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/deadletters"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/report"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 )
 
@@ -58,51 +60,19 @@ func TestDeadLettersInTheVerdict(t *testing.T) {
 			s.Program = append(s.Program, words[1:]...)
 			s.Runs, s.DeadLetterTopic = 8, c.topic
 			s.BadRecords = !c.loses
-			r, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s})
+			r, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
 			if err != nil {
 				t.Fatal(err)
 			}
 			var text strings.Builder
-			r.Write(&text)
+			report.Write(r, &text)
 			if loses := r.Effects[0].Lost > 0; loses != c.loses || !strings.Contains(text.String(), c.says) {
 				t.Errorf("it loses records: %t; want %t, and the words %q", loses, c.loses, c.says)
 				tell(t, r)
 			}
-			if bad := r.BadRecords; bad != nil && (bad.Outcome != BadPutAside || !slices.Equal(bad.Topics, []string{c.topic})) {
+			if bad := r.BadRecords; bad != nil && (bad.Outcome != verdict.BadPutAside || !slices.Equal(bad.Topics, []string{c.topic})) {
 				t.Errorf("the bad records: %+v", bad)
 			}
 		})
-	}
-}
-
-func TestWhichDeadLettersKeepARecord(t *testing.T) {
-	order := &kgo.Record{Topic: "orders", Partition: 1, Offset: 7, Key: []byte("order-1"), Value: []byte("v")}
-	letter := func(group, offset, value string) deadLetter {
-		r := &kgo.Record{Topic: "dlq", Key: order.Key, Value: []byte(value)}
-		for name, text := range map[string]string{"topic": "orders", "partition": "1", "offset": offset, "group": group} {
-			r.Headers = append(r.Headers, kgo.RecordHeader{Key: "__dlq.errors." + name, Value: []byte(text)})
-		}
-		return letterOf(r, []*kgo.Record{order})
-	}
-	copied := letter("g", "7", "v")
-	for name, c := range map[string]struct {
-		letters        []deadLetter
-		readers, usual []string
-		want           int
-	}{
-		"a copy":                    {[]deadLetter{copied}, []string{"g"}, nil, 1},
-		"written twice":             {[]deadLetter{copied, copied}, []string{"g"}, nil, 1},
-		"accepted too early":        {nil, []string{"g"}, nil, 0},
-		"no value":                  {[]deadLetter{letter("g", "7", "")}, []string{"g"}, nil, 0},
-		"another offset":            {[]deadLetter{letter("g", "8", "v")}, []string{"g"}, nil, 0},
-		"another group":             {[]deadLetter{letter("h", "7", "v")}, []string{"g"}, nil, 0},
-		"only one of two groups":    {[]deadLetter{copied}, []string{"g", "h"}, nil, 0},
-		"a consumer reads it too":   {[]deadLetter{copied}, []string{"g", ""}, nil, 0},
-		"also without any failure":  {[]deadLetter{copied}, []string{"g"}, []string{"order-1"}, 0},
-		"the program never read it": {[]deadLetter{copied}, nil, nil, 0},
-	} {
-		if got := countKept(c.letters, []*kgo.Record{order}, map[string][]string{"orders": c.readers}, c.usual); got != c.want {
-			t.Errorf("%s: %d records are kept, want %d", name, got, c.want)
-		}
 	}
 }

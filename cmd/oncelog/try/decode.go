@@ -1,8 +1,6 @@
 package try
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"slices"
 	"time"
 
@@ -12,21 +10,23 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/broker/share/delivery"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
 // requestLocked decodes the Kafka request m, updates the traffic state with it, and returns its entry for the request
 // log. program is the number of the program instance that sent it.
-func (t *traffic) requestLocked(program int, m proxy.Message) *Line {
+func (t *traffic) requestLocked(program int, m proxy.Message) *story.Line {
 	e := m.Event
-	l := &Line{Ms: t.sinceLocked(), Program: program, API: e.API(), Port: e.Port, Txid: e.TransactionalID, emptyPoll: isPoll(e.API())}
+	l := &story.Line{Ms: t.sinceLocked(), Program: program, API: e.API(), Port: e.Port, Txid: e.TransactionalID,
+		EmptyPoll: story.IsPoll(e.API())}
 	if len(e.Groups) > 0 {
 		l.Group = e.Groups[0]
 	}
 	if m.Hit != nil {
-		l.hitBy(&m.Hit.Rule)
-		l.emptyPoll = false
+		l.HitBy(&m.Hit.Rule)
+		l.EmptyPoll = false
 	}
 	t.signLocked("client.id", e.ClientID)
 	r, body, err := protocol.ParseRequest(m.Raw)
@@ -38,12 +38,12 @@ func (t *traffic) requestLocked(program int, m proxy.Message) *Line {
 	if protocol.Decode(message, body) == nil {
 		t.describeLocked(l, message, e.Node)
 	}
-	l.emptyPoll = t.offsets.noteRequest(l) || l.emptyPoll
+	l.EmptyPoll = t.offsets.noteRequest(l) || l.EmptyPoll
 	// A client that looks for its coordinator has something to send. After a lost OffsetCommit, librdkafka can take 20 s to resend it.
-	if !l.emptyPoll || l.API == "FindCoordinator" {
+	if !l.EmptyPoll || l.API == "FindCoordinator" {
 		t.busy = time.Now()
 	}
-	if !isFetch(l.API) || l.acknowledges() {
+	if !story.IsFetch(l.API) || l.Acknowledges() {
 		t.countLocked(l)
 	}
 	return l
@@ -51,9 +51,9 @@ func (t *traffic) requestLocked(program int, m proxy.Message) *Line {
 
 // describeLocked fills in the request log entry l from the decoded request message, which was sent to the broker node.
 // It also records fetch positions, group members and hints at the client library.
-func (t *traffic) describeLocked(l *Line, message kmsg.Request, node int32) {
-	add := func(topic string, id [16]byte, partition int32, offset int64) *Part {
-		l.Parts = append(l.Parts, Part{Topic: t.nameLocked(topic, id), Partition: partition, Offset: offset})
+func (t *traffic) describeLocked(l *story.Line, message kmsg.Request, node int32) {
+	add := func(topic string, id [16]byte, partition int32, offset int64) *story.Part {
+		l.Parts = append(l.Parts, story.Part{Topic: t.nameLocked(topic, id), Partition: partition, Offset: offset})
 		return &l.Parts[len(l.Parts)-1]
 	}
 	switch r := message.(type) {
@@ -69,7 +69,7 @@ func (t *traffic) describeLocked(l *Line, message kmsg.Request, node int32) {
 				part := add(topic.Topic, topic.TopicID, p.Partition, 0)
 				if b, err := record.Peek(p.Records); err == nil {
 					l.ProducerID = b.ProducerID()
-					part.batch = t.numberedLocked(b)
+					part.Batch = t.numberedLocked(b)
 				}
 				t.recordsLocked(part, p.Records)
 				part.Offset = -1 // the broker assigns the offsets
@@ -100,7 +100,7 @@ func (t *traffic) describeLocked(l *Line, message kmsg.Request, node int32) {
 		l.Uncommitted = r.IsolationLevel == 0
 		for _, topic := range r.Topics {
 			for _, p := range topic.Partitions {
-				at := topicPartition{t.nameLocked(topic.Topic, topic.TopicID), p.Partition}
+				at := story.At(t.nameLocked(topic.Topic, topic.TopicID), p.Partition)
 				t.instances[l.Program].positions[at] = p.FetchOffset
 			}
 		}
@@ -119,7 +119,7 @@ func (t *traffic) describeLocked(l *Line, message kmsg.Request, node int32) {
 			}
 		}
 	case *kmsg.JoinGroupRequest:
-		l.joins = true
+		l.Joins = true
 		for _, p := range r.Protocols {
 			t.signLocked("assignor", p.Name)
 		}
@@ -129,13 +129,13 @@ func (t *traffic) describeLocked(l *Line, message kmsg.Request, node int32) {
 }
 
 // heartbeatLocked records a heartbeat of m, a member of a KIP-848 group or a share group. Epoch 0 means that it joins.
-func (t *traffic) heartbeatLocked(l *Line, epoch int32, m member) {
-	l.joins = epoch == 0
-	if l.joins {
+func (t *traffic) heartbeatLocked(l *story.Line, epoch int32, m member) {
+	l.Joins = epoch == 0
+	if l.Joins {
 		t.session = max(t.session, consumerSession)
 		t.joinedLocked(l, m)
 	}
-	l.emptyPoll = l.emptyPoll && epoch > 0
+	l.EmptyPoll = l.EmptyPoll && epoch > 0
 }
 
 func (t *traffic) nameLocked(name string, id [16]byte) string {
@@ -147,7 +147,7 @@ func (t *traffic) nameLocked(name string, id [16]byte) string {
 
 // joinedLocked records that the program instance that sent the request l is the group member m, and reports whether
 // that member is new.
-func (t *traffic) joinedLocked(l *Line, m member) (isNew bool) {
+func (t *traffic) joinedLocked(l *story.Line, m member) (isNew bool) {
 	of := t.instances[l.Program]
 	isNew = m.id != "" && !slices.ContainsFunc(of.members, func(known member) bool { return known.id == m.id })
 	if isNew {
@@ -158,7 +158,7 @@ func (t *traffic) joinedLocked(l *Line, m member) (isNew bool) {
 
 // recordsLocked adds the record count and the keys of the encoded batches to part, and sets its offset if that is
 // unset. It skips control batches.
-func (t *traffic) recordsLocked(part *Part, batches []byte) {
+func (t *traffic) recordsLocked(part *story.Part, batches []byte) {
 	for len(batches) > 0 {
 		b, err := record.Peek(batches)
 		if err != nil {
@@ -176,7 +176,7 @@ func (t *traffic) recordsLocked(part *Part, batches []byte) {
 			if err != nil || len(part.Keys) == maxKeys {
 				break
 			}
-			part.Keys = append(part.Keys, identity(r.Key, t.secrets.hideBytes(r.Value)))
+			part.Keys = append(part.Keys, story.Identity(r.Key, t.secrets.HideBytes(r.Value)))
 		}
 	}
 }
@@ -184,24 +184,9 @@ func (t *traffic) recordsLocked(part *Part, batches []byte) {
 // maxKeys limits the keys that are listed for one partition in one request.
 const maxKeys = 100
 
-// maxIdentity bounds the name of a record, in bytes.
-const maxIdentity = 1000
-
-// identity returns the name of a record: its key, or its value if the key is empty. A long name is truncated and
-// followed by a checksum.
-func identity(key, value []byte) string {
-	if len(key) == 0 {
-		key = value
-	}
-	if len(key) <= maxIdentity {
-		return string(key)
-	}
-	return fmt.Sprintf("%s... (%x)", key[:maxIdentity], sha256.Sum256(key))
-}
-
 // responseLocked decodes the Kafka response m, adds its records and error codes to l, the log entry of its request, and
 // updates the traffic state.
-func (t *traffic) responseLocked(l *Line, m proxy.Message) {
+func (t *traffic) responseLocked(l *story.Line, m proxy.Message) {
 	response := kmsg.ResponseForKey(m.Event.Key)
 	response.SetVersion(m.Event.Version)
 	_, body, err := protocol.ParseResponse(m.Event.Key, m.Event.Version, m.Raw)
@@ -212,7 +197,7 @@ func (t *traffic) responseLocked(l *Line, m proxy.Message) {
 	case *kmsg.FetchResponse:
 		for _, topic := range r.Topics {
 			for _, p := range topic.Partitions {
-				part := Part{Topic: t.nameLocked(topic.Topic, topic.TopicID), Partition: p.Partition, Offset: -1}
+				part := story.Part{Topic: t.nameLocked(topic.Topic, topic.TopicID), Partition: p.Partition, Offset: -1}
 				t.recordsLocked(&part, p.RecordBatches)
 				if part.Records > 0 {
 					l.Parts = append(l.Parts, part)
@@ -220,7 +205,7 @@ func (t *traffic) responseLocked(l *Line, m proxy.Message) {
 			}
 		}
 		if len(l.Parts) > 0 {
-			l.emptyPoll = false
+			l.EmptyPoll = false
 			t.countLocked(l)
 		}
 	case *kmsg.ProduceResponse:
@@ -237,14 +222,14 @@ func (t *traffic) responseLocked(l *Line, m proxy.Message) {
 			}
 		}
 	case *kmsg.ConsumerGroupHeartbeatResponse:
-		l.rebalances = r.Assignment != nil
-		l.emptyPoll = l.emptyPoll && !l.rebalances
+		l.Rebalances = r.Assignment != nil
+		l.EmptyPoll = l.EmptyPoll && !l.Rebalances
 		if r.MemberID != nil {
 			t.joinedLocked(l, member{l.Group, *r.MemberID, nil, false})
 		}
 	case *kmsg.ShareGroupHeartbeatResponse:
-		l.rebalances = r.Assignment != nil
-		l.emptyPoll = l.emptyPoll && !l.rebalances
+		l.Rebalances = r.Assignment != nil
+		l.EmptyPoll = l.EmptyPoll && !l.Rebalances
 	case *kmsg.ShareFetchResponse:
 		t.shareFetchedLocked(l, m.Event.Node, r)
 	case *kmsg.JoinGroupResponse:
@@ -256,8 +241,8 @@ func (t *traffic) responseLocked(l *Line, m proxy.Message) {
 		}
 	}
 	l.Codes = slices.DeleteFunc(proxy.ErrorCodes(response), func(code string) bool { return code == "NONE" })
-	if isHeartbeat(l.API) && len(l.Codes) > 0 {
-		l.emptyPoll = false
+	if story.IsHeartbeat(l.API) && len(l.Codes) > 0 {
+		l.EmptyPoll = false
 	}
 	t.offsets.noteResponse(l)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
 // The traffic recorder treats a ConsumerGroupHeartbeat with epoch 0 as a join, and remembers the member so that it can
@@ -18,10 +19,10 @@ func TestHeartbeatsOfTheNewProtocol(t *testing.T) {
 	r.Group, r.MemberID = "payments", "m-1"
 	for epoch, joins := range map[int32]bool{0: true, 2: false} {
 		r.MemberEpoch = epoch
-		l := &Line{Program: 1, API: "ConsumerGroupHeartbeat", Group: r.Group, emptyPoll: isPoll("ConsumerGroupHeartbeat")}
+		l := &story.Line{Program: 1, API: "ConsumerGroupHeartbeat", Group: r.Group, EmptyPoll: story.IsPoll("ConsumerGroupHeartbeat")}
 		traffic.describeLocked(l, r, 1)
-		if l.joins != joins || l.emptyPoll == joins {
-			t.Errorf("epoch %d: joins %t, dull %t; want %t, %t", epoch, l.joins, l.emptyPoll, joins, !joins)
+		if l.Joins != joins || l.EmptyPoll == joins {
+			t.Errorf("epoch %d: joins %t, dull %t; want %t, %t", epoch, l.Joins, l.EmptyPoll, joins, !joins)
 		}
 	}
 	if dead := traffic.forget(1); len(dead) != 1 || dead[0].id != "m-1" || dead[0].group != "payments" {

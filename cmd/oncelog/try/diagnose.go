@@ -12,6 +12,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/report"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -32,7 +38,7 @@ func (t *trial) describe(err error) error {
 	}
 	advice := t.missedTopic()
 	if other != "" {
-		advice = capital(other)
+		advice = report.Capital(other)
 	}
 	advice = cmp.Or(t.tlsAdvice(), advice)
 	return errors.New(withPrinted("the program must do its work once without a failure, but "+err.Error(), t.dir, advice))
@@ -71,13 +77,13 @@ func (t *trial) missedTopic() string {
 		return ""
 	}
 	traffic := t.cluster.traffic
-	if created := t.cluster.created; len(created) > 0 && len(t.settings.Inputs) > 0 && !traffic.any((*Line).hasRecords) {
+	if created := t.cluster.created; len(created) > 0 && len(t.settings.Inputs) > 0 && !traffic.any((*story.Line).HasRecords) {
 		return "If it needs the topics that it asked for, create them: --topic " + strings.Join(created, " --topic ")
 	}
-	if len(t.settings.Outputs) > 0 || t.settings.hasOtherEffects() {
+	if len(t.settings.Outputs) > 0 || t.settings.HasOtherEffects() {
 		return ""
 	}
-	worked := traffic.any((*Line).hasRecords) || len(t.settings.Inputs) == 0 && traffic.any((*Line).served)
+	worked := traffic.any((*story.Line).HasRecords) || len(t.settings.Inputs) == 0 && traffic.any((*story.Line).Served)
 	if traffic.wrote() > 0 || !worked {
 		return ""
 	}
@@ -92,7 +98,7 @@ func (t *trial) missedTopic() string {
 // message. It includes both, because the client may log to one and the program's own error may be in the other.
 func lastPrinted(dir string) string {
 	all := ""
-	for _, output := range []struct{ file, name string }{{StderrFile, "stderr"}, {StdoutFile, "stdout"}} {
+	for _, output := range []struct{ file, name string }{{verdict.StderrFile, "stderr"}, {verdict.StdoutFile, "stdout"}} {
 		text, err := os.ReadFile(filepath.Join(dir, output.file))
 		if err == nil && len(bytes.TrimSpace(text)) > 0 {
 			all += "\nIt printed to " + output.name + ":\n  " + strings.ReplaceAll(tail(text), "\n", "\n  ")
@@ -111,21 +117,21 @@ func (t *trial) whyLate() string {
 	busy, last := busyWith(traffic.story())
 	inputs := strings.Join(t.settings.Inputs, " and ")
 	switch {
-	case t.settings.On() && !traffic.any((*Line).served):
+	case t.settings.On() && !traffic.any((*story.Line).Served):
 		return fmt.Sprintf("it did not get in within %v: it must connect with security.protocol=%s%s. "+
 			"oncelog tells it all settings in KAFKA_SECURITY_PROTOCOL and similar variables",
 			within, t.settings.Protocol(), asUser(&t.settings.Setup))
 	case !t.posted():
 		accepted, refusal, _ := t.poster.state()
 		return fmt.Sprintf("it accepted only %d of %d records at %s within %v: %s", accepted, len(t.input), t.poster.url, within,
-			cmp.Or(inLine(t.settings.secrets.hide(refusal)), "nothing responded there"))
-	case t.settings.isProducer() && traffic.wrote() == 0 && (len(busy) == 0 || t.connected()):
+			cmp.Or(story.InLine(t.settings.Secrets.Hide(refusal)), "nothing responded there"))
+	case t.settings.IsProducer() && traffic.wrote() == 0 && (len(busy) == 0 || t.connected()):
 		return fmt.Sprintf("it wrote nothing within %v. If it waits for HTTP requests, use --post with its URL; "+
 			"if it reads a topic, use --input. It finds the test brokers in KAFKA_BOOTSTRAP_SERVERS", within)
 	case !t.connected():
 		return fmt.Sprintf("it did not connect to the test brokers within %v. oncelog tells it their address in KAFKA_BOOTSTRAP_SERVERS "+
 			"and similar variables; or write {brokers} where its arguments have the address", within)
-	case inputs != "" && !traffic.any((*Line).hasRecords):
+	case inputs != "" && !traffic.any((*story.Line).HasRecords):
 		return fmt.Sprintf("it read nothing from %s within %v, though it is connected. Is this the right topic?", inputs, within)
 	case !traffic.consumed(t.cluster.ends):
 		return fmt.Sprintf("it did not read all %d records from %s within %v. If it needs longer, use --timeout",
@@ -140,8 +146,8 @@ func (t *trial) whyLate() string {
 
 // busyWith returns the sorted APIs of the last 20 requests in the log story that were not empty polls, and the time of
 // the last one since the start of the run. It modifies story.
-func busyWith(story []Line) (apis []string, last time.Duration) {
-	work := slices.DeleteFunc(story, func(l Line) bool { return l.API == "" || l.emptyPoll })
+func busyWith(lines []story.Line) (apis []string, last time.Duration) {
+	work := slices.DeleteFunc(lines, func(l story.Line) bool { return l.API == "" || l.EmptyPoll })
 	for _, l := range work[max(0, len(work)-20):] {
 		last = time.Duration(l.Ms * float64(time.Millisecond))
 		if !slices.Contains(apis, l.API) {
@@ -157,7 +163,7 @@ const unsent = "Clients send records in the background. Have the program call fl
 
 // withShutdownAdvice returns advice, for a program without results, and adds a possible cause if the system could not
 // let the program shut down.
-func (l *Learned) withShutdownAdvice(advice string) string {
+func withShutdownAdvice(l *plan.Learned, advice string) string {
 	const killed = "Windows has no SIGTERM, so the program was killed: if it writes its results only when it shuts down, let it flush each one"
 	switch {
 	case !l.NoSignals || !l.Stays:
@@ -170,11 +176,11 @@ func (l *Learned) withShutdownAdvice(advice string) string {
 
 // whyNoEffects returns an explanation and advice for the user if the program under test produced no recognizable
 // results in its run without failures.
-func (t *trial) whyNoEffects(l *Learned) (why, advice string) {
-	wrote := written(t.cluster.traffic.story(), t.settings.Inputs)
-	places := strings.Join(t.settings.outputNames(), " and ")
+func (t *trial) whyNoEffects(l *plan.Learned) (why, advice string) {
+	wrote := story.Written(t.cluster.traffic.story(), t.settings.Inputs)
+	places := strings.Join(t.settings.OutputNames(), " and ")
 	var todo []string
-	if t.phase == exited && len(wrote) == 0 && !t.settings.hasOtherEffects() {
+	if t.phase == exited && len(wrote) == 0 && !t.settings.HasOtherEffects() {
 		todo = append(todo, unsent)
 	}
 	switch {
@@ -184,7 +190,7 @@ func (t *trial) whyNoEffects(l *Learned) (why, advice string) {
 			todo = append(todo, fmt.Sprintf("If it reported that there is no topic %s, use --output %s", topic, topic))
 		}
 		return "the program ended before it had sent a record", strings.Join(todo, ". ")
-	case places == "" && t.settings.isProducer() && t.phase != exited:
+	case places == "" && t.settings.IsProducer() && t.phase != exited:
 		return "the program wrote to no topic", "If it waits for HTTP requests, use --post with its URL"
 	case places == "":
 		if missed := t.missedTopic(); missed != "" {
@@ -193,14 +199,14 @@ func (t *trial) whyNoEffects(l *Learned) (why, advice string) {
 		todo = append(todo, "If its results are elsewhere, say where: --effects stdout, --effects file:NAME, "+
 			"--effects with a command that prints them, or --calls with the variable that has the URL of a service")
 		return "the program wrote to no topic", strings.Join(todo, ". ")
-	case t.settings.hasOtherEffects():
+	case t.settings.HasOtherEffects():
 		return t.whyNoOtherEffects(l, places)
 	case len(wrote) > 0 && !slices.ContainsFunc(wrote, func(topic string) bool { return slices.Contains(t.settings.Outputs, topic) }):
 		return fmt.Sprintf("the program wrote nothing to %s, but to %s", places, strings.Join(wrote, " and ")), ""
 	case len(wrote) == 0 && len(t.input) > 0:
 		todo = append(todo, "If it needs other records, use --data FILE")
 		return fmt.Sprintf("the program wrote nothing to %s. It read records such as %s",
-			places, protocol.Shorten(string(t.plain[0].Value), maxName)), strings.Join(todo, ". ")
+			places, protocol.Shorten(string(t.plain[0].Value), judge.MaxName)), strings.Join(todo, ". ")
 	case len(wrote) > 0:
 		return "no record of the output names the key of an input record",
 			"Let the program copy the key to the record that it writes. If the output has the key in another form, say where: " +
@@ -211,27 +217,27 @@ func (t *trial) whyNoEffects(l *Learned) (why, advice string) {
 
 // whyNoOtherEffects returns an explanation and advice for the user if a program with outputs outside Kafka produced no
 // recognizable results in its run without failures. places names the outputs.
-func (t *trial) whyNoOtherEffects(l *Learned, places string) (why, advice string) {
+func (t *trial) whyNoOtherEffects(l *plan.Learned, places string) (why, advice string) {
 	unmatched := ""
 	for _, y := range l.Yields {
 		if texts := y.Values[""]; len(texts) > 0 {
 			unmatched = texts[len(texts)/2] // the first and the last line may be a header and a footer
 		}
 	}
-	calls := t.cluster.traffic.any(func(l *Line) bool { return l.API == apiCall })
+	calls := t.cluster.traffic.any(func(l *story.Line) bool { return l.API == story.APICall })
 	isCommand := func(from string) bool { return from != "stdout" && !strings.HasPrefix(from, "file:") }
 	empty := unmatched == "" && !calls && !slices.ContainsFunc(t.settings.Effects, func(from string) bool { return !isCommand(from) })
 	unnamed := fmt.Sprintf("nothing in %s names the key of an input record", places)
 	switch match := t.settings.Match; {
 	case len(t.plain) == 0:
 		return "the program wrote nothing to " + places, cmp.Or(t.tlsAdvice(), "If its results are elsewhere, use another --effects")
-	case empty || slices.ContainsFunc(l.Yields, func(y Yield) bool { return y.Unchanged }):
+	case empty || slices.ContainsFunc(l.Yields, func(y judge.Yield) bool { return y.Unchanged }):
 		why = fmt.Sprintf("the program changed nothing in %s. It got records such as %s",
-			places, protocol.Shorten(string(t.plain[0].Value), maxName))
+			places, protocol.Shorten(string(t.plain[0].Value), judge.MaxName))
 		return why, cmp.Or(t.tlsAdvice(), "If it needs other records, use --data FILE")
 	case match != "" && !strings.Contains(match, "(") && unmatched != "" && !json.Valid([]byte(unmatched)):
 		return fmt.Sprintf("--match %s names a JSON field, but %s has lines such as %s",
-				match, places, inLine(protocol.Shorten(unmatched, maxName))),
+				match, places, story.InLine(protocol.Shorten(unmatched, judge.MaxName))),
 			"Leave --match out if each line contains the record's key, or give a regular expression whose first group is the key"
 	}
 	return unnamed, "If the program needs other records, use --data FILE. " +
@@ -240,107 +246,22 @@ func (t *trial) whyNoOtherEffects(l *Learned, places string) (why, advice string
 
 // mismatchError returns the error, with advice, for r, a second run without failures that did not finish or whose
 // results differ from those of the first. dir is the run's directory.
-func (r *Run) mismatchError(s *Settings, dir string) error {
+func mismatchError(r *verdict.Run, s *config.Settings, dir string) error {
 	const unlike = "the program does not do the same twice: "
-	if r.Outcome != Broken {
+	if r.Outcome != verdict.Broken {
 		advice := ""
-		if s.keepsState() {
+		if s.KeepsState() {
 			advice = "If the run before has left something in its way, remove it with --before, " +
 				"or start each run in an empty folder with --own-folder"
 		}
 		return errors.New(withPrinted(unlike+"without any failure, a second run came to nothing: "+r.Problem, dir, advice))
 	}
 	for _, w := range r.Effects {
-		if source := s.effectSource(w.Effect); s.keepsState() && source != "" && isOutside(source) && len(w.Lost) == 0 {
+		if source := s.EffectSource(w.Effect); s.KeepsState() && source != "" && config.IsOutside(source) && len(w.Lost) == 0 {
 			return fmt.Errorf("%s still has the results of the run before, so records seem to be processed twice. Use %s",
-				protocol.Shorten(w.Effect, maxName), resetAdvice(source))
+				protocol.Shorten(w.Effect, judge.MaxName), verdict.ResetAdvice(source))
 		}
 	}
 	return fmt.Errorf(unlike+"after a second run without any failure, %s. "+
 		"Make its results depend only on its input, or name what stays the same with --match", r.Effects[0])
-}
-
-// keepsState reports whether files and databases carry over from one run to the next, because neither --before nor
-// --own-folder is set.
-func (s *Settings) keepsState() bool { return s.Before == "" && !s.OwnFolder }
-
-// isOutside reports whether an element of Settings.Effects refers to a file or a database, which outlive a run, rather
-// than to stdout.
-func isOutside(effect string) bool { return effect != "stdout" }
-
-// resetAdvice returns advice on the flags that clear the given --effects source before each run.
-func resetAdvice(effect string) string {
-	file, known := strings.CutPrefix(effect, "file:")
-	if words := strings.Fields(effect); len(words) > 1 && words[0] == "sqlite3" {
-		file = words[1]
-		known = !strings.HasPrefix(file, "-")
-	}
-	before := "--before with a command that removes them"
-	if known && !strings.ContainsAny(file, " '\"") {
-		before = "--before 'rm -f " + file + "'"
-	}
-	return before + ", or --own-folder, which starts each run in an empty folder"
-}
-
-// notes returns the remarks that oncelog try prints with its verdict, such as runs that could not be judged or a time
-// budget that ran out.
-func notes(r *Result) (notes []string) {
-	if r.Apart != "" {
-		notes = append(notes, "The runs went one after the other, because the program failed beside another run: "+r.Apart)
-	}
-	for _, name := range r.Empty {
-		text := "Nothing was written to %s without a failure, so it has no verdict."
-		if r.Learned.writesTo(name) {
-			text = "No record in %s names an input record, so it has no verdict."
-		}
-		notes = append(notes, fmt.Sprintf(text, protocol.Shorten(name, maxName)))
-	}
-	if r.outOfTime {
-		notes = append(notes, fmt.Sprintf("The time for failures was over after %v. Allow more with --budget.", r.Settings.Budget))
-	}
-	if r.Single {
-		notes = append(notes, "Failures that need a second instance were not tried. Have the program choose a free port to try them, too.")
-	}
-	if left := r.Learned.LeftOut; len(left) > 0 {
-		notes = append(notes, fmt.Sprintf("%s without a result, even without a failure. If the program should not leave out such records, "+
-			"see what it printed: oncelog try show 0", subject(left)))
-	}
-	if given := r.Learned.DeadLetters; len(given) > 0 {
-		notes = append(notes, fmt.Sprintf("%s in the dead-letter topic %s, even without a failure.", subject(given), r.Learned.DeadLetterTopic))
-	}
-	at := slices.IndexFunc(r.Settings.Effects, isOutside)
-	if at >= 0 && r.Settings.keepsState() {
-		effect := r.Settings.Effects[at]
-		notes = append(notes, fmt.Sprintf("A lost record does not show if %s still has its result from the run before. Use %s.",
-			protocol.Shorten(r.Settings.effectName(at), maxName), resetAdvice(effect)))
-	}
-	if r.Learned.IgnoresSIGTERM {
-		notes = append(notes, fmt.Sprintf("The program does not end on SIGTERM within %v, so it was killed.", grace))
-	}
-	for _, e := range r.Effects {
-		if e.Uncommitted > 0 {
-			notes = append(notes, fmt.Sprintf("%s left records of aborted transactions in %s. "+
-				"Programs that read it must set isolation.level=read_committed, or they see these records, too.",
-				protocol.Count(e.Uncommitted, "run"), e.Name))
-		}
-	}
-	count := map[Outcome]int{}
-	first := map[Outcome]*Run{}
-	for i := range r.Tried {
-		one := &r.Tried[i]
-		if count[one.Outcome]++; first[one.Outcome] == nil {
-			first[one.Outcome] = one
-		}
-	}
-	for _, outcome := range []Outcome{Crashed, Late} {
-		if one := first[outcome]; one != nil {
-			notes = append(notes, fmt.Sprintf("%s could not be judged, such as run %d (%s): %s",
-				protocol.Count(count[outcome], "run"), one.N, one.What, one.Problem))
-		}
-	}
-	if one := first[Missed]; one != nil {
-		notes = append(notes, fmt.Sprintf("%s had no failure, because the program did not send that request this time, such as run %d (%s).",
-			protocol.Count(count[Missed], "run"), one.N, one.What))
-	}
-	return notes
 }

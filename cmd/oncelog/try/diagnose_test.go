@@ -8,6 +8,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // If the program under test does not create its output topic, as many clients do not, the error of oncelog try suggests
@@ -16,18 +22,18 @@ func TestAMissingTopicIsNamed(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "hasty")
 	s.Runs = 1
-	_, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s})
+	_, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
 	if err == nil || !strings.Contains(err.Error(), "--output receipts") {
 		t.Errorf("the try ended with %v, want the flag that creates the topic", err)
 	}
 	s.Outputs = []string{"receipts"}
-	if _, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s}); err != nil {
+	if _, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s}); err != nil {
 		t.Errorf("with its topic: %v", err)
 	}
 	traffic := newTraffic()
-	traffic.addLocked(&Line{API: "Fetch", Parts: []Part{{Topic: "orders"}}})
-	goesOn := &trial{settings: &Settings{Inputs: []string{"orders"}}, cluster: &cluster{traffic: traffic}}
-	if _, advice := goesOn.whyNoEffects(new(Learned)); !strings.Contains(advice, "--output TOPIC") {
+	traffic.addLocked(&story.Line{API: "Fetch", Parts: []story.Part{{Topic: "orders"}}})
+	goesOn := &trial{settings: &config.Settings{Inputs: []string{"orders"}}, cluster: &cluster{traffic: traffic}}
+	if _, advice := goesOn.whyNoEffects(new(plan.Learned)); !strings.Contains(advice, "--output TOPIC") {
 		t.Errorf("a program that goes on without its topic is told: %s", advice)
 	}
 }
@@ -36,7 +42,7 @@ func TestAMissingTopicIsNamed(t *testing.T) {
 // program's own error is on stdout.
 func TestBothOutputsAreShown(t *testing.T) {
 	dir := t.TempDir()
-	for name, text := range map[string]string{StderrFile: "INFO joined the group\n", StdoutFile: "Traceback\nValueError\n"} {
+	for name, text := range map[string]string{verdict.StderrFile: "INFO joined the group\n", verdict.StdoutFile: "Traceback\nValueError\n"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -50,13 +56,13 @@ func TestBothOutputsAreShown(t *testing.T) {
 // In the message about a failed first run, the stderr of the program under test comes before oncelog's advice.
 func TestTheProgramsOwnErrorComesFirst(t *testing.T) {
 	traffic := newTraffic()
-	traffic.addLocked(&Line{API: "Fetch", Parts: []Part{{Topic: "orders", Records: 1}}})
+	traffic.addLocked(&story.Line{API: "Fetch", Parts: []story.Part{{Topic: "orders", Records: 1}}})
 	failed := &trial{
-		settings: &Settings{Inputs: []string{"orders"}},
+		settings: &config.Settings{Inputs: []string{"orders"}},
 		cluster:  &cluster{traffic: traffic, created: []string{"receipts"}},
 		dir:      t.TempDir(),
 	}
-	if err := os.WriteFile(filepath.Join(failed.dir, StderrFile), []byte("ValueError\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(failed.dir, verdict.StderrFile), []byte("ValueError\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	want := "the program must do its work once without a failure, but it ended by itself with exit code 1\n" +
@@ -71,15 +77,15 @@ func TestTheProgramsOwnErrorComesFirst(t *testing.T) {
 // results are outside Kafka.
 func TestAProducerThatDoesNotWaitIsToldTo(t *testing.T) {
 	for name, c := range map[string]struct {
-		settings Settings
+		settings config.Settings
 		want     string
 	}{
-		"alone":                   {Settings{}, unsent + ". If it reported that there is no topic events, use --output events"},
-		"with its topic":          {Settings{Outputs: []string{"events"}}, unsent},
-		"with results of another": {Settings{Effects: []string{"stdout"}}, "use another --effects"},
+		"alone":                   {config.Settings{}, unsent + ". If it reported that there is no topic events, use --output events"},
+		"with its topic":          {config.Settings{Outputs: []string{"events"}}, unsent},
+		"with results of another": {config.Settings{Effects: []string{"stdout"}}, "use another --effects"},
 	} {
 		ended := &trial{settings: &c.settings, phase: exited, cluster: &cluster{traffic: newTraffic(), created: []string{"events"}}}
-		if why, advice := ended.whyNoEffects(new(Learned)); !strings.HasSuffix(advice, c.want) {
+		if why, advice := ended.whyNoEffects(new(plan.Learned)); !strings.HasSuffix(advice, c.want) {
 			t.Errorf("%s: %s. %s, want %s", name, why, advice, c.want)
 		}
 	}
@@ -89,25 +95,27 @@ func TestAProducerThatDoesNotWaitIsToldTo(t *testing.T) {
 // how to remove the earlier run's results. Other mismatches get other advice.
 func TestResultsOfTheRunBeforeAreNamed(t *testing.T) {
 	const database = `sqlite3 pay.db "select order_id from charges"`
-	twice := func(effect string) Run {
-		return Run{Outcome: Broken, Effects: []Wrong{{Effect: effect, Doubled: []string{"order-1"}}}}
+	twice := func(effect string) verdict.Run {
+		return verdict.Run{Outcome: verdict.Broken, Effects: []judge.Wrong{{Effect: effect, Doubled: []string{"order-1"}}}}
 	}
-	crashed := Run{Outcome: Crashed, Problem: "it ended by itself with exit code 1"}
+	crashed := verdict.Run{Outcome: verdict.Crashed, Problem: "it ended by itself with exit code 1"}
 	for name, c := range map[string]struct {
-		settings Settings
-		second   Run
+		settings config.Settings
+		second   verdict.Run
 		want     string
 	}{
-		"a file":           {Settings{Effects: []string{"file:out.txt"}}, twice("file:out.txt"), "Use --before 'rm -f out.txt', or --own-folder"},
-		"a database":       {Settings{Effects: []string{database}}, twice(database), "Use --before 'rm -f pay.db', or --own-folder"},
-		"another command":  {Settings{Effects: []string{"./list"}}, twice("./list"), "Use --before with a command that removes them"},
-		"a topic":          {Settings{Outputs: []string{"receipts"}}, twice("receipts"), "depend only on its input"},
-		"stdout":           {Settings{Effects: []string{"stdout"}}, twice("stdout"), "depend only on its input"},
-		"an emptied file":  {Settings{Effects: []string{"file:out.txt"}, Before: "true"}, twice("file:out.txt"), "depend only on its input"},
-		"a lock was left":  {Settings{}, crashed, "exit code 1. If the run before has left something in its way"},
-		"it has no reason": {Settings{OwnFolder: true}, crashed, "came to nothing: it ended by itself with exit code 1"},
+		"a file": {config.Settings{Effects: []string{"file:out.txt"}}, twice("file:out.txt"),
+			"Use --before 'rm -f out.txt', or --own-folder"},
+		"a database":      {config.Settings{Effects: []string{database}}, twice(database), "Use --before 'rm -f pay.db', or --own-folder"},
+		"another command": {config.Settings{Effects: []string{"./list"}}, twice("./list"), "Use --before with a command that removes them"},
+		"a topic":         {config.Settings{Outputs: []string{"receipts"}}, twice("receipts"), "depend only on its input"},
+		"stdout":          {config.Settings{Effects: []string{"stdout"}}, twice("stdout"), "depend only on its input"},
+		"an emptied file": {config.Settings{Effects: []string{"file:out.txt"}, Before: "true"}, twice("file:out.txt"),
+			"depend only on its input"},
+		"a lock was left":  {config.Settings{}, crashed, "exit code 1. If the run before has left something in its way"},
+		"it has no reason": {config.Settings{OwnFolder: true}, crashed, "came to nothing: it ended by itself with exit code 1"},
 	} {
-		if err := c.second.mismatchError(&c.settings, t.TempDir()); !strings.Contains(err.Error(), c.want) {
+		if err := mismatchError(&c.second, &c.settings, t.TempDir()); !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
 	}
@@ -117,7 +125,8 @@ func TestResultsOfTheRunBeforeAreNamed(t *testing.T) {
 // can hide a lost record.
 func TestANoteTellsOfEarlierResults(t *testing.T) {
 	for before, want := range map[string]int{"": 1, "rm pay.db": 0} {
-		if got := notes(&Result{Settings: Settings{Effects: []string{"stdout", "file:pay.db"}, Before: before}}); len(got) != want {
+		if got := verdict.Notes(&verdict.Result{Settings: config.Settings{Effects: []string{"stdout", "file:pay.db"},
+			Before: before}}); len(got) != want {
 			t.Errorf("with --before %q, the notes are %q", before, got)
 		}
 	}
@@ -129,7 +138,7 @@ func TestAProgramThatCannotReadItsInput(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "blind")
 	s.Outputs = []string{"receipts"}
-	_, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s})
+	_, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
 	said := fmt.Sprint(err)
 	if !strings.Contains(said, "\nIt printed to stdout:\n  no field user\n") || !strings.HasSuffix(said, "use --data FILE") {
 		t.Errorf("the try ended with %v, want the record, --data and what the program printed", err)
@@ -140,7 +149,7 @@ func TestARecordThatNeverHasAResultIsNamed(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "forgetful")
 	s.Runs = 1
-	r, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s})
+	r, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
 	if err != nil || !strings.HasPrefix(strings.Join(r.Notes, "\n"), "order-2 is without a result, even without a failure.") {
 		t.Errorf("%v, notes %q, want one about order-2", err, r.Notes)
 	}
@@ -154,22 +163,23 @@ func TestAnInterruptedTryTellsWhatIsKnown(t *testing.T) {
 	defer cancel()
 	calm := false // nothing is judged until the control run has ended, and another run can finish first
 	interrupt := func(p Progress) {
-		calm = calm || p.Run != nil && p.Run.Failure.Act == Nothing
+		calm = calm || p.Run != nil && p.Run.Failure.Act == plan.Nothing
 		if calm && p.Done > 0 {
 			cancel()
 		}
 	}
-	r, err := Do(ctx, Options{Store: Store{t.TempDir()}, Settings: settingsOf(t, "after"), Progress: interrupt})
+	r, err := Do(ctx, Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, "after"), Progress: interrupt})
 	if !errors.Is(err, context.Canceled) || len(r.Effects) != 1 || r.Runs == 0 || r.Untried == 0 {
 		t.Errorf("%v: %d runs judged, %d not tried, effects %v", err, r.Runs, r.Untried, r.Effects)
 	}
 }
 
 func TestAdviceForAProgramThatCouldNotShutDown(t *testing.T) {
-	if advice := (&Learned{Stays: true}).withShutdownAdvice("Use --data"); advice != "Use --data" {
+	if advice := withShutdownAdvice((&plan.Learned{Stays: true}), "Use --data"); advice != "Use --data" {
 		t.Errorf("with signals, the advice is %q", advice)
 	}
-	if advice := (&Learned{Stays: true, NoSignals: true}).withShutdownAdvice("Use --data"); !strings.HasPrefix(advice, "Use --data. Windows") {
+	if advice := withShutdownAdvice((&plan.Learned{Stays: true, NoSignals: true}), "Use --data"); !strings.HasPrefix(advice,
+		"Use --data. Windows") {
 		t.Errorf("without signals, the advice is %q", advice)
 	}
 }

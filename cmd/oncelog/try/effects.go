@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,6 +22,9 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/clients"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/values"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/match"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/lazy"
 	"github.com/oncelog/oncelog/protocol/textfile"
@@ -29,14 +33,14 @@ import (
 const (
 	// maxLine bounds a line that a program or a command prints.
 	maxLine = 1 << 20
-	// maxValue limits the bytes of a result that are compared field by field, and maxValues the bytes of a whole output.
-	maxValue, maxValues = 8 << 10, 16 << 20
+	// maxValue limits the bytes of a result that are compared field by field.
+	maxValue = 8 << 10
 	// noKey names a record without a key and without a value.
 	noKey = "(empty)"
 )
 
 // yields aborts open transactions, and returns the committed results of each output, by input record.
-func (t *trial) yields(ctx context.Context) ([]Yield, error) {
+func (t *trial) yields(ctx context.Context) ([]judge.Yield, error) {
 	if err := t.cluster.abortOpen(ctx); err != nil {
 		return nil, err
 	}
@@ -46,12 +50,12 @@ func (t *trial) yields(ctx context.Context) ([]Yield, error) {
 // count reads all outputs and returns their results by input record. It reads topics with the isolation level usual.
 // Unlike yields it aborts no transactions, so it suits a running program; only read_uncommitted avoids waiting for
 // their end.
-func (t *trial) count(ctx context.Context, usual kgo.IsolationLevel) ([]Yield, error) {
+func (t *trial) count(ctx context.Context, usual kgo.IsolationLevel) ([]judge.Yield, error) {
 	m, err := t.matcher()
 	if err != nil {
 		return nil, err
 	}
-	var all []Yield
+	var all []judge.Yield
 	for _, topic := range t.settings.Outputs {
 		y, err := t.countTopic(ctx, m, topic, usual)
 		if err != nil {
@@ -67,67 +71,41 @@ func (t *trial) count(ctx context.Context, usual kgo.IsolationLevel) ([]Yield, e
 		all = append(all, y)
 	}
 	for _, service := range t.settings.Calls {
-		y := newYield(service)
+		y := judge.NewYield(service)
 		for _, c := range t.calls.of(service) {
-			y.add(c.record, c.text)
+			y.Add(c.record, c.text)
 		}
 		all = append(all, y)
 	}
 	return all, nil
 }
 
-func newYield(effect string) Yield {
-	return Yield{Effect: effect, Counts: map[string]int{}, Values: values.Texts{}}
-}
-
-// add counts one result of the input record key in the output y, and stores its text. Once the texts exceed maxValues
-// bytes, it drops them all. The key "" is for a line that names no record, which is not counted.
-func (y *Yield) add(key, text string) {
-	if key != "" {
-		y.Counts[key]++
-	}
-	if y.size += len(text); y.size > maxValues {
-		y.Values = nil
-		return
-	}
-	y.Values[key] = append(y.Values[key], text)
-}
-
-func (t *trial) countTopic(ctx context.Context, m *matcher, topic string, usual kgo.IsolationLevel) (Yield, error) {
-	y := newYield(topic)
-	y.Raw, y.stored = map[string]int{}, map[string][]location{}
+func (t *trial) countTopic(ctx context.Context, m *match.Matcher, topic string, usual kgo.IsolationLevel) (judge.Yield, error) {
+	y := judge.NewYield(topic)
+	y.Raw, y.Stored = map[string]int{}, map[string][]story.Location{}
 	match := func(r *kgo.Record) (key, text string, found bool) {
-		value := t.settings.secrets.hideBytes(r.Value)
+		value := t.settings.Secrets.HideBytes(r.Value)
 		text = t.cluster.textOf(ctx, topic, value)
-		if key, found = m.record(r.Key, value); !found {
-			key, found = m.record(r.Key, []byte(text))
+		if key, found = m.Record(r.Key, value); !found {
+			key, found = m.Record(r.Key, []byte(text))
 		}
 		return key, text, found
 	}
 	err := t.cluster.read(ctx, topic, usual, func(r *kgo.Record) {
 		if key, text, found := match(r); found {
-			y.add(cmp.Or(key, noKey), t.comparable(text))
-			y.stored[key] = append(y.stored[key], location{r.Partition, r.Offset})
+			y.Add(cmp.Or(key, noKey), t.comparable(text))
+			y.Stored[key] = append(y.Stored[key], story.Location{Partition: r.Partition, Offset: r.Offset})
 		}
 	})
 	if err != nil {
 		return y, err
 	}
-	y.sortByLocation()
+	y.SortByLocation()
 	return y, t.cluster.read(ctx, topic, kgo.ReadUncommitted(), func(r *kgo.Record) {
 		if key, _, found := match(r); found {
 			y.Raw[cmp.Or(key, noKey)]++
 		}
 	})
-}
-
-// sortByLocation sorts the values of each key whose results span several partitions, because partitions have no common order.
-func (y *Yield) sortByLocation() {
-	for key, at := range y.stored {
-		if slices.ContainsFunc(at, func(l location) bool { return l.Partition != at[0].Partition }) {
-			slices.Sort(y.Values[key])
-		}
-	}
 }
 
 // textOf returns a record value as text: decoded with its registry schema if it has one, unchanged if it is UTF-8 text,
@@ -156,11 +134,11 @@ func (c *cluster) textOf(ctx context.Context, topic string, value []byte) string
 // comparable returns text with times, UUIDs and passwords masked, so that it can be compared across runs. A long text
 // is truncated and followed by a checksum.
 func (t *trial) comparable(text string) string {
-	text = strings.ToValidUTF8(values.Mask(t.settings.secrets.hide(text), t.began), "\uFFFD")
+	text = strings.ToValidUTF8(values.Mask(t.settings.Secrets.Hide(text), t.began), "\uFFFD")
 	if len(text) <= maxValue {
 		return text
 	}
-	for _, pattern := range t.settings.ignore {
+	for _, pattern := range t.settings.Ignored {
 		text = values.Without(text, pattern)
 	}
 	return fmt.Sprintf("%s rest=%x", strings.ToValidUTF8(text[:min(len(text), maxValue)], ""), sha256.Sum256([]byte(text)))
@@ -168,21 +146,21 @@ func (t *trial) comparable(text string) string {
 
 // countLines reads the output Settings.Effects[i] and returns its lines as results, grouped by the input record that m
 // finds in each.
-func (t *trial) countLines(ctx context.Context, m *matcher, i int) (Yield, error) {
+func (t *trial) countLines(ctx context.Context, m *match.Matcher, i int) (judge.Yield, error) {
 	from := t.settings.Effects[i]
-	y := newYield(t.settings.effectName(i))
-	y.printed = from == "stdout"
+	y := judge.NewYield(t.settings.EffectName(i))
+	y.Printed = from == "stdout"
 	text, err := t.readEffect(ctx, from)
 	if err != nil {
 		return y, err
 	}
 	isCommand := from != "stdout" && !strings.HasPrefix(from, "file:")
-	lines := textfile.NewScanner(bytes.NewReader(t.settings.secrets.hideBytes(text)), maxLine)
+	lines := textfile.NewScanner(bytes.NewReader(t.settings.Secrets.HideBytes(text)), maxLine)
 	lines.TakeBytes()
 	for lines.Scan() {
 		// A row of a query that names no record may be a total. Other such lines are log lines.
-		if key, found := m.line(lines.Text()); !lines.Blank() && (found || isCommand) {
-			y.add(key, t.comparable(lines.Text()))
+		if key, found := m.Line(lines.Text()); !lines.Blank() && (found || isCommand) {
+			y.Add(key, t.comparable(lines.Text()))
 		}
 	}
 	if err := lines.Err(); err != nil {
@@ -197,7 +175,7 @@ func (t *trial) readEffect(ctx context.Context, from string) ([]byte, error) {
 	if from == "stdout" {
 		return t.printed.text(t.printed.stdout)
 	}
-	if file, ok := strings.CutPrefix(t.settings.unfold(from), "file:"); ok {
+	if file, ok := strings.CutPrefix(t.settings.Unfold(from), "file:"); ok {
 		if !filepath.IsAbs(file) {
 			file = filepath.Join(t.workDir(), file)
 		}
@@ -209,7 +187,7 @@ func (t *trial) readEffect(ctx context.Context, from string) ([]byte, error) {
 	}
 	var text, errs bytes.Buffer
 	if err := t.runShell(ctx, from, &text, &errs); err != nil {
-		return nil, fmt.Errorf("--effects %s: %w: %s", from, err, tail(t.settings.secrets.hideBytes(errs.Bytes())))
+		return nil, fmt.Errorf("--effects %s: %w: %s", from, err, tail(t.settings.Secrets.HideBytes(errs.Bytes())))
 	}
 	return text.Bytes(), nil
 }
@@ -261,4 +239,23 @@ func (c *cluster) read(ctx context.Context, topic string, level kgo.IsolationLev
 		return fmt.Errorf("read %s: %w", topic, err)
 	}
 	return clients.Read(ctx, topic, ends, each, append(c.directOpts(), kgo.FetchIsolationLevel(level))...)
+}
+
+// inputMatcher returns a matcher for the keys of the run's input records.
+func (t *trial) inputMatcher() (*match.Matcher, error) {
+	var keys []string
+	for _, r := range t.input {
+		keys = append(keys, story.Identity(r.Key, r.Value))
+	}
+	return match.New(t.settings.Match, keys)
+}
+
+// matcher returns a matcher for the keys of the run's input or, for a program without input, for the keys that it
+// produced in the baseline run.
+func (t *trial) matcher() (*match.Matcher, error) {
+	m, err := t.inputMatcher()
+	if err == nil && m.Open {
+		m.Keys = match.LongestFirst(slices.Collect(maps.Keys(t.sent)))
+	}
+	return m, err
 }

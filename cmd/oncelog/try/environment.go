@@ -12,15 +12,9 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/protocol/procgroup"
 )
-
-// brokerVariables are the environment variables from which programs and frameworks read their bootstrap servers.
-var brokerVariables = []string{
-	"KAFKA_BOOTSTRAP_SERVERS", "BOOTSTRAP_SERVERS", "KAFKA_BROKERS",
-	"SPRING_KAFKA_BOOTSTRAP_SERVERS", "SPRING_CLOUD_STREAM_KAFKA_BINDER_BROKERS",
-	"QUARKUS_KAFKA_BOOTSTRAP_SERVERS", "QUARKUS_KAFKA_STREAMS_BOOTSTRAP_SERVERS", "MP_MESSAGING_CONNECTOR_SMALLRYE_KAFKA_BOOTSTRAP_SERVERS",
-}
 
 // portVariables are set to the port that stands for {port} in --post.
 var portVariables = []string{"PORT", "SERVER_PORT", "QUARKUS_HTTP_PORT"}
@@ -38,10 +32,10 @@ func (c *cluster) bootstrap(p *proxy.Proxy) string {
 // brokers, the schema registry, the port and the login.
 func (t *trial) environment(brokers string) []string {
 	all := append(os.Environ(), "PYTHONUNBUFFERED=1")
-	for _, name := range brokerVariables {
+	for _, name := range config.BrokerVariables {
 		all = append(all, name+"="+brokers)
 	}
-	for _, name := range registryVariables {
+	for _, name := range config.RegistryVariables {
 		all = append(all, name+"="+t.cluster.schemasAt)
 	}
 	if t.port > 0 {
@@ -60,15 +54,15 @@ func (t *trial) programCommand(p *program) *exec.Cmd {
 	var own []string
 	for _, s := range p.services {
 		env = append(env, s.name+"="+s.value)
-		own = append(own, (&use{name: s.name}).placeholder(), s.value)
+		own = append(own, (&config.Use{Name: s.name}).Placeholder(), s.value)
 	}
 	if t.port > 0 {
-		own = append(own, portPlaceholder, strconv.Itoa(t.port))
+		own = append(own, config.PortPlaceholder, strconv.Itoa(t.port))
 	}
 	args := make([]string, len(t.settings.Program))
 	filled := placeholders(&t.settings.Setup, brokers)
 	for i, arg := range t.settings.Program {
-		arg = t.settings.secrets.unfold(strings.NewReplacer(own...).Replace(arg))
+		arg = t.settings.Secrets.Unfold(strings.NewReplacer(own...).Replace(arg))
 		if t.settings.OwnFolder {
 			arg = absolute(arg)
 		}
@@ -105,7 +99,7 @@ func (t *trial) runShell(ctx context.Context, line string, stdout, stderr io.Wri
 	if err != nil {
 		return err
 	}
-	cmd := procgroup.Shell(t.settings.unfold(line))
+	cmd := procgroup.Shell(t.settings.Unfold(line))
 	cmd.Dir = t.workDir()
 	cmd.Env = t.environment(brokers)
 	cmd.Stdout, cmd.Stderr = stdout, stderr

@@ -5,13 +5,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
-)
-
-// The API names of lines and steps that are not Kafka requests.
-const (
-	apiRequest = "Request" // a step at a service of --uses
-	apiCall    = "Call"    // an HTTP request to a service of --calls
-	apiPost    = "Post"    // an HTTP request of oncelog to the program
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
 // pollingAfter is the time since the program's last work after which repeated steps are omitted from the story.
@@ -21,31 +15,31 @@ const pollingAfter = 500 * time.Millisecond
 // they do to Kafka requests. The zero value lets everything pass.
 type exchange struct {
 	traffic *traffic
-	line    *Line
+	line    *story.Line
 	hit     *fault.Hit
 }
 
 // begin adds the non-Kafka request l to the run's request log, and returns an exchange that tracks it and its response.
 // Until the program has input, it returns the zero exchange, because earlier requests depend on no record. repeated
 // reports that the same bytes were sent before, so the request counts as a poll.
-func (t *traffic) begin(l *Line, repeated bool) *exchange {
+func (t *traffic) begin(l *story.Line, repeated bool) *exchange {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.contacted[l.Service] = true
-	t.working = t.working || l.API == apiPost
+	t.working = t.working || l.API == story.APIPost
 	if !t.working {
 		return new(exchange)
 	}
 	l.Ms = t.sinceLocked()
 	t.lastExchange = time.Now()
-	l.emptyPoll = l.API != apiPost && l.Record == "" || repeated
-	if !l.emptyPoll {
+	l.EmptyPoll = l.API != story.APIPost && l.Record == "" || repeated
+	if !l.EmptyPoll {
 		t.busy = time.Now()
 	}
-	if !l.emptyPoll || l.Word == "COMMIT" { // other steps may wait for data, or have no response
+	if !l.EmptyPoll || l.Word == "COMMIT" { // other steps may wait for data, or have no response
 		t.exchanges[l] = true
 	}
-	if t.awaitsRetry != nil && l.retries(t.awaitsRetry) {
+	if t.awaitsRetry != nil && l.Retries(t.awaitsRetry) {
 		t.awaitsRetry = nil
 		t.busy = time.Now()
 	}
@@ -64,15 +58,15 @@ func (x *exchange) count(faults *fault.Set) *exchange {
 	t, l := x.traffic, x.line
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	step := l.serviceStep()
+	step := l.ServiceStep()
 	t.counts[step]++
-	x.hit = faults.Decide(fault.Event{ClientID: step.Service, Parts: []fault.Part{{Topic: step.label()}}})
+	x.hit = faults.Decide(fault.Event{ClientID: step.Service, Parts: []fault.Part{{Topic: step.Label()}}})
 	step.Nth = t.counts[step]
-	l.steps = append(l.steps, step)
+	l.Steps = append(l.Steps, step)
 	if x.hit != nil {
-		l.hitBy(&x.hit.Rule)
+		l.HitBy(&x.hit.Rule)
 		l.Fault = string(l.Act)
-		l.emptyPoll = false
+		l.EmptyPoll = false
 		t.noteRetryLocked(l, x.hit)
 		if n := len(t.lines); n == 0 || t.lines[n-1].Ms < l.Ms { // it was omitted as a poll
 			t.addLocked(l)
@@ -106,7 +100,7 @@ func (x *exchange) Names(record string) {
 	defer x.traffic.mu.Unlock()
 	if x.line.Record == "" {
 		x.line.Record = record
-		x.line.emptyPoll = false
+		x.line.EmptyPoll = false
 		x.traffic.busy = time.Now()
 	}
 }
@@ -137,10 +131,10 @@ func (x *exchange) end(answered bool, status string) {
 	if status != "" {
 		l.Codes = []string{status}
 	}
-	if !l.emptyPoll {
+	if !l.EmptyPoll {
 		t.busy = time.Now()
 	}
-	if l.API == apiPost && l.OK() {
+	if l.API == story.APIPost && l.OK() {
 		t.accepting = l.Program
 	}
 	t.progress.note(l)
@@ -176,8 +170,8 @@ func (t *traffic) hasContacted(service string) bool {
 
 // expectRetry records that the program instance with the given number should retry at step.Service, an external service
 // that was down. The run does not count as quiet until the instance sends it another request, or retryTime passes.
-func (t *traffic) expectRetry(program int, step Step) {
+func (t *traffic) expectRetry(program int, step story.Step) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.awaitsRetry = &Line{Ms: t.sinceLocked(), Program: program, API: step.API, Service: step.Service}
+	t.awaitsRetry = &story.Line{Ms: t.sinceLocked(), Program: program, API: step.API, Service: step.Service}
 }

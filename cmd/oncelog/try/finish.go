@@ -8,13 +8,16 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
 )
 
 // play starts the brokers and the program under test, injects the failure f, lets the program finish, and returns its
 // results. came is false if the program never sent the request at which f was to be injected.
-func (t *trial) play(ctx context.Context, f Failure) (yields []Yield, came bool, err error) {
-	t.control = f.Act == Nothing
-	if k, err := kindOf(f.Act); err == nil && k.arriving {
+func (t *trial) play(ctx context.Context, f plan.Failure) (yields []judge.Yield, came bool, err error) {
+	t.control = f.Act == plan.Nothing
+	if k, err := plan.KindOf(f.Act); err == nil && k.Arriving {
 		t.withheld = len(t.input) * 2 / 3
 	}
 	if err := t.open(ctx); err != nil {
@@ -28,13 +31,13 @@ func (t *trial) play(ctx context.Context, f Failure) (yields []Yield, came bool,
 }
 
 // canRestart reports whether the program continues its work after a restart, instead of starting over.
-func (t *trial) canRestart() bool { return restartable(nil, t.learned, t.settings) }
+func (t *trial) canRestart() bool { return plan.Restartable(nil, t.learned, t.settings) }
 
 // finish lets the program work to its end, stops it, and returns its results. If results are missing or the program
 // makes no progress, it is restarted once more: work that it does then was not lost. If it still makes no progress,
 // finish sets t.stopped.
-func (t *trial) finish(ctx context.Context) ([]Yield, error) {
-	var earlier []Yield // before the last restart
+func (t *trial) finish(ctx context.Context) ([]judge.Yield, error) {
+	var earlier []judge.Yield // before the last restart
 	for restarted := false; ; restarted = true {
 		stalled, err := t.workToEnd(ctx, restarted)
 		if err != nil {
@@ -85,7 +88,7 @@ func (t *trial) workToEnd(ctx context.Context, restarted bool) (stalled bool, er
 // settle waits until the program under test has exited or is idle. Requests to external services that name no record
 // may be polls or work, so while they continue, it also waits until the results stop changing.
 func (t *trial) settle(ctx context.Context) error {
-	var earlier []Yield
+	var earlier []judge.Yield
 	for first := true; ; first = false {
 		if len(t.programs) == 0 {
 			return nil
@@ -107,24 +110,27 @@ func (t *trial) settle(ctx context.Context) error {
 	}
 }
 
-func sameResults(a, b []Yield) bool {
+func sameResults(a, b []judge.Yield) bool {
 	sameTexts := func(a, b []string) bool {
 		return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 	}
-	return slices.EqualFunc(a, b, func(a, b Yield) bool {
+	return slices.EqualFunc(a, b, func(a, b judge.Yield) bool {
 		// Lines that a program prints about its retries are not progress.
-		return a.printed && len(a.Counts) == len(b.Counts) || maps.Equal(a.Counts, b.Counts) && maps.EqualFunc(a.Values, b.Values, sameTexts)
+		return a.Printed && len(a.Counts) == len(b.Counts) || maps.Equal(a.Counts, b.Counts) && maps.EqualFunc(a.Values, b.Values, sameTexts)
 	})
 }
 
 // missing returns the keys of the input records whose results in yields are lost or differ from those of the run
 // without failures. A value that differs may not be final yet.
-func (t *trial) missing(ctx context.Context, yields []Yield) (keys []string, err error) {
-	wrong, err := t.assess(ctx, yields)
-	for _, w := range wrong {
+func (t *trial) missing(ctx context.Context, yields []judge.Yield) (keys []string, err error) {
+	e, err := t.observe(ctx, yields)
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range e.Assess() {
 		keys = slices.Concat(keys, w.Lost, w.Differs)
 	}
-	return keys, err
+	return keys, nil
 }
 
 // hangs reports whether an idle program has left some records both unprocessed and uncommitted. It may be retrying one
@@ -145,7 +151,7 @@ func (t *trial) hangs(ctx context.Context) (bool, error) {
 			return false, err
 		}
 		missing, err := t.missing(ctx, yields)
-		if err != nil || len(t.among(missing, open)) == 0 {
+		if err != nil || len(t.evidence().Among(missing, open)) == 0 {
 			return false, err
 		}
 		if time.Since(began) > slowestTimer {
@@ -155,34 +161,4 @@ func (t *trial) hangs(ctx context.Context) (bool, error) {
 			return false, err
 		}
 	}
-}
-
-// salvage kills the program of a run that failed to end, and returns the duplicates found so far, or nil on an error. A
-// run that cannot be judged must not hide them.
-func (t *trial) salvage(ctx context.Context) []Wrong {
-	ctx, cancel := context.WithTimeout(ctx, closeTime)
-	defer cancel()
-	for _, p := range t.programs {
-		p.process.kill()
-	}
-	yields, err := t.yields(ctx)
-	if err != nil { // the run is reported with its first error, and counts as not judged
-		return nil
-	}
-	wrong, err := t.assess(ctx, yields)
-	if err != nil {
-		return nil
-	}
-	return onlyDoubled(wrong)
-}
-
-// onlyDoubled returns only the duplicates of all. Missing or different results mean nothing if the program has not finished.
-func onlyDoubled(all []Wrong) (doubled []Wrong) {
-	for _, w := range all {
-		if len(w.Doubled) > 0 {
-			numbers := slices.DeleteFunc(w.Values, func(v Value) bool { return v.Harm != Doubled })
-			doubled = append(doubled, Wrong{Effect: w.Effect, Doubled: w.Doubled, Values: numbers})
-		}
-	}
-	return doubled
 }

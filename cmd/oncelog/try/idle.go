@@ -1,5 +1,9 @@
 package try
 
+import (
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+)
+
 // offsets tracks the offsets that the program's groups have committed, according to the brokers' responses. They
 // distinguish a working program from an idle one: many programs commit the same offsets again after each empty poll,
 // some of them in a transaction.
@@ -10,14 +14,14 @@ type offsets struct {
 
 type groupPartition struct {
 	group string
-	topicPartition
+	story.TopicPartition
 }
 
 // An openTransaction tracks a transaction that has not ended.
 type openTransaction struct {
-	changes bool    // it writes records, or moves an offset
-	opening []*Line // requests that only matter if it changes something
-	commits []*Line // TxnOffsetCommit
+	changes bool          // it writes records, or moves an offset
+	opening []*story.Line // requests that only matter if it changes something
+	commits []*story.Line // TxnOffsetCommit
 }
 
 func newOffsets() offsets {
@@ -26,7 +30,7 @@ func newOffsets() offsets {
 
 // noteRequest records the request l, and reports whether it is a commit or a transactional request that changes
 // nothing. A request that a fault hits is never idle, because the program has to react to it.
-func (o *offsets) noteRequest(l *Line) (idle bool) {
+func (o *offsets) noteRequest(l *story.Line) (idle bool) {
 	switch l.API {
 	case "OffsetCommit":
 		idle = !o.moves(l)
@@ -40,7 +44,7 @@ func (o *offsets) noteRequest(l *Line) (idle bool) {
 
 // sentInTransaction records a request of a transaction, and reports whether the transaction has so far written no
 // record and moved no offset. Once it has, its earlier requests stop counting as empty polls.
-func (o *offsets) sentInTransaction(l *Line) (idle bool) {
+func (o *offsets) sentInTransaction(l *story.Line) (idle bool) {
 	in := o.open[l.Txid]
 	if in == nil {
 		in = new(openTransaction)
@@ -60,15 +64,15 @@ func (o *offsets) sentInTransaction(l *Line) (idle bool) {
 		return true
 	}
 	for _, earlier := range in.opening {
-		earlier.emptyPoll = false
+		earlier.EmptyPoll = false
 	}
 	return false
 }
 
 // moves reports whether the commit l has an offset that differs from the one that its group last committed.
-func (o *offsets) moves(l *Line) bool {
+func (o *offsets) moves(l *story.Line) bool {
 	for _, p := range l.Parts {
-		at, known := o.committed[groupPartition{l.Group, topicPartition{p.Topic, p.Partition}}]
+		at, known := o.committed[groupPartition{l.Group, story.At(p.Topic, p.Partition)}]
 		if !known || at != p.Offset {
 			return true
 		}
@@ -78,7 +82,7 @@ func (o *offsets) moves(l *Line) bool {
 
 // noteResponse updates the committed offsets after a successful OffsetCommit or EndTxn. It ignores a request that a
 // fault has hit: the program may not know its outcome and resend it, and that retry must not count as idle.
-func (o *offsets) noteResponse(l *Line) {
+func (o *offsets) noteResponse(l *story.Line) {
 	if l.Act != "" || !l.OK() {
 		return
 	}
@@ -97,16 +101,16 @@ func (o *offsets) noteResponse(l *Line) {
 	}
 }
 
-func (o *offsets) store(commit *Line) {
+func (o *offsets) store(commit *story.Line) {
 	for _, p := range commit.Parts {
-		o.committed[groupPartition{commit.Group, topicPartition{p.Topic, p.Partition}}] = p.Offset
+		o.committed[groupPartition{commit.Group, story.At(p.Topic, p.Partition)}] = p.Offset
 	}
 }
 
 // furthest returns the highest offset that a group has committed for a partition.
-func (o *offsets) furthest(at topicPartition) (offset int64) {
+func (o *offsets) furthest(at story.TopicPartition) (offset int64) {
 	for of, committed := range o.committed {
-		if of.topicPartition == at {
+		if of.TopicPartition == at {
 			offset = max(offset, committed)
 		}
 	}

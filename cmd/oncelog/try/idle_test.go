@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // The runs of oncelog try end and are judged even if the program under test commits after every empty poll.
@@ -13,7 +15,7 @@ func TestCommitsThatChangeNothingEndARun(t *testing.T) {
 	s := settingsOf(t, "textbook")
 	s.Runs = 2
 	s.Timeout = 30 * time.Second
-	r, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s})
+	r, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,40 +26,42 @@ func TestCommitsThatChangeNothingEndARun(t *testing.T) {
 }
 
 func TestIdleRequests(t *testing.T) {
-	commit := func(api, txid string, offset int64) Line {
-		return Line{API: api, Group: "payments", Txid: txid, Parts: []Part{{Topic: "orders", Offset: offset}}}
+	commit := func(api, txid string, offset int64) story.Line {
+		return story.Line{API: api, Group: "payments", Txid: txid, Parts: []story.Part{{Topic: "orders", Offset: offset}}}
 	}
-	in := func(api string) Line { return Line{API: api, Txid: "pay"} }
+	in := func(api string) story.Line { return story.Line{API: api, Txid: "pay"} }
 	hit := commit("OffsetCommit", "", 7)
 	hit.Act = fault.LoseAnswer
 	abort := in("EndTxn")
 	abort.Abort = true
 	for name, c := range map[string]struct {
-		sent []Line
+		sent []story.Line
 		work string // a letter for each request: w changes something, i does not
 	}{
-		"the first commit":     {[]Line{commit("OffsetCommit", "", 0)}, "w"},
-		"the same again":       {[]Line{commit("OffsetCommit", "", 7), commit("OffsetCommit", "", 7), commit("OffsetCommit", "", 8)}, "wiw"},
-		"back":                 {[]Line{commit("OffsetCommit", "", 7), commit("OffsetCommit", "", 3)}, "ww"},
-		"the answer was lost":  {[]Line{hit, commit("OffsetCommit", "", 7), commit("OffsetCommit", "", 7)}, "wwi"},
-		"an empty transaction": {[]Line{in("AddOffsetsToTxn"), in("EndTxn")}, "ii"},
-		"with records":         {[]Line{in("AddOffsetsToTxn"), in("Produce"), in("EndTxn"), in("EndTxn")}, "wwwi"},
-		"moves only offsets":   {[]Line{in("AddOffsetsToTxn"), commit("TxnOffsetCommit", "pay", 7), in("EndTxn")}, "www"},
+		"the first commit": {[]story.Line{commit("OffsetCommit", "", 0)}, "w"},
+		"the same again": {[]story.Line{commit("OffsetCommit", "", 7), commit("OffsetCommit", "", 7), commit("OffsetCommit", "", 8)},
+			"wiw"},
+		"back":                 {[]story.Line{commit("OffsetCommit", "", 7), commit("OffsetCommit", "", 3)}, "ww"},
+		"the answer was lost":  {[]story.Line{hit, commit("OffsetCommit", "", 7), commit("OffsetCommit", "", 7)}, "wwi"},
+		"an empty transaction": {[]story.Line{in("AddOffsetsToTxn"), in("EndTxn")}, "ii"},
+		"with records":         {[]story.Line{in("AddOffsetsToTxn"), in("Produce"), in("EndTxn"), in("EndTxn")}, "wwwi"},
+		"moves only offsets":   {[]story.Line{in("AddOffsetsToTxn"), commit("TxnOffsetCommit", "pay", 7), in("EndTxn")}, "www"},
 		"moves nothing any more": {
-			[]Line{commit("TxnOffsetCommit", "pay", 7), in("EndTxn"), commit("TxnOffsetCommit", "pay", 7), in("EndTxn")}, "wwii",
+			[]story.Line{commit("TxnOffsetCommit", "pay", 7), in("EndTxn"), commit("TxnOffsetCommit", "pay", 7), in("EndTxn")}, "wwii",
 		},
-		"after an abort":    {[]Line{commit("TxnOffsetCommit", "pay", 7), abort, commit("TxnOffsetCommit", "pay", 7), in("EndTxn")}, "wwww"},
-		"of a dead program": {[]Line{in("Produce"), in("InitProducerID"), in("EndTxn")}, "wwi"},
+		"after an abort": {[]story.Line{commit("TxnOffsetCommit", "pay", 7), abort, commit("TxnOffsetCommit", "pay", 7), in("EndTxn")},
+			"wwww"},
+		"of a dead program": {[]story.Line{in("Produce"), in("InitProducerID"), in("EndTxn")}, "wwi"},
 	} {
 		o, got := newOffsets(), ""
 		for i := range c.sent {
 			l := &c.sent[i]
-			l.emptyPoll = o.noteRequest(l)
+			l.EmptyPoll = o.noteRequest(l)
 			l.AnsweredMs = 1
 			o.noteResponse(l)
 		}
 		for _, l := range c.sent {
-			if l.emptyPoll {
+			if l.EmptyPoll {
 				got += "i"
 			} else {
 				got += "w"

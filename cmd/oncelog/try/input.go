@@ -7,12 +7,14 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 )
 
 // generate returns the default input: JSON records with distinct keys, such as order-1, order-2 and so on for the topic
 // orders. It returns nil for a program without input.
-func generate(s *Settings) (all []*kgo.Record) {
-	if s.isProducer() {
+func generate(s *config.Settings) (all []*kgo.Record) {
+	if s.IsProducer() {
 		return nil
 	}
 	name := "order"
@@ -64,40 +66,4 @@ func (t *trial) feedWithheld(ctx context.Context, n int) error {
 	n = min(n, len(rest))
 	t.withheld -= n
 	return t.cluster.write(ctx, t.settings.Inputs, rest[:n])
-}
-
-// inputsOf returns the indexes of the input records that the results with a key come from: those with this key, or else
-// those whose value names it.
-func (t *trial) inputsOf(key string) []int {
-	if t.byKey == nil {
-		t.byKey = map[string][]int{}
-		for i, r := range t.input {
-			name := identity(r.Key, r.Value)
-			t.byKey[name] = append(t.byKey[name], i)
-		}
-	}
-	found, known := t.byKey[key]
-	if !known && key != "" {
-		for i, r := range t.plain[:min(len(t.plain), len(t.input))] {
-			if mentions(string(r.Value), key) {
-				found = append(found, i)
-			}
-		}
-		t.byKey[key] = found
-	}
-	return found
-}
-
-// inputValues returns the values of the input records of key, once for each input topic. If the program under test only
-// produces, just the number of records is known, so the values are empty.
-func (t *trial) inputValues(key string) (all []string) {
-	if t.settings.isProducer() {
-		return make([]string, t.sent[key])
-	}
-	for range max(len(t.settings.Inputs), 1) {
-		for _, i := range t.inputsOf(key) {
-			all = append(all, string(t.plain[i].Value))
-		}
-	}
-	return all
 }

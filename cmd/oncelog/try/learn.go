@@ -7,9 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/protocol/procgroup"
 )
 
@@ -29,7 +32,7 @@ func (s *session) learn(ctx context.Context) error {
 	}
 	if err == nil && learned.Out == 0 {
 		why, advice := t.whyNoEffects(learned)
-		err = errors.New(withPrinted(why, t.dir, learned.withShutdownAdvice(advice)))
+		err = errors.New(withPrinted(why, t.dir, withShutdownAdvice(learned, advice)))
 	}
 	if err != nil {
 		return t.describe(err)
@@ -40,7 +43,7 @@ func (s *session) learn(ctx context.Context) error {
 
 // checkUsed returns an error if the program produced results without contacting the relay (proxy) for an external
 // service named by --uses, because no failure could then be injected there.
-func (t *trial) checkUsed(l *Learned) error {
+func (t *trial) checkUsed(l *plan.Learned) error {
 	for _, name := range t.settings.Uses {
 		if l.Out > 0 && !t.cluster.traffic.hasContacted(name) {
 			return fmt.Errorf("the program did not connect to the address in %s. Give --uses the variable that the program reads, "+
@@ -50,14 +53,14 @@ func (t *trial) checkUsed(l *Learned) error {
 	return nil
 }
 
-func (s *session) observe(ctx context.Context, t *trial) (l *Learned, err error) {
+func (s *session) observe(ctx context.Context, t *trial) (l *plan.Learned, err error) {
 	defer func() { err = errors.Join(err, t.close()) }()
 	if l, err = s.observeWork(ctx, t); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, 2*l.startupLimit(t.settings)+t.settings.limit(l), errLate)
+	ctx, cancel := context.WithTimeoutCause(ctx, 2*startupLimit(l, t.settings)+runLimit(t.settings, l), errLate)
 	defer cancel()
-	if t.settings.isProducer() && l.Out > 0 {
+	if t.settings.IsProducer() && l.Out > 0 {
 		if l.Remembers, err = t.remembers(ctx, l); err != nil {
 			return nil, err
 		}
@@ -67,8 +70,8 @@ func (s *session) observe(ctx context.Context, t *trial) (l *Learned, err error)
 
 // observeWork runs the program without failures until it has done its work, stops it, and returns what the run showed:
 // its requests, results, CPU use and client library.
-func (s *session) observeWork(ctx context.Context, t *trial) (l *Learned, err error) {
-	ctx, cancel := t.settings.bound(ctx, new(Learned))
+func (s *session) observeWork(ctx context.Context, t *trial) (l *plan.Learned, err error) {
+	ctx, cancel := boundRun(t.settings, ctx, new(plan.Learned))
 	defer cancel()
 	defer func() {
 		if err != nil && errors.Is(context.Cause(ctx), errLate) {
@@ -79,7 +82,7 @@ func (s *session) observeWork(ctx context.Context, t *trial) (l *Learned, err er
 	if err := t.workWithoutFailure(ctx); err != nil {
 		return nil, err
 	}
-	l = &Learned{Seconds: time.Since(t.began).Seconds(), In: len(s.Input), Stays: t.phase != exited, NoSignals: !procgroup.HasSignals}
+	l = &plan.Learned{Seconds: time.Since(t.began).Seconds(), In: len(s.Input), Stays: t.phase != exited, NoSignals: !procgroup.HasSignals}
 	after := readLoad()
 	working := t.cluster.traffic.story() // requests sent during the shutdown are not steps for failures
 	if l.IgnoresSIGTERM, err = t.stop(ctx); err != nil {
@@ -95,8 +98,8 @@ func (s *session) observeWork(ctx context.Context, t *trial) (l *Learned, err er
 	if err != nil {
 		return nil, err
 	}
-	l.Client = recognize(shown, libraries(goProgram(t.settings.Program)))
-	l.CommitsFirst = t.evidence().commitsFirst()
+	l.Client = judge.Recognize(shown, libraries(goProgram(t.settings.Program)))
+	l.CommitsFirst = t.evidence().CommitsFirst()
 	return l, nil
 }
 
@@ -121,16 +124,16 @@ func (t *trial) workWithoutFailure(ctx context.Context) error {
 
 // learnRequests fills in the fields of l that derive from the baseline run's requests, such as Steps and Kinds.
 // Failures are tried only at the requests in working, which were sent before the shutdown.
-func (t *trial) learnRequests(l *Learned, working []Line) {
+func (t *trial) learnRequests(l *plan.Learned, working []story.Line) {
 	traffic := t.cluster.traffic
 	l.Encrypted = traffic.encryptedServices()
-	l.ServiceSteps = serviceSteps(working, t.settings.Uses, l.Encrypted)
-	if first := slices.IndexFunc(working, func(l Line) bool { return l.API == "Produce" || l.API == apiPost }); first >= 0 {
+	l.ServiceSteps = plan.ServiceSteps(working, t.settings.Uses, l.Encrypted)
+	if first := slices.IndexFunc(working, func(l story.Line) bool { return l.API == "Produce" || l.API == story.APIPost }); first >= 0 {
 		l.Startup = (working[first].Ms - working[0].Ms) / 1000
 	}
 	for i := range working {
-		for _, step := range working[i].steps {
-			if slices.Contains(decisiveAPIs, step.API) && (!working[i].emptyPoll || step.API == apiCall) {
+		for _, step := range working[i].Steps {
+			if slices.Contains(plan.DecisiveAPIs, step.API) && (!working[i].EmptyPoll || step.API == story.APICall) {
 				l.Steps = append(l.Steps, step)
 			}
 		}
@@ -140,11 +143,11 @@ func (t *trial) learnRequests(l *Learned, working []Line) {
 	l.Written, l.Session = traffic.written, traffic.session
 	l.Kinds = map[string]int{}
 	for _, line := range traffic.lines {
-		if api := line.stepAPI(); api != "" {
+		if api := line.StepAPI(); api != "" {
 			l.Kinds[api]++
 		}
-		for _, topic := range line.topics() {
-			if !line.expectsResponse() && !slices.Contains(l.Unacknowledged, topic) {
+		for _, topic := range line.Topics() {
+			if !line.ExpectsResponse() && !slices.Contains(l.Unacknowledged, topic) {
 				l.Unacknowledged = append(l.Unacknowledged, topic)
 			}
 		}
@@ -153,44 +156,33 @@ func (t *trial) learnRequests(l *Learned, working []Line) {
 
 // learnResults reads the outputs of the baseline run t, and stores them in l as the expected results of every run. If
 // the user named no outputs, it uses the topics that the program wrote to.
-func (s *session) learnResults(ctx context.Context, t *trial, l *Learned) (err error) {
-	story := t.cluster.traffic.story()
+func (s *session) learnResults(ctx context.Context, t *trial, l *plan.Learned) (err error) {
+	lines := t.cluster.traffic.story()
 	if len(t.settings.Outputs)+len(t.settings.Effects) == 0 {
-		t.settings.Outputs = written(story, t.settings.Inputs)
+		t.settings.Outputs = story.Written(lines, t.settings.Inputs)
 	}
 	if t.settings.OwnPartitions, err = t.cluster.ownPartitions(ctx, t.settings); err != nil {
 		return err
 	}
-	if t.settings.isProducer() {
-		l.Sent = sentKeys(story)
+	if t.settings.IsProducer() {
+		l.Sent = sentKeys(lines)
 		t.sent = l.Sent
 	}
 	if l.Yields, err = t.yields(ctx); err != nil {
 		return err
 	}
 	l.LeftOut = t.leftOut(l.Yields)
-	l.countOut()
+	l.CountOut()
 	return t.learnDeadLetters(ctx, l)
 }
 
-func (l *Learned) countOut() {
-	l.Out = 0
-	for _, y := range l.Yields {
-		for _, n := range y.Counts {
-			if !y.Unchanged {
-				l.Out += n
-			}
-		}
-	}
-}
-
 // sentKeys counts the records that the program has written, by key.
-func sentKeys(story []Line) map[string]int {
+func sentKeys(lines []story.Line) map[string]int {
 	sent := map[string]int{}
-	for i := range story {
-		for _, p := range story[i].Parts {
+	for i := range lines {
+		for _, p := range lines[i].Parts {
 			for _, key := range p.Keys {
-				if story[i].API == "Produce" {
+				if lines[i].API == "Produce" {
 					sent[key]++
 				}
 			}
@@ -202,8 +194,8 @@ func sentKeys(story []Line) map[string]int {
 // learnInitial stores in l the content that --before alone puts into each output, such as the balances that the program
 // later changes. It uses a separate run without the program, because even a query may change something: sqlite3 creates
 // the file that it reads.
-func (s *session) learnInitial(ctx context.Context, l *Learned) (err error) {
-	if s.Settings.Before == "" || !slices.ContainsFunc(s.Settings.Effects, isOutside) {
+func (s *session) learnInitial(ctx context.Context, l *plan.Learned) (err error) {
+	if s.Settings.Before == "" || !slices.ContainsFunc(s.Settings.Effects, config.IsOutside) {
 		return nil
 	}
 	t := s.trial(0, working)
@@ -222,27 +214,27 @@ func (s *session) learnInitial(ctx context.Context, l *Learned) (err error) {
 		if initial, err := t.countLines(ctx, m, i); err == nil && len(initial.Values) > 0 {
 			y := &l.Yields[len(t.settings.Outputs)+i]
 			y.Initial = initial.Values
-			y.Unchanged = y.Values != nil && sameResults([]Yield{initial}, []Yield{*y})
+			y.Unchanged = y.Values != nil && sameResults([]judge.Yield{initial}, []judge.Yield{*y})
 		}
 	}
-	l.countOut()
+	l.CountOut()
 	return context.Cause(ctx)
 }
 
 // startupLimit returns how long a program without --input may stay silent after its start, and still have work: three
 // times its observed startup time plus twice s.Quiet.
-func (l *Learned) startupLimit(s *Settings) time.Duration {
+func startupLimit(l *plan.Learned, s *config.Settings) time.Duration {
 	return time.Duration(3*l.Startup*float64(time.Second)) + 2*s.Quiet
 }
 
 // remembers restarts a producer after its run without failures, and reports whether it writes nothing again, as an
 // outbox relay does. Such a program can be killed in later runs. The extra instance is omitted from the request log.
-func (t *trial) remembers(ctx context.Context, l *Learned) (bool, error) {
+func (t *trial) remembers(ctx context.Context, l *plan.Learned) (bool, error) {
 	traffic, phase := t.cluster.traffic, t.phase
 	defer traffic.forgetLinesAfter(t.starts)
 	defer func() { t.phase = phase }()
-	writes := traffic.watch(func(l *Line) bool { return l.API == "Produce" })
-	t.phase, t.startup = probing, 2*l.startupLimit(t.settings)
+	writes := traffic.watch(func(l *story.Line) bool { return l.API == "Produce" })
+	t.phase, t.startup = probing, 2*startupLimit(l, t.settings)
 	if _, err := t.start(); err != nil {
 		return false, err
 	}
@@ -259,22 +251,22 @@ func (t *trial) remembers(ctx context.Context, l *Learned) (bool, error) {
 	}
 	l.ConnectsLate = !traffic.connected(t.starts)
 	yields, err := t.yields(ctx)
-	return err == nil && len(compare(l.Yields, yields)) == 0, err
+	return err == nil && len(judge.Compare(l.Yields, yields)) == 0, err
 }
 
 // forgetLinesAfter removes from the request log the entries of all program instances with a number above program.
 func (t *traffic) forgetLinesAfter(program int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.lines = slices.DeleteFunc(t.lines, func(l *Line) bool { return l.Program > program })
+	t.lines = slices.DeleteFunc(t.lines, func(l *story.Line) bool { return l.Program > program })
 }
 
 // leftOut returns the keys of the input records that have no result in yields, or nil if that applies to more than half
 // of the input.
-func (t *trial) leftOut(yields []Yield) (keys []string) {
+func (t *trial) leftOut(yields []judge.Yield) (keys []string) {
 	for _, r := range t.input {
-		key := identity(r.Key, r.Value)
-		if !slices.ContainsFunc(yields, func(y Yield) bool { return y.Counts[key] > 0 }) && !slices.Contains(keys, key) {
+		key := story.Identity(r.Key, r.Value)
+		if !slices.ContainsFunc(yields, func(y judge.Yield) bool { return y.Counts[key] > 0 }) && !slices.Contains(keys, key) {
 			keys = append(keys, key)
 		}
 	}
@@ -282,24 +274,4 @@ func (t *trial) leftOut(yields []Yield) (keys []string) {
 		return nil // the program filters them, or names them in another way
 	}
 	return keys
-}
-
-// written returns the topics that the program produced to, except for inputs and the internal topics of Kafka Streams.
-func written(story []Line, inputs []string) (topics []string) {
-	for i := range story {
-		if story[i].API != "Produce" {
-			continue
-		}
-		for _, topic := range story[i].topics() {
-			if !isState(topic) && !slices.Contains(inputs, topic) && !slices.Contains(topics, topic) {
-				topics = append(topics, topic)
-			}
-		}
-	}
-	return topics
-}
-
-// isState reports whether topic is a changelog or repartition topic of Kafka Streams.
-func isState(topic string) bool {
-	return strings.HasSuffix(topic, "-changelog") || strings.HasSuffix(topic, "-repartition")
 }

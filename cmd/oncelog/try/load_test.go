@@ -6,6 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
 )
 
 func TestLoad(t *testing.T) {
@@ -56,9 +59,9 @@ func TestHowManyRunsFit(t *testing.T) {
 		"it waits, and others are busy":               {27, 0.004, 0, 12},
 		"it is slow, but not for lack of a processor": {50, 0.02, 1.9, 12},
 	} {
-		l := &Learned{Seconds: c.seconds, CPUShare: c.share, FreeProcessors: c.free}
-		s := &Settings{Timeout: time.Minute, TimeoutIsLeast: true}
-		if got := l.fit(2, s.limit(l)); got != c.want {
+		l := &plan.Learned{Seconds: c.seconds, CPUShare: c.share, FreeProcessors: c.free}
+		s := &config.Settings{Timeout: time.Minute, TimeoutIsLeast: true}
+		if got := runsThatFit(l, 2, runLimit(s, l)); got != c.want {
 			t.Errorf("%s: %d runs at once, want %d", name, got, c.want)
 		}
 	}

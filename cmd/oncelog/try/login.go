@@ -4,18 +4,18 @@ import (
 	"crypto/tls"
 	"net"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 )
 
 // openLogin creates, in a temporary directory, the certificates and client files for --tls and --user, which all runs
 // share. The returned function removes them.
-func (s *Settings) openLogin() (remove func() error, err error) {
+func openLogin(s *config.Settings) (remove func() error, err error) {
 	remove = func() error { return nil }
 	if !s.On() {
 		return remove, nil
@@ -60,12 +60,6 @@ func accept(s *login.Setup, config *proxy.Config) error {
 	secure, err := s.ServerTLS()
 	config.Listener = func(network, address string) (net.Listener, error) { return tls.Listen(network, address, secure) }
 	return err
-}
-
-// served reports whether the request got a response and is not part of the handshake, which shows that the client got
-// past any login.
-func (l *Line) served() bool {
-	return l.AnsweredMs > 0 && !slices.Contains([]string{"ApiVersions", "SASLHandshake", "SASLAuthenticate"}, l.API)
 }
 
 // asUser returns the phrase " and log in as A or B" for the users of s, or "" if there are none.

@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/report"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // secure is a test program that connects with TLS and SCRAM, and commits each offset after its work. It fails if the
@@ -32,7 +34,8 @@ func secure(ctx context.Context) error {
 	}
 	trusted := x509.NewCertPool()
 	trusted.AppendCertsFromPEM(pem)
-	return commitAfterWork(ctx, kgo.DialTLSConfig(&tls.Config{RootCAs: trusted}), kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha256Mechanism()))
+	return commitAfterWork(ctx, kgo.DialTLSConfig(&tls.Config{RootCAs: trusted}),
+		kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha256Mechanism()))
 }
 
 // oncelog try finds the guarantee AtLeastOnce for a program that uses TLS and a login, and can repeat a run if given
@@ -43,17 +46,17 @@ func TestProgramsThatLogIn(t *testing.T) {
 	s := settingsOf(t, "secure")
 	s.Program, s.Runs = append(s.Program, "{ca}", "{user}", "{password}"), 14
 	s.Setup = login.Setup{TLS: true, Users: []login.User{{Name: "alice", Password: password}}}
-	store := Store{t.TempDir()}
+	store := verdict.Store{Dir: t.TempDir()}
 	r, err := Do(t.Context(), Options{Store: store, Settings: s})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := r.Effects[0].Guarantee; got != AtLeastOnce {
-		t.Errorf("%s, want %s", got, AtLeastOnce)
+	if got := r.Effects[0].Guarantee; got != verdict.AtLeastOnce {
+		t.Errorf("%s, want %s", got, verdict.AtLeastOnce)
 		tell(t, r)
 	}
 	var told bytes.Buffer
-	r.Write(&told)
+	report.Write(r, &told)
 	if want := fmt.Sprintf("oncelog try again %d --user alice:PASSWORD ", r.Effects[0].DoubledRun); !strings.Contains(told.String(), want) {
 		t.Errorf("the result does not say %q:\n%s", want, &told)
 	}
@@ -67,7 +70,7 @@ func TestProgramsThatLogIn(t *testing.T) {
 	if err := login.WithPasswords(again.Settings.Users, s.Users); err != nil {
 		t.Fatal(err)
 	}
-	if run, err := Again(t.Context(), Options{Store: store}, again, r.Effects[0].DoubledRun); err != nil || run.Outcome != Broken {
+	if run, err := Again(t.Context(), Options{Store: store}, again, r.Effects[0].DoubledRun); err != nil || run.Outcome != verdict.Broken {
 		t.Errorf("again: %s, %v", run.Result(), err)
 	}
 	err = filepath.WalkDir(store.Dir, func(name string, d fs.DirEntry, err error) error {
@@ -91,7 +94,7 @@ func TestProgramsThatDoNotLogIn(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "after")
 	s.Setup = login.Setup{Users: []login.User{{Name: "alice", Password: "secret"}}}
-	_, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s})
+	_, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
 	if err == nil || !strings.Contains(err.Error(), "security.protocol=SASL_PLAINTEXT and log in as alice") {
 		t.Errorf("%v", err)
 	}

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
 // otherInput returns a message, with the --input flags to use, if the program reads topics that get no input. It
@@ -14,7 +17,7 @@ func (t *trial) otherInput() string {
 		return ""
 	}
 	others, unread := t.cluster.traffic.misread(t.settings.Inputs)
-	joined := func(l *Line) bool { return l.joins }
+	joined := func(l *story.Line) bool { return l.Joins }
 	if len(others) == 0 && len(unread) == len(t.settings.Inputs) && t.cluster.traffic.wrote() == 0 && t.cluster.traffic.any(joined) {
 		others = t.cluster.created // it got no further than requesting their metadata
 	}
@@ -30,8 +33,8 @@ func (t *trial) otherInput() string {
 }
 
 // readsOther returns a channel that is closed once the program is idle and waits for records from topics that get no input.
-func (t *traffic) readsOther(s *Settings) <-chan struct{} {
-	return t.watch(func(*Line) bool {
+func (t *traffic) readsOther(s *config.Settings) <-chan struct{} {
+	return t.watch(func(*story.Line) bool {
 		if time.Since(t.busy) < 3*s.Quiet {
 			return false
 		}
@@ -51,7 +54,7 @@ func (t *traffic) misread(inputs []string) (others, unread []string) {
 func (t *traffic) misreadLocked(inputs []string) (others, unread []string) {
 	var read []string
 	for _, l := range t.lines {
-		if l.API != "ListOffsets" && !isFetch(l.API) { // consumers first request the start or end offset of a topic
+		if l.API != "ListOffsets" && !story.IsFetch(l.API) { // consumers first request the start or end offset of a topic
 			continue
 		}
 		for _, p := range l.Parts {
@@ -60,11 +63,11 @@ func (t *traffic) misreadLocked(inputs []string) (others, unread []string) {
 	}
 	for _, one := range t.instances {
 		for at := range one.positions {
-			read = append(read, at.topic)
+			read = append(read, at.Topic)
 		}
 		for _, s := range one.shared {
 			for at := range s.partitions {
-				read = append(read, at.topic)
+				read = append(read, at.Topic)
 			}
 		}
 	}
@@ -78,7 +81,7 @@ func (t *traffic) misreadLocked(inputs []string) (others, unread []string) {
 	}
 	slices.Sort(read)
 	others = slices.DeleteFunc(slices.Compact(read), func(topic string) bool {
-		return topic == "" || slices.Contains(inputs, topic) || isState(topic)
+		return topic == "" || slices.Contains(inputs, topic) || story.IsState(topic)
 	})
 	return others, unread
 }

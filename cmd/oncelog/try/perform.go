@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
 const (
@@ -21,18 +24,39 @@ const (
 	arrival = 100 * time.Millisecond
 )
 
+// performs has a function for each failure that is more than a fault rule. It is called when the rule has hit a request
+// of the instance.
+var performs = map[plan.Act]func(*trial, context.Context, *program, *injection) error{
+	plan.KillBefore:        (*trial).killNow,
+	plan.KillApplied:       (*trial).killNow,
+	plan.KillAnswered:      (*trial).killLater,
+	"kill-accepted":        (*trial).killNow,
+	"kill-uncommitted":     (*trial).killUncommitted,
+	"kill-expired":         (*trial).killUntilExpired,
+	"expire-locks":         (*trial).expireLocks,
+	"kill-overtaken":       (*trial).killAfterCommit,
+	"kill-unconfirmed":     (*trial).killUnconfirmed,
+	"down":                 (*trial).takeDown,
+	"unavailable":          (*trial).makeUnavailable,
+	"stop":                 (*trial).interrupt,
+	"move":                 (*trial).rejectUntilLookup,
+	"rebalance":            (*trial).rebalance,
+	"rebalance-amid-input": (*trial).rebalanceAmidInput,
+	"zombie":               (*trial).replace,
+}
+
 // perform starts the program under test, waits until it sends the request that f targets, and injects the failure f.
 // came is false if the program never sends that request.
-func (t *trial) perform(ctx context.Context, f Failure) (came bool, err error) {
-	if f.Act == Nothing {
+func (t *trial) perform(ctx context.Context, f plan.Failure) (came bool, err error) {
+	if f.Act == plan.Nothing {
 		_, err := t.start()
 		return true, err
 	}
-	k, err := kindOf(f.Act)
+	k, err := plan.KindOf(f.Act)
 	if err != nil {
 		return false, err
 	}
-	in, err := t.inject(ctx, f, k.ruleFor(&f.Step))
+	in, err := t.inject(ctx, f, k.RuleFor(&f.Step))
 	if err != nil {
 		return false, err
 	}
@@ -61,15 +85,15 @@ func (t *trial) perform(ctx context.Context, f Failure) (came bool, err error) {
 	}
 	t.failed = true
 	t.cluster.resetFaults()
-	if k.perform == nil || len(t.programs) == 0 {
+	if performs[f.Act] == nil || len(t.programs) == 0 {
 		return true, nil
 	}
-	return true, k.perform(t, ctx, p, in)
+	return true, performs[f.Act](t, ctx, p, in)
 }
 
 // An injection is a failure that waits for the program to reach its step.
 type injection struct {
-	Failure
+	plan.Failure
 	reached <-chan struct{} // closed when the step is reached
 	stop    func()          // ends the wait
 	faults  *fault.Set
@@ -81,9 +105,9 @@ func (in *injection) release() error { return in.faults.Remove(in.rule) }
 
 // inject arms the failure f by adding line, the text of a fault rule, and returns an injection whose channel is closed
 // when the rule hits. If line is empty, the channel is closed when the request that f targets gets its response.
-func (t *trial) inject(ctx context.Context, f Failure, line string) (*injection, error) {
+func (t *trial) inject(ctx context.Context, f plan.Failure, line string) (*injection, error) {
 	if line == "" {
-		answered := func(l *Line) bool { return l.AnsweredMs > 0 && slices.Contains(l.steps, f.Step) }
+		answered := func(l *story.Line) bool { return l.AnsweredMs > 0 && slices.Contains(l.Steps, f.Step) }
 		return &injection{Failure: f, reached: t.cluster.traffic.watch(answered), stop: func() {}}, nil
 	}
 	faults := t.cluster.faults
@@ -142,7 +166,7 @@ func (t *trial) killLater(ctx context.Context, p *program, in *injection) error 
 // passes, and then removes it. So pipelined requests are rejected too, as by a broker that is no longer the leader. If
 // the broker accepted the second batch after rejecting the first, the first would be out of order forever.
 func (t *trial) rejectUntilLookup(ctx context.Context, p *program, in *injection) error {
-	asks := t.cluster.traffic.watch(func(l *Line) bool {
+	asks := t.cluster.traffic.watch(func(l *story.Line) bool {
 		return l.Program == p.number && (l.API == "Metadata" || l.API == "FindCoordinator")
 	})
 	if _, err := waitFor(ctx, metadataWait, asks); err != nil {
@@ -154,13 +178,13 @@ func (t *trial) rejectUntilLookup(ctx context.Context, p *program, in *injection
 // killAfterCommit waits up to autoCommit for p to commit offsets while its dropped request hangs, then kills and
 // restarts it. It sets t.noCommit if no commit came.
 func (t *trial) killAfterCommit(ctx context.Context, p *program, _ *injection) error {
-	committed := func(l Line) bool { return l.commits() && l.OK() && !l.emptyPoll }
-	if _, err := waitFor(ctx, autoCommit, t.cluster.traffic.watch(func(l *Line) bool { return committed(*l) })); err != nil {
+	committed := func(l story.Line) bool { return l.Commits() && l.OK() && !l.EmptyPoll }
+	if _, err := waitFor(ctx, autoCommit, t.cluster.traffic.watch(func(l *story.Line) bool { return committed(*l) })); err != nil {
 		return err
 	}
-	story := t.cluster.traffic.story() // the commit may have come before the watch
-	waits := slices.IndexFunc(story, func(l Line) bool { return l.Act == fault.Drop })
-	t.noCommit = !slices.ContainsFunc(story[waits+1:], committed)
+	lines := t.cluster.traffic.story() // the commit may have come before the watch
+	waits := slices.IndexFunc(lines, func(l story.Line) bool { return l.Act == fault.Drop })
+	t.noCommit = !slices.ContainsFunc(lines[waits+1:], committed)
 	return t.kill(ctx, p, false)
 }
 
@@ -190,8 +214,10 @@ func (t *trial) killUnconfirmed(ctx context.Context, p *program, _ *injection) e
 // interrupt sends SIGTERM to p while one of its requests is held, as a deployment would. It then releases the request,
 // kills p if it has not exited within the grace period, and starts a new instance.
 func (t *trial) interrupt(ctx context.Context, p *program, in *injection) error {
-	t.cluster.traffic.note(p.number, Interrupted, "SIGTERM")
-	answered := t.cluster.traffic.watch(func(l *Line) bool { return l.Program == p.number && l.Act != "" && !l.HeldBack && l.AnsweredMs > 0 })
+	t.cluster.traffic.note(p.number, story.Interrupted, "SIGTERM")
+	answered := t.cluster.traffic.watch(func(l *story.Line) bool {
+		return l.Program == p.number && l.Act != "" && !l.HeldBack && l.AnsweredMs > 0
+	})
 	p.process.group.Terminate()
 	if _, err := waitFor(ctx, drain, p.process.done); err != nil {
 		return err
@@ -208,11 +234,11 @@ func (t *trial) interrupt(ctx context.Context, p *program, in *injection) error 
 	if _, err := waitFor(ctx, arrival, answered); err != nil {
 		return err
 	}
-	if _, err := waitFor(ctx, grace, p.process.done); err != nil {
+	if _, err := waitFor(ctx, config.Grace, p.process.done); err != nil {
 		return err
 	}
 	p.process.kill() // does nothing if it has exited
-	t.cluster.traffic.note(p.number, Exited, p.process.ended())
+	t.cluster.traffic.note(p.number, story.Exited, p.process.ended())
 	if err := t.end(ctx, p, false); err != nil {
 		return err
 	}

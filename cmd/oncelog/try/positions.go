@@ -1,8 +1,12 @@
 package try
 
+import (
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+)
+
 // consumed reports whether, for each partition in ends, some instance fetches from the given offset or beyond, or has
 // drained it with a share group. While a partition moves between instances, the requests of both keep the run going.
-func (t *traffic) consumed(ends map[topicPartition]int64) bool {
+func (t *traffic) consumed(ends map[story.TopicPartition]int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for at, end := range ends {
@@ -24,10 +28,10 @@ func (t *traffic) consumed(ends map[topicPartition]int64) bool {
 
 // polls reports whether the program has started to fetch from all partitions of the topics.
 func (t *traffic) polls(topics []string, partitions int32) bool {
-	beginnings := map[topicPartition]int64{}
+	beginnings := map[story.TopicPartition]int64{}
 	for _, topic := range topics {
 		for p := range partitions {
-			beginnings[topicPartition{topic, p}] = 0
+			beginnings[story.At(topic, p)] = 0
 		}
 	}
 	return t.consumed(beginnings)
@@ -35,7 +39,7 @@ func (t *traffic) polls(topics []string, partitions int32) bool {
 
 // startedAtEnd reports whether the program requested the end offset of a topic and received no records.
 func (t *traffic) startedAtEnd() bool {
-	return t.any((*Line).asksForEnd) && !t.any((*Line).hasRecords)
+	return t.any((*story.Line).AsksForEnd) && !t.any((*story.Line).HasRecords)
 }
 
 // lagsOnOwnRecords reports whether a program reads a topic that it writes, such as a retry topic, and has not read or not
@@ -51,7 +55,7 @@ func (t *traffic) lagsOnOwnRecords() bool {
 				member = member || len(one.members) > 0
 			}
 		}
-		if read >= 0 && !isState(at.topic) && (read < end || member && t.offsets.furthest(at) < end) {
+		if read >= 0 && !story.IsState(at.Topic) && (read < end || member && t.offsets.furthest(at) < end) {
 			return true
 		}
 	}

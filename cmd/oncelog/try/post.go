@@ -20,12 +20,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/protocol/freeport"
 )
 
 const (
-	// portPlaceholder stands for a free port in --post and in the program's arguments.
-	portPlaceholder = "{port}"
 	// postService is the service of the lines and steps of --post.
 	postService = "--post"
 	// postInterval is the pause before a record is posted again.
@@ -58,7 +58,7 @@ type poster struct {
 // port, because that process would get the records.
 func (t *trial) openPoster(ctx context.Context) error {
 	target := t.settings.Post
-	if strings.Contains(target, portPlaceholder) {
+	if strings.Contains(target, config.PortPlaceholder) {
 		free, err := freeport.Listen()
 		if err == nil {
 			t.port = free.Addr().(*net.TCPAddr).Port
@@ -67,7 +67,7 @@ func (t *trial) openPoster(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("find a port for --post: %w", err)
 		}
-		target = strings.ReplaceAll(target, portPlaceholder, strconv.Itoa(t.port))
+		target = strings.ReplaceAll(target, config.PortPlaceholder, strconv.Itoa(t.port))
 	}
 	to, err := url.Parse(target)
 	if err != nil {
@@ -121,7 +121,8 @@ func (p *poster) attempt(ctx context.Context, r *kgo.Record, key string, repeate
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // ends the wait for the response
 	p.mu.Lock()
-	line := &Line{Program: p.program, API: apiPost, Service: postService, Word: http.MethodPost, Record: identity(r.Key, r.Value)}
+	line := &story.Line{Program: p.program, API: story.APIPost, Service: postService, Word: http.MethodPost,
+		Record: story.Identity(r.Key, r.Value)}
 	p.mu.Unlock()
 	x := p.traffic.begin(line, false)
 	status, body, err := roundTrip(conn, p.request(r, key))
@@ -139,7 +140,7 @@ func (p *poster) attempt(ctx context.Context, r *kgo.Record, key string, repeate
 }
 
 func (p *poster) request(r *kgo.Record, key string) *http.Request {
-	header := http.Header{"Idempotency-Key": {key}, "Content-Type": {"text/plain; charset=utf-8"}, "User-Agent": {ownClient}}
+	header := http.Header{"Idempotency-Key": {key}, "Content-Type": {"text/plain; charset=utf-8"}, "User-Agent": {story.OwnClient}}
 	if json.Valid(r.Value) {
 		header.Set("Content-Type", "application/json")
 	}
@@ -171,8 +172,8 @@ func roundTrip(conn net.Conn, request *http.Request) (status int, body string, e
 // mayHaveGot reports whether an earlier POST of record may have been processed although oncelog saw no 2xx: its
 // response was lost or missing, or was a 5xx.
 func (t *traffic) mayHaveGot(record string) bool {
-	return t.any(func(l *Line) bool {
-		return l.API == apiPost && l.Record == record && (l.Act != "" || !l.OK()) && (len(l.Codes) == 0 || l.Codes[0] >= "500")
+	return t.any(func(l *story.Line) bool {
+		return l.API == story.APIPost && l.Record == record && (l.Act != "" || !l.OK()) && (len(l.Codes) == 0 || l.Codes[0] >= "500")
 	})
 }
 
@@ -229,5 +230,5 @@ func (t *trial) checkPosts() error {
 	}
 	r := t.input[accepted]
 	return &programError{fmt.Sprintf("it did not accept %s at %s: %s. Check the URL, or give other records with --data",
-		inLine(identity(r.Key, r.Value)), t.poster.url, inLine(t.settings.secrets.hide(refusal)))}
+		story.InLine(story.Identity(r.Key, r.Value)), t.poster.url, story.InLine(t.settings.Secrets.Hide(refusal)))}
 }

@@ -9,6 +9,9 @@ import (
 	"path/filepath"
 	"runtime"
 	"time"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 const (
@@ -23,7 +26,7 @@ const (
 // A printed captures the stdout and stderr of all instances in a run.
 type printed struct {
 	dir            string
-	secrets        secrets
+	secrets        config.Secrets
 	stdout, stderr *os.File
 	isResult       func(line string) bool // nil if printed lines are not results
 	read           int64                  // how many bytes of stdout were searched for results
@@ -32,7 +35,7 @@ type printed struct {
 
 // open creates the stdout and stderr files in the run directory dir. If there are secrets, the program writes to
 // unlinked temporary files, and close stores them masked, so that no secret is left if oncelog is killed.
-func (p *printed) open(dir string, hide secrets) (err error) {
+func (p *printed) open(dir string, hide config.Secrets) (err error) {
 	p.dir, p.secrets = dir, hide
 	create := func(name string) (*os.File, error) {
 		if len(hide) == 0 {
@@ -44,17 +47,17 @@ func (p *printed) open(dir string, hide secrets) (err error) {
 		}
 		return file, err
 	}
-	if p.stdout, err = create(StdoutFile); err != nil {
+	if p.stdout, err = create(verdict.StdoutFile); err != nil {
 		return err
 	}
-	p.stderr, err = create(StderrFile)
+	p.stderr, err = create(verdict.StderrFile)
 	return err
 }
 
 // text returns the contents of file, the captured stdout or stderr, with passwords masked.
 func (p *printed) text(file *os.File) ([]byte, error) {
 	text, err := io.ReadAll(io.NewSectionReader(file, 0, 2*maxPrinted))
-	return p.secrets.hideBytes(text), err
+	return p.secrets.HideBytes(text), err
 }
 
 // lastError returns the last error that the program printed, and the text from there on; "" if it printed none.
@@ -128,7 +131,7 @@ func (p *printed) newResult() (found bool, err error) {
 // until now so that all results can be found.
 func (p *printed) close() error {
 	var errs []error
-	for name, file := range map[string]*os.File{StdoutFile: p.stdout, StderrFile: p.stderr} {
+	for name, file := range map[string]*os.File{verdict.StdoutFile: p.stdout, verdict.StderrFile: p.stderr} {
 		switch {
 		case file == nil:
 		case len(p.secrets) == 0:

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // The runs of oncelog try end and are judged even if the program under test keeps printing log lines while it waits.
@@ -18,7 +20,7 @@ func TestLogLinesDoNotKeepARunGoing(t *testing.T) {
 			s.Runs = 1
 			s.Effects = effects
 			s.Timeout = 30 * time.Second
-			r, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s})
+			r, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
 			if err != nil {
 				t.Fatal(err)
 			}

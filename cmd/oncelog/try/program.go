@@ -9,11 +9,11 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
 const (
-	// grace is the time that a program gets to exit after SIGTERM.
-	grace = 5 * time.Second
 	// maxRestarts limits the restarts of a program that exits by itself.
 	maxRestarts = 5
 	// crowdedRestarts is the number of restarts after which concurrent runs are blamed for the exits. Some programs fail
@@ -51,7 +51,7 @@ func (t *trial) start() (*program, error) {
 	if p.process, err = startProcess(cmd, t.guard); err != nil {
 		return nil, errors.Join(fmt.Errorf("start the program: %w", err), p.close())
 	}
-	t.cluster.traffic.note(p.number, Started, fmt.Sprintf("process %d", cmd.Process.Pid))
+	t.cluster.traffic.note(p.number, story.Started, fmt.Sprintf("process %d", cmd.Process.Pid))
 	t.programs = append(t.programs, p)
 	return p, nil
 }
@@ -73,7 +73,7 @@ func (t *trial) end(ctx context.Context, p *program, expires bool) error {
 // time out first, because the brokers' clock is advanced past them; otherwise its members are removed immediately.
 func (t *trial) kill(ctx context.Context, p *program, expires bool) error {
 	p.process.kill()
-	t.cluster.traffic.note(p.number, Killed, "SIGKILL")
+	t.cluster.traffic.note(p.number, story.Killed, "SIGKILL")
 	if err := t.end(ctx, p, expires); err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (t *trial) kill(ctx context.Context, p *program, expires bool) error {
 func (t *trial) stop(ctx context.Context) (killed bool, err error) {
 	var errs []error
 	for _, p := range slices.Clone(t.programs) {
-		within := grace
+		within := config.Grace
 		if t.learned != nil && t.learned.IgnoresSIGTERM {
 			within = 0
 		}
@@ -111,13 +111,13 @@ func (t *trial) connected() bool {
 // all input has been consumed.
 func (t *trial) ended(ctx context.Context, p *program, done bool) (over bool, err error) {
 	how := p.process.ended()
-	t.cluster.traffic.note(p.number, Exited, how)
+	t.cluster.traffic.note(p.number, story.Exited, how)
 	failed := !p.process.cmd.ProcessState.Success()
 	if err := t.end(ctx, p, false); err != nil {
 		return false, err
 	}
 	alive := slices.ContainsFunc(t.programs, func(o *program) bool { return !o.paused })
-	producer := t.settings.isProducer()
+	producer := t.settings.IsProducer()
 	switch {
 	case alive:
 		return false, nil

@@ -19,6 +19,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // asProgram is the argument that makes the test binary run one of the programs below, which imitate users' programs.
@@ -40,7 +43,8 @@ func TestMain(m *testing.M) {
 
 var programs = map[string]func(context.Context) error{
 	"after": after, "slower": slower, "before": commitBeforeWork, "transaction": transaction, "async": autoCommitAsync,
-	"endless": endless, "fails": fails, "elsewhere": elsewhere, "deaf": deaf, "parent": parent, "idle": idle, "random": random, "oncelog": oncelog, "latest": latest,
+	"endless": endless, "fails": fails, "elsewhere": elsewhere, "deaf": deaf, "parent": parent, "idle": idle, "random": random,
+	"oncelog": oncelog, "latest": latest,
 	"producer": producer, "careless": careless, "printer": printer, "ledger": ledger,
 	"secure": secure, "racing": racing, "textbook": textbook,
 	"server": server, "once": once, "hasty": hasty,
@@ -240,7 +244,8 @@ func commitBeforeWork(ctx context.Context) error {
 }
 
 func transaction(ctx context.Context) error {
-	s, err := kgo.NewGroupTransactSession(withBrokers([]kgo.Opt{kgo.TransactionalID("payments-1"), kgo.FetchIsolationLevel(kgo.ReadCommitted())})...)
+	s, err := kgo.NewGroupTransactSession(withBrokers([]kgo.Opt{kgo.TransactionalID("payments-1"),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted())})...)
 	if err != nil {
 		return err
 	}
@@ -354,8 +359,9 @@ func random(ctx context.Context) error {
 // oncelog is a test program that acts as oncelog try on the test program "parent", with os.Args[3] as the store, until
 // it is killed.
 func oncelog(ctx context.Context) error {
-	_, err := Do(ctx, Options{Store: Store{os.Args[3]}, Settings: Settings{
-		Program: []string{os.Args[0], asProgram, "parent"}, Inputs: []string{"orders"}, Partitions: 1, Brokers: 1, Quiet: time.Hour, Timeout: 2 * time.Hour, Budget: time.Hour,
+	_, err := Do(ctx, Options{Store: verdict.Store{Dir: os.Args[3]}, Settings: config.Settings{
+		Program: []string{os.Args[0], asProgram, "parent"}, Inputs: []string{"orders"}, Partitions: 1, Brokers: 1, Quiet: time.Hour,
+		Timeout: 2 * time.Hour, Budget: time.Hour,
 	}})
 	return err
 }
@@ -457,7 +463,8 @@ func ledger(ctx context.Context) error {
 		}
 		next[partition], results = kgo.NewOffset().At(offset+1), append(results, line)
 	}
-	c, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(os.Getenv("KAFKA_BOOTSTRAP_SERVERS"), ",")...), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"orders": next}))
+	c, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(os.Getenv("KAFKA_BOOTSTRAP_SERVERS"), ",")...),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"orders": next}))
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
 const (
@@ -25,14 +27,14 @@ type progress struct {
 }
 
 // note counts the work of the completed request l as progress if it is new in this run, and otherwise as a repetition.
-func (p *progress) note(l *Line) {
+func (p *progress) note(l *story.Line) {
 	var things []string
 	switch {
 	case l.Service != "" && l.Record != "":
 		things = append(things, fmt.Sprint(l.Service, l.Word, l.Record, l.OK()))
-	case l.emptyPoll:
+	case l.EmptyPoll:
 		return
-	case l.hasRecords(), l.commits() && l.OK():
+	case l.HasRecords(), l.Commits() && l.OK():
 		for _, part := range l.Parts {
 			things = append(things, fmt.Sprint(l.API, part.Topic, " ", part.Partition, " ", part.Offset, part.Ack))
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
 const (
@@ -25,7 +26,7 @@ var errSingle = errors.New("a second instance cannot run beside the first")
 // joinSecond starts a second instance of the program under test, and waits up to half the run's timeout until it joins
 // the group. It returns errSingle if the instance exits without joining.
 func (t *trial) joinSecond(ctx context.Context, first *program) error {
-	joins := t.cluster.traffic.watch(func(l *Line) bool { return l.Program != first.number && l.joins })
+	joins := t.cluster.traffic.watch(func(l *story.Line) bool { return l.Program != first.number && l.Joins })
 	second, err := t.start()
 	if err != nil {
 		return err
@@ -34,7 +35,7 @@ func (t *trial) joinSecond(ctx context.Context, first *program) error {
 	defer timer.Stop()
 	select {
 	case <-second.process.done:
-		if !t.cluster.traffic.any(func(l *Line) bool { return l.Program == second.number && l.joins }) {
+		if !t.cluster.traffic.any(func(l *story.Line) bool { return l.Program == second.number && l.Joins }) {
 			return errSingle
 		}
 	case <-ctx.Done():
@@ -51,8 +52,8 @@ func (t *trial) rebalance(ctx context.Context, p *program, in *injection) error 
 	if err := t.joinSecond(ctx, p); err != nil {
 		return err
 	}
-	heard := t.cluster.traffic.watch(func(l *Line) bool {
-		return l.Program == p.number && (l.joins || l.rebalances || slices.Contains(l.Codes, "REBALANCE_IN_PROGRESS"))
+	heard := t.cluster.traffic.watch(func(l *story.Line) bool {
+		return l.Program == p.number && (l.Joins || l.Rebalances || slices.Contains(l.Codes, "REBALANCE_IN_PROGRESS"))
 	})
 	if _, err := waitFor(ctx, heartbeat, heard); err != nil {
 		return err
@@ -67,7 +68,7 @@ func (t *trial) rebalanceAmidInput(ctx context.Context, p *program, _ *injection
 		return err
 	}
 	traffic := t.cluster.traffic
-	moved := traffic.watch(func(l *Line) bool { return l.Program != p.number && isFetch(l.API) })
+	moved := traffic.watch(func(l *story.Line) bool { return l.Program != p.number && story.IsFetch(l.API) })
 	held, err := t.injectRule(ctx, p.faults, "hold api=Heartbeat,ConsumerGroupHeartbeat,ShareGroupHeartbeat")
 	if err != nil {
 		return err
@@ -76,7 +77,7 @@ func (t *trial) rebalanceAmidInput(ctx context.Context, p *program, _ *injection
 	if _, err := waitFor(ctx, heartbeat, held.reached); err != nil {
 		return err
 	}
-	works := traffic.watch(func(l *Line) bool { return l.Program == p.number && (l.API == "Produce" || l.Record != "") })
+	works := traffic.watch(func(l *story.Line) bool { return l.Program == p.number && (l.API == "Produce" || l.Record != "") })
 	size := (t.withheld + arrivals - 1) / arrivals
 	for n := range arrivals - lateArrivals {
 		if err := t.feedWithheld(ctx, size); err != nil {
@@ -111,7 +112,7 @@ func isClosed(c <-chan struct{}) bool {
 func (t *trial) replace(ctx context.Context, p *program, in *injection) error {
 	p.process.group.Pause()
 	p.paused = true
-	t.cluster.traffic.note(p.number, Paused, "SIGSTOP")
+	t.cluster.traffic.note(p.number, story.Paused, "SIGSTOP")
 	if err := t.cluster.removeMembers(ctx, t.cluster.traffic.forget(p.number)); err != nil {
 		return err
 	}
@@ -129,10 +130,13 @@ func (t *trial) replace(ctx context.Context, p *program, in *injection) error {
 	if err != nil && !errors.Is(err, errStalled) {
 		return err
 	}
-	if err != nil && len(t.programs) == 1 && !t.cluster.traffic.any(func(l *Line) bool { return l.Program > p.number && l.hasRecords() }) {
+	if err != nil && len(t.programs) == 1 && !t.cluster.traffic.any(func(l *story.Line) bool {
+		return l.Program > p.number &&
+			l.HasRecords()
+	}) {
 		return errSingle
 	}
-	t.cluster.traffic.note(p.number, Resumed, "SIGCONT")
+	t.cluster.traffic.note(p.number, story.Resumed, "SIGCONT")
 	p.paused = false
 	p.process.group.Resume()
 	return errors.Join(in.release(), t.held.release())

@@ -4,85 +4,11 @@ import (
 	"debug/buildinfo"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime/debug"
-	"slices"
-	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 )
-
-// recognize returns the name and version of a client library from the ids and software names that real programs send,
-// and the advice on offsets that are committed too early then uses that library's terms.
-func TestRecognise(t *testing.T) {
-	for _, c := range []struct {
-		shown         string
-		name, version string
-		advice        string
-	}{
-		{"client.id nestjs-consumer-server\nassignor RoundRobinAssigner", "NestJS", "", "lastValueFrom"},
-		{"client.id receipts-app\nassignor RoundRobinAssigner", "kafkajs", "", "eachMessage"},
-		{"client.id rdkafka\nsoftware confluent-kafka-python 2.12.2-rdkafka", "confluent-kafka-python", "2.12.2-rdkafka", "producer.flush()"},
-		{"client.id aiokafka-0.14.0\nclient.id aiokafka-producer-1", "aiokafka", "0.14.0", "enable_auto_commit"},
-		{"client.id aiokafka-producer-1", "aiokafka", "", "enable_auto_commit"},
-		{"client.id kafka-python-producer-1\nsoftware kafka-python 3.0.13", "kafka-python", "3.0.13", "consumer.commit()"},
-		{"client.id faststream-0.7.8", "FastStream", "0.7.8", "AckPolicy.NACK_ON_ERROR"},
-		{"client.id app@vm (github.com/segmentio/kafka-go)\nclient.id ", "kafka-go", "", "FetchMessage"},
-		{"client.id watermill", "Watermill", "", "handler"},
-		{"client.id sarama\nsoftware sarama v1.62.0", "sarama", "1.62.0", "session.MarkMessage"},
-		{"client.id receipts\nsoftware sarama v1.62.0", "sarama", "1.62.0", "session.MarkMessage"},
-		{"client.id kgo\nsoftware kgo v1.22.4", "franz-go", "1.22.4", "kgo.DisableAutoCommit"},
-		{"client.id oncelog\nsoftware kgo v1.22.4", "oncelog", "", "Commit after the work"},
-		{"software apache-kafka-java 4.1.0", "apache-kafka-java", "4.1.0", "Commit after the work"},
-		{"software platformatic-kafka 1.22.0", "platformatic-kafka", "1.22.0", "Commit after the work"},
-		{"client.id payments", "", "", "Commit after the work"},
-	} {
-		got := recognize(c.shown, "")
-		if want := (Client{c.name, c.version}); got != want {
-			t.Errorf("%q: %v, want %v", c.shown, got, want)
-		}
-		e := evidence{client: got.Name, outputs: []string{"receipts"}}
-		if advice := e.explain("commit-before-work", 1).Advice; !strings.Contains(advice, c.advice) {
-			t.Errorf("%q: %s", c.shown, advice)
-		}
-	}
-}
-
-// For each known client library and mistake, the advice of oncelog try has no Java API names unless they apply, and no
-// unresolved alternatives. Advice on commits for a program that writes to no topic does not mention producing.
-func TestAdviceFitsTheProgram(t *testing.T) {
-	ofJava := regexp.MustCompile(`sendOffsetsToTransaction|commitSync`)
-	ofProducers := regexp.MustCompile(`(?i)produce|flush|send|publish|emit|WriteMessages|delivery report`)
-	java := slices.IndexFunc(knownClients, func(c knownClient) bool { return c.name == "apache-kafka-java" })
-	for i, c := range knownClients {
-		for name, m := range mistakes {
-			writes, others := evidence{client: c.name, outputs: []string{"receipts"}}, evidence{client: c.name}
-			advice := writes.explain(name, 1).Advice
-			commitsByItself := m.remedy == addOffsets && clientWords(c.name)[useTransaction] != "" // or has no transactions
-			if i > java && !commitsByItself && ofJava.MatchString(advice) {
-				t.Errorf("%s: %s has names of Java's client: %s", c.name, name, advice)
-			}
-			for _, text := range []string{advice, others.explain(name, 1).Advice} {
-				if strings.ContainsAny(text, "<|>") {
-					t.Errorf("%s: %s has no choice between two texts: %s", c.name, name, text)
-				}
-			}
-			ofCommits := m.remedy == waitForWork || m.remedy == commitOffsets
-			if text := others.explain(name, 1).Advice; ofCommits && ofProducers.MatchString(text) {
-				t.Errorf("%s: %s is about a producer: %s", c.name, name, text)
-			}
-		}
-	}
-}
-
-// No client library's advice on committing after the work suggests storing offsets: with auto-commit off, offsets that
-// are only stored are never committed.
-func TestAdviceFitsAProgramThatCommitsByItself(t *testing.T) {
-	for _, c := range knownClients {
-		if text := c.words[waitForWork]; regexp.MustCompile(`(?i)offset\.?store|store_?(offset|message)`).MatchString(text) {
-			t.Errorf("%s: %s", c.name, text)
-		}
-	}
-}
 
 // recognize identifies kafka-go, whose Writer sends an empty client.id and no software name, from a Go program's linked
 // libraries, unless the program identifies itself as another client. goProgram finds the executable in a shell line.
@@ -91,12 +17,12 @@ func TestAProgramHasLibraries(t *testing.T) {
 		{Path: "github.com/klauspost/compress", Version: "v1.20.4"}, {Path: "github.com/segmentio/kafka-go", Version: "v0.4.51"},
 		{Path: "github.com/twmb/franz-go", Version: "v1.22.2"},
 	}})
-	for shown, want := range map[string]Client{
+	for shown, want := range map[string]judge.Client{
 		"client.id ":                     {"kafka-go", "0.4.51"},
 		"client.id kgo\nsoftware kgo v1": {"franz-go", "1"},
 		"client.id app@vm (github.com/segmentio/kafka-go)": {"kafka-go", "0.4.51"},
 	} {
-		if got := recognize(shown, linksBoth); got != want {
+		if got := judge.Recognize(shown, linksBoth); got != want {
 			t.Errorf("%q: %v, want %v", shown, got, want)
 		}
 	}

@@ -11,11 +11,6 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
-// registryVariables are the environment variables from which programs and frameworks read the URL of their schema registry.
-var registryVariables = []string{
-	"SCHEMA_REGISTRY_URL", "SPRING_KAFKA_PROPERTIES_SCHEMA_REGISTRY_URL", "MP_MESSAGING_CONNECTOR_SMALLRYE_KAFKA_SCHEMA_REGISTRY_URL",
-}
-
 // An openBroker admits every request to the schema registry. The logins of a try apply only to its brokers.
 type openBroker struct{ registry.Broker }
 

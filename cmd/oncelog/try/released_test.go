@@ -8,16 +8,19 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/try/report"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // openEarlier copies the stored results of an oncelog try from release 2a4c054 to a temporary store, and returns both.
 // That release recorded the events of a program only as sentences.
-func openEarlier(t *testing.T) (Store, *Result) { return openRelease(t, "2a4c054") }
+func openEarlier(t *testing.T) (verdict.Store, *verdict.Result) { return openRelease(t, "2a4c054") }
 
-func openRelease(t *testing.T, release string) (Store, *Result) {
+func openRelease(t *testing.T, release string) (verdict.Store, *verdict.Result) {
 	t.Helper()
-	store := Store{t.TempDir()}
+	store := verdict.Store{Dir: t.TempDir()}
 	if err := os.CopyFS(store.Dir, os.DirFS("testdata/"+release)); err != nil {
 		t.Fatal(err)
 	}
@@ -30,17 +33,17 @@ func openRelease(t *testing.T, release string) (Store, *Result) {
 
 func TestStoriesOfEarlierReleases(t *testing.T) {
 	store, r := openEarlier(t)
-	for n, want := range map[int][]Change{
-		3:  {Started, Killed, Started},
-		13: {Started, Interrupted, Exited, Started},
-		21: {Started, Paused, Started, Resumed, Exited},
+	for n, want := range map[int][]story.Change{
+		3:  {story.Started, story.Killed, story.Started},
+		13: {story.Started, story.Interrupted, story.Exited, story.Started},
+		21: {story.Started, story.Paused, story.Started, story.Resumed, story.Exited},
 	} {
-		story, err := store.Story(r.Try, n)
+		lines, err := store.Story(r.Try, n)
 		if err != nil {
 			t.Fatal(err)
 		}
-		var got []Change
-		for _, l := range story {
+		var got []story.Change
+		for _, l := range lines {
 			if l.API == "" {
 				got = append(got, l.Change)
 			}
@@ -58,22 +61,23 @@ func TestRunsOfEarlierReleasesAreShown(t *testing.T) {
 	store, r := openEarlier(t)
 	shows(t, r, 13, store)
 	shows(t, r, 21, store)
-	s := readPage(t, filepath.Join(store.RunFolder(r.Try, 21), PageFile))
+	s := readPage(t, filepath.Join(store.RunFolder(r.Try, 21), report.PageFile))
 	if s.Finding.Starts != 2 || !slices.ContainsFunc(s.Events, func(e event.Event) bool { return e.Client == "kgo #2" }) {
 		t.Errorf("the %d starts are not told apart", s.Finding.Starts)
 	}
 	held := slices.IndexFunc(s.Events, func(e event.Event) bool { return e.Kind == event.Fault })
-	if said := s.Why[fmt.Sprintf("request:%d", s.Events[held].N)]; !strings.Contains(said.Text, "UNKNOWN_MEMBER_ID") { // both instances have sent such a request
+	// both instances have sent such a request
+	if said := s.Why[fmt.Sprintf("request:%d", s.Events[held].N)]; !strings.Contains(said.Text, "UNKNOWN_MEMBER_ID") {
 		t.Errorf("the request that was held is explained as %q", said.Text)
 	}
-	var report strings.Builder
-	if err := r.HTML(&report, func(n int) ([]Line, error) { return store.Story(r.Try, n) }); err != nil {
+	var said strings.Builder
+	if err := report.HTML(r, &said, func(n int) ([]story.Line, error) { return store.Story(r.Try, n) }); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
 		"The program is killed (SIGKILL)", "The program is asked to end (SIGTERM)", "Writes order-1 to receipts; the request is delayed",
 	} {
-		if !strings.Contains(report.String(), want) {
+		if !strings.Contains(said.String(), want) {
 			t.Errorf("the report does not say %q", want)
 		}
 	}
@@ -84,7 +88,7 @@ func TestARunOfAnEarlierReleaseIsRepeated(t *testing.T) {
 	store, r := openEarlier(t)
 	r.Settings.Program = settingsOf(t, "after").Program
 	run, err := Again(t.Context(), Options{Store: store}, r, 13)
-	if err != nil || run.Outcome != Broken {
+	if err != nil || run.Outcome != verdict.Broken {
 		t.Errorf("%s: %s, %v; want it to double a record again", run.What, run.Result(), err)
 	}
 }
@@ -97,12 +101,12 @@ func TestATryWithoutValuesIsShownAndRepeated(t *testing.T) {
 	n := r.Effects[0].DoubledRun
 	says(t, r, "stdout  AT LEAST ONCE SO FAR", "in stdout twice")
 	shows(t, r, n, store)
-	if r.Fails(AtLeastOnce) != "" || r.Fails(EffectivelyOnce) == "" {
-		t.Errorf("--expect at-least-once: %q; effectively-once: %q", r.Fails(AtLeastOnce), r.Fails(EffectivelyOnce))
+	if r.Fails(verdict.AtLeastOnce) != "" || r.Fails(verdict.EffectivelyOnce) == "" {
+		t.Errorf("--expect at-least-once: %q; effectively-once: %q", r.Fails(verdict.AtLeastOnce), r.Fails(verdict.EffectivelyOnce))
 	}
 	r.Settings.Program = settingsOf(t, "printer").Program
 	run, err := Again(t.Context(), Options{Store: store}, r, n)
-	if err != nil || !run.repeats(&r.Tried[n-1]) {
+	if err != nil || !repeats(&run, &r.Tried[n-1]) {
 		t.Errorf("%s: %s, %v; want it to double a record again", run.What, run.Result(), err)
 	}
 }

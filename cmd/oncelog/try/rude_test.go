@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // If the program under test exits with an error, never stops, never connects or is not deterministic, Do returns an
@@ -32,7 +34,7 @@ func TestProgramsThatCannotBeJudged(t *testing.T) {
 			if name == "endless" || name == "elsewhere" { // these use the whole timeout, which must suffice to start and read the input
 				s.Timeout = 30 * time.Second
 			}
-			r, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s})
+			r, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
 			if err == nil || !strings.Contains(err.Error(), want) || r.Problem != err.Error() {
 				t.Errorf("the try ended with %v, want %q", err, want)
 			}
@@ -77,7 +79,7 @@ func TestNothingIsLeftRunning(t *testing.T) {
 	for _, name := range []string{"deaf", "parent"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s, store := settingsOf(t, name), Store{t.TempDir()}
+			s, store := settingsOf(t, name), verdict.Store{Dir: t.TempDir()}
 			s.Runs = 4
 			r, err := Do(t.Context(), Options{Store: store, Settings: s})
 			if err != nil {
@@ -88,7 +90,7 @@ func TestNothingIsLeftRunning(t *testing.T) {
 			}
 			pids := 0
 			for run := range len(r.Tried) + 1 {
-				for _, pid := range started(t, filepath.Join(store.RunFolder(r.Try, run), StdoutFile)) {
+				for _, pid := range started(t, filepath.Join(store.RunFolder(r.Try, run), verdict.StdoutFile)) {
 					pids++
 					if !goneSoon(pid) {
 						t.Errorf("run %d: process %d still runs", run, pid)
@@ -104,13 +106,13 @@ func TestNothingIsLeftRunning(t *testing.T) {
 
 // awaitStarted blocks until the program in run 0 of the only try in store has printed two process ids, and returns
 // them. It fails the test on a timeout.
-func awaitStarted(t *testing.T, store Store) (pids []int) {
+func awaitStarted(t *testing.T, store verdict.Store) (pids []int) {
 	t.Helper()
 	for began := time.Now(); len(pids) < 2; {
 		if time.Since(began) > hangs {
 			t.Fatal("the program has not started")
 		}
-		if files, err := filepath.Glob(filepath.Join(store.Dir, "*", "0", StdoutFile)); err == nil && len(files) == 1 {
+		if files, err := filepath.Glob(filepath.Join(store.Dir, "*", "0", verdict.StdoutFile)); err == nil && len(files) == 1 {
 			pids = started(t, files[0])
 		}
 	}
@@ -121,7 +123,7 @@ func TestInterruptedTryLeavesNothing(t *testing.T) {
 	t.Parallel()
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	store, s, ended := Store{t.TempDir()}, settingsOf(t, "parent"), make(chan error, 1)
+	store, s, ended := verdict.Store{Dir: t.TempDir()}, settingsOf(t, "parent"), make(chan error, 1)
 	s.Quiet, s.Timeout = time.Hour, 2*time.Hour
 	go func() {
 		_, err := Do(ctx, Options{Store: store, Settings: s})
@@ -146,7 +148,7 @@ func TestKilledOncelogLeavesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	store := Store{t.TempDir()}
+	store := verdict.Store{Dir: t.TempDir()}
 	oncelog := exec.Command(self, asProgram, "oncelog", store.Dir)
 	if err := oncelog.Start(); err != nil {
 		t.Fatal(err)

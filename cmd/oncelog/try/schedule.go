@@ -10,6 +10,10 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 var (
@@ -21,9 +25,9 @@ var (
 
 // tryAll runs the program under test once for each injected failure until the time budget is used up, and stores the
 // verdict in s.result. The runs are concurrent if the program allows that, and otherwise sequential.
-func (s *session) tryAll(ctx context.Context, failures []Failure) error {
+func (s *session) tryAll(ctx context.Context, failures []plan.Failure) error {
 	s.reportProgress(Progress{Total: len(failures) - 1}) // the first run has no failure
-	runs := make([]*Run, len(failures))
+	runs := make([]*verdict.Run, len(failures))
 	s.controlDone = make(chan struct{})
 	until := time.Now().Add(s.Settings.Budget)
 	err := s.runMissing(ctx, failures, runs, until, s.concurrency())
@@ -41,17 +45,17 @@ func (s *session) tryAll(ctx context.Context, failures []Failure) error {
 		return err
 	}
 	s.result.Tried = listed(failures, runs)
-	s.result.cutShort = slices.Contains(runs, nil)
-	s.result.outOfTime = s.result.cutShort && err == nil
+	s.result.CutShort = slices.Contains(runs, nil)
+	s.result.OutOfTime = s.result.CutShort && err == nil
 	s.result.Single = s.single.Load()
-	s.result.Planned = planned(&s.result.Learned, &s.result.Settings)
+	s.result.Planned = plan.Planned(&s.result.Learned, &s.result.Settings)
 	return errors.Join(s.conclude(), context.Cause(ctx))
 }
 
 // runMissing runs the program under test with each failure whose entry in runs is nil, at most concurrency at a time,
 // and stores the results in runs. After the time until, it starts only the control run, which is the first and injects
 // no failure.
-func (s *session) runMissing(ctx context.Context, failures []Failure, runs []*Run, until time.Time, concurrency int) error {
+func (s *session) runMissing(ctx context.Context, failures []plan.Failure, runs []*verdict.Run, until time.Time, concurrency int) error {
 	s.concurrent = concurrency > 1
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -74,14 +78,14 @@ func (s *session) runMissing(ctx context.Context, failures []Failure, runs []*Ru
 			switch {
 			case ctx.Err() != nil: // it was canceled with the others
 				return
-			case r.crowded:
+			case r.Crowded:
 				s.result.Apart = cmp.Or(r.Problem, r.Result())
 				stop(errCrowded)
 				return
-			case f.Act == Nothing && r.Outcome != Kept:
+			case f.Act == plan.Nothing && r.Outcome != verdict.Kept:
 				stop(errUnlike)
-			case f.Act == Nothing:
-				s.result.Learned.Unstable, s.result.Learned.Unordered = r.unstable, r.unordered
+			case f.Act == plan.Nothing:
+				s.result.Learned.Unstable, s.result.Learned.Unordered = r.Unstable, r.Unordered
 				close(s.controlDone)
 			}
 			runs[i] = &r
@@ -94,21 +98,21 @@ func (s *session) runMissing(ctx context.Context, failures []Failure, runs []*Ru
 
 // runIfPossible performs run number n of the program under test with the failure f injected. If f needs a second
 // instance of the program and an earlier run has shown that there can be only one, it returns an Untried run instead.
-func (s *session) runIfPossible(ctx context.Context, n int, f Failure) Run {
-	if k, err := kindOf(f.Act); err == nil && k.second && s.single.Load() {
-		return Run{N: n, Failure: f, What: f.String(), Outcome: Untried, Problem: errSingle.Error()}
+func (s *session) runIfPossible(ctx context.Context, n int, f plan.Failure) verdict.Run {
+	if k, err := plan.KindOf(f.Act); err == nil && k.Second && s.single.Load() {
+		return verdict.Run{N: n, Failure: f, What: f.String(), Outcome: verdict.Untried, Problem: errSingle.Error()}
 	}
 	r := s.runOne(ctx, s.Store.RunFolder(s.result.Try, n), n, f)
-	if r.single {
+	if r.Single {
 		s.single.Store(true)
 	}
 	return r
 }
 
 // countEnded counts the runs that have ended (are not nil), except for the control run, which injects no failure.
-func countEnded(runs []*Run) (n int) {
+func countEnded(runs []*verdict.Run) (n int) {
 	for _, r := range runs {
-		if r != nil && r.Failure.Act != Nothing {
+		if r != nil && r.Failure.Act != plan.Nothing {
 			n++
 		}
 	}
@@ -117,13 +121,14 @@ func countEnded(runs []*Run) (n int) {
 
 // listed returns the runs up to the last non-nil one. A nil entry before it, for which there was no time left, becomes
 // an Untried run.
-func listed(failures []Failure, runs []*Run) (all []Run) {
+func listed(failures []plan.Failure, runs []*verdict.Run) (all []verdict.Run) {
 	for len(runs) > 0 && runs[len(runs)-1] == nil {
 		runs = runs[:len(runs)-1]
 	}
 	for i, r := range runs {
 		if r == nil {
-			r = &Run{N: i + 1, Failure: failures[i], What: failures[i].String(), Outcome: Untried, Problem: "there was no time left for it"}
+			r = &verdict.Run{N: i + 1, Failure: failures[i], What: failures[i].String(), Outcome: verdict.Untried,
+				Problem: "there was no time left for it"}
 		}
 		all = append(all, *r)
 	}
@@ -134,7 +139,7 @@ func listed(failures []Failure, runs []*Run) (all []Run) {
 // processors, and the size of the input.
 func (s *session) concurrency() int {
 	outside := slices.ContainsFunc(s.Settings.Effects, func(e string) bool { return e != "stdout" })
-	port := s.Settings.Post != "" && !strings.Contains(s.Settings.Post, portPlaceholder)
+	port := s.Settings.Post != "" && !strings.Contains(s.Settings.Post, config.PortPlaceholder)
 	if (s.Settings.Before != "" || outside) && !s.Settings.OwnFolder || len(s.Settings.Uses) > 0 || port {
 		return 1 // they share a database, a file or a port
 	}
@@ -142,7 +147,8 @@ func (s *session) concurrency() int {
 	for _, r := range s.Input {
 		size += (len(r.Key) + len(r.Value)) * max(len(s.Settings.Inputs), 1)
 	}
-	return min(s.result.Learned.fit(runtime.GOMAXPROCS(0), s.Settings.limit(&s.result.Learned)), max(maxConcurrentInput/size, 1))
+	return min(runsThatFit(&s.result.Learned, runtime.GOMAXPROCS(0), runLimit(&s.Settings, &s.result.Learned)),
+		max(maxConcurrentInput/size, 1))
 }
 
 // maxConcurrentInput limits the total input bytes of concurrent runs. Their brokers keep the input in memory, and the output too.
@@ -154,11 +160,11 @@ const fairShare = 0.1
 // maxWaiting limits the concurrent runs per processor for a program that mostly waits, because runs need memory, too.
 const maxWaiting = 6
 
-// fit returns the number of concurrent runs that the processors can serve, at least 1, based on the tested program's
+// runsThatFit returns the number of concurrent runs that the processors can serve, at least 1, based on the tested program's
 // CPU use in the baseline run (the one without failures). The runs should use about all processors: one program waits
 // for its session to time out while another starts. On a busy machine, each must still get the CPU time that it needs
 // within half of limit, the timeout of a run.
-func (l *Learned) fit(processors int, limit time.Duration) int {
+func runsThatFit(l *plan.Learned, processors int, limit time.Duration) int {
 	share := max(l.CPUShare, 0.01)
 	needs := share * max(l.Seconds, 0.01)
 	gets := min(max(share+l.FreeProcessors, fairShare), float64(processors))
@@ -166,21 +172,21 @@ func (l *Learned) fit(processors int, limit time.Duration) int {
 	return min(max(int(most), 1), maxWaiting*processors)
 }
 
-// limit returns the timeout of a run: s.Timeout or, if TimeoutIsLeast is set, five times the duration of the baseline
+// runLimit returns the timeout of a run: s.Timeout or, if TimeoutIsLeast is set, five times the duration of the baseline
 // run if that is longer.
-func (s *Settings) limit(l *Learned) time.Duration {
+func runLimit(s *config.Settings, l *plan.Learned) time.Duration {
 	if !s.TimeoutIsLeast {
 		return s.Timeout
 	}
 	return max(s.Timeout, time.Duration(5*l.Seconds*float64(time.Second)))
 }
 
-// bound returns a context that is canceled with errLate when a run's timeout expires. If TimeoutIsLeast is set, the
+// boundRun returns a context that is canceled with errLate when a run's timeout expires. If TimeoutIsLeast is set, the
 // timeout doubles on a busy machine.
-func (s *Settings) bound(ctx context.Context, l *Learned) (context.Context, context.CancelFunc) {
+func boundRun(s *config.Settings, ctx context.Context, l *plan.Learned) (context.Context, context.CancelFunc) {
 	if !s.TimeoutIsLeast {
 		return context.WithTimeoutCause(ctx, s.Timeout, errLate)
 	}
 	began := readLoad()
-	return withLoadTimeout(ctx, s.limit(l), func() bool { return readLoad().busySince(began) })
+	return withLoadTimeout(ctx, runLimit(s, l), func() bool { return readLoad().busySince(began) })
 }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // freeAddress returns a loopback address with an unused port.
@@ -23,13 +25,13 @@ func TestAProgramWithAPortRunsAlone(t *testing.T) {
 	s := settingsOf(t, "server")
 	s.Program = append(s.Program, freeAddress(t))
 	s.Runs = 5
-	r, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s})
+	r, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
 	if err != nil {
 		t.Fatal(err)
 	}
 	left := 0
 	for _, run := range r.Tried {
-		if run.Outcome == Untried {
+		if run.Outcome == verdict.Untried {
 			left++
 		}
 	}
@@ -44,7 +46,7 @@ func TestAProgramThatWorksOnce(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "once")
 	s.Program = append(s.Program, filepath.Join(t.TempDir(), "lock"))
-	r, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s})
+	r, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
 	if err == nil || !strings.Contains(err.Error(), "lock: file exists") {
 		t.Errorf("the try ended with %v; want what the program printed", err)
 	}

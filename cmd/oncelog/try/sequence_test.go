@@ -9,6 +9,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -79,16 +80,16 @@ func TestReusedSequences(t *testing.T) {
 		traffic := newTraffic()
 		produce(traffic, 1, c.first)
 		produce(traffic, 2, c.second)
-		e := evidence{story: traffic.story(), outputs: []string{"receipts"}, producer: true, client: "Watermill"}
-		causes := e.causes(1, []Wrong{{Effect: "receipts", Lost: []string{"order-1"}}})
-		if got := causes[0].Name == reusedSequence; got != c.want {
+		e := judge.Observation{Story: traffic.story(), Outputs: []string{"receipts"}, Producer: true, Client: "Watermill"}
+		causes := e.Causes(1, []judge.Wrong{{Effect: "receipts", Lost: []string{"order-1"}}})
+		if got := causes[0].Name == judge.ReusedSequence; got != c.want {
 			t.Errorf("%s: %+v; want a reused sequence: %t", name, causes, c.want)
 		}
-		told := strings.Contains(causes[0].What, "receipts-0, two different batches had sequence 0") && causes[0].Advice == newerSarama
+		told := strings.Contains(causes[0].What, "receipts-0, two different batches had sequence 0") && causes[0].Advice == judge.NewerSarama
 		if told != c.want {
 			t.Errorf("%s: %+v; want the batches and Sarama's version named: %t", name, causes, c.want)
 		}
-		if findReusedSequence(e.story, "mails") != "" {
+		if judge.FindReusedSequence(e.Story, "mails") != "" {
 			t.Errorf("%s: a sequence is reused in a topic that nobody wrote to", name)
 		}
 	}

@@ -9,7 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/relay"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/match"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
 // downtime is how long a service is down or unavailable. It outlasts a few quick retries.
@@ -26,17 +29,17 @@ type service struct {
 // openServices starts, for the program instance p, a TCP relay to each service of --uses and a mock HTTP service for
 // each variable of --calls.
 func (t *trial) openServices(p *program) error {
-	if len(t.settings.uses)+len(t.settings.Calls) == 0 {
+	if len(t.settings.Services)+len(t.settings.Calls) == 0 {
 		return nil
 	}
 	m, err := t.inputMatcher()
 	if err != nil {
 		return err
 	}
-	for i := range t.settings.uses {
-		s, err := t.openRelay(p.number, &t.settings.uses[i], m)
+	for i := range t.settings.Services {
+		s, err := t.openRelay(p.number, &t.settings.Services[i], m)
 		if err != nil {
-			return fmt.Errorf("listen for %s: %w", t.settings.uses[i].name, err)
+			return fmt.Errorf("listen for %s: %w", t.settings.Services[i].Name, err)
 		}
 		p.services = append(p.services, s)
 	}
@@ -50,27 +53,27 @@ func (t *trial) openServices(p *program) error {
 	return nil
 }
 
-func (t *trial) openRelay(program int, u *use, m *matcher) (*service, error) {
+func (t *trial) openRelay(program int, u *config.Use, m *match.Matcher) (*service, error) {
 	traffic, faults := t.cluster.traffic, t.cluster.serviceFaults
 	r, err := relay.Open(relay.Config{
-		Server:  u.address.Server(),
-		Secrets: t.settings.secrets.texts(),
+		Server:  u.Address.Server(),
+		Secrets: t.settings.Secrets.Texts(),
 		Record: func(data []byte) string {
-			key, _ := m.find(string(data))
+			key, _ := m.Find(string(data))
 			return key
 		},
 		Begin: func(step relay.Step) relay.Exchange {
 			if step.Encrypted {
-				traffic.noteEncrypted(u.name)
+				traffic.noteEncrypted(u.Name)
 			}
-			l := &Line{Program: program, API: apiRequest, Service: u.name, Word: step.Word, Record: step.Record}
+			l := &story.Line{Program: program, API: story.APIRequest, Service: u.Name, Word: step.Word, Record: step.Record}
 			return traffic.begin(l, step.Repeated).count(faults)
 		},
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &service{name: u.name, value: u.address.WithLocalPort(r.Port()), listener: r.Listener, close: r.Close}, nil
+	return &service{name: u.Name, value: u.Address.WithLocalPort(r.Port()), listener: r.Listener, close: r.Close}, nil
 }
 
 func (t *traffic) noteEncrypted(service string) {
@@ -89,15 +92,15 @@ func (t *traffic) encryptedServices() []string {
 }
 
 // checkServices dials each server that a variable of --uses names, and returns an error if one accepts no connection.
-func (s *Settings) checkServices(ctx context.Context) error {
+func checkServices(s *config.Settings, ctx context.Context) error {
 	dialer := net.Dialer{Timeout: downtime}
-	for _, u := range s.uses {
-		conn, err := dialer.DialContext(ctx, "tcp", u.address.Server())
+	for _, u := range s.Services {
+		conn, err := dialer.DialContext(ctx, "tcp", u.Address.Server())
 		if err == nil {
 			err = conn.Close()
 		}
 		if err != nil {
-			return fmt.Errorf("--uses %s: %w. Start the service first", u.name, err)
+			return fmt.Errorf("--uses %s: %w. Start the service first", u.Name, err)
 		}
 	}
 	return nil

@@ -19,14 +19,19 @@ import (
 
 	"github.com/oncelog/oncelog/broker/registry/schema"
 	"github.com/oncelog/oncelog/broker/registry/serde"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/report"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // tryThese runs the program of o without a failure and then with each of the given failures, and returns the result and
 // the temporary store that holds it. It fails the test if the planner would never choose one of them. It uses six
 // records unless the options provide others.
-func tryThese(t *testing.T, o Options, failures ...Failure) (*Result, Store) {
+func tryThese(t *testing.T, o Options, failures ...plan.Failure) (*verdict.Result, verdict.Store) {
 	t.Helper()
-	o.Store = Store{t.TempDir()}
+	o.Store = verdict.Store{Dir: t.TempDir()}
 	o.Settings.Records, o.Settings.Runs = 6, len(failures)
 	if err := o.resolve(t.Context()); err != nil {
 		t.Fatal(err)
@@ -36,13 +41,14 @@ func tryThese(t *testing.T, o Options, failures ...Failure) (*Result, Store) {
 	if err := s.learn(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	planned := choose(&s.result.Learned, &Settings{Inputs: o.Settings.Inputs, Post: o.Settings.Post, Runs: 1000})
+	planned := plan.Choose(&s.result.Learned, &config.Settings{Inputs: o.Settings.Inputs, Post: o.Settings.Post, Runs: 1000})
 	for _, f := range failures {
 		if !slices.Contains(planned, f) {
 			t.Errorf("a try would not choose this: %s", f)
 		}
 	}
-	if err := errors.Join(s.tryAll(t.Context(), append([]Failure{{Act: Nothing}}, failures...)), o.Store.save(s.result)); err != nil {
+	if err := errors.Join(s.tryAll(t.Context(), append([]plan.Failure{{Act: plan.Nothing}}, failures...)),
+		o.Store.Save(s.result)); err != nil {
 		tell(t, s.result)
 		t.Fatal(err)
 	}
@@ -50,10 +56,10 @@ func tryThese(t *testing.T, o Options, failures ...Failure) (*Result, Store) {
 }
 
 // says checks that the verdict that r prints contains each of the given texts.
-func says(t *testing.T, r *Result, want ...string) {
+func says(t *testing.T, r *verdict.Result, want ...string) {
 	t.Helper()
 	var text strings.Builder
-	r.Write(&text)
+	report.Write(r, &text)
 	for _, part := range want {
 		if !strings.Contains(text.String(), part) {
 			t.Errorf("the verdict does not say %q", part)
@@ -62,7 +68,7 @@ func says(t *testing.T, r *Result, want ...string) {
 	}
 }
 
-func bankSettings(t *testing.T, program, file string) Settings {
+func bankSettings(t *testing.T, program, file string) config.Settings {
 	s := settingsOf(t, program)
 	s.Partitions = 1
 	s.Uses = []string{bankVariable}
@@ -78,26 +84,28 @@ func TestProgramsWithADatabase(t *testing.T) {
 	file := startBank(t)
 	for _, c := range []struct {
 		program, word string
-		act           Act
-		passes        Guarantee // the strongest guarantee that --expect accepts
+		act           plan.Act
+		passes        verdict.Guarantee // the strongest guarantee that --expect accepts
 		want          []string
 	}{
-		{"adds", "ADD", KillApplied, AtLeastOnce, []string{"AT LEAST ONCE", "order-1 is 200 in balances, but 100 without a failure"}},
-		{"adds once", "ONCE", "lose-answer", EffectivelyOnce, []string{"EFFECTIVELY ONCE"}},
-		{"checks first", "ADD", "zombie", AtLeastOnce, []string{"order-1 is 10 in balances", "had checked for a duplicate"}},
-		{"swallows", "ONCE", "lose-request", AtMostOnce, []string{"order-1 is missing", "went on with the next record"}},
-		{"puts aside", "ONCE", "down", EffectivelyOnce, []string{"Put aside: in 1 run, a record went to failed"}},
-		{"counts attempts", "ATTEMPT", KillApplied, AtLeastOnce, []string{"DIFFERS", "It is: order-1|100|2", "order-1|100|1", "--ignore '^"}},
-		{"refuses", "UNIQUE", KillApplied, "", []string{"STOPS", "stops at order-1, which it had processed", "duplicate key", "***"}},
+		{"adds", "ADD", plan.KillApplied, verdict.AtLeastOnce,
+			[]string{"AT LEAST ONCE", "order-1 is 200 in balances, but 100 without a failure"}},
+		{"adds once", "ONCE", "lose-answer", verdict.EffectivelyOnce, []string{"EFFECTIVELY ONCE"}},
+		{"checks first", "ADD", "zombie", verdict.AtLeastOnce, []string{"order-1 is 10 in balances", "had checked for a duplicate"}},
+		{"swallows", "ONCE", "lose-request", verdict.AtMostOnce, []string{"order-1 is missing", "went on with the next record"}},
+		{"puts aside", "ONCE", "down", verdict.EffectivelyOnce, []string{"Put aside: in 1 run, a record went to failed"}},
+		{"counts attempts", "ATTEMPT", plan.KillApplied, verdict.AtLeastOnce,
+			[]string{"DIFFERS", "It is: order-1|100|2", "order-1|100|1", "--ignore '^"}},
+		{"refuses", "UNIQUE", plan.KillApplied, "", []string{"STOPS", "stops at order-1, which it had processed", "duplicate key", "***"}},
 	} {
 		t.Run(c.program, func(t *testing.T) {
-			f := Failure{Act: c.act, Step: Step{API: apiRequest, Service: bankVariable, Word: c.word, Nth: 1}}
+			f := plan.Failure{Act: c.act, Step: story.Step{API: story.APIRequest, Service: bankVariable, Word: c.word, Nth: 1}}
 			r, store := tryThese(t, Options{Settings: bankSettings(t, c.program, file)}, f)
 			says(t, r, c.want...)
 			if why := r.Fails(c.passes); c.passes != "" && why != "" {
 				t.Errorf("--expect %s fails: %s", c.passes, why)
 			}
-			if c.passes != EffectivelyOnce && r.Fails(EffectivelyOnce) == "" || c.passes == "" && r.Fails(AtMostOnce) == "" {
+			if c.passes != verdict.EffectivelyOnce && r.Fails(verdict.EffectivelyOnce) == "" || c.passes == "" && r.Fails(verdict.AtMostOnce) == "" {
 				t.Error("--expect passes")
 			}
 			checkReports(t, store)
@@ -108,21 +116,21 @@ func TestProgramsWithADatabase(t *testing.T) {
 // checkReports writes the HTML and JUnit reports of the result in store, and checks that no stored file contains the
 // database's password. If run 2 broke a guarantee, it also checks that a repetition has the same result, that the run's
 // page can be written, and that JUnit reports a failure.
-func checkReports(t *testing.T, store Store) {
+func checkReports(t *testing.T, store verdict.Store) {
 	t.Helper()
 	r, err := store.Load("try")
 	if err != nil {
 		t.Fatal(err)
 	}
 	var reports bytes.Buffer
-	story := func(n int) ([]Line, error) { return store.Story(r.Try, n) }
-	err = errors.Join(r.HTML(&reports, story), r.JUnit(&reports, EffectivelyOnce))
+	lines := func(n int) ([]story.Line, error) { return store.Story(r.Try, n) }
+	err = errors.Join(report.HTML(r, &reports, lines), report.JUnit(r, &reports, verdict.EffectivelyOnce))
 	if err := errors.Join(err, os.WriteFile(filepath.Join(store.Dir, "reports"), reports.Bytes(), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if was := &r.Tried[1]; was.Outcome == Broken {
+	if was := &r.Tried[1]; was.Outcome == verdict.Broken {
 		again, err := Again(t.Context(), Options{Store: store}, r, was.N)
-		if _, failed := store.WritePage(r, was.N, nil); err != nil || failed != nil || !again.repeats(was) {
+		if _, failed := report.WritePage(store, r, was.N, nil); err != nil || failed != nil || !repeats(&again, was) {
 			t.Errorf("again: %s, %v; the page: %v", again.Result(), err, failed)
 		}
 		if !strings.Contains(reports.String(), "<failure") {
@@ -152,10 +160,11 @@ func TestWhatWasNotCheckedIsSaid(t *testing.T) {
 	s := bankSettings(t, "adds once", file)
 	s.Uses, s.Outputs = nil, []string{"unused"}
 	s.Before = "rm -f " + file
-	r, _ := tryThese(t, Options{Settings: s}, Failure{Act: KillBefore, Step: Step{API: "OffsetCommit", Topic: "orders", Nth: 1}})
+	r, _ := tryThese(t, Options{Settings: s}, plan.Failure{Act: plan.KillBefore,
+		Step: story.Step{API: "OffsetCommit", Topic: "orders", Nth: 1}})
 	says(t, r, "Not checked: The program's database did not fail", "--uses", "Nothing was written to unused")
-	if len(r.Effects) != 1 || r.Fails(EffectivelyOnce) != "" {
-		t.Errorf("effects %+v: %s", r.Effects, r.Fails(EffectivelyOnce))
+	if len(r.Effects) != 1 || r.Fails(verdict.EffectivelyOnce) != "" {
+		t.Errorf("effects %+v: %s", r.Effects, r.Fails(verdict.EffectivelyOnce))
 	}
 }
 
@@ -164,8 +173,8 @@ func TestATotalWithoutAKeyIsCompared(t *testing.T) {
 	s := bankSettings(t, "adds", file)
 	s.Effects = append(s.Effects, fmt.Sprintf(`awk -F'|' '{ n += $2 } END { print "revenue", n }' %s`, file))
 	s.EffectsNames = append(s.EffectsNames, "revenue")
-	add := Step{API: apiRequest, Service: bankVariable, Word: "ADD", Nth: 1}
-	r, _ := tryThese(t, Options{Settings: s}, Failure{Act: KillApplied, Step: add})
+	add := story.Step{API: story.APIRequest, Service: bankVariable, Word: "ADD", Nth: 1}
+	r, _ := tryThese(t, Options{Settings: s}, plan.Failure{Act: plan.KillApplied, Step: add})
 	says(t, r, "revenue   DIFFERS", "It is: revenue 2200")
 }
 
@@ -177,12 +186,12 @@ func TestTriesThatWouldShowNothing(t *testing.T) {
 	seeded.Before = "echo 'order-1|5' > " + file
 	constant := settingsOf(t, "pays")
 	constant.Program, constant.Calls = append(constant.Program, "constant"), []string{"PAY"}
-	for want, s := range map[string]Settings{
+	for want, s := range map[string]config.Settings{
 		"did not connect to the address in " + bankVariable: bypassed,
 		"changed nothing in balances":                       seeded,
 		"the same Idempotency-Key to PAY for different":     constant,
 	} {
-		if _, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s}); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s}); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("the try ended with %v, want %q", err, want)
 		}
 	}
@@ -192,25 +201,26 @@ func TestTriesThatWouldShowNothing(t *testing.T) {
 // duplicated a record under each injected failure. Where the expected cause is "", the result is effectively once.
 func TestCausesOutsideKafka(t *testing.T) {
 	t.Parallel()
-	call, post := Step{API: apiCall, Service: "PAY", Word: "POST", Nth: 1}, Step{API: apiPost, Service: postService, Word: "POST", Nth: 1}
-	produce := func(topic string) Step { return Step{API: "Produce", Topic: topic, Nth: 1} }
+	call, post := story.Step{API: story.APICall, Service: "PAY", Word: "POST", Nth: 1},
+		story.Step{API: story.APIPost, Service: postService, Word: "POST", Nth: 1}
+	produce := func(topic string) story.Step { return story.Step{API: "Produce", Topic: topic, Nth: 1} }
 	last := call
 	last.Nth = 6
 	for _, c := range []struct {
 		program, argument string
-		act               Act
-		step              Step
+		act               plan.Act
+		step              story.Step
 		cause             string
 	}{
-		{"pays", "order", KillApplied, call, ""},
+		{"pays", "order", plan.KillApplied, call, ""},
 		{"pays", "order", "unavailable", call, "ignores-service-error"},
 		{"pays", "none", "lose-answer", call, "no-idempotency-key"},
-		{"pays", "process", KillApplied, call, "key-changed-after-restart"},
-		{"pays", "counter", KillBefore, last, "key-reused"},
+		{"pays", "process", plan.KillApplied, call, "key-changed-after-restart"},
+		{"pays", "counter", plan.KillBefore, last, "key-reused"},
 		{"unchecked", "", "reject", produce("receipts"), "gives-up"},
 		{"after", "", "reject", produce("receipts"), ""},
-		{"outbox", "before", KillBefore, produce("events"), "marked-before-send"},
-		{"outbox", "after", KillApplied, produce("events"), "marked-after-send"},
+		{"outbox", "before", plan.KillBefore, produce("events"), "marked-before-send"},
+		{"outbox", "after", plan.KillApplied, produce("events"), "marked-after-send"},
 		{"outbox", "after", "reject", produce("events"), ""},
 		{"accepts", "early", "kill-unconfirmed", produce("accepted"), "responds-before-stored"},
 		{"accepts", "late", "lose-answer", post, "request-repeated"},
@@ -228,9 +238,9 @@ func TestCausesOutsideKafka(t *testing.T) {
 			case "accepts":
 				s.Inputs, s.Post = nil, "http://127.0.0.1:{port}/orders"
 			}
-			r, _ := tryThese(t, Options{Settings: s}, Failure{Act: c.act, Step: c.step})
+			r, _ := tryThese(t, Options{Settings: s}, plan.Failure{Act: c.act, Step: c.step})
 			e := r.Effects[0]
-			harmless := e.Guarantee == EffectivelyOnce && (c.cause == "" || strings.HasSuffix(c.cause, "or nothing"))
+			harmless := e.Guarantee == verdict.EffectivelyOnce && (c.cause == "" || strings.HasSuffix(c.cause, "or nothing"))
 			if !harmless && (e.Cause == "" || e.Cause != strings.TrimSuffix(c.cause, " or nothing")) {
 				t.Errorf("%s because of %q, want %q", e.Guarantee, e.Cause, c.cause)
 				tell(t, r)
@@ -245,7 +255,7 @@ func TestAProgramThatCommitsByATimerIsKilledBeforeThat(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "timer")
 	s.Effects = []string{"stdout"}
-	r, _ := tryThese(t, Options{Settings: s}, Failure{Act: "kill-uncommitted", Step: Step{API: "Fetch", Topic: "orders", Nth: 1}})
+	r, _ := tryThese(t, Options{Settings: s}, plan.Failure{Act: "kill-uncommitted", Step: story.Step{API: "Fetch", Topic: "orders", Nth: 1}})
 	says(t, r, "AT LEAST ONCE", "Not checked: The lines of stdout were only counted", "also writes to the topic receipts")
 }
 
@@ -253,7 +263,7 @@ func TestAProducerThatDoesNotRememberIsNotKilled(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "producer")
 	s.Inputs = nil
-	r, _ := tryThese(t, Options{Settings: s}, Failure{Act: "lose-answer", Step: Step{API: "Produce", Topic: "orders", Nth: 1}})
+	r, _ := tryThese(t, Options{Settings: s}, plan.Failure{Act: "lose-answer", Step: story.Step{API: "Produce", Topic: "orders", Nth: 1}})
 	says(t, r, "Not checked: The program was not killed")
 }
 
@@ -271,7 +281,7 @@ func TestAnotherOrderIsALineOfItsOwn(t *testing.T) {
 	for _, amount := range []int{30, 10, 70} {
 		o.Input = append(o.Input, &kgo.Record{Key: []byte("account-1"), Value: fmt.Appendf(nil, `{"amount":%d}`, amount)})
 	}
-	r, _ := tryThese(t, o, Failure{Act: "reject", Step: Step{API: "Produce", Topic: "receipts", Nth: 1}})
+	r, _ := tryThese(t, o, plan.Failure{Act: "reject", Step: story.Step{API: "Produce", Topic: "receipts", Nth: 1}})
 	says(t, r, "EFFECTIVELY ONCE", "Order: in 1 run, the results of a key came in another order, such as those of account-1 in run 2")
 	if got := r.Learned.Yields[0].Values["account-1"]; len(got) != 3 || got[0] != `{"amount":30}` {
 		t.Errorf("the results are %q", got)

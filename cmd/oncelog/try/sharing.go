@@ -9,47 +9,28 @@ import (
 
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/broker/share/delivery"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// This file handles programs that read with a share group (KIP-932). They commit no offsets: they acknowledge records,
-// in a ShareAcknowledge or with their next ShareFetch.
-
-// An Ack is the type of a share group acknowledgement.
-type Ack string
-
-// The acknowledgement types.
-const (
-	Accept  Ack = "accept"
-	Reject  Ack = "reject"
-	Release Ack = "release"
-	Renew   Ack = "renew"
-	Gap     Ack = "gap" // there is no record at this offset
-)
-
-var acks = map[int8]Ack{
-	delivery.Gap: Gap, delivery.Accept: Accept, delivery.Release: Release, delivery.Reject: Reject, delivery.Renew: Renew,
+var acks = map[int8]story.Ack{
+	delivery.Gap: story.Gap, delivery.Accept: story.Accept, delivery.Release: story.Release, delivery.Reject: story.Reject,
+	delivery.Renew: story.Renew,
 }
-
-// finishes reports whether the acknowledgement is final, so that the group does not deliver the record again.
-func (a Ack) finishes() bool { return a == Accept || a == Reject || a == Gap }
-
-// acknowledges reports whether the request acknowledges records of a share group.
-func (l *Line) acknowledges() bool { return len(l.Parts) > 0 && l.Parts[0].Ack != "" }
 
 // acknowledgedLocked appends of, a share group's acknowledgement batch, to l.Parts, one part for each range of offsets
 // with the same type.
-func (t *traffic) acknowledgedLocked(l *Line, topic [16]byte, partition int32, of delivery.Ack) {
+func (t *traffic) acknowledgedLocked(l *story.Line, topic [16]byte, partition int32, of delivery.Ack) {
 	of.Each(func(first, last int64, typ int8) {
-		l.Parts = append(l.Parts, Part{Topic: t.nameLocked("", topic), Partition: partition, Offset: first, Last: last, Ack: acks[typ]})
-		l.emptyPoll = false
+		l.Parts = append(l.Parts, story.Part{Topic: t.nameLocked("", topic), Partition: partition, Offset: first, Last: last, Ack: acks[typ]})
+		l.EmptyPoll = false
 	})
 }
 
 // A shareSession tracks the share fetches of one instance from one broker.
 type shareSession struct {
-	partitions   map[topicPartition]bool
+	partitions   map[story.TopicPartition]bool
 	pendingSince time.Time // when the pending fetch was sent; zero if there is none
 	got          bool      // the last response had records
 }
@@ -68,7 +49,7 @@ func (s *shareSession) isDrained() bool {
 
 // readsShared reports whether the instance reads the partition with a share group and has received all records that are
 // available to it.
-func (i *instance) readsShared(at topicPartition) (drained bool) {
+func (i *instance) readsShared(at story.TopicPartition) (drained bool) {
 	for _, s := range i.shared {
 		if s.partitions[at] && s.isDrained() {
 			return true
@@ -79,11 +60,11 @@ func (i *instance) readsShared(at topicPartition) (drained bool) {
 
 // shareFetchLocked records the ShareFetch request r to the broker node: it updates the instance's share session, and
 // adds the acknowledgements to l.
-func (t *traffic) shareFetchLocked(l *Line, node int32, r *kmsg.ShareFetchRequest) {
+func (t *traffic) shareFetchLocked(l *story.Line, node int32, r *kmsg.ShareFetchRequest) {
 	of := t.instances[l.Program]
 	s := of.shared[node]
 	if s == nil || r.ShareSessionEpoch == 0 {
-		s = &shareSession{partitions: map[topicPartition]bool{}}
+		s = &shareSession{partitions: map[story.TopicPartition]bool{}}
 		of.shared[node] = s
 	}
 	if r.ShareSessionEpoch < 0 {
@@ -91,7 +72,7 @@ func (t *traffic) shareFetchLocked(l *Line, node int32, r *kmsg.ShareFetchReques
 	}
 	for _, topic := range r.Topics {
 		for _, p := range topic.Partitions {
-			at := topicPartition{t.nameLocked("", topic.TopicID), p.Partition}
+			at := story.At(t.nameLocked("", topic.TopicID), p.Partition)
 			s.partitions[at] = true
 			for _, b := range p.AcknowledgementBatches {
 				t.acknowledgedLocked(l, topic.TopicID, p.Partition, delivery.Ack{First: b.FirstOffset, Last: b.LastOffset, Types: b.AcknowledgeTypes})
@@ -100,7 +81,7 @@ func (t *traffic) shareFetchLocked(l *Line, node int32, r *kmsg.ShareFetchReques
 	}
 	for _, topic := range r.ForgottenTopicsData {
 		for _, partition := range topic.Partitions {
-			delete(s.partitions, topicPartition{t.nameLocked("", topic.TopicID), partition})
+			delete(s.partitions, story.At(t.nameLocked("", topic.TopicID), partition))
 		}
 	}
 	if r.MaxRecords > 0 {
@@ -110,16 +91,16 @@ func (t *traffic) shareFetchLocked(l *Line, node int32, r *kmsg.ShareFetchReques
 
 // shareFetchedLocked adds the records acquired in the ShareFetch response r to l, the request's entry in the traffic
 // log. If the request also acknowledged records, the new ones get a separate entry.
-func (t *traffic) shareFetchedLocked(l *Line, node int32, r *kmsg.ShareFetchResponse) {
+func (t *traffic) shareFetchedLocked(l *story.Line, node int32, r *kmsg.ShareFetchResponse) {
 	t.lock = max(t.lock, time.Duration(r.AcquisitionLockTimeoutMillis)*time.Millisecond)
 	got := l
-	if l.acknowledges() {
-		got = &Line{Ms: l.AnsweredMs, AnsweredMs: l.AnsweredMs, Program: l.Program, API: l.API, Port: l.Port, Group: l.Group}
+	if l.Acknowledges() {
+		got = &story.Line{Ms: l.AnsweredMs, AnsweredMs: l.AnsweredMs, Program: l.Program, API: l.API, Port: l.Port, Group: l.Group}
 	}
 	for _, topic := range r.Topics {
 		for _, p := range topic.Partitions {
 			for _, a := range p.AcquiredRecords {
-				part := Part{Topic: t.nameLocked("", topic.TopicID), Partition: p.Partition, Offset: a.FirstOffset}
+				part := story.Part{Topic: t.nameLocked("", topic.TopicID), Partition: p.Partition, Offset: a.FirstOffset}
 				t.acquiredLocked(&part, a.LastOffset, p.Records)
 				got.Parts = append(got.Parts, part)
 			}
@@ -132,18 +113,18 @@ func (t *traffic) shareFetchedLocked(l *Line, node int32, r *kmsg.ShareFetchResp
 		return
 	}
 	t.busy = time.Now()
-	got.emptyPoll = false
+	got.EmptyPoll = false
 	t.countLocked(got)
 	if got != l {
-		l.steps = append(l.steps, got.steps...) // for the watches, which see only l
-		got.steps = nil
+		l.Steps = append(l.Steps, got.Steps...) // for the watches, which see only l
+		got.Steps = nil
 		t.addLocked(got)
 	}
 }
 
 // acquiredLocked adds to part the count and the keys of the records in batches with offsets from part.Offset to last,
 // the range that a share group delivered. The batches may contain other records, too.
-func (t *traffic) acquiredLocked(part *Part, last int64, batches []byte) {
+func (t *traffic) acquiredLocked(part *story.Part, last int64, batches []byte) {
 	for len(batches) > 0 {
 		b, err := record.Peek(batches)
 		if err != nil {
@@ -161,7 +142,7 @@ func (t *traffic) acquiredLocked(part *Part, last int64, batches []byte) {
 				continue
 			}
 			if part.Records++; len(part.Keys) < maxKeys {
-				part.Keys = append(part.Keys, identity(r.Key, r.Value))
+				part.Keys = append(part.Keys, story.Identity(r.Key, r.Value))
 			}
 		}
 	}
@@ -198,40 +179,6 @@ func (c *cluster) shareGroupError() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.failed
-}
-
-// inShareGroup reports whether the program reads with a share group.
-func (e *evidence) inShareGroup() bool {
-	return slices.ContainsFunc(e.story, func(l Line) bool { return l.API == "ShareFetch" || l.acknowledges() })
-}
-
-// ofShareGroup translates the name of a consumer group mistake into its equivalent for a program that reads with a
-// share group. Other names are returned unchanged.
-func (e *evidence) ofShareGroup(name string) string {
-	said := func(is func(*Line) bool) bool {
-		return slices.ContainsFunc(e.story, func(l Line) bool { return l.acknowledges() && is(&l) })
-	}
-	switch name {
-	case "commit-before-work", "commit-during-work", "skipped-in-rebalance", "gives-up":
-		if said(func(l *Line) bool {
-			return l.OK() && slices.ContainsFunc(l.Parts, func(p Part) bool { return p.Ack == Reject })
-		}) {
-			return "rejected"
-		}
-		if name == "gives-up" {
-			return name
-		}
-		return "acknowledged-early"
-	case "output-and-offset-apart", "effect-and-offset-apart", "revoked-partition":
-		if said(func(l *Line) bool { return slices.Contains(l.Codes, "INVALID_RECORD_STATE") }) {
-			return "locks-expired"
-		}
-		if name == "effect-and-offset-apart" {
-			return "effect-and-acknowledgement-apart"
-		}
-		return "output-and-acknowledgement-apart"
-	}
-	return name
 }
 
 // expireLocks advances the brokers' clock until the record locks expire, as if the work had taken too long, and then

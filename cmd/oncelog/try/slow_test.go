@@ -1,13 +1,17 @@
 package try
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
+)
 
 // Do does not count records as lost that a slow program has not processed yet.
 func TestSlowIsNotLost(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "slower")
 	s.OwnFolder, s.Runs = true, 6
-	r, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s})
+	r, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
 	if err != nil {
 		t.Fatal(err)
 	}

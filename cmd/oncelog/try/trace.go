@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
 // changingAPIs are the requests after which a kill has a different result. Requests within a transaction count only from its end.
@@ -12,8 +13,8 @@ var changingAPIs = []string{"Produce", "OffsetCommit", "ShareAcknowledge", "EndT
 
 // knownTxid returns txid if it also occurs in usual, the recorded requests of the run without failures. Otherwise it
 // returns "", which matches any transactional ID.
-func knownTxid(txid string, usual []Line) string {
-	if slices.ContainsFunc(usual, func(l Line) bool { return l.Txid == txid }) {
+func knownTxid(txid string, usual []story.Line) string {
+	if slices.ContainsFunc(usual, func(l story.Line) bool { return l.Txid == txid }) {
 		return txid
 	}
 	return ""
@@ -30,11 +31,11 @@ type trace struct {
 // A tally counts the requests of one kind that an instance has sent, and the records in them. A client may batch the
 // same records into fewer or more requests.
 type tally struct {
-	Step
+	story.Step
 	records int
 }
 
-func (s *tally) add(l *Line) {
+func (s *tally) add(l *story.Line) {
 	s.Nth++
 	for _, p := range l.Parts {
 		if p.Topic == s.Topic {
@@ -48,12 +49,12 @@ func (s *tally) add(l *Line) {
 // retarget chooses the one by which the attempt had sent as many records as the original run at its failure, or
 // slightly fewer. For requests without records, it chooses the last one if missed reports that the step was never
 // reached.
-func (t *trace) retarget(step *Step, run []Line, missed bool) {
+func (t *trace) retarget(step *story.Step, run []story.Line, missed bool) {
 	then := slices.IndexFunc(t.untilFailure, func(s tally) bool {
 		return s.records > 0 && s.API == step.API && s.Topic == step.Topic && s.Txid == step.Txid
 	})
 	if then < 0 {
-		if n := step.count(run); missed && n > 0 {
+		if n := step.Count(run); missed && n > 0 {
 			step.Nth = n
 		}
 		return
@@ -61,7 +62,7 @@ func (t *trace) retarget(step *Step, run []Line, missed bool) {
 	now, nth := tally{Step: t.untilFailure[then].Step}, 0
 	now.Nth = 0
 	for i := range run {
-		if !now.is(&run[i]) {
+		if !now.Is(&run[i]) {
 			continue
 		}
 		next := now
@@ -70,7 +71,7 @@ func (t *trace) retarget(step *Step, run []Line, missed bool) {
 			break
 		}
 		now = next
-		if step.is(&run[i]) { // which may name a partition
+		if step.Is(&run[i]) { // which may name a partition
 			nth++
 		}
 	}
@@ -81,28 +82,30 @@ func (t *trace) retarget(step *Step, run []Line, missed bool) {
 
 // traceOf returns the request counts of the program instance that was killed, interrupted or paused in run, a log of
 // requests and process events. The trace is empty if none was. usual is the log of the run without failures.
-func traceOf(run, usual []Line) (t trace) {
-	at := slices.IndexFunc(run, func(l Line) bool { return slices.Contains([]Change{Killed, Interrupted, Paused}, l.Change) })
+func traceOf(run, usual []story.Line) (t trace) {
+	at := slices.IndexFunc(run, func(l story.Line) bool {
+		return slices.Contains([]story.Change{story.Killed, story.Interrupted, story.Paused}, l.Change)
+	})
 	if at < 0 {
 		return t
 	}
-	if over := slices.IndexFunc(run, func(l Line) bool { return l.Change == Resumed }); over > 0 {
+	if over := slices.IndexFunc(run, func(l story.Line) bool { return l.Change == story.Resumed }); over > 0 {
 		run = run[:over]
 	}
-	kinds := []Step{}
+	kinds := []story.Step{}
 	for _, l := range slices.Concat(usual, run) {
-		for _, topic := range l.topics() {
-			kind := Step{API: l.stepAPI(), Topic: topic, Txid: knownTxid(l.Txid, usual)}
+		for _, topic := range l.Topics() {
+			kind := story.Step{API: l.StepAPI(), Topic: topic, Txid: knownTxid(l.Txid, usual)}
 			if slices.Contains(changingAPIs, kind.API) && !slices.Contains(kinds, kind) {
 				kinds = append(kinds, kind)
 			}
 		}
 	}
-	own := func(lines []Line) (all []tally) {
+	own := func(lines []story.Line) (all []tally) {
 		for _, kind := range kinds {
 			one := tally{Step: kind}
 			for i := range lines {
-				if lines[i].Program == run[at].Program && kind.is(&lines[i]) {
+				if lines[i].Program == run[at].Program && kind.Is(&lines[i]) {
 					one.add(&lines[i])
 				}
 			}
@@ -128,7 +131,7 @@ func (t *trial) holdBack() (caughtUp <-chan struct{}, err error) {
 			continue
 		}
 		kind.Nth++
-		rule, err := fault.Parse("hold times=all" + kind.match())
+		rule, err := fault.Parse("hold times=all" + kind.Match())
 		if err != nil {
 			return nil, err
 		}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -21,30 +23,30 @@ const (
 // before they forward it, so it is never behind.
 type traffic struct {
 	began   time.Time
-	secrets secrets
+	secrets config.Secrets
 
 	mu          sync.Mutex // guards the fields below
-	lines       []*Line
+	lines       []*story.Line
 	instances   map[int]*instance
 	topics      map[[16]byte]string // names by ID, from Metadata responses
-	counts      map[Step]int        // by API and topic, with Nth 0
+	counts      map[story.Step]int  // by API and topic, with Nth 0
 	written     int                 // records produced by all instances
 	session     int                 // the timeout of its group, in milliseconds
 	lock        time.Duration       // the lock duration of its share group; 0 if it is in none
 	busy        time.Time           // the time of the last activity other than a poll
 	offsets     offsets             // that groups have committed
-	awaitsRetry *Line               // a failed request that the program has not resent yet
+	awaitsRetry *story.Line         // a failed request that the program has not resent yet
 	missing     []string            // nonexistent topics that the program requested
 	signs       []string            // of the programs' clients, for recognise
 	decoding    record.Buffers
 	watching    []*watch
 	progress    progress
-	produced    map[topicPartition]int64 // end offsets of the records that the program produced
+	produced    map[story.TopicPartition]int64 // end offsets of the records that the program produced
 
 	// State of requests outside Kafka.
-	working      bool           // the program has received input, or needs none
-	exchanges    map[*Line]bool // work that has no response yet
-	accepting    int            // the newest instance that has accepted a POST
+	working      bool                 // the program has received input, or needs none
+	exchanges    map[*story.Line]bool // work that has no response yet
+	accepting    int                  // the newest instance that has accepted a POST
 	lastExchange time.Time
 	contacted    map[string]bool // services
 	encrypted    []string        // services
@@ -52,20 +54,15 @@ type traffic struct {
 
 // An instance holds the traffic state of one running start of the program.
 type instance struct {
-	pending   map[*fault.Event]*Line
-	positions map[topicPartition]int64 // its last fetch offsets
-	shared    map[int32]*shareSession  // by broker
+	pending   map[*fault.Event]*story.Line
+	positions map[story.TopicPartition]int64 // its last fetch offsets
+	shared    map[int32]*shareSession        // by broker
 	members   []member
 	unaware   []member // members whose ID it never learned, because the JoinGroup response was lost
 }
 
 func newInstance() *instance {
-	return &instance{pending: map[*fault.Event]*Line{}, positions: map[topicPartition]int64{}, shared: map[int32]*shareSession{}}
-}
-
-type topicPartition struct {
-	topic     string
-	partition int32
+	return &instance{pending: map[*fault.Event]*story.Line{}, positions: map[story.TopicPartition]int64{}, shared: map[int32]*shareSession{}}
 }
 
 // A member identifies an instance within a group.
@@ -77,16 +74,16 @@ type member struct {
 
 // A watch waits for a matching line. It sees each line twice: at the request and at the response.
 type watch struct {
-	wanted func(*Line) bool
+	wanted func(*story.Line) bool
 	seen   chan struct{}
 }
 
 func newTraffic() *traffic {
 	now := time.Now()
 	return &traffic{
-		began: now, busy: now, instances: map[int]*instance{}, topics: map[[16]byte]string{}, counts: map[Step]int{}, offsets: newOffsets(),
-		progress: progress{seen: map[string]bool{}}, produced: map[topicPartition]int64{},
-		exchanges: map[*Line]bool{}, contacted: map[string]bool{},
+		began: now, busy: now, instances: map[int]*instance{}, topics: map[[16]byte]string{}, counts: map[story.Step]int{}, offsets: newOffsets(),
+		progress: progress{seen: map[string]bool{}}, produced: map[story.TopicPartition]int64{},
+		exchanges: map[*story.Line]bool{}, contacted: map[string]bool{},
 	}
 }
 
@@ -95,17 +92,17 @@ func (t *traffic) sinceLocked() float64 {
 }
 
 // note records a process event, such as a start or a kill, of the instance numbered program, and counts it as activity.
-func (t *traffic) note(program int, change Change, detail string) {
+func (t *traffic) note(program int, change story.Change, detail string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.busy = time.Now()
 	t.progress.restart()
-	l := &Line{Ms: t.sinceLocked(), Program: program, Change: change, Detail: detail}
-	l.Text = "the program " + l.changed()
+	l := &story.Line{Ms: t.sinceLocked(), Program: program, Change: change, Detail: detail}
+	l.Text = "the program " + l.Changed()
 	t.addLocked(l)
 }
 
-func (t *traffic) addLocked(l *Line) {
+func (t *traffic) addLocked(l *story.Line) {
 	if len(t.lines) < maxLines {
 		t.lines = append(t.lines, l)
 	}
@@ -113,11 +110,11 @@ func (t *traffic) addLocked(l *Line) {
 
 // story returns a copy of the run's log of requests and process events, without lookups and empty polls. Commits that
 // change nothing are included, because fault rules count them.
-func (t *traffic) story() (all []Line) {
+func (t *traffic) story() (all []story.Line) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, l := range t.lines {
-		if !l.emptyPoll || !isPoll(l.API) {
+		if !l.EmptyPoll || !story.IsPoll(l.API) {
 			all = append(all, *l)
 		}
 	}
@@ -150,17 +147,17 @@ func (t *traffic) observe(program int, m proxy.Message) {
 		delete(from.pending, m.Event)
 		l.AnsweredMs = t.sinceLocked()
 		t.responseLocked(l, m)
-		if !l.emptyPoll && l.API != "ShareFetch" { // which waits for records after it has acknowledged others
+		if !l.EmptyPoll && l.API != "ShareFetch" { // which waits for records after it has acknowledged others
 			t.busy = time.Now()
 		}
-		t.working = t.working || l.API == "ShareFetch" && len(l.steps) > 0 || l.hasRecords()
+		t.working = t.working || l.API == "ShareFetch" && len(l.Steps) > 0 || l.HasRecords()
 		t.progress.note(l)
 	}
 	t.showLocked(l)
 }
 
 // showLocked passes l to the predicate of each registered watch, and closes the channel of and removes each watch that matches.
-func (t *traffic) showLocked(l *Line) {
+func (t *traffic) showLocked(l *story.Line) {
 	t.watching = slices.DeleteFunc(t.watching, func(w *watch) bool {
 		found := w.wanted(l)
 		if found {
@@ -171,49 +168,33 @@ func (t *traffic) showLocked(l *Line) {
 }
 
 // noteRetryLocked sets t.awaitsRetry to l if the fault hit makes it fail, and clears t.awaitsRetry if l is the awaited retry.
-func (t *traffic) noteRetryLocked(l *Line, hit *fault.Hit) {
+func (t *traffic) noteRetryLocked(l *story.Line, hit *fault.Hit) {
 	switch {
 	case hit != nil && (hit.Act == fault.Drop || hit.Act == fault.LoseAnswer || hit.Act == fault.Error):
 		t.awaitsRetry = l
-	case t.awaitsRetry != nil && l.retries(t.awaitsRetry):
+	case t.awaitsRetry != nil && l.Retries(t.awaitsRetry):
 		t.awaitsRetry = nil
 	}
 }
 
-// retries reports whether l is the same instance's retry of the request failed. A Produce must repeat one of its
-// records, because others may have been in flight already, or belong to another partition.
-func (l *Line) retries(failed *Line) bool {
-	if failed.acknowledges() { // or it gets the records again
-		return l.Program == failed.Program && (l.API == "ShareFetch" || l.acknowledges())
-	}
-	if l.Program != failed.Program || l.API != failed.API || l.Service != failed.Service {
-		return false
-	}
-	return l.API != "Produce" || slices.ContainsFunc(l.Parts, func(p Part) bool {
-		return slices.ContainsFunc(failed.Parts, func(f Part) bool {
-			return p.Topic == f.Topic && slices.ContainsFunc(p.Keys, func(key string) bool { return slices.Contains(f.Keys, key) })
-		})
-	})
-}
-
 // countLocked counts the request l by API and topic, as fault rules do, and appends to l.steps a Step with its ordinal
 // for each topic that it names.
-func (t *traffic) countLocked(l *Line) {
-	api := l.stepAPI()
+func (t *traffic) countLocked(l *story.Line) {
+	api := l.StepAPI()
 	if api == "" {
 		return
 	}
-	for _, topic := range l.topics() {
-		step := Step{API: api, Topic: topic}
+	for _, topic := range l.Topics() {
+		step := story.Step{API: api, Topic: topic}
 		t.counts[step]++
 		step.Nth = t.counts[step]
-		l.steps = append(l.steps, step)
+		l.Steps = append(l.Steps, step)
 	}
 }
 
 // watch returns a channel that is closed when wanted returns true for a future request or response. wanted is called
 // with t.mu held.
-func (t *traffic) watch(wanted func(*Line) bool) <-chan struct{} {
+func (t *traffic) watch(wanted func(*story.Line) bool) <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	w := &watch{wanted, make(chan struct{})}
@@ -224,12 +205,12 @@ func (t *traffic) watch(wanted func(*Line) bool) <-chan struct{} {
 // watchCaughtUp returns a channel that is closed once, for each tally in earlier, the program has completed as many
 // requests or records.
 func (t *traffic) watchCaughtUp(earlier []tally) <-chan struct{} {
-	return t.watch(func(*Line) bool {
+	return t.watch(func(*story.Line) bool {
 		return !slices.ContainsFunc(earlier, func(then tally) bool {
 			now := tally{Step: then.Step}
 			now.Nth = 0
 			for _, l := range t.lines {
-				if then.is(l) && (l.AnsweredMs > 0 || l.Act != "" || !l.expectsResponse()) {
+				if then.Is(l) && (l.AnsweredMs > 0 || l.Act != "" || !l.ExpectsResponse()) {
 					now.add(l)
 				}
 			}
@@ -246,7 +227,7 @@ func (t *traffic) forget(program int) []member {
 	if t.awaitsRetry != nil && t.awaitsRetry.Program == program {
 		t.awaitsRetry = nil
 	}
-	maps.DeleteFunc(t.exchanges, func(l *Line, _ bool) bool { return l.Program == program })
+	maps.DeleteFunc(t.exchanges, func(l *story.Line, _ bool) bool { return l.Program == program })
 	ended := t.instances[program]
 	if ended == nil {
 		return nil
@@ -294,7 +275,7 @@ func (t *traffic) quiet() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := t.sinceLocked()
-	late := func(l *Line) bool { return now-l.Ms > float64(retryTime.Milliseconds()) }
+	late := func(l *story.Line) bool { return now-l.Ms > float64(retryTime.Milliseconds()) }
 	if t.awaitsRetry != nil && !late(t.awaitsRetry) {
 		return 0
 	}
@@ -306,7 +287,7 @@ func (t *traffic) quiet() time.Duration {
 	for _, one := range t.instances {
 		for _, l := range one.pending {
 			waits := l.API == "ShareFetch" && now-l.Ms > float64(shareFetchLatency.Milliseconds()) // for records, after it has acknowledged others
-			if !l.emptyPoll && !late(l) && l.expectsResponse() && !waits {
+			if !l.EmptyPoll && !late(l) && l.ExpectsResponse() && !waits {
 				return 0
 			}
 		}
@@ -322,7 +303,7 @@ func (t *traffic) idle() time.Duration {
 }
 
 // any reports whether is returns true for some recorded line.
-func (t *traffic) any(is func(*Line) bool) bool {
+func (t *traffic) any(is func(*story.Line) bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.ContainsFunc(t.lines, is)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
 // After a dropped OffsetCommit, a FindCoordinator request resets traffic.quiet to 0, but a Metadata request does not.
@@ -23,7 +24,8 @@ func TestLookingForACoordinatorKeepsARunGoing(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			traffic := newTraffic()
 			send := func(r kmsg.Request, hit *fault.Hit) {
-				traffic.observe(1, proxy.Message{Raw: kmsg.NewRequestFormatter().AppendRequest(nil, r, 1)[4:], Event: &fault.Event{Key: r.Key()}, Hit: hit})
+				traffic.observe(1, proxy.Message{Raw: kmsg.NewRequestFormatter().AppendRequest(nil, r, 1)[4:], Event: &fault.Event{Key: r.Key()},
+					Hit: hit})
 			}
 			send(kmsg.NewPtrOffsetCommitRequest(), &fault.Hit{Act: fault.Drop})
 			time.Sleep(2 * retryTime)
@@ -57,7 +59,7 @@ func TestARefusedRecordIsOwedUntilItIsSentAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		traffic := newTraffic()
 		send := func(key string, hit *fault.Hit) {
-			l := &Line{Program: 1, API: "Produce", Parts: []Part{{Topic: "receipts", Keys: []string{key}}}}
+			l := &story.Line{Program: 1, API: "Produce", Parts: []story.Part{{Topic: "receipts", Keys: []string{key}}}}
 			traffic.noteRetryLocked(l, hit)
 		}
 		send("order-6", &fault.Hit{Act: fault.Error})

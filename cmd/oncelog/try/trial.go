@@ -12,6 +12,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 const (
@@ -24,8 +30,8 @@ const (
 
 // A trial is a run in progress: its brokers, and the instances that use them.
 type trial struct {
-	settings    *Settings
-	learned     *Learned      // nil in the baseline run
+	settings    *config.Settings
+	learned     *plan.Learned // nil in the baseline run
 	plain       []*kgo.Record // the input as the user gave it
 	input       []*kgo.Record // the same with the values that the program gets
 	encoder     Encoder
@@ -33,14 +39,13 @@ type trial struct {
 	startup     time.Duration   // how long a program without --input may need for its first request; 0 if it must send one
 	controlDone <-chan struct{} // closed when Learned.Unstable is set; nil if it already is
 	guard       *guard
-	dir         string           // of the run's files
-	earlier     trace            // of the run that this one repeats
-	concurrent  bool             // other runs execute concurrently
-	failed      bool             // its failure has happened
-	noCommit    bool             // its failure waited for a commit that never came
-	control     bool             // it is the control run, without a failure
-	withheld    int              // how many records at the end of the input are not written yet
-	byKey       map[string][]int // the cache of inputsOf
+	dir         string // of the run's files
+	earlier     trace  // of the run that this one repeats
+	concurrent  bool   // other runs execute concurrently
+	failed      bool   // its failure has happened
+	noCommit    bool   // its failure waited for a commit that never came
+	control     bool   // it is the control run, without a failure
+	withheld    int    // how many records at the end of the input are not written yet
 
 	began      time.Time
 	phase      phase
@@ -59,7 +64,7 @@ type trial struct {
 	recovering  bool // the failure has ended, and the program must make progress
 	fruitless   int  // consecutive exits without progress
 	stepsAtExit int  // the progress at the last exit
-	stopped     *Stop
+	stopped     *judge.Stop
 }
 
 // A phase is the stage of a run. A run starts in one of the first two, and continues as follows:
@@ -105,7 +110,7 @@ func (t *trial) prepare(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if err := t.printed.open(t.dir, t.settings.secrets); err != nil {
+	if err := t.printed.open(t.dir, t.settings.Secrets); err != nil {
 		return err
 	}
 	if t.cluster, err = startCluster(ctx, t.settings); err != nil {
@@ -119,7 +124,7 @@ func (t *trial) prepare(ctx context.Context) (err error) {
 	}
 	m, err := t.inputMatcher()
 	if err == nil {
-		t.printed.isResult = m.isEffect
+		t.printed.isResult = m.IsEffect
 	}
 	return err
 }
@@ -131,7 +136,7 @@ func (t *trial) before(ctx context.Context) error {
 	}
 	var said bytes.Buffer
 	if err := t.runShell(ctx, t.settings.Before, &said, &said); err != nil {
-		return fmt.Errorf("--before %s: %w: %s", t.settings.Before, err, tail(t.settings.secrets.hideBytes(said.Bytes())))
+		return fmt.Errorf("--before %s: %w: %s", t.settings.Before, err, tail(t.settings.Secrets.HideBytes(said.Bytes())))
 	}
 	return nil
 }
@@ -228,17 +233,17 @@ func (t *trial) quietPeriod(toCome bool) time.Duration {
 	quiet := t.settings.Quiet
 	long := max(stallTimeout, quiet)
 	wrote := t.cluster.traffic.wrote()
-	producer, lags := t.settings.isProducer(), t.cluster.traffic.lagsOnOwnRecords()
+	producer, lags := t.settings.IsProducer(), t.cluster.traffic.lagsOnOwnRecords()
 	if t.learned == nil {
 		switch {
-		case lags, wrote == 0 && !t.settings.hasOtherEffects() && !t.cluster.traffic.startedAtEnd():
+		case lags, wrote == 0 && !t.settings.HasOtherEffects() && !t.cluster.traffic.startedAtEnd():
 			return long // it must write something
 		case producer: // it may end by itself
 			return 5 * quiet
 		}
 		return 2 * quiet
 	}
-	hasRecords := func(l *Line) bool { return l.Program == t.starts && l.hasRecords() }
+	hasRecords := func(l *story.Line) bool { return l.Program == t.starts && l.HasRecords() }
 	switch {
 	case !t.learned.Stays, producer && wrote < t.learned.Written && t.phase != rechecking:
 		return long
@@ -267,8 +272,8 @@ func (t *trial) close() error {
 	}
 	if t.cluster != nil {
 		errs = append(errs, t.cluster.close())
-		errs = append(errs, writeLines(filepath.Join(t.dir, StoryFile), t.cluster.traffic.story()))
-		errs = append(errs, writeLines(filepath.Join(t.dir, EventsFile), t.cluster.allEvents()))
+		errs = append(errs, verdict.WriteLines(filepath.Join(t.dir, verdict.StoryFile), t.cluster.traffic.story()))
+		errs = append(errs, verdict.WriteLines(filepath.Join(t.dir, verdict.EventsFile), t.cluster.allEvents()))
 	}
 	return errors.Join(append(errs, t.printed.close())...)
 }

@@ -5,13 +5,18 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/report"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // hangs is the timeout after which a test is considered hung. It is not a performance bound: the machine may be busy.
 const hangs = 4 * time.Minute
 
 // settingsOf returns the settings that run the named test program. It skips the test with -short.
-func settingsOf(t *testing.T, program string) Settings {
+func settingsOf(t *testing.T, program string) config.Settings {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("runs programs, which takes long; make test-all runs it")
@@ -20,16 +25,16 @@ func settingsOf(t *testing.T, program string) Settings {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Settings{
+	return config.Settings{
 		Program: []string{self, asProgram, program}, Inputs: []string{"orders"}, Partitions: 2, Brokers: 1,
 		Quiet: 500 * time.Millisecond, Timeout: hangs / 2, Budget: hangs, Seed: 1,
 	}
 }
 
 // tell logs the result and all its runs.
-func tell(t *testing.T, r *Result) {
+func tell(t *testing.T, r *verdict.Result) {
 	t.Helper()
-	r.Write(t.Output())
+	report.Write(r, t.Output())
 	for _, run := range r.Tried {
 		t.Logf("run %d, %.1f s: %s: %s", run.N, run.Seconds, run.What, run.Result())
 	}
@@ -37,12 +42,13 @@ func tell(t *testing.T, r *Result) {
 
 func TestGuarantees(t *testing.T) {
 	t.Parallel()
-	for name, want := range map[string]Guarantee{"after": AtLeastOnce, "before": AtMostOnce, "transaction": EffectivelyOnce, "async": None} {
+	for name, want := range map[string]verdict.Guarantee{"after": verdict.AtLeastOnce, "before": verdict.AtMostOnce,
+		"transaction": verdict.EffectivelyOnce, "async": verdict.None} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := settingsOf(t, name)
 			s.Runs = 14
-			store := Store{t.TempDir()}
+			store := verdict.Store{Dir: t.TempDir()}
 			r, err := Do(t.Context(), Options{Store: store, Settings: s})
 			if err != nil {
 				t.Fatal(err)
@@ -64,13 +70,13 @@ func TestShareGroups(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		effect string // "" for the topic receipts
-		want   Guarantee
+		want   verdict.Guarantee
 		cause  string
-		shows  Act // a failure that duplicates or loses records
+		shows  plan.Act // a failure that duplicates or loses records
 	}{
-		"sharer":          {"", AtLeastOnce, "output-and-acknowledgement-apart", "expire-locks"},
-		"hasty sharer":    {"", None, "acknowledged-early", KillApplied}, // it also processes records whose lock it has lost
-		"sharing printer": {"stdout", AtLeastOnce, "effect-and-acknowledgement-apart", "expire-locks"},
+		"sharer":          {"", verdict.AtLeastOnce, "output-and-acknowledgement-apart", "expire-locks"},
+		"hasty sharer":    {"", verdict.None, "acknowledged-early", plan.KillApplied}, // it also processes records whose lock it has lost
+		"sharing printer": {"stdout", verdict.AtLeastOnce, "effect-and-acknowledgement-apart", "expire-locks"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -79,13 +85,13 @@ func TestShareGroups(t *testing.T) {
 			if c.effect != "" {
 				s.Effects = []string{c.effect}
 			}
-			store := Store{t.TempDir()}
+			store := verdict.Store{Dir: t.TempDir()}
 			r, err := Do(t.Context(), Options{Store: store, Settings: s})
 			if err != nil {
 				t.Fatal(err)
 			}
 			e := r.Effects[0]
-			shown := slices.ContainsFunc(r.Tried, func(run Run) bool { return run.Failure.Act == c.shows && run.Outcome == Broken })
+			shown := slices.ContainsFunc(r.Tried, func(run verdict.Run) bool { return run.Failure.Act == c.shows && run.Outcome == verdict.Broken })
 			if e.Guarantee != c.want || e.Cause != c.cause || !shown {
 				t.Errorf("%s because of %q, by %s: %t; want %s because of %q", e.Guarantee, e.Cause, c.shows, shown, c.want, c.cause)
 				tell(t, r)
@@ -102,20 +108,20 @@ func TestShareGroups(t *testing.T) {
 func TestOtherEffects(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		change func(*Settings)
-		want   Guarantee
+		change func(*config.Settings)
+		want   verdict.Guarantee
 	}{
-		"producer": {func(s *Settings) { s.Inputs = nil }, EffectivelyOnce},
-		"careless": {func(s *Settings) { s.Inputs = nil }, AtLeastOnce},
-		"printer":  {func(s *Settings) { s.Effects = []string{"stdout"} }, AtLeastOnce},
-		"ledger":   {func(s *Settings) { s.Effects, s.OwnFolder = []string{"cat ledger"}, true }, EffectivelyOnce},
+		"producer": {func(s *config.Settings) { s.Inputs = nil }, verdict.EffectivelyOnce},
+		"careless": {func(s *config.Settings) { s.Inputs = nil }, verdict.AtLeastOnce},
+		"printer":  {func(s *config.Settings) { s.Effects = []string{"stdout"} }, verdict.AtLeastOnce},
+		"ledger":   {func(s *config.Settings) { s.Effects, s.OwnFolder = []string{"cat ledger"}, true }, verdict.EffectivelyOnce},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := settingsOf(t, name)
 			s.Runs = 10
 			c.change(&s)
-			r, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s})
+			r, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
 			if err != nil {
 				t.Fatal(err)
 			}

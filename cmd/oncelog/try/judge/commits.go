@@ -1,0 +1,60 @@
+package judge
+
+import (
+	"slices"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+)
+
+// NeverCommits reports whether the program consumes in a group but committed no offset, in this run or in the baseline
+// run. It returns false for Kafka Streams, whose commit interval of 30 s is not waited for.
+func (e *Observation) NeverCommits() bool {
+	if e.Producer || e.Client == "Kafka Streams" || e.UsualCommits || !e.inGroup() {
+		return false
+	}
+	return !slices.ContainsFunc(e.Story, func(l story.Line) bool { return l.Commits() })
+}
+
+// WithoutCommits returns causes with each "offset is committed separately" cause replaced by "never-commits", and with
+// duplicates merged.
+func (e *Observation) WithoutCommits(causes []Cause) (all []Cause) {
+	for _, c := range causes {
+		if c.Name == "output-and-offset-apart" || c.Name == "effect-and-offset-apart" {
+			never := e.Explain("never-commits", c.Run)
+			never.Harm = c.Harm
+			never.Effects = c.Effects
+			c = never
+		}
+		same := slices.IndexFunc(all, func(o Cause) bool { return o.Name == c.Name && o.Harm == c.Harm })
+		if same < 0 {
+			all = append(all, c)
+			continue
+		}
+		all[same].Effects = slices.Concat(all[same].Effects, c.Effects)
+	}
+	return all
+}
+
+// CommitsFirst reports whether the program committed the offset before it wrote the result, for every input record that
+// has both and for at least one.
+func (e *Observation) CommitsFirst() bool {
+	before, after := e.commits()
+	return before > 0 && after == 0
+}
+
+// commits counts the input records whose offset was committed before their first result was written, and those whose
+// offset was committed after.
+func (e *Observation) commits() (before, after int) {
+	for _, r := range e.Input {
+		key := story.Identity(r.Key, r.Value)
+		writes, commit := e.writes(key), e.committed(key)
+		switch {
+		case len(writes) == 0 || commit == nil:
+		case commit.Precedes(writes[0]):
+			before++
+		default:
+			after++
+		}
+	}
+	return before, after
+}

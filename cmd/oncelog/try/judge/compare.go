@@ -1,0 +1,220 @@
+package judge
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/values"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// maxShownValue limits the stored and displayed length of a result that differs.
+const maxShownValue = 400
+
+// Compare returns the losses and duplicates in each output of the program under test: each input record must have as
+// many results in got as in want, which is from the run without failures. An output that is empty in want is not
+// judged.
+func Compare(want, got []Yield) (wrong []Wrong) {
+	for i := range want {
+		if w := compareCounts(&want[i], &got[i]); !want[i].IsEmpty() && w.isNotable() {
+			wrong = append(wrong, w)
+		}
+	}
+	return wrong
+}
+
+func compareCounts(want, got *Yield) Wrong {
+	w := Wrong{Effect: want.Effect}
+	for _, key := range inOrder(want.Counts) {
+		switch n := got.Counts[key]; {
+		case n < want.Counts[key]:
+			w.Lost = append(w.Lost, key)
+		case n > want.Counts[key]:
+			w.Doubled = append(w.Doubled, key)
+		}
+	}
+	for _, key := range inOrder(got.Counts) {
+		if want.Counts[key] == 0 {
+			w.Doubled = append(w.Doubled, key)
+		}
+	}
+	for _, key := range inOrder(got.Raw) {
+		if got.Raw[key] > want.Raw[key] && !slices.Contains(w.Doubled, key) {
+			w.Uncommitted = append(w.Uncommitted, key)
+		}
+	}
+	return w
+}
+
+// IsEmpty reports whether the program under test left the output y empty or unchanged. Lines that name no input record
+// count as content if they have a nonzero digit, because they may be a total.
+func (y *Yield) IsEmpty() bool {
+	isTotal := func(text string) bool { return strings.ContainsAny(text, "123456789") }
+	return y.Unchanged || len(y.Counts) == 0 && !slices.ContainsFunc(y.Values[""], isTotal)
+}
+
+// Assess compares the number, the values and the order of the run's results with those of the run without failures,
+// and returns the deviations for each affected output.
+func (e *Observation) Assess() []Wrong {
+	all := Compare(e.Usual, e.Yields)
+	for i := range e.Usual {
+		want := &e.Usual[i]
+		if want.IsEmpty() || want.Values == nil || e.Yields[i].Values == nil { // earlier releases stored none
+			continue
+		}
+		at := slices.IndexFunc(all, func(w Wrong) bool { return w.Effect == want.Effect })
+		if at < 0 {
+			at = len(all)
+			all = append(all, Wrong{Effect: want.Effect})
+		}
+		e.compareValues(&all[at], want, &e.Yields[i])
+	}
+	if !e.Control {
+		e.excusePutAside(all)
+		e.excuseDeadLetters(all)
+	}
+	for i := range all {
+		w := &all[i]
+		w.Calls = slices.Contains(e.Services, w.Effect)
+		e.addCount(w, Lost, w.Lost)
+		e.addCount(w, Doubled, w.Doubled)
+	}
+	return slices.DeleteFunc(all, func(w Wrong) bool { return !w.isNotable() })
+}
+
+// addCount appends to w.Values the actual and the usual number of results of keys[0], if the key usually has several,
+// so that "twice" or "missing" would be inaccurate.
+func (e *Observation) addCount(w *Wrong, harm Harm, keys []string) {
+	if len(keys) == 0 {
+		return
+	}
+	usual, got := CountIn(e.Usual, w.Effect, keys[0]), CountIn(e.Yields, w.Effect, keys[0])
+	if usual > 1 && got > 0 && got != usual {
+		w.Values = append(w.Values, Value{Key: keys[0], Harm: harm, Got: protocol.Count(got, "time"), Usual: protocol.Count(usual, "time")})
+	}
+}
+
+// CountIn returns the number of results that key has in the output named effect.
+func CountIn(yields []Yield, effect, key string) int {
+	for i := range yields {
+		if yields[i].Effect == effect {
+			return yields[i].Counts[key]
+		}
+	}
+	return 0
+}
+
+// baseline prepares the comparison of one output's values with want, their values in the run without failures. It
+// returns the Baseline built from want, the texts of got, and the keys whose results are running totals. For those
+// keys, both sides keep only the last value.
+func (e *Observation) baseline(want, got *Yield) (b *values.Baseline, texts values.Texts, totals map[string]bool) {
+	b = &values.Baseline{Texts: maps.Clone(want.Values), Initial: want.Initial, Ignore: e.Ignore, Inputs: e.inputValues}
+	texts = maps.Clone(got.Values)
+	if slices.Contains(e.Outputs, want.Effect) {
+		totals = b.Totals()
+	}
+	for key := range totals {
+		n := len(texts[key])
+		if n == 0 || len(slices.Compact(slices.Clone(texts[key]))) < n { // it is missing, or was written twice
+			delete(totals, key)
+			continue
+		}
+		texts[key] = texts[key][n-1:]
+		b.Texts[key] = b.Texts[key][len(b.Texts[key])-1:]
+	}
+	return b, texts, totals
+}
+
+// ComparesValues reports whether the texts of the output y are compared with those of the run without failures. source
+// is its --effects, or "" for a topic or a service. Stdout and log lines are only counted.
+func (y *Yield) ComparesValues(source string) bool {
+	return y.Values != nil && source != "stdout" && (source == "" || !(&values.Baseline{Texts: y.Values}).IsLog())
+}
+
+func (e *Observation) compareValues(w *Wrong, want, got *Yield) {
+	b, texts, totals := e.baseline(want, got)
+	isTotal := func(key string) bool { return totals[key] }
+	w.Lost, w.Doubled = slices.DeleteFunc(w.Lost, isTotal), slices.DeleteFunc(w.Doubled, isTotal)
+	if e.Control {
+		return
+	}
+	b.Unstable = e.Unstable[want.Effect]
+	if !slices.Contains(e.Unordered, want.Effect) {
+		w.Reordered = b.Reordered(texts)
+	}
+	if want.ComparesValues(e.Sources[want.Effect]) {
+		for _, d := range b.Compare(texts, e.redeliveries()) {
+			w.addDifference(d)
+		}
+	}
+}
+
+func (w *Wrong) addDifference(d values.Difference) {
+	v := Value{Key: d.Key, Got: protocol.Shorten(d.Got, maxShownValue), Usual: protocol.Shorten(d.Want, maxShownValue), Ignore: d.Ignore}
+	switch {
+	case d.Kind == values.Doubled:
+		v.Harm = Doubled
+		w.Doubled = append(w.Doubled, d.Key)
+	case d.Kind == values.Lost:
+		v.Harm = Lost
+		w.Lost = append(w.Lost, d.Key)
+	case d.Key == "" && w.Broken(): // a total or a number of rows, which follows from the others
+		return
+	default:
+		w.Differs = append(w.Differs, d.Key)
+	}
+	w.Values = append(w.Values, v)
+}
+
+// FindUnstable compares the outputs of a second run without failures, with those of the first. It returns the
+// fields that differ, by output, and the outputs whose order differs.
+func (e *Observation) FindUnstable() (fields map[string][]string, unordered []string) {
+	fields = map[string][]string{}
+	for i := range e.Usual {
+		want := &e.Usual[i]
+		if want.IsEmpty() || want.Values == nil {
+			continue
+		}
+		b, texts, _ := e.baseline(want, &e.Yields[i])
+		if b.Unstable = b.FindUnstable(texts); len(b.Unstable) > 0 {
+			fields[want.Effect] = b.Unstable
+		}
+		if len(b.Reordered(texts)) > 0 {
+			unordered = append(unordered, want.Effect)
+		}
+	}
+	return fields, unordered
+}
+
+// redeliveries returns a function that reports whether the run gave the program a reason to process a key's record twice: it
+// got the record again, or it got no response and may have retried.
+func (e *Observation) redeliveries() func(key string) bool {
+	delivered, total := map[string]int{}, 0
+	var unnamed, retried bool
+	for _, l := range e.Story {
+		retried = retried || l.Act == fault.LoseAnswer && !l.Hangs || l.Act == fault.Duplicate
+		if l.API == story.APIPost {
+			delivered[l.Record]++
+		}
+		for _, p := range l.Parts {
+			if !l.HasRecords() {
+				break
+			}
+			total += p.Records
+			unnamed = unnamed || p.Records > len(p.Keys)
+			for _, key := range p.Keys {
+				delivered[key]++
+			}
+		}
+	}
+	retried = retried || unnamed && total > len(e.Written)
+	return func(key string) bool {
+		return retried || e.Producer && !e.Posted && delivered[key] > e.Sent[key] || slices.ContainsFunc(e.inputsOf(key), func(i int) bool {
+			name := story.Identity(e.Input[i].Key, e.Input[i].Value)
+			return delivered[name] > len(e.inputValues(name))
+		})
+	}
+}

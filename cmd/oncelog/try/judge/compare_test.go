@@ -1,0 +1,31 @@
+package judge
+
+import (
+	"reflect"
+	"testing"
+)
+
+func TestCompare(t *testing.T) {
+	want := []Yield{{Effect: "receipts", Counts: map[string]int{"a": 1, "b": 2, "c": 1}}} // d is filtered out
+	for name, c := range map[string]struct {
+		got  map[string]int
+		want []Wrong
+	}{
+		"the same":           {map[string]int{"a": 1, "b": 2, "c": 1}, nil},
+		"lost":               {map[string]int{"a": 1, "b": 1}, []Wrong{{Effect: "receipts", Lost: []string{"b", "c"}}}},
+		"doubled":            {map[string]int{"a": 2, "b": 2, "c": 1}, []Wrong{{Effect: "receipts", Doubled: []string{"a"}}}},
+		"not filtered again": {map[string]int{"a": 1, "b": 2, "c": 1, "d": 1}, []Wrong{{Effect: "receipts", Doubled: []string{"d"}}}},
+	} {
+		if got := Compare(want, []Yield{{Effect: "receipts", Counts: c.got}}); !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+// Wrong.String escapes line breaks and control characters in record keys, so that its sentence stays on one line.
+func TestKeysStayInTheirLine(t *testing.T) {
+	w := Wrong{Effect: "receipts", Lost: []string{"a\nb"}, Doubled: []string{"c\x00", "d\r\n"}}
+	if got, want := w.String(), `a\nb is missing from receipts; c\x00, d\r\n are in receipts twice`; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+}

@@ -1,0 +1,118 @@
+package judge
+
+// ReusedSequence is a mistake that the same failure shows only occasionally, so a run with it gets more attempts.
+const ReusedSequence = "reused-sequence"
+
+// A mistake describes a bug of a program, and how to fix it.
+type mistake struct {
+	what, advice string
+	remedy       remedy
+}
+
+// mistakes holds the recognized mistakes by name. The advice is used for clients that have no wording of their own for the remedy.
+var mistakes = map[string]mistake{
+	"commit-before-work": {
+		"The program commits the offset before the work is done.",
+		"Commit after the work: then records can be processed twice, but none is lost.", waitForWork,
+	},
+	"commit-during-work": {
+		"Offsets are committed while the work on their records still goes on.",
+		"Turn off auto-commit (enable.auto.commit=false) and commit an offset only when the results of all records before it are acknowledged.",
+		waitForWork,
+	},
+	"no-group": {
+		"The program has no consumer group, so after a restart it does not know which records it has processed.",
+		"Set group.id, and auto.offset.reset=earliest.", joinGroup,
+	},
+	"starts-at-end": {
+		"The group had no committed offset when the program started again, so it began at the end of the topic.",
+		"Set auto.offset.reset=earliest.", startAtBeginning,
+	},
+	"acks": {
+		"The producer does not wait until its records are stored (acks=0 or acks=1).",
+		"Set acks=all.", waitForAcks,
+	},
+	"gives-up": {
+		"The program got no answer, or an error, for a record that it wrote, and went on with the next one.",
+		"Check the result of each send. If it failed, stop or try again before you commit the offset.", checkSends,
+	},
+	"skipped-in-rebalance": {
+		"The program gave up records when its group rebalanced, but committed their offsets.",
+		"When the work on a batch fails, let the error reach the client, and commit only what is done.", checkSends,
+	},
+	ReusedSequence: {
+		"The client sent a new record with the sequence number of an earlier one. The broker took it for a retry, and did not store it.",
+		"This is a fault of the client. Try a newer version of it, or turn its idempotence off: then records can be doubled.",
+		updateClient,
+	},
+	"no-idempotence": {
+		"The producer sent a record again because an answer was lost, and the broker could not see that it was the same one.",
+		"Set enable.idempotence=true.", useIdempotence,
+	},
+	"sent-as-new": {
+		"After an error or a lost answer, the program or its client sent a record again with a new sequence number or producer id. " +
+			"So the broker could not see that it was the same one.",
+		"Leave retries to the client. If it was the client, try a newer version of it. Or make the write idempotent.", 0,
+	},
+	"offset-outside-transaction": {
+		"The output is written in a transaction, but the offset is not part of it.",
+		"Add the offsets to the transaction (sendOffsetsToTransaction).", addOffsets,
+	},
+	"new-transactional-id": {
+		"The program has a new transactional.id at each start, so the broker cannot fence the one before.",
+		"Use the same transactional.id after a restart.", keepTxid,
+	},
+	"reads-uncommitted": {
+		"The program reads records of transactions that are aborted later.",
+		"Set isolation.level=read_committed for the consumer.", readOnlyCommitted,
+	},
+	"revoked-partition": {
+		"The program went on with records of partitions that its group had given to another instance.",
+		"When partitions are revoked, finish or drop the work on their records before the callback returns, or use transactions.",
+		finishRevoked,
+	},
+	"output-and-offset-apart": {
+		"The output and the offset are committed separately.",
+		"Use a transaction (transactional.id, sendOffsetsToTransaction), or make the write idempotent.", useTransaction,
+	},
+	"never-commits": {
+		"The program never commits its offsets, so every restart begins again.",
+		"Commit the offset of a record when the work on it is done (commitSync).", commitOffsets,
+	},
+	"effect-and-offset-apart": {
+		"The effect happens outside the brokers, and the offset is committed separately.",
+		"Store the record's id or its offset with the result, in one transaction of the database, and skip a record that is there. " +
+			"If the effect is a call to another service, only an idempotency key helps.", 0,
+	},
+	"revoked-in-transaction": {
+		"The program lost a partition while its transaction was open, and committed the results without the offsets of that partition.",
+		"Commit or abort the transaction in the callback for revoked partitions (onPartitionsRevoked, on_revoke).", 0,
+	},
+
+	// Mistakes of programs that read with a share group.
+	"acknowledged-early": {
+		"The program acknowledges records before the work on them is done.",
+		"Ask for more records only when the work on those before is done, or set share.acknowledgement.mode=explicit " +
+			"and acknowledge each record after its work.",
+		ackAfterWork,
+	},
+	"rejected": {
+		"The program rejected a record, so its group did not deliver it again.",
+		"Reject only records that nobody can process. Release the others (AcknowledgeType.RELEASE): then the group delivers them again. " +
+			"If the group has a dead-letter topic, name it with --dead-letter-topic.",
+		releaseFailed,
+	},
+	"locks-expired": {
+		"The locks of the records had expired before the program acknowledged them, so the group delivered them again.",
+		"Make the write idempotent. Locks last longer with share.record.lock.duration.ms, or if the program renews them (AcknowledgeType.RENEW).",
+		renewLocks,
+	},
+	"output-and-acknowledgement-apart": {
+		"The output and the acknowledgement are stored separately.",
+		"Make the write idempotent, or let readers drop duplicates by their key: share groups have no transactions.", 0,
+	},
+	"effect-and-acknowledgement-apart": {
+		"The effect happens outside the brokers, and the record is acknowledged separately.",
+		"Let a unique key refuse the second write.", 0,
+	},
+}

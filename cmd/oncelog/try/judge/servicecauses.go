@@ -1,0 +1,208 @@
+package judge
+
+import (
+	"slices"
+
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+)
+
+// serviceMistakes are the mistakes of programs that use other services than Kafka, or get their input from elsewhere.
+var serviceMistakes = map[string]mistake{
+	"no-idempotency-key": {
+		"The program repeated a call, and there was no Idempotency-Key, so the service could not recognize the second one.",
+		"Send an Idempotency-Key that you derive from the record, such as its id. A table of processed ids cannot prevent this.", 0,
+	},
+	"key-changed-after-restart": {
+		"The program processed the record again, and its Idempotency-Key changed after the restart.",
+		"Derive the key from the record, such as its id, so that each start of the program sends the same one.", 0,
+	},
+	"key-changed-on-retry": {
+		"The program repeated a call with another Idempotency-Key.",
+		"Derive the key from the record, such as its id, so that each attempt sends the same one.", 0,
+	},
+	"key-reused": {
+		"The program sent the Idempotency-Key of another record, so the service dropped the call.",
+		"Derive the key from the record, such as its id, and not from a counter.", 0,
+	},
+	"ignores-service-error": {
+		"A request to a service failed, and the program went on with the next record.",
+		"Retry until the request succeeds, or exit before the record is committed, marked or accepted.", 0,
+	},
+	"marked-before-work": {
+		"The program got the record again and skipped it: it marks a record as processed before the work is done.",
+		"Store the mark and the result in one transaction. Or mark after the work: then records can be processed twice, but none is lost.", 0,
+	},
+	"retry-not-idempotent": {
+		"The response to a request was lost after the service had applied it, and the program did the work again.",
+		"Make the work idempotent: store the record's id under a unique key in the same transaction, and skip the record if it is there.", 0,
+	},
+	"check-then-write": {
+		"Two instances worked on the record at the same time, and the first one had checked for a duplicate before the second one wrote.",
+		"Let the database decide: a unique key, a locked row or a conditional update, in the same transaction as the result.", 0,
+	},
+	"marked-before-send": {
+		"The program marks a record as sent before the broker has acknowledged it.",
+		"Mark it after the acknowledgement: then records can be sent twice, but none is lost.", 0,
+	},
+	"marked-after-send": {
+		"The program sends a record and marks it as sent in two steps, so it sends the record again after a restart.",
+		"An outbox cannot prevent this. Let the consumers drop duplicates by the record's id, for example with an inbox table.", 0,
+	},
+	"responds-before-stored": {
+		"The program responds with 2xx before the record is stored.",
+		"Respond only after the broker has acknowledged the record, or the database has committed it. Otherwise respond with 5xx.", 0,
+	},
+	"request-marked-before-work": {
+		"The first request for the record failed halfway, and the program accepted the second one without doing the rest.",
+		"Store the Idempotency-Key, the result and the record to send in one transaction, and send it from there: an outbox.", 0,
+	},
+	"request-repeated": {
+		"The caller got no 2xx and posted the record again, and the program took it for a new one.",
+		"Store the Idempotency-Key or the record's id together with the result, or let the consumers drop duplicates.", 0,
+	},
+	"stops-at-duplicate": {
+		"The program fails at a record that it gets a second time, and so never commits it.",
+		"Treat a duplicate as success, and commit its offset. In SQL, catch the error of the unique key, or use ON CONFLICT DO NOTHING.", 0,
+	},
+	"stops": {
+		"The program does not get past the record, although the failure has ended and it was restarted.",
+		"Find what the failure has left behind, such as a lock or a half-done change. If the program only needs longer, use a longer --quiet.", 0,
+	},
+}
+
+// lostOutside returns the name of the programming mistake, such as "key-reused", that lost the record key in the output
+// named effect, if it involves a service other than Kafka, --post or an outbox. Otherwise it returns "".
+func (e *Observation) lostOutside(key, effect string) string {
+	calls := e.calls(effect, key)
+	switch {
+	case slices.ContainsFunc(calls, func(l *story.Line) bool { return l.OK() && l.IdempotencyKey != "" }):
+		return "key-reused"
+	case e.serviceFailed() && !e.wasInterrupted() && e.deliveries(key) <= e.usualDeliveries(key):
+		return "ignores-service-error"
+	case e.Posted && e.deliveries(key) > e.usualDeliveries(key):
+		return "request-marked-before-work"
+	case e.Posted:
+		return "responds-before-stored"
+	case e.Remembers:
+		return "marked-before-send"
+	case e.deliveries(key) > e.usualDeliveries(key) && e.skippedAgain(key):
+		return "marked-before-work"
+	}
+	return ""
+}
+
+// skippedAgain reports whether the record key was committed by a later instance of the program under test than the one
+// that first received it, and that instance wrote no result for it.
+func (e *Observation) skippedAgain(key string) bool {
+	commit := e.committed(key)
+	first := slices.IndexFunc(e.Story, func(l story.Line) bool { return l.Delivers(key) })
+	if first < 0 || commit == nil || commit.Program == e.Story[first].Program {
+		return false
+	}
+	return !slices.ContainsFunc(e.writes(key), func(l *story.Line) bool { return l.Program == commit.Program })
+}
+
+// doubledOutside returns the name of the programming mistake, such as "request-repeated", that duplicated the record
+// key in the output named effect, if it involves a service other than Kafka, --post or an outbox. Otherwise it returns
+// "".
+func (e *Observation) doubledOutside(key, effect string) string {
+	if name := keyMistake(e.calls(effect, key)); name != "" {
+		return name
+	}
+	lostResponse := slices.ContainsFunc(e.Story, func(l story.Line) bool {
+		return l.API == story.APIRequest && l.Act == fault.LoseAnswer &&
+			!l.Hangs
+	})
+	switch {
+	case e.Posted && e.deliveries(key) > e.usualDeliveries(key):
+		return "request-repeated"
+	case (e.Remembers || e.Posted) && (e.wasInterrupted() || e.serviceFailed()):
+		return "marked-after-send"
+	case e.checkedBeforePause():
+		return "check-then-write"
+	case lostResponse && e.deliveries(key) <= e.usualDeliveries(key):
+		return "retry-not-idempotent"
+	}
+	return ""
+}
+
+// checkedBeforePause reports whether a request of the program under test to a service other than Kafka was held, and an
+// earlier request had only read a record, as a check for duplicates does.
+func (e *Observation) checkedBeforePause() bool {
+	held := slices.IndexFunc(e.Story, func(l story.Line) bool { return l.API == story.APIRequest && l.Act == fault.Hold })
+	return held >= 0 && slices.ContainsFunc(e.Story[:held], func(l story.Line) bool { return l.Record != "" && l.ServiceStep().OnlyReads() })
+}
+
+// keyMistake returns the name of the Idempotency-Key mistake that explains repeated calls for one record, or "" if
+// there are no calls.
+func keyMistake(calls []*story.Line) string {
+	if len(calls) == 0 {
+		return ""
+	}
+	switch {
+	case slices.ContainsFunc(calls, func(l *story.Line) bool { return l.IdempotencyKey == "" }):
+		return "no-idempotency-key"
+	case calls[0].Program != calls[len(calls)-1].Program:
+		return "key-changed-after-restart"
+	}
+	return "key-changed-on-retry"
+}
+
+// calls returns the successful HTTP calls to service for the record key.
+func (e *Observation) calls(service, key string) (all []*story.Line) {
+	for i := range e.Story {
+		if l := &e.Story[i]; l.API == story.APICall && l.Service == service && l.Record == key && l.OK() {
+			all = append(all, l)
+		}
+	}
+	return all
+}
+
+// serviceFailed reports whether the injected failure hit a request of the program under test to a service other than Kafka.
+func (e *Observation) serviceFailed() bool {
+	return slices.ContainsFunc(e.Story, func(l story.Line) bool { return l.Service != "" && l.API != story.APIPost && l.Act != "" })
+}
+
+// wasInterrupted reports whether the program under test was killed, interrupted or paused during the run.
+func (e *Observation) wasInterrupted() bool {
+	return slices.ContainsFunc(e.Story, func(l story.Line) bool {
+		return l.Change == story.Killed || l.Change == story.Interrupted || l.Change == story.Paused
+	})
+}
+
+// deliveries counts how often the program under test received a record with this key, in a fetch or a POST.
+func (e *Observation) deliveries(key string) (n int) {
+	for i := range e.Story {
+		l := &e.Story[i]
+		if l.API == story.APIPost && l.Record == key {
+			n++
+		}
+		for _, p := range l.Parts {
+			if l.HasRecords() {
+				n += len(slices.DeleteFunc(slices.Clone(p.Keys), func(other string) bool { return other != key }))
+			}
+		}
+	}
+	return n
+}
+
+// usualDeliveries returns how often the program gets a record with this key without a failure: the number of such
+// records in all input topics, at least 1.
+func (e *Observation) usualDeliveries(key string) (n int) {
+	for _, r := range e.Input {
+		if story.Identity(r.Key, r.Value) == key {
+			n += max(e.Topics, 1)
+		}
+	}
+	return max(n, 1)
+}
+
+// causeOfStop returns the explanation for a program that stopped making progress in the run numbered run. It depends on
+// whether the program stopped at a duplicate record.
+func (e *Observation) causeOfStop(run int, s *Stop) Cause {
+	if s.Duplicate {
+		return e.Explain("stops-at-duplicate", run)
+	}
+	return e.Explain("stops", run)
+}

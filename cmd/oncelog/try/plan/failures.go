@@ -1,0 +1,316 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+)
+
+// A Failure describes the fault that is injected into a run, and the step at which it happens.
+type Failure struct {
+	Act   Act        `json:"act"`
+	Step  story.Step `json:"step"`
+	After int        `json:"after_ms,omitempty"` // for KillAnswered: the delay after the response
+}
+
+// An Act is the name of a kind of failure, such as "kill-before".
+type Act string
+
+// The acts that other code refers to.
+const (
+	Nothing      Act = "nothing" // the control run, without a failure: the program must produce the same results again
+	KillBefore   Act = "kill-before"
+	KillApplied  Act = "kill-applied"
+	KillAnswered Act = "kill-answered"
+	Repeat       Act = "repeat"
+)
+
+// A Kind defines one kind of failure. A program that the failure kills or stops is restarted.
+type Kind struct {
+	act     Act
+	what    string // the description; %s is the request
+	outside string // the description for a step outside Kafka; if empty, what is used
+	// rule is a fault rule as in docs/faults.md, without the part that matches the request. Unless the failure has a row in
+	// performs of package try, the rule is the whole failure. Otherwise it stays in force until that function has done its
+	// part, and usually holds the request meanwhile. It is empty if the failure comes after the response.
+	rule string
+	// priorities maps each API at which the failure is tried to its priority there. 0 is among the first; above 10, the
+	// failure may never be tried, because the number of runs is limited. Two rows may have the same priority.
+	priorities map[string]int
+	// slow failures wait for client timers, so each is tried only once per kind of request.
+	slow bool
+	// Second failures start a second instance of the program beside the first.
+	Second bool
+	// Arriving failures write most of the input themselves, while they happen.
+	Arriving bool
+	// Signals failures pause the program or ask it to end, which Windows cannot do.
+	Signals bool
+	// Rank is above 0 if the failure is rare, or races with the program's own work. Among runs with the same harm, the
+	// verdict cites one with the lowest rank.
+	Rank    int
+	applies func(*story.Step, *Learned, *config.Settings) bool // nil if it always applies
+}
+
+// kinds lists all failures. To add one, add a row with a comment on what it tests. A rule that delays something must
+// delay the request (at=request), not its response, and by less than retryTime: while a response is late, the program
+// looks idle, and the run would end.
+//
+// A failure that is only a rule needs no other code. The verdict, the causes, the timeline and the page are derived from the
+// requests of a run, and support all rules that drop, duplicate or hold a request, lose its response, or respond with
+// an error.
+var kinds = []Kind{
+	{ // Work is done twice, or lost, if it is not committed together with its offset.
+		act:        KillBefore,
+		what:       "killed before %s reached the broker",
+		rule:       "drop then=hang",
+		priorities: map[string]int{"OffsetCommit": 0, "ShareAcknowledge": 0, "EndTxn": 0, "Produce": 5, story.APIRequest: 2, story.APICall: 2},
+		outside:    "killed before %s reached the service",
+		applies:    Restartable,
+	},
+	{ // The same, when the broker has applied the request and the program does not know it.
+		act:  KillApplied,
+		what: "killed before it got the answer to %s",
+		rule: "lose-answer then=hang",
+		priorities: map[string]int{
+			"OffsetCommit": 1, "ShareAcknowledge": 1, "EndTxn": 1, "Produce": 0, "InitProducerID": 3, "JoinGroup": 6, story.APIRequest: 0,
+			story.APICall: 0,
+		},
+		outside: "killed after %s was applied, before it got the response",
+		applies: Restartable,
+	},
+	{ // Work that the program does between two requests may be lost or repeated.
+		act:        KillAnswered,
+		what:       "killed after the answer to %s",
+		Rank:       3,
+		priorities: map[string]int{"OffsetCommit": 6, "ShareAcknowledge": 6, "EndTxn": 6, "Produce": 10, "Fetch": 0, "ShareFetch": 0},
+		applies: func(_ *story.Step, l *Learned, s *config.Settings) bool { // the brokers' state changes only with requests
+			return Restartable(nil, l, s) && len(s.Effects) > 0
+		},
+	},
+	{ // A record is stored before the program accepts it.
+		act:        "kill-accepted",
+		what:       "killed right after it had accepted %s",
+		priorities: map[string]int{story.APIPost: 0},
+	},
+	{ // A kill before the commit, for a program whose commit timer fires later than its baseline run ends.
+		act:        "kill-uncommitted",
+		what:       "killed after its work on %s, before it had committed",
+		priorities: map[string]int{"Fetch": -1},
+		applies: func(step *story.Step, l *Learned, s *config.Settings) bool {
+			commits := func(s story.Step) bool { return s.API == "OffsetCommit" || s.API == "TxnOffsetCommit" }
+			return StaysInGroup(step, l, s) && !slices.ContainsFunc(l.Steps, commits)
+		},
+	},
+	{ // The next instance continues where this one was, although the member never left its group.
+		act:        "kill-expired",
+		what:       "killed before it got the answer to %s, and restarted after its session had timed out",
+		rule:       "lose-answer then=hang",
+		priorities: map[string]int{"OffsetCommit": 8, "Produce": 12},
+		slow:       true,
+		applies:    reads,
+	},
+	{ // A record is redelivered, perhaps to another instance, when its lock has expired.
+		act:        "expire-locks",
+		what:       "the locks of the records had expired when %s reached the broker",
+		Rank:       1,
+		rule:       "hold",
+		priorities: map[string]int{"ShareAcknowledge": 2},
+	},
+	{ // No offset is committed while the work on its record is under way.
+		act:        "kill-overtaken",
+		what:       "killed while %s was under way, after a later commit",
+		rule:       "drop then=hang",
+		priorities: map[string]int{"Produce": -1, story.APIRequest: 1, story.APICall: 1},
+		slow:       true,
+		applies: func(step *story.Step, l *Learned, s *config.Settings) bool {
+			return StaysInGroup(step, l, s) && l.Kinds["EndTxn"] == 0
+		},
+	},
+	{ // The same for a program without offsets: it marks or accepts no record that the broker has not acknowledged.
+		act:        "kill-unconfirmed",
+		what:       "killed while it waited for %s, which never arrived",
+		rule:       "drop then=hang",
+		priorities: map[string]int{"Produce": -1},
+		applies: func(step *story.Step, l *Learned, s *config.Settings) bool {
+			return len(s.Inputs) == 0 && Restartable(step, l, s)
+		},
+	},
+	{ // The program checks the result of each write. An outage that is longer than the client's timeout ends in the same way.
+		// Java's client splits a batch after MESSAGE_TOO_LARGE and sends it again, and old clients do not know INVALID_RECORD.
+		act:        "reject",
+		what:       "the broker rejected %s with an error that clients do not retry",
+		Rank:       1,
+		rule:       "error code=RECORD_LIST_TOO_LARGE",
+		priorities: map[string]int{"Produce": 1},
+		slow:       true,
+		applies: func(step *story.Step, l *Learned, s *config.Settings) bool {
+			return Restartable(step, l, s) && getsResponse(step, l, s)
+		},
+	},
+	{ // The program does not give a record up when its retries are used up.
+		act:        "down",
+		what:       "the service was down for 5 s, beginning with %s",
+		Rank:       1,
+		rule:       "drop then=hang",
+		priorities: map[string]int{story.APIRequest: 1, story.APICall: 3},
+		slow:       true,
+	},
+	{ // The program checks the status of each response.
+		act:        "unavailable",
+		what:       "the service responded with 503 for 5 s, beginning with %s",
+		Rank:       1,
+		rule:       "hold",
+		priorities: map[string]int{story.APICall: 1},
+		slow:       true,
+	},
+	{ // A graceful shutdown, as for a deployment, does not cut work short.
+		act:        "stop",
+		what:       "asked to end (SIGTERM) while %s was under way",
+		Rank:       1,
+		rule:       "hold",
+		priorities: map[string]int{"OffsetCommit": 2, "ShareAcknowledge": 3, "Produce": 4, story.APICall: 4},
+		Signals:    true,
+		applies:    func(step *story.Step, l *Learned, s *config.Settings) bool { return Restartable(step, l, s) && l.Stays },
+	},
+	{ // The program resends a request that did not arrive.
+		act:        "lose-request",
+		what:       "%s was lost on its way to the broker",
+		rule:       "drop",
+		priorities: map[string]int{"OffsetCommit": 5, "ShareAcknowledge": 5, "EndTxn": 5, "Produce": 8, story.APIRequest: 1, story.APICall: 2},
+		outside:    "the connection was cut before %s reached the service",
+	},
+	{ // A request that the program resends is not applied twice.
+		act:  "lose-answer",
+		what: "the answer to %s was lost",
+		rule: "lose-answer",
+		priorities: map[string]int{
+			"OffsetCommit": 9, "ShareAcknowledge": 4, "EndTxn": 4, "Produce": 1, "InitProducerID": 7, "JoinGroup": 8,
+			"TxnOffsetCommit": 1, "AddPartitionsToTxn": 0, "AddOffsetsToTxn": 0, story.APIRequest: 0, story.APICall: 0, story.APIPost: 0,
+		},
+		outside: "the connection was cut in place of the response to %s",
+		applies: getsResponse,
+	},
+	{ // The broker sees that a batch is a duplicate.
+		act:        "repeat",
+		what:       "%s reached the broker twice",
+		Rank:       2,
+		rule:       "duplicate",
+		priorities: map[string]int{"Produce": 11},
+	},
+	{ // The program finds the new leader or coordinator, and sends the request again.
+		act:  "move",
+		what: "the leader or coordinator had changed, so the broker refused %s",
+		rule: "error times=all code={moved}",
+		priorities: map[string]int{
+			"OffsetCommit": 10, "ShareAcknowledge": 7, "EndTxn": 7, "Produce": 9, "InitProducerID": 9,
+			"TxnOffsetCommit": 2, "AddPartitionsToTxn": 1, "AddOffsetsToTxn": 1,
+		},
+	},
+	{ // Acknowledged data survives on another broker.
+		act:        "kill-broker",
+		what:       "the broker was killed after it applied %s",
+		rule:       "kill at=answer for=2s",
+		priorities: map[string]int{"OffsetCommit": 3, "ShareAcknowledge": 3, "EndTxn": 2, "Produce": 2},
+		slow:       true,
+		applies:    func(_ *story.Step, _ *Learned, s *config.Settings) bool { return s.Brokers > 1 },
+	},
+	{ // The program gives up its partitions only when the work on their records is done.
+		act:        "rebalance",
+		what:       "a second instance joined while %s was under way",
+		Rank:       1,
+		rule:       "hold",
+		priorities: map[string]int{"OffsetCommit": 4, "EndTxn": 8, "Produce": 7},
+		slow:       true,
+		Second:     true,
+		applies:    StaysInGroup,
+	},
+	{ // The same with input that keeps arriving, so that the program has uncommitted work when it gives them up.
+		act:        "rebalance-amid-input",
+		what:       "a second instance joined after %s, while more input arrived",
+		Rank:       1,
+		priorities: map[string]int{"Fetch": 2, "ShareFetch": 6, "EndTxn": 3},
+		slow:       true,
+		Second:     true,
+		Arriving:   true,
+		applies:    StaysInGroup,
+	},
+	{ // An instance that its group has replaced can no longer write. At a service, a check before the write is not enough.
+		act:  "zombie",
+		what: "paused at %s until a second instance had taken over",
+		Rank: 1,
+		rule: "hold",
+		priorities: map[string]int{
+			"OffsetCommit": 1, "ShareAcknowledge": 2, "EndTxn": 3, "Produce": 6, "TxnOffsetCommit": 0, story.APIRequest: 2, story.APICall: 3,
+		},
+		slow:    true,
+		Second:  true,
+		Signals: true,
+		applies: StaysInGroup,
+	},
+}
+
+// isTriedAt reports whether the failure k is tried at step, given the program and the system that it runs on.
+func (k *Kind) isTriedAt(step *story.Step, l *Learned, s *config.Settings) bool {
+	return !(k.Signals && l.NoSignals) && (k.applies == nil || k.applies(step, l, s))
+}
+
+// Restartable reports whether the program may be killed and restarted. That excludes a producer that does not remember
+// what it sent, because it writes everything again by design.
+func Restartable(_ *story.Step, l *Learned, s *config.Settings) bool {
+	return !s.IsProducer() || l != nil && l.Remembers
+}
+
+// getsResponse reports whether the request that step identifies gets a response. A Produce with acks=0 does not.
+func getsResponse(step *story.Step, l *Learned, _ *config.Settings) bool {
+	return step.API != "Produce" || !slices.Contains(l.Unacknowledged, step.Topic)
+}
+
+func reads(_ *story.Step, _ *Learned, s *config.Settings) bool { return len(s.Inputs) > 0 }
+
+func StaysInGroup(_ *story.Step, l *Learned, s *config.Settings) bool {
+	return len(s.Inputs) > 0 && l.Stays
+}
+
+// KindOf returns the definition of the failure named a, such as "kill-before", or an error if there is none.
+func KindOf(a Act) (*Kind, error) {
+	at := slices.IndexFunc(kinds, func(k Kind) bool { return k.act == a })
+	if at < 0 {
+		return nil, fmt.Errorf("this oncelog has no failure %q", a)
+	}
+	return &kinds[at], nil
+}
+
+// String returns a description of the failure for the user.
+func (f Failure) String() string {
+	if f.Act == Nothing {
+		return "no failure"
+	}
+	k, err := KindOf(f.Act)
+	if err != nil {
+		return string(f.Act)
+	}
+	what := fmt.Sprintf(k.what, f.Step)
+	if f.Step.Service != "" && k.outside != "" {
+		what = fmt.Sprintf(k.outside, f.Step)
+	}
+	if f.Act == KillAnswered {
+		what = fmt.Sprintf("%s (%d ms)", what, f.After)
+	}
+	return what
+}
+
+// RuleFor returns the text of the fault rule that injects the failure k at the request s, or "" if the failure comes
+// after the response and needs no rule.
+func (k *Kind) RuleFor(s *story.Step) string {
+	if k.rule == "" {
+		return ""
+	}
+	moved := "NOT_COORDINATOR"
+	if s.API == "Produce" || s.API == "ShareAcknowledge" {
+		moved = "NOT_LEADER_OR_FOLLOWER"
+	}
+	return strings.Replace(k.rule, "{moved}", moved, 1) + s.Match()
+}

@@ -1,0 +1,79 @@
+package report
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
+	"github.com/oncelog/oncelog/conformance/junit"
+)
+
+// JUnit writes the result as JUnit XML: a suite for each output of the program, and a test for each run. A test fails
+// if the run breaks the expected delivery guarantee; "" expects none.
+func JUnit(r *verdict.Result, w io.Writer, expected verdict.Guarantee) error {
+	root := junit.Suites{Time: junit.Seconds(r.Seconds)}
+	for i := range r.Effects {
+		root.Suites = append(root.Suites, junitSuite(r, &r.Effects[i], expected))
+	}
+	if bad := r.BadRecords; bad != nil {
+		root.Suites = append(root.Suites, badRecordsSuite(bad, r, expected))
+	}
+	return junit.Write(w, root)
+}
+
+func junitSuite(r *verdict.Result, e *verdict.Effect, expected verdict.Guarantee) junit.Suite {
+	name := "oncelog try " + e.Name
+	suite := junit.Suite{Name: name, Time: junit.Seconds(r.Seconds), Timestamp: r.Began.Format(junit.Timestamp)}
+	for i := range r.Tried {
+		run := &r.Tried[i]
+		c := junit.Case{Name: fmt.Sprintf("run %d: %s", run.N, run.What), ClassName: name, Time: junit.Seconds(run.Seconds)}
+		if run.Outcome != verdict.Kept && run.Outcome != verdict.Broken {
+			c.Skipped = &junit.Message{Message: run.Problem}
+		}
+		wrong := run.Wrong(e.Name)
+		c.Output = harm(run, e.Name)
+		if run.Unfinished {
+			c.Output = run.Result()
+		}
+		if verdict.Breaks(&wrong, expected) || expected != "" && (run.Stops != nil || run.Unfinished) {
+			c.Skipped = nil
+			c.Failure = &junit.Message{Message: c.Output, Text: advice(run, r.Settings.AgainCommand(run.N))}
+		}
+		suite.Cases = append(suite.Cases, c)
+	}
+	if r.Untried > 0 {
+		left := junit.Case{Name: "failures that were not tried", ClassName: name, Skipped: &junit.Message{Message: r.Shortfall() + stillOpen(e)}}
+		suite.Cases = append(suite.Cases, left)
+	}
+	for _, text := range r.Unchecked {
+		suite.Cases = append(suite.Cases, junit.Case{Name: "not checked: " + text, ClassName: name, Skipped: &junit.Message{Message: text}})
+	}
+	return suite
+}
+
+func badRecordsSuite(r *verdict.BadRecords, of *verdict.Result, expected verdict.Guarantee) junit.Suite {
+	name := "oncelog try bad records"
+	c := junit.Case{Name: fmt.Sprintf("run %d: records that cannot be read", r.Run), ClassName: name, Time: junit.Seconds(r.Seconds)}
+	c.Output = r.What
+	switch {
+	case r.Outcome == verdict.BadUnknown:
+		c.Skipped = &junit.Message{Message: r.What}
+	case r.Breaks(expected):
+		c.Failure = &junit.Message{Message: r.What, Text: r.Advice + "\nRepeat it: " + of.Settings.AgainCommand(r.Run)}
+	}
+	return junit.Suite{Name: name, Time: c.Time, Timestamp: of.Began.Format(junit.Timestamp), Cases: []junit.Case{c}}
+}
+
+// advice returns the text of a failed JUnit test: the run's details, its causes with their advice, and the command
+// again, which repeats it.
+func advice(r *verdict.Run, again string) string {
+	var lines []string
+	for _, detail := range details(r, r.Effects...) {
+		lines = append(lines, detail[0]+": "+detail[1])
+	}
+	for _, c := range r.Causes {
+		lines = append(lines, c.What+" "+c.Advice)
+	}
+	return strings.Join(append(lines, "Repeat it: "+again), "\n")
+}

@@ -1,0 +1,325 @@
+// Package story describes what a program did in one run of oncelog try: its requests with their responses, and the events
+// of its process. step.go identifies a request at which a failure can be injected, records.go names records, and
+// released.go reads the stories of earlier releases.
+package story
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/broker/fault"
+)
+
+// Failed reports whether the request got an error code, or was hit by a fault that the program could notice, such as a
+// lost connection.
+func (l *Line) Failed() bool {
+	lost := l.Act != "" && l.Act != fault.Hold && !l.Hangs
+	return lost || len(l.Codes) > 0
+}
+
+// Unsent reports whether a fault kept the request from reaching the broker.
+func (l *Line) Unsent() bool {
+	return l.Act == fault.Drop || l.HeldBack && l.AnsweredMs == 0
+}
+
+// Precedes reports whether the commit l happened before the Produce request write. A client does not wait for a write
+// with acks=0, so a commit that follows it on another connection can overtake it. In that case the commit's response
+// must also precede the write.
+func (l *Line) Precedes(write *Line) bool {
+	if write.ExpectsResponse() {
+		return l.Ms < write.Ms
+	}
+	return l.AnsweredMs > 0 && l.AnsweredMs < write.Ms
+}
+
+// The API names of lines and steps that are not Kafka requests.
+const (
+	APIRequest = "Request" // a step at a service of --uses
+	APICall    = "Call"    // an HTTP request to a service of --calls
+	APIPost    = "Post"    // an HTTP request of oncelog to the program
+)
+
+// A Line is one entry in the story of a run: a request of the program with its response, or an event of the program's
+// process. Lookups and empty polls have no line.
+type Line struct {
+	Ms      float64 `json:"ms"`                // since the run began
+	Program int     `json:"program,omitempty"` // the number of the instance that sent it, from 1
+
+	// The process event. Lines of requests have none of these fields.
+	Change Change `json:"change,omitempty"`
+	Detail string `json:"detail,omitempty"` // such as the signal or the exit code
+	Text   string `json:"text,omitempty"`   // the event as a sentence
+
+	API         string   `json:"api,omitempty"`
+	Port        int32    `json:"client_port,omitempty"` // of the connection, as in event.Event
+	Group       string   `json:"group,omitempty"`
+	Txid        string   `json:"txid,omitempty"`
+	ProducerID  int64    `json:"pid,omitempty"`              // -1 for a producer without idempotence
+	Acks        int16    `json:"acks,omitempty"`             // of Produce
+	Uncommitted bool     `json:"read_uncommitted,omitempty"` // Fetch: it reads open and aborted transactions, too
+	Abort       bool     `json:"abort,omitempty"`            // of EndTxn
+	AnsweredMs  float64  `json:"answered_ms,omitempty"`      // 0 if there was no response
+	Codes       []string `json:"codes,omitempty"`            // the error codes of the response
+	Parts       []Part   `json:"parts,omitempty"`
+
+	// Fields of a request outside Kafka. Nothing else of its bytes is kept.
+	Service        string `json:"service,omitempty"` // as in Step
+	Word           string `json:"word,omitempty"`
+	Record         string `json:"record,omitempty"`          // the key of the input record that it names
+	IdempotencyKey string `json:"idempotency_key,omitempty"` // of a call
+
+	// The fault that hit the request.
+	Act      fault.Act `json:"fault_act,omitempty"`   // "" if no fault hit it
+	Hangs    bool      `json:"fault_hangs,omitempty"` // the connection stays open, so the program waits for a response
+	HeldBack bool      `json:"held_back,omitempty"`   // held in a repeated run, because the original run had not sent it before its failure
+	Fault    string    `json:"fault,omitempty"`       // the rule as text
+
+	Joins      bool `json:"joins,omitempty"` // it joins a group
+	Rebalances bool `json:"-"`               // its response changes the assignment of a member of the new group protocol
+
+	EmptyPoll bool   `json:"-"` // a lookup, a poll without records, or a commit of unchanged offsets
+	Steps     []Step `json:"-"` // the steps that the request counts as, one for each topic
+}
+
+// A Change is an event in the life cycle of the program's process.
+type Change string
+
+// The changes.
+const (
+	Started     Change = "started"
+	Killed      Change = "killed"
+	Interrupted Change = "interrupted" // it was sent SIGTERM
+	Paused      Change = "paused"      // until its session had timed out
+	Resumed     Change = "resumed"
+	Exited      Change = "exited"
+)
+
+// changes describes each Change in words.
+var changes = map[Change]string{
+	Started:     "starts",
+	Killed:      "is killed",
+	Interrupted: "is asked to end",
+	Paused:      "is paused until its session has timed out",
+	Resumed:     "goes on",
+	Exited:      "ends",
+}
+
+// Changed returns the line's process event as a phrase without a subject, such as "is killed (SIGKILL)".
+func (l *Line) Changed() string { return fmt.Sprintf("%s (%s)", changes[l.Change], l.Detail) }
+
+// HitBy records in l the fault rule that hit its request.
+func (l *Line) HitBy(rule *fault.Rule) {
+	l.Fault = rule.String()
+	l.Act = rule.Act
+	l.Hangs = rule.Then == "hang"
+	l.HeldBack = rule.Act == fault.Hold && rule.Times == 0 // the rules of failures hit only once
+}
+
+// A Part is the portion of a request that concerns one partition.
+type Part struct {
+	Topic     string   `json:"topic"`
+	Partition int32    `json:"partition"`
+	Offset    int64    `json:"offset"`         // OffsetCommit: the next to read; Fetch and acknowledgements: the first record
+	Last      int64    `json:"last,omitempty"` // of the records that are acknowledged
+	Ack       Ack      `json:"ack,omitempty"`  // the acknowledgement type; "" if the part is not an acknowledgement
+	Keys      []string `json:"keys,omitempty"` // of the records that were written or read; the first 100
+	Records   int      `json:"records,omitempty"`
+
+	Batch *NumberedBatch `json:"-"` // of Produce; nil without idempotence
+}
+
+// Topics returns the distinct topics of the logged request, or a single "" if it has none.
+func (l *Line) Topics() (names []string) {
+	for _, p := range l.Parts {
+		if !slices.Contains(names, p.Topic) {
+			names = append(names, p.Topic)
+		}
+	}
+	if len(names) == 0 {
+		return []string{""}
+	}
+	return names
+}
+
+// Commits reports whether the request commits offsets, also in a transaction, or acknowledges records of a share group.
+func (l *Line) Commits() bool {
+	return l.API == "OffsetCommit" || l.API == "TxnOffsetCommit" || l.Acknowledges()
+}
+
+// Finishes reports whether this part of a commit or acknowledgement marks the record at offset as done.
+func (p *Part) Finishes(offset int64) bool {
+	if p.Ack == "" {
+		return p.Offset > offset
+	}
+	return p.Ack.Finishes() && p.Offset <= offset && offset <= p.Last
+}
+
+// HasRecords reports whether the logged request is a Fetch or ShareFetch that returned records.
+func (l *Line) HasRecords() bool { return IsFetch(l.API) && len(l.Parts) > 0 && !l.Acknowledges() }
+
+func IsFetch(api string) bool { return api == "Fetch" || api == "ShareFetch" }
+
+// StepAPI returns the API name under which the request is counted when failures are aimed at requests, or "" if it is
+// not counted. Acknowledgements count as ShareAcknowledge, whichever request carries them.
+func (l *Line) StepAPI() string {
+	switch {
+	case l.Acknowledges():
+		return "ShareAcknowledge"
+	case l.API == "ShareAcknowledge": // it only ends the session
+		return ""
+	}
+	return l.API
+}
+
+// AsksForEnd reports whether the line is a ListOffsets request for the latest offset of a partition.
+func (l *Line) AsksForEnd() bool {
+	return l.API == "ListOffsets" && slices.ContainsFunc(l.Parts, func(p Part) bool { return p.Offset == -1 })
+}
+
+// ExpectsResponse reports whether the request gets a response, which all do except Produce with acks=0.
+func (l *Line) ExpectsResponse() bool { return l.API != "Produce" || l.Acks != 0 }
+
+// OK reports whether the request got a response without an error.
+func (l *Line) OK() bool { return l.AnsweredMs > 0 && len(l.Codes) == 0 }
+
+// Name returns the API name of a Kafka request, or a short description of a request outside Kafka.
+func (l *Line) Name() string {
+	if l.Service == "" {
+		return l.API
+	}
+	name := cmp.Or(l.Word, "request") + " to " + l.Service
+	if l.API == APIPost {
+		name = "POST from oncelog"
+	}
+	if l.Record != "" {
+		name += ": " + InLine(l.Record)
+	}
+	if l.IdempotencyKey != "" {
+		name += ", Idempotency-Key " + InLine(l.IdempotencyKey)
+	}
+	return name
+}
+
+// String describes the logged request with its partitions, errors and injected fault, or the logged process event,
+// without its time.
+func (l *Line) String() string {
+	if l.API == "" {
+		return l.Text
+	}
+	var b strings.Builder
+	b.WriteString(l.Name())
+	for i, p := range l.Parts[:min(len(l.Parts), 4)] {
+		if i > 0 {
+			b.WriteString(";")
+		}
+		fmt.Fprintf(&b, " %s-%d", p.Topic, p.Partition)
+		if p.Records > 0 {
+			b.WriteString(": " + ListOf(p.Keys, p.Records))
+		} else if p.Ack != "" {
+			fmt.Fprintf(&b, " %s offsets %d-%d", p.Ack, p.Offset, p.Last)
+		} else if p.Offset >= 0 {
+			fmt.Fprintf(&b, " offset %d", p.Offset)
+		}
+	}
+	if l.Txid != "" {
+		b.WriteString(" of " + l.Txid)
+	}
+	switch {
+	case l.API != "EndTxn":
+	case l.Abort:
+		b.WriteString(": abort")
+	default:
+		b.WriteString(": commit")
+	}
+	switch {
+	case len(l.Codes) > 0:
+		b.WriteString(" → " + strings.Join(l.Codes, ", "))
+	case l.AnsweredMs == 0 && l.ExpectsResponse():
+		b.WriteString(" → no answer")
+	}
+	if l.Fault != "" {
+		b.WriteString(" (" + l.Fault + ")")
+	}
+	return b.String()
+}
+
+// polls are the APIs that change nothing for any record, so they do not keep a run going. Other requests may change
+// nothing, too: offsets.noteRequest finds them.
+var polls = []string{
+	"ApiVersions", "Metadata", "FindCoordinator", "ListOffsets", "OffsetFetch", "OffsetForLeaderEpoch", "Fetch", "ShareFetch",
+	"Heartbeat", "ConsumerGroupHeartbeat", "ShareGroupHeartbeat",
+	"DescribeGroups", "ListGroups", "DescribeConfigs", "DescribeCluster", "GetTelemetrySubscriptions", "PushTelemetry",
+	"SASLHandshake", "SASLAuthenticate",
+}
+
+// IsHeartbeat reports whether api is the heartbeat of one of the group protocols.
+func IsHeartbeat(api string) bool {
+	return api == "Heartbeat" || api == "ConsumerGroupHeartbeat" || api == "ShareGroupHeartbeat"
+}
+
+func IsPoll(api string) bool { return slices.Contains(polls, api) }
+
+// Served reports whether the request got a response and is not part of the handshake, which shows that the client got
+// past any login.
+func (l *Line) Served() bool {
+	return l.AnsweredMs > 0 && !slices.Contains([]string{"ApiVersions", "SASLHandshake", "SASLAuthenticate"}, l.API)
+}
+
+// A NumberedBatch is a batch of an idempotent producer.
+type NumberedBatch struct {
+	ID      BatchID
+	Content uint64 // a hash of the keys and values, which is the same in a retry
+	Refused bool   // the broker rejected it before appending it
+}
+
+// A BatchID holds the fields that a broker compares to detect duplicates in a partition.
+type BatchID struct {
+	Producer    int64
+	Epoch       int16
+	First, Last int32 // sequences
+}
+
+// Delivers reports whether the line is a fetch or a POST that gave the program a record with this key.
+func (l *Line) Delivers(key string) bool {
+	return l.API == APIPost && l.Record == key ||
+		l.HasRecords() && slices.ContainsFunc(l.Parts, func(p Part) bool { return slices.Contains(p.Keys, key) })
+}
+
+// This file handles programs that read with a share group (KIP-932). They commit no offsets: they acknowledge records,
+// in a ShareAcknowledge or with their next ShareFetch.
+
+// An Ack is the type of a share group acknowledgement.
+type Ack string
+
+// The acknowledgement types.
+const (
+	Accept  Ack = "accept"
+	Reject  Ack = "reject"
+	Release Ack = "release"
+	Renew   Ack = "renew"
+	Gap     Ack = "gap" // there is no record at this offset
+)
+
+// Finishes reports whether the acknowledgement is final, so that the group does not deliver the record again.
+func (a Ack) Finishes() bool { return a == Accept || a == Reject || a == Gap }
+
+// Acknowledges reports whether the request acknowledges records of a share group.
+func (l *Line) Acknowledges() bool { return len(l.Parts) > 0 && l.Parts[0].Ack != "" }
+
+// Retries reports whether l is the same instance's retry of the request failed. A Produce must repeat one of its
+// records, because others may have been in flight already, or belong to another partition.
+func (l *Line) Retries(failed *Line) bool {
+	if failed.Acknowledges() { // or it gets the records again
+		return l.Program == failed.Program && (l.API == "ShareFetch" || l.Acknowledges())
+	}
+	if l.Program != failed.Program || l.API != failed.API || l.Service != failed.Service {
+		return false
+	}
+	return l.API != "Produce" || slices.ContainsFunc(l.Parts, func(p Part) bool {
+		return slices.ContainsFunc(failed.Parts, func(f Part) bool {
+			return p.Topic == f.Topic && slices.ContainsFunc(p.Keys, func(key string) bool { return slices.Contains(f.Keys, key) })
+		})
+	})
+}

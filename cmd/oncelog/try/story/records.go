@@ -1,0 +1,119 @@
+package story
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+)
+
+// OwnClient is the client ID with which oncelog writes the input and reads the output.
+const OwnClient = "oncelog-try"
+
+// maxIdentity bounds the name of a record, in bytes.
+const maxIdentity = 1000
+
+// Identity returns the name of a record: its key, or its value if the key is empty. A long name is truncated and
+// followed by a checksum.
+func Identity(key, value []byte) string {
+	if len(key) == 0 {
+		key = value
+	}
+	if len(key) <= maxIdentity {
+		return string(key)
+	}
+	return fmt.Sprintf("%s... (%x)", key[:maxIdentity], sha256.Sum256(key))
+}
+
+// ReadAt returns the topic, partition and offset at which the program first fetched the record key. read is false if it never did.
+func ReadAt(story []Line, key string) (topic string, at Location, read bool) {
+	for i := range story {
+		if !story[i].HasRecords() {
+			continue
+		}
+		for _, p := range story[i].Parts {
+			if n := slices.Index(p.Keys, key); n >= 0 {
+				return p.Topic, Location{p.Partition, p.Offset + int64(n)}, true
+			}
+		}
+	}
+	return "", at, false
+}
+
+// Written returns the topics that the program produced to, except for inputs and the internal topics of Kafka Streams.
+func Written(story []Line, inputs []string) (topics []string) {
+	for i := range story {
+		if story[i].API != "Produce" {
+			continue
+		}
+		for _, topic := range story[i].Topics() {
+			if !IsState(topic) && !slices.Contains(inputs, topic) && !slices.Contains(topics, topic) {
+				topics = append(topics, topic)
+			}
+		}
+	}
+	return topics
+}
+
+// IsState reports whether topic is a changelog or repartition topic of Kafka Streams.
+func IsState(topic string) bool {
+	return strings.HasSuffix(topic, "-changelog") || strings.HasSuffix(topic, "-repartition")
+}
+
+// Occurrences counts how often key occurs in text as a whole word, so that order-1 is not found in order-12.
+func Occurrences(text, key string) (n int) {
+	for from := 0; key != ""; {
+		at := strings.Index(text[from:], key)
+		if at < 0 {
+			break
+		}
+		at += from
+		before, _ := utf8.DecodeLastRuneInString(text[:at])
+		after, _ := utf8.DecodeRuneInString(text[at+len(key):])
+		if !inWord(before) && !inWord(after) {
+			n++
+		}
+		from = at + 1
+	}
+	return n
+}
+
+// Mentions reports whether written equals key or contains it as a whole word.
+func Mentions(written, key string) bool { return written == key || Occurrences(written, key) > 0 }
+
+func inWord(r rune) bool {
+	return r != utf8.RuneError && (unicode.IsLetter(r) || unicode.IsDigit(r))
+}
+
+// A Location is the position of a record in a topic.
+type Location struct {
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+}
+
+// InLine escapes the line breaks and control characters of a key or a value.
+func InLine(text string) string { return explain.Printable(text) }
+
+// ListOf joins up to three names with commas, and appends "and N more" if the total n is larger.
+func ListOf(names []string, n int) string {
+	const most = 3
+	shown := names[:min(len(names), most)]
+	text := InLine(strings.Join(shown, ", "))
+	if n > len(shown) {
+		text += fmt.Sprintf(" and %d more", n-len(shown))
+	}
+	return text
+}
+
+// A TopicPartition identifies a partition of a topic.
+type TopicPartition struct {
+	Topic     string
+	Partition int32
+}
+
+// At returns the TopicPartition with these fields.
+func At(topic string, partition int32) TopicPartition { return TopicPartition{topic, partition} }

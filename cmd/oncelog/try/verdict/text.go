@@ -1,0 +1,68 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// title holds the headline for each guarantee.
+var title = map[Guarantee]string{
+	None: "NO GUARANTEE", AtMostOnce: "AT MOST ONCE", AtLeastOnce: "AT LEAST ONCE", EffectivelyOnce: "EFFECTIVELY ONCE",
+}
+
+// Title returns the verdict as an uppercase headline, such as "AT LEAST ONCE". It adds "SO FAR" if untried failures may
+// show a worse one.
+func (e *Effect) Title() string {
+	text := title[e.Guarantee]
+	if text != "" && len(e.Open) > 0 {
+		text += " SO FAR"
+	}
+	switch {
+	case e.Stops > 0 && text != "":
+		return text + ", AND STOPS"
+	case e.Stops > 0:
+		return "STOPS"
+	case text == "" && e.Differs > 0:
+		return "DIFFERS"
+	}
+	return cmp.Or(text, "NOT KNOWN")
+}
+
+// Verdict returns the verdict as a short lowercase phrase, such as "at-least-once so far" or "stops".
+func (e *Effect) Verdict() string {
+	verdict := strings.ToLower(e.Title())
+	if e.Guarantee == "" {
+		return verdict
+	}
+	return strings.Replace(verdict, strings.ToLower(title[e.Guarantee]), string(e.Guarantee), 1)
+}
+
+// Shortfall returns a sentence that states how many of the planned failures were tried.
+func (r *Result) Shortfall() string {
+	return fmt.Sprintf("Only %d of %s were tried.", r.Planned-r.Untried, protocol.Count(r.Planned, "failure"))
+}
+
+// Result returns a short description of the run's outcome.
+func (r *Run) Result() string {
+	var all []string
+	switch r.Outcome {
+	case Broken:
+	case Kept:
+		all = append(all, "every record once")
+	default:
+		return "not judged: " + r.Problem
+	}
+	for _, w := range r.Effects { // also if the guarantee was kept, such as copies in an aborted transaction
+		all = append(all, w.String())
+	}
+	if r.Stops != nil {
+		all = append(all, r.Stops.String())
+	}
+	if r.Unfinished {
+		all = append(all, r.Problem)
+	}
+	return strings.Join(all, "; ")
+}
