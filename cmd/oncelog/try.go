@@ -71,7 +71,7 @@ kept it from processing good ones.`,
 			if len(f.Uses) > 0 && !cmd.Flags().Changed("budget") { // with --uses, the runs are sequential
 				f.Budget = 5 * time.Minute
 			}
-			f.TimeoutIsLeast = !cmd.Flags().Changed("timeout")
+			f.TimeoutIsLeast, f.BudgetIsLeast = !cmd.Flags().Changed("timeout"), !cmd.Flags().Changed("budget")
 			return a.try(cmd.Context(), &f)
 		},
 	}
@@ -115,9 +115,10 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.BoolVar(&f.OwnFolder, "own-folder", false, "start each run in an empty folder of its own")
 	flags.DurationVar(&f.Quiet, "quiet", time.Second, "a run is over when the program only polls for this long")
 	flags.DurationVar(&f.Timeout, "timeout", time.Minute, "give up a run after this long; slow programs get longer by default")
-	flags.DurationVar(&f.Budget, "budget", 2*time.Minute, "begin no more runs after this long; 5m with --uses")
+	flags.DurationVar(&f.Budget, "budget", 2*time.Minute,
+		"begin no more runs after this long; 5m with --uses, and by default not before each kind of failure was tried")
 	flags.StringVar(&f.DeadLetterTopic, "dead-letter-topic", "",
-		"give the program's share group this dead-letter `TOPIC`, with copies of the records")
+		"give the program's share group this dead-letter `TOPIC`, with copies of the records; or name the one that the program writes and reads")
 	flags.BoolVar(&f.BadRecords, "bad-records", false,
 		"also say what the program does with records that it cannot read: two of the input are broken in one more run")
 	flags.IntVar(&f.Runs, "runs", 0, "how many failures to try (default: up to 46, or more for the steps of --uses)")
@@ -296,6 +297,9 @@ func (a *app) tryProgress() func(try.Progress) {
 				records = fmt.Sprintf("%d records out", l.Out)
 			}
 			fmt.Fprintf(a.out, "%s, %d kinds of requests (%.1f s)\n", records, len(l.Kinds), l.Seconds)
+			for _, remark := range l.Remarks {
+				fmt.Fprintf(a.out, "  %s\n", remark)
+			}
 		}
 		done := wide * p.Done / max(p.Total, 1)
 		line := fmt.Sprintf("Trying %d failures %s%s %d/%d  %v", p.Total, strings.Repeat("█", done), strings.Repeat("░", wide-done), p.Done,

@@ -156,9 +156,5 @@ func hasReusedSequence(r *verdict.Run) bool {
 // earlier run was. A reused producer sequence number is reproduced only by a loss, because duplicates also occur
 // without it.
 func repeats(r *verdict.Run, was *verdict.Run) bool {
-	return r.Stops != nil && was.Stops != nil || verdict.Alike(r.Effects, was.Effects) && (hasLoss(r) || !hasReusedSequence(was))
-}
-
-func hasLoss(r *verdict.Run) bool {
-	return slices.ContainsFunc(r.Effects, func(w judge.Wrong) bool { return len(w.Lost) > 0 })
+	return r.Stops != nil && was.Stops != nil || verdict.Alike(r.Effects, was.Effects) && (r.HasLoss() || !hasReusedSequence(was))
 }

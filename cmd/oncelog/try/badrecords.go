@@ -213,7 +213,7 @@ func (b *badRun) play(ctx context.Context) error {
 func (b *badRun) awaitLastRecord(ctx context.Context) (goesOn bool, err error) {
 	half := *b.settings
 	half.Timeout /= 2
-	within, cancel := boundRun(&half, ctx, b.learned)
+	within, cancel := boundRun(ctx, &half, b.learned, 0)
 	defer cancel()
 	for {
 		_, err := b.wait(within, nil)

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -30,8 +29,7 @@ const (
 // A call is an HTTP request that names an input record.
 type call struct {
 	service string
-	record  string
-	text    string // method, path and body
+	result  // its method, path and body are compared
 }
 
 // A callLog holds the calls that took effect in a run, from all instances of the program.
@@ -52,9 +50,9 @@ func (c *callLog) add(one call, key idempotencyKey) {
 	defer c.mu.Unlock()
 	first, known := c.keys[key]
 	switch {
-	case known && first != one && c.reused == "":
+	case known && (first.first != one.first || first.compared != one.compared) && c.reused == "":
 		c.reused = fmt.Sprintf("it sent the same Idempotency-Key to %s for different requests, of %s and of %s",
-			one.service, story.InLine(first.record), story.InLine(one.record))
+			one.service, story.InLine(first.first), story.InLine(one.first))
 	case known, len(c.calls) == maxCalls:
 	case key.key == "":
 		c.calls = append(c.calls, one)
@@ -68,10 +66,15 @@ func (c *callLog) add(one call, key idempotencyKey) {
 }
 
 // of returns the recorded HTTP calls to the named mock service, without those that were dropped as idempotent repeats.
-func (c *callLog) of(service string) []call {
+func (c *callLog) of(service string) (all []result) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(c.calls), func(one call) bool { return one.service != service })
+	for _, one := range c.calls {
+		if one.service == service {
+			all = append(all, one.result)
+		}
+	}
+	return all
 }
 
 // checkKeys returns an error if a mock service dropped an HTTP call because the program had used its Idempotency-Key
@@ -94,6 +97,7 @@ func (t *trial) openCalls(program int, name string, m *match.Matcher) (*service,
 	}
 	s := &service{name: name, value: "http://" + l.Addr().String(), listener: l}
 	traffic, faults := t.cluster.traffic, t.cluster.serviceFaults
+	place := t.places[name]
 	serve := func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxLine))
 		if err != nil {
@@ -104,7 +108,11 @@ func (t *trial) openCalls(program int, name string, m *match.Matcher) (*service,
 		line := &story.Line{Program: program, API: story.APICall, Service: name, Word: r.Method, Record: recordOfCall(m, r, body, key)}
 		line.IdempotencyKey = protocol.Shorten(t.settings.Secrets.Hide(key), maxIdempotencyKey)
 		endpoint := r.Method + " " + r.URL.Path
-		one := call{name, line.Record, t.comparable(endpoint + " " + string(body))}
+		one := call{name, result{first: line.Record, compared: t.comparable(endpoint + " " + string(body))}}
+		one.Key, one.Text = key, t.settings.Secrets.Hide(r.Method+" "+unescaped(r.URL.RequestURI())+" "+unescaped(string(body)))
+		if !place.IsZero() && line.Record != "" {
+			line.Record = cmp.Or(append(m.At(place, one.Result), line.Record)...)
+		}
 		takeEffect := func() { t.calls.add(one, idempotencyKey{name, endpoint, key}) }
 		t.serveCall(w, r, s, traffic.begin(line, false).count(faults), takeEffect)
 	}
@@ -146,11 +154,7 @@ func (t *trial) serveCall(w http.ResponseWriter, r *http.Request, s *service, x 
 // Idempotency-Key key, or "" if there is none. If the program has no input, the text of the call serves as the key.
 func recordOfCall(m *match.Matcher, r *http.Request, body []byte, key string) string {
 	texts := []string{string(body), r.URL.RequestURI(), key}
-	for _, text := range texts[:2] {
-		if plain, err := url.QueryUnescape(text); err == nil { // otherwise it is not a form or a query
-			texts = append(texts, plain)
-		}
-	}
+	texts = append(texts, unescaped(texts[0]), unescaped(texts[1]))
 	for _, text := range texts {
 		if record, found := m.Line(text); found && strings.TrimSpace(text) != "" {
 			return story.Identity([]byte(record), nil)
@@ -162,4 +166,12 @@ func recordOfCall(m *match.Matcher, r *http.Request, body []byte, key string) st
 		}
 	}
 	return ""
+}
+
+// unescaped decodes a form or a query, and returns any other text unchanged.
+func unescaped(text string) string {
+	if plain, err := url.QueryUnescape(text); err == nil && !json.Valid([]byte(text)) {
+		return plain
+	}
+	return text
 }

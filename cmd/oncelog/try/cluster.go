@@ -300,3 +300,56 @@ func (c *cluster) close() error {
 	}
 	return errors.Join(err, c.rig.Close(ctx))
 }
+
+// endsOf returns the end offset of each partition of topic, or nil if the topic does not exist. It retries retriable errors.
+func (c *cluster) endsOf(ctx context.Context, topic string) (map[int32]int64, error) {
+	for {
+		listed, err := kadm.NewClient(c.plain).ListEndOffsets(ctx, topic)
+		if err == nil {
+			err = listed.Error()
+		}
+		switch {
+		case err == nil:
+			ends := map[int32]int64{}
+			listed.Each(func(end kadm.ListedOffset) { ends[end.Partition] = end.Offset })
+			return ends, nil
+		case errors.Is(err, kerr.UnknownTopicOrPartition):
+			return nil, nil
+		case !kerr.IsRetriable(err): // such as a partition that has no leader yet
+			return nil, err
+		}
+		if _, err := waitFor(ctx, checkInterval, nil); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// read calls each for every record of topic, from the beginning to the current end, at the given isolation level.
+func (c *cluster) read(ctx context.Context, topic string, level kgo.IsolationLevel, each func(*kgo.Record)) error {
+	ends, err := c.endsOf(ctx, topic)
+	if err != nil {
+		return fmt.Errorf("read %s: %w", topic, err)
+	}
+	return clients.Read(ctx, topic, ends, each, append(c.directOpts(), kgo.FetchIsolationLevel(level))...)
+}
+
+// commitBeginning commits offset 0 of all partitions of the topics for each of the groups.
+func (c *cluster) commitBeginning(ctx context.Context, groups, topics []string) error {
+	admin := kadm.NewClient(c.plain)
+	var offsets kadm.Offsets
+	for _, topic := range topics {
+		ends, err := c.endsOf(ctx, topic)
+		if err != nil {
+			return err
+		}
+		for partition := range ends {
+			offsets.AddOffset(topic, partition, 0, -1)
+		}
+	}
+	for _, group := range groups {
+		if err := admin.CommitAllOffsets(ctx, group, offsets); err != nil {
+			return fmt.Errorf("commit the first offsets of group %s: %w", group, err)
+		}
+	}
+	return nil
+}

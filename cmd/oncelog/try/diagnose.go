@@ -263,5 +263,5 @@ func mismatchError(r *verdict.Run, s *config.Settings, dir string) error {
 		}
 	}
 	return fmt.Errorf(unlike+"after a second run without any failure, %s. "+
-		"Make its results depend only on its input, or name what stays the same with --match", r.Effects[0])
+		"Make its results depend only on its input, name what stays the same with --match, or give a slow program a longer --quiet", r.Effects[0])
 }

@@ -21,8 +21,9 @@
 //
 //	try.go        runs the program repeatedly; schedule.go orders the runs
 //	learn.go      performs the baseline run, and records which requests the program sends
+//	places.go     finds where its results name their input records; pace.go decides when its work is done
 //	recognize.go  collects the signs of its client library
-//	trial.go      supervises one run; perform.go and rebalance.go inject its failure
+//	trial.go      supervises one run; perform.go, outage.go and rebalance.go inject its failure
 //	finish.go     lets the program work to its end; progress.go and stops.go detect that it is stuck
 //	commits.go    waits for a program that commits by a timer
 //	effects.go    reads the results of a run; deadletters.go the dead letters of a share group

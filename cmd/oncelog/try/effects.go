@@ -6,7 +6,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -15,12 +14,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/registry/serde"
-	"github.com/oncelog/oncelog/cmd/oncelog/clients"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/values"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/match"
@@ -47,6 +43,24 @@ func (t *trial) yields(ctx context.Context) ([]judge.Yield, error) {
 	return t.count(ctx, kgo.ReadCommitted())
 }
 
+// An output holds the results of a topic, an --effects or a service, before they are counted.
+type output struct {
+	name    string
+	results []result
+	raw     []result // of a topic: with the records of aborted transactions
+	topic   bool
+	query   bool // a result that names no record may be a total
+	printed bool // it is the program's stdout
+}
+
+// A result is a record, a line or a call.
+type result struct {
+	match.Result
+	first    string // the first input key in it; "" if it has none
+	compared string // the text that is compared with other runs
+	at       story.Location
+}
+
 // count reads all outputs and returns their results by input record. It reads topics with the isolation level usual.
 // Unlike yields it aborts no transactions, so it suits a running program; only read_uncommitted avoids waiting for
 // their end.
@@ -55,57 +69,132 @@ func (t *trial) count(ctx context.Context, usual kgo.IsolationLevel) ([]judge.Yi
 	if err != nil {
 		return nil, err
 	}
-	var all []judge.Yield
-	for _, topic := range t.settings.Outputs {
-		y, err := t.countTopic(ctx, m, topic, usual)
-		if err != nil {
+	outputs, err := t.readOutputs(ctx, m, usual)
+	if err != nil {
+		return nil, err
+	}
+	if t.learned == nil {
+		t.outputs = outputs
+		t.places, t.omit = guessPlaces(m, outputs)
+	}
+	return countAll(m, outputs, t.places), nil
+}
+
+// readOutputs returns the topics, the outputs of --effects, and those of --calls. If the user named none of the first
+// two, the topics of the baseline run are those that it has written to.
+func (t *trial) readOutputs(ctx context.Context, m *match.Matcher, usual kgo.IsolationLevel) (all []output, err error) {
+	topics := t.settings.Outputs
+	if t.learned == nil && len(topics)+len(t.settings.Effects) == 0 {
+		topics = story.Written(t.cluster.traffic.story(), t.settings.Inputs)
+	}
+	for _, topic := range topics {
+		o := output{name: topic, topic: true}
+		if o.results, err = t.readTopic(ctx, m, topic, usual); err != nil {
 			return nil, err
 		}
-		all = append(all, y)
+		if o.raw = o.results; usual != kgo.ReadUncommitted() {
+			if o.raw, err = t.readTopic(ctx, m, topic, kgo.ReadUncommitted()); err != nil {
+				return nil, err
+			}
+		}
+		all = append(all, o)
 	}
 	for i := range t.settings.Effects {
-		y, err := t.countLines(ctx, m, i)
+		o, err := t.readLines(ctx, m, i)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, y)
+		all = append(all, o)
 	}
 	for _, service := range t.settings.Calls {
-		y := judge.NewYield(service)
-		for _, c := range t.calls.of(service) {
-			y.Add(c.record, c.text)
-		}
-		all = append(all, y)
+		all = append(all, output{name: service, results: t.calls.of(service)})
 	}
 	return all, nil
 }
 
-func (t *trial) countTopic(ctx context.Context, m *match.Matcher, topic string, usual kgo.IsolationLevel) (judge.Yield, error) {
-	y := judge.NewYield(topic)
-	y.Raw, y.Stored = map[string]int{}, map[string][]story.Location{}
-	match := func(r *kgo.Record) (key, text string, found bool) {
-		value := t.settings.Secrets.HideBytes(r.Value)
-		text = t.cluster.textOf(ctx, topic, value)
-		if key, found = m.Record(r.Key, value); !found {
-			key, found = m.Record(r.Key, []byte(text))
-		}
-		return key, text, found
+func countAll(m *match.Matcher, outputs []output, places map[string]match.Place) (all []judge.Yield) {
+	for i := range outputs {
+		all = append(all, outputs[i].count(m, places[outputs[i].name]))
 	}
-	err := t.cluster.read(ctx, topic, usual, func(r *kgo.Record) {
-		if key, text, found := match(r); found {
-			y.Add(cmp.Or(key, noKey), t.comparable(text))
-			y.Stored[key] = append(y.Stored[key], story.Location{Partition: r.Partition, Offset: r.Offset})
+	return all
+}
+
+// count returns the results of o by the input records that they name at place.
+func (o *output) count(m *match.Matcher, place match.Place) judge.Yield {
+	keysOf := func(r *result) []string {
+		if place.IsZero() && r.first != "" {
+			return []string{r.first}
 		}
-	})
-	if err != nil {
-		return y, err
+		if place.IsZero() {
+			return nil
+		}
+		return m.At(place, r.Result)
+	}
+	y := judge.NewYield(o.name)
+	y.Printed = o.printed
+	if o.topic {
+		y.Raw, y.Stored = map[string]int{}, map[string][]story.Location{}
+	}
+	if place.Many {
+		y.Values = nil
+	}
+	for i := range o.results {
+		r := &o.results[i]
+		keys := keysOf(r)
+		if len(keys) == 0 && o.query {
+			y.Add("", r.compared)
+		}
+		for _, key := range keys {
+			if y.Add(key, r.compared); o.topic {
+				y.Stored[key] = append(y.Stored[key], r.at)
+			}
+		}
+	}
+	for i := range o.raw {
+		for _, key := range keysOf(&o.raw[i]) {
+			y.Raw[key]++
+		}
 	}
 	y.SortByLocation()
-	return y, t.cluster.read(ctx, topic, kgo.ReadUncommitted(), func(r *kgo.Record) {
-		if key, _, found := match(r); found {
-			y.Raw[cmp.Or(key, noKey)]++
+	return y
+}
+
+// readTopic returns the records of topic that name an input record.
+func (t *trial) readTopic(ctx context.Context, m *match.Matcher, topic string, level kgo.IsolationLevel) (all []result, err error) {
+	err = t.cluster.read(ctx, topic, level, func(r *kgo.Record) {
+		value := t.settings.Secrets.HideBytes(r.Value)
+		text := t.cluster.textOf(ctx, topic, value)
+		key, found := m.Record(r.Key, value)
+		if !found {
+			key, found = m.Record(r.Key, []byte(text))
+		}
+		if found {
+			at := story.Location{Partition: r.Partition, Offset: r.Offset}
+			all = append(all, result{match.Result{Key: string(r.Key), Text: text}, cmp.Or(key, noKey), t.comparable(text), at})
 		}
 	})
+	return all, err
+}
+
+// readLines returns the lines of Settings.Effects[i]. Except for a command, it omits those that name no input record.
+func (t *trial) readLines(ctx context.Context, m *match.Matcher, i int) (output, error) {
+	from := t.settings.Effects[i]
+	o := output{name: t.settings.EffectName(i), printed: from == "stdout", query: from != "stdout" && !strings.HasPrefix(from, "file:")}
+	text, err := t.readEffect(ctx, from)
+	if err != nil {
+		return o, err
+	}
+	lines := textfile.NewScanner(bytes.NewReader(t.settings.Secrets.HideBytes(text)), maxLine)
+	lines.TakeBytes()
+	for lines.Scan() {
+		if key, found := m.Line(lines.Text()); !lines.Blank() && (found || o.query) {
+			o.results = append(o.results, result{Result: match.Result{Text: lines.Text()}, first: key, compared: t.comparable(lines.Text())})
+		}
+	}
+	if err := lines.Err(); err != nil {
+		return o, fmt.Errorf("--effects %s: %w", from, err)
+	}
+	return o, nil
 }
 
 // textOf returns a record value as text: decoded with its registry schema if it has one, unchanged if it is UTF-8 text,
@@ -142,31 +231,6 @@ func (t *trial) comparable(text string) string {
 		text = values.Without(text, pattern)
 	}
 	return fmt.Sprintf("%s rest=%x", strings.ToValidUTF8(text[:min(len(text), maxValue)], ""), sha256.Sum256([]byte(text)))
-}
-
-// countLines reads the output Settings.Effects[i] and returns its lines as results, grouped by the input record that m
-// finds in each.
-func (t *trial) countLines(ctx context.Context, m *match.Matcher, i int) (judge.Yield, error) {
-	from := t.settings.Effects[i]
-	y := judge.NewYield(t.settings.EffectName(i))
-	y.Printed = from == "stdout"
-	text, err := t.readEffect(ctx, from)
-	if err != nil {
-		return y, err
-	}
-	isCommand := from != "stdout" && !strings.HasPrefix(from, "file:")
-	lines := textfile.NewScanner(bytes.NewReader(t.settings.Secrets.HideBytes(text)), maxLine)
-	lines.TakeBytes()
-	for lines.Scan() {
-		// A row of a query that names no record may be a total. Other such lines are log lines.
-		if key, found := m.Line(lines.Text()); !lines.Blank() && (found || isCommand) {
-			y.Add(key, t.comparable(lines.Text()))
-		}
-	}
-	if err := lines.Err(); err != nil {
-		return y, fmt.Errorf("--effects %s: %w", from, err)
-	}
-	return y, nil
 }
 
 // readEffect returns the current text of an --effects source: the program's stdout, the contents of a file, or the
@@ -209,42 +273,10 @@ func tail(output []byte) string {
 	return strings.Join(all, "\n")
 }
 
-// endsOf returns the end offset of each partition of topic, or nil if the topic does not exist. It retries retriable errors.
-func (c *cluster) endsOf(ctx context.Context, topic string) (map[int32]int64, error) {
-	for {
-		listed, err := kadm.NewClient(c.plain).ListEndOffsets(ctx, topic)
-		if err == nil {
-			err = listed.Error()
-		}
-		switch {
-		case err == nil:
-			ends := map[int32]int64{}
-			listed.Each(func(end kadm.ListedOffset) { ends[end.Partition] = end.Offset })
-			return ends, nil
-		case errors.Is(err, kerr.UnknownTopicOrPartition):
-			return nil, nil
-		case !kerr.IsRetriable(err): // such as a partition that has no leader yet
-			return nil, err
-		}
-		if _, err := waitFor(ctx, checkInterval, nil); err != nil {
-			return nil, err
-		}
-	}
-}
-
-// read calls each for every record of topic, from the beginning to the current end, at the given isolation level.
-func (c *cluster) read(ctx context.Context, topic string, level kgo.IsolationLevel, each func(*kgo.Record)) error {
-	ends, err := c.endsOf(ctx, topic)
-	if err != nil {
-		return fmt.Errorf("read %s: %w", topic, err)
-	}
-	return clients.Read(ctx, topic, ends, each, append(c.directOpts(), kgo.FetchIsolationLevel(level))...)
-}
-
 // inputMatcher returns a matcher for the keys of the run's input records.
 func (t *trial) inputMatcher() (*match.Matcher, error) {
 	var keys []string
-	for _, r := range t.input {
+	for _, r := range slices.Concat(t.input, t.omitted) {
 		keys = append(keys, story.Identity(r.Key, r.Value))
 	}
 	return match.New(t.settings.Match, keys)
@@ -255,7 +287,7 @@ func (t *trial) inputMatcher() (*match.Matcher, error) {
 func (t *trial) matcher() (*match.Matcher, error) {
 	m, err := t.inputMatcher()
 	if err == nil && m.Open {
-		m.Keys = match.LongestFirst(slices.Collect(maps.Keys(t.sent)))
+		m.SetKeys(slices.Collect(maps.Keys(t.sent)))
 	}
 	return m, err
 }

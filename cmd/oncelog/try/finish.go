@@ -17,10 +17,7 @@ import (
 // results. came is false if the program never sent the request at which f was to be injected.
 func (t *trial) play(ctx context.Context, f plan.Failure) (yields []judge.Yield, came bool, err error) {
 	t.control = f.Act == plan.Nothing
-	if k, err := plan.KindOf(f.Act); err == nil && k.Arriving {
-		t.withheld = len(t.input) * 2 / 3
-	}
-	if err := t.open(ctx); err != nil {
+	if err := t.open(ctx, f); err != nil {
 		return nil, false, err
 	}
 	if came, err = t.perform(ctx, f); !came || err != nil {
@@ -38,11 +35,13 @@ func (t *trial) canRestart() bool { return plan.Restartable(nil, t.learned, t.se
 // finish sets t.stopped.
 func (t *trial) finish(ctx context.Context) ([]judge.Yield, error) {
 	var earlier []judge.Yield // before the last restart
+	var incomplete []string   // the keys whose results were missing then, although the program was running
 	for restarted := false; ; restarted = true {
 		stalled, err := t.workToEnd(ctx, restarted)
 		if err != nil {
 			return nil, err
 		}
+		running := len(t.programs) > 0 && !t.cluster.traffic.joining() // or else it waits for the broker
 		if _, err := t.stop(ctx); err != nil {
 			return nil, err
 		}
@@ -51,13 +50,16 @@ func (t *trial) finish(ctx context.Context) ([]judge.Yield, error) {
 			return yields, err
 		}
 		missing, err := t.missing(ctx, yields)
+		t.revived = !stalled && len(missing) < len(incomplete)
 		switch {
 		case err != nil || !stalled && (restarted || len(missing) == 0):
 			return yields, err
 		case stalled && restarted && sameResults(earlier, yields):
 			return yields, t.noteStop(ctx, missing, yields)
 		}
-		earlier = yields
+		if earlier = yields; running {
+			incomplete = missing
+		}
 		t.phase = rechecking
 		if _, err := t.start(); err != nil {
 			return nil, err
@@ -72,7 +74,18 @@ func (t *trial) workToEnd(ctx context.Context, restarted bool) (stalled bool, er
 	if !t.control && t.canRestart() {
 		t.watchProgress()
 	}
-	switch err := t.settle(ctx); {
+	if len(t.withheld) > 0 { // only a later commit shows that the program has passed over a record
+		if len(t.programs) > 0 {
+			_, err = t.wait(ctx, nil)
+		}
+		if failed := t.feedWithheld(ctx, len(t.withheld)); failed != nil {
+			return false, failed
+		}
+	}
+	if err == nil {
+		err = t.settle(ctx)
+	}
+	switch {
 	case errors.Is(err, errStalled):
 		return true, nil
 	case err != nil:
@@ -83,31 +96,6 @@ func (t *trial) workToEnd(ctx context.Context, restarted bool) (stalled bool, er
 		return t.hangs(ctx)
 	}
 	return false, nil
-}
-
-// settle waits until the program under test has exited or is idle. Requests to external services that name no record
-// may be polls or work, so while they continue, it also waits until the results stop changing.
-func (t *trial) settle(ctx context.Context) error {
-	var earlier []judge.Yield
-	for first := true; ; first = false {
-		if len(t.programs) == 0 {
-			return nil
-		}
-		if _, err := t.wait(ctx, nil); err != nil {
-			return err
-		}
-		if len(t.programs) == 0 || !t.cluster.traffic.usedServiceWithin(t.settings.Quiet) {
-			return nil
-		}
-		now, err := t.count(ctx, kgo.ReadUncommitted())
-		if err != nil || !first && sameResults(earlier, now) {
-			return err
-		}
-		earlier = now
-		if _, err := waitFor(ctx, t.settings.Quiet, nil); err != nil {
-			return err
-		}
-	}
 }
 
 func sameResults(a, b []judge.Yield) bool {

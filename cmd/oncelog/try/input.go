@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
 // generate returns the default input: JSON records with distinct keys, such as order-1, order-2 and so on for the topic
@@ -55,15 +58,67 @@ func (t *trial) encodeInput(ctx context.Context) error {
 	return nil
 }
 
-// feed produces the input records to each input topic, except for the last t.withheld, which are to arrive during a failure.
+// arrange prepares the input for the failure f. It holds back the records that are to arrive during or after the failure.
+// If the program starts at the end of a topic, it gives its groups offsets: otherwise each kill would lose records for
+// that reason, and hide all other harm.
+func (t *trial) arrange(ctx context.Context, f plan.Failure) error {
+	if f.Act == plan.Nothing || len(t.settings.Inputs) == 0 {
+		return nil
+	}
+	k, err := plan.KindOf(f.Act)
+	if err != nil {
+		return err
+	}
+	atWork := f.Step.Nth == 1 && (f.Step.API == "Produce" || f.Step.Service != "") // a later step may need all the input
+	switch {
+	case k.Arriving:
+		t.withheld = t.input[len(t.input)-len(t.input)*2/3:]
+	case k.Survived && atWork && t.learned.Stays:
+		t.withheld = lastOfEachPartition(t.input, t.partitionOf)
+	}
+	if t.learned.StartsAtEnd && f.Act != plan.KillNewGroup {
+		return t.cluster.commitBeginning(ctx, t.learned.Groups, t.settings.Inputs)
+	}
+	return nil
+}
+
+// partitionOf returns where the input record r is written. Records without a key count as one partition.
+func (t *trial) partitionOf(r *kgo.Record) story.TopicPartition {
+	if r.Key == nil {
+		return story.At("", -1)
+	}
+	return story.At("", int32(kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(r, int(t.settings.Partitions))))
+}
+
+// lastOfEachPartition returns the last quarter of the records of each partition that has several, in their order.
+func lastOfEachPartition(input []*kgo.Record, partitionOf func(*kgo.Record) story.TopicPartition) (last []*kgo.Record) {
+	total, seen := map[story.TopicPartition]int{}, map[story.TopicPartition]int{}
+	for _, r := range input {
+		total[partitionOf(r)]++
+	}
+	for _, r := range input {
+		at := partitionOf(r)
+		if seen[at]++; seen[at] > max(total[at]*3/4, 1) {
+			last = append(last, r)
+		}
+	}
+	return last
+}
+
+// feed produces the input records to each input topic, except for those that are held back.
 func (t *trial) feed(ctx context.Context) error {
-	return t.cluster.write(ctx, t.settings.Inputs, t.input[:len(t.input)-t.withheld])
+	later := map[*kgo.Record]bool{}
+	for _, r := range t.withheld {
+		later[r] = true
+	}
+	return t.cluster.write(ctx, t.settings.Inputs, slices.DeleteFunc(slices.Clone(t.input), func(r *kgo.Record) bool { return later[r] }))
 }
 
 // feedWithheld produces up to n of the input records that were held back to each input topic.
 func (t *trial) feedWithheld(ctx context.Context, n int) error {
-	rest := t.input[len(t.input)-t.withheld:]
-	n = min(n, len(rest))
-	t.withheld -= n
-	return t.cluster.write(ctx, t.settings.Inputs, rest[:n])
+	next := t.withheld[:min(n, len(t.withheld))]
+	if t.withheld = t.withheld[len(next):]; len(next) > 0 {
+		t.cluster.traffic.noteActivity()
+	}
+	return t.cluster.write(ctx, t.settings.Inputs, next)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/procgroup"
 )
 
@@ -28,6 +30,12 @@ func (s *session) learn(ctx context.Context) error {
 		}
 	}
 	if err == nil {
+		err = s.confirmPlaces(ctx, t, learned)
+	}
+	if err == nil {
+		err = s.learnInitial(ctx, learned)
+	}
+	if err == nil {
 		err = errors.Join(t.checkUsed(learned), t.calls.checkKeys())
 	}
 	if err == nil && learned.Out == 0 {
@@ -37,6 +45,7 @@ func (s *session) learn(ctx context.Context) error {
 	if err != nil {
 		return t.describe(err)
 	}
+	learned.Remarks = t.remarks(learned)
 	s.result.Learned = *learned
 	return nil
 }
@@ -65,13 +74,13 @@ func (s *session) observe(ctx context.Context, t *trial) (l *plan.Learned, err e
 			return nil, err
 		}
 	}
-	return l, s.learnInitial(ctx, l)
+	return l, nil
 }
 
 // observeWork runs the program without failures until it has done its work, stops it, and returns what the run showed:
 // its requests, results, CPU use and client library.
 func (s *session) observeWork(ctx context.Context, t *trial) (l *plan.Learned, err error) {
-	ctx, cancel := boundRun(t.settings, ctx, new(plan.Learned))
+	ctx, cancel := boundRun(ctx, t.settings, new(plan.Learned), 0)
 	defer cancel()
 	defer func() {
 		if err != nil && errors.Is(context.Cause(ctx), errLate) {
@@ -79,18 +88,22 @@ func (s *session) observeWork(ctx context.Context, t *trial) (l *plan.Learned, e
 		}
 	}()
 	before := readLoad()
-	if err := t.workWithoutFailure(ctx); err != nil {
+	p, err := t.workWithoutFailure(ctx)
+	if err != nil {
 		return nil, err
 	}
-	l = &plan.Learned{Seconds: time.Since(t.began).Seconds(), In: len(s.Input), Stays: t.phase != exited, NoSignals: !procgroup.HasSignals}
+	l = &plan.Learned{Seconds: p.seconds, In: len(s.Input), Stays: t.phase != exited, NoSignals: !procgroup.HasSignals}
 	after := readLoad()
-	working := t.cluster.traffic.story() // requests sent during the shutdown are not steps for failures
+	l.CommitsLast = p.commitsLast()
+	if pause := p.longestPause(); pause > t.settings.Quiet.Seconds() {
+		l.Pause = pause
+	}
 	if l.IgnoresSIGTERM, err = t.stop(ctx); err != nil {
 		return nil, err
 	}
 	l.CPUShare = t.used.Seconds() / l.Seconds
-	l.FreeProcessors = after.freeSince(before, l.CPUShare)
-	t.learnRequests(l, working)
+	l.FreeProcessors = after.freeSince(before, t.used.Seconds()/time.Since(t.began).Seconds())
+	t.learnRequests(l, p.working)
 	if err := s.learnResults(ctx, t, l); err != nil {
 		return nil, err
 	}
@@ -103,23 +116,20 @@ func (s *session) observeWork(ctx context.Context, t *trial) (l *plan.Learned, e
 	return l, nil
 }
 
-func (t *trial) workWithoutFailure(ctx context.Context) error {
-	if err := t.open(ctx); err != nil {
-		return err
+func (t *trial) workWithoutFailure(ctx context.Context) (p pace, err error) {
+	if err := t.open(ctx, plan.Failure{Act: plan.Nothing}); err != nil {
+		return p, err
 	}
 	if _, err := t.start(); err != nil {
-		return err
+		return p, err
 	}
 	if _, err := t.wait(ctx, t.cluster.traffic.readsOther(t.settings)); err != nil {
-		return err
+		return p, err
 	}
 	if t.otherInput() != "" { // it would wait for records until the timeout
-		return errLate
+		return p, errLate
 	}
-	if !t.cluster.traffic.usedServiceWithin(t.settings.Quiet) || len(t.programs) == 0 {
-		return nil
-	}
-	return t.settle(ctx)
+	return t.awaitWork(ctx)
 }
 
 // learnRequests fills in the fields of l that derive from the baseline run's requests, such as Steps and Kinds.
@@ -143,6 +153,9 @@ func (t *trial) learnRequests(l *plan.Learned, working []story.Line) {
 	l.Written, l.Session = traffic.written, traffic.session
 	l.Kinds = map[string]int{}
 	for _, line := range traffic.lines {
+		if line.Joins && !slices.Contains(l.Groups, line.Group) {
+			l.Groups = append(l.Groups, line.Group)
+		}
 		if api := line.StepAPI(); api != "" {
 			l.Kinds[api]++
 		}
@@ -168,12 +181,46 @@ func (s *session) learnResults(ctx context.Context, t *trial, l *plan.Learned) (
 		l.Sent = sentKeys(lines)
 		t.sent = l.Sent
 	}
-	if l.Yields, err = t.yields(ctx); err != nil {
+	yields, err := t.yields(ctx)
+	if err != nil {
 		return err
 	}
-	l.LeftOut = t.leftOut(l.Yields)
-	l.CountOut()
+	l.Places = t.places
+	t.setYields(l, yields)
 	return t.learnDeadLetters(ctx, l)
+}
+
+// setYields stores the results of the baseline run t in l.
+func (t *trial) setYields(l *plan.Learned, yields []judge.Yield) {
+	l.Yields, l.LeftOut = yields, t.leftOut(yields)
+	l.CountOut()
+}
+
+// remarks returns sentences on what the baseline run t has shown about the program's pace and its keys, and on input
+// records that have no result.
+func (t *trial) remarks(l *plan.Learned) (all []string) {
+	if l.Pause > 0 {
+		all = append(all, fmt.Sprintf("It paused for up to %.1f s before a result, so each run waits for that.", l.Pause))
+	}
+	for _, name := range slices.Sorted(maps.Keys(l.Places)) {
+		place, name := l.Places[name], protocol.Shorten(name, judge.MaxName)
+		if place.Many {
+			all = append(all, fmt.Sprintf("A result in %s holds several records, and counts for each of them.", name))
+		}
+		if len(place.Fields) > 0 {
+			all = append(all, fmt.Sprintf("A result in %s names its record in %s.", name, story.InLine(place.Fields[0])))
+		}
+	}
+	if keys := t.evidence().WithoutResult(l.Yields...); len(keys) > 0 {
+		text := fmt.Sprintf("%d of %d records have no result of their own, such as %s. Later runs expect the same.",
+			len(keys), l.In, story.InLine(keys[0]))
+		if l.Stays {
+			text += fmt.Sprintf(" If the program does not filter or combine records, but waits for more than %v, use a longer --quiet.",
+				t.settings.Patience())
+		}
+		all = append(all, text)
+	}
+	return all
 }
 
 // sentKeys counts the records that the program has written, by key.
@@ -202,6 +249,8 @@ func (s *session) learnInitial(ctx context.Context, l *plan.Learned) (err error)
 	t.dir = filepath.Join(t.dir, "initial")
 	t.sent = l.Sent
 	defer func() { err = errors.Join(err, t.close(), os.RemoveAll(t.dir)) }()
+	ctx, cancel := boundRun(ctx, t.settings, l, 0)
+	defer cancel()
 	if err := t.prepare(ctx); err != nil {
 		return err
 	}
@@ -211,7 +260,8 @@ func (s *session) learnInitial(ctx context.Context, l *plan.Learned) (err error)
 	}
 	for i := range t.settings.Effects {
 		// An error means that nothing is there yet, such as a table that the program creates.
-		if initial, err := t.countLines(ctx, m, i); err == nil && len(initial.Values) > 0 {
+		o, err := t.readLines(ctx, m, i)
+		if initial := o.count(m, l.Places[o.name]); err == nil && len(initial.Values) > 0 {
 			y := &l.Yields[len(t.settings.Outputs)+i]
 			y.Initial = initial.Values
 			y.Unchanged = y.Values != nil && sameResults([]judge.Yield{initial}, []judge.Yield{*y})

@@ -2,6 +2,7 @@ package try
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,6 +32,9 @@ func (t *trial) evidence() *judge.Observation {
 		Control:  t.control,
 		GaveUp:   t.phase == gaveUp,
 		Stop:     t.stopped,
+
+		DeadLetterTopic: s.DeadLetterTopic,
+		KilledInOutage:  t.killedInOutage,
 	}
 	for i, source := range s.Effects {
 		e.Sources[s.EffectName(i)] = source
@@ -65,7 +69,10 @@ func (t *trial) observe(ctx context.Context, yields []judge.Yield) (e *judge.Obs
 	}
 	e.Copies = map[string][]*kgo.Record{}
 	for _, topic := range story.Written(e.Story, t.settings.Inputs) {
-		err := t.cluster.read(ctx, topic, kgo.ReadCommitted(), func(r *kgo.Record) { e.Copies[topic] = append(e.Copies[topic], r) })
+		err := t.cluster.read(ctx, topic, kgo.ReadCommitted(), func(r *kgo.Record) {
+			r.Value = t.settings.Secrets.HideBytes(r.Value)
+			e.Copies[topic] = append(e.Copies[topic], r)
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -100,7 +107,7 @@ func (t *trial) judgeRun(ctx context.Context, r *verdict.Run, yields []judge.Yie
 	}
 	r.Outcome = verdict.Kept
 	r.Apply(e)
-	return t.saveSnapshot(ctx, r, yields)
+	return errors.Join(t.saveSnapshot(ctx, r, yields), verdict.SaveObservation(t.dir, e))
 }
 
 // salvage kills the program of a run that failed to end, and stores the duplicates found so far in r. A run that cannot

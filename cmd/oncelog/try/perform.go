@@ -2,6 +2,7 @@ package try
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -37,6 +38,11 @@ var performs = map[plan.Act]func(*trial, context.Context, *program, *injection) 
 	"kill-overtaken":       (*trial).killAfterCommit,
 	"kill-unconfirmed":     (*trial).killUnconfirmed,
 	"down":                 (*trial).takeDown,
+	"down-long":            (*trial).outlastRetries,
+	"reject-long":          (*trial).outlastRetries,
+	"down-killed":          (*trial).killInOutage,
+	"reject-killed":        (*trial).killInOutage,
+	plan.KillNewGroup:      (*trial).killAmidInput,
 	"unavailable":          (*trial).makeUnavailable,
 	"stop":                 (*trial).interrupt,
 	"move":                 (*trial).rejectUntilLookup,
@@ -70,6 +76,11 @@ func (t *trial) perform(ctx context.Context, f plan.Failure) (came bool, err err
 		return false, err
 	}
 	reached, err := t.wait(ctx, in.reached)
+	if !reached && err == nil && len(t.withheld) > 0 && len(t.programs) > 0 && !isClosed(in.reached) { // the step needs more input
+		if err = t.feedWithheld(ctx, len(t.withheld)); err == nil {
+			reached, err = t.wait(ctx, in.reached)
+		}
+	}
 	if !reached && !isClosed(in.reached) || err != nil { // a producer may exit right after its failure
 		return false, err
 	}
@@ -85,8 +96,11 @@ func (t *trial) perform(ctx context.Context, f plan.Failure) (came bool, err err
 	}
 	t.failed = true
 	t.cluster.resetFaults()
-	if performs[f.Act] == nil || len(t.programs) == 0 {
+	switch {
+	case performs[f.Act] == nil, len(t.programs) == 0 && t.settings.IsProducer():
 		return true, nil
+	case len(t.programs) == 0:
+		return false, fmt.Errorf("%w: the program had ended", errUnplanned)
 	}
 	return true, performs[f.Act](t, ctx, p, in)
 }
@@ -175,16 +189,23 @@ func (t *trial) rejectUntilLookup(ctx context.Context, p *program, in *injection
 	return in.release()
 }
 
-// killAfterCommit waits up to autoCommit for p to commit offsets while its dropped request hangs, then kills and
-// restarts it. It sets t.noCommit if no commit came.
+// killAfterCommit kills and restarts p when it has committed offsets while its dropped request hangs, or has had time
+// for that. It sets t.noCommit if no commit came.
 func (t *trial) killAfterCommit(ctx context.Context, p *program, _ *injection) error {
-	committed := func(l story.Line) bool { return l.Commits() && l.OK() && !l.EmptyPoll }
-	if _, err := waitFor(ctx, autoCommit, t.cluster.traffic.watch(func(l *story.Line) bool { return committed(*l) })); err != nil {
+	committed, err := t.awaitOvertaking(ctx, p)
+	if err != nil {
 		return err
 	}
-	lines := t.cluster.traffic.story() // the commit may have come before the watch
-	waits := slices.IndexFunc(lines, func(l story.Line) bool { return l.Act == fault.Drop })
-	t.noCommit = !slices.ContainsFunc(lines[waits+1:], committed)
+	t.noCommit = !committed
+	return t.kill(ctx, p, false)
+}
+
+// killAmidInput kills p, and writes the rest of the input before the next instance starts.
+func (t *trial) killAmidInput(ctx context.Context, p *program, _ *injection) error {
+	p.process.kill()
+	if err := t.feedWithheld(ctx, len(t.withheld)); err != nil {
+		return err
+	}
 	return t.kill(ctx, p, false)
 }
 

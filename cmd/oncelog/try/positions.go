@@ -1,6 +1,9 @@
 package try
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
@@ -57,6 +60,39 @@ func (t *traffic) lagsOnOwnRecords() bool {
 		}
 		if read >= 0 && !story.IsState(at.Topic) && (read < end || member && t.offsets.furthest(at) < end) {
 			return true
+		}
+	}
+	return false
+}
+
+// committed reports whether the program was told that its groups have committed each partition in ends up to that offset.
+func (t *traffic) committed(ends map[story.TopicPartition]int64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for at, end := range ends {
+		if t.offsets.furthest(at) < end {
+			return false
+		}
+	}
+	return len(ends) > 0
+}
+
+// inTransaction reports whether the program has written records or offsets in a transaction that has not ended.
+func (t *traffic) inTransaction() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.ContainsFunc(slices.Collect(maps.Values(t.offsets.open)), func(in *openTransaction) bool { return in.changes })
+}
+
+// joining reports whether an instance waits for the response to a JoinGroup.
+func (t *traffic) joining() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, one := range t.instances {
+		for _, l := range one.pending {
+			if l.Joins {
+				return true
+			}
 		}
 	}
 	return false

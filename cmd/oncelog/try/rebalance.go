@@ -3,6 +3,7 @@ package try
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -42,6 +43,7 @@ func (t *trial) joinSecond(ctx context.Context, first *program) error {
 		return context.Cause(ctx)
 	case <-joins:
 	case <-timer.C:
+		return fmt.Errorf("%w: the second instance did not join the group", errUnplanned)
 	}
 	return nil
 }
@@ -78,7 +80,7 @@ func (t *trial) rebalanceAmidInput(ctx context.Context, p *program, _ *injection
 		return err
 	}
 	works := traffic.watch(func(l *story.Line) bool { return l.Program == p.number && (l.API == "Produce" || l.Record != "") })
-	size := (t.withheld + arrivals - 1) / arrivals
+	size := (len(t.withheld) + arrivals - 1) / arrivals
 	for n := range arrivals - lateArrivals {
 		if err := t.feedWithheld(ctx, size); err != nil {
 			return err
@@ -95,7 +97,7 @@ func (t *trial) rebalanceAmidInput(ctx context.Context, p *program, _ *injection
 	if _, err := waitFor(ctx, heartbeat, moved); err != nil {
 		return err
 	}
-	return t.feedWithheld(ctx, t.withheld)
+	return t.feedWithheld(ctx, len(t.withheld))
 }
 
 func isClosed(c <-chan struct{}) bool {

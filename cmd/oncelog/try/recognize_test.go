@@ -18,9 +18,9 @@ func TestAProgramHasLibraries(t *testing.T) {
 		{Path: "github.com/twmb/franz-go", Version: "v1.22.2"},
 	}})
 	for shown, want := range map[string]judge.Client{
-		"client.id ":                     {"kafka-go", "0.4.51"},
-		"client.id kgo\nsoftware kgo v1": {"franz-go", "1"},
-		"client.id app@vm (github.com/segmentio/kafka-go)": {"kafka-go", "0.4.51"},
+		"client.id ":                     {Name: "kafka-go", Version: "0.4.51"},
+		"client.id kgo\nsoftware kgo v1": {Name: "franz-go", Version: "1"},
+		"client.id app@vm (github.com/segmentio/kafka-go)": {Name: "kafka-go", Version: "0.4.51"},
 	} {
 		if got := judge.Recognize(shown, linksBoth); got != want {
 			t.Errorf("%q: %v, want %v", shown, got, want)

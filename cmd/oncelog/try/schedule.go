@@ -48,13 +48,13 @@ func (s *session) tryAll(ctx context.Context, failures []plan.Failure) error {
 	s.result.CutShort = slices.Contains(runs, nil)
 	s.result.OutOfTime = s.result.CutShort && err == nil
 	s.result.Single = s.single.Load()
-	s.result.Planned = plan.Planned(&s.result.Learned, &s.result.Settings)
+	s.result.SetPlan(plan.Planned(&s.result.Learned, &s.result.Settings))
 	return errors.Join(s.conclude(), context.Cause(ctx))
 }
 
 // runMissing runs the program under test with each failure whose entry in runs is nil, at most concurrency at a time,
 // and stores the results in runs. After the time until, it starts only the control run, which is the first and injects
-// no failure.
+// no failure, and with the default budget each kind of failure that was not tried.
 func (s *session) runMissing(ctx context.Context, failures []plan.Failure, runs []*verdict.Run, until time.Time, concurrency int) error {
 	s.concurrent = concurrency > 1
 	ctx, stop := context.WithCancelCause(ctx)
@@ -67,8 +67,15 @@ func (s *session) runMissing(ctx context.Context, failures []plan.Failure, runs 
 			continue
 		}
 		semaphore <- struct{}{}
-		if i > 0 && time.Now().After(until) || ctx.Err() != nil {
+		if ctx.Err() != nil {
 			break
+		}
+		mu.Lock()
+		owed := i == 0 || s.Settings.BudgetIsLeast && isOwed(failures[:i+1], runs)
+		mu.Unlock()
+		if !owed && time.Now().After(until) {
+			<-semaphore
+			continue
 		}
 		all.Go(func() {
 			defer func() { <-semaphore }()
@@ -94,6 +101,20 @@ func (s *session) runMissing(ctx context.Context, failures []plan.Failure, runs 
 	}
 	all.Wait()
 	return context.Cause(ctx)
+}
+
+// isOwed reports whether the last of the failures is the first of its kind, or the second after one that did not happen.
+func isOwed(failures []plan.Failure, runs []*verdict.Run) bool {
+	last, missed := len(failures)-1, 0
+	for i, f := range failures[:last] {
+		if f.Case() != failures[last].Case() {
+			continue
+		}
+		if missed++; runs[i] == nil || runs[i].Outcome != verdict.Missed {
+			return false
+		}
+	}
+	return missed < 2
 }
 
 // runIfPossible performs run number n of the program under test with the failure f injected. If f needs a second
@@ -182,11 +203,11 @@ func runLimit(s *config.Settings, l *plan.Learned) time.Duration {
 }
 
 // boundRun returns a context that is canceled with errLate when a run's timeout expires. If TimeoutIsLeast is set, the
-// timeout doubles on a busy machine.
-func boundRun(s *config.Settings, ctx context.Context, l *plan.Learned) (context.Context, context.CancelFunc) {
+// timeout is longer by outage, and doubles on a busy machine.
+func boundRun(ctx context.Context, s *config.Settings, l *plan.Learned, outage time.Duration) (context.Context, context.CancelFunc) {
 	if !s.TimeoutIsLeast {
 		return context.WithTimeoutCause(ctx, s.Timeout, errLate)
 	}
 	began := readLoad()
-	return withLoadTimeout(ctx, runLimit(s, l), func() bool { return readLoad().busySince(began) })
+	return withLoadTimeout(ctx, runLimit(s, l)+outage, func() bool { return readLoad().busySince(began) })
 }

@@ -3,9 +3,13 @@ package try
 import (
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
@@ -52,5 +56,36 @@ func TestAProgramThatWorksOnce(t *testing.T) {
 	}
 	if len(r.Tried) != 1 {
 		t.Errorf("%d runs were tried, want 1", len(r.Tried))
+	}
+}
+
+// A budget that is used up ends the first round only if the user has set it.
+func TestTheDefaultBudgetTriesEachKind(t *testing.T) {
+	t.Parallel()
+	commit := func(act plan.Act, nth int) plan.Failure {
+		return plan.Failure{Act: act, Step: story.Step{API: "OffsetCommit", Topic: "orders", Nth: nth}}
+	}
+	failures := []plan.Failure{
+		{Act: plan.Nothing}, commit(plan.KillBefore, 1), commit("lose-answer", 1), commit(plan.KillBefore, 2), commit(plan.KillApplied, 1),
+	}
+	for isDefault, want := range map[bool]int{true: 3, false: 0} {
+		o := Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, "after")}
+		o.Settings.Budget, o.Settings.BudgetIsLeast = -time.Second, isDefault
+		s := open(o, "try")
+		defer s.guard.close()
+		if err := s.learn(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.tryAll(t.Context(), failures); s.result.Runs != want {
+			t.Errorf("with the default budget %t, %d runs were judged, want %d (%v)", isDefault, s.result.Runs, want, err)
+		}
+	}
+}
+
+func TestAFailureThatDidNotHappenIsOwedOnceMore(t *testing.T) {
+	kills := slices.Repeat([]plan.Failure{{Act: plan.KillBefore}}, 3)
+	missed, kept := &verdict.Run{Outcome: verdict.Missed}, &verdict.Run{Outcome: verdict.Kept}
+	if !isOwed(kills[:2], []*verdict.Run{missed}) || isOwed(kills[:2], []*verdict.Run{kept}) || isOwed(kills, []*verdict.Run{missed, missed}) {
+		t.Error("want a second run of a kind only after one that did not happen, and no third")
 	}
 }

@@ -7,16 +7,12 @@ import (
 	"net"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/relay"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/match"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
-
-// downtime is how long a service is down or unavailable. It outlasts a few quick retries.
-const downtime = 5 * time.Second
 
 // A service is the relay or mock HTTP server that one instance reaches through a variable of --uses or --calls.
 type service struct {
@@ -117,33 +113,4 @@ func (p *program) close() error {
 
 func (p *program) service(name string) *service {
 	return p.services[slices.IndexFunc(p.services, func(s *service) bool { return s.name == name })]
-}
-
-// takeDown simulates an outage of the service that the injection targets: it resets all of p's connections to it, and
-// new ones until downtime has passed or p exits.
-func (t *trial) takeDown(ctx context.Context, p *program, in *injection) error {
-	s := p.service(in.Step.Service)
-	s.listener.SetDown(true)
-	defer s.listener.SetDown(false)
-	return t.outlast(ctx, p, in)
-}
-
-// makeUnavailable makes the mock HTTP service that the injection targets respond with 503, starting with the held call,
-// until downtime has passed or p exits.
-func (t *trial) makeUnavailable(ctx context.Context, p *program, in *injection) error {
-	s := p.service(in.Step.Service)
-	s.unavailable.Store(true)
-	defer s.unavailable.Store(false)
-	if err := in.release(); err != nil {
-		return err
-	}
-	return t.outlast(ctx, p, in)
-}
-
-// outlast waits until a service's downtime is over or the instance p exits, and then tells the run to expect a retry. A
-// program that exits is restarted only afterwards, so it need not wait.
-func (t *trial) outlast(ctx context.Context, p *program, in *injection) error {
-	_, err := waitFor(ctx, downtime, p.process.done)
-	t.cluster.traffic.expectRetry(p.number, in.Step)
-	return err
 }

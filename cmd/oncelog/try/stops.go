@@ -94,7 +94,8 @@ func stuckAt(lines []story.Line, open, missing []string, errorText string) strin
 			return l.Record
 		}
 	}
-	m := match.Matcher{Keys: match.LongestFirst(open)}
+	var m match.Matcher
+	m.SetKeys(open)
 	if key, found := m.Find(errorText); found {
 		return key
 	}

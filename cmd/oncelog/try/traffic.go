@@ -91,6 +91,20 @@ func (t *traffic) sinceLocked() float64 {
 	return max(float64(time.Since(t.began).Microseconds())/1000, 0.001)
 }
 
+// now returns the present time as Line.Ms.
+func (t *traffic) now() float64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.sinceLocked()
+}
+
+// isHalfFull reports whether the story has half the lines that it can hold.
+func (t *traffic) isHalfFull() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.lines) > maxLines/2
+}
+
 // note records a process event, such as a start or a kill, of the instance numbered program, and counts it as activity.
 func (t *traffic) note(program int, change story.Change, detail string) {
 	t.mu.Lock()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/match"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
@@ -39,13 +40,19 @@ type trial struct {
 	startup     time.Duration   // how long a program without --input may need for its first request; 0 if it must send one
 	controlDone <-chan struct{} // closed when Learned.Unstable is set; nil if it already is
 	guard       *guard
-	dir         string // of the run's files
-	earlier     trace  // of the run that this one repeats
-	concurrent  bool   // other runs execute concurrently
-	failed      bool   // its failure has happened
-	noCommit    bool   // its failure waited for a commit that never came
-	control     bool   // it is the control run, without a failure
-	withheld    int    // how many records at the end of the input are not written yet
+	dir         string                 // of the run's files
+	earlier     trace                  // of the run that this one repeats
+	concurrent  bool                   // other runs execute concurrently
+	failed      bool                   // its failure has happened
+	noCommit    bool                   // its failure waited for a commit that never came
+	control     bool                   // it is the control run, without a failure
+	withheld    []*kgo.Record          // the part of the input that is not written yet
+	omitted     []*kgo.Record          // records of the user that this run does not get at all
+	places      map[string]match.Place // Learned.Places; in the baseline run, those of its last count
+
+	// What the baseline run found at its last count.
+	outputs []output
+	omit    map[string][]string // see guessPlaces
 
 	began      time.Time
 	phase      phase
@@ -65,6 +72,10 @@ type trial struct {
 	fruitless   int  // consecutive exits without progress
 	stepsAtExit int  // the progress at the last exit
 	stopped     *judge.Stop
+
+	outlasted      bool // Run.Outlasted
+	revived        bool // Run.Revived
+	killedInOutage bool
 }
 
 // A phase is the stage of a run. A run starts in one of the first two, and continues as follows:
@@ -85,9 +96,12 @@ const (
 )
 
 // open starts the brokers, runs --before, and writes or starts posting the input, unless the input must wait until the
-// program polls.
-func (t *trial) open(ctx context.Context) error {
+// program polls. f is the failure of the run.
+func (t *trial) open(ctx context.Context, f plan.Failure) error {
 	if err := t.prepare(ctx); err != nil {
+		return err
+	}
+	if err := t.arrange(ctx, f); err != nil {
 		return err
 	}
 	switch {
@@ -158,7 +172,7 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 		if over, err := t.supervise(ctx, until != nil); over || err != nil {
 			return false, err
 		}
-		if until != nil && t.held.waiting() && t.cluster.traffic.idle() > t.settings.Quiet {
+		if until != nil && t.held.waiting() && t.cluster.traffic.idle() > t.settings.Quiet+t.usualPause() {
 			if t.earlier.strict {
 				return false, errDiverged
 			}
@@ -168,14 +182,14 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 		}
 		// The transactions and members of a dead instance may block the others until their timeout.
 		quiet := t.cluster.traffic.quiet()
-		if !cleaned && t.learned != nil && quiet > 2*t.settings.Quiet {
+		if !cleaned && t.learned != nil && quiet > max(2*t.settings.Quiet, t.usualPause()) {
 			cleaned = true
 			err := errors.Join(t.cluster.abortOpen(ctx), t.cluster.removeMembers(ctx, t.cluster.traffic.staleMembers()))
 			if err != nil {
 				return false, err
 			}
 		}
-		switch idle := t.connected() && quiet > stallTimeout+5*t.settings.Quiet; {
+		switch idle := t.connected() && quiet > stallTimeout+5*t.settings.Quiet+t.usualPause(); {
 		case t.recovering && (idle || t.goesInCircles()):
 			return false, errStalled
 		case idle:
@@ -252,7 +266,7 @@ func (t *trial) quietPeriod(toCome bool) time.Duration {
 	case t.phase == rechecking && (len(t.settings.Inputs) == 0 || t.cluster.traffic.any(hasRecords)): // it may still work on them
 		return 5 * quiet
 	case toCome:
-		return 3 * quiet
+		return 3*quiet + t.usualPause()
 	case wrote < t.learned.Written:
 		return 2 * quiet
 	}

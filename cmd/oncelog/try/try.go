@@ -42,6 +42,9 @@ type Progress struct {
 // errLate ends a run that takes too long.
 var errLate = errors.New("the run took too long")
 
+// errUnplanned ends a run whose failure did not happen as planned, so that it does not count as tried.
+var errUnplanned = errors.New("the failure did not happen as planned")
+
 // isLate reports whether err is errLate or a context deadline, which both mean that the run timed out.
 func isLate(err error) bool {
 	return errors.Is(err, errLate) || errors.Is(err, context.DeadlineExceeded)
@@ -167,7 +170,7 @@ func (s *session) trial(n int, begins phase) *trial {
 func (s *session) laterTrial(dir string) *trial {
 	t := s.trial(0, working)
 	t.learned = &s.result.Learned
-	t.sent = t.learned.Sent
+	t.sent, t.places = t.learned.Sent, t.learned.Places
 	t.dir = dir
 	t.earlier = s.earlier
 	t.controlDone = s.controlDone
@@ -186,7 +189,11 @@ func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure)
 	r = verdict.Run{N: n, Failure: f, What: f.String()}
 	began := time.Now()
 	defer func() { r.Seconds = time.Since(began).Seconds() }()
-	within, cancel := boundRun(&s.Settings, ctx, t.learned)
+	var outage time.Duration
+	if k, err := plan.KindOf(f.Act); err == nil && k.Long {
+		outage = s.Settings.Outage()
+	}
+	within, cancel := boundRun(ctx, &s.Settings, t.learned, outage)
 	defer cancel()
 	yields, came, err := t.play(within, f)
 	if came && err == nil {
@@ -196,6 +203,8 @@ func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure)
 	case errors.Is(err, errDiverged):
 		r.Outcome, r.Problem = verdict.Missed, err.Error()
 		r.Diverged = true
+	case errors.Is(err, errUnplanned):
+		r.Outcome, r.Problem = verdict.Missed, err.Error()
 	case errors.Is(err, errSingle):
 		r.Outcome, r.Problem = verdict.Untried, err.Error()
 		r.Single = true
@@ -215,8 +224,9 @@ func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure)
 			r.Outcome = verdict.Crashed
 		}
 	}
+	r.Outlasted, r.Revived = t.outlasted, t.revived
 	if t.noCommit {
-		r.What = fmt.Sprintf("killed while %s was under way, after %.0f s without a commit", f.Step, autoCommit.Seconds())
+		r.What = fmt.Sprintf("killed while %s was under way, after %.0f s without a commit", f.Step, (autoCommit + t.usualPause()).Seconds())
 	}
 	r.Crowded = t.concurrent && !t.failed && (r.Outcome == verdict.Crashed || r.Outcome == verdict.Late || r.Outcome == verdict.Broken)
 	return r

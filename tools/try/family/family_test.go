@@ -37,7 +37,9 @@ func TestVerdicts(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{
-		"size,transaction,retry,topic,no,one,text",
+		"timer,after,retry,calls,yes,one,numbers",
+		"size,after,no-seek,topic,no,many,text",
+		"one,after,retry-topic-once,calls,yes,one,repeated",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -74,7 +74,8 @@ type Settings struct {
 	SchemaMessage string           `json:"schema_message,omitempty"` // of a Protobuf Schema; "" for the first one
 	Topics        map[string]int32 `json:"topics,omitempty"`         // more topics to create, with their partition counts; 0 for Partitions
 
-	// DeadLetterTopic gets copies of the records that the share groups of the program give up.
+	// DeadLetterTopic gets copies of the records that the share groups of the program give up. A record in it is not
+	// lost, even if the program reads the topic.
 	DeadLetterTopic string `json:"dead_letter_topic,omitempty"`
 
 	Uses          []string `json:"uses,omitempty"`           // variables with the address of a service; the program gets a relay's
@@ -91,9 +92,11 @@ type Settings struct {
 	Budget  time.Duration `json:"budget_ns"`  // of all runs together
 	Runs    int           `json:"runs,omitempty"`
 	// TimeoutIsLeast lets runs take longer than Timeout if the first one was slow, or the machine is busy.
-	TimeoutIsLeast bool   `json:"timeout_is_least,omitempty"`
-	Seed           uint64 `json:"seed"`
-	BadRecords     bool   `json:"bad_records,omitempty"` // adds a run with unreadable records
+	TimeoutIsLeast bool `json:"timeout_is_least,omitempty"`
+	// BudgetIsLeast lets each kind of failure be tried once, even if Budget is used up.
+	BudgetIsLeast bool   `json:"budget_is_least,omitempty"`
+	Seed          uint64 `json:"seed"`
+	BadRecords    bool   `json:"bad_records,omitempty"` // adds a run with unreadable records
 
 	InOrder bool `json:"-"` // the input records specify their partitions
 
@@ -270,3 +273,10 @@ const PortPlaceholder = "{port}"
 
 // Grace is the time that a program gets to exit after SIGTERM.
 const Grace = 5 * time.Second
+
+// Patience returns for how long a program may be silent while its input has no result, or is not committed. It is more
+// than the usual period of a timer that flushes a batch or polls an outbox.
+func (s *Settings) Patience() time.Duration { return max(min(12*time.Second, s.Timeout/4), 2*s.Quiet) }
+
+// Outage returns how long an outage lasts at most.
+func (s *Settings) Outage() time.Duration { return min(30*time.Second, s.Timeout/2) }

@@ -1,25 +1,29 @@
 package judge
 
 import (
-	"bytes"
+	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/try/match"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
 // excusePutAside moves record keys from Lost to Aside in all if the record is found in a topic that does not get it in
-// the run without failures, such as a dead-letter topic. The record does not count as a duplicate there, either.
+// the run without failures, such as a dead-letter topic. The record does not count as a duplicate there, either. A
+// copy that the program has read and committed, as from a retry topic, excuses nothing.
 func (e *Observation) excusePutAside(all []Wrong) {
 	for _, topic := range slices.Sorted(maps.Keys(e.Copies)) {
+		waiting, consumed := e.partCopies(topic)
 		for i := range all {
 			w := &all[i]
 			for _, key := range slices.Clone(w.Lost) {
-				copies := CountIn(e.Yields, topic, key) // 0 if the topic is not judged: then its usual records are not known
-				if !slices.Contains(e.UsualTopics, topic) {
-					copies = e.copiesOf(key, e.Copies[topic])
+				copies := e.copiesOf(key, waiting)
+				if slices.Contains(e.UsualTopics, topic) { // if it is not judged, its usual records are not known, and none counts
+					copies = CountIn(e.Yields, topic, key) - e.copiesOf(key, consumed)
 				}
 				if CountIn(e.Usual, topic, key) == 0 && copies >= e.shortage(w.Effect, key) {
 					putAside(all, w, key, topic)
@@ -34,11 +38,44 @@ func (e *Observation) shortage(effect, key string) int {
 	return max(CountIn(e.Usual, effect, key)-CountIn(e.Yields, effect, key), 1)
 }
 
-// copiesOf counts the records that name a key, or have the value of one of its input records.
+// partCopies returns the records of topic that still wait there, and those that the program has read and committed. In
+// the topic that the user has named as its dead-letter topic, all records wait.
+func (e *Observation) partCopies(topic string) (waiting, consumed []*kgo.Record) {
+	for _, r := range e.Copies[topic] {
+		if topic != e.DeadLetterTopic && e.firstCommit(r) != nil {
+			consumed = append(consumed, r)
+		} else {
+			waiting = append(waiting, r)
+		}
+	}
+	return waiting, consumed
+}
+
+// wasRetried reports whether the program wrote the record key to a topic that does not get it without a failure, read it
+// from there, and committed it.
+func (e *Observation) wasRetried(key string) bool {
+	for topic := range e.Copies {
+		if _, consumed := e.partCopies(topic); !slices.Contains(e.UsualTopics, topic) && e.copiesOf(key, consumed) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// copiesOf counts the copies of key's input records in records: each input value in a record, or else a mention of the
+// key. A key that is a small number must stand in a field of the same name as in the input.
 func (e *Observation) copiesOf(key string, records []*kgo.Record) (n int) {
 	for _, r := range records {
-		sameValue := func(i int) bool { return len(r.Value) > 0 && bytes.Equal(r.Value, e.Input[i].Value) }
-		if story.Mentions(string(r.Key), key) || story.Mentions(string(r.Value), key) || slices.ContainsFunc(e.inputsOf(key), sameValue) {
+		named := story.Mentions(string(r.Key), key) || !match.IsSmallNumber(key) && story.Mentions(string(r.Value), key)
+		values := map[string]bool{}
+		for _, i := range e.inputsOf(key) {
+			value := string(e.Input[i].Value)
+			if value != "" && (value == string(r.Value) || json.Valid(r.Value) && value[0] == '{' && strings.Contains(string(r.Value), value)) {
+				values[value] = true
+			}
+			named = named || match.IsSmallNumber(key) && match.Shares(string(r.Value), string(e.Plain[i].Value), key)
+		}
+		if n += len(values); named && len(values) == 0 {
 			n++
 		}
 	}
@@ -53,7 +90,8 @@ func putAside(all []Wrong, w *Wrong, key, topic string) {
 	w.AsideIn = topic
 	for i := range all {
 		if all[i].Effect == topic {
-			all[i].Doubled = slices.DeleteFunc(all[i].Doubled, is)
+			all[i].Doubled, all[i].Differs = slices.DeleteFunc(all[i].Doubled, is), slices.DeleteFunc(all[i].Differs, is)
+			all[i].Values = slices.DeleteFunc(all[i].Values, func(v Value) bool { return is(v.Key) })
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
@@ -74,7 +76,9 @@ func (e *Observation) lost(key string, inTopic bool) string {
 	// On a busy machine, a program that commits on a timer can commit late, so one run proves little.
 	_, workedFirst := e.commits()
 	switch {
-	case !e.inGroup():
+	case !e.inGroup() && endsInFailure(writes):
+		return "gives-up"
+	case !e.inGroup() && !e.resumes():
 		return "no-group"
 	case commit == nil && e.FromEnd:
 		return "starts-at-end"
@@ -134,10 +138,26 @@ func (e *Observation) inGroup() bool {
 	return slices.ContainsFunc(e.Story, func(l story.Line) bool { return l.Joins || l.Group != "" || l.Commits() })
 }
 
+// restarted reports whether more than one instance of the program sent requests.
+func (e *Observation) restarted() bool {
+	return slices.ContainsFunc(e.Story, func(l story.Line) bool { return l.Program > 1 })
+}
+
+// resumes reports whether a later instance began to read a partition behind its first record, but not at its end, as a
+// program does that stores its own offsets.
+func (e *Observation) resumes() bool {
+	for _, l := range e.Story {
+		if l.Program > 1 && l.HasRecords() {
+			return !e.FromEnd && slices.ContainsFunc(l.Parts, func(p story.Part) bool { return p.Offset > 0 })
+		}
+	}
+	return false
+}
+
 // doubled returns the name of the programming mistake, such as "no-idempotence", that explains why the input record key
 // has a duplicate result, or "" if none is recognized. inTopic reports whether the output is a Kafka topic.
 func (e *Observation) doubled(key string, inTopic bool) string {
-	if !e.Producer && !e.inGroup() {
+	if !e.Producer && !e.inGroup() && !e.resumes() && e.restarted() {
 		return "no-group"
 	}
 	if !inTopic {
@@ -225,18 +245,7 @@ func (e *Observation) committed(key string) *story.Line {
 	if !read {
 		return nil
 	}
-	for i := range e.Story {
-		l := &e.Story[i]
-		if !l.Commits() || l.Failed() || l.Unsent() {
-			continue
-		}
-		if slices.ContainsFunc(l.Parts, func(p story.Part) bool {
-			return p.Topic == topic && p.Partition == at.Partition && p.Finishes(at.Offset)
-		}) {
-			return l
-		}
-	}
-	return nil
+	return e.firstCommit(&kgo.Record{Topic: topic, Partition: at.Partition, Offset: at.Offset})
 }
 
 // readsUncommitted reports whether the program fetched with read_uncommitted from a topic that it had written to in a transaction.

@@ -59,6 +59,17 @@ func TestCauses(t *testing.T) {
 		"lost without a group": {Observation{Story: script()[1:], FromEnd: true}, lost, "no-group"},
 		"doubled without a group": {Observation{Story: script(write(story.Line{}), write(story.Line{Program: 2}))[1:]}, doubled,
 			"no-group"},
+		"rejected, without a group": {
+			Observation{Story: script(write(story.Line{Codes: []string{"RECORD_LIST_TOO_LARGE"}}))[1:]}, lost, "gives-up",
+		},
+		"sent twice, without a group": {
+			Observation{Story: script(write(story.Line{ProducerID: -1}), write(story.Line{ProducerID: -1}))[1:]}, doubled, "no-idempotence",
+		},
+		"it stores its own offsets": {
+			Observation{Story: script(write(story.Line{}), story.Line{Program: 2, API: "Fetch", Parts: []story.Part{{Topic: "orders", Offset: 1}}},
+				write(story.Line{Program: 2}))[1:]},
+			doubled, "output-and-offset-apart",
+		},
 		"committed, then killed": {Observation{Story: script(commit(story.Line{})), CommitsEarly: true}, lost,
 			"commit-before-work"},
 		"committed by a timer, late at first": {Observation{Story: script(write(story.Line{Act: fault.Drop, Hangs: true}),
@@ -190,5 +201,37 @@ func TestPromised(t *testing.T) {
 	e := Observation{Story: script(write(story.Line{})), Outputs: []string{"receipts"}}
 	if got := e.withoutReportedLosses(wrong); len(got) != 1 || !slices.Equal(got[0].Lost, []string{"a"}) {
 		t.Errorf("%v, want only a, which was acknowledged", got)
+	}
+}
+
+func TestOnlyAHeldWriteFollowsACheck(t *testing.T) {
+	for word, want := range map[string]bool{"INSERT": true, "SELECT": false} {
+		check := story.Line{API: story.APIRequest, Service: "DB", Word: "SELECT", Record: "a"}
+		held := story.Line{API: story.APIRequest, Service: "DB", Word: word, Record: "a", Act: fault.Hold}
+		if got := (&Observation{Story: script(check, held)}).checkedBeforePause(); got != want {
+			t.Errorf("paused at %s: %t, want %t", word, got, want)
+		}
+	}
+}
+
+func TestOvertaken(t *testing.T) {
+	hangs := story.Line{API: story.APICall, Service: "PAY", Record: "b", Act: fault.Drop, Hangs: true}
+	upTo := func(partition int32, offset int64) story.Line {
+		return story.Line{API: "OffsetCommit", Parts: []story.Part{{Topic: "orders", Partition: partition, Offset: offset}}}
+	}
+	for name, c := range map[string]struct {
+		story             []story.Line
+		committed, passed bool
+	}{
+		"no commit":            {script(hangs), false, false},
+		"an earlier commit":    {script(upTo(0, 2), hangs), false, false},
+		"up to the record":     {script(hangs, upTo(0, 1)), true, false},
+		"in another partition": {script(hangs, upTo(1, 5)), true, false},
+		"beyond the record":    {script(hangs, upTo(0, 1), upTo(0, 2)), true, true},
+	} {
+		e := &Observation{Story: c.story, Written: []*kgo.Record{{Topic: "orders", Key: []byte("b"), Offset: 1}}}
+		if ms, passed := e.Overtaken(); ms > 0 != c.committed || passed != c.passed {
+			t.Errorf("%s: the last commit is at %v ms, and has passed the record: %t", name, ms, passed)
+		}
 	}
 }

@@ -3,6 +3,8 @@ package judge
 import (
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
@@ -57,4 +59,42 @@ func (e *Observation) commits() (before, after int) {
 		}
 	}
 	return before, after
+}
+
+// Overtaken returns the time of the last commit that followed the request which the failure hit, or 0 if there is none.
+// passed reports whether such a commit covers the record of that request; if the record is not known, any commit does.
+func (e *Observation) Overtaken() (ms float64, passed bool) {
+	hit := slices.IndexFunc(e.Story, func(l story.Line) bool { return l.Act != "" && !l.HeldBack })
+	if hit < 0 {
+		return 0, false
+	}
+	names := []string{e.Story[hit].Record}
+	for _, p := range e.Story[hit].Parts {
+		names = append(names, p.Keys...)
+	}
+	at := slices.IndexFunc(e.Written, func(r *kgo.Record) bool { return slices.Contains(names, story.Identity(r.Key, r.Value)) })
+	for i := hit + 1; i < len(e.Story); i++ {
+		if l := &e.Story[i]; l.Commits() && l.OK() && !l.EmptyPoll {
+			ms = l.AnsweredMs
+			passed = passed || at < 0 || covers(l, e.Written[at])
+		}
+	}
+	return ms, passed
+}
+
+// covers reports whether l commits or acknowledges the record r, and neither failed nor was kept from the broker.
+func covers(l *story.Line, r *kgo.Record) bool {
+	return l.Commits() && !l.Failed() && !l.Unsent() && slices.ContainsFunc(l.Parts, func(p story.Part) bool {
+		return p.Topic == r.Topic && p.Partition == r.Partition && p.Finishes(r.Offset)
+	})
+}
+
+// firstCommit returns the first commit that covers the record r, or nil.
+func (e *Observation) firstCommit(r *kgo.Record) *story.Line {
+	for i := range e.Story {
+		if covers(&e.Story[i], r) {
+			return &e.Story[i]
+		}
+	}
+	return nil
 }

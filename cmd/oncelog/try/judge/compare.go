@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -37,12 +38,17 @@ func compareCounts(want, got *Yield) Wrong {
 		}
 	}
 	for _, key := range inOrder(got.Counts) {
-		if want.Counts[key] == 0 {
+		switch {
+		case want.Counts[key] > 0:
+		case got.Counts[key] > 1:
 			w.Doubled = append(w.Doubled, key)
+		default: // one result is no duplicate
+			w.Differs = append(w.Differs, key)
+			w.Values = append(w.Values, Value{Key: key, Got: protocol.Shorten(cmp.Or(append(got.Values[key], key)...), maxShownValue)})
 		}
 	}
 	for _, key := range inOrder(got.Raw) {
-		if got.Raw[key] > want.Raw[key] && !slices.Contains(w.Doubled, key) {
+		if got.Raw[key] > want.Raw[key] && !slices.Contains(w.Doubled, key) && !slices.Contains(w.Differs, key) {
 			w.Uncommitted = append(w.Uncommitted, key)
 		}
 	}

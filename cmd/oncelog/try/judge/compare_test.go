@@ -11,10 +11,13 @@ func TestCompare(t *testing.T) {
 		got  map[string]int
 		want []Wrong
 	}{
-		"the same":           {map[string]int{"a": 1, "b": 2, "c": 1}, nil},
-		"lost":               {map[string]int{"a": 1, "b": 1}, []Wrong{{Effect: "receipts", Lost: []string{"b", "c"}}}},
-		"doubled":            {map[string]int{"a": 2, "b": 2, "c": 1}, []Wrong{{Effect: "receipts", Doubled: []string{"a"}}}},
-		"not filtered again": {map[string]int{"a": 1, "b": 2, "c": 1, "d": 1}, []Wrong{{Effect: "receipts", Doubled: []string{"d"}}}},
+		"the same": {map[string]int{"a": 1, "b": 2, "c": 1}, nil},
+		"lost":     {map[string]int{"a": 1, "b": 1}, []Wrong{{Effect: "receipts", Lost: []string{"b", "c"}}}},
+		"doubled":  {map[string]int{"a": 2, "b": 2, "c": 1}, []Wrong{{Effect: "receipts", Doubled: []string{"a"}}}},
+		"not filtered again": {map[string]int{"a": 1, "b": 2, "c": 1, "d": 1}, []Wrong{
+			{Effect: "receipts", Differs: []string{"d"}, Values: []Value{{Key: "d", Got: "d"}}},
+		}},
+		"not filtered, twice": {map[string]int{"a": 1, "b": 2, "c": 1, "d": 2}, []Wrong{{Effect: "receipts", Doubled: []string{"d"}}}},
 	} {
 		if got := Compare(want, []Yield{{Effect: "receipts", Counts: c.got}}); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)

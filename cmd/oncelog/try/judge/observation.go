@@ -30,6 +30,8 @@ type Observation struct {
 	Posted   bool              `json:"posted,omitempty"`   // the input is sent by HTTP
 	Client   string            `json:"client,omitempty"`   // Client.Name
 
+	DeadLetterTopic string `json:"dead_letter_topic,omitempty"` // its records are put aside even if the program reads them
+
 	// What it does without a failure.
 	Usual        []Yield             `json:"usual"`
 	UsualTopics  []string            `json:"usual_topics,omitempty"`  // that it writes to
@@ -55,6 +57,8 @@ type Observation struct {
 	GaveUp  bool                     `json:"gave_up,omitempty"`  // a producer exited with an error
 	Unended bool                     `json:"unended,omitempty"`  // the run did not end, so missing results mean nothing
 	Stop    *Stop                    `json:"stop,omitempty"`     // the program made no more progress
+
+	KilledInOutage bool `json:"killed_in_outage,omitempty"` // the failure was an outage that ended with a kill
 
 	byKey map[string][]int // the cache of InputsOf
 }
@@ -130,4 +134,24 @@ func onlyDoubled(all []Wrong) (doubled []Wrong) {
 		}
 	}
 	return doubled
+}
+
+// WithoutResult returns a key for each input record that has a result in none of the yields. If a key has fewer results
+// than records, the last records count as those without one.
+func (e *Observation) WithoutResult(yields ...Yield) (keys []string) {
+	has := map[int]bool{}
+	for i := range yields {
+		for key, n := range yields[i].Counts {
+			inputs := e.inputsOf(key)
+			for _, at := range inputs[:min(n, len(inputs))] {
+				has[at] = true
+			}
+		}
+	}
+	for i, r := range e.Input {
+		if !has[i] {
+			keys = append(keys, story.Identity(r.Key, r.Value))
+		}
+	}
+	return keys
 }

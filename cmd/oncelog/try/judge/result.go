@@ -21,7 +21,7 @@ func (y *Yield) Add(key, text string) {
 	if key != "" {
 		y.Counts[key]++
 	}
-	if y.size += len(text); y.size > MaxValues {
+	if y.size += len(text); y.size > MaxValues || y.Values == nil {
 		y.Values = nil
 		return
 	}

@@ -29,6 +29,15 @@ var serviceMistakes = map[string]mistake{
 		"A request to a service failed, and the program went on with the next record.",
 		"Retry until the request succeeds, or exit before the record is committed, marked or accepted.", 0,
 	},
+	"dropped-from-retry-topic": {
+		"The program wrote the record to another topic, read it from there, and committed it without a result.",
+		"If the last attempt fails too, write the record to a dead-letter topic. " +
+			"If that topic is one, and the program only logs its records, name it with --dead-letter-topic.", 0,
+	},
+	"committed-in-outage": {
+		"The work on the record failed, and the program had committed its offset when it was killed.",
+		"Commit an offset only when the result is stored. A list in memory is lost with the process: use a retry topic.", 0,
+	},
 	"marked-before-work": {
 		"The program got the record again and skipped it: it marks a record as processed before the work is done.",
 		"Store the mark and the result in one transaction. Or mark after the work: then records can be processed twice, but none is lost.", 0,
@@ -78,6 +87,10 @@ func (e *Observation) lostOutside(key, effect string) string {
 	switch {
 	case slices.ContainsFunc(calls, func(l *story.Line) bool { return l.OK() && l.IdempotencyKey != "" }):
 		return "key-reused"
+	case e.wasRetried(key):
+		return "dropped-from-retry-topic"
+	case e.KilledInOutage && e.committed(key) != nil && !e.CommitsEarly:
+		return "committed-in-outage"
 	case e.serviceFailed() && !e.wasInterrupted() && e.deliveries(key) <= e.usualDeliveries(key):
 		return "ignores-service-error"
 	case e.Posted && e.deliveries(key) > e.usualDeliveries(key):
@@ -127,11 +140,12 @@ func (e *Observation) doubledOutside(key, effect string) string {
 	return ""
 }
 
-// checkedBeforePause reports whether a request of the program under test to a service other than Kafka was held, and an
+// checkedBeforePause reports whether a write of the program under test to a service other than Kafka was held, and an
 // earlier request had only read a record, as a check for duplicates does.
 func (e *Observation) checkedBeforePause() bool {
 	held := slices.IndexFunc(e.Story, func(l story.Line) bool { return l.API == story.APIRequest && l.Act == fault.Hold })
-	return held >= 0 && slices.ContainsFunc(e.Story[:held], func(l story.Line) bool { return l.Record != "" && l.ServiceStep().OnlyReads() })
+	return held >= 0 && !e.Story[held].ServiceStep().OnlyReads() &&
+		slices.ContainsFunc(e.Story[:held], func(l story.Line) bool { return l.Record != "" && l.ServiceStep().OnlyReads() })
 }
 
 // keyMistake returns the name of the Idempotency-Key mistake that explains repeated calls for one record, or "" if

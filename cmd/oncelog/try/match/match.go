@@ -1,4 +1,5 @@
-// Package match finds the input records that a result of the program under test belongs to.
+// Package match finds the input records that a result of the program under test belongs to. match.go finds the first
+// key in a result. place.go learns where an output names its records, from the fields that fields.go finds.
 package match
 
 import (
@@ -18,12 +19,18 @@ type Matcher struct {
 	Open    bool     // there is no input, so a result that names none of the keys is its own key
 	field   string
 	pattern *regexp.Regexp
+
+	known   map[string]bool // Keys
+	lengths []int           // of Keys, the longest first
+	records int             // how many input records there are
+	numeric bool            // some key is a small number
 }
 
 // New returns a matcher for the given input keys. match is the value of --match: empty, the name of a JSON
 // field, or a regular expression whose first group is the key.
 func New(match string, keys []string) (*Matcher, error) {
-	m := &Matcher{Keys: LongestFirst(keys), Open: len(keys) == 0}
+	m := &Matcher{Open: len(keys) == 0}
+	m.SetKeys(keys)
 	if !strings.Contains(match, "(") {
 		m.field = match
 		return m, nil
@@ -39,6 +46,38 @@ func New(match string, keys []string) (*Matcher, error) {
 	return m, nil
 }
 
+// SetKeys replaces the input keys.
+func (m *Matcher) SetKeys(keys []string) {
+	m.Keys, m.known = LongestFirst(keys), map[string]bool{}
+	m.lengths, m.numeric = nil, slices.ContainsFunc(keys, IsSmallNumber)
+	m.records = len(keys)
+	for _, key := range m.Keys {
+		m.known[key] = true
+		if key != "" && !slices.Contains(m.lengths, len(key)) {
+			m.lengths = append(m.lengths, len(key))
+		}
+	}
+}
+
+func (m *Matcher) isKey(text string) bool { return text != "" && m.known[text] }
+
+// named returns the keys that occur in text as whole words, in their order, and as often as they do.
+func (m *Matcher) named(text string) (keys []string) {
+	for from := 0; from < len(text); from++ {
+		if !story.IsWord(text, from, len(text)) {
+			continue
+		}
+		for _, n := range m.lengths {
+			if to := from + n; to <= len(text) && story.IsWord(text, from, to) && m.known[text[from:to]] {
+				keys = append(keys, text[from:to])
+				from = to - 1
+				break
+			}
+		}
+	}
+	return keys
+}
+
 // LongestFirst returns the distinct keys sorted by decreasing length, so that none is mistaken for a shorter one that it contains.
 func LongestFirst(keys []string) []string {
 	sorted := slices.Clone(keys)
@@ -49,7 +88,7 @@ func LongestFirst(keys []string) []string {
 // Record returns the key of the input record that an output record with this key and value belongs to, and whether there is one.
 func (m *Matcher) Record(key, value []byte) (string, bool) {
 	if m.field == "" && m.pattern == nil {
-		if own := story.Identity(key, value); m.Open || slices.Contains(m.Keys, own) {
+		if own := story.Identity(key, value); m.Open || m.known[own] {
 			return own, true
 		}
 		if found, ok := m.Find(string(key)); ok {
@@ -105,7 +144,7 @@ func (m *Matcher) IsEffect(text string) bool {
 // Find returns the first of the matcher's keys that occurs in text as a whole word.
 func (m *Matcher) Find(text string) (string, bool) {
 	for _, key := range m.Keys {
-		if story.Occurrences(text, key) > 0 {
+		if key != "" && story.Mentions(text, key) {
 			return key, true
 		}
 	}

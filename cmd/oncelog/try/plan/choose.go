@@ -33,7 +33,8 @@ type candidate struct {
 }
 
 // Choose returns the failures to inject into the program under test, one per run and the most informative first, after
-// an initial entry with no failure. The same seed gives the same list. Similar requests are sampled: the first, the
+// an initial entry with no failure. Each Case comes once before any is repeated. The same seed gives the same list.
+// Similar requests are sampled: the first, the
 // last and some in between.
 func Choose(l *Learned, s *config.Settings) []Failure {
 	random := rand.New(rand.NewPCG(s.Seed, 19))
@@ -50,15 +51,28 @@ func Choose(l *Learned, s *config.Settings) []Failure {
 	essential := len(slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return !c.essential }))
 	others := max(defaultMaxFailures-essential, minOthers)
 	chosen := []Failure{{Act: Nothing}}
-	for _, c := range all {
+	first, repeats := inRounds(all)
+	for i, c := range append(first, repeats...) {
 		if !c.essential {
 			others--
 		}
-		if s.Runs > 0 && len(chosen) <= s.Runs || s.Runs == 0 && (c.essential || others >= 0) {
+		if s.Runs > 0 && len(chosen) <= s.Runs || s.Runs == 0 && (c.essential || others >= 0 || i < len(first)) {
 			chosen = append(chosen, c.Failure)
 		}
 	}
 	return chosen
+}
+
+// inRounds returns the first candidate of each Case, and the others, both in their order.
+func inRounds(all []candidate) (first, repeats []candidate) {
+	for _, c := range all {
+		if slices.ContainsFunc(first, func(other candidate) bool { return other.Case() == c.Case() }) {
+			repeats = append(repeats, c)
+		} else {
+			first = append(first, c)
+		}
+	}
+	return first, repeats
 }
 
 // atSteps returns the ranked candidate failures to inject at l.Steps, the requests that the program sent without
@@ -88,11 +102,11 @@ func atSteps(l *Learned, s *config.Settings, random *rand.Rand) (all []candidate
 	return all
 }
 
-// Planned returns the number of failures that oncelog try would inject without --runs, or with it if that is more.
-func Planned(l *Learned, s *config.Settings) int {
+// Planned returns the failures that oncelog try would inject without --runs, or with it if those are more.
+func Planned(l *Learned, s *config.Settings) []Failure {
 	unlimited := *s
 	unlimited.Runs = 0
-	return max(len(Choose(l, s)), len(Choose(l, &unlimited))) - 1 // the first run has no failure
+	return slices.MaxFunc([][]Failure{Choose(l, s), Choose(l, &unlimited)}, func(a, b []Failure) int { return len(a) - len(b) })[1:]
 }
 
 // kindsAt returns the kinds of failure that are tried at requests of api, in order of priority.

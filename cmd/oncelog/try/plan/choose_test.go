@@ -77,3 +77,34 @@ func TestEveryStepOfTheFirstRecordFails(t *testing.T) {
 		}
 	}
 }
+
+func TestEachKindComesOnceBeforeAnyIsRepeated(t *testing.T) {
+	l := &Learned{Stays: true}
+	for nth := 1; nth <= 8; nth++ {
+		l.Steps = append(l.Steps, story.Step{API: "OffsetCommit", Topic: "orders", Nth: nth}, story.Step{API: "Produce", Topic: "out", Nth: nth})
+		for _, word := range []string{"SELECT", "INSERT", "UPDATE", "COMMIT"} {
+			for _, service := range []string{"DB", "CACHE"} {
+				l.ServiceSteps = append(l.ServiceSteps, ServiceStep{Step: story.Step{API: story.APIRequest, Service: service, Word: word, Nth: nth}})
+			}
+		}
+	}
+	chosen := Choose(l, &config.Settings{Inputs: []string{"orders"}})
+	seen := map[Case]bool{}
+	for i, f := range chosen {
+		if !seen[f.Case()] && i > len(seen) {
+			t.Errorf("%s comes as number %d, after a repeat", f, i)
+		}
+		seen[f.Case()] = true
+	}
+	for _, f := range Choose(l, &config.Settings{Inputs: []string{"orders"}, Runs: 10_000}) {
+		if !seen[f.Case()] {
+			t.Errorf("the default plan has nothing like: %s", f)
+		}
+	}
+	for word, want := range map[string]bool{"SELECT": false, "INSERT": true, "UPDATE": true, "COMMIT": true} {
+		f := Failure{Act: "kill-overtaken", Step: story.Step{API: story.APIRequest, Service: "DB", Word: word, Nth: 1}}
+		if slices.Contains(chosen, f) != want {
+			t.Errorf("%s is tried: %t", f, !want)
+		}
+	}
+}

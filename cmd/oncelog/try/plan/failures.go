@@ -16,6 +16,15 @@ type Failure struct {
 	After int        `json:"after_ms,omitempty"` // for KillAnswered: the delay after the response
 }
 
+// A Case is a kind of failure at the broker, or at one service.
+type Case struct {
+	Act     Act    `json:"act"`
+	Service string `json:"service,omitempty"` // as in Step
+}
+
+// Case returns the kind of f.
+func (f Failure) Case() Case { return Case{f.Act, f.Step.Service} }
+
 // An Act is the name of a kind of failure, such as "kill-before".
 type Act string
 
@@ -26,6 +35,7 @@ const (
 	KillApplied  Act = "kill-applied"
 	KillAnswered Act = "kill-answered"
 	Repeat       Act = "repeat"
+	KillNewGroup Act = "kill-new-group"
 )
 
 // A Kind defines one kind of failure. A program that the failure kills or stops is restarted.
@@ -46,6 +56,12 @@ type Kind struct {
 	Second bool
 	// Arriving failures write most of the input themselves, while they happen.
 	Arriving bool
+	// Survived failures are errors for a program that keeps running, so more input arrives after them.
+	Survived bool
+	// Long failures last for up to Settings.Outage.
+	Long bool
+	// everyWrite failures are slow, but are tried at the first request with each command that writes.
+	everyWrite bool
 	// Signals failures pause the program or ask it to end, which Windows cannot do.
 	Signals bool
 	// Rank is above 0 if the failure is rare, or races with the program's own work. Among runs with the same harm, the
@@ -104,6 +120,14 @@ var kinds = []Kind{
 			return StaysInGroup(step, l, s) && !slices.ContainsFunc(l.Steps, commits)
 		},
 	},
+	{ // A group that has no offsets yet starts at the beginning. If it does not, all other runs begin with offsets.
+		act:        KillNewGroup,
+		what:       "killed after %s, before its new group had committed, while more input arrived",
+		priorities: map[string]int{"Fetch": -2},
+		slow:       true,
+		Arriving:   true,
+		applies:    func(_ *story.Step, l *Learned, _ *config.Settings) bool { return l.StartsAtEnd },
+	},
 	{ // The next instance continues where this one was, although the member never left its group.
 		act:        "kill-expired",
 		what:       "killed before it got the answer to %s, and restarted after its session had timed out",
@@ -125,6 +149,7 @@ var kinds = []Kind{
 		rule:       "drop then=hang",
 		priorities: map[string]int{"Produce": -1, story.APIRequest: 1, story.APICall: 1},
 		slow:       true,
+		everyWrite: true,
 		applies: func(step *story.Step, l *Learned, s *config.Settings) bool {
 			return StaysInGroup(step, l, s) && l.Kinds["EndTxn"] == 0
 		},
@@ -146,9 +171,8 @@ var kinds = []Kind{
 		rule:       "error code=RECORD_LIST_TOO_LARGE",
 		priorities: map[string]int{"Produce": 1},
 		slow:       true,
-		applies: func(step *story.Step, l *Learned, s *config.Settings) bool {
-			return Restartable(step, l, s) && getsResponse(step, l, s)
-		},
+		applies:    mayBeRejected,
+		Survived:   true,
 	},
 	{ // The program does not give a record up when its retries are used up.
 		act:        "down",
@@ -157,6 +181,46 @@ var kinds = []Kind{
 		rule:       "drop then=hang",
 		priorities: map[string]int{story.APIRequest: 1, story.APICall: 3},
 		slow:       true,
+		Survived:   true,
+	},
+	{ // The same for a program that retries for longer, or tries again from a retry topic.
+		act:        "down-long",
+		what:       "the service was down for as long as the program retried, beginning with %s",
+		Rank:       2,
+		rule:       "drop then=hang",
+		priorities: map[string]int{story.APIRequest: 9, story.APICall: 9},
+		slow:       true,
+		Survived:   true,
+		Long:       true,
+	},
+	{ // The same at the broker.
+		act:        "reject-long",
+		what:       "the broker rejected each write for as long as the program retried, beginning with %s",
+		Rank:       2,
+		rule:       "error code=RECORD_LIST_TOO_LARGE times=all",
+		priorities: map[string]int{"Produce": 12},
+		slow:       true,
+		Survived:   true,
+		Long:       true,
+		applies:    mayBeRejected,
+	},
+	{ // A record whose work has failed does not wait in memory alone.
+		act:        "down-killed",
+		what:       "killed while the service was down, beginning with %s",
+		Rank:       3,
+		rule:       "drop then=hang",
+		priorities: map[string]int{story.APIRequest: 6, story.APICall: 6},
+		slow:       true,
+		applies:    Restartable,
+	},
+	{ // The same at the broker.
+		act:        "reject-killed",
+		what:       "killed while the broker rejected each write, beginning with %s",
+		Rank:       3,
+		rule:       "error code=RECORD_LIST_TOO_LARGE times=all",
+		priorities: map[string]int{"Produce": 10},
+		slow:       true,
+		applies:    mayBeRejected,
 	},
 	{ // The program checks the status of each response.
 		act:        "unavailable",
@@ -165,6 +229,7 @@ var kinds = []Kind{
 		rule:       "hold",
 		priorities: map[string]int{story.APICall: 1},
 		slow:       true,
+		Survived:   true,
 	},
 	{ // A graceful shutdown, as for a deployment, does not cut work short.
 		act:        "stop",
@@ -181,6 +246,7 @@ var kinds = []Kind{
 		rule:       "drop",
 		priorities: map[string]int{"OffsetCommit": 5, "ShareAcknowledge": 5, "EndTxn": 5, "Produce": 8, story.APIRequest: 1, story.APICall: 2},
 		outside:    "the connection was cut before %s reached the service",
+		Survived:   true,
 	},
 	{ // A request that the program resends is not applied twice.
 		act:  "lose-answer",
@@ -190,8 +256,9 @@ var kinds = []Kind{
 			"OffsetCommit": 9, "ShareAcknowledge": 4, "EndTxn": 4, "Produce": 1, "InitProducerID": 7, "JoinGroup": 8,
 			"TxnOffsetCommit": 1, "AddPartitionsToTxn": 0, "AddOffsetsToTxn": 0, story.APIRequest: 0, story.APICall: 0, story.APIPost: 0,
 		},
-		outside: "the connection was cut in place of the response to %s",
-		applies: getsResponse,
+		outside:  "the connection was cut in place of the response to %s",
+		applies:  getsResponse,
+		Survived: true,
 	},
 	{ // The broker sees that a batch is a duplicate.
 		act:        "repeat",
@@ -266,6 +333,10 @@ func Restartable(_ *story.Step, l *Learned, s *config.Settings) bool {
 // getsResponse reports whether the request that step identifies gets a response. A Produce with acks=0 does not.
 func getsResponse(step *story.Step, l *Learned, _ *config.Settings) bool {
 	return step.API != "Produce" || !slices.Contains(l.Unacknowledged, step.Topic)
+}
+
+func mayBeRejected(step *story.Step, l *Learned, s *config.Settings) bool {
+	return Restartable(step, l, s) && getsResponse(step, l, s)
 }
 
 func reads(_ *story.Step, _ *Learned, s *config.Settings) bool { return len(s.Inputs) > 0 }

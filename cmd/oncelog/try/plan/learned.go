@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/match"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
@@ -40,6 +41,12 @@ type Learned struct {
 	NeverCommits   bool           `json:"never_commits,omitempty"`
 	Kinds          map[string]int `json:"kinds,omitempty"`  // requests by API
 	Unacknowledged []string       `json:"silent,omitempty"` // topics that it writes to with acks=0, so there is no response
+
+	Pause       float64                `json:"pause,omitempty"`        // the longest time before a result, in seconds, if above --quiet
+	CommitsLast bool                   `json:"commits_last,omitempty"` // when it has committed all its input, its work is done
+	Groups      []string               `json:"groups,omitempty"`       // that it joins
+	Places      map[string]match.Place `json:"places,omitempty"`       // by output; without one, the first key in a result counts
+	Remarks     []string               `json:"remarks,omitempty"`      // sentences on the above, and on records without a result
 
 	Remembers    bool           `json:"remembers,omitempty"`     // a producer writes nothing again when it is restarted
 	ConnectsLate bool           `json:"connects_late,omitempty"` // it then does not even connect

@@ -60,7 +60,8 @@ func ServiceSteps(lines []story.Line, services, encrypted []string) (all []Servi
 func (k *Kind) atServices(l *Learned, s *config.Settings, random *rand.Rand) (all []candidate) {
 	position := map[string]float64{}
 	for _, step := range l.ServiceSteps {
-		if k.slow && step.Step != l.mainStep(step.Service) || !k.isTriedAt(&step.Step, l, s) {
+		isFirstWrite := step.Nth == 1 && step.IsNamed() && !step.OnlyReads()
+		if k.slow && step.Step != l.mainStep(step.Service) && !(k.everyWrite && isFirstWrite) || !k.isTriedAt(&step.Step, l, s) {
 			continue
 		}
 		rank := float64(k.priorities[story.APIRequest]) + 7*float64(step.Round) + random.Float64()

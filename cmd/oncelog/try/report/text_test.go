@@ -158,3 +158,33 @@ func TestWhatFailsExpect(t *testing.T) {
 		}
 	}
 }
+
+// Each report names the kinds of failure that were not tried, did not happen, or did not end.
+func TestKindsThatWereNotTriedAreNamed(t *testing.T) {
+	atDB := func(act plan.Act) plan.Failure {
+		return plan.Failure{Act: act, Step: story.Step{API: story.APIRequest, Service: "DB"}}
+	}
+	planned := []plan.Failure{{Act: plan.KillBefore}, {Act: "zombie"}, atDB("down"), atDB(plan.KillBefore), {Act: plan.KillBefore}}
+	r := &verdict.Result{Tried: []verdict.Run{
+		{N: 1, Failure: planned[0], Outcome: verdict.Kept},
+		{N: 2, Failure: planned[1], Outcome: verdict.Missed},
+		{N: 3, Failure: planned[2], Outcome: verdict.Late, Unfinished: true},
+	}}
+	r.SetPlan(planned)
+	r.Effects, r.Runs = verdict.Tally(oneReceipt, r.Tried)
+	r.LeaveOpen()
+	var text, cases, page, object strings.Builder
+	Write(r, &text)
+	noStory := func(int) ([]story.Line, error) { return nil, nil }
+	if err := errors.Join(JUnit(r, &cases, ""), HTML(r, &page, noStory), json.NewEncoder(&object).Encode(r)); err != nil {
+		t.Fatal(err)
+	}
+	for _, written := range []string{text.String(), cases.String(), page.String(), r.Unproven(verdict.AtLeastOnce)} {
+		if !strings.Contains(written, "Never tried at the broker: zombie. Never tried at DB: down, kill-before.") {
+			t.Errorf("the kinds are not named in %s", written)
+		}
+	}
+	if want := `"untried_kinds":[{"act":"zombie"},{"act":"down","service":"DB"},`; !strings.Contains(object.String(), want) {
+		t.Errorf("%s lacks %s", object.String(), want)
+	}
+}

@@ -323,3 +323,8 @@ func (l *Line) Retries(failed *Line) bool {
 		})
 	})
 }
+
+// IsWork reports whether the request may carry a result: it is a Produce, or goes to a service and names a record.
+func (l *Line) IsWork() bool {
+	return l.API == "Produce" || l.API != APIPost && l.Record != "" && !l.EmptyPoll
+}

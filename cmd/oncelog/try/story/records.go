@@ -64,26 +64,23 @@ func IsState(topic string) bool {
 	return strings.HasSuffix(topic, "-changelog") || strings.HasSuffix(topic, "-repartition")
 }
 
-// Occurrences counts how often key occurs in text as a whole word, so that order-1 is not found in order-12.
-func Occurrences(text, key string) (n int) {
-	for from := 0; key != ""; {
+// Mentions reports whether text equals key or contains it as a whole word, so that order-1 is not found in order-12.
+func Mentions(text, key string) bool {
+	for from := 0; key != ""; from++ {
 		at := strings.Index(text[from:], key)
-		if at < 0 {
-			break
+		if from += at; at < 0 || IsWord(text, from, from+len(key)) {
+			return at >= 0
 		}
-		at += from
-		before, _ := utf8.DecodeLastRuneInString(text[:at])
-		after, _ := utf8.DecodeRuneInString(text[at+len(key):])
-		if !inWord(before) && !inWord(after) {
-			n++
-		}
-		from = at + 1
 	}
-	return n
+	return text == key
 }
 
-// Mentions reports whether written equals key or contains it as a whole word.
-func Mentions(written, key string) bool { return written == key || Occurrences(written, key) > 0 }
+// IsWord reports whether neither a letter nor a digit adjoins text[from:to].
+func IsWord(text string, from, to int) bool {
+	before, _ := utf8.DecodeLastRuneInString(text[:from])
+	after, _ := utf8.DecodeRuneInString(text[to:])
+	return !inWord(before) && !inWord(after)
+}
 
 func inWord(r rune) bool {
 	return r != utf8.RuneError && (unicode.IsLetter(r) || unicode.IsDigit(r))

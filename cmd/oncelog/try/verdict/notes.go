@@ -41,7 +41,7 @@ func Notes(r *Result) (notes []string) {
 		notes = append(notes, fmt.Sprintf("The time for failures was over after %v. Allow more with --budget.", r.Settings.Budget))
 	}
 	if r.Single {
-		notes = append(notes, "Failures that need a second instance were not tried. Have the program choose a free port to try them, too.")
+		notes = append(notes, "Failures that need a second instance were not tried. To try them, let the program take its port from PORT.")
 	}
 	if left := r.Learned.LeftOut; len(left) > 0 {
 		notes = append(notes, fmt.Sprintf("%s without a result, even without a failure. If the program should not leave out such records, "+
@@ -67,6 +67,10 @@ func Notes(r *Result) (notes []string) {
 				protocol.Count(e.Uncommitted, "run"), e.Name))
 		}
 	}
+	if revived := slices.DeleteFunc(slices.Clone(r.Tried), func(one Run) bool { return !one.Revived }); len(revived) > 0 {
+		notes = append(notes, fmt.Sprintf("In %s, the program kept running, but went on only after a restart, such as in run %d (%s). "+
+			"In production, a health check must notice that.", protocol.Count(len(revived), "run"), revived[0].N, revived[0].What))
+	}
 	count := map[Outcome]int{}
 	first := map[Outcome]*Run{}
 	for i := range r.Tried {
@@ -82,8 +86,8 @@ func Notes(r *Result) (notes []string) {
 		}
 	}
 	if one := first[Missed]; one != nil {
-		notes = append(notes, fmt.Sprintf("%s had no failure, because the program did not send that request this time, such as run %d (%s).",
-			protocol.Count(count[Missed], "run"), one.N, one.What))
+		notes = append(notes, fmt.Sprintf("%s did not have the planned failure, such as run %d (%s): %s.",
+			protocol.Count(count[Missed], "run"), one.N, one.What, one.Problem))
 	}
 	return notes
 }

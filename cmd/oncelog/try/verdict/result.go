@@ -27,6 +27,8 @@ type Result struct {
 	Problem  string          `json:"problem,omitempty"` // why there is no verdict
 	Tried    []Run           `json:"tried"`             // all runs with a failure; run N is Tried[N-1]
 
+	UntriedKinds []plan.Case `json:"untried_kinds,omitempty"` // the kinds of failure of which no run was judged
+
 	Empty     []string `json:"empty,omitempty"`     // outputs that got nothing without a failure, and so have no verdict
 	Unchecked []string `json:"unchecked,omitempty"` // what the verdict does not cover, in sentences
 
@@ -84,6 +86,8 @@ type Run struct {
 	Attempts   int           `json:"attempts,omitempty"`   // of a repeated run: the number of judged attempts
 	Stops      *judge.Stop   `json:"stops,omitempty"`      // the program made no more progress
 	Unfinished bool          `json:"unfinished,omitempty"` // its failure happened, but it did not end, so a loss would not show
+	Outlasted  bool          `json:"outlasted,omitempty"`  // the program was not done with its input when a long outage ended
+	Revived    bool          `json:"revived,omitempty"`    // the program kept running, but went on only after oncelog had restarted it
 
 	Single    bool                `json:"-"` // a second instance could not run
 	Unstable  map[string][]string `json:"-"` // of the control run, for Learned

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
@@ -71,13 +73,31 @@ func (s *Snapshot) Hide(all config.Secrets) {
 	}
 }
 
-func (s *Snapshot) Write(file string) error {
+// Write stores the snapshot in file.
+func (s *Snapshot) Write(file string) error { return writePacked(file, s) }
+
+// maxObserved limits the input bytes of a run whose observation is stored.
+const maxObserved = 256 << 10
+
+// SaveObservation stores e in the directory of its run, unless its input is large.
+func SaveObservation(dir string, e *judge.Observation) error {
+	size := 0
+	for _, r := range e.Input {
+		size += len(r.Key) + len(r.Value)
+	}
+	if size > maxObserved {
+		return nil
+	}
+	return writePacked(filepath.Join(dir, ObservationFile), e)
+}
+
+func writePacked(file string, value any) error {
 	f, err := os.Create(file)
 	if err != nil {
 		return err
 	}
 	packed := gzip.NewWriter(f)
-	return errors.Join(json.NewEncoder(packed).Encode(s), packed.Close(), f.Close())
+	return errors.Join(json.NewEncoder(packed).Encode(value), packed.Close(), f.Close())
 }
 
 func ReadSnapshot(name string) (*Snapshot, error) {

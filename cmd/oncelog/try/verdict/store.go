@@ -32,6 +32,7 @@ const MaxStore = 200 << 20
 //	        story.jsonl a Line each: what the program and the brokers did
 //	        events.jsonl the brokers' events, as oncelog why reads them
 //	        snapshot.json.gz what the brokers held in the end, if something was lost or doubled
+//	        observation.json.gz the input, the story and the results from which the run was judged
 //	        run.html     the run on the console's page, once it was shown
 //
 // The directory of a run has its files even if the run could not be judged.
@@ -46,6 +47,8 @@ const (
 	EventsFile = "events.jsonl"
 
 	SnapshotFile = "snapshot.json.gz" // exists for runs that broke a guarantee
+	// ObservationFile exists for runs that were judged, unless their input is large.
+	ObservationFile = "observation.json.gz"
 
 	AgainFolder = "again" // contains the files of the run that was repeated last
 )

@@ -219,3 +219,19 @@ func (r *Run) Apply(e *judge.Observation) {
 		r.Outcome = Broken
 	}
 }
+
+// HasLoss reports whether the run lost records.
+func (r *Run) HasLoss() bool {
+	return slices.ContainsFunc(r.Effects, func(w judge.Wrong) bool { return len(w.Lost) > 0 })
+}
+
+// SetPlan stores in r how many of the planned failures there are, and which kinds of them r.Tried lacks.
+func (r *Result) SetPlan(planned []plan.Failure) {
+	r.Planned, r.UntriedKinds = len(planned), nil
+	for _, f := range planned {
+		tried := slices.ContainsFunc(r.Tried, func(one Run) bool { return one.Failure.Case() == f.Case() && one.Judged() && !one.Unfinished })
+		if !tried && !slices.Contains(r.UntriedKinds, f.Case()) {
+			r.UntriedKinds = append(r.UntriedKinds, f.Case())
+		}
+	}
+}

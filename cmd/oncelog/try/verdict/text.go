@@ -3,6 +3,8 @@ package verdict
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/oncelog/oncelog/protocol"
@@ -40,9 +42,17 @@ func (e *Effect) Verdict() string {
 	return strings.Replace(verdict, strings.ToLower(title[e.Guarantee]), string(e.Guarantee), 1)
 }
 
-// Shortfall returns a sentence that states how many of the planned failures were tried.
+// Shortfall returns sentences that state how many of the planned failures were tried, and which kinds were not.
 func (r *Result) Shortfall() string {
-	return fmt.Sprintf("Only %d of %s were tried.", r.Planned-r.Untried, protocol.Count(r.Planned, "failure"))
+	text := fmt.Sprintf("Only %d of %s were tried.", r.Planned-r.Untried, protocol.Count(r.Planned, "failure"))
+	acts := map[string][]string{}
+	for _, c := range r.UntriedKinds {
+		acts[c.Service] = append(acts[c.Service], string(c.Act))
+	}
+	for _, service := range slices.Sorted(maps.Keys(acts)) {
+		text += fmt.Sprintf(" Never tried at %s: %s.", cmp.Or(service, "the broker"), strings.Join(acts[service], ", "))
+	}
+	return text
 }
 
 // Result returns a short description of the run's outcome.

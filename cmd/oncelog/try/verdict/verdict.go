@@ -75,6 +75,10 @@ func Unchecked(r *Result) (all []string) {
 		all = append(all, "The program was not killed, because it does not continue where it was when it is started again.")
 	}
 	all = append(all, uncheckedSignals(l, s)...)
+	if slices.ContainsFunc(r.Tried, func(one Run) bool { return one.Outlasted && !one.HasLoss() }) {
+		all = append(all, fmt.Sprintf("No outage lasted longer than %v. A program that retries for longer may still give a record up.",
+			s.Outage()))
+	}
 	if len(s.Uses) == 0 && (len(s.Effects) > 0 || l.Remembers) {
 		all = append(all, "The program's database did not fail. If it has one on a TCP port, name the variable with its address: "+
 			"--uses DATABASE_URL.")
@@ -123,6 +127,8 @@ func uncompared(s *config.Settings, y *judge.Yield, l *plan.Learned) string {
 	switch {
 	case y.IsEmpty():
 		return ""
+	case l.Places[y.Effect].Many:
+		return fmt.Sprintf("The records in %s were only counted, because a result holds several of them.", name)
 	case y.Values == nil:
 		return fmt.Sprintf("The results in %s were only counted: they are larger than %d MB.", name, judge.MaxValues>>20)
 	case !y.ComparesValues(s.EffectSource(y.Effect)):
