@@ -61,9 +61,11 @@ var layers = map[string][]string{
 	},
 
 	// The parts of oncelog try that start nothing. None imports the package that performs the runs.
-	"cmd/oncelog/try/story":   {"protocol", "broker/fault", "cmd/oncelog/explain"},
-	"cmd/oncelog/try/match":   {"protocol/lazy", "cmd/oncelog/try/story"},
-	"cmd/oncelog/try/judge":   {"protocol", "broker/fault", "cmd/oncelog/try/story", "cmd/oncelog/try/match", "cmd/oncelog/try/internal/values"},
+	"cmd/oncelog/try/story": {"protocol", "broker/fault", "cmd/oncelog/explain"},
+	"cmd/oncelog/try/match": {"protocol/lazy", "cmd/oncelog/try/story"},
+	"cmd/oncelog/try/judge": {
+		"protocol", "broker/fault", "cmd/oncelog/try/story", "cmd/oncelog/try/match", "cmd/oncelog/try/internal/values",
+	},
 	"cmd/oncelog/try/config":  {"protocol/lazy", "cmd/oncelog/login", "cmd/oncelog/try/match", "cmd/oncelog/try/internal/address"},
 	"cmd/oncelog/try/plan":    {"cmd/oncelog/try/story", "cmd/oncelog/try/match", "cmd/oncelog/try/judge", "cmd/oncelog/try/config"},
 	"cmd/oncelog/try/verdict": slices.Concat(belowVerdict, []string{"protocol", "broker/console", "cmd/oncelog/explain"}),

@@ -45,7 +45,8 @@ It comes with the run that proves it, the cause, and what was not checked.
 
 The program finds the broker's address in KAFKA_BOOTSTRAP_SERVERS, BOOTSTRAP_SERVERS,
 SPRING_KAFKA_BOOTSTRAP_SERVERS and similar variables, or instead of {brokers} in its
-arguments. With --tls and --user, the brokers accept only clients that use TLS and log in.
+arguments. If it has a fixed address, such as localhost:9092, use --listen 9092.
+With --tls and --user, the brokers accept only clients that use TLS and log in.
 The program gets generated records with distinct keys, or your own with --data: from the
 topics of --input, or by HTTP with --post.
 
@@ -102,11 +103,14 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 		"write the input with this schema: a file (.avsc, .json or .proto), or latest if --before registers one")
 	schemaMessageFlag(flags, &f.SchemaMessage)
 	flags.StringVar(&f.KeyField, "key-field", "", "field with the key, if --data has a JSON value in each line; or the key's column in CSV")
-	flags.StringVar(&f.Match, "match", "", "where an effect names its input record: a JSON field, or a regular expression with a group (default: the key, anywhere)")
+	flags.StringVar(&f.Match, "match", "",
+		"where an effect names its input record: a JSON field, or a regular expression with a group (default: learned)")
 	flags.IntVar(&f.Records, "records", 24, "how many records to generate")
-	flags.StringVar(&f.Data, "data", "", "file with the input: JSON lines as of produce --input json, or CSV whose first column is the key")
+	flags.StringVar(&f.Data, "data", "",
+		"file with the input: what oncelog save writes, JSON lines as of produce --input json, or CSV whose first column is the key")
 	flags.Int32Var(&f.Partitions, "partitions", 2, "partitions of each topic")
 	flags.IntVar(&f.Brokers, "brokers", 1, "run the program with 1, 3 or 5 brokers")
+	flags.IntVar(&f.Listen, "listen", 0, "also serve the brokers on this loopback `PORT`, for a program with a fixed address")
 	flags.BoolVar(&f.TLS, "tls", false,
 		"the program connects with TLS; it finds the CA in KAFKA_SSL_CA_LOCATION, or instead of {ca} in its arguments")
 	flags.StringArrayVar(&f.users, "user", nil, "the program logs in as this user, NAME:PASSWORD (repeat); "+
@@ -140,8 +144,8 @@ func (f *tryFlags) check() (err error) {
 		return usage("--brokers must be 1, 3 or 5, not %d", f.Brokers)
 	case f.Partitions < 1 || f.Partitions > 100:
 		return usage("--partitions must be 1 to 100, not %d", f.Partitions)
-	case f.Records < 1 || f.Records > maxInput:
-		return usage("--records must be 1 to %d, not %d", maxInput, f.Records)
+	case f.Records < 1 || f.Records > try.MaxInput:
+		return usage("--records must be 1 to %d, not %d", try.MaxInput, f.Records)
 	case f.BadRecords && len(f.Inputs) == 0:
 		return usage("--bad-records needs --input: a program that only writes meets no bad records")
 	case f.BadRecords && f.Records < try.MinWithBad:
@@ -221,6 +225,7 @@ func (a *app) try(ctx context.Context, f *tryFlags) error {
 	if err != nil {
 		return err
 	}
+	o.Advise = func(advice string) { fmt.Fprintf(a.err, "\noncelog: %s\n", advice) }
 	if a.format != "json" {
 		o.Progress = a.tryProgress()
 		fmt.Fprint(a.out, "Learning what the program does ... ")

@@ -123,3 +123,26 @@ func TestProgramInThisDirectoryNeedsItsPath(t *testing.T) {
 		t.Errorf("the error for a program that does not exist is %v", err)
 	}
 }
+
+func TestOnlyAFileWithATopicLineIsAFixture(t *testing.T) {
+	const topic, record = `{"topic":"orders","partitions":2}` + "\n", `{"topic":"orders","key":"a","value":"1"}` + "\n"
+	for text, want := range map[string]string{
+		topic + record:                           "a fixture",
+		record:                                   "1 record",
+		topic + "x\n":                            "line 2",
+		topic + strings.Repeat("\n", maxFixture): "larger than the 16 MB",
+	} {
+		file := filepath.Join(t.TempDir(), "data.jsonl")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		o, err := tryOptions(&config.Settings{Data: file})
+		got := fmt.Sprint(len(o.Input), " records ", err)
+		if o.Fixture != nil {
+			got = "a fixture"
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%.80q: %s, want %s", text, got, want)
+		}
+	}
+}

@@ -11,6 +11,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/oncelog/oncelog/broker/fixture"
+	"github.com/oncelog/oncelog/cmd/oncelog/local"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/registry/serde"
@@ -22,16 +25,57 @@ import (
 
 const (
 	maxInputLine = 1 << 20
-	maxInput     = 10_000
+	// maxFixture limits the size of a fixture in --data. Each run holds its input in memory.
+	maxFixture = 16 << 20
 )
 
-// tryOptions returns the options of oncelog try for the settings, including the input records that it reads from --data.
-func tryOptions(s *config.Settings) (try.Options, error) {
-	input, err := readInput(s)
-	encoder := func(ctx context.Context, registry *serde.Client, topic string) (func([]byte) ([]byte, error), error) {
+// tryOptions returns the options of oncelog try for the settings, including the input that it reads from --data.
+func tryOptions(s *config.Settings) (o try.Options, err error) {
+	o = try.Options{Settings: *s, Store: tries()}
+	o.Encoder = func(ctx context.Context, registry *serde.Client, topic string) (func([]byte) ([]byte, error), error) {
 		return encoderOf(ctx, registry, topic, s.Schema, s.SchemaMessage)
 	}
-	return try.Options{Settings: *s, Input: input, Encoder: encoder, Store: tries()}, err
+	if o.Fixture, err = readTryFixture(s); o.Fixture == nil && err == nil {
+		o.Input, err = readInput(s)
+	}
+	return o, err
+}
+
+// readTryFixture returns the --data file as a fixture if it begins with the line of a topic, as the output of oncelog save
+// does. For any other file it returns nil.
+func readTryFixture(s *config.Settings) (*fixture.Prepared, error) {
+	info, err := os.Stat(s.Data)
+	if err != nil || !info.Mode().IsRegular() || s.KeyField != "" || !beginsWithTopic(s.Data) { // readInput reports an error
+		return nil, nil
+	}
+	switch {
+	case info.Size() > maxFixture:
+		return nil, usage("--data %s is larger than the %d MB that are allowed: save fewer records, with --count", s.Data, maxFixture>>20)
+	case s.Post != "" || s.Schema != "":
+		return nil, usage("--data %s is a fixture with its own topics and schemas, so it cannot be used with --post or --schema", s.Data)
+	case s.BadRecords && len(s.Inputs) > 1:
+		return nil, usage("--bad-records needs a single --input if --data is a fixture")
+	}
+	f, err := fixture.ReadFiles(s.Data)
+	if err != nil {
+		return nil, usage("--data %w", err)
+	}
+	prepared, err := local.Prepare(f, nil, false)
+	if err != nil {
+		return nil, usage("--data %w", err)
+	}
+	return prepared, nil
+}
+
+func beginsWithTopic(name string) bool {
+	file, err := os.Open(name)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	var first struct{ Topic, Partitions, Configs, Key, Value json.RawMessage }
+	err = json.NewDecoder(io.LimitReader(textfile.NewReader(file, maxInputLine), maxInputLine)).Decode(&first)
+	return err == nil && first.Topic != nil && (first.Partitions != nil || first.Configs != nil) && first.Key == nil && first.Value == nil
 }
 
 // readInput reads the input records from the --data file, as CSV or JSON lines. It returns nil if the flag is not set.
@@ -55,8 +99,8 @@ func readInput(s *config.Settings) (records []*kgo.Record, err error) {
 		return nil, usage("--data %s: %w", s.Data, err)
 	case len(records) == 0:
 		return nil, usage("--data %s has no records", s.Data)
-	case len(records) > maxInput:
-		return nil, usage("--data %s has more than the %d records that are allowed", s.Data, maxInput)
+	case len(records) > try.MaxInput:
+		return nil, usage("--data %s has more than the %d records that are allowed", s.Data, try.MaxInput)
 	}
 	return records, nil
 }
@@ -81,7 +125,7 @@ func readCSVWithKey(in io.Reader, column string) ([]*kgo.Record, error) {
 // instead the value, and that field is the key.
 func readJSONRecords(in io.Reader, s *config.Settings) (records []*kgo.Record, err error) {
 	lines := textfile.NewScanner(in, maxInputLine)
-	for lines.Scan() && len(records) <= maxInput {
+	for lines.Scan() && len(records) <= try.MaxInput {
 		if lines.Blank() {
 			continue
 		}

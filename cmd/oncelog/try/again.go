@@ -56,13 +56,18 @@ func reopen(ctx context.Context, o Options, earlier *verdict.Result) (s *session
 	if err := o.resolve(ctx); err != nil {
 		return nil, "", func() error { return nil }, err
 	}
+	forwarder, err := listen(o.Settings.Listen)
+	if err != nil {
+		return nil, "", func() error { return nil }, err
+	}
 	s = open(o, earlier.Try)
+	s.forwarder = forwarder
 	s.result.Learned = earlier.Learned
 	dir = filepath.Join(o.Store.Dir, earlier.Try, verdict.AgainFolder)
 	removeLogin, err := openLogin(&s.result.Settings)
 	end = func() error {
 		s.guard.close()
-		return removeLogin()
+		return errors.Join(forwarder.close(), removeLogin())
 	}
 	return s, dir, end, errors.Join(err, os.RemoveAll(dir)) // it may contain files that this run will not overwrite
 }

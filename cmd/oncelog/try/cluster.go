@@ -95,7 +95,7 @@ func startCluster(ctx context.Context, s *config.Settings) (c *cluster, err erro
 		c.nodes = append(c.nodes, proxy.Node{ID: b.NodeID(), Upstream: b.Addr().String(), Listen: "127.0.0.1:0"})
 	}
 	partitioner := kgo.StickyKeyPartitioner(nil)
-	if s.InOrder {
+	if s.InOrder || s.Fixture {
 		partitioner = kgo.ManualPartitioner()
 	}
 	c.plain, err = kgo.NewClient(append(c.directOpts(), kgo.RecordPartitioner(partitioner))...)
@@ -184,11 +184,7 @@ func (c *cluster) createMissing(ctx context.Context, partitions int32) error {
 func (c *cluster) write(ctx context.Context, topics []string, input []*kgo.Record) error {
 	var records []*kgo.Record
 	for _, topic := range topics {
-		for _, r := range input {
-			one := *r
-			one.Topic = topic
-			records = append(records, &one)
-		}
+		records = append(records, copiesFor(topic, input)...)
 	}
 	for _, r := range c.plain.ProduceSync(ctx, records...) {
 		if r.Err != nil {
@@ -197,8 +193,24 @@ func (c *cluster) write(ctx context.Context, topics []string, input []*kgo.Recor
 		at := story.At(r.Record.Topic, r.Record.Partition)
 		c.ends[at] = max(c.ends[at], r.Record.Offset+1)
 	}
-	c.input = append(c.input, records...)
+	for _, r := range records {
+		stored := *r
+		stored.Context = nil // it has no form in JSON
+		c.input = append(c.input, &stored)
+	}
 	return nil
+}
+
+// copiesFor returns copies of the records for topic. It omits those that name another topic, as a fixture's do.
+func copiesFor(topic string, records []*kgo.Record) (copies []*kgo.Record) {
+	for _, r := range records {
+		if r.Topic == "" || r.Topic == topic {
+			one := *r
+			one.Topic = topic
+			copies = append(copies, &one)
+		}
+	}
+	return copies
 }
 
 // resetFaults installs empty sets of fault rules for future instances of the program under test, so that the current

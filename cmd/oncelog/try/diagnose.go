@@ -40,8 +40,30 @@ func (t *trial) describe(err error) error {
 	if other != "" {
 		advice = report.Capital(other)
 	}
+	if own != nil && advice == "" && t.settings.Post == "" && !t.cluster.traffic.connected(1) {
+		advice = "It had not connected to the test brokers. " + addressAdvice
+	}
 	advice = cmp.Or(t.tlsAdvice(), advice)
 	return errors.New(withPrinted("the program must do its work once without a failure, but "+err.Error(), t.dir, advice))
+}
+
+const addressAdvice = "Their address is in KAFKA_BOOTSTRAP_SERVERS and similar variables, " +
+	"and replaces {brokers} in the program's arguments. " +
+	"If the program has a fixed address, such as localhost:9092, use --listen 9092"
+
+// adviceTime is how long the baseline run waits for the program to connect before it gives advice. It then goes on
+// waiting, because some programs take long to start.
+const adviceTime = 5 * time.Second
+
+// adviseOnAddress gives advice, once, if the program has not connected in the baseline run.
+func (t *trial) adviseOnAddress() {
+	if t.advise == nil || t.learned != nil || t.settings.Post != "" || t.starts != 1 || t.connected() {
+		return
+	}
+	if time.Since(t.programs[0].began) > adviceTime {
+		t.advise("The program has not connected to the test brokers yet. " + addressAdvice + ".")
+		t.advise = nil
+	}
 }
 
 // tlsAdvice returns advice on certificate checks, or "" if the program has not used TLS with a service.
@@ -129,13 +151,14 @@ func (t *trial) whyLate() string {
 		return fmt.Sprintf("it wrote nothing within %v. If it waits for HTTP requests, use --post with its URL; "+
 			"if it reads a topic, use --input. It finds the test brokers in KAFKA_BOOTSTRAP_SERVERS", within)
 	case !t.connected():
-		return fmt.Sprintf("it did not connect to the test brokers within %v. oncelog tells it their address in KAFKA_BOOTSTRAP_SERVERS "+
-			"and similar variables; or write {brokers} where its arguments have the address", within)
+		return fmt.Sprintf("it did not connect to the test brokers within %v. %s", within, addressAdvice)
 	case inputs != "" && !traffic.any((*story.Line).HasRecords):
 		return fmt.Sprintf("it read nothing from %s within %v, though it is connected. Is this the right topic?", inputs, within)
+	case !traffic.consumed(t.cluster.ends) && traffic.readsOnlyFirst() && t.settings.Partitions > 1 && !t.settings.Fixture:
+		return fmt.Sprintf("it reads only partition 0 of %s, which has %d. Use --partitions 1", inputs, t.settings.Partitions)
 	case !traffic.consumed(t.cluster.ends):
 		return fmt.Sprintf("it did not read all %d records from %s within %v. If it needs longer, use --timeout",
-			len(t.input)*len(t.settings.Inputs), inputs, within)
+			len(t.input)*t.settings.Copies(), inputs, within)
 	case t.printed.worked.After(traffic.began.Add(last)):
 		return fmt.Sprintf("it still printed lines that count as results after %v. Say which ones do: --match with a regular expression "+
 			"whose first group is the key of the input record", within)

@@ -33,8 +33,8 @@
 //
 // The parts of a run:
 //
-//	cluster.go    the brokers; registry.go their schema registry; login.go TLS and login settings
-//	input.go      the input; post.go sends it by HTTP
+//	cluster.go    the brokers; registry.go their schema registry; login.go TLS and login settings; listen.go a fixed port
+//	input.go      the input; post.go sends it by HTTP; fixture.go takes it from a fixture
 //	program.go    the instances of the program; environment.go their variables; printed.go their output
 //	services.go   the relays of --uses (internal/relay, internal/address); calls.go the service of --calls
 //	process.go    their processes; guard.go ends them if oncelog is killed

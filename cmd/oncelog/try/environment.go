@@ -4,19 +4,23 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/oncelog/oncelog/protocol/freeport"
 
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/protocol/procgroup"
 )
 
-// portVariables are set to the port that stands for {port} in --post.
+// portVariables are set to the port that oncelog has chosen for an instance, which also stands for {port}.
 var portVariables = []string{"PORT", "SERVER_PORT", "QUARKUS_HTTP_PORT"}
 
 // bootstrap returns the comma-separated addresses at which the proxy p serves the brokers.
@@ -28,19 +32,19 @@ func (c *cluster) bootstrap(p *proxy.Proxy) string {
 	return strings.Join(at, ",")
 }
 
-// environment returns the environment for a child process: oncelog's own, plus variables for the bootstrap addresses
-// brokers, the schema registry, the port and the login.
-func (t *trial) environment(brokers string) []string {
-	all := append(os.Environ(), "PYTHONUNBUFFERED=1")
+// environment returns the environment for cmd, whose directory is set: oncelog's own, plus variables for the bootstrap addresses
+// brokers, the schema registry, the port unless it is 0, and the login.
+func (t *trial) environment(cmd *exec.Cmd, brokers string, port int) []string {
+	all := append(cmd.Environ(), "PYTHONUNBUFFERED=1")
 	for _, name := range config.BrokerVariables {
 		all = append(all, name+"="+brokers)
 	}
 	for _, name := range config.RegistryVariables {
 		all = append(all, name+"="+t.cluster.schemasAt)
 	}
-	if t.port > 0 {
+	if port > 0 {
 		for _, name := range portVariables {
-			all = append(all, fmt.Sprintf("%s=%d", name, t.port))
+			all = append(all, fmt.Sprintf("%s=%d", name, port))
 		}
 	}
 	return append(all, loginEnvironment(&t.settings.Setup)...)
@@ -50,14 +54,13 @@ func (t *trial) environment(brokers string) []string {
 // the placeholders in its arguments replaced.
 func (t *trial) programCommand(p *program) *exec.Cmd {
 	brokers := t.cluster.bootstrap(p.proxy)
-	env := t.environment(brokers)
-	var own []string
+	var env, own []string
 	for _, s := range p.services {
 		env = append(env, s.name+"="+s.value)
 		own = append(own, (&config.Use{Name: s.name}).Placeholder(), s.value)
 	}
-	if t.port > 0 {
-		own = append(own, config.PortPlaceholder, strconv.Itoa(t.port))
+	if p.port > 0 {
+		own = append(own, config.PortPlaceholder, strconv.Itoa(p.port))
 	}
 	args := make([]string, len(t.settings.Program))
 	filled := placeholders(&t.settings.Setup, brokers)
@@ -72,7 +75,7 @@ func (t *trial) programCommand(p *program) *exec.Cmd {
 	cmd.Stdout = t.printed.stdout
 	cmd.Stderr = t.printed.stderr
 	cmd.Dir = t.workDir()
-	cmd.Env = env
+	cmd.Env = append(t.environment(cmd, brokers, p.port), env...)
 	return cmd
 }
 
@@ -99,9 +102,12 @@ func (t *trial) runShell(ctx context.Context, line string, stdout, stderr io.Wri
 	if err != nil {
 		return err
 	}
+	if len(t.programs) == 0 { // otherwise the port is the program's
+		t.forwarder.forwardTo(t.cluster.commands.AddressOf(t.cluster.nodes[0].ID))
+	}
 	cmd := procgroup.Shell(t.settings.Unfold(line))
 	cmd.Dir = t.workDir()
-	cmd.Env = t.environment(brokers)
+	cmd.Env = t.environment(cmd, brokers, t.port)
 	cmd.Stdout, cmd.Stderr = stdout, stderr
 	cmd.WaitDelay = time.Second
 	return procgroup.Run(ctx, cmd)
@@ -113,4 +119,22 @@ func (t *trial) workDir() string {
 		return filepath.Join(t.dir, "folder")
 	}
 	return ""
+}
+
+// choosePort returns the port for a new instance: that of --post, or a free one if another instance runs or the
+// arguments have {port}. Otherwise it returns 0, and the instance keeps its own.
+func (t *trial) choosePort() (int, error) {
+	asks := slices.ContainsFunc(t.settings.Program, func(arg string) bool { return strings.Contains(arg, config.PortPlaceholder) })
+	if t.settings.Post != "" || len(t.programs) == 0 && !asks {
+		return t.port, nil
+	}
+	return freePort()
+}
+
+func freePort() (int, error) {
+	l, err := freeport.Listen()
+	if err != nil {
+		return 0, fmt.Errorf("find a port for the program: %w", err)
+	}
+	return l.Addr().(*net.TCPAddr).Port, l.Close()
 }

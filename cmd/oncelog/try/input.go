@@ -84,7 +84,10 @@ func (t *trial) arrange(ctx context.Context, f plan.Failure) error {
 
 // partitionOf returns where the input record r is written. Records without a key count as one partition.
 func (t *trial) partitionOf(r *kgo.Record) story.TopicPartition {
-	if r.Key == nil {
+	switch {
+	case t.settings.Fixture:
+		return story.At(r.Topic, r.Partition)
+	case r.Key == nil:
 		return story.At("", -1)
 	}
 	return story.At("", int32(kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(r, int(t.settings.Partitions))))

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
@@ -21,9 +22,12 @@ import (
 // learn runs the program under test without failures, and stores its requests and results in s.result.Learned as the
 // baseline for later runs. It returns an error with advice if the program produces no results.
 func (s *session) learn(ctx context.Context) error {
+	if err := s.findInputs(ctx); err != nil {
+		return err
+	}
 	t := s.trial(0, working)
 	learned, err := s.observe(ctx, t)
-	if err == nil && learned.Out == 0 && t.cluster.traffic.startedAtEnd() {
+	if err == nil && (learned.Out == 0 || len(s.Settings.Inputs) > 0) && t.cluster.traffic.startedAtEnd() { // --before may have put rows there
 		t = s.trial(0, unwritten)
 		if learned, err = s.observe(ctx, t); err == nil {
 			learned.StartsAtEnd = true
@@ -199,6 +203,10 @@ func (t *trial) setYields(l *plan.Learned, yields []judge.Yield) {
 // remarks returns sentences on what the baseline run t has shown about the program's pace and its keys, and on input
 // records that have no result.
 func (t *trial) remarks(l *plan.Learned) (all []string) {
+	if s := t.settings; s.Fixture {
+		all = append(all, fmt.Sprintf("The input is the records of %s in %s. Other records, group offsets and topic settings are not used.",
+			strings.Join(s.Inputs, " and "), s.Data))
+	}
 	if l.Pause > 0 {
 		all = append(all, fmt.Sprintf("It paused for up to %.1f s before a result, so each run waits for that.", l.Pause))
 	}

@@ -16,7 +16,7 @@ import (
 func (t *trial) evidence() *judge.Observation {
 	s := t.settings
 	e := &judge.Observation{
-		Topics:   len(s.Inputs),
+		Topics:   s.Copies(),
 		Outputs:  s.Outputs,
 		Services: s.Calls,
 		Sources:  map[string]string{},

@@ -29,7 +29,7 @@ type pace struct {
 func (t *trial) awaitWork(ctx context.Context) (p pace, err error) {
 	traffic := t.cluster.traffic
 	var earlier []judge.Yield
-	for first := true; ; first = false {
+	for first, committed := true, false; ; first = false {
 		var now []judge.Yield
 		if len(t.programs) > 0 && !t.settings.IsProducer() || traffic.usedServiceWithin(t.settings.Quiet) {
 			// The program may not have created its table yet. If the error lasts, the final count reports it.
@@ -39,16 +39,14 @@ func (t *trial) awaitWork(ctx context.Context) (p pace, err error) {
 		if changed {
 			traffic.noteActivity()
 			p.changes = append(p.changes, traffic.now())
-			p.commitEarly = p.commitEarly || p.committed
-			if _, err := t.wait(ctx, nil); err != nil { // for the requests that belong to these results
+			p.commitEarly = p.commitEarly || committed
+			if err := t.pause(ctx); err != nil { // for the requests that belong to these results
 				return p, err
 			}
 		}
-		if first || changed {
-			p.seconds, p.working = time.Since(t.began).Seconds(), traffic.story()
-		}
-		if first || changed || p.commitEarly {
-			p.committed = traffic.committed(t.cluster.ends)
+		if committed = traffic.committed(t.cluster.ends); first || changed {
+			p.seconds = time.Since(t.began).Seconds()
+			p.working, p.committed = traffic.story(), committed
 		}
 		polls := first && traffic.usedServiceWithin(t.settings.Quiet) // requests that name no record may be work
 		if len(t.programs) == 0 || !changed && !polls && (t.isComplete(now) || traffic.quiet() >= t.settings.Patience()) {

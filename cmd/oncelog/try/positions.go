@@ -1,9 +1,11 @@
 package try
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
@@ -29,11 +31,11 @@ func (t *traffic) consumed(ends map[story.TopicPartition]int64) bool {
 	return true
 }
 
-// polls reports whether the program has started to fetch from all partitions of the topics.
-func (t *traffic) polls(topics []string, partitions int32) bool {
+// polls reports whether the program has started to fetch from all partitions of its input.
+func (t *traffic) polls(s *config.Settings) bool {
 	beginnings := map[story.TopicPartition]int64{}
-	for _, topic := range topics {
-		for p := range partitions {
+	for _, topic := range s.Inputs {
+		for p := range cmp.Or(s.Topics[topic], s.Partitions) {
 			beginnings[story.At(topic, p)] = 0
 		}
 	}
@@ -96,4 +98,18 @@ func (t *traffic) joining() bool {
 		}
 	}
 	return false
+}
+
+// readsOnlyFirst reports whether the program fetches from partition 0 of its topics, and from no other, outside a group.
+func (t *traffic) readsOnlyFirst() (only bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, one := range t.instances {
+		for at := range one.positions {
+			if only = true; at.Partition > 0 || len(one.members) > 0 {
+				return false
+			}
+		}
+	}
+	return only
 }

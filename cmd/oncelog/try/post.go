@@ -22,7 +22,6 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
-	"github.com/oncelog/oncelog/protocol/freeport"
 )
 
 const (
@@ -59,13 +58,9 @@ type poster struct {
 func (t *trial) openPoster(ctx context.Context) error {
 	target := t.settings.Post
 	if strings.Contains(target, config.PortPlaceholder) {
-		free, err := freeport.Listen()
-		if err == nil {
-			t.port = free.Addr().(*net.TCPAddr).Port
-			err = free.Close()
-		}
-		if err != nil {
-			return fmt.Errorf("find a port for --post: %w", err)
+		var err error
+		if t.port, err = freePort(); err != nil {
+			return err
 		}
 		target = strings.ReplaceAll(target, config.PortPlaceholder, strconv.Itoa(t.port))
 	}

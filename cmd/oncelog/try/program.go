@@ -25,6 +25,7 @@ const (
 type program struct {
 	number   int
 	began    time.Time
+	port     int // that oncelog has chosen for it; 0 if it keeps its own
 	proxy    *proxy.Proxy
 	faults   *fault.Set // of its proxy
 	services []*service
@@ -38,9 +39,13 @@ func (t *trial) start() (*program, error) {
 	t.starts++
 	p := &program{number: t.starts, faults: t.cluster.faults, began: time.Now()}
 	var err error
+	if p.port, err = t.choosePort(); err != nil {
+		return nil, err
+	}
 	if p.proxy, err = t.cluster.openProxy(p.number); err != nil {
 		return nil, err
 	}
+	t.forwarder.forwardTo(p.proxy.AddressOf(t.cluster.nodes[0].ID))
 	if err := t.openServices(p); err != nil {
 		return nil, errors.Join(err, p.close())
 	}

@@ -161,12 +161,12 @@ func listed(failures []plan.Failure, runs []*verdict.Run) (all []verdict.Run) {
 func (s *session) concurrency() int {
 	outside := slices.ContainsFunc(s.Settings.Effects, func(e string) bool { return e != "stdout" })
 	port := s.Settings.Post != "" && !strings.Contains(s.Settings.Post, config.PortPlaceholder)
-	if (s.Settings.Before != "" || outside) && !s.Settings.OwnFolder || len(s.Settings.Uses) > 0 || port {
+	if (s.Settings.Before != "" || outside) && !s.Settings.OwnFolder || len(s.Settings.Uses) > 0 || port || s.Settings.Listen > 0 {
 		return 1 // they share a database, a file or a port
 	}
 	size := 1
 	for _, r := range s.Input {
-		size += (len(r.Key) + len(r.Value)) * max(len(s.Settings.Inputs), 1)
+		size += (len(r.Key) + len(r.Value)) * max(s.Settings.Copies(), 1)
 	}
 	return min(runsThatFit(&s.result.Learned, runtime.GOMAXPROCS(0), runLimit(&s.Settings, &s.result.Learned)),
 		max(maxConcurrentInput/size, 1))

@@ -40,6 +40,9 @@ type trial struct {
 	startup     time.Duration   // how long a program without --input may need for its first request; 0 if it must send one
 	controlDone <-chan struct{} // closed when Learned.Unstable is set; nil if it already is
 	guard       *guard
+	forwarder   *forwarder             // nil without --listen
+	schemas     []*kgo.Record          // of a fixture
+	advise      func(string)           // Options.Advise; nil once it was called
 	dir         string                 // of the run's files
 	earlier     trace                  // of the run that this one repeats
 	concurrent  bool                   // other runs execute concurrently
@@ -130,6 +133,9 @@ func (t *trial) prepare(ctx context.Context) (err error) {
 	if t.cluster, err = startCluster(ctx, t.settings); err != nil {
 		return err
 	}
+	if err := t.loadSchemas(ctx); err != nil {
+		return err
+	}
 	if err := t.before(ctx); err != nil {
 		return err
 	}
@@ -203,7 +209,7 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 // injected has not been sent yet.
 func (t *trial) supervise(ctx context.Context, toCome bool) (over bool, err error) {
 	traffic := t.cluster.traffic
-	if t.phase == unwritten && traffic.polls(t.settings.Inputs, t.settings.Partitions) {
+	if t.phase == unwritten && traffic.polls(t.settings) {
 		t.pollsSince = cmp.Or(t.pollsSince, time.Now())
 	}
 	if t.phase == unwritten && !t.pollsSince.IsZero() && time.Since(t.pollsSince) > t.settings.Quiet/3 { // it may have more consumers
@@ -215,6 +221,7 @@ func (t *trial) supervise(ctx context.Context, toCome bool) (over bool, err erro
 	if err := errors.Join(t.printed.check(), t.checkPosts()); err != nil {
 		return false, err
 	}
+	t.adviseOnAddress()
 	worked, err := t.printed.newResult()
 	if err != nil {
 		return false, err

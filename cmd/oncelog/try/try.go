@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/oncelog/oncelog/broker/fixture"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/registry/serde"
@@ -20,10 +22,14 @@ import (
 // Options configures a try.
 type Options struct {
 	Settings config.Settings
-	Input    []*kgo.Record // for each topic of Settings.Inputs; if nil, records are generated
-	Encoder  Encoder       // for Settings.Schema
+	Input    []*kgo.Record     // for each topic of Settings.Inputs; if nil, records are generated
+	Fixture  *fixture.Prepared // if not nil, it provides the input, the topics and the schemas
+	Encoder  Encoder           // for Settings.Schema
 	Store    verdict.Store
 	Progress func(Progress) // receives progress updates, one call at a time; may be nil
+	Advise   func(string)   // receives advice while the baseline run seems stuck; may be nil
+
+	schemas []*kgo.Record // of the fixture
 }
 
 // An Encoder registers a schema for the values of a topic, and returns a function that converts JSON to such a value.
@@ -55,8 +61,9 @@ type session struct {
 	Options
 	result     *verdict.Result
 	guard      *guard
-	earlier    trace // of the run that is repeated
-	concurrent bool  // several runs execute concurrently
+	forwarder  *forwarder // nil without --listen
+	earlier    trace      // of the run that is repeated
+	concurrent bool       // several runs execute concurrently
 
 	controlDone chan struct{} // closed when run 1 has ended; nil if it is not part of the session
 	single      atomic.Bool   // a second instance cannot run
@@ -70,9 +77,12 @@ func open(o Options, name string) *session {
 	return &session{Options: o, result: result, guard: startGuard()}
 }
 
-// resolve reads the --uses variables and compiles the --ignore patterns of o.Settings, and checks that the services of
-// --uses accept connections.
+// resolve unpacks the fixture, reads the --uses variables, compiles the --ignore patterns, and checks that the services
+// of --uses accept connections.
 func (o *Options) resolve(ctx context.Context) error {
+	if err := o.unpack(ctx); err != nil {
+		return err
+	}
 	input := o.Input
 	if input == nil {
 		input = generate(&o.Settings)
@@ -90,11 +100,16 @@ func Do(ctx context.Context, o Options) (*verdict.Result, error) {
 	if err := o.resolve(ctx); err != nil {
 		return nil, err
 	}
-	name, err := o.Store.Create(time.Now())
+	forwarder, err := listen(o.Settings.Listen)
 	if err != nil {
 		return nil, err
 	}
+	name, err := o.Store.Create(time.Now())
+	if err != nil {
+		return nil, errors.Join(err, forwarder.close())
+	}
 	s := open(o, name)
+	s.forwarder = forwarder
 	defer s.guard.close()
 	removeLogin, err := openLogin(&s.result.Settings)
 	if err == nil {
@@ -111,7 +126,7 @@ func Do(ctx context.Context, o Options) (*verdict.Result, error) {
 		s.result.Problem = err.Error()
 	}
 	s.result.Seconds = time.Since(s.result.Began).Seconds()
-	return s.result, errors.Join(err, removeLogin(), o.Store.Save(s.result), o.Store.Trim(verdict.MaxStore))
+	return s.result, errors.Join(err, forwarder.close(), removeLogin(), o.Store.Save(s.result), o.Store.Trim(verdict.MaxStore))
 }
 
 // conclude derives the verdict and the notes from all runs, and stores them in s.result. It returns an error if the two
@@ -161,7 +176,7 @@ func (s *session) reportProgress(p Progress) {
 func (s *session) trial(n int, begins phase) *trial {
 	return &trial{
 		settings: &s.result.Settings, plain: s.Input, input: s.Input, encoder: s.Encoder, guard: s.guard, concurrent: s.concurrent,
-		dir: s.Store.RunFolder(s.result.Try, n), phase: begins,
+		dir: s.Store.RunFolder(s.result.Try, n), phase: begins, forwarder: s.forwarder, schemas: s.schemas, advise: s.Advise,
 	}
 }
 

@@ -1,10 +1,16 @@
 package try
 
 import (
+	"compress/gzip"
+	"encoding/json"
 	"os"
+	"path/filepath"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
@@ -130,5 +136,26 @@ func TestOtherEffects(t *testing.T) {
 				tell(t, r)
 			}
 		})
+	}
+}
+
+// checkObservation checks that the observation in dir, the directory of run, is judged as the run was.
+func checkObservation(t *testing.T, dir string, run *verdict.Run) {
+	t.Helper()
+	file, err := os.Open(filepath.Join(dir, verdict.ObservationFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	var e judge.Observation
+	packed, err := gzip.NewReader(file)
+	if err == nil {
+		err = json.NewDecoder(packed).Decode(&e)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if wrong, _ := e.Judge(run.N); !reflect.DeepEqual(wrong, run.Effects) {
+		t.Errorf("the stored observation shows %v, but the run showed %v", wrong, run.Effects)
 	}
 }

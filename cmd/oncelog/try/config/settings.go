@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/url"
 	"os"
@@ -41,7 +42,7 @@ func IsOutside(effect string) bool { return effect != "stdout" }
 
 // BrokerVariables are the environment variables from which programs and frameworks read their bootstrap servers.
 var BrokerVariables = []string{
-	"KAFKA_BOOTSTRAP_SERVERS", "BOOTSTRAP_SERVERS", "KAFKA_BROKERS",
+	"KAFKA_BOOTSTRAP_SERVERS", "BOOTSTRAP_SERVERS", "KAFKA_BROKERS", "KAFKA_BROKER",
 	"SPRING_KAFKA_BOOTSTRAP_SERVERS", "SPRING_CLOUD_STREAM_KAFKA_BINDER_BROKERS",
 	"QUARKUS_KAFKA_BOOTSTRAP_SERVERS", "QUARKUS_KAFKA_STREAMS_BOOTSTRAP_SERVERS", "MP_MESSAGING_CONNECTOR_SMALLRYE_KAFKA_BOOTSTRAP_SERVERS",
 }
@@ -73,6 +74,9 @@ type Settings struct {
 	Schema        string           `json:"schema,omitempty"`         // of the input's values, as for produce --schema
 	SchemaMessage string           `json:"schema_message,omitempty"` // of a Protobuf Schema; "" for the first one
 	Topics        map[string]int32 `json:"topics,omitempty"`         // more topics to create, with their partition counts; 0 for Partitions
+
+	Fixture bool `json:"fixture,omitempty"` // Data is a fixture: each record goes only to its own topic and partition
+	Listen  int  `json:"listen,omitempty"`  // a loopback port at which the program finds the brokers; 0 for none
 
 	// DeadLetterTopic gets copies of the records that the share groups of the program give up. A record in it is not
 	// lost, even if the program reads the topic.
@@ -124,6 +128,9 @@ func (s *Settings) Check() error {
 	}
 	if err := errors.Join(s.checkPost(), s.checkNames()); err != nil {
 		return err
+	}
+	if s.Listen < 0 || s.Listen > math.MaxUint16 {
+		return fmt.Errorf("--listen must be a port from 1 to %d, not %d", math.MaxUint16, s.Listen)
 	}
 	if s.DeadLetterTopic != "" && (len(s.Inputs) == 0 || slices.Contains(s.Inputs, s.DeadLetterTopic)) {
 		return errors.New("--dead-letter-topic needs --input, and must name another topic")
@@ -280,3 +287,11 @@ func (s *Settings) Patience() time.Duration { return max(min(12*time.Second, s.T
 
 // Outage returns how long an outage lasts at most.
 func (s *Settings) Outage() time.Duration { return min(30*time.Second, s.Timeout/2) }
+
+// Copies returns the number of topics that get each input record.
+func (s *Settings) Copies() int {
+	if s.Fixture {
+		return 1
+	}
+	return len(s.Inputs)
+}

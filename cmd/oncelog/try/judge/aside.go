@@ -1,7 +1,6 @@
 package judge
 
 import (
-	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -62,24 +61,37 @@ func (e *Observation) wasRetried(key string) bool {
 	return false
 }
 
-// copiesOf counts the copies of key's input records in records: each input value in a record, or else a mention of the
-// key. A key that is a small number must stand in a field of the same name as in the input.
+// copiesOf counts the copies of key's input records in records: each input value in a record, or else a mention of the key.
 func (e *Observation) copiesOf(key string, records []*kgo.Record) (n int) {
 	for _, r := range records {
-		named := story.Mentions(string(r.Key), key) || !match.IsSmallNumber(key) && story.Mentions(string(r.Value), key)
 		values := map[string]bool{}
 		for _, i := range e.inputsOf(key) {
 			value := string(e.Input[i].Value)
-			if value != "" && (value == string(r.Value) || json.Valid(r.Value) && value[0] == '{' && strings.Contains(string(r.Value), value)) {
+			if value != "" && (value == string(r.Value) || value[0] == '{' && strings.Contains(string(r.Value), value)) {
 				values[value] = true
 			}
-			named = named || match.IsSmallNumber(key) && match.Shares(string(r.Value), string(e.Plain[i].Value), key)
 		}
-		if n += len(values); named && len(values) == 0 {
+		if n += len(values); len(values) == 0 && e.names(r, key) {
 			n++
 		}
 	}
 	return n
+}
+
+// names reports whether the record r mentions key. In the value, a small number counts only in a field that has the key
+// in every input record.
+func (e *Observation) names(r *kgo.Record, key string) bool {
+	if story.Mentions(string(r.Key), key) {
+		return true
+	}
+	if found := story.Mentions(string(r.Value), key); !found || !match.IsSmallNumber(key) {
+		return found
+	}
+	return slices.ContainsFunc(match.FieldsWith(string(r.Value), key), func(name string) bool {
+		return !slices.ContainsFunc(e.Plain, func(in *kgo.Record) bool {
+			return !slices.Contains(match.FieldsWith(string(in.Value), string(in.Key)), name)
+		})
+	})
 }
 
 func putAside(all []Wrong, w *Wrong, key, topic string) {

@@ -95,17 +95,14 @@ func IsSmallNumber(key string) bool {
 	return isNumber(key) && len(key) <= maxDigits
 }
 
-// Shares reports whether the texts a and b have key in a field of the same name.
-func Shares(a, b, key string) bool {
+// FieldsWith returns the names of the fields of text whose value is key, without the names of the objects around them.
+func FieldsWith(text, key string) (names []string) {
 	m := new(Matcher)
 	m.SetKeys([]string{key})
-	last := func(label string) string { return label[strings.LastIndexAny(label, ". ")+1:] }
-	for one := range m.fields(Result{Text: a}) {
-		for other := range m.fields(Result{Text: b}) {
-			if last(one) == last(other) && !isNumber(last(one)) {
-				return true
-			}
+	for label := range m.fields(Result{Text: text}) {
+		if name := label[strings.LastIndexAny(label, ". ")+1:]; !isNumber(name) {
+			names = append(names, name)
 		}
 	}
-	return false
+	return names
 }

@@ -10,7 +10,7 @@ import (
 // A Place is where the results of one output name their input records. With the zero Place, a result belongs to the
 // first key that is found in it.
 type Place struct {
-	Fields []string `json:"fields,omitempty"` // labels; the first one that a result has counts. With none, each mention counts
+	Fields []string `json:"fields,omitempty"` // labels; the first one that a result has counts
 	Many   bool     `json:"many,omitempty"`   // a result may stand for several records, so its text is not compared
 }
 
@@ -19,16 +19,20 @@ func (p Place) IsZero() bool { return len(p.Fields) == 0 && !p.Many }
 
 // At returns the keys of the input records that r stands for, given the Place of its output, which must not be zero.
 func (m *Matcher) At(p Place, r Result) []string {
-	if len(p.Fields) == 0 {
-		return m.named(r.Text)
-	}
 	fields := m.fields(r)
 	for _, label := range p.Fields {
 		if keys := fields[label]; len(keys) > 0 {
 			return keys
 		}
 	}
-	return nil
+	switch own, found := m.Record([]byte(r.Key), []byte(r.Text)); { // a result of another form, such as a row of a second table
+	case m.numeric || !found:
+		return nil
+	case p.Many && len(m.named(r.Text)) > 0:
+		return m.named(r.Text)
+	default:
+		return []string{own}
+	}
 }
 
 // A candidate is a field that holds input keys.
@@ -105,7 +109,8 @@ func (m *Matcher) haveOwnKeys(results []Result) bool {
 
 // learnNames is Learn for keys that no result contains by chance.
 func (m *Matcher) learnNames(results []Result) Place {
-	named, first, most := map[string]bool{}, map[string]bool{}, 0
+	named, first := map[string]bool{}, map[string]bool{}
+	most := 0
 	for _, r := range results {
 		keys := LongestFirst(m.named(r.Text))
 		most = max(most, len(keys))

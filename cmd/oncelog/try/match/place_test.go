@@ -69,7 +69,8 @@ func count(m *Matcher, p Place, results []Result) map[string]int {
 
 // With the Place that is learned without a failure, a run that loses one record and duplicates another shows just that.
 func TestALearnedPlaceShowsALossAndADuplicate(t *testing.T) {
-	names, repeated, numbers := numbered("order-%d", 12, 12), numbered("account-%d", 12, 3), numbered("%d", 12, 12)
+	names, repeated := numbered("order-%d", 12, 12), numbered("account-%d", 12, 3)
+	numbers := numbered("%d", 12, 12)
 	row := each(func(key string, n int) string { return fmt.Sprintf("%d|%s|2|2026-12-05 10:11:07", n, key) })
 	for name, c := range map[string]struct {
 		keys    []string
@@ -140,5 +141,16 @@ func TestMatchTakesPrecedence(t *testing.T) {
 	m, _ := New("id", keys)
 	if place, omit := m.Learn(batches("[%s]", `{"id":%s}`)(keys)); !place.IsZero() || omit != nil {
 		t.Errorf("%+v, %v", place, omit)
+	}
+}
+
+// A line that lists a batch must not hide the lines about its records.
+func TestResultsWithoutTheFieldStillCount(t *testing.T) {
+	keys := numbered("order-%d", 10, 10)
+	m, _ := New("", keys)
+	results := slices.Concat(batches("got [%s]", "%q")(keys), each(func(key string, _ int) string { return "paid " + key })(keys))
+	place, _ := m.Learn(results)
+	if got := count(m, place, results[:len(results)-1]); got["order-9"] != 2 || got["order-10"] != 1 {
+		t.Errorf("%+v counts %v", place, got)
 	}
 }
