@@ -22,6 +22,8 @@ import (
 const (
 	// maxCalls limits the calls that a run records. A program that makes more will never finish.
 	maxCalls = 200_000
+	// maxCallTexts limits the bytes of their texts in the same way.
+	maxCallTexts = 256 << 20
 	// maxIdempotencyKey limits the length of a key in the story.
 	maxIdempotencyKey = 100
 )
@@ -36,6 +38,7 @@ type call struct {
 type callLog struct {
 	mu     sync.Mutex // guards the fields below
 	calls  []call
+	size   int                     // of their texts
 	keys   map[idempotencyKey]call // the first call with each key
 	reused string                  // describes the first key that came with two different calls
 }
@@ -53,15 +56,15 @@ func (c *callLog) add(one call, key idempotencyKey) {
 	case known && (first.first != one.first || first.compared != one.compared) && c.reused == "":
 		c.reused = fmt.Sprintf("it sent the same Idempotency-Key to %s for different requests, of %s and of %s",
 			one.service, story.InLine(first.first), story.InLine(one.first))
-	case known, len(c.calls) == maxCalls:
-	case key.key == "":
-		c.calls = append(c.calls, one)
+	case known, len(c.calls) == maxCalls, c.size > maxCallTexts:
 	default:
 		if c.keys == nil {
 			c.keys = map[idempotencyKey]call{}
 		}
-		c.keys[key] = one
-		c.calls = append(c.calls, one)
+		if key.key != "" {
+			c.keys[key] = one
+		}
+		c.calls, c.size = append(c.calls, one), c.size+len(one.Text)
 	}
 }
 
@@ -109,7 +112,9 @@ func (t *trial) openCalls(program int, name string, m *match.Matcher) (*service,
 		line.IdempotencyKey = protocol.Shorten(t.settings.Secrets.Hide(key), maxIdempotencyKey)
 		endpoint := r.Method + " " + r.URL.Path
 		one := call{name, result{first: line.Record, compared: t.comparable(endpoint + " " + string(body))}}
-		one.Key, one.Text = key, t.settings.Secrets.Hide(r.Method+" "+unescaped(r.URL.RequestURI())+" "+unescaped(string(body)))
+		if t.learned == nil || !place.IsZero() { // otherwise the first key is all that counts
+			one.Key, one.Text = key, t.settings.Secrets.Hide(r.Method+" "+unescaped(r.URL.RequestURI())+" "+unescaped(string(body)))
+		}
 		if !place.IsZero() && line.Record != "" {
 			line.Record = cmp.Or(append(m.At(place, one.Result), line.Record)...)
 		}

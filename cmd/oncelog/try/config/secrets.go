@@ -89,6 +89,7 @@ func (all Secrets) Unfold(command string) string {
 	return command
 }
 
+// Texts returns each spelling of the passwords.
 func (all Secrets) Texts() (texts []string) {
 	for _, s := range all {
 		texts = append(texts, s.text)

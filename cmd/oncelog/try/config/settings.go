@@ -22,24 +22,6 @@ import (
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
-// AgainCommand returns the oncelog try again command line that repeats the run with the given number. It includes a
-// --user flag for each user, because passwords are not stored.
-func (s *Settings) AgainCommand(run int) string {
-	command := fmt.Sprintf("oncelog try again %d", run)
-	for _, user := range s.Users {
-		command += fmt.Sprintf(" --user %s:PASSWORD", user.Name)
-	}
-	return command
-}
-
-// KeepsState reports whether files and databases carry over from one run to the next, because neither --before nor
-// --own-folder is set.
-func (s *Settings) KeepsState() bool { return s.Before == "" && !s.OwnFolder }
-
-// IsOutside reports whether an element of Settings.Effects refers to a file or a database, which outlive a run, rather
-// than to stdout.
-func IsOutside(effect string) bool { return effect != "stdout" }
-
 // BrokerVariables are the environment variables from which programs and frameworks read their bootstrap servers.
 var BrokerVariables = []string{
 	"KAFKA_BOOTSTRAP_SERVERS", "BOOTSTRAP_SERVERS", "KAFKA_BROKERS", "KAFKA_BROKER",
@@ -295,3 +277,21 @@ func (s *Settings) Copies() int {
 	}
 	return len(s.Inputs)
 }
+
+// AgainCommand returns the oncelog try again command line that repeats the run with the given number. It includes a
+// --user flag for each user, because passwords are not stored.
+func (s *Settings) AgainCommand(run int) string {
+	command := fmt.Sprintf("oncelog try again %d", run)
+	for _, user := range s.Users {
+		command += fmt.Sprintf(" --user %s:PASSWORD", user.Name)
+	}
+	return command
+}
+
+// KeepsState reports whether files and databases carry over from one run to the next, because neither --before nor
+// --own-folder is set.
+func (s *Settings) KeepsState() bool { return s.Before == "" && !s.OwnFolder }
+
+// IsOutside reports whether an element of Settings.Effects refers to a file or a database, which outlive a run, rather
+// than to stdout.
+func IsOutside(effect string) bool { return effect != "stdout" }

@@ -224,3 +224,10 @@ func (e *Observation) redeliveries() func(key string) bool {
 		})
 	}
 }
+
+// inOrder returns the keys of counts sorted by length and then alphabetically, so that order-9 comes before order-10.
+func inOrder(counts map[string]int) []string {
+	return slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+		return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
+	})
+}

@@ -1,9 +1,7 @@
 package judge
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/values"
@@ -11,49 +9,8 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-func NewYield(effect string) Yield {
-	return Yield{Effect: effect, Counts: map[string]int{}, Values: values.Texts{}}
-}
-
-// Add counts one result of the input record key in the output y, and stores its text. Once the texts exceed MaxValues
-// bytes, it drops them all. The key "" is for a line that names no record, which is not counted.
-func (y *Yield) Add(key, text string) {
-	if key != "" {
-		y.Counts[key]++
-	}
-	if y.size += len(text); y.size > MaxValues || y.Values == nil {
-		y.Values = nil
-		return
-	}
-	y.Values[key] = append(y.Values[key], text)
-}
-
-// SortByLocation sorts the values of each key whose results span several partitions, because partitions have no common order.
-func (y *Yield) SortByLocation() {
-	for key, at := range y.Stored {
-		if slices.ContainsFunc(at, func(l story.Location) bool { return l.Partition != at[0].Partition }) {
-			slices.Sort(y.Values[key])
-		}
-	}
-}
-
 // MaxValues limits the bytes of a whole output that are compared.
 const MaxValues = 16 << 20
-
-// Broken reports whether records were lost or duplicated.
-func (w Wrong) Broken() bool { return len(w.Lost)+len(w.Doubled) > 0 }
-
-// isNotable reports whether w has any deviation to report, including those that do not break a guarantee.
-func (w Wrong) isNotable() bool {
-	return w.Broken() || len(w.Uncommitted)+len(w.Differs)+len(w.Reordered)+len(w.Aside) > 0
-}
-
-// InOrder returns the keys of counts sorted by length and then alphabetically, so that order-9 comes before order-10.
-func inOrder(counts map[string]int) []string {
-	return slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
-		return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
-	})
-}
 
 // A Harm is the damage that a failure does to a record: a loss or a duplicate.
 type Harm string
@@ -90,6 +47,33 @@ type Yield struct {
 	Printed bool                        `json:"-"` // the output is the program's stdout
 }
 
+// NewYield returns an empty Yield of the output named effect.
+func NewYield(effect string) Yield {
+	return Yield{Effect: effect, Counts: map[string]int{}, Values: values.Texts{}}
+}
+
+// Add counts one result of the input record key in the output y, and stores its text. Once the texts exceed MaxValues
+// bytes, it drops them all. The key "" is for a line that names no record, which is not counted.
+func (y *Yield) Add(key, text string) {
+	if key != "" {
+		y.Counts[key]++
+	}
+	if y.size += len(text); y.size > MaxValues || y.Values == nil {
+		y.Values = nil
+		return
+	}
+	y.Values[key] = append(y.Values[key], text)
+}
+
+// SortByLocation sorts the values of each key whose results span several partitions, because partitions have no common order.
+func (y *Yield) SortByLocation() {
+	for key, at := range y.Stored {
+		if slices.ContainsFunc(at, func(l story.Location) bool { return l.Partition != at[0].Partition }) {
+			slices.Sort(y.Values[key])
+		}
+	}
+}
+
 // Wrong describes how one output of a run deviates from the baseline run.
 type Wrong struct {
 	Effect  string   `json:"effect"`
@@ -107,6 +91,14 @@ type Wrong struct {
 	AsideIn   string   `json:"put_aside_in,omitempty"`
 	// DeadLetter explains why the dead letter of a key in Lost does not make up for the loss.
 	DeadLetter string `json:"dead_letter,omitempty"`
+}
+
+// Broken reports whether records were lost or duplicated.
+func (w Wrong) Broken() bool { return len(w.Lost)+len(w.Doubled) > 0 }
+
+// isNotable reports whether w has any deviation to report, including those that do not break a guarantee.
+func (w Wrong) isNotable() bool {
+	return w.Broken() || len(w.Uncommitted)+len(w.Differs)+len(w.Reordered)+len(w.Aside) > 0
 }
 
 // A Value is a result that differs from the baseline run.

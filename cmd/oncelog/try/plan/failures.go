@@ -341,6 +341,7 @@ func mayBeRejected(step *story.Step, l *Learned, s *config.Settings) bool {
 
 func reads(_ *story.Step, _ *Learned, s *config.Settings) bool { return len(s.Inputs) > 0 }
 
+// StaysInGroup reports whether the program reads a topic, and keeps running after its work.
 func StaysInGroup(_ *story.Step, l *Learned, s *config.Settings) bool {
 	return len(s.Inputs) > 0 && l.Stays
 }

@@ -8,17 +8,6 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
-func (l *Learned) CountOut() {
-	l.Out = 0
-	for _, y := range l.Yields {
-		for _, n := range y.Counts {
-			if !y.Unchanged {
-				l.Out += n
-			}
-		}
-	}
-}
-
 // Learned describes what the program did in the baseline run, which has no failure.
 type Learned struct {
 	Client  judge.Client  `json:"client,omitzero"` // zero if it was not recognized
@@ -79,4 +68,16 @@ func (l *Learned) Count(effect, key string) int { return judge.CountIn(l.Yields,
 // Commits reports whether the program under test committed offsets or acknowledged records in its run without failures.
 func (l *Learned) Commits() bool {
 	return l.Kinds["OffsetCommit"]+l.Kinds["TxnOffsetCommit"]+l.Kinds["ShareAcknowledge"] > 0
+}
+
+// CountOut sets l.Out from l.Yields.
+func (l *Learned) CountOut() {
+	l.Out = 0
+	for _, y := range l.Yields {
+		for _, n := range y.Counts {
+			if !y.Unchanged {
+				l.Out += n
+			}
+		}
+	}
 }

@@ -129,6 +129,7 @@ func when(l *story.Line) float64 {
 	return l.Ms
 }
 
+// Capital returns s, which must not be empty, with its first letter in upper case.
 func Capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
 // describe returns a phrase on what the line l means for the followed record, or "" if it is irrelevant. wrong reports

@@ -12,28 +12,6 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// Failed reports whether the request got an error code, or was hit by a fault that the program could notice, such as a
-// lost connection.
-func (l *Line) Failed() bool {
-	lost := l.Act != "" && l.Act != fault.Hold && !l.Hangs
-	return lost || len(l.Codes) > 0
-}
-
-// Unsent reports whether a fault kept the request from reaching the broker.
-func (l *Line) Unsent() bool {
-	return l.Act == fault.Drop || l.HeldBack && l.AnsweredMs == 0
-}
-
-// Precedes reports whether the commit l happened before the Produce request write. A client does not wait for a write
-// with acks=0, so a commit that follows it on another connection can overtake it. In that case the commit's response
-// must also precede the write.
-func (l *Line) Precedes(write *Line) bool {
-	if write.ExpectsResponse() {
-		return l.Ms < write.Ms
-	}
-	return l.AnsweredMs > 0 && l.AnsweredMs < write.Ms
-}
-
 // The API names of lines and steps that are not Kafka requests.
 const (
 	APIRequest = "Request" // a step at a service of --uses
@@ -159,6 +137,7 @@ func (p *Part) Finishes(offset int64) bool {
 // HasRecords reports whether the logged request is a Fetch or ShareFetch that returned records.
 func (l *Line) HasRecords() bool { return IsFetch(l.API) && len(l.Parts) > 0 && !l.Acknowledges() }
 
+// IsFetch reports whether api reads records.
 func IsFetch(api string) bool { return api == "Fetch" || api == "ShareFetch" }
 
 // StepAPI returns the API name under which the request is counted when failures are aimed at requests, or "" if it is
@@ -183,6 +162,28 @@ func (l *Line) ExpectsResponse() bool { return l.API != "Produce" || l.Acks != 0
 
 // OK reports whether the request got a response without an error.
 func (l *Line) OK() bool { return l.AnsweredMs > 0 && len(l.Codes) == 0 }
+
+// Failed reports whether the request got an error code, or was hit by a fault that the program could notice, such as a
+// lost connection.
+func (l *Line) Failed() bool {
+	lost := l.Act != "" && l.Act != fault.Hold && !l.Hangs
+	return lost || len(l.Codes) > 0
+}
+
+// Unsent reports whether a fault kept the request from reaching the broker.
+func (l *Line) Unsent() bool {
+	return l.Act == fault.Drop || l.HeldBack && l.AnsweredMs == 0
+}
+
+// Precedes reports whether the commit l happened before the Produce request write. A client does not wait for a write
+// with acks=0, so a commit that follows it on another connection can overtake it. In that case the commit's response
+// must also precede the write.
+func (l *Line) Precedes(write *Line) bool {
+	if write.ExpectsResponse() {
+		return l.Ms < write.Ms
+	}
+	return l.AnsweredMs > 0 && l.AnsweredMs < write.Ms
+}
 
 // Name returns the API name of a Kafka request, or a short description of a request outside Kafka.
 func (l *Line) Name() string {
@@ -259,6 +260,7 @@ func IsHeartbeat(api string) bool {
 	return api == "Heartbeat" || api == "ConsumerGroupHeartbeat" || api == "ShareGroupHeartbeat"
 }
 
+// IsPoll reports whether requests of api change nothing for any record.
 func IsPoll(api string) bool { return slices.Contains(polls, api) }
 
 // Served reports whether the request got a response and is not part of the handshake, which shows that the client got

@@ -100,6 +100,7 @@ func writePacked(file string, value any) error {
 	return errors.Join(json.NewEncoder(packed).Encode(value), packed.Close(), f.Close())
 }
 
+// ReadSnapshot reads a file that Snapshot.Write has written.
 func ReadSnapshot(name string) (*Snapshot, error) {
 	f, err := os.Open(name)
 	if err != nil {

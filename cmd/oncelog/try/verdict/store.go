@@ -158,6 +158,7 @@ func (s Store) Story(try string, run int) (lines []story.Line, err error) {
 	return ReadStory(s.RunFolder(try, run))
 }
 
+// ReadStory returns the story in the directory of a run.
 func ReadStory(dir string) (lines []story.Line, err error) {
 	lines, err = ReadLines[story.Line](filepath.Join(dir, StoryFile))
 	if err != nil {

@@ -8,18 +8,6 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
 )
 
-// ExplainRestarts changes the cause of each run's harm from "offset is committed separately" to "never-commits" if the
-// program under test turned out never to commit offsets. Runs may have ended before that was known.
-func (r *Result) ExplainRestarts() {
-	e := judge.Observation{Outputs: r.Settings.Outputs, Client: r.Learned.Client.Name}
-	for i := range r.Tried {
-		run := &r.Tried[i]
-		if r.Learned.NeverCommits {
-			run.Causes = e.WithoutCommits(run.Causes)
-		}
-	}
-}
-
 // Judged reports whether the run had an injected failure and ended with a verdict on the program's delivery guarantee,
 // Kept or Broken.
 func (r *Run) Judged() bool {
@@ -232,6 +220,18 @@ func (r *Result) SetPlan(planned []plan.Failure) {
 		tried := slices.ContainsFunc(r.Tried, func(one Run) bool { return one.Failure.Case() == f.Case() && one.Judged() && !one.Unfinished })
 		if !tried && !slices.Contains(r.UntriedKinds, f.Case()) {
 			r.UntriedKinds = append(r.UntriedKinds, f.Case())
+		}
+	}
+}
+
+// ExplainRestarts changes the cause of each run's harm from "offset is committed separately" to "never-commits" if the
+// program under test turned out never to commit offsets. Runs may have ended before that was known.
+func (r *Result) ExplainRestarts() {
+	e := judge.Observation{Outputs: r.Settings.Outputs, Client: r.Learned.Client.Name}
+	for i := range r.Tried {
+		run := &r.Tried[i]
+		if r.Learned.NeverCommits {
+			run.Causes = e.WithoutCommits(run.Causes)
 		}
 	}
 }

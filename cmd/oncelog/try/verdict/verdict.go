@@ -12,13 +12,6 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// Breaks reports whether the deviations in w violate the expected guarantee.
-func Breaks(w *judge.Wrong, expected Guarantee) bool {
-	return len(w.Lost) > 0 && (expected == AtLeastOnce || expected == EffectivelyOnce) ||
-		len(w.Doubled) > 0 && (expected == AtMostOnce || expected == EffectivelyOnce) ||
-		len(w.Differs) > 0 && expected == EffectivelyOnce
-}
-
 // Keeps reports whether g is at least as strong as the expected guarantee.
 func (g Guarantee) Keeps(expected Guarantee) bool {
 	return g == EffectivelyOnce || g == expected || expected == None
@@ -137,4 +130,11 @@ func uncompared(s *config.Settings, y *judge.Yield, l *plan.Learned) string {
 		return fmt.Sprintf("Not compared in %s, because they differ even without a failure: %s.", name, story.ListOf(unstable, len(unstable)))
 	}
 	return ""
+}
+
+// Breaks reports whether the deviations in w violate the expected guarantee.
+func Breaks(w *judge.Wrong, expected Guarantee) bool {
+	return len(w.Lost) > 0 && (expected == AtLeastOnce || expected == EffectivelyOnce) ||
+		len(w.Doubled) > 0 && (expected == AtMostOnce || expected == EffectivelyOnce) ||
+		len(w.Differs) > 0 && expected == EffectivelyOnce
 }
