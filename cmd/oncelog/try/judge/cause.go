@@ -63,6 +63,9 @@ func (e *Observation) Causes(run int, wrong []Wrong) (found []Cause) {
 	return found
 }
 
+// deliveryLimit is the default of group.share.delivery.count.limit.
+const deliveryLimit = 5
+
 // lost returns the name of the programming mistake, such as "commit-before-work", that explains why the input record
 // key has no result, or "" if none is recognized. inTopic reports whether the output is a Kafka topic.
 func (e *Observation) lost(key string, inTopic bool) string {
@@ -80,6 +83,8 @@ func (e *Observation) lost(key string, inTopic bool) string {
 		return "gives-up"
 	case !e.inGroup() && !e.resumes():
 		return "no-group"
+	case commit == nil && e.InShareGroup() && e.deliveries(key) >= deliveryLimit:
+		return "deliveries-used-up"
 	case commit == nil && e.FromEnd:
 		return "starts-at-end"
 	case commit == nil:

@@ -102,6 +102,10 @@ var mistakes = map[string]mistake{
 			"If the group has a dead-letter topic, name it with --dead-letter-topic.",
 		releaseFailed,
 	},
+	"deliveries-used-up": {
+		"The program released a record at each delivery, and its share group gave the record up after the fifth.",
+		"Retry the work before you release the record, or stop while it fails. A dead-letter topic keeps the records that the group gives up.", 0,
+	},
 	"locks-expired": {
 		"The locks of the records had expired before the program acknowledged them, so the group delivered them again.",
 		"Make the write idempotent. Locks last longer with share.record.lock.duration.ms, or if the program renews them (AcknowledgeType.RENEW).",

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// stored returns an observation from testdata. Each is the observation.json.gz of a run of make family.
+// stored returns an observation from testdata. Each is the observation.json.gz of a run of make family or make try.
 func stored(t *testing.T, name string) *Observation {
 	t.Helper()
 	file, err := os.Open(filepath.Join("testdata", name+".json.gz"))
@@ -54,6 +54,7 @@ func TestStoredRuns(t *testing.T) {
 		"memory":           {lost: 24, cause: "committed-in-outage"},
 		"retry-topic-once": {lost: 17, cause: "dropped-from-retry-topic"},
 		"workers":          {lost: 1, cause: "commit-before-work"},
+		"share-released":   {lost: 17, cause: "deliveries-used-up"},
 		"bulk":             {doubled: 10, cause: "output-and-offset-apart"},
 		"dead-letter":      {aside: 18},
 		"retry-topic":      {},

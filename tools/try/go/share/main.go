@@ -1,4 +1,5 @@
-// Command share reads orders with a share group. It writes a receipt for each one, then accepts it.
+// Command share reads orders with a share group. It writes a receipt for each one, then accepts it. If the write fails,
+// it releases the order at once, so an outage uses up its deliveries.
 package main
 
 import (
