@@ -70,7 +70,8 @@ func heavyCalls() map[string][]heavyCall {
 		"GET /api/wait/transaction": nil, "GET /api/clock": nil, "POST /api/clock": nil, "POST /api/records/{end}": nil,
 		"POST /api/records/workers/{worker}/{do}": nil, "GET /api/faults": nil, "POST /api/faults": nil, "GET /api/faults/{id}/hits": nil,
 		"POST /api/faults/{id}/next": nil, "DELETE /api/faults/{id}": nil, "DELETE /api/faults": nil, "GET /api/hits": nil,
-		"GET /api/monitor": nil, "GET /api/cluster": nil, "POST /api/cluster": nil, "GET /api/demos": nil, "POST /api/demos/{name}": nil,
+		"POST /api/faults/{id}/end": nil,
+		"GET /api/monitor":          nil, "GET /api/cluster": nil, "POST /api/cluster": nil, "GET /api/demos": nil, "POST /api/demos/{name}": nil,
 		"POST /api/demos/{name}/next": nil, "POST /api/demos/{name}/stop": nil, "DELETE /api/demos/topics": nil,
 	}
 }
