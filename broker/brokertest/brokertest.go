@@ -154,7 +154,7 @@ func (s *Server) createTopics(ctx context.Context, topics []broker.NewTopic) err
 }
 
 // memoryHost is the host in the addresses of brokers in memory. No name server has it (RFC 6761), so a client without
-// the dialer cannot reach a real broker, and its error says what it lacks. Dial ignores the host.
+// the dialer cannot reach a real broker, and its error names the remedy. Dial ignores the host.
 const memoryHost = "use-brokertest-server-dial-or-option-tcp.invalid."
 
 // Address returns the address that clients use as the bootstrap server. Without Options.TCP, only Dial can connect to

@@ -282,7 +282,7 @@ func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 func (s *session) closeClient(ctx context.Context, e *exchange, outcome string) error {
 	hit := e.takeHit()
 	if e.silent && hit.Act == fault.LoseAnswer {
-		hit.Miss(outcome + ": with acks=0, there is none to lose")
+		hit.Miss(outcome + ": a request with acks=0 gets no response that could be lost")
 	} else {
 		hit.Done(outcome)
 	}
