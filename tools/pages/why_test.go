@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -32,6 +33,9 @@ func (tb *tab) saysSame(t *testing.T, b broker, want string) {
 		t.Fatalf("oncelog why %s: %v", question, err)
 	}
 	said, _, _ := strings.Cut(string(out), "\n")
+	said = regexp.MustCompile(`\d\d:\d\d:\d\d UTC`).ReplaceAllStringFunc(said, func(at string) string {
+		return eval[string](t, tb, fmt.Sprintf(`new Date(new Date().toISOString().slice(0, 11) + '%sZ').toTimeString().slice(0, 8)`, at[:8]))
+	})
 	// The page first shows a placeholder of its own.
 	tb.until(t, soon, "what oncelog why says", fmt.Sprintf(`document.getElementById('why').innerText === %q`, said))
 }

@@ -1,5 +1,6 @@
 // Fetches and caches the server's explanations of clickable items: what each is, and why.
 import { ask } from './server.js'
+import { inLocalTime } from './times.js'
 
 const answers = new Map() // by item
 const maxAnswers = 200
@@ -16,7 +17,7 @@ export function why(store, thing, question, known = '') {
   if (one.asked !== asked) {
     one.asked = asked
     ask('GET', `api/why?about=${encodeURIComponent(question)}`).then(([said]) => {
-      if (one.asked === asked && said.text) one.said = said
+      if (one.asked === asked && said.text) one.said = inLocalTime(said, Date.parse(store.live.saved) || Date.now())
       store.changed()
     }, () => {}) // the page's own text stays
   }

@@ -9,7 +9,7 @@ export const isInternal = topic => /^__(consumer_offsets|transaction_state|share
 export const apiName = key => apis[key] ?? `API ${key}`
 export const errorName = code => errors[code]?.[0] ?? `error ${code}`
 export const errorMeaning = code => errors[code]?.[1] ?? ''
-export const clock = at => at.slice(11, 23)
+export { clock } from './times.js'
 
 const longestName = 18 // characters
 

@@ -49,8 +49,11 @@ func (n *narrator) answer() Answer {
 	return Answer{Text: strings.Join(n.text, " "), Do: n.do}
 }
 
-// timeOf formats the time of an event as HH:MM:SS in UTC, as the console page and the logs show it.
-func timeOf(e *event.Event) string { return time.Unix(0, e.At).UTC().Format(time.TimeOnly) }
+// timeOf formats the time of an event for a sentence, as timeAt does.
+func timeOf(e *event.Event) string { return timeAt(time.Unix(0, e.At)) }
+
+// timeAt formats a time for a sentence, as "10:02:11 UTC". The page converts this form to the browser's time zone (page/times.js).
+func timeAt(t time.Time) string { return t.UTC().Format(time.TimeOnly) + " UTC" }
 
 // capital returns s with its first letter in upper case.
 func capital(s string) string {

@@ -154,7 +154,7 @@ func outcome(e *event.Event) string {
 	switch {
 	case e.State == "acquired":
 		until := time.Unix(0, e.At).Add(time.Duration(e.LockMillis) * time.Millisecond)
-		return e.Holder() + " has it now, until its lock expires at " + until.UTC().Format(time.TimeOnly)
+		return e.Holder() + " has it now, until its lock expires at " + timeAt(until)
 	case e.State == "available":
 		return why + ", so the next worker that asks gets it"
 	case e.Action == event.Gap:

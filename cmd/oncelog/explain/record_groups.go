@@ -102,7 +102,7 @@ func (h *historian) past(n *recordNarrator, p position, commits []int) (state st
 		n.addf("The records at its earlier offset %d have been deleted. If that came first, auto.offset.reset may have skipped this record.",
 			h.all[commits[passed-1]].Offset)
 	case e.TransactionalID == "": // otherwise the event does not show whether the transaction was committed
-		n.addf("Its member %s committed past the record at %s UTC.", e.Who(), timeOf(e))
+		n.addf("Its member %s committed past the record at %s.", e.Who(), timeOf(e))
 		return "passed"
 	}
 	return "past"

@@ -84,7 +84,8 @@ const names = {
   txn: 'in a transaction', txid: 'transactional id', crc: 'checksum', control: 'marker', principal: 'logged in as', hw: 'high watermark', lso: 'last stable offset', leo: 'log end offset', from: 'state before',
 }
 
-const value = (name, v) => name === 'api' ? apiName(v) : name === 'code' ? errorName(v) : v === true ? 'yes' : v === false ? 'no' : String(v)
+const formats = { api: apiName, code: errorName, at: clock }
+const value = (name, v) => formats[name]?.(v) ?? (v === true ? 'yes' : v === false ? 'no' : String(v))
 
 const fields = x => h('dl', {}, Object.entries(x).filter(([, v]) => v !== undefined && v !== null && v !== -1).map(([k, v]) => [h('dt', {}, names[k] ?? k), h('dd', {}, value(k, v))]))
 

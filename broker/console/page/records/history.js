@@ -1,6 +1,7 @@
 // The history of the opened record: its copies, the groups of its topic, its writer, its transaction, and its key elsewhere.
 import { h, make } from '../dom.js'
 import { listen } from '../server.js'
+import { inLocalTime } from '../times.js'
 import { href, place, recordName } from './address.js'
 import { counted, draw, number, poll, problem, query } from './glance.js'
 import { onOverview } from './nav.js'
@@ -48,7 +49,8 @@ function followHistory({ topic, partition, offset }, known, redraw, confirm) {
     comparing = copies && { size: size(), at: Date.now() }
     busy = true
     return `api/history?${query({ topic, partition, offset, copies })}`
-  }, async (history, error) => {
+  }, async (response, error) => {
+    let history = inLocalTime(response)
     const mine = ++generation, asked = comparing, gone = !await confirm()
     if (mine !== generation) return
     busy = false
