@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
-	sharestore "github.com/oncelog/oncelog/broker/share/store"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/oncelog/oncelog/txn"
@@ -120,7 +119,7 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 	case peerFiles:
 		return handlePeerCall(body, func(struct{}) fileCapacity { return b.localFileCapacity() })
 	case peerShareState:
-		return handlePeerCall(body, func(r sharestore.Request) shareStateResponse { return b.serveShareState(ctx, r) })
+		return handlePeerCall(body, func(r shareStateRequest) shareStateResponse { return b.serveShareState(ctx, r) })
 	case peerLogEnds:
 		return handlePeerCall(body, func(struct{}) logEnds { return b.localLogEnds(ctx) })
 	case peerUsedTopics:

@@ -125,6 +125,12 @@ func isShareRefusal(err error) bool {
 	return false
 }
 
+// A shareStateRequest is a request to the share coordinator on another broker.
+type shareStateRequest struct {
+	sharestore.Request
+	TopicDeleted bool `json:",omitempty"` // according to the sender's metadata
+}
+
 // A shareStateResponse is a share coordinator's response to another broker.
 type shareStateResponse struct {
 	Snapshot delivery.Snapshot `json:"snapshot"`
@@ -137,15 +143,22 @@ func (s shareStore) askOnce(ctx context.Context, r sharestore.Request) (delivery
 	if leader < 0 || leader == s.b.nodeID() {
 		return s.b.shareStates.Do(ctx, r) // this waits briefly for a leadership that is starting
 	}
-	result, err := askPeer[sharestore.Request, shareStateResponse](ctx, s.b, leader, peerShareState, r)
+	_, deleted := s.b.image().Dead(r.Key.Topic)
+	result, err := askPeer[shareStateRequest, shareStateResponse](ctx, s.b, leader, peerShareState, shareStateRequest{r, deleted})
 	if err == nil {
 		err = result.Error.err(leader)
 	}
 	return result.Snapshot, err
 }
 
-// serveShareState handles a request that another broker has sent to this broker's share coordinator.
-func (b *Broker) serveShareState(ctx context.Context, r sharestore.Request) shareStateResponse {
-	snapshot, err := b.shareStates.Do(ctx, r)
+// serveShareState handles a request that another broker has sent to this broker's share coordinator. If this
+// broker has yet to learn that the topic was deleted, the sender must retry: the report of dropped dead letters would
+// otherwise name the wrong cause.
+func (b *Broker) serveShareState(ctx context.Context, r shareStateRequest) shareStateResponse {
+	if _, exists := b.image().TopicByID(r.Key.Topic); exists && r.TopicDeleted {
+		err := fmt.Errorf("the metadata of broker %d still has the deleted topic: %w", b.nodeID(), kerr.CoordinatorLoadInProgress)
+		return shareStateResponse{Error: peerErrorOf(err)}
+	}
+	snapshot, err := b.shareStates.Do(ctx, r.Request)
 	return shareStateResponse{snapshot, peerErrorOf(err)}
 }
