@@ -133,8 +133,11 @@ func (t *Table) serve(ctx *requestContext, frame, dst []byte) ([]byte, error) {
 	*request = header
 	request.Conn = connFrom(ctx.Context)
 	a := t.row(request.Key)
-	if a == nil || request.Version < 0 || (request.Key != keyApiVersions && !a.serves(request.Version)) {
+	if a == nil {
 		return nil, fmt.Errorf("api key %d v%d is not served: %w", request.Key, request.Version, ErrClose)
+	}
+	if request.Version < 0 || (request.Key != keyApiVersions && !a.serves(request.Version)) {
+		return nil, fmt.Errorf("%s v%d is not served; the client must use v%d to v%d: %w", a.Name(), request.Version, a.min, a.max, ErrClose)
 	}
 	if rest, err = parseClientID(request, rest); err != nil {
 		return nil, err
