@@ -37,6 +37,8 @@ type fetchReply struct {
 	failure    error // error of the whole request
 	tracked    fetching.Fetch
 	atFollower bool // another broker leads one of the partitions
+	inspects   bool // the client is one of oncelog's tools, not a consumer
+	recorded   bool // the history has the fetch offsets
 
 	chosen  []*fetchItem      // the items that the response includes
 	moved   []<-chan struct{} // the channels that wait blocks on
@@ -85,6 +87,7 @@ func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Re
 		return r, nil
 	}
 	r.plan, r.rack = f, req.Rack
+	r.inspects = b.history != nil && fetching.IsInspection(req)
 	r.items = slices.Grow(r.items, len(f.parts))[:len(f.parts)]
 	if req.ReplicaID >= 0 || req.ReplicaState.ID >= 0 {
 		r.refuseAll(fmt.Errorf("clients cannot fetch as a replica: %w", kerr.NotLeaderForPartition))
@@ -140,6 +143,7 @@ func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 			defer timer.Stop()
 			r.tracked.Poll(timer)
 			r.emitReaders()
+			r.recordFetch()
 		}
 		if !r.waitForMove(ctx, timer) {
 			return

@@ -46,6 +46,9 @@ func (b *Broker) offsetCommit(ctx context.Context, req *kmsg.OffsetCommitRequest
 	var err error
 	if group == nil && (len(req.Topics) > 0 || len(refused) == 0) {
 		err = b.groups.OffsetCommit(ctx, req, resp)
+		if g, ok := b.groupRecorder(ctx, req.Group, req.MemberID); ok && err == nil {
+			g.commits(req, resp)
+		}
 	}
 	resp.Topics = append(resp.Topics, refused...)
 	return err

@@ -20,6 +20,7 @@ import (
 //
 // Versions: v2 null topics, error of the whole; v5 leader epoch; v6 flexible; v7 RequireStable (KIP-447); v8 several groups (KIP-709); v9 member id and epoch (KIP-848); v10 topic ids (KIP-848).
 func (b *Broker) offsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) error {
+	defer b.recordLookups(ctx, req, resp)
 	p := b.permissionsOf(ctx)
 	if p == nil {
 		return b.groups.OffsetFetch(ctx, req, resp)

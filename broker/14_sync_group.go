@@ -21,5 +21,9 @@ func (b *Broker) syncGroup(ctx context.Context, req *kmsg.SyncGroupRequest, resp
 	}
 	b.noteMemberChange(ctx)
 	defer b.noteMemberChange(ctx)
-	return b.groups.SyncGroup(ctx, req, resp)
+	err := b.groups.SyncGroup(ctx, req, resp)
+	if g, ok := b.groupRecorder(ctx, req.Group, req.MemberID); ok && err == nil {
+		g.classicAssignment(resp.MemberAssignment)
+	}
+	return err
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
@@ -17,6 +18,7 @@ import (
 //
 //   - The response has the state that the partition's leader keeps for each producer: epoch, last sequence and the
 //     first offset of its open transaction, if any (KIP-664).
+//   - With oncelog's tagged field, it also has this broker's history of fetches.
 func (b *Broker) describeProducers(ctx context.Context, req *kmsg.DescribeProducersRequest, resp *kmsg.DescribeProducersResponse) error {
 	permissions := b.permissionsOf(ctx)
 	resp.Topics = budget.Map(ctx, req.Topics, func(t kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {
@@ -26,6 +28,9 @@ func (b *Broker) describeProducers(ctx context.Context, req *kmsg.DescribeProduc
 		describe := func(id int32) producersOfPartition { return b.producersOf(t.Topic, id) }
 		return kmsg.DescribeProducersResponseTopic{Topic: t.Topic, Partitions: budget.Map(ctx, t.Partitions, describe, producersResult)}
 	}, refusedProducers)
+	if fetching.IsAsked(&req.UnknownTags) {
+		fetching.Respond(&resp.UnknownTags, b.reportHistory(ctx, req.Topics))
+	}
 	return nil
 }
 

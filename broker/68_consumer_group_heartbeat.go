@@ -40,6 +40,9 @@ func (b *Broker) consumerGroupHeartbeat(ctx context.Context, req *kmsg.ConsumerG
 	err := b.groups.ConsumerGroupHeartbeat(ctx, memberClient(ctx), req, resp)
 	if resp.Assignment != nil {
 		b.noteMemberChange(ctx)
+		if g, ok := b.groupRecorder(ctx, req.Group, protocol.ValueOr(resp.MemberID, req.MemberID)); ok {
+			g.assignment(resp.Assignment)
+		}
 	}
 	switch {
 	case req.MemberEpoch < 0:

@@ -121,6 +121,7 @@ func (b *Broker) shareFetch(ctx context.Context, req *kmsg.ShareFetchRequest) (p
 		return nil, err
 	}
 	r.finish(session)
+	r.recordFetch(group)
 	return r, nil
 }
 

@@ -78,7 +78,8 @@ type Broker struct {
 	buffers       *bufferPool
 	sessions      *sessionCache
 	fetchers      fetching.Tracker
-	authorizer    *authorizer // nil if every client may do everything
+	history       *fetching.History // nil if events are off
+	authorizer    *authorizer       // nil if every client may do everything
 	quotas        *quotas
 	decompressing *record.Budget
 	metrics       *metrics
@@ -155,6 +156,9 @@ func Open(ctx context.Context, cfg Config) (*Broker, error) {
 		b.cfg.Events = event.NewRing(int(s.eventsKept))
 	}
 	b.events = b.cfg.Events.Sink(s.nodeID)
+	if b.events.On() {
+		b.history = fetching.NewHistory(s.nodeID)
+	}
 	b.metrics = newMetrics(b)
 	b.topics = newTopics(b, s)
 	if b.authorizer != nil && len(b.authorizer.superUsers) == 0 {

@@ -37,6 +37,7 @@
 //	fetch_memory.go         reserves memory for large responses
 //	fetch_encode.go         reads the records into the response
 //	fetch_events.go         emits events about where consumers read
+//	fetch_history.go        records which offsets were sent to which client
 //	fetchers.go             tracks whether the members of a group fetch
 //
 // Topics and partitions:

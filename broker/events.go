@@ -69,7 +69,7 @@ func (r *produceReply) Outcome() protocol.Outcome {
 }
 
 // Outcome returns the error of the whole fetch or of its first failed partition. Without one, it reports whether the
-// fetch was idle, with no records to return. Reading the records may still fail later.
+// fetch was idle, with no records for a consumer. Reading the records may still fail later.
 func (r *fetchReply) Outcome() protocol.Outcome {
 	if r.failure != nil {
 		return protocol.OutcomeOf(r.failure)
@@ -79,7 +79,7 @@ func (r *fetchReply) Outcome() protocol.Outcome {
 		if err := r.items[i].err; err != nil {
 			return protocol.OutcomeOf(err)
 		}
-		o.Idle = o.Idle && !r.items[i].available()
+		o.Idle = o.Idle && (r.inspects || !r.items[i].available())
 	}
 	return o
 }

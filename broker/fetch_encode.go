@@ -56,6 +56,7 @@ func (r *fetchReply) AppendTo(dst []byte) ([]byte, error) {
 			return r.encodeThrottled(encoder{b: e.b[:start], flexible: e.flexible}, rest)
 		}
 	}
+	r.recordFetch()
 	for _, item := range r.chosen {
 		if item.sent > 0 {
 			item.topic.counters.bytesOut.Add(float64(item.sent))
@@ -211,6 +212,9 @@ func (r *fetchReply) encodeRecords(e *encoder, item *fetchItem, left int, first 
 		return
 	}
 	item.sent = len(e.b) - begin
+	if r.isRecorded() {
+		item.sentEnd = endOfBatches(e.b[begin:])
+	}
 	e.putLength(begin, prefix, item.sent)
 	e.insertAborted(at, r.aborted)
 }

@@ -36,7 +36,8 @@ type fetchItem struct {
 	redirected bool // the consumer should read from replica, and gets no records here
 	replica    int32
 
-	sent int // bytes of records in the response
+	sent    int   // bytes of records in the response
+	sentEnd int64 // the offset after these records; only set for the history
 }
 
 // available reports whether the consumer can read records at its fetch offset.

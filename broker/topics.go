@@ -133,6 +133,7 @@ func (t *topics) reconcile(ctx context.Context, image *cluster.Image) {
 	if old.image == image && old.isFullyOpen() {
 		return
 	}
+	t.b.updateHistory(old.image, image, t.atStart == nil)
 	if t.atStart == nil {
 		t.atStart = image
 	}

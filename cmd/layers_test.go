@@ -36,7 +36,7 @@ var layers = map[string][]string{
 	"txn":                      {"protocol", "log", "replication", "txn"},
 	"broker/group":             {"protocol", "log", "replication", "broker/group", "broker/internal/fetching"},
 	"broker/internal":          {},
-	"broker/internal/logfetch": {"protocol/record"},
+	"broker/internal/logfetch": {"protocol/record", "broker/internal/fetching"},
 	"broker/internal/search":   {"protocol", "broker/internal/logfetch", "broker/internal/search"},
 	"broker/group/consumer":    {},
 	"broker/share/delivery":    {},
@@ -48,7 +48,10 @@ var layers = map[string][]string{
 	"broker/registry/schema":   {"protocol/lazy", "broker/registry/schema"},
 	"broker/fault":             {"protocol"},
 	// it is a client of any broker; brokertest is for tests
-	"broker/console":        {"protocol", "broker/logread", "broker/internal/search", "broker/fault", "broker/console", "broker/brokertest", "conformance/wire", "conformance/sharegroup"},
+	"broker/console": {
+		"protocol", "broker/logread", "broker/internal/search", "broker/internal/fetching", "broker/fault", "broker/console",
+		"broker/brokertest", "conformance/wire", "conformance/sharegroup",
+	},
 	"broker/proxy":          {"protocol", "broker/fault", "broker/proxy", "conformance/wire"},
 	"broker/brokertest/sim": {"protocol", "log", "replication", "broker", "conformance/verify", "conformance/sharegroup"}, // tests only
 	"cmd":                   {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd"},

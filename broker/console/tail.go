@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -93,6 +94,7 @@ func (t *tail) begin(p *Partition, stretch int64) bool {
 func (n *node) fetch(ctx context.Context, of []*led) error {
 	request := kmsg.NewPtrFetchRequest()
 	request.MaxWaitMillis, request.MinBytes, request.MaxBytes, request.SessionEpoch, request.IsolationLevel = 0, 0, fetchAll, -1, readUncommitted
+	fetching.MarkInspection(request)
 	byTopic(of, func(name string, of []*led) {
 		topic := protocol.Append(&request.Topics)
 		topic.Topic, topic.TopicID = name, of[0].id

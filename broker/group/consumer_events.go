@@ -71,6 +71,9 @@ func (c *Coordinator) emitConsumerChange(id string, report consumerReport, out c
 			e.Member = n.Member
 			e.Replaces = n.Replaces
 			e.Assigned = n.Gets
+			if why, removed := out.Removed[n.Member]; removed {
+				e.Action = removalAction(why)
+			}
 			c.config.Events.Add(&e)
 		}
 	}

@@ -37,14 +37,15 @@ func (t transition) emitGroupEvent(from State, m *member, reason string, args ..
 }
 
 // emitMemberEvent emits an event about the member or joining client with the given id. m supplies the client id and may
-// be nil. replaces is the id of the member that it replaces, or "".
-func (t transition) emitMemberEvent(m *member, id, replaces, reason string) {
+// be nil. replaces is the id of the member that it replaces, or "". action is set if the member is removed.
+func (t transition) emitMemberEvent(m *member, id, replaces, action, reason string) {
 	if !t.config.Events.On() {
 		return
 	}
 	e := groupEvent(t.id, t.state.String(), t.state.String(), t.generation, reason)
 	e.Member = id
 	e.Replaces = replaces
+	e.Action = action
 	if m != nil {
 		e.Client = m.clientID
 	}
@@ -53,7 +54,15 @@ func (t transition) emitMemberEvent(m *member, id, replaces, reason string) {
 
 // emitMemberRemoved emits an event that a member is removed from the group, with the reason why.
 func (t transition) emitMemberRemoved(id, why string) {
-	t.emitMemberEvent(t.members[id], id, "", fmt.Sprintf("member %s is removed: %s", id, why))
+	t.emitMemberEvent(t.members[id], id, "", removalAction(why), fmt.Sprintf("member %s is removed: %s", id, why))
+}
+
+// removalAction returns the Action of the event for a member that is removed for the reason why. All reasons but one are timeouts.
+func removalAction(why string) string {
+	if why == "it left" {
+		return event.Leave
+	}
+	return event.Expire
 }
 
 // refusal wraps the error code for a member's request in a message with the group's current state, because the code

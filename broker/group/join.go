@@ -141,7 +141,7 @@ func (t transition) rejoinStatic(m *member, id string, req *kmsg.JoinGroupReques
 	}
 	t.config.Logger.Info("static member joins again", "group", t.id, "state", t.state,
 		"instance_id", *m.instanceID, "old_member_id", m.id, "member_id", id)
-	t.emitMemberEvent(m, id, m.id, fmt.Sprintf("member %s takes the place of %s, which is fenced: both have group.instance.id %s",
+	t.emitMemberEvent(m, id, m.id, "", fmt.Sprintf("member %s takes the place of %s, which is fenced: both have group.instance.id %s",
 		id, m.id, *m.instanceID))
 	t.replaceStatic(m, id)
 	t.renewSession(m)

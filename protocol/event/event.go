@@ -53,7 +53,8 @@ const (
 	Truncate
 	// Group: the state of a consumer group changed: Group, From, State, Generation, Reason. From equals State if only
 	// Member has changed. Assigned is set if the member receives partitions. Replaces is the member that it replaces. If
-	// Topic, Partition and Offset are set, a share group delivers records starting at that offset.
+	// Topic, Partition and Offset are set, a share group delivers records starting at that offset. Action is Leave if
+	// Member has left, and Expire if it is removed after a timeout.
 	Group
 	// Commit: offsets of a group were stored: Group, Topic, Partition, Offset, and within a transaction also producer and
 	// TransactionalID. Generation is the member's, if a member sent the offsets.

@@ -120,7 +120,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	if streams := len(tracker.Streams(clients)); streams > spareStreams+2 || len(tracker.changed) > maxClients {
 		t.Errorf("%d streams, %d client ids", streams, len(tracker.changed))
 	}
-	if changed.after(tracker.Changes(clients)["c"]) {
+	if changed.After(tracker.Changes(clients)["c"]) {
 		t.Error("a forgotten change lets older fetches count")
 	}
 	if tracker.Forget(1); len(tracker.Streams(clients)) > 0 || len(tracker.memberships)+len(tracker.members) > 0 {

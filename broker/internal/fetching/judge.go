@@ -89,8 +89,8 @@ func (e *Evidence) Judge(member Claim, p Partition) Verdict {
 	for _, s := range streams {
 		switch {
 		case s.Group != "":
-		case !s.Last.after(e.changed[member.Client]):
-			polling = polling || s.Until.after(e.now)
+		case !s.Last.After(e.changed[member.Client]):
+			polling = polling || s.Until.After(e.now)
 		case len(rivals) == 0 || e.now.At-s.Began.At >= int64(closeTime):
 			began = append(began, s.Began)
 		}
@@ -109,10 +109,10 @@ func (e *Evidence) Judge(member Claim, p Partition) Verdict {
 // matches returns how many members, given their join times, can each be paired with a distinct fetching connection that
 // began to fetch after they joined. It sorts its arguments.
 func matches(joined, began []Stamp) (count int) {
-	slices.SortFunc(joined, Stamp.compare)
-	slices.SortFunc(began, Stamp.compare)
+	slices.SortFunc(joined, Stamp.Compare)
+	slices.SortFunc(began, Stamp.Compare)
 	for _, at := range began {
-		if count < len(joined) && at.after(joined[count]) {
+		if count < len(joined) && at.After(joined[count]) {
 			count++
 		}
 	}
@@ -137,13 +137,13 @@ func (e *Evidence) MayRelease(f *Fetch, p Partition) bool {
 	}
 	active := 0
 	for _, s := range e.streams[evidenceKey{client, p}] {
-		if s.Group == "" && s.Until.shifted(int64(pauseTime)).after(e.now) {
+		if s.Group == "" && s.Until.shifted(int64(pauseTime)).After(e.now) {
 			active++
 		}
 	}
 	rejoined := 0
 	for _, c := range e.claims[evidenceKey{client, p}] {
-		if f.at.after(c.Joined) {
+		if f.at.After(c.Joined) {
 			rejoined++
 		}
 	}

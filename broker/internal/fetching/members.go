@@ -50,7 +50,7 @@ func (t *Tracker) NoteMember(connection int64, client, group, member string, joi
 		delete(t.disconnected, key)
 	}
 	m := t.members[key]
-	if joined.after(m.joined) {
+	if joined.After(m.joined) {
 		m.joined, m.left = joined, false
 	}
 	groups, groupKey := t.memberships[connection], maphash.String(seed, group)
@@ -103,7 +103,7 @@ func (t *Tracker) IsFormerMember(connection int64, group string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	m := t.memberships[connection][maphash.String(seed, group)]
-	return m != nil && !m.left && t.reset.after(m.joined)
+	return m != nil && !m.left && t.reset.After(m.joined)
 }
 
 // NoteReset records that a reset has deleted all groups.

@@ -40,14 +40,20 @@ func IsAsked(tags *kmsg.Tags) (asked bool) {
 	return asked
 }
 
+// MarkInspection marks a Fetch as that of a tool that looks at the log, such as a search. It is left out of the History.
+func MarkInspection(request *kmsg.FetchRequest) { Ask(&request.UnknownTags) }
+
+// IsInspection reports whether a Fetch was marked with MarkInspection.
+func IsInspection(request *kmsg.FetchRequest) bool { return IsAsked(&request.UnknownTags) }
+
 // Respond stores value, encoded as JSON, in oncelog's tagged field of a response.
-func Respond[T Report | []Range](tags *kmsg.Tags, value T) {
+func Respond[T Report | []Range | HistoryReport](tags *kmsg.Tags, value T) {
 	encoded, _ := json.Marshal(value) // these types always encode
 	tags.Set(tag, encoded)
 }
 
 // Response decodes oncelog's tagged field of a response. ok is false if the broker has not sent it, or if it cannot be decoded.
-func Response[T Report | []Range](tags *kmsg.Tags) (value T, ok bool) {
+func Response[T Report | []Range | HistoryReport](tags *kmsg.Tags) (value T, ok bool) {
 	tags.Each(func(key uint32, encoded []byte) {
 		if key == tag {
 			ok = json.Unmarshal(encoded, &value) == nil

@@ -93,8 +93,11 @@ func (t *Tracker) Begin(connection int64, client string, maxWait time.Duration) 
 		t.connections[connection] = c
 	}
 	holds := t.reset != Stamp{} && now.At-t.reset.At < int64(HoldTime)
-	return Fetch{Client: client, New: c.first.after(t.reset), connection: c, at: now, until: now.shifted(int64(maxWait)), holds: holds}
+	return Fetch{Client: client, New: c.first.After(t.reset), connection: c, at: now, until: now.shifted(int64(maxWait)), holds: holds}
 }
+
+// Arrived returns when the request arrived.
+func (f *Fetch) Arrived() Stamp { return f.at }
 
 // Add records one partition of the request; valid is true if its offset lies in the log. Only the first fetch of a
 // partition on a connection allocates memory.

@@ -17,11 +17,13 @@ var sequence atomic.Int64
 // Now returns the current time, with a sequence number that orders equal times.
 func Now() Stamp { return Stamp{time.Now().UnixNano(), sequence.Add(1)} }
 
-func (s Stamp) compare(o Stamp) int {
+// Compare returns -1, 0 or 1 if s is before, equal to or after o.
+func (s Stamp) Compare(o Stamp) int {
 	return cmp.Or(cmp.Compare(s.At, o.At), cmp.Compare(s.Sequence, o.Sequence))
 }
 
-func (s Stamp) after(o Stamp) bool { return s.compare(o) > 0 }
+// After reports whether s is later than o.
+func (s Stamp) After(o Stamp) bool { return s.Compare(o) > 0 }
 
 func (s Stamp) shifted(by int64) Stamp {
 	if s.At != 0 {
@@ -91,7 +93,7 @@ func (v *View) Merge(other View, requested, received Stamp) {
 		v.Changed = map[string]Stamp{}
 	}
 	for client, at := range other.Changed {
-		if at = at.shifted(by); at.after(v.Changed[client]) {
+		if at = at.shifted(by); at.After(v.Changed[client]) {
 			v.Changed[client] = at
 		}
 	}

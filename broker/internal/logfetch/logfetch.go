@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -24,6 +25,7 @@ func NewRequest(isolation int8, maxBytes int32) *kmsg.FetchRequest {
 	request.MaxBytes = maxBytes
 	request.SessionEpoch = -1
 	request.IsolationLevel = isolation
+	fetching.MarkInspection(request)
 	return request
 }
 
