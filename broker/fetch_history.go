@@ -18,14 +18,17 @@ import (
 // This file connects requests to the history of fetches (decision 0512). Broker.history is nil if events are off.
 
 // isRecorded reports whether the fetch belongs in the history.
-func (r *fetchReply) isRecorded() bool { return r.b.history != nil && r.conn != nil && !r.inspects }
+func (r *fetchReply) isRecorded() bool {
+	return r.b.history != nil && !r.inspects && r.tracked != fetching.Fetch{}
+}
 
 // recordFetch adds each partition's position to the history, with the offsets that the response has so far.
 func (r *fetchReply) recordFetch() {
 	if !r.isRecorded() {
 		return
 	}
-	s := fetching.Source{Conn: r.conn.ID, Client: r.request.ClientName(), At: r.tracked.Arrived(), Committed: r.committed}
+	s := r.tracked.Source(r.conn.ID)
+	s.Committed = r.committed
 	for i := range r.items {
 		item := &r.items[i]
 		if item.sent > 0 || !r.recorded && item.isValid() && item.limit >= 0 && !item.redirected {

@@ -87,6 +87,7 @@ func (f *faults) add(ctx context.Context, s *Server, line string) (id string, er
 
 // open starts the proxy, unless a parallel test is faster.
 func (f *faults) open(ctx context.Context, s *Server) error {
+	f.rules.Tell(s.Events())
 	private := memnet.New()
 	config := proxy.Config{
 		Upstream: append([]string{s.Address()}, f.founders...), Dial: s.dialOwn,

@@ -72,7 +72,7 @@ by what the log shows.`,
 // contextKinds lists the kinds of events that are needed to explain rejected requests.
 var contextKinds = []event.Kind{
 	event.Request, event.Append, event.Duplicate, event.Refused, event.Transaction, event.Fence, event.Group, event.Leader, event.Broker, event.Fault, event.Truncate,
-	event.Delivery,
+	event.Delivery, event.Commit,
 }
 
 func (a *app) why(ctx context.Context, client *kgo.Client, f *whyFlags) error {
@@ -93,6 +93,11 @@ func (a *app) why(ctx context.Context, client *kgo.Client, f *whyFlags) error {
 		return fmt.Errorf("look for batches that are stored twice: %w", err)
 	}
 	found := explain.Newest(collected.events, copies, f.wants, f.limit)
+	reading, unknown := explain.ReadingProblems(ctx, client, f.topic, collected.events, f.wants, f.limit)
+	found = explain.WithReadingProblems(found, reading, f.limit)
+	for _, note := range unknown {
+		fmt.Fprintln(a.err, explain.Printable(note))
+	}
 	if len(found) == 0 {
 		missing, err := f.missing(ctx, a.adminOf(client))
 		if err != nil {

@@ -135,7 +135,7 @@ func TestAnOpenedRecordNeverGetsAnotherHistory(t *testing.T) {
 	if err := member.CommitRecords(t.Context(), member.PollRecords(t.Context(), 1).Records()...); err != nil {
 		t.Fatal(err)
 	}
-	tb.untilText(t, `[data-history=groups] .note`, "is past it, but may have begun after it")
+	tb.untilText(t, `[data-history=groups] .good`, "was sent it once, and has committed past it")
 	tb.press(t, "Empty")
 	tb.pressInDialog(t, "Delete all records")
 	tb.untilText(t, `#nav [aria-label=Groups]`, "missed up to 1")

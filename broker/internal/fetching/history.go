@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -55,7 +56,8 @@ type entryKey struct {
 
 type entry struct {
 	Entry
-	key entryKey
+	key      entryKey
+	closedAt *atomic.Int64 // nil unless it is a range of Fetch requests
 }
 
 func (e *entry) size() int {
@@ -75,6 +77,8 @@ type Source struct {
 	At                    Stamp // when the request arrived
 	LogStart              int64
 	Committed             bool // read_committed
+
+	closedAt *atomic.Int64
 }
 
 // NewHistory returns the empty history of a broker.
@@ -83,7 +87,7 @@ func NewHistory(node int32) *History {
 }
 
 // Sent records that a fetch at the offset first is sent the offsets before end. They are equal if it gets no records.
-// A fetch that continues the previous one needs no new entry.
+// A fetch that continues the previous one needs no new entry. Records for a client that has disconnected do not count.
 func (h *History) Sent(s *Source, first, end int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -92,7 +96,7 @@ func (h *History) Sent(s *Source, first, end int64) {
 		e = h.addLocked(s, fetched, first)
 	}
 	e.Last, e.Position = s.At, first
-	if end > first {
+	if isClosed := s.closedAt != nil && s.closedAt.Load() != 0; end > first && !isClosed {
 		e.extend(end, time.Now().UnixNano())
 	}
 }
@@ -126,7 +130,7 @@ func (h *History) latestLocked(s *Source, kind Kind) *entry {
 }
 
 func (h *History) addLocked(s *Source, kind Kind, offset int64) *entry {
-	e := &entry{Entry: Entry{
+	e := &entry{closedAt: s.closedAt, Entry: Entry{
 		Node: h.node, Conn: s.Conn, Client: strings.Clone(s.Client), Group: strings.Clone(s.Group), Member: strings.Clone(s.Member),
 		Began: s.At, First: offset, End: offset, LogStart: s.LogStart, Committed: s.Committed,
 	}}
@@ -205,6 +209,9 @@ func (h *History) Topic(id [16]byte) TopicHistory {
 	for _, e := range t.all {
 		p, copied := history.Partition(e.key.partition), e.Entry
 		copied.Spans = slices.Clone(e.Spans)
+		if e.closedAt != nil {
+			copied.Closed = e.closedAt.Load()
+		}
 		list := [...]*[]Entry{fetched: &p.Ranges, Assigned: &p.Assignments, LookedUp: &p.Lookups, Committed: &p.Commits}[e.key.kind]
 		*list = append(*list, copied)
 	}

@@ -4,6 +4,7 @@ import (
 	"hash/maphash"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -40,7 +41,8 @@ var seed = maphash.MakeSeed()
 
 // A Connection tracks the fetches of one connection.
 type Connection struct {
-	first Stamp // its first fetch
+	first    Stamp         // its first fetch
+	closedAt *atomic.Int64 // Unix time in nanoseconds; the entries of a History share it, and outlive the Connection
 
 	mu        sync.Mutex // guards the fields below
 	streams   map[streamKey]*stream
@@ -89,15 +91,17 @@ func (t *Tracker) Begin(connection int64, client string, maxWait time.Duration) 
 		if t.connections == nil {
 			t.connections = map[int64]*Connection{}
 		}
-		c = &Connection{first: now, streams: map[streamKey]*stream{}}
+		c = &Connection{first: now, closedAt: new(atomic.Int64), streams: map[streamKey]*stream{}}
 		t.connections[connection] = c
 	}
 	holds := t.reset != Stamp{} && now.At-t.reset.At < int64(HoldTime)
 	return Fetch{Client: client, New: c.first.After(t.reset), connection: c, at: now, until: now.shifted(int64(maxWait)), holds: holds}
 }
 
-// Arrived returns when the request arrived.
-func (f *Fetch) Arrived() Stamp { return f.at }
+// Source returns the request's client and times, for a History.
+func (f *Fetch) Source(connection int64) Source {
+	return Source{Conn: connection, Client: f.Client, At: f.at, closedAt: f.connection.closedAt}
+}
 
 // Add records one partition of the request; valid is true if its offset lies in the log. Only the first fetch of a
 // partition on a connection allocates memory.
@@ -200,6 +204,7 @@ func (t *Tracker) Forget(connection int64) []Reading {
 	if c == nil {
 		return nil
 	}
+	c.closedAt.Store(time.Now().UnixNano())
 	return c.close()
 }
 

@@ -15,6 +15,7 @@ type Answer struct {
 	Text  string `json:"text"`
 	Do    string `json:"do,omitempty"`    // advice, if there is any
 	Error string `json:"error,omitempty"` // why the question could not be answered
+	Sent  *Sent  `json:"sent,omitempty"`  // to whom a record was sent
 }
 
 // Write writes the text and the advice to w. It escapes unprintable characters, because names in the text come from clients.
@@ -22,6 +23,7 @@ func (a *Answer) Write(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintln(&b, Printable(a.Text))
 	writeLines(&b, "do", a.Do)
+	a.Sent.write(&b, a.Do)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

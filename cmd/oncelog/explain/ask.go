@@ -83,8 +83,10 @@ func Ask(ctx context.Context, client *kgo.Client, all []event.Event, questions [
 		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition), cmp.Compare(a.offset, b.offset))
 	})
 	var starts shareStarts
+	var histories fetchHistories
 	if len(records) > 0 {
 		starts = findShareStarts(ctx, client)
+		histories = readFetchHistories(ctx, client, topicsOf(questions)...)
 	}
 	for len(records) > 0 { // nearby records are answered from one stretch
 		n := 1
@@ -97,18 +99,30 @@ func Ask(ctx context.Context, client *kgo.Client, all []event.Event, questions [
 		if err != nil && len(since) > 0 && !errors.As(err, new(noSuchError)) {
 			stretch, err = stretchOfEvents(since, first.topic, first.partition), nil
 		}
+		readers := histories.of(first.topic, first.partition, since)
 		for _, i := range records[:n] {
 			if err != nil {
 				note(i, Answer{}, err)
 				continue
 			}
 			stretch.shares = starts.of(first.topic, first.partition)
+			stretch.sent = readers.sent(stretch, questions[i].offset)
 			a, failed := stretch.Record(since, questions[i].offset)
+			a.Sent = stretch.sent
 			note(i, a, failed)
 		}
 		records = records[n:]
 	}
 	return answers
+}
+
+func topicsOf(questions []Question) (topics []string) {
+	for _, q := range questions {
+		if q.topic != "" && !slices.Contains(topics, q.topic) {
+			topics = append(topics, q.topic)
+		}
+	}
+	return topics
 }
 
 // near reports whether q's record is in the same partition as that of before, and at most searchOffsets after it, so

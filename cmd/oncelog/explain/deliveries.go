@@ -126,15 +126,18 @@ func (n *recordNarrator) shared(offset int64) {
 // with advice for the worker.
 func (n *recordNarrator) delivered(s *sharing) {
 	last := s.moves[len(s.moves)-1]
-	times := int16(0)
+	sent := n.sent.to(s.group)
+	times := sent.Times // the group's own count begins again after a reset, and a new leader may lack its last step
 	var returns []string
 	for _, e := range s.moves {
-		times = max(times, e.Deliveries)
+		times = max(times, int(e.Deliveries))
 		if e.State == "available" && e != last {
 			returns = append(returns, e.Return()+" at "+timeOf(e))
 		}
 	}
 	switch {
+	case times <= 1 && sent.State != "once":
+		n.addf("Share group %s delivered it at least once: %s.", s.group, outcome(last))
 	case times <= 1:
 		n.addf("Share group %s delivered it once: %s.", s.group, outcome(last))
 	case len(returns) == 0:
@@ -193,7 +196,7 @@ func (n *recordNarrator) undelivered(s *sharing, offset int64) {
 		n.advise(beginBefore)
 	case known && (offset < o.StartOffset || o.Lag == 0):
 		n.addf("Share group %s is done with it, or began after it.", s.group)
-	case s.began >= 0:
+	case n.sent.to(s.group).State == "not-yet":
 		n.addf("Share group %s has not delivered it yet.", s.group)
 	case known:
 		n.addf("Share group %s can still deliver it, unless a worker has accepted or rejected it: the broker does not tell.", s.group)

@@ -5,11 +5,13 @@
 //	causes.go          has a row for each cause: its text and its advice
 //	refusal_causes.go  finds the cause of a rejected request; transactional_causes.go that of one in a transaction, and of a fence
 //	duplicates.go      finds records that are stored twice; losses.go those that are lost
+//	sent_problems.go   finds records that consumers were sent again or have skipped; sent_causes.go the reasons
 //	facts.go           finds the events that led to a problem
 //
 // For oncelog why orders:0@6 and for clicks on the page, Ask explains one record, event or request:
 //
 //	record_answer.go   a record, by its partition's log (stretch.go) and by events; deliveries.go its deliveries in share groups
+//	sent.go            to whom the record was sent
 //	event_answer.go    an event, or a request
 //	handler.go         serves the page
 //

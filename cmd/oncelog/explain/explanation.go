@@ -28,6 +28,7 @@ type Explanation struct {
 	Refused *event.Event `json:"refused,omitempty"` // the rejection
 	Fence   *event.Event `json:"fence,omitempty"`   // or the fencing event
 	Batch   *event.Event `json:"batch,omitempty"`   // or the event of the duplicated or lost batch
+	Range   *Range       `json:"range,omitempty"`   // or the offsets that were sent again or skipped
 	Error   string       `json:"error"`             // name of the error code; empty without a rejection
 	Cause   Cause        `json:"cause"`
 	Because []Fact       `json:"because"` // the events that led to it, oldest first
@@ -56,7 +57,12 @@ func Newest(all []event.Event, copies []Copy, wanted func(*event.Event) bool, li
 }
 
 // event returns the event that x explains: the rejected request, the fencing, or the duplicated or lost batch.
-func (x *Explanation) event() *event.Event { return cmp.Or(x.Refused, x.Fence, x.Batch) }
+func (x *Explanation) event() *event.Event {
+	if x.Range != nil {
+		return &x.Range.subject
+	}
+	return cmp.Or(x.Refused, x.Fence, x.Batch)
+}
 
 // explanation returns the Explanation for the duplicated or lost batch p.e, with the cause's advice, and with the
 // events collected in p.shown as its evidence.
@@ -71,6 +77,9 @@ func (x *Explanation) Write(w io.Writer) error {
 	fmt.Fprintln(&b, Printable(x.title()))
 	writeLines(&b, "cause", string(x.Cause))
 	var because []string
+	if x.Range != nil {
+		because = append(because, x.Range.Text)
+	}
 	for _, f := range x.Because {
 		because = append(because, f.At.Format(clock)+" "+f.Text)
 	}
@@ -95,6 +104,8 @@ func (x *Explanation) title() string {
 	e := x.event()
 	text := time.Unix(0, e.At).UTC().Format(time.DateOnly+" "+clock) + "  "
 	switch {
+	case x.Range != nil:
+		return text + x.Range.title
 	case x.Problem == Refused, x.Problem == Fenced:
 		return text + e.String()
 	case x.Cause == NoDeadLetter:

@@ -93,9 +93,13 @@ func (h *historian) past(n *recordNarrator, p position, commits []int) (state st
 			"or a consumer that assigns its own partitions.", e.Who())
 		return "set"
 	case passed == 0 && !h.ranSinceStoring(p.group.Name, commits[0]):
+		if h.isSentKnown(p) {
+			return "began_past"
+		}
 		n.addf("Its first known commit here, by %s, was already past the record. "+
 			"If it began with auto.offset.reset=latest, it has skipped the record.", e.Who())
 		return "began_past"
+	case (passed == 0 || h.all[commits[passed-1]].Offset < h.LogStart) && h.isSentKnown(p):
 	case passed == 0:
 		n.addf("It was running when the record was written, but its first known commit here, by %s, was already past the record.", e.Who())
 	case h.all[commits[passed-1]].Offset < h.LogStart:
@@ -106,6 +110,13 @@ func (h *historian) past(n *recordNarrator, p position, commits []int) (state st
 		return "passed"
 	}
 	return "past"
+}
+
+// isSentKnown reports whether the history of fetches shows if the group was sent the record, which leaves nothing to
+// infer from its commits.
+func (h *historian) isSentKnown(p position) bool {
+	to := h.sent.to(p.group.Name)
+	return to.Times > 0 || to.State == "never" || to.State == "not-yet"
 }
 
 // ranSinceStoring reports whether a group had its partitions before the record was written, and had no group event from
@@ -137,7 +148,7 @@ func (h *historian) notPast(n *recordNarrator, p position, commits []int) (state
 	switch {
 	case p.group.Members == 0:
 		n.addf("It has no members now.")
-	case p.group.Members > 0:
+	case p.group.Members > 0 && !h.isSentKnown(p):
 		n.addf("A member may have read it without committing yet.")
 	}
 	return state
@@ -174,7 +185,7 @@ func (h *historian) shareState(n *recordNarrator, p position, s *sharing) (state
 	case p.Committed < 0:
 		n.addf("It has not begun to read partition %d.", h.partition)
 		return "none"
-	case p.Records != nil && p.More == 0:
+	case p.Records != nil && p.More == 0 && n.sent.Complete && n.sent.to(s.group).Times == 0:
 		n.addf("It has not delivered the record yet. Its start offset is %d.", p.Committed)
 		return "before"
 	}

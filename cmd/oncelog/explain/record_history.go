@@ -27,6 +27,7 @@ type RecordHistory struct {
 	Transaction recordOutcome  `json:"transaction"`
 	Groups      []groupReading `json:"groups"`     // those with offsets or members in the topic, and those whose offsets are unknown
 	AllGroups   bool           `json:"all_groups"` // if false, some groups may be missing
+	Sent        *Sent          `json:"sent"`
 }
 
 type recordWriter struct {
@@ -74,8 +75,10 @@ func RecordHistories(options []kgo.Opt, events *event.Ring) func(context.Context
 			return nil, nil
 		}
 		all := sinceCreated(events.Kept(), topic.Name, partition)
+		stretch.sent = readFetchHistories(ctx, client, topic.Name).of(topic.Name, partition, all).sent(stretch, offset)
 		h := historian{recordNarrator{narrator{all: all}, stretch, b, stretch.appendEvent(all, b)}, client, topic, offset}
 		history := &RecordHistory{Writer: h.writer(ctx, events != nil), Transaction: h.outcome(), Groups: h.groups(), AllGroups: topic.AllGroups}
+		history.Sent = stretch.sent
 		if copies {
 			history.Copies = h.copies(ctx)
 		}

@@ -309,11 +309,11 @@ func TestHistoryOfGroups(t *testing.T) {
 		s.setOffset("back", 0, 3)
 		s.setOffset("back", 0, 0)
 		want := map[string][2]string{
-			"billing": {"passed", "member billing-1 committed"}, "late": {"began_past", "auto.offset.reset=latest"},
+			"billing": {"passed", "member billing-1 committed"}, "late": {"began_past", "offset is 3"},
 			"by-hand": {"set", "no member"},
 			"next":    {"before", "is its next"}, "back": {"rewound", "moved back"},
 			"early":     {"unknown", "before the record was written"},
-			"elsewhere": {"none", "no committed offset"}, "busy": {"none", "may have read it"}, "beyond": {"unknown", "beyond the end"},
+			"elsewhere": {"none", "no committed offset"}, "busy": {"none", "no committed offset"}, "beyond": {"unknown", "beyond the end"},
 		}
 		got := s.historyOf(1, s.ring)
 		if len(got.Groups) != len(want) || !got.AllGroups {
@@ -322,6 +322,11 @@ func TestHistoryOfGroups(t *testing.T) {
 		for _, g := range got.Groups {
 			if g.State != want[g.Name][0] || !strings.Contains(g.Text, want[g.Name][1]) {
 				t.Errorf("%+v, want %q", g, want[g.Name])
+			}
+		}
+		for _, want := range []string{"billing=once", "late=never", "busy=once", "by-hand=never", "next=not-yet"} {
+			if !strings.Contains(states(got.Sent), want) {
+				t.Errorf("%s, want %s", states(got.Sent), want)
 			}
 		}
 		for _, g := range s.historyOf(1, nil).Groups {

@@ -40,6 +40,7 @@ type Stretch struct {
 	whole     bool                        // it covers the whole log
 	silent    bool                        // the leader did not respond, so it was built from events
 	shares    map[string]kadm.ShareOffset // offsets of share groups, by group
+	sent      *Sent                       // of the record that is being explained; nil if unknown
 }
 
 // A stored holds the metadata of one batch in the log.

@@ -5,11 +5,11 @@ import { inLocalTime } from '../times.js'
 import { href, place, recordName } from './address.js'
 import { counted, draw, number, poll, problem, query } from './glance.js'
 import { onOverview } from './nav.js'
+import { advice, describeReaders, readerPoints } from './readers.js'
 import { marks } from './rows.js'
 import { dayOf, timeOf } from './text.js'
 
 const quietInterval = 10_000 // ms between requests while the overview is unchanged; also the minimum between searches for copies
-const maxGroups = 100
 const maxSameKey = 30
 const maxKey = 1000 // characters that fit into an address
 
@@ -97,7 +97,6 @@ function findSameKey({ key }, found, redraw) {
 
 const section = (key, title, ...children) =>
   h('section', { 'data-key': key, 'data-history': key }, h('h3', { tabindex: -1 }, title), children)
-const advice = text => text && h('p', {}, h('b', {}, 'What to do: '), text, text.endsWith('.') ? '' : '.')
 const linkTo = (record, text) => h('a', { href: href({ ...place(), record }) }, text)
 
 function describe(record, { history, error, copies, overview, sameKey }) {
@@ -107,7 +106,7 @@ function describe(record, { history, error, copies, overview, sameKey }) {
     !history && !error && h('p', { class: 'soft' }, 'Looking up its history…'),
     history && [
       repeated && duplicates(record, copies),
-      groups(history, overview),
+      section('groups', 'Who has read it', describeReaders(history, overview)),
       !repeated && copies && duplicates(record, copies),
       writer(history.writer),
       section('transaction', 'Transaction', h('p', {}, history.transaction.state === 'none' && 'It is not part of a transaction. ',
@@ -130,58 +129,15 @@ function duplicates(record, copies) {
       copies.stopped ? `; then ${copies.stopped}.` : ': those nearest to it in this partition.'))
 }
 
-const readings = {
-  passed: ['good', 'has committed past it'], past: ['', 'has committed past it'],
-  began_past: ['note', 'is past it, but may have begun after it'],
-  before: ['note', 'has not committed it yet'], none: ['note', 'has not committed it'],
-  set: ['', 'has an offset past it, set from outside the group'], rewound: ['note', 'was past it, and was moved back'],
-  skipped: ['note', 'began after it'], unknown: ['note', 'may or may not have read it'],
-}
-const shareReadings = {
-  past: ['', 'is past it'], before: ['note', 'has not delivered it yet'], none: ['note', 'has not delivered it'],
-  available: ['note', 'will deliver it again'], acquired: ['note', 'has delivered it, and waits for the result'],
-  acknowledged: ['good', 'has accepted it'], archived: ['bad', 'has given it up'], archiving: ['bad', 'has given it up'],
-}
-const readingOf = g => g.type === 'share' && shareReadings[g.state] || readings[g.state] || ['note', `has it as ${g.state}`]
-
-const waits = g => g.members === 0 && ['before', 'rewound', 'none', 'available'].includes(g.state)
-
-const maxPoints = 4 // groups
-
 function mainPoints({ history, copies }) {
   const point = (to, key, ...text) =>
     h('button', { type: 'button', class: 'plain', 'data-to': to, 'data-key': key, title: 'Show the details' }, text)
   const times = copies?.count === 1 ? 'twice' : `${number(copies?.count + 1)} times`
-  const more = history.groups.length - maxPoints
   return [
     copies?.count > 0 && point('copies', 'copies', h('b', { class: 'note' }, `This key and value are in the topic ${times}.`), ' ',
       h('u', {}, 'Why?')),
-    history.groups.slice(0, maxPoints).map(g =>
-      point('groups', `:${g.name}`, h('u', {}, g.name), ' ', h('span', { class: readingOf(g)[0] }, readingOf(g)[1]),
-        waits(g) && h('span', { class: 'soft' }, ': no consumer runs'))),
-    more > 0 && point('groups', 'more', h('u', {}, counted(more, 'more group'))),
+    readerPoints(history).map(({ key, text }) => point('groups', key, text)),
   ]
-}
-
-function groups(history, overview) {
-  const listed = new Set(history.groups.map(g => g.name))
-  const others = overview?.groups.filter(g => !listed.has(g.name)).map(g => g.name) ?? []
-  const line = g => {
-    const [style, words] = readingOf(g)
-    return h('li', { 'data-key': `:${g.name}` },
-      h('p', {}, h('a', { class: 'verdict-word', href: href({ group: g.name }) }, g.name), ' ',
-        h('span', { class: `${style} verdict-word` }, words)),
-      h('p', { class: 'soft' }, g.text), advice(g.do))
-  }
-  return section('groups', 'Who has read it',
-    listed.size > 0 && h('ul', {}, history.groups.slice(0, maxGroups).map(line)),
-    listed.size > maxGroups && h('p', { class: 'note' }, `${counted(listed.size - maxGroups, 'more group')} not shown.`),
-    !history.all_groups ? h('p', { class: 'note' }, 'Some groups may be missing: a broker is down, or the page lacks a permission.')
-      : !listed.size && h('p', {}, 'No group has offsets or members in this topic. Consumers without a group leave no trace.'),
-    others.length > 0 && h('p', { class: 'soft' }, `No offsets in this topic: ${others.slice(0, 5).join(', ')}`,
-      others.length > 5 ? ` and ${counted(others.length - 5, 'more group')}.` : '.'),
-    history.groups.some(g => ['passed', 'past', 'began_past', 'set'].includes(g.state) && g.type !== 'share') &&
-      h('p', { class: 'soft small' }, 'A committed offset does not prove that the record was processed: a group can skip records.'))
 }
 
 const writer = w => section('writer', 'Who wrote it',

@@ -1,0 +1,198 @@
+package explain
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/readers"
+	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// The problems of consumers.
+const (
+	Redelivered Problem = "sent-again"
+	Skipped     Problem = "skipped"
+)
+
+// maxEmptyRanges limits how many ranges are read from the log only to find that they hold no record.
+const maxEmptyRanges = 1000
+
+// A Range holds offsets that a reader was sent again, or has skipped.
+type Range struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	First     int64  `json:"first"`
+	Last      int64  `json:"last"`
+	Group     string `json:"group,omitempty"`
+	Client    string `json:"client,omitempty"`
+	Text      string `json:"text"` // what has happened
+
+	title   string
+	subject event.Event // its time and names, for sorting and filters
+}
+
+// A candidate is a finding whose offsets may turn out to hold no record, as those of a transaction's marker.
+type candidate struct {
+	readers.Finding
+	problem Problem
+	reader  *readers.Reader
+	in      *readership
+	subject event.Event
+}
+
+// ReadingProblems explains the newest ranges, at most limit, that readers were sent again or have skipped. topic
+// selects one topic, unless it is empty. unknown has a sentence for each part that could not be checked.
+func ReadingProblems(
+	ctx context.Context, client *kgo.Client, topic string, all []event.Event, wanted func(*event.Event) bool, limit int,
+) (found []Explanation, unknown []string) {
+	const notKnown = "Which records consumers were sent again or have skipped is not known: %v."
+	topics, err := kadm.NewClient(client).ListTopics(ctx)
+	if err != nil {
+		return nil, []string{fmt.Sprintf(notKnown, err)}
+	}
+	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool { return topic != "" && name != topic })
+	histories := readFetchHistories(ctx, client, topics.Names()...)
+	if histories.err != nil {
+		return nil, []string{fmt.Sprintf(notKnown, histories.err)}
+	}
+	candidates, unknown := histories.candidates(all, wanted)
+	slices.SortStableFunc(candidates, func(a, b *candidate) int { return cmp.Compare(b.subject.At, a.subject.At) })
+	checking, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	for i, c := range candidates {
+		if len(found) >= limit {
+			break
+		}
+		if i-len(found) == maxEmptyRanges {
+			return found, append(unknown, "Older ranges that consumers were sent again or have skipped were not checked.")
+		}
+		if err := c.trim(checking, client, topics[c.in.topic]); err != nil {
+			unknown = append(unknown, fmt.Sprintf("The offsets of %s may hold only markers: %v.", c.subject.Place(), err))
+		}
+		if c.First < c.End {
+			found = append(found, c.explain())
+		}
+	}
+	return found, unknown
+}
+
+// candidates returns the findings of all partitions that satisfy wanted, and sentences about those that may be missing.
+func (h fetchHistories) candidates(all []event.Event, wanted func(*event.Event) bool) (found []*candidate, unknown []string) {
+	gaps := map[string][]string{} // topics, by the reason
+	for _, topic := range slices.Sorted(maps.Keys(h.topics)) {
+		missing := h.topics[topic].Missing
+		for _, partition := range slices.Sorted(maps.Keys(h.topics[topic].Partitions)) {
+			p := h.of(topic, partition, sinceCreated(all, topic, partition))
+			for _, reader := range p.readers {
+				found = append(found, p.candidates(reader, wanted)...)
+				if len(reader.Possible) > 0 {
+					missing = cmp.Or(missing, "the fetches of the client id "+reader.Possible[0].Client+" do not show their group")
+				}
+			}
+		}
+		if missing != "" {
+			gaps[missing] = append(gaps[missing], topic)
+		}
+	}
+	for _, why := range slices.Sorted(maps.Keys(gaps)) {
+		names := strings.Join(gaps[why][:min(len(gaps[why]), 3)], ", ")
+		if more := len(gaps[why]) - 3; more > 0 {
+			names += fmt.Sprintf(" and %d more", more)
+		}
+		unknown = append(unknown, fmt.Sprintf("Whether other records of %s were sent again or skipped is not known: %s.", names, why))
+	}
+	return found, unknown
+}
+
+func (p *readership) candidates(reader *readers.Reader, wanted func(*event.Event) bool) (found []*candidate) {
+	add := func(problem Problem, f readers.Finding, at int64) {
+		e := event.Of(event.Reader)
+		e.Topic, e.Partition = p.topic, p.partition
+		e.Group, e.Client = reader.Group, f.After.Client
+		e.At = at
+		if wanted(&e) {
+			found = append(found, &candidate{f, problem, reader, p, e})
+		}
+	}
+	for _, f := range reader.Repeats() {
+		add(Redelivered, f, max(f.Before.SentAt(f.First).From, f.After.SentAt(f.First).From))
+	}
+	if p.missing == "" {
+		for _, f := range reader.Skips() {
+			add(Skipped, f, f.After.Began.At)
+		}
+	}
+	return found
+}
+
+// trim advances c.First to the first record that the consumer would have got. Offsets that were deleted stay, unless a
+// share group began after them.
+func (c *candidate) trim(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail) error {
+	first := c.End
+	ends, err := logread.Batches(ctx, client, topic, c.in.partition, c.First, func(b record.Batch) error {
+		if b.BaseOffset() < c.End && (b.IsControl() || b.Count() == 0) {
+			return nil
+		}
+		first = max(c.First, b.BaseOffset())
+		return errEnough
+	})
+	if err != nil && !errors.Is(err, errEnough) {
+		return err
+	}
+	if c.First < ends.LogStart && (c.Before != nil || !c.After.Share) {
+		return nil
+	}
+	c.First = max(first, ends.LogStart)
+	if hidesAborted := c.After.Committed || c.After.Share && c.problem == Skipped; !hidesAborted || c.First >= c.End {
+		return nil
+	}
+	ends, err = logread.Records(ctx, client, topic, c.in.partition, c.First, func(r *kgo.Record) error {
+		c.First = r.Offset
+		return errEnough
+	})
+	if err == nil {
+		c.First = max(c.First, ends.LastStable)
+	} else if !errors.Is(err, errEnough) {
+		return err
+	}
+	return nil
+}
+
+func (c *candidate) explain() Explanation {
+	e := c.subject
+	e.Offset, e.LastOffset = c.First, c.End-1
+	r := &Range{Topic: e.Topic, Partition: e.Partition, First: e.Offset, Last: e.LastOffset, Group: e.Group, Client: e.Client, subject: e}
+	var why reason
+	if c.problem == Skipped {
+		why = c.in.whySkipped(c.Finding)
+		r.title = fmt.Sprintf("%s: %s never sent to %s", e.Place(), recordsAt(&e, "was", "were"), nameOf(c.reader))
+		r.Text = why.text
+	} else {
+		why = c.in.whyRepeated(c.Finding)
+		r.title = fmt.Sprintf("%s: %s sent to %s again", e.Place(), recordsAt(&e, "was", "were"), nameOf(c.reader))
+		r.Text = fmt.Sprintf("offset %d was sent to %s %s, and to %s %s",
+			c.First, clientOf(c.Before), sentTime(c.Before, c.First), clientOf(c.After), sentTime(c.After, c.First))
+		if why.text != "" {
+			r.Text += ": " + why.text
+		}
+	}
+	evidence := past{all: c.in.all, shown: why.events}
+	return Explanation{Problem: c.problem, Range: r, Cause: why.cause, Because: evidence.because(), Do: why.do}
+}
+
+// WithReadingProblems returns the newest explanations of both lists, at most limit, newest first.
+func WithReadingProblems(found, reading []Explanation, limit int) []Explanation {
+	found = append(found, reading...)
+	slices.SortStableFunc(found, func(a, b Explanation) int { return cmp.Compare(b.event().At, a.event().At) })
+	return found[:min(max(limit, 0), len(found))]
+}

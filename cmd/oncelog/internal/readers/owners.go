@@ -1,0 +1,72 @@
+package readers
+
+import (
+	"math"
+	"slices"
+
+	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// An owner is a consumer that reads the partition for a group: a member to which it is assigned, or a client with
+// assign(), which has no Member and has looked up the group's offset. The entry is that assignment or lookup.
+type owner struct {
+	logread.FetchEntry
+	assignments []logread.FetchEntry // a rebalance can confirm the first
+	removed     int64                // when the member was removed from the group, in Unix nanoseconds
+	successor   *owner
+
+	current   *Range // the one with the newest fetch, of those that were attributed to it so far
+	ambiguous bool   // a range may have been this owner's or another's, so current proves nothing
+}
+
+// ownsAt reports whether o had the partition when e began.
+func (o *owner) ownsAt(e *logread.FetchEntry) bool {
+	return e.Began.After(o.Began) && e.Began.At <= o.removed && (o.successor == nil || o.successor.Began.After(e.Began))
+}
+
+// findOwners returns the owners of a partition by client id, oldest first.
+func findOwners(assignments, lookups []logread.FetchEntry, events []event.Event) map[string][]*owner {
+	removals := removalsOf(events)
+	entries := slices.Concat(assignments, lookups)
+	slices.SortFunc(entries, func(a, b logread.FetchEntry) int { return a.Began.Compare(b.Began) })
+	owners, members := map[string][]*owner{}, map[string]*owner{} // the latter has the newest of each group
+	for _, e := range entries {
+		last := members[e.Group]
+		if last != nil && last.ownsAt(&e) {
+			if e.Member == last.Member {
+				last.assignments = append(last.assignments, e)
+				continue
+			}
+			if e.Member == "" && e.Client == last.Client {
+				continue // the member's own lookup
+			}
+		}
+		o := &owner{FetchEntry: e, removed: math.MaxInt64}
+		owners[e.Client] = append(owners[e.Client], o)
+		if e.Member == "" {
+			continue
+		}
+		times := removals[[2]string{e.Group, e.Member}]
+		if i, _ := slices.BinarySearch(times, e.Began.At); i < len(times) {
+			o.removed = times[i]
+		}
+		if last != nil {
+			last.successor = o
+		}
+		members[e.Group] = o
+	}
+	return owners
+}
+
+// removalsOf returns the times at which members were removed, in ascending order, by group and member id.
+func removalsOf(events []event.Event) map[[2]string][]int64 {
+	removals := map[[2]string][]int64{}
+	for i := range events {
+		if e := &events[i]; e.Kind == event.Group && e.Action != "" {
+			key := [2]string{e.Group, e.Member}
+			removals[key] = append(removals[key], e.At)
+		}
+	}
+	return removals
+}

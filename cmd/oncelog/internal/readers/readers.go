@@ -1,0 +1,164 @@
+// Package readers finds out which group was sent which offsets of a partition. It is a pure function of the brokers'
+// history of fetches and of their events. A Fetch names no group, so decision 0512 explains how the group is found.
+//
+//	owners.go     who had the partition, and when
+//	attribute.go  which owner a range of fetches belongs to
+//	readers.go    the result: what each reader was sent, sent again, or skipped
+package readers
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// reconnectTime is how soon a running client replaces a connection that it has closed.
+const reconnectTime = time.Second
+
+// A Range holds the consecutive fetches of one connection. Its Group and Member are set if they are known.
+type Range struct {
+	logread.FetchEntry
+	Share      bool     // of a share group
+	Candidates []string // the groups that it may belong to, if Group is not known
+	Reassigned bool     // its member was assigned the partition anew since its previous range
+	// LookedUp is true if the client requested its group's committed offset before it began. GroupOffset is the result.
+	LookedUp    bool
+	GroupOffset int64
+}
+
+// SameConnection reports whether r and o were fetched on one connection.
+func (r *Range) SameConnection(o *Range) bool { return r.Node == o.Node && r.Conn == o.Conn }
+
+// Replaces reports whether r began just as the connection of o was closed. A client can cancel a waiting fetch only by
+// closing its connection, as franz-go does for a seek.
+func (r *Range) Replaces(o *Range) bool {
+	return o.Closed != 0 && r.Began.After(o.Last) && time.Duration(r.Began.At-o.Closed).Abs() < reconnectTime
+}
+
+// A Reader is a group or, if Group is empty, the connections of one client id that belong to no known group.
+type Reader struct {
+	Group, Client string
+	Ranges        []*Range // oldest first
+	Possible      []*Range // those that may be the group's too
+	Committed     int64    // the group's newest known offset; -1 if there is none
+}
+
+// Of returns the readers of a partition: groups by name, then other clients by id. events may be empty.
+func Of(history *logread.FetchHistory, topic string, partition int32, events []event.Event) []*Reader {
+	p := history.Partition(partition)
+	a := attribution{lookups: p.Lookups, commits: p.Commits, owners: findOwners(p.Assignments, p.Lookups, events)}
+	for _, e := range slices.Concat(shareStarts(topic, partition, events), p.Ranges) {
+		a.ranges = append(a.ranges, &Range{FetchEntry: e, Share: e.Group != ""})
+	}
+	slices.SortStableFunc(a.ranges, func(x, y *Range) int { return x.Began.Compare(y.Began) })
+	a.byOwners()
+	a.byCommits()
+	return a.readers(history.Missing == "")
+}
+
+// shareStarts returns an empty range for each offset at which a share group began. A ShareFetch has no offset.
+func shareStarts(topic string, partition int32, events []event.Event) (starts []logread.FetchEntry) {
+	for i := range events {
+		if e := &events[i]; e.Kind == event.Group && e.Topic == topic && e.Partition == partition && e.Offset >= 0 {
+			start := logread.FetchEntry{Node: e.Node, Conn: -1, Group: e.Group, First: e.Offset, End: e.Offset}
+			start.Began.At, start.Last.At = e.At, e.At
+			starts = append(starts, start)
+		}
+	}
+	return starts
+}
+
+// IsShare reports whether the reader is a share group.
+func (r *Reader) IsShare() bool { return len(r.Ranges) > 0 && r.Ranges[0].Share }
+
+// Containing returns the ranges that include offset, in the order in which they sent it.
+func Containing(ranges []*Range, offset int64) (found []*Range) {
+	for _, r := range ranges {
+		if r.Contains(offset) {
+			found = append(found, r)
+		}
+	}
+	slices.SortStableFunc(found, func(a, b *Range) int { return cmp.Compare(a.SentAt(offset).From, b.SentAt(offset).From) })
+	return found
+}
+
+// A Finding holds the offsets from First up to End, which the range After has repeated or skipped.
+type Finding struct {
+	First, End int64
+	// Before is the range that was sent First before, or that ends at the skipped offsets. It is nil if the reader began
+	// after them.
+	Before, After *Range
+}
+
+// WasCommittedBy reports whether commit shows that the group had an offset past f.First before f.After began.
+func (f Finding) WasCommittedBy(commit logread.FetchEntry) bool {
+	return commit.Group == f.After.Group && commit.End > f.First && commit.Last.After(f.Before.Began) && f.After.Began.After(commit.Last)
+}
+
+// Repeats returns the offsets that a group was sent again. Without a group, only repeats on one connection count,
+// because other connections may be those of other programs.
+func (r *Reader) Repeats() (found []Finding) {
+	for i, after := range r.Ranges {
+		var overlaps []Finding
+		for _, before := range slices.Backward(r.Ranges[:i]) {
+			first, end := max(before.First, after.First), min(before.End, after.End)
+			if first >= end || r.Group == "" && !before.SameConnection(after) {
+				continue
+			}
+			overlaps = append(overlaps, Finding{first, end, before, after})
+			if first == after.First && end == after.End {
+				break
+			}
+		}
+		slices.SortStableFunc(overlaps, func(a, b Finding) int { return cmp.Compare(a.First, b.First) })
+		for j, o := range overlaps {
+			if last := len(found) - 1; j > 0 && o.First <= found[last].End {
+				found[last].End = max(found[last].End, o.End)
+			} else {
+				found = append(found, o)
+			}
+		}
+	}
+	return found
+}
+
+// Skips returns the offsets that the reader has passed, and was not sent. The history must be complete. Without a
+// group, only jumps on one connection count.
+func (r *Reader) Skips() (found []Finding) {
+	if len(r.Ranges) == 0 {
+		return nil
+	}
+	all := slices.Concat(r.Ranges, r.Possible)
+	slices.SortStableFunc(all, func(a, b *Range) int { return cmp.Compare(a.First, b.First) })
+	position, covered := r.Position(), r.Ranges[0].LogStart
+	var before *Range
+	for _, after := range all {
+		if after.First > covered && after.First <= position && (r.Group != "" || before != nil && before.SameConnection(after)) {
+			found = append(found, Finding{covered, after.First, before, after})
+		}
+		if after.End >= covered {
+			covered, before = after.End, after
+		}
+	}
+	return found
+}
+
+// Position returns the offset at which the reader continues, or -1 if it has never fetched.
+func (r *Reader) Position() int64 {
+	switch {
+	case len(r.Ranges) == 0:
+		return -1
+	case r.IsShare(): // redeliveries lie before it, but a reset moves it back
+		position := int64(0)
+		for _, one := range r.Ranges {
+			if one.End > position || one.First == one.End {
+				position = one.End
+			}
+		}
+		return position
+	}
+	return slices.MaxFunc(r.Ranges, func(a, b *Range) int { return a.Last.Compare(b.Last) }).End
+}

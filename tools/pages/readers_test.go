@@ -1,0 +1,59 @@
+package pages
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// The page tells apart groups that were sent a record never, once and three times, although all have committed past it.
+func TestThePageShowsHowOftenARecordWasSent(t *testing.T) {
+	t.Parallel()
+	b := dev(t, "--topic", topic+":1")
+	store(t, b, &kgo.Record{Topic: topic, Value: []byte("first")}, &kgo.Record{Topic: topic, Value: []byte("second")})
+	read := func(group, client string, from int64, commit bool) {
+		c := producer(t, b, client, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
+			kgo.ConsumeResetOffset(kgo.NewOffset().At(from)))
+		defer c.Close()
+		if records := c.PollRecords(t.Context(), 1).Records(); commit {
+			if err := c.CommitRecords(t.Context(), records...); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	read("audit", "audit-<img src=x>", 0, true)
+	read("mailer", "mailer-1", 1, true)
+	read("billing", "billing-1", 0, false)
+	read("billing", "billing-2", 0, false)
+	read("billing", "billing-3", 0, true)
+	tb := open(t, browse(t), b.Console+"/#view=records&topic=orders&record=orders:0@0", looks[2])
+	for selector, text := range map[string]string{
+		`[data-key=":audit"] .good`: "was sent it once", `[data-key=":audit"]`: "to audit-<img src=x> at",
+		`[data-key=":billing"] .bad`: "was sent it 3 times", `[data-key=":billing"]`: "billing-2 left the group before it committed",
+		`[data-key=":mailer"] .bad`: "was never sent it", `[data-key=":mailer"]`: "began at offset 1",
+	} {
+		tb.untilText(t, "[data-history=groups] "+selector, text)
+	}
+	if n := eval[int](t, tb, `document.querySelectorAll('[data-history=groups] li').length`); n != 3 {
+		t.Errorf("%d readers, want 3, without the page itself", n)
+	}
+	tb.judge(t)
+	tb.keep(t, filepath.Join(pictures(t), "readers.png"))
+	tb.quiet(t)
+}
+
+func TestTheInvoiceThatWasChargedTwiceShowsBothDeliveries(t *testing.T) {
+	t.Parallel()
+	b, browser := dev(t), browse(t)
+	open(t, browser, b.HTTP, looks[2]).run(t, "billing", true)
+	tb := open(t, browser, b.Console+"/#view=records&q=invoice-3", looks[2])
+	tb.until(t, patience, "an invoice of each scene", `document.querySelectorAll('#rows td.key').length === 3`)
+	tb.hit(t, `(//*[@id="rows"]//td[contains(@class, "key")])[2]`)
+	tb.untilText(t, "[data-history=groups]", "the commit of consumer-1 was rejected with UNKNOWN_MEMBER_ID")
+	tb.hit(t, `(//*[@id="rows"]//td[contains(@class, "key")])[3]`)
+	for _, text := range []string{"consumer-1 left the group before it committed", "twice: to consumer-1 at", "and again to consumer-2 at"} {
+		tb.untilText(t, "[data-history=groups]", text)
+	}
+	tb.keep(t, filepath.Join(pictures(t), "readers-billing.png"))
+}
