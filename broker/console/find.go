@@ -64,7 +64,9 @@ func (s *Server) withSearcher(w http.ResponseWriter, r *http.Request, serve func
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
-	serve(ctx, search.Searcher{Client: client, Decode: s.cfg.Decode, Limits: search.ForServer, Slots: s.finder.slots})
+	serve(ctx, search.Searcher{
+		Client: client, Deserialize: s.cfg.Deserialize, Decode: s.cfg.Decode, Limits: search.ForServer, Slots: s.finder.slots,
+	})
 }
 
 func failSearch(w http.ResponseWriter, err error) {
@@ -134,7 +136,7 @@ func (s *Server) serveRecord(w http.ResponseWriter, r *http.Request) {
 }
 
 func parseFind(raw string) (q search.Query, follow bool, err error) {
-	p := parseParameters(raw, "topic", "partition", "q", "key", "limit", "cursor", "at_time", "at_offset", "follow")
+	p := parseParameters(raw, "topic", "partition", "q", "key", "limit", "cursor", "at_time", "at_offset", "oldest", "follow")
 	q = search.Query{
 		Topics: p.Values["topic"], Text: p.Get("q"), Cursor: p.Get("cursor"), Limit: defaultFindLimit, Form: search.Brief,
 		AtTime: p.number("at_time", 0, math.MaxInt64), AtOffset: p.number("at_offset", 0, math.MaxInt64),
@@ -148,10 +150,8 @@ func parseFind(raw string) (q search.Query, follow bool, err error) {
 	if p.Has("key") {
 		q.Key = new(p.Get("key"))
 	}
-	if text := p.Get("follow"); text != "" && text != "true" && text != "false" {
-		return q, false, fmt.Errorf("follow must be true or false, not %q", text)
-	}
-	return q, p.Get("follow") == "true", p.err
+	q.Oldest, follow = p.flag("oldest"), p.flag("follow")
+	return q, follow, p.err
 }
 
 // parameters holds the query parameters of a request, and the first error found in them.
@@ -171,6 +171,15 @@ func parseParameters(raw string, known ...string) *parameters {
 		}
 	}
 	return p
+}
+
+// flag returns the named parameter as a boolean. A value other than true and false sets p.err.
+func (p *parameters) flag(name string) bool {
+	text := p.Get(name)
+	if text != "" && text != "true" && text != "false" {
+		p.err = fmt.Errorf("%s must be true or false, not %q", name, text)
+	}
+	return text == "true"
 }
 
 // number returns the named parameter as an integer, or nil if it is missing or invalid. A value that is not a number

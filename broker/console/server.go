@@ -46,7 +46,9 @@ type Config struct {
 	Records []kgo.Opt
 	// Text decodes keys and values that have a schema. If it is nil, they are shown unchanged.
 	Text Text
-	// Decode decodes keys and values for /api/find and /api/record. It is nil if there is no schema registry.
+	// Deserialize decodes keys and values for /api/find and /api/record. It is nil if there is no schema registry.
+	Deserialize logread.Deserializer
+	// Decode is used if Deserialize is nil. It does not get records whose schema is named in a header.
 	Decode logread.Decoder
 	// Why serves /api/why. If it is nil, the page shows only its built-in explanations.
 	Why http.Handler

@@ -88,7 +88,7 @@ func (a *app) runConsole(ctx context.Context, f *consoleFlags) (err error) {
 	config.Fixture = changes.FixtureHandler(options)
 	if schemas != nil {
 		config.Registry, config.Text = schemas.Get, local.TextOf(schemas)
-		config.Decode = local.DecoderOf(schemas)
+		config.Deserialize = local.DecoderOf(schemas)
 	}
 	page := console.New(config)
 	stop := a.serveOn(l, page)

@@ -23,6 +23,7 @@ type findFlags struct {
 	topics    []string
 	count     int
 	committed bool
+	readable  bool // print keys and values as the page shows them
 	recordPrinter
 }
 
@@ -36,7 +37,11 @@ with a schema are decoded first. Without --topic, all but the internal topics ar
 
 NAME=VALUE also finds the records in which a JSON field or a header has exactly this value.
 The field can be at any depth or in an array; customer.id=42 names its parent too.
-key=VALUE compares the whole key, and value=null finds tombstones.
+key=VALUE compares the whole key, and value=null finds tombstones. With several terms, as in
+'customer.id=42 gift=true', a record must have all of them.
+
+On a terminal, integers, escapes, dates and compressed values are printed as the page shows
+them. A pipe, --format and --json get them as consume prints them.
 
 Records of aborted and open transactions are printed with a mark; --committed omits them.
 --format and --json are those of consume. In addition, %S prints "[aborted] " or "[open] ",
@@ -53,6 +58,8 @@ not be read or decoded, so matches may be missing.`,
 				return usage("--topic must not be empty")
 			}
 			f.json = f.json || a.format == "json"
+			_, onTerminal := a.out.(*terminal)
+			f.readable = onTerminal && !f.json && !cmd.Flags().Changed("format")
 			return a.find(cmd.Context(), args[0], &f)
 		},
 	})
@@ -85,11 +92,16 @@ func (a *app) find(ctx context.Context, text string, f *findFlags) (err error) {
 	if t, ok := forPeople(a.err).(*terminal); ok {
 		o.status = t.screen
 	}
-	query := logread.Query{Text: text, Topics: f.topics, Progress: o.progress}
+	query := logread.Query{Text: text, Topics: f.topics, Progress: o.progress, Readable: f.readable}
 	if f.schemas.off {
-		query.Decode = func(context.Context, string, [16]byte, bool, []byte) ([]byte, string, error) { return nil, "", nil }
+		query.Deserialize = func(context.Context, logread.Serialized) (unchanged logread.Deserialized, _ error) {
+			return unchanged, nil
+		}
 	} else if f.schemas.schemas != nil {
-		query.Decode = local.DecoderOf(f.schemas.schemas)
+		query.Deserialize = local.DecoderOf(f.schemas.schemas)
+	}
+	if f.readable {
+		f.schemas = &deserializer{off: true} // the search decodes the matches
 	}
 	client, err := a.dial(ctx)
 	if err != nil {
@@ -105,6 +117,9 @@ func (a *app) find(ctx context.Context, text string, f *findFlags) (err error) {
 	for _, warning := range searched.Warnings {
 		fmt.Fprintln(a.err, explain.Printable(warning))
 	}
+	if searched.ReadAs != "" {
+		fmt.Fprintln(a.err, explain.Printable(searched.ReadAs))
+	}
 	summary := o.summary(searched)
 	switch {
 	case err == errEnoughMatches:
@@ -113,7 +128,7 @@ func (a *app) find(ctx context.Context, text string, f *findFlags) (err error) {
 		fmt.Fprintf(a.err, "%s; stopped early\n", summary)
 		return notSearched(ctx, err)
 	case !searched.Complete:
-		if query.Decode == nil && strings.Contains(strings.Join(searched.Warnings, " "), "schema registry") {
+		if query.Deserialize == nil && strings.Contains(strings.Join(searched.Warnings, " "), "schema registry") {
 			fmt.Fprintln(a.err, "pass --schema-registry URL, or --schema-registry none if the records have no schemas")
 		}
 		return failed(exitIncomplete, "the search is incomplete: %s", summary)

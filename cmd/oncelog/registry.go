@@ -205,14 +205,20 @@ const longSize = 8
 // if it cannot, and prints a note once for each cause.
 func (d *deserializer) json(r *kgo.Record, part string, b []byte) json.RawMessage {
 	why := cause{at: serde.Place{Topic: r.Topic, Key: part == "key"}}
-	text, err := d.schemas.Decode(why.at, b)
+	var named []byte
+	for _, h := range r.Headers {
+		if h.Key == "__"+part+"_schema_id" {
+			named = h.Value
+		}
+	}
+	text, err := d.schemas.DecodeWithHeader(why.at, named, b)
 	var refusal serde.Refusal
 	switch {
-	case err == nil || d.off || r.Attrs.IsControl():
+	case err == nil || d.off || r.Attrs.IsControl() || json.Valid(b):
 		return text
 	case errors.Is(err, serde.ErrMismatch):
 		why.kind = serde.ErrMismatch
-	case len(b) == longSize:
+	case len(b) == longSize && named == nil:
 		return nil
 	case errors.Is(err, serde.ErrNoRegistry):
 		why = cause{kind: serde.ErrNoRegistry}

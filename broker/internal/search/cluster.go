@@ -157,8 +157,13 @@ func (r *Run) seekTime(ctx context.Context, millis int64) {
 		left -= more
 		r.skipped = r.skipped || p.next < p.end
 	}
+	r.omitFailed()
+}
+
+// omitFailed leaves out the partitions in which a seek has failed, because a later page would begin at their end.
+func (r *Run) omitFailed() {
 	for _, p := range r.partitions {
-		if p.err != nil { // a later page would begin at the end
+		if p.err != nil {
 			r.omit(p.topic.name+p.err.Error(), "%v was not searched: %v", p, p.err)
 			p.next = 0
 		}

@@ -4,19 +4,13 @@ import (
 	"bytes"
 	"compress/gzip"
 	"compress/zlib"
-	"context"
 	"encoding/binary"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
-
-	"github.com/oncelog/oncelog/protocol/record"
 )
 
 // The names by which the path of a field can begin.
@@ -39,7 +33,10 @@ type content struct {
 	text         []byte // stored, or its JSON
 	format       string // of the schema; "" if it was not decoded
 	schemaID     int32
-	err          error // of decoding
+	schemaHeader []byte   // the value of the header that names the schema; nil if stored begins with its id
+	withDates    []byte   // text with dates in place of their numbers; may be nil
+	steps        []string // the conversions that led to text, other than a schema
+	err          error    // of decoding
 }
 
 // payload returns the Avro or Protobuf data from which the text was decoded, without its schema prefix, or nil for
@@ -48,58 +45,10 @@ func (c *content) payload() []byte {
 	if c.format != avroFormat && c.format != protobufFormat {
 		return nil
 	}
+	if c.schemaHeader != nil {
+		return c.stored
+	}
 	return c.stored[schemaPrefix:]
-}
-
-var errNoRegistry = errors.New("no schema registry was found")
-
-// schemaPrefix is the size of a byte 0 and the id of a schema.
-const schemaPrefix = 5
-
-// namesSchema reports whether a key or value begins with a byte 0 and the id of a schema.
-func namesSchema(b []byte) bool {
-	return len(b) >= schemaPrefix && b[0] == 0 && int32(binary.BigEndian.Uint32(b[1:])) > 0
-}
-
-// schemaHeaders are the headers in which the serializers of Confluent and Apicurio can name a schema.
-var schemaHeaders = map[string][]string{
-	keyName:   {"__key_schema_id", "apicurio.key.globalId", "apicurio.key.contentId"},
-	valueName: {"__value_schema_id", "apicurio.value.globalId", "apicurio.value.contentId"},
-}
-
-// mayHaveSchemaHeader reports whether a record might have one of schemaHeaders. It is a quick check of the record's
-// encoded bytes, which end with the headers.
-func mayHaveSchemaHeader(one *record.Record, encoded []byte) bool {
-	rest := encoded[len(one.Key)+len(one.Value):]
-	return len(rest) > len("__key_schema_id") && (bytes.Contains(rest, []byte("_schema_id")) || bytes.Contains(rest, []byte("apicurio.")))
-}
-
-// contentOf returns the content for the key or value b, decoded to JSON if it begins with a schema id. name is keyName
-// or valueName. A decoding failure is stored in the content's err.
-func (r *Run) contentOf(ctx context.Context, t *topic, name string, b []byte, headers []record.Header) content {
-	c := content{name: name, stored: b, text: b}
-	for _, h := range headers {
-		if b != nil && slices.Contains(schemaHeaders[name], h.Key) && !json.Valid(b) {
-			c.err = fmt.Errorf("its schema is named in the header %s, which oncelog does not resolve", h.Key)
-			return c
-		}
-	}
-	if !namesSchema(b) || fromUTF16(b) != nil {
-		return c
-	}
-	var decoded []byte
-	if c.err = errNoRegistry; r.Decode != nil {
-		decoded, c.format, c.err = r.Decode(ctx, t.name, t.id, name == keyName, b)
-	}
-	if c.err == nil && decoded != nil {
-		c.text = decoded
-	} else {
-		c.format = ""
-	}
-	if c.err != nil || decoded != nil {
-		c.schemaID = int32(binary.BigEndian.Uint32(b[1:]))
-	}
-	return c
 }
 
 // An integer is a number in the form of Kafka's LongSerializer and IntegerSerializer. A nil *integer equals nothing.

@@ -10,8 +10,10 @@
 //	follow.go   reports new records, ended transactions and deletions
 //	cluster.go  topics, leaders and offsets
 //	fetch.go    Fetch requests and their retries; ahead.go fetches the next chunk during a search
-//	cursor.go   the position between two pages
+//	cursor.go   the position between two pages; oldest.go finds that of the first records
 //	match.go    decides whether a record matches; text.go compares texts, fields.go fields, and walker.go walks JSON
-//	content.go  decodes keys and values: schemas, compression and UTF-16
+//	terms.go    the ways in which the text of a query is read
+//	readable.go the forms of a key or value that are searched, and the one that is shown
+//	content.go  integers, compression and UTF-16; schemas.go decodes with schemas
 //	record.go   a record as JSON
 package search

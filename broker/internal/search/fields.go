@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"math/bits"
 	"slices"
 	"strconv"
@@ -20,6 +21,8 @@ type field struct {
 	integer *integer
 	bytes   []byte // the value decoded from hexadecimal; nil if it has other characters
 	name    []byte // scratch memory
+
+	described string // for people
 
 	// protobuf is the same field with a path that ignores underscores, because order_id is decoded as orderId.
 	protobuf           *field
@@ -49,6 +52,7 @@ func parseField(text string) *field {
 		value = string(appendUnescaped(nil, []byte(value[1:n-1])))
 	}
 	f := newField(name, value)
+	f.described = fmt.Sprintf("the field %q with the value %q", name, value)
 	f.protobuf = newField(strings.ReplaceAll(name, "_", ""), value)
 	f.protobuf.ignoresUnderscores = true
 	return f
@@ -118,7 +122,7 @@ func (f *field) isWhole(c *content) bool {
 	if c.stored == nil {
 		return f.value.equals([]byte("null"))
 	}
-	return f.value.equals(c.text) || f.equalsHex(c.text) || f.integer.equals(c.text)
+	return f.value.equals(c.text) || f.equalsHex(c.text) || f.integer.equals(c.stored)
 }
 
 func (f *field) equalsHex(data []byte) bool {

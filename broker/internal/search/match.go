@@ -2,46 +2,72 @@ package search
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/oncelog/oncelog/protocol/lazy"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A matcher compares records with a query. A text such as a=b matches both as text and as a field, so base64 is found too.
+// A matcher compares records with a query. Its text can be read in several ways, and a record matches if it meets all
+// terms of one reading.
 type matcher struct {
-	key     *string
-	text    *needle  // nil matches any text
-	bytes   []byte   // the text decoded from hexadecimal, which is how binary data is shown; nil if it has other characters
-	integer *integer // nil if the text is not an integer
-	field   *field   // nil if the text is not a field query
+	key      *string
+	terms    []*term // nil matches any text
+	readings []termSet
+	ascii    bool // the text has no other characters
+	dates    bool // the text may be a part of a date or a time
 	unpacker
 }
 
-// minHex is the minimum number of digits that are also searched as bytes. Fewer would match most binary data.
-const minHex = 8
+// A termSet has bit n set for the matcher's term n.
+type termSet uint64
+
+var partOfDate = lazy.Regexp(`\d[-:]\d`)
 
 func newMatcher(text string, key *string) *matcher {
-	m := &matcher{key: key}
+	m := &matcher{key: key, dates: partOfDate().MatchString(text)}
 	if text == "" {
 		return m
 	}
-	m.text, m.field = newNeedle(text), parseField(text)
-	m.integer = parseInteger(text)
-	if decoded, err := hex.DecodeString(strings.ReplaceAll(text, "-", "")); err == nil && 2*len(decoded) >= minHex {
-		m.bytes = decoded
+	whole := textTerm(text)
+	m.ascii = whole.text.ascii
+	m.addReading(whole)
+	if word := wordTerm(text); word != nil {
+		m.addReading(word)
+	}
+	if fields := fieldTerms(text); len(fields) > 1 || len(fields) == 1 && strings.Contains(text, "==") {
+		m.addReading(fields...)
 	}
 	return m
 }
 
+func (m *matcher) addReading(terms ...*term) {
+	m.readings = append(m.readings, (1<<len(terms)-1)<<len(m.terms))
+	m.terms = append(m.terms, terms...)
+}
+
+// accepts reports whether met contains all terms of a reading.
+func (m *matcher) accepts(met termSet) bool {
+	return slices.ContainsFunc(m.readings, func(reading termSet) bool { return reading&^met == 0 })
+}
+
+// termsIn returns the terms that c meets.
+func (m *matcher) termsIn(c *content) (met termSet) {
+	for i, t := range m.terms {
+		if t.in(c) {
+			met |= 1 << i
+		}
+	}
+	return met
+}
+
 // filters reports whether the query has a key or a text, so that some records may not match.
-func (m *matcher) filters() bool { return m.key != nil || m.text != nil }
+func (m *matcher) filters() bool { return m.key != nil || m.terms != nil }
 
 // mayMatch reports whether a record might match, by a quick check of its encoded bytes. If it returns false, the record
 // does not match.
@@ -51,14 +77,18 @@ func (m *matcher) mayMatch(one *record.Record, encoded []byte) bool {
 		return true
 	case m.key != nil && !(&content{stored: one.Key, text: one.Key}).equals(*m.key):
 		return false
-	case m.text == nil || isEncoded(one.Value) || bytes.IndexByte(encoded, '\\') >= 0:
+	case m.terms == nil || isEncoded(one.Value) || bytes.IndexByte(encoded, '\\') >= 0:
 		return true
-	case m.integer.mayBeIn(encoded):
-		return true
-	case !m.text.ascii && !utf8.Valid(one.Key): // its last byte and the length of the value may look like one character
+	case !m.ascii && !utf8.Valid(one.Key): // its last byte and the length of the value may look like one character
 		return true
 	}
-	return m.text.inPlain(encoded) || m.bytes != nil && bytes.Contains(encoded, m.bytes) || m.field != nil && m.field.mayBeIn(encoded)
+	var possible termSet
+	for i, t := range m.terms {
+		if t.mayBeIn(encoded) {
+			possible |= 1 << i
+		}
+	}
+	return m.accepts(possible)
 }
 
 // matches reports whether a record matches the search query. If it does not, and its key or value could not be decoded,
@@ -68,18 +98,24 @@ func (r *Run) matches(ctx context.Context, p *partition, one *record.Record) boo
 	if !m.filters() {
 		return true
 	}
-	key := r.contentOf(ctx, p.topic, keyName, one.Key, one.Headers)
+	key := r.contentOf(ctx, p.topic, keyName, one.Key, one.Headers, m.dates)
 	if m.key != nil && !key.equals(*m.key) {
 		if key.err != nil && !isHex(*m.key) {
 			r.warnOfUndecoded(p, one.Offset, &key)
 		}
 		return false
 	}
-	if m.text == nil || r.findIn(ctx, p.topic, &key) || slices.ContainsFunc(one.Headers, m.containsHeader) {
+	var met termSet
+	if m.terms == nil || r.findIn(ctx, p.topic, &key, &met) {
 		return true
 	}
-	value := r.contentOf(ctx, p.topic, valueName, one.Value, one.Headers)
-	if r.findIn(ctx, p.topic, &value) {
+	for _, h := range one.Headers {
+		if met |= m.termsIn(headerContent(h)); m.accepts(met) {
+			return true
+		}
+	}
+	value := r.contentOf(ctx, p.topic, valueName, one.Value, one.Headers, m.dates)
+	if r.findIn(ctx, p.topic, &value, &met) {
 		return true
 	}
 	if key.err != nil {
@@ -91,26 +127,15 @@ func (r *Run) matches(ctx context.Context, p *partition, one *record.Record) boo
 	return false
 }
 
-// findIn reports whether the key or value c contains the search text, directly or after decompression or conversion
-// from UTF-16. It sets c.err if a part could not be searched.
-func (r *Run) findIn(ctx context.Context, t *topic, c *content) bool {
-	const maxLayers = 3
-	inner := *c
-	for layer := 0; !r.matcher.contains(&inner); layer++ {
-		if !isEncoded(inner.stored) || ctx.Err() != nil {
-			return false
-		}
-		data, err := r.matcher.unpack(inner.stored)
-		if data != nil && layer == maxLayers {
-			data, err = nil, errors.New("it is compressed too many times")
-		}
-		if c.err = cmp.Or(c.err, err); data == nil {
-			return false
-		}
-		inner = r.contentOf(ctx, t, c.name, data, nil)
-		c.err = cmp.Or(c.err, inner.err)
-	}
-	return true
+// findIn adds the terms that any form of the key or value c meets to met, and reports whether the record then matches. It
+// sets c.err if a part could not be searched.
+func (r *Run) findIn(ctx context.Context, t *topic, c *content, met *termSet) bool {
+	m := r.matcher
+	r.eachForm(ctx, t, c, m.dates, func(form content) bool {
+		*met |= m.termsIn(&form)
+		return !m.accepts(*met)
+	})
+	return m.accepts(*met)
 }
 
 func (r *Run) warnOfUndecoded(p *partition, offset int64, c *content) {
@@ -124,42 +149,34 @@ func (r *Run) warnOfUndecoded(p *partition, offset int64, c *content) {
 
 func isHex(text string) bool { return len(text)%2 == 0 && strings.Trim(text, "0123456789abcdef") == "" }
 
-// equals reports whether text equals the key or value c: its stored bytes, its decoded JSON or, for binary data, its
-// hexadecimal form. A null c equals nothing.
+// equals reports whether text equals the key or value c: its stored bytes, its decoded JSON, the string in that JSON or,
+// for binary data, its hexadecimal form or its integer. A null c equals nothing.
 func (c *content) equals(text string) bool {
-	if c.stored == nil {
+	switch {
+	case c.stored == nil:
+		return false
+	case string(c.stored) == text || string(c.text) == text:
+		return true
+	case len(text) == 2*len(c.stored) && !isText(c.stored) && hex.EncodeToString(c.stored) == text:
+		return true
+	case c.schemaHeader == nil && text != "" && integerText(c.stored) == text: // it may fit a schema by chance
+		return true
+	case c.format == "":
 		return false
 	}
-	return string(c.stored) == text || string(c.text) == text ||
-		len(text) == 2*len(c.text) && !isText(c.text) && hex.EncodeToString(c.text) == text
+	return len(c.text) >= 2 && c.text[0] == '"' && string(appendUnescaped(nil, c.text[1:len(c.text)-1])) == text
 }
 
-func (m *matcher) contains(c *content) bool {
-	if m.text.in(c.text) || m.integer.equals(c.text) || m.bytes != nil && bytes.Contains(c.text, m.bytes) && !isText(c.text) {
-		return true
-	}
-	if data := c.payload(); data != nil && (m.text.in(data) || m.bytes != nil && bytes.Contains(data, m.bytes)) {
-		return true
-	}
-	return m.field != nil && m.field.find(c) >= 0
+func headerContent(h record.Header) *content {
+	return &content{name: headersName, header: h.Key, stored: h.Value, text: h.Value}
 }
 
-func (m *matcher) containsHeader(h record.Header) bool {
-	return m.text.in([]byte(h.Key)) || m.contains(&content{name: headersName, header: h.Key, stored: h.Value, text: h.Value})
-}
-
-// locate returns the index in c.text at which the first match of the search query ends, or 0 if there is none.
+// locate returns the index in c.text at which the first match of a term ends, or 0 if there is none.
 func (m *matcher) locate(c *content) int {
-	if m.text == nil {
-		return 0
-	}
-	if m.field != nil {
-		if end := m.field.find(c); end >= 0 {
+	for _, t := range m.terms {
+		if end := t.locate(c); end > 0 {
 			return end
 		}
 	}
-	if at := bytes.Index(c.text, m.bytes); m.bytes != nil && at >= 0 {
-		return at + len(m.bytes)
-	}
-	return m.text.end(c.text)
+	return 0
 }

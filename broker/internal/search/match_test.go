@@ -110,7 +110,7 @@ func TestALongTextIsCutAroundTheMatch(t *testing.T) {
 	value := []byte(`{"a":"5` + pad + `","id":5,"b":"K\u00f6ln","c":"` + pad + `"}`)
 	for query, want := range map[string]string{"id=5": `"id":5`, "köln": `K\u00f6ln`, "": `{"a"`} {
 		r := &Run{matcher: newMatcher(query, nil), query: Query{Form: Brief}}
-		part := r.partOf(content{name: valueName, stored: value, text: value})
+		part := r.partOf(t.Context(), new(topic), content{name: valueName, stored: value, text: value})
 		if !part.Cut || len(part.Text) > briefText || !strings.Contains(part.Text, want) || !utf8.ValidString(part.Text) ||
 			!bytes.HasPrefix(value[part.From:], []byte(part.Text)) {
 			t.Errorf("%q: %+v", query, part)

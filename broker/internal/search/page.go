@@ -86,6 +86,9 @@ func (r *Run) Page(ctx context.Context, report func(Event) error) (End, error) {
 	}
 	end := r.end(len(q) > 0, err)
 	end.Offsets = offsets
+	if end.Matches == 0 && r.query.Text != "" {
+		end.ReadAs = describeQuery(r.query.Text)
+	}
 	return end, err
 }
 

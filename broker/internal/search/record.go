@@ -24,6 +24,9 @@ const briefText, briefHeaders = 400, 16
 // The form Whole has this many bytes of a text that was not decoded, and this many headers. Its base64 is never cut.
 const wholeText, wholeHeaders = 4 << 20, 10_000
 
+// wholeReadable is how many bytes of a Readable the form Whole has.
+const wholeReadable = 1 << 20
+
 // A Record is a record as the HTTP API returns it.
 type Record struct {
 	Topic         string `json:"topic"`
@@ -61,6 +64,18 @@ type Part struct {
 	SchemaID int32   `json:"schema_id,omitempty"`
 	Error    string  `json:"error,omitempty"`  // why it could not be decoded
 	Base64   *string `json:"base64,omitempty"` // the stored bytes, in the form Whole
+
+	SchemaHeader []byte    `json:"schema_header,omitempty"` // the value of the header that names its schema
+	Readable     *Readable `json:"readable,omitempty"`      // nil if people read Text
+}
+
+// A Readable is a Part as people read it. Unlike the Part's text, it cannot be converted back to the stored bytes.
+type Readable struct {
+	Steps  []string `json:"steps"` // the conversions: gzip, zlib, UTF-16, Latin-1, int32, int64, escapes or dates
+	Format string   `json:"format"`
+	Text   string   `json:"text"`
+	Cut    bool     `json:"cut,omitempty"`
+	From   int      `json:"from,omitempty"`
 }
 
 // recordOf converts a record of a batch to a search result, with as much detail as the query's Form asks for. The
@@ -77,23 +92,23 @@ func (r *Run) recordOf(ctx context.Context, p *partition, b record.Batch, one *r
 		out.Stored = storedOf(out, one)
 		return out
 	}
-	out.Key = r.partOf(r.contentOf(ctx, p.topic, keyName, one.Key, one.Headers))
-	out.Value = r.partOf(r.contentOf(ctx, p.topic, valueName, one.Value, one.Headers))
+	out.Key = r.partOf(ctx, p.topic, r.contentOf(ctx, p.topic, keyName, one.Key, one.Headers, true))
+	out.Value = r.partOf(ctx, p.topic, r.contentOf(ctx, p.topic, valueName, one.Value, one.Headers, true))
 	out.Digest, out.Headers = digestOf(one.Key, one.Value), []Header{}
-	matched := r.matcher.text == nil
+	matched := r.matcher.terms == nil
 	limit := briefHeaders
 	if r.query.Form == Whole {
 		limit = wholeHeaders
 	}
 	for _, h := range one.Headers {
 		if len(out.Headers) >= limit {
-			if matched || !r.matcher.containsHeader(h) {
+			if matched || r.matcher.termsIn(headerContent(h)) == 0 {
 				out.MoreHeaders++
 				continue
 			}
 			matched = true
 		}
-		out.Headers = append(out.Headers, r.headerOf(h))
+		out.Headers = append(out.Headers, r.headerOf(ctx, p.topic, h))
 	}
 	return out
 }
@@ -109,8 +124,8 @@ func storedOf(r *Record, one *record.Record) *kgo.Record {
 	return stored
 }
 
-func (r *Run) headerOf(h record.Header) Header {
-	out := Header{Key: h.Key, Value: r.partOf(content{name: headersName, header: h.Key, stored: h.Value, text: h.Value})}
+func (r *Run) headerOf(ctx context.Context, t *topic, h record.Header) Header {
+	out := Header{Key: h.Key, Value: r.partOf(ctx, t, *headerContent(h))}
 	if r.query.Form == Brief && len(h.Key) > briefText {
 		out.Key = strings.ToValidUTF8(h.Key[:briefText], "") + "…"
 	} else if r.query.Form == Whole && !utf8.ValidString(h.Key) {
@@ -132,38 +147,76 @@ func digestOf(parts ...[]byte) string {
 	return hex.EncodeToString(hash.Sum(nil)[:12])
 }
 
-func (r *Run) partOf(c content) *Part {
+func (r *Run) partOf(ctx context.Context, t *topic, c content) *Part {
 	if c.stored == nil {
 		return nil
 	}
-	part := &Part{Format: c.format, Size: len(c.stored), SchemaID: c.schemaID}
+	limit, readableLimit := briefText, briefText
+	if r.query.Form == Whole {
+		limit, readableLimit = wholeText, wholeReadable
+		if c.format != "" {
+			limit = len(c.text)
+		}
+	}
+	own := r.textOf(&c, limit)
+	part := &Part{
+		Format: own.Format, Text: own.Text, Cut: own.Cut, From: own.From,
+		Size: len(c.stored), SchemaID: c.schemaID, SchemaHeader: bytes.Clone(c.schemaHeader),
+	}
+	if form := r.readable(ctx, t, &c); len(form.steps) > 0 {
+		part.Readable = new(r.textOf(&form, readableLimit))
+	}
 	if c.err != nil {
 		part.Error = c.err.Error()
 	}
-	limit := briefText
 	if r.query.Form == Whole {
-		limit, part.Base64 = wholeText, base64Of(c.stored)
+		part.Base64 = base64Of(c.stored)
 	}
+	return part
+}
+
+// textOf returns the format of c and at most limit bytes of its text, around the match.
+func (r *Run) textOf(c *content, limit int) Readable {
+	out := Readable{Steps: c.steps, Format: c.format}
 	switch {
 	case c.format != "":
 	case !isText(c.text):
-		part.Format, limit = "bytes", limit/2
+		out.Format, limit = "bytes", limit/2
 	case startsLikeJSON(c.text) && json.Valid(c.text):
-		part.Format = "json"
+		out.Format = "json"
 	default:
-		part.Format = "text"
+		out.Format = "text"
 	}
 	text := c.text
-	if len(text) > limit && (r.query.Form != Whole || c.format == "") {
-		part.From, text = excerpt(text, r.matcher.locate(&c), limit, part.Format != "bytes")
-		part.Cut = true
+	if len(text) > limit {
+		out.From, text = excerpt(text, r.matcher.locate(c), limit, out.Format != "bytes")
+		out.Cut = true
 	}
-	if part.Format == "bytes" {
-		part.Text = hex.EncodeToString(text)
+	if out.Format == "bytes" {
+		out.Text = hex.EncodeToString(text)
 	} else {
-		part.Text = string(text)
+		out.Text = string(text)
 	}
-	return part
+	return out
+}
+
+// MakeReadable replaces the key and the value of a record that the run has reported in the form Stored by what people read.
+// Binary data gets a label, as in "int64 4711".
+func (r *Run) MakeReadable(ctx context.Context, stored *kgo.Record) {
+	t := findTopic(r.topics, stored.Topic)
+	var headers []record.Header
+	for _, h := range stored.Headers {
+		headers = append(headers, record.Header(h))
+	}
+	convert := func(name string, b []byte) []byte {
+		c := r.contentOf(ctx, t, name, b, headers, true)
+		form := r.readable(ctx, t, &c)
+		if len(form.steps) == 0 || isText(c.text) {
+			return form.text
+		}
+		return append([]byte(form.steps[0]+" "), form.text...)
+	}
+	stored.Key, stored.Value = convert(keyName, stored.Key), convert(valueName, stored.Value)
 }
 
 // base64Of encodes b without the second copy that EncodeToString makes.

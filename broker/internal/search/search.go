@@ -30,9 +30,10 @@ var (
 
 // A Searcher starts runs on one cluster.
 type Searcher struct {
-	Client *kgo.Client
-	Decode Decoder // nil if there is no schema registry
-	Limits Limits
+	Client      *kgo.Client
+	Deserialize Deserializer // nil if there is no schema registry
+	Decode      Decoder      // is used if Deserialize is nil
+	Limits      Limits
 	// Slots is a semaphore that runs share, to bound their total memory. A run holds a slot for one step, and never while
 	// it reports an event. If it is nil, there is no such bound.
 	Slots chan struct{}
@@ -61,6 +62,7 @@ type Query struct {
 	Cursor   string
 	AtTime   *int64 // in milliseconds
 	AtOffset *int64 // requires one topic and a partition
+	Oldest   bool   // the first records of each partition; cannot be used with Text or Key
 }
 
 // An Event is one report of a run. Exactly one of its pointers or texts is set.
@@ -95,6 +97,7 @@ type End struct {
 	Why      string   `json:"why,omitempty"` // it is not complete
 	Next     string   `json:"next,omitempty"`
 	Warnings []string `json:"warnings"`
+	ReadAs   string   `json:"read_as,omitempty"` // how the query's text was read, if nothing matches
 }
 
 // The kinds of errors that are caused by the query passed to Start.
@@ -124,6 +127,8 @@ func (q *Query) check() error {
 		return errorOf(ErrQuery, "the limit must not be negative")
 	case q.AtTime != nil && q.AtOffset != nil:
 		return errorOf(ErrQuery, "at_time cannot be used with at_offset")
+	case q.Oldest && (q.AtTime != nil || q.AtOffset != nil || q.Text != "" || q.Key != nil):
+		return errorOf(ErrQuery, "oldest cannot be used with q, key, at_time or at_offset")
 	case q.AtOffset != nil && (q.Partition == nil || len(q.Topics) != 1):
 		return errorOf(ErrQuery, "at_offset requires one topic and a partition")
 	}
@@ -176,6 +181,8 @@ func (s Searcher) Start(ctx context.Context, q Query) (*Run, error) {
 	switch {
 	case position != nil:
 		r.resume(position)
+	case q.Oldest:
+		r.seekOldest(ctx)
 	case q.AtTime != nil:
 		r.seekTime(ctx, *q.AtTime)
 	case q.AtOffset != nil:

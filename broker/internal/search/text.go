@@ -10,12 +10,19 @@ import (
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
 )
 
 // A needle finds a text, ignoring case and the escapes of JSON. One goroutine may use it at a time.
 type needle struct {
 	folded []byte
 	ascii  bool
+
+	// spellings are the same text with composed and with decomposed accents, if they differ from it.
+	spellings []*needle
+	// turkish is set if an ASCII text has an i. It is the same text with the slower folding that also covers İ and ı.
+	turkish *needle
 
 	anchor int      // the index of the byte of folded that is rarest in counts
 	counts [256]int // of the bytes of sampled texts
@@ -27,10 +34,16 @@ type needle struct {
 
 func newNeedle(text string) *needle {
 	ascii := !strings.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf })
-	if ascii {
-		return &needle{folded: []byte(strings.ToLower(text)), ascii: true}
+	n := &needle{folded: appendFolded(nil, []byte(text)), ascii: ascii}
+	if ascii && bytes.ContainsRune(n.folded, 'i') {
+		n.turkish = &needle{folded: n.folded}
 	}
-	return &needle{folded: appendFolded(nil, []byte(text))}
+	for _, other := range []string{norm.NFC.String(text), norm.NFD.String(text)} {
+		if other != text {
+			n.spellings = append(n.spellings, &needle{folded: appendFolded(nil, []byte(other))})
+		}
+	}
+	return n
 }
 
 const (
@@ -68,6 +81,16 @@ func (n *needle) in(text []byte) bool {
 
 // inPlain reports whether text contains the needle, ignoring case but without resolving escapes.
 func (n *needle) inPlain(text []byte) bool {
+	return n.inAsSpelled(text) || n.turkish != nil && hasTurkishI(text) && n.turkish.inAsSpelled(text) ||
+		slices.ContainsFunc(n.spellings, func(other *needle) bool { return other.inAsSpelled(text) })
+}
+
+func hasTurkishI(text []byte) bool {
+	at := bytes.IndexByte(text, "İ"[0]) // ı begins with the same byte
+	return at >= 0 && (bytes.Contains(text[at:], []byte("İ")) || bytes.Contains(text[at:], []byte("ı")))
+}
+
+func (n *needle) inAsSpelled(text []byte) bool {
 	if n.ascii && len(n.folded) > 0 {
 		if found, decided := n.inByAnchor(text); decided {
 			return found
@@ -105,7 +128,9 @@ func (n *needle) fold(text []byte) []byte {
 
 // equals reports whether text is the needle, ignoring case.
 func (n *needle) equals(text []byte) bool {
-	return len(text) <= utf8.UTFMax*len(n.folded) && bytes.Equal(n.fold(text), n.folded)
+	return len(text) <= utf8.UTFMax*len(n.folded) && bytes.Equal(n.fold(text), n.folded) ||
+		n.turkish != nil && hasTurkishI(text) && n.turkish.equals(text) ||
+		slices.ContainsFunc(n.spellings, func(other *needle) bool { return other.equals(text) })
 }
 
 // end returns the length of the shortest prefix of text that contains the needle, or 0 if text does not contain it.

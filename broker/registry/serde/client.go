@@ -1,7 +1,7 @@
 // Package serde converts records to JSON and back with schemas of any registry that has Confluent's API.
 //
-// Such a key or value begins with a zero byte and the id of its schema. A Client fetches each schema of a subject once
-// and caches it.
+// Such a key or value begins with a zero byte and the id of its schema, or a header of its record names the schema.
+// A Client fetches each schema of a subject once and caches it.
 package serde
 
 import (
@@ -70,15 +70,18 @@ func (p Place) Subject() string {
 
 // A cacheKey identifies a cached schema. Only the registry can determine a subject's context, so places do not share entries.
 type cacheKey struct {
-	at Place
-	id int
+	at       Place
+	id       int
+	guid     [16]byte // instead of id
+	subjects bool     // the entry has the subjects of the schema
 }
 
-// A cacheEntry is a schema, or the error from fetching it.
+// A cacheEntry is a schema or its subjects, or the error from fetching them.
 type cacheEntry struct {
-	schema *schema.Schema
-	err    error
-	until  time.Time // when a cached error expires
+	schema   *schema.Schema
+	subjects []string
+	err      error
+	until    time.Time // when a cached error expires
 }
 
 // A stored is a schema in the JSON form of the registry's API.
@@ -134,22 +137,31 @@ func (c *Client) Get(ctx context.Context, path string, into any) error {
 // the registry if necessary. It caches schemas, and errors for a few seconds. Source:
 // CachedSchemaRegistryClient.getSchemaBySubjectAndId.
 func (c *Client) Schema(ctx context.Context, at Place, id int) (*schema.Schema, error) {
-	c.mu.Lock()
-	found := c.known[cacheKey{at, id}]
-	c.mu.Unlock()
-	if found != nil && (found.err == nil || time.Now().Before(found.until)) {
-		return found.schema, found.err
-	}
-	var one stored
-	err := c.do(ctx, http.MethodGet, fmt.Sprintf("/schemas/ids/%d?subject=%s", id, url.QueryEscape(at.Subject())), nil, &one)
-	found = &cacheEntry{err: err, until: time.Now().Add(failureTime)}
-	if err == nil {
-		found.schema, found.err = c.parse(ctx, &one)
-	}
-	if ctx.Err() == nil || errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		c.remember(cacheKey{at, id}, found)
-	}
+	found := c.cached(ctx, cacheKey{at: at, id: id}, func(entry *cacheEntry) {
+		var one stored
+		entry.err = c.Get(ctx, fmt.Sprintf("/schemas/ids/%d?subject=%s", id, url.QueryEscape(at.Subject())), &one)
+		if entry.err == nil {
+			entry.schema, entry.err = c.parse(ctx, &one)
+		}
+	})
 	return found.schema, found.err
+}
+
+// cached returns the entry for key. If it is missing or has expired, fetch fills a new one.
+func (c *Client) cached(ctx context.Context, key cacheKey, fetch func(*cacheEntry)) *cacheEntry {
+	c.mu.Lock()
+	found := c.known[key]
+	c.mu.Unlock()
+	if found != nil && (found.err == nil && !key.subjects || time.Now().Before(found.until)) { // a schema can get more subjects
+		return found
+	}
+	found = new(cacheEntry)
+	fetch(found)
+	found.until = time.Now().Add(failureTime)
+	if ctx.Err() == nil || errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		c.remember(key, found)
+	}
+	return found
 }
 
 func (c *Client) remember(key cacheKey, one *cacheEntry) {

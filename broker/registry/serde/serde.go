@@ -37,17 +37,36 @@ func (c *Client) Decode(at Place, b []byte) (json []byte, err error) {
 	if !ok {
 		return nil, nil
 	}
-	if c == nil {
-		return nil, fmt.Errorf("schema %d: %w", id, ErrNoRegistry)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), decodeTimeout)
-	defer cancel()
-	known, err := c.Schema(ctx, at, id)
-	if err != nil {
+	if json, err = c.decode(at, nil, b); err != nil {
 		return nil, fmt.Errorf("schema %d: %w", id, err)
 	}
-	if json, err = known.Decode(b[header:]); err != nil {
-		return nil, fmt.Errorf("schema %d: %w: %w", id, ErrMismatch, err)
+	return json, nil
+}
+
+// DecodeWithHeader is like Decode for a record that may have the header __key_schema_id or __value_schema_id. named is
+// the value of that header, or nil.
+func (c *Client) DecodeWithHeader(at Place, named, b []byte) (json []byte, err error) {
+	if named == nil {
+		return c.Decode(at, b)
+	}
+	if json, err = c.decode(at, named, b); err == nil {
+		return json, nil
+	}
+	if json, other := c.Decode(at, b); other == nil && json != nil { // the header was copied from another record
+		return json, nil
+	}
+	return nil, fmt.Errorf("the schema in its header: %w", err)
+}
+
+func (c *Client) decode(at Place, named, b []byte) (json []byte, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), decodeTimeout)
+	defer cancel()
+	known, payload, err := c.Resolve(ctx, at, named, b)
+	if err != nil || known == nil {
+		return nil, err
+	}
+	if json, err = known.Decode(payload); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrMismatch, err)
 	}
 	return json, nil
 }

@@ -63,6 +63,8 @@ type Content struct {
 	Subject string  `json:"subject,omitempty"` // its newest schema is used
 	Message string  `json:"message,omitempty"` // of that subject's Protobuf file; empty for the first one
 	Like    []byte  `json:"like,omitempty"`    // a stored key or value, whose schema and Protobuf message are used
+	// LikeHeader is the value of the header that names the schema of Like. The result then has no schema id.
+	LikeHeader []byte `json:"like_header,omitempty"`
 }
 
 // A Stored is the position of a stored record.
@@ -154,6 +156,8 @@ func (s *server) bytesOf(ctx context.Context, topic string, key bool, c *Content
 		return nil, nil
 	case (c.Text == nil) == (c.Base64 == nil):
 		return nil, errors.New("give either text or base64")
+	case c.LikeHeader != nil && c.Like == nil:
+		return nil, errors.New("like_header requires like")
 	case !c.hasSchema() && c.Text == nil:
 		return c.Base64, nil
 	case !c.hasSchema():

@@ -54,7 +54,7 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 		config.Demos = web.Handler(direct, c.Access, breaks, config.Events)
 	}
 	config.Registry = c.getSchemas
-	config.Text, config.Decode = c.text, c.decode
+	config.Text, config.Deserialize = c.text, c.decode
 	if c.Resets {
 		mux := http.NewServeMux()
 		mux.HandleFunc("POST /api/reset", c.resetHandler())

@@ -4,7 +4,6 @@ package local
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/http"
@@ -27,34 +26,36 @@ type outage struct {
 
 // DecoderOf returns a decoder that converts keys and values to JSON with the registry's schemas, for searches. Unlike
 // serde.Client.Decode, it waits for a slow registry, because a record that is not decoded makes a search incomplete.
-func DecoderOf(schemas *serde.Client) logread.Decoder {
+func DecoderOf(schemas *serde.Client) logread.Deserializer {
 	const (
-		header     = 5 // a zero byte and the schema id
 		longSize   = 8 // many numbers from Kafka's LongSerializer, such as timestamps, start like a schema id
 		outageTime = 5 * time.Second
 	)
 	converting := iomutex.New()     // the memory limit of a conversion is for one record
 	var last atomic.Pointer[outage] // without it, binary data would wait for a timeout at each record
-	return func(ctx context.Context, topic string, topicID [16]byte, key bool, b []byte) ([]byte, string, error) {
+	return func(ctx context.Context, in logread.Serialized) (out logread.Deserialized, err error) {
 		if down := last.Load(); down != nil && time.Now().Before(down.until) {
-			return nil, "", down.err
+			return out, down.err
 		}
-		found, err := schemas.Schema(ctx, serde.Place{Topic: topic, Key: key, Life: topicID}, int(binary.BigEndian.Uint32(b[1:])))
-		if err != nil {
+		found, payload, err := schemas.Resolve(ctx, serde.Place{Topic: in.Topic, Key: in.Key, Life: in.TopicID}, in.Header, in.Data)
+		if err != nil || found == nil {
 			if errors.Is(err, serde.ErrNoAnswer) && ctx.Err() == nil {
 				last.Store(&outage{err, time.Now().Add(outageTime)})
 			}
-			if refusal, ok := errors.AsType[serde.Refusal](err); ok && refusal.Status == http.StatusNotFound && len(b) == longSize {
+			refusal, _ := errors.AsType[serde.Refusal](err)
+			if refusal.Status == http.StatusNotFound && in.Header == nil && len(in.Data) == longSize {
 				err = nil
 			}
-			return nil, "", err
+			return out, err
 		}
 		converting.Lock()
 		defer converting.Unlock()
-		json, err := found.Decode(b[header:])
-		if err != nil {
-			return nil, "", fmt.Errorf("%w: %w", serde.ErrMismatch, err)
+		if out.JSON, err = found.Decode(payload); err != nil {
+			return out, fmt.Errorf("%w: %w", serde.ErrMismatch, err)
 		}
-		return json, formats[found.Kind], nil
+		if out.Format = formats[found.Kind]; in.Dates {
+			out.WithDates, out.DatesError = found.DecodeWithDates(payload)
+		}
+		return out, nil
 	}
 }

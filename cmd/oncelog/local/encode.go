@@ -23,12 +23,37 @@ func encoderOf(registry http.Handler, own auth.Client) changes.Encoder {
 		converting.Lock()
 		defer converting.Unlock()
 		client := serde.Within(registry, own.User, own.Password) // a new one, because a reset can change what an id means
+		if content.LikeHeader != nil {
+			return encodeForHeader(ctx, client, serde.Place{Topic: topic, Key: key}, content)
+		}
 		chosen, id, err := schemaOf(ctx, client, serde.Place{Topic: topic, Key: key}, content)
 		if err != nil {
 			return nil, err
 		}
 		return serde.Encode(chosen, id, []byte(*content.Text))
 	}
+}
+
+// encodeForHeader encodes content with the schema that the header content.LikeHeader names. The result has neither the
+// schema's id nor Protobuf's message indexes, because both are in the header.
+func encodeForHeader(ctx context.Context, client *serde.Client, at serde.Place, content *changes.Content) ([]byte, error) {
+	found, indexes, err := client.Resolve(ctx, at, content.LikeHeader, []byte{})
+	if err == nil {
+		found, err = found.WithMessageOf(indexes)
+	}
+	if err != nil {
+		return nil, err
+	}
+	payload, err := found.Encode([]byte(*content.Text))
+	if err != nil || found.Kind != schema.Protobuf {
+		return payload, err
+	}
+	count, size := binary.Varint(payload)
+	for payload = payload[size:]; count > 0; count-- {
+		_, size = binary.Varint(payload)
+		payload = payload[size:]
+	}
+	return payload, nil
 }
 
 // schemaOf returns the registry schema for encoding content, and its id: the schema whose id is in the sample bytes

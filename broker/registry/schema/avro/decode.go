@@ -22,6 +22,7 @@ type decoder struct {
 	limit int // of out
 	steps int // remaining steps for bare
 	depth int
+	dates bool // whether dates and times become text
 }
 
 func newDecoder(payload []byte) *decoder {
@@ -61,9 +62,7 @@ func (d *decoder) value(of *node) error {
 	case "boolean":
 		return d.boolean()
 	case "int", "long":
-		number, err := d.integer(of.bits())
-		d.out = strconv.AppendInt(d.out, number, 10)
-		return err
+		return d.number(of)
 	case "float", "double":
 		return d.float(of)
 	case "string", "bytes", "fixed":
@@ -83,6 +82,18 @@ func (d *decoder) value(of *node) error {
 		return d.record(of)
 	}
 	return d.union(of)
+}
+
+func (d *decoder) number(of *node) error {
+	number, err := d.integer(of.bits())
+	if d.dates && of.isTime() {
+		if text := timeText(of.logical, number); text != "" {
+			d.quote(text)
+			return err
+		}
+	}
+	d.out = strconv.AppendInt(d.out, number, 10)
+	return err
 }
 
 func (d *decoder) take(count int64) ([]byte, error) {
@@ -307,7 +318,7 @@ func (d *decoder) union(of *node) error {
 // bare reports whether the JSON text of a union's value needs no branch name, because the encoder would choose the
 // branch at position for it anyway. It returns false if finding out exceeds a limit.
 func (d *decoder) bare(of *node, position int, text []byte) bool {
-	if len(of.byKind[kindOf(text)]) == 1 && !mayNameBranch(of, text) {
+	if d.dates && of.branches[position].isTime() || len(of.byKind[kindOf(text)]) == 1 && !mayNameBranch(of, text) {
 		return true
 	}
 	if len(text) > min(maxBareBytes, d.steps) {

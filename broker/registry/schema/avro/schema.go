@@ -4,7 +4,7 @@
 //
 //   - node.go builds the types of a schema, check.go validates a new one, print.go writes it, and compare.go compares two.
 //   - encode.go and decode.go convert records, with union.go for the choice of a branch and number.go for numbers and decimals.
-//     index.go prepares the types for them.
+//     index.go prepares the types for them, and times.go formats dates.
 //   - limits.go has all limits.
 package avro
 
@@ -18,8 +18,9 @@ import (
 
 // A Schema is a parsed schema.
 type Schema struct {
-	root    *node
-	outside []string // the full names of the types that references define
+	root     *node
+	outside  []string // the full names of the types that references define
+	hasTimes bool
 }
 
 // Parse parses a schema. references holds the texts of the schemas that it refers to, each after its own dependencies.
@@ -56,6 +57,7 @@ func Parse(text string, references []string, strict bool) (*Schema, error) {
 		return nil, fmt.Errorf("with each type defined at its first use, values are nested more than %d deep", maxDepth)
 	}
 	index(b.nodes)
+	s.hasTimes = slices.ContainsFunc(b.nodes, (*node).isTime)
 	if strict {
 		if err := check(b.nodes); err != nil {
 			return nil, err
@@ -90,7 +92,21 @@ func (s *Schema) Identity() string {
 // Decode converts a binary record to JSON, which Encode converts back to the same value. The branch of a union is
 // named, as in {"long": 5}, only if Encode would not choose it for the value alone.
 func (s *Schema) Decode(payload []byte) ([]byte, error) {
+	return s.decode(payload, false)
+}
+
+// DecodeWithDates is like Decode, but writes dates, times and timestamps in the form of ISO 8601, which Encode does not
+// accept. It returns nil if the schema has none of these types.
+func (s *Schema) DecodeWithDates(payload []byte) ([]byte, error) {
+	if !s.hasTimes {
+		return nil, nil
+	}
+	return s.decode(payload, true)
+}
+
+func (s *Schema) decode(payload []byte, dates bool) ([]byte, error) {
 	d := newDecoder(payload)
+	d.dates = dates
 	if err := d.read(s.root); err != nil {
 		return nil, err
 	}

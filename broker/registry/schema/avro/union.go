@@ -117,7 +117,7 @@ func prefer(of *node, value *ordered.Value, fitting []int) choice {
 	ambiguous := value.Kind == ordered.Object || value.Kind == ordered.String && (first.floating() || first.decimal())
 	for _, i := range fitting {
 		branch := of.branches[i]
-		isTime := branch.logical != "" && (branch.kind == "int" || branch.kind == "long")
+		isTime := branch.isTime()
 		ambiguous = ambiguous || isTime || branch.kind == "enum" || branch != first && branch.named() && first.named()
 	}
 	if !ambiguous || len(fitting) == 1 {
