@@ -8,7 +8,7 @@ export const showsRecords = () => given().get('view') === 'records' && !document
 
 // place returns what the address selects. Absent names are '', and absent numbers are null.
 //   topic, partition, q   the records in the table
-//   offset, time          where the table begins, if not at the newest record
+//   offset, time          where the table begins, if not at the newest record; time 0 selects the oldest records
 //   record                the opened record: { topic, partition, offset } or null
 //   group, subject        shown instead of the table
 export function place() {
@@ -19,6 +19,12 @@ export function place() {
     record: parseRecord(text('record')), group: text('group'), subject: text('subject'),
   }
 }
+
+/**
+ * showsOldest reports whether a place selects the first records of each partition.
+ * @type {(where: { q: string, offset: ?number, time: ?number }) => boolean}
+ */
+export const showsOldest = ({ q, offset, time }) => time === 0 && offset === null && !q
 
 // href returns the address of a place, in which all fields are optional. With a topic, a partition and an
 // offset it links to that record, unless record is set or null.

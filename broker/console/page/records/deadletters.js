@@ -1,4 +1,5 @@
 // Recognizes dead letters, so that the page can send them back to the topic that they came from.
+import { shown } from './readable.js'
 
 // conventions lists, for each kind of dead letter, the header with the original topic, and the prefixes of the headers that it adds.
 const conventions = [
@@ -21,6 +22,19 @@ export function originOf(record, topics) {
   }
   const topic = record.topic.replace(/^(dlq|dlt)[._-]|[._-](dlq|dlt|dead[._-]?letters?)$/i, '')
   return topic !== record.topic && topics.includes(topic) ? { topic, evidence: 'the name of its topic' } : null
+}
+
+/**
+ * originalOf returns the place of the original record that the headers of a dead letter name, or null.
+ * @type {(record: object) => ?{ topic: string, partition: string, offset: string }}
+ */
+export function originalOf(record) {
+  for (const [name] of conventions) {
+    const parts = ['topic', 'partition', 'offset'].map(what => record.headers?.find(one => one.key === name.replace(/topic$/, what))?.value)
+    const [topic, partition, offset] = parts.map(part => part && shown(part).format === 'text' ? shown(part).text : '')
+    if (topic && /^\d{1,10}$/.test(partition) && /^\d{1,16}$/.test(offset)) return { topic, partition, offset }
+  }
+  return null
 }
 
 // describesFailure reports whether a header is one that a dead letter gets.

@@ -21,7 +21,7 @@ export function partEditor(name, part, subjects, topic) {
   const isValue = name === 'Value', usual = `subject ${topic}-${name.toLowerCase()}`
   const formats = [
     ['text', 'Text or JSON'], ['hex', 'Hex'], ['null', isValue ? 'Null (a tombstone)' : 'Null'],
-    ...hasSchema(part) ? [['like', `The same schema (id ${part.schema_id})`]] : [],
+    ...hasSchema(part) ? [['like', `The same schema (${part.schema_header ? 'in the header' : `id ${part.schema_id}`})`]] : [],
     ...subjects.map(subject => [`subject ${subject.name}`, `Schema ${subject.name}`]),
   ]
   let first = hasSchema(part) ? 'like' : part?.format === 'bytes' ? 'hex' : 'text'
@@ -47,7 +47,7 @@ export function partEditor(name, part, subjects, topic) {
     if (format.value === 'null' || !isValue && field.value === '') return undefined
     if (part?.cut) throw new Error(`The ${name.toLowerCase()} is too large to edit here. It can only be sent as it is.`)
     if (format.value === 'hex') return { base64: fromHex(field.value, `The ${name.toLowerCase()}`) }
-    if (format.value === 'like') return { text: field.value, like: part.base64 }
+    if (format.value === 'like') return { text: field.value, like: part.base64, like_header: part.schema_header }
     if (format.value === 'text') return { text: hasCRLF ? field.value.replaceAll('\n', '\r\n') : field.value }
     return { text: field.value, subject: format.value.slice('subject '.length), message: messageField.hidden ? '' : message.value.trim() }
   }

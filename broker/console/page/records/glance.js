@@ -53,6 +53,12 @@ export function bytes(n) {
 
 export const byOffsets = 'Counted by offsets, so transaction markers, aborted records and compacted records can be included.'
 
+/**
+ * atMost formats a number of offsets as the upper bound of the records in them.
+ * @type {(offsets: number) => string}
+ */
+export const atMost = offsets => `${offsets > 0 ? '≤\u202f' : ''}${number(offsets)}`
+
 // progress describes a group's lag. If error is set, a later request has failed, and the lag is shown as unknown.
 export function progress(group, error) {
   if (error) return h('span', { class: 'note', title: error }, 'lag unknown')
@@ -61,7 +67,8 @@ export function progress(group, error) {
   const deleted = missed && `${counted(group.deleted, 'offset')} after its commits ${group.deleted === 1 ? 'was' : 'were'} deleted. `
   const [style, text, title] = {
     current: ['soft', 'up to date', 'No record is left after its committed offsets.'],
-    behind: ['note behind', `${number(group.lag)}${group.uncommitted ? '+' : ''} behind${missed && `, ${missed}`}`,
+    behind: ['note behind',
+      `${group.uncommitted ? `${number(group.lag)}+ offsets` : atMost(group.lag)} behind${missed && `, ${missed}`}`,
       `${deleted}${byOffsets} ${uncommitted}`],
     missed: ['note', missed, `${deleted}${byOffsets} ${uncommitted}`],
     partial: ['note', 'partly committed', uncommitted],

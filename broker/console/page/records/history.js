@@ -7,6 +7,7 @@ import { counted, draw, number, poll, problem, query } from './glance.js'
 import { onOverview } from './nav.js'
 import { advice, describeReaders, readerPoints } from './readers.js'
 import { marks } from './rows.js'
+import { keyText } from './readable.js'
 import { dayOf, timeOf } from './text.js'
 
 const quietInterval = 10_000 // ms between requests while the overview is unchanged; also the minimum between searches for copies
@@ -79,7 +80,7 @@ function findSameKey({ key }, found, redraw) {
   if (!key) found.skipped = 'This record has no key.'
   else if (key.cut || key.text.length > maxKey) found.skipped = 'The key is too long to search for.'
   if (found.skipped) return () => {}
-  const source = listen(`api/find?${query({ key: key.text, limit: maxSameKey })}`)
+  const source = listen(`api/find?${query({ key: keyText(key), limit: maxSameKey })}`)
   source.onmessage = message => {
     const { record, end } = JSON.parse(message.data)
     if (record) found.records.push(record)
@@ -161,7 +162,7 @@ function sameKeys(record, { records, end, failed, skipped }) {
         : !others.length && 'No other record has this key.'
   return [
     others.length > 0 && h('ul', { class: 'same-key' }, sorted.map(line)),
-    extent && h('p', { class: 'soft' }, extent, end?.next && [' ', h('a', { href: href({ q: record.key.text }) }, 'Search for all')]),
+    extent && h('p', { class: 'soft' }, extent, end?.next && [' ', h('a', { href: href({ q: keyText(record.key) }) }, 'Search for all')]),
     end?.warnings?.map(text => h('p', { class: 'note' }, text)),
   ]
 }

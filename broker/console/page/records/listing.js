@@ -1,6 +1,6 @@
 // The records behind the table: what /api/find has sent, which page of it is shown, and how the search ended.
 import { stream } from '../server.js'
-import { recordName } from './address.js'
+import { recordName, showsOldest } from './address.js'
 
 const pageSize = 100
 const maxRows = 3000 // in memory
@@ -158,6 +158,7 @@ export class Listing {
 
   #start() {
     const { offset, time } = this.#where
+    if (showsOldest(this.#where)) return { follow: true, oldest: true }
     return { follow: true, at_offset: offset, at_time: offset === null ? time : null }
   }
 

@@ -1,7 +1,7 @@
 // The list of topics, groups and schemas, and the overview behind it, which other modules share.
 import { h, make } from '../dom.js'
 import { href, place } from './address.js'
-import { byOffsets, counted, draw, number, poll, pollAll, problem, progress } from './glance.js'
+import { atMost, byOffsets, counted, draw, number, poll, pollAll, problem, progress } from './glance.js'
 
 const maxListed = 1000 // of each kind; the filter finds the others
 const listeners = new Set()
@@ -71,7 +71,7 @@ function sections(all, wanted) {
     h('a', { href: href({ [kind]: name }), 'aria-current': chosen[kind] === name ? 'page' : null },
       h('span', { class: 'name', title: label }, label), ' ', beside))
   const records = n =>
-    h('span', { class: n < 0 ? 'note' : 'soft', title: n < 0 ? 'A leader did not return its offsets.' : byOffsets }, number(n))
+    h('span', { class: n < 0 ? 'note' : 'soft', title: n < 0 ? 'A leader did not return its offsets.' : byOffsets }, atMost(n))
   const topic = t => item('topic', t.name, t.name, records(t.records))
   const own = all.topics.filter(t => !t.internal), internal = all.topics.filter(t => t.internal && matches(t))
   const groups = all.groups.filter(matches), subjects = all.subjects.filter(matches), topics = own.filter(matches)

@@ -4,8 +4,10 @@ import { ask } from '../server.js'
 import { href, hrefInLog, place, showsRecords } from './address.js'
 import { recordButtons } from './changes.js'
 import { counted, number } from './glance.js'
+import { headerList, linkToOriginal } from './headers.js'
 import { showHistory } from './history.js'
 import { overview } from './nav.js'
+import { isInteger, shown } from './readable.js'
 import { marks } from './rows.js'
 import { dayOf, hexDump, hexOf, highlighted, indented, patternOf, timeOf, visible } from './text.js'
 
@@ -15,6 +17,7 @@ const maxHeaders = 200
 const settleEvery = 2000 // polling interval in ms for an open transaction
 
 const formats = { json: 'JSON', avro: 'Avro', protobuf: 'Protobuf', 'json-schema': 'JSON Schema', text: 'text', bytes: 'binary' }
+const steps = { escapes: 'unescaped', dates: 'dates as text' }
 
 // showRecord draws the record { topic, partition, offset } into element. It returns a function that stops it.
 export function showRecord(element, { topic, partition, offset }) {
@@ -96,10 +99,7 @@ function content(record, look) {
     section('value', record.value, look, 'This record has no value: it is a tombstone.'),
     headers.length > 0 && h('section', { 'data-part': 'headers' },
       h('div', { class: 'part' }, h('h3', {}, 'Headers'), copyButton('headers', look)),
-      h('dl', { tabindex: 0 }, headers.slice(0, maxHeaders).map(({ key, value }) => [
-        h('dt', {}, highlighted(visible(key), look.pattern)),
-        h('dd', {}, value?.format === 'bytes' && soft('hex '), value ? drawn(value.text, look) : soft('null')),
-      ])),
+      linkToOriginal(record), headerList(headers.slice(0, maxHeaders), look.pattern),
       headers.length > maxHeaders && h('p', { class: 'note' }, `The first ${maxHeaders} of ${number(all)} headers are shown.`)),
   ]
 }
@@ -109,10 +109,14 @@ const soft = text => h('span', { class: 'soft' }, text)
 function section(name, part, look, absent) {
   const title = h('h3', {}, name === 'key' ? 'Key' : 'Value')
   if (!part) return h('section', { 'data-part': name }, title, h('p', { class: 'soft' }, absent))
-  const binary = part.format === 'bytes', inHex = binary || look.hex.has(name)
-  const about = [formats[part.format] ?? part.format, part.schema_id > 0 && `schema id ${part.schema_id}`, counted(part.size, 'byte')]
-  const subject = part.schema_id > 0 && look.subjects.find(one => one === `${look.topic}-${name}`)
-  const text = inHex ? '' : laidOut(part), shortened = inHex ? part.size > maxHex : part.cut || text.length > maxText
+  const form = shown(part), binary = form.format === 'bytes', inHex = binary || look.hex.has(name)
+  const schema = part.schema_header ? 'schema in a header' : part.schema_id > 0 && `schema id ${part.schema_id}`
+  const about = [
+    !isInteger(part) && (formats[form.format] ?? form.format), schema, ...(form.steps ?? []).map(step => steps[step] ?? step),
+    counted(part.size, 'byte'),
+  ]
+  const subject = schema && look.subjects.find(one => one === `${look.topic}-${name}`)
+  const text = inHex ? '' : laidOut(form), shortened = inHex ? part.size > maxHex : form.cut || text.length > maxText
   return h('section', { 'data-part': name },
     h('div', { class: 'part' }, title, soft(about.filter(Boolean).join(' · ')),
       !binary && button(name, 'hex', { 'aria-pressed': String(inHex) }, 'Hex'),

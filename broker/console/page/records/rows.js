@@ -1,6 +1,7 @@
 // The rows of the table of records.
 import { h } from '../dom.js'
 import { href, recordName } from './address.js'
+import { labelOf, shown } from './readable.js'
 import { dayOf, fromMatch, highlighted, oneLine, patternOf, timeOf } from './text.js'
 
 // rows returns the table. twins maps a record to the earlier one with the same key and value.
@@ -25,7 +26,8 @@ function row(record, twin, { where, opened, pattern, dated, stop }) {
     h('td', { class: 'time' }, h('a', link, day && h('span', { class: 'soft' }, `${day} `), timeOf(record.timestamp))),
     !where.topic && h('td', { class: 'topic', title: record.topic }, record.topic),
     h('td', { class: 'at' }, h('span', { class: 'soft' }, `${record.partition} @ `), record.offset),
-    h('td', { class: 'key', title: record.key?.text }, record.key ? text(record.key, pattern) : h('span', { class: 'soft' }, '–')),
+    h('td', { class: 'key', title: record.key && shown(record.key).text },
+      record.key ? text(record.key, pattern) : h('span', { class: 'soft' }, '–')),
     h('td', { class: 'value' },
       marks(record), twin && same(record, twin), foundHeader(record, pattern),
       record.value && h('span', { class: 'text' }, text(record.value, pattern))))
@@ -33,8 +35,8 @@ function row(record, twin, { where, opened, pattern, dated, stop }) {
 
 function text(part, pattern) {
   if (part.size === 0) return h('span', { class: 'soft' }, '(empty)')
-  const hex = part.format === 'bytes' && h('span', { class: 'soft', title: part.error }, 'hex ')
-  return [hex, highlighted(fromMatch(`${part.from > 0 ? '…' : ''}${oneLine(part.text)}`, pattern), pattern), part.cut && '…']
+  const form = shown(part), label = labelOf(part) && h('span', { class: 'soft', title: part.error }, `${labelOf(part)} `)
+  return [label, highlighted(fromMatch(`${form.from > 0 ? '…' : ''}${oneLine(form.text)}`, pattern), pattern), form.cut && '…']
 }
 
 const badge = (kind, title, text) => h('span', { class: `badge ${kind}`, title }, text)
@@ -53,7 +55,8 @@ function same(record, twin) {
 
 // foundHeader shows the header that matches, if neither key nor value explains why the record was found.
 function foundHeader({ key, value, headers }, pattern) {
-  if (!pattern || [key, value].some(part => part && part.text.search(pattern) >= 0)) return null
-  const line = (headers ?? []).map(one => oneLine(`${one.key}: ${one.value?.text ?? ''}`)).find(line => line.search(pattern) >= 0)
+  if (!pattern || [key, value].some(part => part && shown(part).text.search(pattern) >= 0)) return null
+  const line = (headers ?? []).map(one => oneLine(`${one.key}: ${one.value ? shown(one.value).text : ''}`))
+    .find(line => line.search(pattern) >= 0)
   return line && h('span', { class: 'in-header' }, h('span', { class: 'soft' }, 'header '), highlighted(fromMatch(line, pattern), pattern))
 }

@@ -1,6 +1,6 @@
 // The table of records with its tools. It shows a topic, all topics, or the results of a search.
 import { h, make, show } from '../dom.js'
-import { go, parseRecord, place, showsRecords } from './address.js'
+import { go, parseRecord, place, showsOldest, showsRecords } from './address.js'
 import { fixtureButton } from './changes.js'
 import { Listing, repeats } from './listing.js'
 import { onOverview } from './nav.js'
@@ -28,6 +28,7 @@ class Table {
   #parts
   #aimed = -Infinity // when the mouse last moved over the rows
   #timer = 0
+  #toOldest = false // whether to scroll to the last row when the rows are complete
   #stopped = new AbortController()
 
   constructor(element) {
@@ -76,6 +77,7 @@ class Table {
   #restart() {
     this.listing?.close()
     this.listing = new Listing(this.where, () => this.#drawSoon(), () => this.#holds())
+    this.#toOldest = showsOldest(this.where)
     this.paused = false
     this.mistake = ''
     this.#draw()
@@ -122,6 +124,7 @@ class Table {
       pause: () => { this.paused = !this.paused },
       on: () => listing.searchOn(),
       older: () => listing.endsAtGap ? go({ ...where, offset: null, time: listing.rows.at(-1).timestamp }) : listing.older(),
+      oldest: () => go({ ...where, offset: null, time: 0 }),
       newer: () => listing.from === 0 ? actions.newest() : listing.newer(),
       newest: () => {
         if (listing.jumped) go({ ...where, offset: null, time: null })
@@ -139,12 +142,15 @@ class Table {
     const text = event.target.elements.to.value.trim(), { where } = this
     const partition = where.partition ?? (this.topics?.get(where.topic)?.partitions === 1 ? 0 : null)
     const [, named = partition, offset] = /^(?:(\d{1,9}) ?@ ?)?(\d{1,15})$/.exec(text) ?? [], time = parseTime(text, Date.now())
+    const oldest = /^(start|oldest|earliest|beginning)$/i.test(text), newest = /^(end|newest|latest|now|)$/i.test(text)
     this.mistake = ''
-    if (offset && where.topic && named !== null) go({ ...where, partition: named, offset, time: null })
+    if (oldest && where.q) this.mistake = 'A search runs from the newest record to the oldest. Clear it to go to the oldest records.'
+    else if (oldest) this.#act('oldest')
+    else if (offset && where.topic && named !== null) go({ ...where, partition: named, offset, time: null })
     else if (offset && where.topic) this.mistake = `Choose a partition, or type it before the offset: 0@${offset}`
     else if (offset) this.mistake = 'An offset needs a topic. Choose one first.'
-    else if (time !== null || text === '') go({ ...where, offset: null, time })
-    else this.mistake = 'Type a time such as 14:30, 2026-05-17 14:30 or 2h ago, or an offset.'
+    else if (time !== null || newest) go({ ...where, offset: null, time })
+    else this.mistake = 'Type a time such as 14:30, 2026-05-17 14:30 or 2h ago, an offset, or oldest.'
     this.#draw()
   }
 
@@ -178,6 +184,11 @@ class Table {
     show(parts.tools, tools(this))
     show(parts.listed, page.length > 0 && rows(page, where, twins))
     show(parts.pager, pager(this))
+    if (this.#toOldest && listing.run.end) {
+      this.#toOldest = false
+      const middle = this.#element.closest('#middle')
+      middle.scrollTop = middle.scrollHeight
+    }
     const choice = parts.tools.querySelector('#partition')
     if (choice && choice !== document.activeElement) choice.value = where.partition ?? ''
   }

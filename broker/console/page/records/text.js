@@ -39,15 +39,23 @@ export const oneLine = text => visible(text.replace(/\s+/g, ' '))
 // visible replaces the control characters that a browser would not show by their symbols.
 export const visible = text => text.replace(/[\0-\x08\x0b\x0c\x0e-\x1f]/g, c => String.fromCharCode(0x2400 + c.charCodeAt(0)))
 
-// patternOf returns what to highlight for a search: its text, and for field=value or "field": value that field.
+// patternOf returns what to highlight for a search: its text, and the field of each field=value or "field": value.
 export function patternOf(q) {
-  const literal = text => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
-  const [, field, value] = /^"?([^="]+?)(?:\s*=|":)\s*["']?(.+?)["']?,?$/s.exec(q) ?? []
+  const spellings = [q, q.normalize('NFC'), q.normalize('NFD')].map(text => text.trim() || text)
+  const terms = spellings.flatMap(text => [text, ...text.split(/\s+(?=[^\s=]+\s*=)/)])
+  return q ? new RegExp([...new Set([...spellings.map(literal), ...terms.map(fieldPattern)])].filter(Boolean).join('|'), 'gi') : null
+}
+
+/** @type {(text: string) => string} */
+const literal = text => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&').replace(/[iIİı]/g, '[iİı]')
+
+/** @type {(term: string) => string | undefined} */
+function fieldPattern(term) {
+  const [, field, value] = /^"?([^="]+?)(?:\s*==?|":)\s*["']?(.+?)["']?,?$/s.exec(term) ?? []
   const whole = value && `(?<![\\w.-])${literal(value)}(?![\\w-])`
   const name = field && literal(field.split('.').at(-1))
   const between = String.raw`"?:\s*(?:\{"[\w.]+":\s*|\[[^\]]{0,200}?)?"?` // also the branch of an Avro union, or the start of an array
-  const inField = whole && (/^(key|value)$/i.test(field) ? whole : `"?(?<!\\w)${name}${between}${whole}"?`)
-  return q ? new RegExp([literal(q), inField].filter(Boolean).join('|'), 'gi') : null
+  return whole && (/^(key|value)$/i.test(field) ? whole : `"?(?<!\\w)${name}${between}${whole}"?`)
 }
 
 const maxMarks = 200

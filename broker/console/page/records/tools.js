@@ -1,7 +1,7 @@
 // The controls around the table's rows: the result of a search, the tools above them, and the pager below. A click on data-table="name"
 // runs that action of table.js.
 import { h } from '../dom.js'
-import { href } from './address.js'
+import { href, showsOldest } from './address.js'
 import { counted, number } from './glance.js'
 import { extent, headline } from './search.js'
 import { dayOf, timeOf } from './text.js'
@@ -27,6 +27,7 @@ export function result({ listing, where }, twins) {
       run.end?.next && !listing.truncated && button('on', 'Search on'),
       !run.running && !run.end && button('again', 'Search again'),
       narrow),
+    listing.rows.length === 0 && run.end?.read_as && h('p', { id: 'read-as', 'data-key': 'read-as' }, run.end.read_as),
     problems,
   ]
 }
@@ -56,6 +57,7 @@ export function tools(table) {
 function live({ listing, where, paused, gone }) {
   const { follower, held, dropped, from } = listing, soft = text => h('span', { class: 'soft' }, text)
   if (gone) return soft('The topic was deleted')
+  if (showsOldest(where)) return [soft('The oldest records of each partition'), button('newest', 'Newest')]
   if (listing.jumped) {
     const start = where.offset !== null ? `offset ${where.offset}` : `${dayOf(where.time)} ${timeOf(where.time).slice(0, 8)}`
     return [soft(`Up to ${start}`), button('newest', 'Newest')]
@@ -86,6 +88,7 @@ export function pager({ listing, where, gone }) {
     h('span', { class: 'soft' }, shown, atStart && '. There are no older records.', !hasOlder && !where.q && leftOut(listing, '. ')),
     button('newer', 'Newer', { 'aria-disabled': first === 1 }),
     button('older', 'Older', { 'aria-disabled': !hasOlder || run.running }),
+    !where.q && button('oldest', 'Oldest', { 'aria-disabled': !hasOlder || showsOldest(where) }),
   ]
 }
 

@@ -35,8 +35,9 @@ function allTopics(all) {
   return h('p', { class: 'soft' }, size(total(topics, 'records'), total(topics, 'bytes'), counted(topics.length, 'topic')))
 }
 
-const size = (records, stored, parts, atMost) => [
-  h('span', { title: byOffsets }, records < 0 ? 'Number of records unknown' : `${atMost ? 'At most ' : ''}${counted(records, 'record')}`),
+const size = (records, stored, parts) => [
+  h('span', { title: byOffsets },
+    records < 0 ? 'Number of records unknown' : `${records > 0 ? 'At most ' : ''}${counted(records, 'record')}`),
   ` · ${parts} · ${stored < 0 ? 'size unknown' : bytes(stored)}`,
 ]
 
@@ -46,7 +47,7 @@ function describe(topic, subjects, error) {
   const link = g => h('a', { href: href({ group: g.name }) }, g.name)
   return [
     h('p', { class: 'soft', 'data-key': 'size' },
-      size(topic.records, topic.bytes, counted(topic.partitions, 'partition'), compacted), compacted && ' · compacted',
+      size(topic.records, topic.bytes, counted(topic.partitions, 'partition')), compacted && ' · compacted',
       subjects.map(s => [' · schema ', h('a', { href: href({ subject: s.name }) }, s.name)])),
     h('p', { class: 'readers-of', 'data-key': 'groups' },
       groups.length > 0 && h('span', { class: 'soft' }, 'Groups: '),
