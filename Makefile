@@ -23,7 +23,7 @@ RACE     ?= ./broker/brokertest ./replication ./broker ./broker/await ./log ./br
 .PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' Makefile)
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another directory.
-SAME_BUILD := test test-all test-long test-patterns patterns race check golden released sim members planted pages site cross
+SAME_BUILD := test test-all test-long test-patterns patterns race check golden released sim members planted pages site cross explanations
 $(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 $(filter-out race,$(SAME_BUILD)): export CGO_ENABLED := 0
 
@@ -240,6 +240,9 @@ matrix: build ## run the conformance suite against oncelog, Kafka and two mocks;
 
 interop: build ## run client libraries in several languages, with the same steps each; write the table of docs/works-with.md
 	tools/interop/run
+
+explanations: build ## check oncelog why and the page against what happened to those clients; write docs/explanations.md
+	cd tools && $(GO) run ./interop/explanations -only '$(value ONLY)' $(if $(JOBS),-jobs $(JOBS)) $(if $(V),-v) $(if $(PROGRAM),-program $(abspath $(PROGRAM)))
 
 registry: build ## write and read records with client libraries for schema registries
 	tools/interop/registry/run

@@ -1,6 +1,7 @@
 #!/bin/bash
-# lint.sh: checks all shell scripts, and the programs in examples/frameworks, examples/patterns, tools/waits and tools/followers, each with
-# the usual tools of its language. make check does the same for Go. It installs the tools into a cache outside of the repository.
+# lint.sh: checks all shell scripts, and the programs in examples/frameworks, examples/patterns, tools/waits and tools/followers, and
+# the driven clients of tools/interop, each with the usual tools of its language. make check does the same for Go.
+# It installs the tools into a cache outside of the repository.
 # Needs python3, npm, java and mvn, and for ShellCheck either that version of it, or micromamba, or apt-get.
 set -euo pipefail
 cd "$(dirname "$0")/../examples/frameworks"
@@ -60,6 +61,12 @@ done
   "$cache/python/bin/ruff" format --no-cache --check . ../waits
   "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" . ../waits
 )
+(
+  cd ../../tools/interop/python
+  "$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP driven
+  "$cache/python/bin/ruff" format --no-cache --check driven
+  "$cache/python/bin/mypy" --strict --allow-subclassing-any --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" driven
+)
 
 once js "prettier $prettier, eslint $eslint" install_js
 files '*.js' '*.ts' | xargs "$cache/js/node_modules/.bin/prettier" --log-level warn --check
@@ -69,8 +76,13 @@ const globals = { process: 'readonly', console: 'readonly' }
 export default [js.configs.recommended, { languageOptions: { globals } }]
 END
 files '*.js' | xargs "$cache/js/node_modules/.bin/eslint" --config "$cache/js/eslint.config.mjs"
+(
+  cd ../../tools/interop/js
+  "$cache/js/node_modules/.bin/prettier" --log-level warn --no-semi --single-quote --print-width 140 --check driven.js
+  "$cache/js/node_modules/.bin/eslint" --config "$cache/js/eslint.config.mjs" --global require,module driven.js
+)
 
 once java "google-java-format $format" install_java
-files '*.java' ../../tools/{waits,followers}/*.java |
+files '*.java' ../../tools/{waits,followers}/*.java ../../tools/interop/java/Driven*.java |
   xargs java -jar "$cache/java/google-java-format-$format-all-deps.jar" --dry-run --set-exit-if-changed
 echo "lint: no problems"

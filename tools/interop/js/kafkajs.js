@@ -4,6 +4,7 @@ process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1' // each message names its parti
 const fs = require('node:fs')
 const { Kafka, logLevel } = require('kafkajs')
 const { main, until, range } = require('./cells')
+const { drive } = require('./driven')
 
 const soon = { heartbeatInterval: 500, maxWaitTimeInMs: 100 }
 
@@ -151,8 +152,11 @@ class Member {
   }
 }
 
-main(async bootstrap => {
+async function open(bootstrap) {
   const library = new Library(bootstrap)
   await library.admin.connect()
   return library
-})
+}
+
+if (process.argv[2] === '--driven') drive()
+else main(open)

@@ -24,7 +24,10 @@ import sys
 import time
 import traceback
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import NamedTuple, Optional
+
+import driven
 
 CELL_SECONDS = 60  # far above what a cell takes
 ODD_SECONDS = 20  # the same for one odd batch
@@ -44,8 +47,11 @@ class Failure(Exception):
 
 def main(open_library, **more):
     """Runs the cells for the library that open_library(bootstrap) makes, and prints a line for each. more has those that not all offer."""
-    bootstrap, prefix = sys.argv[1:]
     logging.basicConfig(level=logging.WARNING, stream=sys.stderr, format="%(levelname)s %(name)s %(message)s")
+    if sys.argv[1:] == ["--driven"]:
+        driven.main(Path(sys.argv[0]).stem)
+        return
+    bootstrap, prefix = sys.argv[1:]
     library = open_library(bootstrap)
     usual = {"list" if cell is listed else cell.__name__: cell for cell in (idempotent, group, txn, etl, listed, pattern, odd)}
     for name, cell in (usual | more).items():

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/tools/interop/go/cells"
+	"github.com/oncelog/oncelog/tools/interop/go/driven"
 	"github.com/oncelog/oncelog/tools/interop/go/login/kgologin"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,6 +18,7 @@ import (
 )
 
 func main() {
+	driven.Main(driven.Library{Producer: openProducer, Consumer: openConsumer})
 	cells.Main(func(bootstrap string) (cells.Library, error) {
 		connect, err := kgologin.Options()
 		if err != nil {

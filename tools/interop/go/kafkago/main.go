@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/tools/interop/go/cells"
+	"github.com/oncelog/oncelog/tools/interop/go/driven"
 	"github.com/segmentio/kafka-go"
 )
 
 func main() {
+	driven.Main(driven.Library{Producer: openProducer, Consumer: openConsumer})
 	const reason = "kafka-go has no idempotent or transactional producer"
 	cells.Main(func(bootstrap string) (cells.Library, error) {
 		addr, err := net.ResolveTCPAddr("tcp", bootstrap)

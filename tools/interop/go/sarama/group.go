@@ -15,6 +15,7 @@ import (
 // A member forwards the messages of sarama's handler one by one. next holds the offsets that Poll has reached.
 type member struct {
 	topic    string
+	skipTo   int64
 	group    sarama.ConsumerGroup
 	messages chan *sarama.ConsumerMessage
 	session  atomic.Pointer[sarama.ConsumerGroupSession]
@@ -32,12 +33,18 @@ func (l library) Member(_ context.Context, group, topic string) (cells.Member, e
 func (l library) member(group, topic string) (*member, error) {
 	c := config()
 	c.Consumer.IsolationLevel = sarama.ReadCommitted
-	g, err := sarama.NewConsumerGroup([]string{l.client.Brokers()[0].Addr()}, group, c)
+	return join(l.client.Brokers()[0].Addr(), group, topic, c, -1)
+}
+
+// join starts a member. Unless skipTo is negative, the member advances to that offset of partition 0 before it fetches.
+func join(bootstrap, group, topic string, c *sarama.Config, skipTo int64) (*member, error) {
+	g, err := sarama.NewConsumerGroup([]string{bootstrap}, group, c)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	m := &member{topic: topic, group: g, messages: make(chan *sarama.ConsumerMessage), next: map[int32]int64{}, failed: make(chan error, 1), stop: cancel}
+	m.skipTo = skipTo
 	m.running.Go(func() {
 		for ctx.Err() == nil {
 			if err := g.Consume(ctx, []string{topic}, m); err != nil && !errors.Is(err, sarama.ErrClosedConsumerGroup) {
@@ -55,6 +62,9 @@ func (l library) member(group, topic string) (*member, error) {
 }
 
 func (m *member) Setup(s sarama.ConsumerGroupSession) error {
+	if m.skipTo >= 0 {
+		s.MarkOffset(m.topic, 0, m.skipTo, "")
+	}
 	m.session.Store(&s)
 	m.assigned.Store(int32(len(s.Claims()[m.topic])))
 	return nil

@@ -15,9 +15,11 @@ import (
 
 	"github.com/IBM/sarama"
 	"github.com/oncelog/oncelog/tools/interop/go/cells"
+	"github.com/oncelog/oncelog/tools/interop/go/driven"
 )
 
 func main() {
+	driven.Main(driven.Library{Producer: openProducer, Consumer: openConsumer})
 	cells.Main(open, map[string]string{"pattern": "sarama subscribes to names only"})
 }
 
