@@ -128,6 +128,9 @@ func (b *Broker) produce(ctx context.Context, req *kmsg.ProduceRequest) (protoco
 		return r, nil
 	}
 	defer r.release()
+	if request.Conn != nil {
+		request.Conn.Abandoned.Store(false) // no response is due
+	}
 	failed := false
 	for i := range r.all {
 		if err := r.all[i].err; err != nil {

@@ -235,6 +235,9 @@ func (c *conn) watchPeer() {
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			return
 		}
+		if err != nil {
+			c.info.Abandoned.Store(true)
+		}
 		if errors.Is(err, io.EOF) {
 			c.endOfRequests()
 			return

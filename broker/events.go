@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/group"
@@ -55,6 +56,9 @@ func (b *Broker) emitRequest(r *protocol.Request, o protocol.Outcome, took time.
 	e := r.Event(event.Request)
 	e.Code, e.Reason, e.Took = o.Code, o.Reason, took
 	e.Topic = o.Topic
+	if r.Key == kmsg.Produce.Int16() && r.Conn != nil && r.Conn.Abandoned.Load() {
+		e.Action = event.Disconnect
+	}
 	b.events.Add(&e)
 }
 
@@ -111,6 +115,9 @@ func (r *produceReply) prepareEvents(ctx context.Context) {
 	}
 }
 
+// maxDigestedBatches limits the rejected batches of one request that are decompressed for their events.
+const maxDigestedBatches = 32
+
 // emitRefused emits an event for each batch that failed, with the cause. The event of a batch that was stored but not
 // acknowledged by enough replicas has its offsets.
 func (r *produceReply) emitRefused(ctx context.Context) {
@@ -136,6 +143,9 @@ func (r *produceReply) emitRefused(ctx context.Context) {
 		var order *log.OutOfOrder
 		if errors.As(p.err, &order) {
 			e.WantSequence = order.Want
+		}
+		if e.Digests = ""; e.Offset < 0 && (p.event != nil || errors.Is(p.err, kerr.NotLeaderForPartition)) && i < maxDigestedBatches {
+			e.Digests = p.batch.Digests()
 		}
 		r.b.emitRefused(e, p.err)
 	}

@@ -34,6 +34,9 @@ type Conn struct {
 	Timed  bool
 	Waited atomic.Int64
 
+	// Abandoned is set if the client has closed the connection while it was due a response.
+	Abandoned atomic.Bool
+
 	// Free, if set, is called with each request's frame after its last use.
 	Free func(frame []byte)
 

@@ -55,6 +55,8 @@ type Config struct {
 	// History returns the response of /api/history for a record of a topic, without looking for its copies unless copies
 	// is true. It returns nil and no error if the record does not exist. If History is nil, the route is not served.
 	History func(ctx context.Context, topic *TopicOverview, partition int32, offset int64, copies bool) (any, error)
+	// Copies sets Copies, Checked and Mistaken in the batches of a state. It is not called concurrently, and may be nil.
+	Copies func(ctx context.Context, client *kgo.Client, s *State)
 	// Registry sends a GET request to the schema registry and decodes its JSON. The path is escaped. Registry is nil if
 	// there is no registry.
 	Registry func(ctx context.Context, path string, into any) error

@@ -68,8 +68,20 @@ type Batch struct {
 	Transactional bool     `json:"txn"`
 	Control       string   `json:"control,omitempty"` // "commit", "abort"
 	Outcome       string   `json:"outcome"`           // "plain", "committed", "aborted", "open"
-	CRC           uint32   `json:"crc"`               // equal for a batch that is stored twice
+	CRC           uint32   `json:"crc"`               // equal for batches with the same bytes
 	Records       []Record `json:"records,omitempty"` // the first few, shortened
+
+	Copies   []Repeat `json:"copies,omitempty"`   // its records that a retry has stored again
+	Checked  bool     `json:"checked,omitempty"`  // the events show that it has no other copies than these
+	Mistaken int      `json:"mistaken,omitempty"` // how many other batches are lost, because they were taken for its retries
+}
+
+// A Repeat is a range of records that repeats an earlier range of the topic.
+type Repeat struct {
+	Offset      int64 `json:"offset"`
+	Count       int64 `json:"count"`
+	OfPartition int32 `json:"of_partition"`
+	OfOffset    int64 `json:"of_offset"`
 }
 
 // A Record is a record for display. Its bytes come from clients and must not be trusted.

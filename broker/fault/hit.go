@@ -123,6 +123,16 @@ func (h *Hit) emitEvent(outcome string, lasting bool) {
 	e.Rule = h.RuleID
 	e.Outcome = outcome
 	e.Lasting = lasting
+	e.Took = time.Since(h.At)
+	e.Action = h.Action
+	e.Digests = h.Digests
 	e.Reason = fmt.Sprintf("rule %s: %s: %s", h.RuleID, h.Rule, outcome)
 	sink.Add(&e)
+}
+
+// Discarded emits an event for a request that is dropped because the rule with the given id has ended its connection. It does not
+// count as a hit. digests is as in a Hit.
+func (s *Set) Discarded(id string, request Event, digests string) {
+	h := Hit{At: time.Now(), RuleID: id, Rule: Rule{Act: Drop}, Act: Drop, Event: request, Digests: digests, set: s}
+	h.emitEvent("dropped, because the fault had ended its connection", false)
 }

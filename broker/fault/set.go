@@ -89,6 +89,8 @@ type Hit struct {
 	Event   Event     `json:"event"`
 	Outcome string    `json:"outcome"`          // the result, once it is done
 	Failed  bool      `json:"failed,omitempty"` // the fault was not carried out; Outcome has the reason
+	Digests string    `json:"-"`                // for the field of this name in its event
+	Action  string    `json:"-"`                // likewise
 
 	set  *Set
 	rule *activeRule

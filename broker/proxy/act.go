@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,18 +13,25 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/conformance/wire"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // applyFault carries out the fault of e.hit on a request, given decoded and as its frame, or arranges for it to be
 // applied to the response. answered reports whether the request expects a response.
 func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Request, frame []byte, answered bool) error {
 	rule := e.hit.Rule
+	if !answered {
+		e.hit.Action = event.NoResponse
+	}
 	if rule.Act.Apart() {
 		if rule.At == "answer" && answered {
 			return s.forward(ctx, e, frame, true)
 		}
 		s.p.applyBrokerFault(ctx, e.takeHit())
 		return s.forward(ctx, e, frame, answered)
+	}
+	if rule.Act == fault.Drop || rule.Act == fault.Error && rule.At != "answer" {
+		e.hit.Digests = s.p.digestsOf(request)
 	}
 	switch rule.Act {
 	case fault.Drop:
@@ -73,7 +81,7 @@ func (s *session) holdBack(ctx context.Context, e *exchange, frame []byte, answe
 		hit.Begin("held")
 		if hit.Last(ctx) != nil {
 			err = context.Cause(ctx)
-			hit.Over("the connection ended first")
+			hit.Over(disconnected(hit))
 		} else {
 			hit.Over("let go")
 		}
@@ -98,7 +106,7 @@ func (s *session) reorder(ctx context.Context, hit *fault.Hit) error {
 	case <-hit.Finished():
 		hit.Miss("no other request overtook it before the test ended")
 	case <-ctx.Done():
-		hit.Miss("the connection ended first")
+		hit.Miss(disconnected(hit))
 		return context.Cause(ctx)
 	}
 	return nil
@@ -113,8 +121,14 @@ func delay(ctx context.Context, hit *fault.Hit) (outcome string, err error) {
 	case <-hit.Finished():
 		return "delayed until the test ended", nil
 	case <-ctx.Done():
-		return "the connection ended first", context.Cause(ctx)
+		return disconnected(hit), context.Cause(ctx)
 	}
+}
+
+// disconnected notes that the connection of hit has ended before its fault, and returns that outcome.
+func disconnected(hit *fault.Hit) string {
+	hit.Action = cmp.Or(hit.Action, event.Disconnect)
+	return "the connection ended first"
 }
 
 // A reorderWait is a request that is held until other requests have got their responses.

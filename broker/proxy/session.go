@@ -39,6 +39,7 @@ type session struct {
 	queue            chan *exchange
 	arrived          chan error    // bytes from the broker are available, or its connection has failed
 	next             chan struct{} // they were read
+	lastRule         string        // the id of the newest rule that has hit a request
 	relayed          bool          // the client has dialed the broker's own address; see Proxy.Relay
 }
 
@@ -139,9 +140,7 @@ func (s *session) forwardRequests(ctx context.Context) error {
 			return err
 		}
 		if e.ends {
-			// Discard everything that the client sends from now on.
-			_, err := io.Copy(io.Discard, s.client.in)
-			return err
+			return s.discardRequests(ctx)
 		}
 	}
 }
@@ -216,24 +215,10 @@ func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 		return err
 	}
 	defer release()
-	frame, err := s.client.readFrame(size)
+	frame, message, err := s.readRequest(e, size)
 	if err != nil {
 		return err
 	}
-	request, body, err := protocol.ParseRequest(frame[4:])
-	if err != nil {
-		return err
-	}
-	message := kmsg.RequestForKey(request.Key)
-	message.SetVersion(request.Version)
-	if err := protocol.Decode(message, body); err != nil {
-		return err
-	}
-	e.event = &fault.Event{
-		Key: request.Key, Version: request.Version, Conn: s.id, Port: protocol.PortOf(s.upstream.LocalAddr()),
-		Correlation: request.CorrelationID, Node: s.node, ClientID: request.ClientName(),
-	}
-	e.event.Describe(message, s.p.topicName)
 	e.hit = s.p.faults.Decide(*e.event)
 	s.p.notifyWatchers(Message{At: time.Now(), Conn: s.id, Peer: s.client.RemoteAddr().String(), Size: size, Raw: frame[4:], Event: e.event, Hit: e.hit})
 	produce, ok := message.(*kmsg.ProduceRequest)
@@ -241,8 +226,31 @@ func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 	if e.hit == nil {
 		return s.forward(ctx, e, frame, answered)
 	}
+	s.lastRule = e.hit.RuleID
 	s.p.logger.Info("fault hits", "rule", e.hit.RuleID, "act", e.hit.Act, "api", e.event.API(), "client", e.event.ClientID, "node", e.event.Node)
 	return s.applyFault(ctx, e, message, frame, answered)
+}
+
+// readRequest reads and decodes the client's next request, of size bytes, and describes it in e.event.
+func (s *session) readRequest(e *exchange, size int) (frame []byte, message kmsg.Request, err error) {
+	if frame, err = s.client.readFrame(size); err != nil {
+		return nil, nil, err
+	}
+	request, body, err := protocol.ParseRequest(frame[4:])
+	if err != nil {
+		return nil, nil, err
+	}
+	message = kmsg.RequestForKey(request.Key)
+	message.SetVersion(request.Version)
+	if err := protocol.Decode(message, body); err != nil {
+		return nil, nil, err
+	}
+	e.event = &fault.Event{
+		Key: request.Key, Version: request.Version, Conn: s.id, Port: protocol.PortOf(s.upstream.LocalAddr()),
+		Correlation: request.CorrelationID, Node: s.node, ClientID: request.ClientName(),
+	}
+	e.event.Describe(message, s.p.topicName)
+	return frame, message, nil
 }
 
 // forward sends a request's frame to the broker. If answered reports that a response is expected, it first queues e, so
@@ -327,7 +335,7 @@ func (s *session) respond(ctx context.Context, e *exchange, arrived *bool) error
 func (s *session) abandon(e *exchange) {
 	e.settle()
 	if e.hit != nil {
-		e.hit.Miss("the connection ended first")
+		e.hit.Miss(disconnected(e.hit))
 	}
 	if e.frame != nil {
 		s.p.held.Release(int64(len(e.frame)))

@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -72,7 +74,7 @@ by what the log shows.`,
 // contextKinds lists the kinds of events that are needed to explain rejected requests.
 var contextKinds = []event.Kind{
 	event.Request, event.Append, event.Duplicate, event.Refused, event.Transaction, event.Fence, event.Group, event.Leader, event.Broker, event.Fault, event.Truncate,
-	event.Delivery, event.Commit,
+	event.Delivery, event.Commit, event.Advance, event.Marker,
 }
 
 func (a *app) why(ctx context.Context, client *kgo.Client, f *whyFlags) error {
@@ -85,18 +87,21 @@ func (a *app) why(ctx context.Context, client *kgo.Client, f *whyFlags) error {
 		return err
 	}
 	if collected.brokers == 0 {
-		return failed(exitUnreachable, "no broker keeps its events. oncelog dev keeps them, and oncelog serve does with the setting oncelog.events: %s", strings.Join(collected.silent, "; "))
+		return failed(exitUnreachable, "what happened is not known: no broker keeps its events. oncelog dev keeps them, and oncelog serve does with the setting oncelog.events: %s", strings.Join(collected.silent, "; "))
 	}
 	a.warnSilent(&f.events, &collected)
-	copies, err := explain.FindCopies(ctx, client, collected.events, f.wants)
+	audit, err := explain.Check(ctx, client, collected.events, f.topic)
 	if err != nil {
-		return fmt.Errorf("look for batches that are stored twice: %w", err)
+		return fmt.Errorf("compare the events with the logs: %w", err)
 	}
-	found := explain.Newest(collected.events, copies, f.wants, f.limit)
+	found := explain.Newest(collected.events, audit, f.wants, f.limit)
 	reading, unknown := explain.ReadingProblems(ctx, client, f.topic, collected.events, f.wants, f.limit)
 	found = explain.WithReadingProblems(found, reading, f.limit)
 	for _, note := range unknown {
 		fmt.Fprintln(a.err, explain.Printable(note))
+	}
+	for _, topic := range slices.Sorted(maps.Keys(audit.Unchecked)) {
+		fmt.Fprintln(a.err, explain.Printable("not all records of "+topic+" were compared: "+audit.Unchecked[topic]))
 	}
 	if len(found) == 0 {
 		missing, err := f.missing(ctx, a.adminOf(client))
@@ -106,7 +111,7 @@ func (a *app) why(ctx context.Context, client *kgo.Client, f *whyFlags) error {
 		if missing != "" {
 			fmt.Fprintln(a.err, missing)
 		} else if a.format != "json" {
-			a.nothingFound(collected.events)
+			a.nothingFound(&collected, audit)
 		}
 	}
 	if a.format == "json" {
@@ -187,15 +192,19 @@ func (a *app) whyOne(cmd *cobra.Command, about string, events *eventFlags) error
 }
 
 // nothingFound prints that the events show no problem, how far back they reach, and where else a missing record may be.
-func (a *app) nothingFound(events []event.Event) {
-	since := "the brokers have reported no events yet"
-	if len(events) > 0 {
-		since = "the oldest event is of " + time.Unix(0, events[0].At).UTC().Format(time.DateTime) + " UTC"
+func (a *app) nothingFound(collected *consoleEvents, audit *explain.Audit) {
+	since := "The brokers have no events of writes"
+	if e := explain.WritesSince(collected.events); e != nil {
+		since = "The events begin at " + time.Unix(0, e.At).UTC().Format(time.DateTime) + " UTC"
 	}
-	fmt.Fprintf(a.err, `No record was rejected, duplicated or lost, as far as the brokers' events show
-(%s). If a record seems to be missing:
+	verdict := "No record was rejected, duplicated or lost, as far as the brokers' events show."
+	if gaps := slices.Concat(audit.Gaps, collected.silent); len(gaps) > 0 {
+		verdict = "The events show no problem, but it is not known whether records were duplicated or lost:\n" + strings.Join(gaps, "; ") + "."
+	}
+	fmt.Fprintf(a.err, `%s
+%s. If a record seems to be missing:
   it may belong to an open or aborted transaction: oncelog consume TOPIC -e --read-uncommitted
   retention may have deleted it (see START):       oncelog topic describe TOPIC
   its group may have committed an offset after it: oncelog group describe GROUP
-`, since)
+`, explain.PrintableLines(verdict), since)
 }

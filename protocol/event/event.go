@@ -24,7 +24,7 @@ type Kind uint8
 // set whenever a client's request caused the event.
 const (
 	// Request: the broker responded to a request that changed something or was rejected: API, Code, Took, and Topic if it
-	// was rejected.
+	// was rejected. Action is Disconnect if a producer had closed the connection before its response was ready.
 	Request Kind = iota + 1
 	// Append: a leader stored a client's batch: Topic, Partition, producer, Sequence to LastSequence, Offset to LastOffset, LeaderEpoch, TransactionalID.
 	Append
@@ -66,7 +66,8 @@ const (
 	Broker
 	// Fault: a fault rule fired: Rule, API, State (the rule's action), Outcome, Reason (the rule's text and the outcome),
 	// Code if it responds with an error, and the names from the request. Lasting is set if the fault continues until the
-	// rule ends or a user releases it; another event reports its end.
+	// rule ends or a user releases it; another event reports its end. Took is the time since the rule fired. Action is
+	// NoResponse, or Disconnect if the connection has ended before the fault.
 	Fault
 	// Delivery: records of a share group changed state: Group, Topic, Partition, Offset to LastOffset, State ("acquired",
 	// "available", "acknowledged" or "archived"), Deliveries. Member holds or held the records, and Client is its client
@@ -110,6 +111,9 @@ const (
 	// Reason explains why they are lost (State "archived") or not written yet (State "archiving").
 	DeadLetter = "dead-letter"
 )
+
+// NoResponse is the action of a Fault event whose request is due no response: a Produce with acks=0.
+const NoResponse = "no-response"
 
 // The states of a Reader event.
 const (
@@ -177,6 +181,10 @@ type Event struct {
 	Rule    string `json:"rule"`    // the id of a fault rule
 	Outcome string `json:"outcome"` // the effect of the fault
 	Lasting bool   `json:"lasting"`
+
+	// Digests identifies records that were not appended, in Duplicate, Refused and Fault events: see record.Batch.Digests. A Fault
+	// has TOPIC:PARTITION:DIGESTS for each batch of the request, with spaces between them.
+	Digests string `json:"digests"`
 
 	From   string `json:"from"` // previous state, by Kafka's name
 	State  string `json:"state"`

@@ -38,10 +38,10 @@ type lane struct {
 }
 
 // A block holds about 16 KiB.
-type block [43]Event
+type block [40]Event
 
 // NewRing returns a ring that keeps the newest size events of the kinds that occur for every batch, and as many of the
-// other kinds. If size is not positive, it uses DefaultSize. Memory is allocated as events arrive, about 380 bytes for
+// other kinds. If size is not positive, it uses DefaultSize. Memory is allocated as events arrive, about 400 bytes for
 // each.
 func NewRing(size int) *Ring {
 	if size <= 0 {

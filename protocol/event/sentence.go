@@ -18,6 +18,9 @@ func (e *Event) String() string {
 		if e.Code != 0 {
 			return fmt.Sprintf("Broker %d answered %s with %s", e.Node, e.requestFor(), e.codeAndReason())
 		}
+		if e.Action == Disconnect {
+			return fmt.Sprintf("Broker %d carried out %s, but the client had closed the connection", e.Node, e.request())
+		}
 		return "Broker " + number(e.Node) + " carried out " + e.request()
 	case Append:
 		return e.Place() + " stored " + Records(e.Offset, e.LastOffset) + " from " + e.Who() + " at " + Offsets(e.Offset, e.LastOffset) + e.sequences()

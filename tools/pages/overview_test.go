@@ -73,7 +73,7 @@ func TestTheOverviewAndTheHistory(t *testing.T) {
 	check("group")
 
 	tb.hit(t, `//a[@title="Show the next record"]`)
-	tb.untilText(t, `[data-history=copies]`, "The application sent it twice")
+	tb.untilText(t, `[data-history=copies]`, "The records are equal")
 	tb.untilText(t, `[data-history=groups]`, "has not committed it yet")
 	tb.untilText(t, `[data-history=writer]`, "Client c<img")
 	tb.untilText(t, `[data-history=key]`, "receipts")
@@ -90,9 +90,9 @@ func TestTheOverviewAndTheHistory(t *testing.T) {
 		t.Error("a redraw has taken the focus from the filter, or closed the settings")
 	}
 	tb.hit(t, `//button[contains(., "are in the topic twice.")]`)
-	tb.until(t, patience, "the focus", `document.activeElement.textContent === 'Why it is here twice'`)
+	tb.until(t, patience, "the focus", `document.activeElement.textContent === 'Equal records'`)
 	tb.hit(t, `//section[@data-history="copies"]//a`)
-	tb.untilText(t, `[data-history=copies]`, "This is the first.")
+	tb.untilText(t, `[data-history=copies]`, "The same key and value are at offset")
 	if eval[bool](t, tb, `Boolean(window.ran || document.querySelector('#records img'))`) {
 		t.Error("a name was read as markup")
 	}

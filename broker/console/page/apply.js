@@ -134,7 +134,7 @@ export function complete(state, today) {
       if (p.replicas.length === 0) Object.assign(p, { replicas: now.replicas, isr: now.isr })
       for (const b of p.batches) {
         const same = now.batches.find(x => x.base === b.base && x.leader_epoch === b.leader_epoch)
-        if (same) Object.assign(b, { records: same.records, crc: same.crc })
+        if (same) Object.assign(b, { records: same.records, crc: same.crc, copies: same.copies, checked: same.checked })
       }
     }
   }

@@ -1,6 +1,6 @@
 // Groups the events of each request into an exchange: its client, API, node and outcome.
 
-const newest = 2000 // number of events examined
+export const newest = 2000 // number of events examined
 const fetches = [1, 78] // Fetch, ShareFetch
 const memberIdRequired = 79 // part of every group join, not a failure
 const onTheWay = ['hold', 'delay', 'reorder'] // faults that hit a request before it reaches the broker

@@ -1,5 +1,5 @@
 // Collects what has happened to a lesson's topic since the lesson started, for the checks in lessons.js.
-import { partitionName, range } from './words.js'
+import { partitionName } from './words.js'
 
 const passing = ['commit', 'abort'] // even a transaction that ends immediately is briefly open
 const failures = ['killed', 'paused', 'isolated']
@@ -20,7 +20,7 @@ export function factsOf(view, since, answers, reader) {
     deliveries: own.filter(e => e.kind === 'delivery'),
     markers: own.filter(e => e.kind === 'marker' && e.offset >= 0),
     copies: partitions.flatMap(p => p.batches.filter(b => stored.some(e => e.partition === p.partition && e.offset === b.base) && view.twin(p, b))
-      .map(b => ({ at: `offset ${range(b.base, b.last)}`, of: `offset ${range(view.twin(p, b).base, view.twin(p, b).last)}` }))),
+      .map(b => ({ at: `offset ${view.twin(p, b).at}`, of: `offset ${view.twin(p, b).of}` }))),
     open: passing.includes(answers[0]?.transaction) ? [] : openOf(partitions),
     shares: sharesOf(view),
     takeover: failed.length > 0 ? own.find(e => e.kind === 'leader' && e.leader >= 0 && e.leader_epoch > stored[0]?.leader_epoch) ?? null : null,

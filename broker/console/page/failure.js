@@ -1,4 +1,5 @@
 // Describes the effect of the newest broker failure on the partitions, based on the events and the current logs.
+import { newest } from './exchanges.js'
 import { partitionName, plural } from './words.js'
 
 const failures = { killed: 'was killed', paused: 'was paused', isolated: 'was isolated' }
@@ -24,6 +25,7 @@ export function effectOf(state, events, exchanges) {
   const acked = Map.groupBy(acknowledged(exchanges).filter(e => e.node === began.node), partitionName)
   const lost = moved.map(x => ({ p: x.p, n: lostOf(x.p, acked.get(x.p.name) ?? []) })).filter(x => x.n > 0)
   const known = moved.every(x => state.told >= x.next.n) // the logs come from the new leaders
+  const covered = events.length - events.lastIndexOf(began) < newest / 2 // the exchanges include the last writes before it
   return {
     node: began.node, bad: stopped.length > 0 || lost.length > 0 && known,
     text: [
@@ -32,7 +34,7 @@ export function effectOf(state, events, exchanges) {
       waiting.length > 0 && `${names(waiting)} ${waiting.length > 1 ? 'wait' : 'waits'} for a new leader.`,
       stopped.length > 0 && `${names(stopped)} ${stops(stopped, up)}: ${missing(stopped[0], state.nodes)}.`,
       partitions.length > 0 && led.length + stopped.length === 0 && 'It led no partition, so nothing moved.',
-      known && moved.length > 0 && (lost.length === 0 ? 'No acknowledged record was lost.' :
+      known && moved.length > 0 && (lost.length === 0 ? covered && 'No acknowledged record was lost.' :
         `${plural(lost.reduce((n, x) => n + x.n, 0), 'acknowledged record')} of ${names(lost.map(x => x.p))} ${lost.length > 1 || lost[0].n > 1 ? 'were' : 'was'} lost (acks=1): only broker ${began.node} had stored ${lost.length > 1 || lost[0].n > 1 ? 'them' : 'it'}.`),
       back(events, began, partitions, up),
     ].filter(Boolean).join(' '),

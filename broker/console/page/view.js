@@ -5,14 +5,13 @@ import { makerOf } from './demotopics.js'
 import { echoesOf } from './echoes.js'
 import { exchangesOf } from './exchanges.js'
 import { Scope } from './scope.js'
-import { nameOf, notable, partitionName, range, records } from './words.js'
+import { nameOf, notable, partitionName, range } from './words.js'
 
 // A View lasts for one redraw.
 export class View {
   #resent
   #story
   #leaders = new Map()
-  #twins = new Map()
   #exchanges
   #users
   #deliveries
@@ -83,8 +82,8 @@ export class View {
         appends ??= new Map(this.events.filter(e => e.kind === 'append').map(e => [`${partitionName(e)}/${e.offset}`, e]))
         const came = appends.get(`${p.name}/${b.base}`)
         if (!came) continue
-        const what = b.last > b.base ? `${records(b.base, b.last)} are` : `${nameOf(b)} is`
-        const text = `${what} now stored twice in ${p.name}: at offset ${range(twin.base, twin.last)}, and again at ${range(b.base, b.last)}`
+        const what = twin.count > 1 ? `${twin.count} records are` : `${twin.whole ? nameOf(b) : 'One record'} is`
+        const text = `${what} now stored twice in ${p.name}: at offset ${twin.of}, and again at ${twin.at}`
         copies.set(came, [{ ...came, kind: 'copy', about: `batch ${p.name}/${b.base}`, text }])
       }
     }
@@ -131,25 +130,35 @@ export class View {
   // resent returns how often a batch was resent and recognized as a duplicate.
   resent(p, b) {
     this.#resent ??= Map.groupBy(this.events.filter(e => e.kind === 'duplicate'), e => `${partitionName(e)}/${e.offset}`)
-    return this.#resent.get(`${p.name}/${b.base}`)?.length ?? 0
+    return Math.max(0, (this.#resent.get(`${p.name}/${b.base}`)?.length ?? 0) - (b.mistaken ?? 0))
   }
 
   // mark returns the finding's note on a batch, if there is one.
   mark(p, b) { return this.store.finding?.marks[`${p.name}/${b.base}`] }
 
-  // twin returns the earlier copy of a batch that was stored twice.
+  // twin describes the records of a batch that the server has found to be copies, if there are any: their number and offsets, and the
+  // offsets of their originals.
   twin(p, b) {
-    if (!this.#twins.has(p.name)) {
-      const first = new Map(), twins = new Map()
-      for (const x of [...p.batches].sort((a, b) => a.base - b.base)) {
-        if (!x.crc || x.control) continue
-        if (first.has(x.crc)) twins.set(x.base, first.get(x.crc))
-        else first.set(x.crc, x)
-      }
-      this.#twins.set(p.name, twins)
+    if (!b.copies) return undefined
+    const some = name => b.copies.slice(0, 2).map(name).join(', ') + (b.copies.length > 2 ? ', …' : '')
+    const elsewhere = c => c.of_partition === p.partition ? '' : ` in ${p.topic}-${c.of_partition}`
+    const count = b.copies.reduce((n, c) => n + c.count, 0)
+    return {
+      count, whole: count > b.last - b.base, base: b.copies[0].of_offset,
+      at: some(c => range(c.offset, c.offset + c.count - 1)),
+      of: some(c => range(c.of_offset, c.of_offset + c.count - 1) + elsewhere(c)),
     }
-    return this.#twins.get(p.name).get(b.base)
   }
+
+  // copied returns how many copies the records of a batch have.
+  copied(p, b) {
+    const all = this.state.topics.find(t => t.name === p.topic).partitions.flatMap(q => q.batches.flatMap(x => x.copies ?? []))
+    const shared = c => Math.max(0, Math.min(b.last + 1, c.of_offset + c.count) - Math.max(b.base, c.of_offset))
+    return all.filter(c => c.of_partition === p.partition).reduce((n, c) => n + shared(c), 0)
+  }
+
+  // equal returns an earlier batch with the same bytes, if the server could not check whether the batch is a copy.
+  equal(p, b) { return b.crc && !b.control && !b.checked ? p.batches.find(x => x.crc === b.crc && x.base < b.base) : undefined }
 }
 
 // stores returns the events in which a request's records were appended to a log, or found to be there already.

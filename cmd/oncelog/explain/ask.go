@@ -88,7 +88,8 @@ func Ask(ctx context.Context, client *kgo.Client, all []event.Event, questions [
 		starts = findShareStarts(ctx, client)
 		histories = readFetchHistories(ctx, client, topicsOf(questions)...)
 	}
-	for len(records) > 0 { // nearby records are answered from one stretch
+	audits := map[string]*Audit{} // by topic
+	for len(records) > 0 {        // nearby records are answered from one stretch
 		n := 1
 		for n < len(records) && questions[records[n]].near(&questions[records[n-1]]) {
 			n++
@@ -100,6 +101,12 @@ func Ask(ctx context.Context, client *kgo.Client, all []event.Event, questions [
 			stretch, err = stretchOfEvents(since, first.topic, first.partition), nil
 		}
 		readers := histories.of(first.topic, first.partition, since)
+		if err == nil {
+			if stretch.audit = audits[first.topic]; stretch.audit == nil {
+				stretch.check(ctx, client, all)
+				audits[first.topic] = stretch.audit
+			}
+		}
 		for _, i := range records[:n] {
 			if err != nil {
 				note(i, Answer{}, err)

@@ -24,6 +24,9 @@ const (
 	// Causes of other rejected requests.
 	MissingBatch    Cause = "a batch before it is missing"
 	RepeatedLate    Cause = "repeated too late"
+	Overtaken       Cause = "a later batch overtook this one"
+	SequenceBehind  Cause = "the partition expects a later sequence number"
+	NoMajority      Cause = "the partition has lost the majority of its replicas"
 	Overlaps        Cause = "overlaps with a batch that is stored"
 	UnknownProducer Cause = "unknown producer"
 	OlderEpoch      Cause = "an older epoch"
@@ -40,18 +43,33 @@ const (
 	ForbiddenByACL    Cause = "an ACL that forbids it"
 
 	// Causes of duplicates.
-	AnswerLost     Cause = "the answer was lost, and the client sent the batch again"
-	DeliveredTwice Cause = "the request reached the broker twice"
-	SentAgain      Cause = "the client sent the batch again"
+	AnswerLost       Cause = "the answer was lost, and the client sent the batch again"
+	DeliveredTwice   Cause = "the request reached the broker twice"
+	SentAgain        Cause = "the client sent the batch again"
+	GaveUp           Cause = "the answer did not come in time, and the client sent the batch again"
+	ErrorAfterAppend Cause = "the client got an error although the batch was stored, and sent it again"
+	BrokerFailed     Cause = "the broker failed before it answered, and the client sent the batch again"
+	Forgotten        Cause = "the partition had forgotten the producer when its retry came"
+
+	// Reasons to mention records that are only known to be equal.
+	Reconnected Cause = "equal records came on a new connection, and the events do not show whether the first answer arrived"
+	Delayed     Cause = "equal records came during a delay, and the events do not show whether the client had stopped waiting"
 
 	// Causes of lost records.
 	LeaderReplaced Cause = "only the leader had the records, and another broker became the leader"
 	NeverArrived   Cause = "the request never reached the broker"
+	ReusedID       Cause = "other records already had this producer id and these sequence numbers"
 	NoDeadLetter   Cause = "the share group could not write to its dead-letter topic"
 )
 
 // findsLeader is the advice for a response from a broker that is not the leader.
-const findsLeader = "nothing: the client asks for the leader, and sends the request there"
+const findsLeader = "the client must look up the leader, and send the request there. " + ifRetries
+
+// ifRetries is the advice for an error that can pass. The error alone does not show that a retry has followed, or has succeeded.
+const ifRetries = "Most clients retry until their timeout: check that yours reported no error"
+
+// ifRetried is the advice for equal records that may be copies.
+const ifRetried = "check whether the application sent both. If it did not, " + noID
 
 // noID is the advice for a retry that the broker cannot recognize.
 const noID = "turn on idempotence (enable.idempotence=true, and acks=all): each batch then has a producer id and a sequence number, and the broker recognizes a copy"
@@ -70,7 +88,7 @@ var meanings = map[Cause]meaning{
 		means: "The transaction was open for longer than its timeout, so the coordinator aborted it and fenced the producer.",
 	},
 	EndedByRule: {
-		do:    "nothing: a fault rule ended the transaction before its timeout. The client must be able to repeat it",
+		do:    "check that the client repeats the transaction: a fault rule ended it before its timeout",
 		means: "A fault rule ended the transaction before its timeout.",
 	},
 	EpochBump: {
@@ -101,8 +119,21 @@ var meanings = map[Cause]meaning{
 		means: "A batch before it is missing. To keep the order, the broker does not store this one.",
 	},
 	RepeatedLate: {
-		do:    "nothing is lost: the batch is already stored. A broker recognizes only the newest five batches of a producer, so keep max.in.flight.requests.per.connection at 5 or less",
-		means: "The batch is already stored, but too many others followed for the broker to recognize the retry.",
+		do:    "a batch with these sequence numbers is already stored. A broker recognizes only the newest five batches of a producer, so keep max.in.flight.requests.per.connection at 5 or less",
+		means: "A batch with these sequence numbers is stored, but too many others followed for the broker to recognize a retry.",
+	},
+	Overtaken: {
+		do:    "send the records again if the client reports an error: this batch was never stored, and no retry in this epoch can succeed",
+		means: "A later batch overtook this one, and it was never stored: a partition accepts any sequence number from a new producer.",
+	},
+	SequenceBehind: {
+		do:    "look for the records with oncelog find: it is not known whether they are stored, because the events do not show it",
+		means: "The partition expects a later sequence number. The events do not show whether this batch was stored before.",
+	},
+	ReusedID: {
+		do: "restart the producers, and send the records again. A broker that starts without its data, as oncelog dev does, " +
+			"gives out the ids of running producers again",
+		means: "Another producer has written with the same producer id.",
 	},
 	Overlaps: {do: "resend batches unchanged: the broker cannot recognize records that are split into other batches"},
 	UnknownProducer: {
@@ -113,14 +144,14 @@ var meanings = map[Cause]meaning{
 		do:    "nothing, if the request was only late: the producer already uses a newer epoch. Otherwise create a new producer",
 		means: "A producer with the same id has already written with a newer epoch.",
 	},
-	NoAnswer: {do: "nothing: clients retry"},
+	NoAnswer: {do: "the client must send the request again. " + ifRetries},
 	StoredAnyway: {
-		do:    "nothing, if the producer is idempotent: the broker recognizes the retry. Without idempotence, a retry is stored twice",
+		do:    "let the client retry: a new leader may not have the batch. Without idempotence, a retry can be stored twice",
 		means: "The leader has stored the batch, but not enough replicas confirmed it in time.",
 	},
 	Closed: {do: "read the reason: the request broke the protocol, or this broker does not support it"},
 	Injected: {
-		do:    "nothing: a fault rule sent this error, not the broker. oncelog fault list shows the rules, oncelog fault remove deletes one",
+		do:    "check how the client handled this injected error. oncelog fault list shows the rules, oncelog fault remove deletes one",
 		means: "The error was made by the fault rule, not by the broker.",
 	},
 	CoordinatorsOwn: {do: "use another topic: only the broker's coordinators write to this one and delete from it"},
@@ -133,9 +164,15 @@ var meanings = map[Cause]meaning{
 
 	ForbiddenByACL: {do: "if the client should be allowed to do this, find the ACL with oncelog acl list, and remove it with oncelog acl remove ... --deny"},
 
-	AnswerLost:     {do: noID},
-	DeliveredTwice: {do: noID},
-	SentAgain:      {do: noID},
+	AnswerLost:       {do: noID},
+	DeliveredTwice:   {do: noID},
+	SentAgain:        {do: noID},
+	GaveUp:           {do: noID},
+	ErrorAfterAppend: {do: noID},
+	BrokerFailed:     {do: noID},
+	Forgotten:        {do: "keep producer.id.expiration.ms and the topic's retention longer than the producer's delivery.timeout.ms"},
+	Reconnected:      {do: ifRetried},
+	Delayed:          {do: ifRetried},
 
 	NoDeadLetter:   {do: repairLetters},
 	LeaderReplaced: {do: "use acks=all, the default since Kafka 3.0: the broker then answers only when the in-sync replicas have the records"},
@@ -154,13 +191,13 @@ var verdicts = map[*kerr.Error]verdict{
 	kerr.CorruptMessage:          {"corrupt batch", "find out what changes bytes between the client and the broker: a proxy, bad memory, or a client that builds batches itself"},
 	kerr.InvalidTimestamp:        {"timestamp out of bounds", "correct the client's clock, or the timestamp of the record. Or raise message.timestamp.before.max.ms and message.timestamp.after.max.ms of the topic"},
 	kerr.InvalidRecord:           {"a record that the topic does not take", "give each record a key if the topic is compacted. Otherwise the client builds invalid batches"},
-	kerr.NotEnoughReplicas:       {"too few replicas in sync", "nothing: clients retry. Restart the missing brokers. With a lower min.insync.replicas, one more failure can lose records"},
+	kerr.NotEnoughReplicas:       {"too few replicas in sync", "restart the missing brokers: until then, no retry can succeed. With a lower min.insync.replicas, one more failure can lose records"},
 	kerr.NotLeaderForPartition:   {"another broker leads", findsLeader},
 	kerr.FencedLeaderEpoch:       {"the client knows an older leader", findsLeader},
 	kerr.UnknownTopicOrPartition: {"no such topic or partition", "check the name, or create the topic: oncelog topic create NAME"},
 	kerr.UnknownTopicID:          {"the topic was deleted, or made again", "restart the client, unless it finds the new topic by itself"},
 	kerr.InvalidRequiredAcks:     {"acks that mean nothing", "set acks to all, 1 or 0"},
-	kerr.KafkaStorageError:       {"the disk failed", "check the broker's log and its disk; clients retry"},
+	kerr.KafkaStorageError:       {"the disk failed", "check the broker's log and its disk"},
 	kerr.OffsetOutOfRange:        {"nothing is stored at that offset", "check auto.offset.reset: the consumer continues at the oldest or the newest record. It never sees unread records that retention has deleted"},
 	kerr.UnknownMemberID:         {"no member of the group any more", "join the group again, as clients do automatically. Another member reads the records since the last commit again. Poll more often, or raise max.poll.interval.ms and session.timeout.ms"},
 	kerr.IllegalGeneration:       {"a member of an older generation", "join the group again, as clients do automatically. Another member reads the records since the last commit again"},
@@ -170,9 +207,9 @@ var verdicts = map[*kerr.Error]verdict{
 	kerr.UnreleasedInstanceID:    {"another member still has its group.instance.id", "stop the older consumer, or wait until its session ends (group.consumer.session.timeout.ms). If both must run, give each its own group.instance.id"},
 	kerr.RebalanceInProgress:     {"the group rebalances", "join the group again, then commit if this member still has the partition. Otherwise another member reads its records again"},
 	kerr.UnsupportedVersion:      {"a version that is not served", "use a newer client; docs/apis.md lists the supported versions"},
-	kerr.ThrottlingQuotaExceeded: {"too many changes of topics in a short time", "nothing: clients wait and retry. To allow more, raise controller_mutation_rate of the client's quota"},
+	kerr.ThrottlingQuotaExceeded: {"too many changes of topics in a short time", "wait and retry, as most clients do. To allow more, raise controller_mutation_rate of the client's quota"},
 	kerr.InvalidRecordState:      {"the worker no longer has the record", workFaster},
-	kerr.ShareSessionNotFound:    {"the share session has ended", "nothing: the client begins another one"},
+	kerr.ShareSessionNotFound:    {"the share session has ended", "begin another session, as clients do automatically"},
 	kerr.InvalidSessionTimeout:   {"session timeout out of bounds", "set session.timeout.ms between group.min.session.timeout.ms and group.max.session.timeout.ms of the broker"},
 
 	kerr.TransactionalIDAuthorizationFailed: {"transactional records without a transactional id", "send the transactional.id in the request"},

@@ -4,9 +4,17 @@
 //
 //	causes.go          has a row for each cause: its text and its advice
 //	refusal_causes.go  finds the cause of a rejected request; transactional_causes.go that of one in a transaction, and of a fence
-//	duplicates.go      finds records that are stored twice; losses.go those that are lost
 //	sent_problems.go   finds records that consumers were sent again or have skipped; sent_causes.go the reasons
+//	losses.go          finds records that a new leader does not have; majority.go partitions that cannot take records
 //	facts.go           finds the events that led to a problem
+//
+// All views take copies and lost requests from an Audit, which compares the events with the logs:
+//
+//	audit.go           reads the records that the events give a reason to compare; audit_problems.go lists the results
+//	writes.go          finds what became of the response to each append
+//	copies.go          has the rule for "this is a copy"
+//	attempts.go        finds what became of batches that were dropped, rejected or taken for retries
+//	record_stored.go   says how often one record is stored; logs_view.go marks the batches in the page's view of logs
 //
 // For oncelog why orders:0@6 and for clicks on the page, Ask explains one record, event or request:
 //

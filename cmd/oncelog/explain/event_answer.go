@@ -17,7 +17,8 @@ func TellEvent(all []event.Event, at int) Answer {
 			n.refusal(at)
 		}
 	case event.Duplicate:
-		n.addf("%s already at %s.", capital(isOrAre(e.Offset, e.LastOffset)), event.Offsets(e.Offset, e.LastOffset))
+		n.addf("The batch with these sequence numbers is at %s. The broker does not compare the records; oncelog why %s:%d@%d does.",
+			event.Offsets(e.Offset, e.LastOffset), e.Topic, e.Partition, e.Offset)
 	case event.Fence:
 		n.advise(ownID)
 	case event.Marker:
@@ -86,7 +87,7 @@ func (n *narrator) leaderBefore(at int) {
 	if e.Leader >= 0 {
 		n.addf("Clients write to the leader and read from it. They find a new one by themselves.")
 	} else {
-		n.addf("Until there is one, clients retry and nothing can be written.")
+		n.addf("Until there is one, nothing can be written. An election needs a majority of the replicas.")
 	}
 }
 
@@ -96,7 +97,7 @@ func (n *narrator) lostBy(e *event.Event) {
 		return o.Kind == event.Append && samePartition(o, e) && o.Offset <= e.LastOffset && o.LastOffset >= e.Offset && o.LeaderEpoch < e.LeaderEpoch
 	})
 	if len(lost) == 0 {
-		n.addf("No producer was told that %s stored, so nothing is lost.", isOrAre(e.Offset, e.LastOffset))
+		n.unacknowledged(e)
 		return
 	}
 	records := event.Pronoun(e.Offset, e.LastOffset)
@@ -105,22 +106,41 @@ func (n *narrator) lostBy(e *event.Event) {
 	n.advise(lost[0].Do)
 }
 
+// unacknowledged adds a sentence on the records that the truncation e has removed, of which no acknowledgment is known.
+func (n *narrator) unacknowledged(e *event.Event) {
+	requests, failed := indexRequests(n.all), int64(0)
+	for i := range n.all {
+		o := &n.all[i]
+		if o.Kind != event.Append || !samePartition(o, e) || o.LeaderEpoch >= e.LeaderEpoch || o.Offset < e.Offset || o.Offset > e.LastOffset {
+			continue
+		}
+		if doubt := requests.writeAt(i).doubt; doubt != "" && doubt != DeliveredTwice {
+			failed += o.LastOffset - o.Offset + 1
+		}
+	}
+	if is := isOrAre(e.Offset, e.LastOffset); failed > e.LastOffset-e.Offset {
+		n.addf("No producer was told that %s stored. Unless the producer has retried, %[1]s not in the topic.", is)
+	} else {
+		n.addf("It is not known whether a producer was told that %s stored: the events do not show it.", is)
+	}
+}
+
 // consequence adds sentences on what an injected fault means for the client. batch is the event in which the broker
 // stored the affected request's batch, or nil if there is none or it is unknown.
 func (n *narrator) consequence(fault, batch *event.Event) {
 	switch fault.State {
 	case "lose-answer", "close":
-		n.addf("The client cannot know whether its request was carried out, so it sends it again.")
+		n.addf("The client cannot know whether its request was carried out, so it may send it again.")
 		switch {
 		case batch == nil:
 		case batch.ProducerID < 0:
-			n.addf("Without a producer id, the broker stores the copy too.")
+			n.addf("Without a producer id, the broker would store the copy too.")
 			n.advise(noID)
 		default:
-			n.addf("The broker recognizes the copy by its producer id and sequence number.")
+			n.addf("The broker can recognize a copy by its producer id and sequence number.")
 		}
 	case "drop":
-		n.addf("The client gets no answer. If it waits for one, it sends the request again.")
+		n.addf("The client gets no answer. The request is lost unless the client sends it again.")
 	case "duplicate":
 		n.addf("The broker gets the same request twice, as after a retry.")
 	case "error":

@@ -20,6 +20,10 @@ const (
 	Fenced     Problem = "fenced"
 	Duplicated Problem = "duplicated"
 	Lost       Problem = "lost"
+
+	Unavailable Problem = "unavailable" // partitions have no majority
+	Equal       Problem = "equal"       // records may be copies, but the events do not prove it
+	Unknown     Problem = "unknown"     // records may be lost
 )
 
 // An Explanation gives the reason why a request was rejected, a producer fenced, or a batch duplicated or lost.
@@ -29,6 +33,8 @@ type Explanation struct {
 	Fence   *event.Event `json:"fence,omitempty"`   // or the fencing event
 	Batch   *event.Event `json:"batch,omitempty"`   // or the event of the duplicated or lost batch
 	Range   *Range       `json:"range,omitempty"`   // or the offsets that were sent again or skipped
+	Stopped *Stopped     `json:"stopped,omitempty"` // or the partitions without a majority
+	Records string       `json:"records,omitempty"` // what became of the records of a rejected batch, in words
 	Error   string       `json:"error"`             // name of the error code; empty without a rejection
 	Cause   Cause        `json:"cause"`
 	Because []Fact       `json:"because"` // the events that led to it, oldest first
@@ -43,17 +49,39 @@ type Fact struct {
 }
 
 // Newest returns explanations of the newest problems, at most limit, newest first. all holds the brokers' events,
-// oldest first; copies are the duplicates from FindCopies; wanted filters by the problem's event. Rejections that
+// oldest first; a is the result of Check for them, or nil; wanted filters by the problem's event. Rejections that
 // clients retry automatically are included only if there is no other problem.
-func Newest(all []event.Event, copies []Copy, wanted func(*event.Event) bool, limit int) []Explanation {
+func Newest(all []event.Event, a *Audit, wanted func(*event.Event) bool, limit int) []Explanation {
+	if a == nil {
+		a = audit(all, func(string) bool { return true }, func([]*write) error { return nil })
+	}
 	serious := func(at int) bool { return !retried(all, at) && wanted(&all[at]) }
-	found := slices.Concat(refusals(all, serious, limit), Fences(all, wanted), Duplicates(all, copies, wanted), Losses(all, wanted))
+	found := slices.Concat(refusals(all, serious, limit), Fences(all, wanted), a.duplicates(wanted, limit), Losses(all, wanted))
+	found = append(found, a.losses(wanted)...)
 	found = append(found, lostLetters(all, wanted, limit)...)
 	if len(found) == 0 {
-		return Refusals(all, wanted, limit)
+		found = Refusals(all, wanted, limit)
 	}
-	slices.SortStableFunc(found, func(a, b Explanation) int { return cmp.Compare(b.event().At, a.event().At) })
-	return found[:min(limit, len(found))]
+	found = mostUrgent(append(found, a.unavailable(wanted)...), limit)
+	for i := range found {
+		if found[i].Refused != nil {
+			a.amend(&found[i])
+		}
+	}
+	return found
+}
+
+// mostUrgent sorts found and returns at most limit of it: partitions without a majority first, records that are only equal last,
+// and otherwise the newest first.
+func mostUrgent(found []Explanation, limit int) []Explanation {
+	rank := map[Problem]int{Unavailable: -1, Equal: 1}
+	slices.SortStableFunc(found, func(a, b Explanation) int {
+		if order := rank[a.Problem] - rank[b.Problem]; order != 0 || a.Stopped != nil {
+			return order
+		}
+		return cmp.Compare(b.event().At, a.event().At)
+	})
+	return found[:min(max(limit, 0), len(found))]
 }
 
 // event returns the event that x explains: the rejected request, the fencing, or the duplicated or lost batch.
@@ -84,6 +112,7 @@ func (x *Explanation) Write(w io.Writer) error {
 		because = append(because, f.At.Format(clock)+" "+f.Text)
 	}
 	writeLines(&b, "because", because...)
+	writeLines(&b, "records", x.Records)
 	writeLines(&b, "do", x.Do)
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -101,6 +130,9 @@ func writeLines(b *strings.Builder, name string, lines ...string) {
 
 // title returns the first line of the explanation: the time and what went wrong.
 func (x *Explanation) title() string {
+	if x.Stopped != nil {
+		return x.Stopped.title()
+	}
 	e := x.event()
 	text := time.Unix(0, e.At).UTC().Format(time.DateOnly+" "+clock) + "  "
 	switch {
@@ -110,6 +142,12 @@ func (x *Explanation) title() string {
 		return text + e.String()
 	case x.Cause == NoDeadLetter:
 		return text + e.Place() + ": " + recordsAt(e, "has no dead letter", "have no dead letters")
+	case x.Problem == Unknown:
+		return text + fmt.Sprintf("%s: it is not known whether records of %s are stored", e.Place(), e.Who())
+	case x.Problem == Equal:
+		return text + e.Place() + ": " + recordsAt(e, "is equal to an earlier one", "are equal to earlier ones")
+	case x.Cause == ReusedID:
+		return text + fmt.Sprintf("%s: records of %s are lost: the broker took them for a retry, and acknowledged them", e.Place(), e.Who())
 	case e.Offset < 0:
 		return text + fmt.Sprintf("%s: records of %s are lost", e.Place(), e.Who())
 	case x.Problem == Duplicated:

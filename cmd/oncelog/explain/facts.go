@@ -97,7 +97,7 @@ func (p *past) downBrokers() {
 	seen := map[int32]bool{}
 	for i := p.at - 1; i >= 0; i-- {
 		o := &p.all[i]
-		if o.Kind == event.Broker && !seen[o.Node] {
+		if o.Kind == event.Broker && !isClock(o) && !seen[o.Node] {
 			seen[o.Node] = true
 			if isDown(o) {
 				p.show(i)

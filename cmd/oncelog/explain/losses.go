@@ -7,7 +7,7 @@ import (
 )
 
 // Losses returns explanations for the lost batches whose events in all satisfy wanted, newest first: those that a
-// broker acknowledged but a new leader does not have, and those that never reached a broker and were not sent again.
+// broker acknowledged but a new leader does not have.
 func Losses(all []event.Event, wanted func(*event.Event) bool) (found []Explanation) {
 	responses := map[event.RequestID]int{} // index of each request's Request event
 	for i := range all {
@@ -33,11 +33,6 @@ func Losses(all []event.Event, wanted func(*event.Event) bool) (found []Explanat
 			}
 			if !ok || e.Offset < later {
 				lowest[at] = e.Offset
-			}
-		case event.Fault:
-			if neverPassedOn(e) && wanted(e) && !sentAgain(all[i+1:], e) {
-				p := past{all: all, at: i, e: e, shown: []int{i}}
-				found = append(found, p.explanation(Lost, NeverArrived))
 			}
 		}
 	}
@@ -70,18 +65,5 @@ func appendReplaced(found []Explanation, all []event.Event, i, response int) []E
 
 // neverPassedOn reports whether a fault event dropped a Produce request before it reached the broker.
 func neverPassedOn(e *event.Event) bool {
-	return e.API == kmsg.Produce.Int16() && e.Code == 0 && e.Topic != "" && e.State == "drop"
-}
-
-// sentAgain reports whether the later events include a write by the same client to the same partition that may be the
-// retry of lost. Batches without a producer id cannot be distinguished, so any of them counts.
-func sentAgain(later []event.Event, lost *event.Event) bool {
-	for i := range later {
-		e := &later[i]
-		if (e.Kind == event.Append || e.Kind == event.Duplicate) && e.Client == lost.Client && e.Topic == lost.Topic && e.Partition == lost.Partition &&
-			e.ProducerID == lost.ProducerID && (e.ProducerID < 0 || e.ProducerEpoch != lost.ProducerEpoch || e.LastSequence >= lost.Sequence) {
-			return true
-		}
-	}
-	return false
+	return e.Kind == event.Fault && e.API == kmsg.Produce.Int16() && e.Code == 0 && e.Topic != "" && e.State == "drop"
 }

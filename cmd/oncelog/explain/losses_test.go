@@ -2,8 +2,6 @@ package explain_test
 
 import (
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,32 +12,8 @@ import (
 
 func every(*event.Event) bool { return true }
 
-// FindCopies reports a resent batch without a producer id, but not one with a producer id, and Newest explains it as sent again.
-func TestDuplicates(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newStage(t, 1, nil)
-		plain, known := sending{id: -1, epoch: -1, first: -1, value: "a"}, s.init("app", "")
-		plain.at = time.Now()
-		known.at = plain.at
-		other := plain
-		other.value = "b"
-		for _, b := range []sending{plain, other, known, known, plain} {
-			s.must(s.send(b))
-		}
-		copies, err := explain.FindCopies(t.Context(), s.client("asks"), s.events(), every)
-		s.must(err)
-		if want := (explain.Copy{Topic: topic, First: 0, Second: 3}); len(copies) != 1 || copies[0] != want {
-			t.Fatalf("copies %+v, want %+v", copies, want)
-		}
-		found := explain.Newest(s.events(), copies, every, 5)
-		if len(found) != 1 || found[0].Problem != explain.Duplicated || found[0].Cause != explain.SentAgain || len(found[0].Because) != 2 {
-			t.Errorf("%+v", found)
-		}
-	})
-}
-
-// Losses reports a batch if a broker accepted it and a newer leader does not have it, or if its request never arrived
-// and the client did not send it again. It ignores unacknowledged batches and re-created topics.
+// Losses reports a batch if a broker accepted it and a newer leader does not have it.
+// It ignores unacknowledged batches and re-created topics.
 func TestLosses(t *testing.T) {
 	port := int32(40000)
 	batch := func(offset int64, epoch int32) event.Event {
@@ -56,8 +30,6 @@ func TestLosses(t *testing.T) {
 	}
 	truncate := event.Of(event.Truncate)
 	truncate.Topic, truncate.Partition, truncate.Offset, truncate.LastOffset, truncate.LeaderEpoch = topic, 0, 4, 5, 3
-	drop := event.Of(event.Fault)
-	drop.Topic, drop.Partition, drop.Client, drop.Port, drop.API, drop.State = topic, 0, "app", 99, kmsg.Produce.Int16(), "drop"
 	old, newer, again := batch(4, 2), batch(4, 3), batch(4, 2)
 	for _, c := range []struct {
 		name   string
@@ -68,8 +40,6 @@ func TestLosses(t *testing.T) {
 		{"replaced by the new leader", []event.Event{old, answer(old, 0), newer, answer(newer, 0)}, explain.LeaderReplaced},
 		{"never acknowledged", []event.Event{old, answer(old, kerr.RequestTimedOut.Code), truncate}, ""},
 		{"in a topic that was created again", []event.Event{old, answer(old, 0), again, newer}, ""},
-		{"dropped", []event.Event{old, answer(old, 0), drop}, explain.NeverArrived},
-		{"dropped and sent again", []event.Event{drop, old, answer(old, 0)}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			found := explain.Losses(c.events, every)

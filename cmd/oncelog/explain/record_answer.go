@@ -39,7 +39,7 @@ func (s *Stretch) explainRecord(all []event.Event, offset int64) (Answer, error)
 	if b.control != "" {
 		n.marker()
 	} else {
-		n.record()
+		n.record(offset)
 		n.origin(offset)
 		n.readers()
 		n.shared(offset)
@@ -57,106 +57,6 @@ func (s *Stretch) appendEvent(all []event.Event, b *stored) int {
 		return -1 // from a newer topic of this name, or from another leader
 	}
 	return at
-}
-
-// record adds sentences to the explanation on which client wrote the batch n.b, and whether it is stored once or has copies.
-func (n *recordNarrator) record() {
-	copies := n.alike(n.b)
-	if first := copies[0]; first != n.b {
-		n.addf("A copy of %s.", event.Offsets(first.first, first.last))
-		n.explainCopy(first, n.b, event.Pronoun(n.b.first, n.b.last))
-		return
-	}
-	text := capital(event.Records(n.b.first, n.b.last))
-	if n.at >= 0 {
-		text += " from " + n.all[n.at].Who()
-	}
-	if len(copies) > 1 {
-		var where []string
-		for _, c := range copies[1:] {
-			where = append(where, event.Offsets(c.first, c.last))
-		}
-		n.addf("%s, stored here and again at %s.", text, strings.Join(where, " and "))
-		n.explainCopy(n.b, copies[1], event.Pronoun(n.b.first, n.b.last))
-		return
-	}
-	text += ", stored"
-	if n.whole || n.b.producer >= 0 { // otherwise a copy may lie further away
-		text += " once"
-	}
-	if n.at >= 0 {
-		text += " at " + timeOf(&n.all[n.at])
-	}
-	n.addf("%s.", text)
-	n.recognized()
-}
-
-// explainCopy adds advice and a sentence on why the batch first was stored a second time as the batch copied. The
-// parameter it is the pronoun for the records. It reports whether the cause is known; otherwise the equal bytes are the
-// only evidence of a retry.
-func (n *recordNarrator) explainCopy(first, copied *stored, it string) (known bool) {
-	why := ""
-	if a, b := n.appendEvent(n.all, first), n.appendEvent(n.all, copied); a >= 0 && b >= 0 {
-		why = n.whyAgain(a, b, it)
-	}
-	switch {
-	case first.producer >= 0: // the sequence numbers are equal too
-		n.addf("%s, but the partition no longer knew the producer, so it did not recognize the retry.", cmp.Or(why, clientSentAgain(it)))
-		return true
-	case why == "":
-		n.addf("Probably the client sent %s again, and without a producer id the broker cannot recognize %[1]s. "+
-			"An application that sends %[1]s twice with the same timestamp also writes the same bytes.", it)
-	default:
-		n.addf("%s, and without a producer id the broker cannot recognize %s.", why, it)
-	}
-	n.advise(noID)
-	return why != ""
-}
-
-func clientSentAgain(it string) string { return fmt.Sprintf("The client sent %s again", it) }
-
-// whyAgain returns a clause on why the batch of the event at index first arrived again at index second, or "" if no
-// event shows the cause. it is the pronoun for the records.
-func (n *narrator) whyAgain(first, second int, it string) string {
-	cause, faults := whySentAgain(n.all, first, second)
-	switch {
-	case cause == AnswerLost:
-		return fmt.Sprintf("The broker's answer was lost %s, the client sent %s again", byFault(&n.all[faults[0]]), it)
-	case cause == DeliveredTwice:
-		return fmt.Sprintf("The request reached the broker twice %s", byFault(&n.all[faults[len(faults)-1]]))
-	}
-	e := &n.all[first]
-	for i := first + 1; i < second; i++ { // it was stored, but not replicated in time
-		if o := &n.all[i]; o.Kind == event.Refused && o.Offset == e.Offset && sameRequest(o, e) {
-			return fmt.Sprintf("The broker answered %s although it had stored %s, the client sent %s again", o.CodeName(), it, it)
-		}
-	}
-	return ""
-}
-
-func byFault(e *event.Event) string {
-	return fmt.Sprintf("(injected fault %s, %s)", e.Rule, timeOf(e))
-}
-
-// recognized adds a sentence on the retries of the batch that the broker recognized as duplicates and did not store, if
-// there were any.
-func (n *recordNarrator) recognized() {
-	var retries []int
-	for i := n.at + 1; n.at >= 0 && i < len(n.all); i++ {
-		e := &n.all[i]
-		if e.Kind == event.Duplicate && e.Offset == n.b.first && e.ProducerID == n.b.producer && e.Topic == n.topic && e.Partition == n.partition {
-			retries = append(retries, i)
-		}
-	}
-	if len(retries) == 0 {
-		return
-	}
-	it := event.Pronoun(n.b.first, n.b.last)
-	why := cmp.Or(n.whyAgain(n.at, retries[0], it), clientSentAgain(it))
-	if len(retries) > 1 {
-		why += fmt.Sprintf(" %d times", len(retries))
-	}
-	n.addf("%s, and the broker recognized the retry by its producer id and sequence number.", why)
 }
 
 // readers adds a sentence on which consumers can read the batch, given the state of its transaction and the last stable offset.

@@ -27,17 +27,17 @@ func TestWhatBecameOfARecord(t *testing.T) {
 		offset int64
 		advice bool // whether the answer includes advice
 	}{
-		{"stored once", func(s *stage) { s.must(s.send(plain("a", 3))) }, 1, false},
-		{"a copy", func(s *stage) {
+		{"stored once", func(s *stage) { s.sendValues(0, 1, "a", "b", "c") }, 1, false},
+		{"equal to earlier records", func(s *stage) {
 			for _, value := range []string{"a", "b", "a"} {
 				s.must(s.send(plain(value, 2)))
 			}
-		}, 5, true},
-		{"the original of a copy", func(s *stage) {
+		}, 5, false},
+		{"equal to later records", func(s *stage) {
 			for range 3 {
 				s.must(s.send(plain("a", 1)))
 			}
-		}, 0, true},
+		}, 0, false},
 		{"recognized", func(s *stage) {
 			p := s.init("shop", "")
 			p.at = time.Now()
@@ -99,6 +99,7 @@ func (s *stage) ended(commit bool) {
 	s.t.Helper()
 	p := s.init("shop", "pay")
 	s.must(s.send(p))
+	p.value = "second"
 	s.must(s.send(p.then(1)))
 	s.must(s.end(p, commit))
 	time.Sleep(time.Second)

@@ -27,8 +27,8 @@ type recordCopies struct {
 	// Role is "copy" if an earlier record of the topic has the same key and value, and "original" if only later ones do. Otherwise
 	// it is "single" if the whole topic was compared, and "unknown" if not.
 	Role string `json:"role"`
-	// Cause is "retry", "likely_retry" if equal bytes are the only evidence, "application", "producers" or "unknown". It is "aborted"
-	// only if at most one of the equal records that were found is not aborted.
+	// Cause is "retry" if the record is a copy or has one. Other records are only equal: "application" if they cannot be retries,
+	// "producers" if several wrote them, and otherwise "unknown". It is "aborted" only if at most one of them is not aborted.
 	Cause    string        `json:"cause,omitempty"`
 	Text     string        `json:"text"`
 	Do       string        `json:"do,omitempty"`
@@ -47,12 +47,11 @@ type recordPlace struct {
 // A twin is a record with the same key and value as the record in question.
 type twin struct {
 	recordPlace
-	batch      stored
-	epoch      int16
-	timestamp  int64
-	brokerTime bool   // the broker has set the timestamp
-	headers    bool   // its headers equal those of the record in question
-	state      string // as in a recordOutcome
+	batch     stored
+	epoch     int16
+	timestamp int64
+	headers   bool   // its headers equal those of the record in question
+	state     string // as in a recordOutcome
 }
 
 // An undecided holds the twins in a transaction whose marker has not been read yet.
@@ -62,7 +61,7 @@ type undecided struct {
 }
 
 func twinOf(partition int32, b record.Batch, r *record.Record) twin {
-	return twin{recordPlace{partition, r.Offset}, storedOf(b), b.ProducerEpoch(), r.Timestamp, b.LogAppendTime(), true, "none"}
+	return twin{recordPlace{partition, r.Offset}, storedOf(b), b.ProducerEpoch(), r.Timestamp, true, "none"}
 }
 
 // compare orders records by offset within a partition, and by timestamp between partitions.
@@ -73,16 +72,11 @@ func (t twin) compare(o twin) int {
 	return cmp.Or(cmp.Compare(t.timestamp, o.timestamp), cmp.Compare(t.Partition, o.Partition))
 }
 
-// resends reports whether one of the records t and o looks like a retry of the other: they are at the same position in
-// two batches of one partition that have the same CRC.
-func (t twin) resends(o twin) bool {
-	return t.Partition == o.Partition && t.Offset != o.Offset && t.batch.crc == o.batch.crc && t.Offset-t.batch.first == o.Offset-o.batch.first
-}
-
 // A comparison finds the twins of one record.
 type comparison struct {
 	*historian
 	own     twin
+	retries []link // to its original, or to its copies
 	record  record.Record
 	size    int64 // average size of a record in its batch, in bytes
 	buffers record.Buffers
@@ -98,6 +92,7 @@ var errTooMuch = fmt.Errorf("the limit of %d MiB was reached", maxComparedBytes>
 
 func (h *historian) copies(ctx context.Context) *recordCopies {
 	c := &comparison{historian: h, open: map[int64]*undecided{}, buffers: record.Buffers{MaxBytes: maxComparedBatch}}
+	c.retries = h.links(h.offset)
 	searching, cancel := context.WithTimeout(ctx, compareTime)
 	defer cancel()
 	complete, err := c.search(searching)
@@ -110,6 +105,9 @@ func (h *historian) copies(ctx context.Context) *recordCopies {
 	}
 	n := h.part()
 	switch {
+	case len(c.retries) > 0 && c.own.state != "aborted":
+		found.Role, found.Cause = c.explainRetry(n), "retry"
+		found.Count = max(c.count, len(c.twins))
 	case c.count > 0 && c.earlier:
 		found.Role, found.Cause = "copy", c.explain(n)
 	case c.count > 0:
@@ -124,7 +122,6 @@ func (h *historian) copies(ctx context.Context) *recordCopies {
 	if found.Cause == "aborted" && !found.Complete {
 		n.addf("Only a part of the topic was compared, so it may have other copies.")
 	}
-	n.b.first, n.b.last = h.b.first, h.b.first // the events name the first offset of the batch
 	n.recognized()
 	for _, t := range c.twins {
 		found.Others = append(found.Others, t.recordPlace)
@@ -250,7 +247,7 @@ func (c *comparison) check(partition int32, b record.Batch, r *record.Record) {
 		return
 	}
 	c.count++
-	t := twin{recordPlace: recordPlace{partition, r.Offset}, batch: stored{first: b.BaseOffset(), crc: b.CRC()}, timestamp: r.Timestamp}
+	t := twin{recordPlace: recordPlace{partition, r.Offset}, timestamp: r.Timestamp}
 	c.earlier = c.earlier || t.compare(c.own) < 0
 	if !b.IsTransactional() {
 		if t.state = "none"; len(c.twins) < maxTwins || c.rank(t) < c.rank(c.twins[maxTwins-1]) {
@@ -302,7 +299,7 @@ func (c *comparison) list(t twin) {
 }
 
 // rank returns the sort key of t, a copy of c.record; it is lowest for the copy that best explains the duplication.
-// Copies that read_committed consumers get come first, and aborted ones last. Within each class, a resent batch comes
+// Copies that read_committed consumers get come first, and aborted ones last. Within each class, a retry comes
 // first, and then an earlier record.
 func (c *comparison) rank(t twin) (rank int) {
 	switch t.state {
@@ -312,7 +309,7 @@ func (c *comparison) rank(t twin) (rank int) {
 		rank = 6
 	}
 	switch {
-	case t.resends(c.own):
+	case slices.ContainsFunc(c.retries, func(l link) bool { return l.other == t.recordPlace }):
 		return rank
 	case t.compare(c.own) < 0:
 		return rank + 1

@@ -80,6 +80,7 @@ func RecordHistories(options []kgo.Opt, events *event.Ring) func(context.Context
 		history := &RecordHistory{Writer: h.writer(ctx, events != nil), Transaction: h.outcome(), Groups: h.groups(), AllGroups: topic.AllGroups}
 		history.Sent = stretch.sent
 		if copies {
+			stretch.check(ctx, client, all)
 			history.Copies = h.copies(ctx)
 		}
 		return history, nil

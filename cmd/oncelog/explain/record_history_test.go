@@ -88,21 +88,21 @@ func TestHistoryOfCopies(t *testing.T) {
 			for _, prefix := range []string{"a", "b", "c", "a"} {
 				s.sendValues(0, 1, numbered(prefix, 5000)...)
 			}
-		}, 1234, 16234, "likely_retry", "without a producer id"},
+		}, 1234, 16234, "unknown", "are equal"},
 		{"the application repeats a record and its timestamp", func(s *stage) {
 			s.sendValues(0, 1, "a")
 			s.sendValues(0, 1, "a")
-		}, 0, 1, "likely_retry", "An application"},
+		}, 0, 1, "unknown", "are equal"},
 		{"twice in one batch", func(s *stage) { s.sendValues(0, 1, "a", "b", "a") }, 0, 2, "application", "one batch"},
 		{"again much later", func(s *stage) {
 			s.sendValues(0, 1000, "a")
 			s.sendValues(0, 1000, numbered("b", 5000)...)
 			s.sendValues(0, 4000, "a")
-		}, 0, 5001, "application", "3s apart"},
+		}, 0, 5001, "unknown", "are equal"},
 		{"the same timestamp in another batch", func(s *stage) {
 			s.sendValues(0, 1, "a")
 			s.sendValues(0, 1, "a", "b")
-		}, 0, 1, "unknown", "Either"},
+		}, 0, 1, "unknown", "are equal"},
 		{"twice by an idempotent producer", func(s *stage) {
 			p := s.init("shop", "")
 			s.must(s.send(p))
@@ -129,7 +129,7 @@ func TestHistoryOfCopies(t *testing.T) {
 					for role, pair := range map[string][2]int64{"original": {c.first, c.second}, "copy": {c.second, c.first}} {
 						got := s.historyOf(pair[0], events).Copies
 						if got.Role != role || got.Cause != c.cause || got.Count != 1 || got.Others[0].Offset != pair[1] ||
-							!got.Complete || !strings.Contains(got.Text, c.says) || got.Do == "" {
+							!got.Complete || !strings.Contains(got.Text, c.says) || (got.Do == "") != (c.cause == "unknown" || c.cause == "application") {
 							t.Errorf("the %s: %+v", role, got)
 						}
 					}
@@ -220,13 +220,13 @@ func TestHistoryNeedsOnlyTheLeaderOfItsPartition(t *testing.T) {
 	})
 }
 
-func TestWhyFindsTheCopyOfALargeBatch(t *testing.T) {
+func TestWhyFindsEqualRecordsInALargeBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, keepForever)
 		for _, prefix := range []string{"x", "a", "b", "c", "a"} {
 			s.sendValues(0, 1, numbered(prefix, 5000)...)
 		}
-		for offset, want := range map[int64]string{5001: "again at offsets 20000-24999", 24000: "A copy of offsets 5000-9999"} {
+		for offset, want := range map[int64]string{5001: "equal to those at offset 20001", 24000: "equal to those at offset 9000"} {
 			if got := s.ask(offset, true); !strings.Contains(got.Text, want) {
 				t.Errorf("offset %d: %+v", offset, got)
 			}

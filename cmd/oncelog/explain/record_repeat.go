@@ -2,14 +2,14 @@ package explain
 
 import (
 	"fmt"
-	"time"
+	"slices"
 )
 
 // ownKeys is the advice for records that an application sends again.
 const ownKeys = "if it must count once, give each record an id, and have consumers skip the ids that they have processed"
 
 // explain adds sentences to n on why c.record and other records with its key and value are all stored, and returns the
-// cause: "retry", "likely_retry", "application", "producers", "aborted" or "unknown".
+// cause: "application", "producers", "aborted" or "unknown".
 func (c *comparison) explain(n *recordNarrator) (cause string) {
 	all, aborted := c.count+1, c.aborted
 	if c.own.state == "aborted" {
@@ -41,17 +41,14 @@ func (c *comparison) explain(n *recordNarrator) (cause string) {
 }
 
 // whyBoth adds sentences to n on why two equal records, neither known to be aborted, are both stored, and returns the
-// cause, such as "retry" or "application".
+// cause, such as "application".
 func (c *comparison) whyBoth(n *recordNarrator, first, second twin) (cause string) {
-	if first.resends(second) {
-		if n.explainCopy(&first.batch, &second.batch, "it") {
-			return "retry"
-		}
-		return "likely_retry"
+	if !first.headers || !second.headers {
+		n.addf("Only the key and the value are equal, so this is no retry.")
+		return "application"
 	}
 	if first.Partition == second.Partition && first.batch.first == second.batch.first {
-		n.addf("The application sent it twice: both records are in one batch, so this is no retry of the client.")
-		n.advise(ownKeys)
+		n.addf("The records are equal. Both are in one batch, so this is no retry.")
 		return "application"
 	}
 	if first.batch.producer >= 0 || second.batch.producer >= 0 {
@@ -93,17 +90,17 @@ func (c *comparison) appendEventOf(t twin) int {
 // byProducers adds sentences to n about two equal records of which at least one has a producer id, and returns the
 // cause: "application" or "producers".
 func (c *comparison) byProducers(n *recordNarrator, first, second twin) (cause string) {
-	defer n.advise(ownKeys)
 	a, b := c.appendEventOf(first), c.appendEventOf(second)
 	switch {
 	case first.batch.producer == second.batch.producer && first.epoch == second.epoch:
-		n.addf("The application sent it twice: one idempotent producer wrote both as new records. " +
+		n.addf("The records are equal, but this is no retry: one idempotent producer wrote both as new records. " +
 			"Idempotence removes only the retries of the client library.")
 		return "application"
 	case first.batch.producer == second.batch.producer:
 		n.addf("Producer %d sent it in epoch %d and again in epoch %d. The epoch changes with a restart, after some errors, "+
 			"and with each transaction of newer clients. Idempotence removes only retries within one epoch.",
 			first.batch.producer, first.epoch, second.epoch)
+		n.advise(ownKeys)
 		return "producers"
 	case a >= 0 && b >= 0 && c.all[a].Client != c.all[b].Client:
 		n.addf("Two clients sent it: first %s, then %s.", c.all[a].Who(), c.all[b].Who())
@@ -111,38 +108,35 @@ func (c *comparison) byProducers(n *recordNarrator, first, second twin) (cause s
 		n.addf("Two producers sent it, such as two instances of an application, or one before and after a restart.")
 	}
 	n.addf("Idempotence removes only the retries of one producer.")
+	n.advise(ownKeys)
 	return "producers"
 }
 
-// withoutProducers adds sentences to n about two equal records in different batches without a producer id, and returns
-// the cause that their clients and timestamps suggest: "producers", "application", "retry" or "unknown".
+// withoutProducers adds sentences to n about two equal records in different batches without a producer id, of which neither is
+// known to be a copy of the other. It returns the cause: "producers" or "unknown".
 func (c *comparison) withoutProducers(n *recordNarrator, first, second twin) (cause string) {
 	a, b := c.appendEventOf(first), c.appendEventOf(second)
+	n.addf("The records are equal.")
 	switch {
-	case a >= 0 && b >= 0 && c.all[a].Client != c.all[b].Client:
-		n.addf("Two clients sent it: first %s, then %s.", c.all[a].Who(), c.all[b].Who())
-		n.advise(ownKeys)
+	case a < 0 || b < 0:
+		n.noRetry("the brokers do not have the events of both writes")
+	case c.all[a].Client != c.all[b].Client:
+		n.addf("Two clients sent them: first %s, then %s.", c.all[a].Who(), c.all[b].Who())
 		return "producers"
-	case first.brokerTime || second.brokerTime || first.timestamp < 0:
-		n.addf("A retry of the client or the application has sent it again. The log does not show which: " +
-			"the records have no producer id, and no timestamps from the client.")
-	case first.timestamp != second.timestamp:
-		apart := (time.Duration(second.timestamp-first.timestamp) * time.Millisecond).Abs()
-		n.addf("The application sent it twice: the timestamps are %v apart, and a retry of the client keeps the timestamp.", apart)
-		n.advise(ownKeys)
-		return "application"
-	case a >= 0 && b > a && first.Partition == second.Partition && c.responseWasLost(a, b):
-		n.explainCopy(&first.batch, &second.batch, "it")
-		return "retry"
 	default:
-		n.addf("The records have the same timestamp and no producer id. Either the client has retried in another batch, " +
-			"or the application has sent it twice with this timestamp.")
+		n.noRetry(n.whyUnknown(c.offset))
 	}
-	n.advise(noID)
 	return "unknown"
 }
 
-func (c *comparison) responseWasLost(first, second int) bool {
-	cause, _ := whySentAgain(c.all, first, second)
-	return cause == AnswerLost
+// explainRetry adds sentences to n about a record that is a copy or has one, lists the other record first, and returns the role.
+func (c *comparison) explainRetry(n *recordNarrator) (role string) {
+	l := c.retries[0]
+	n.explainCopy(l.Copy)
+	c.twins = slices.DeleteFunc(c.twins, func(t twin) bool { return t.recordPlace == l.other })
+	c.twins = slices.Insert(c.twins[:min(len(c.twins), maxTwins-1)], 0, twin{recordPlace: l.other})
+	if l.isCopy {
+		return "copy"
+	}
+	return "original"
 }

@@ -1,7 +1,9 @@
 package explain
 
 import (
+	"cmp"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,7 +26,8 @@ func (p *past) findCause() (cause Cause, do string) {
 	code := kerr.TypedErrorForCode(realCode(e))
 	switch code {
 	case kerr.OutOfOrderSequenceNumber:
-		return p.sequence(), ""
+		cause := p.sequence()
+		return cause, cmp.Or(cause.Do(), SequenceBehind.Do())
 	case kerr.RequestTimedOut, kerr.NotEnoughReplicasAfterAppend:
 		return p.late(), ""
 	case kerr.NotEnoughReplicas:
@@ -66,6 +69,7 @@ func (p *past) findCause() (cause Cause, do string) {
 		return v.cause, v.do
 	}
 	if code.Retriable {
+		p.downBrokers()
 		return Cause(code.Description), NoAnswer.Do()
 	}
 	return Cause(code.Description), "correct what the reason names, and send the request again"
@@ -90,7 +94,7 @@ func (p *past) sequence() Cause {
 	newest := p.newest(func(o *event.Event) bool { return o.Kind == event.Append && p.sameProducer(o) })
 	switch {
 	case e.WantSequence < 0 || e.Sequence < 0:
-		return MissingBatch
+		return Cause(kerr.OutOfOrderSequenceNumber.Description)
 	case (e.Sequence-e.WantSequence)&math.MaxInt32 < 1<<30: // it is ahead
 		if found := p.missing(); !found && newest < 0 && e.WantSequence == 0 {
 			return UnknownProducer
@@ -100,13 +104,43 @@ func (p *past) sequence() Cause {
 	original := p.newest(func(o *event.Event) bool {
 		return o.Kind == event.Append && p.sameProducer(o) && o.Sequence == e.Sequence && o.LastSequence == e.LastSequence
 	})
+	overlapping := lastBefore(p.all, p.at, func(o *event.Event) bool {
+		return o.Kind == event.Append && p.sameProducer(o) && o.Sequence <= e.LastSequence && o.LastSequence >= e.Sequence
+	})
 	switch {
+	case newest >= 0 && p.all[newest].Client != e.Client:
+		return ReusedID
 	case original >= 0:
 		return RepeatedLate
-	case newest >= 0 && e.LastSequence >= p.all[newest].Sequence:
+	case overlapping >= 0:
+		p.show(overlapping)
 		return Overlaps
+	case p.overtaken():
+		return Overtaken
 	}
-	return RepeatedLate
+	return SequenceBehind
+}
+
+// overtaken reports whether the events cover all writes of the producer of p.e to its partition: they reach back to the partition's
+// first record, or to the request that gave the client its producer id. If so, it marks the first write and the first failure.
+func (p *past) overtaken() bool {
+	first := slices.IndexFunc(p.all[:p.at], func(o event.Event) bool { return o.Kind == event.Append && p.sameProducer(&o) })
+	if first < 0 || p.all[first].Sequence <= p.e.LastSequence {
+		return false
+	}
+	begin := lastBefore(p.all, first+1, func(o *event.Event) bool {
+		started := o.Kind == event.Request && o.API == kmsg.InitProducerID.Int16() && o.Client == p.e.Client
+		return started || o.Kind == event.Append && samePartition(o, p.e) && o.Offset == 0
+	})
+	if begin < 0 || p.all[first].Offset > 0 && !seesWritesSince(p.all, first) {
+		return false
+	}
+	p.show(first)
+	failed := slices.IndexFunc(p.all[:p.at], func(o event.Event) bool { return p.sameProducer(&o) && o.Sequence == p.e.Sequence })
+	if failed >= 0 {
+		p.show(failed)
+	}
+	return true
 }
 
 // late returns the cause for a request that timed out or lacked replicas after the append: StoredAnyway if the leader

@@ -192,7 +192,5 @@ func (c *candidate) explain() Explanation {
 
 // WithReadingProblems returns the newest explanations of both lists, at most limit, newest first.
 func WithReadingProblems(found, reading []Explanation, limit int) []Explanation {
-	found = append(found, reading...)
-	slices.SortStableFunc(found, func(a, b Explanation) int { return cmp.Compare(b.event().At, a.event().At) })
-	return found[:min(max(limit, 0), len(found))]
+	return mostUrgent(append(found, reading...), limit)
 }

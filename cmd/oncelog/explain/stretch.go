@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// searchOffsets is how many offsets before and after a record are searched for copies of its batch, and for the marker
+	// searchOffsets is how many offsets before and after a record are searched for equal records, and for the marker
 	// of its transaction.
 	searchOffsets = 1000
 	// maxSearchBytes limits the bytes that are read on each side.
@@ -26,7 +26,7 @@ const (
 	searchBatches = 6
 	// maxToMarker bounds the bytes that are read after a record to find the marker of its transaction.
 	maxToMarker = 32 << 20
-	// maxUnpacked limits the decompressed size of a batch that compaction has changed.
+	// maxUnpacked limits the decompressed size of a batch.
 	maxUnpacked = 4 << 20
 )
 
@@ -37,6 +37,7 @@ type Stretch struct {
 	partition int32
 	detail    kadm.TopicDetail
 	batches   []stored
+	audit     *Audit                      // of its topic; see check
 	whole     bool                        // it covers the whole log
 	silent    bool                        // the leader did not respond, so it was built from events
 	shares    map[string]kadm.ShareOffset // offsets of share groups, by group
@@ -46,7 +47,8 @@ type Stretch struct {
 // A stored holds the metadata of one batch in the log.
 type stored struct {
 	first, last   int64
-	left          []int64 // the offsets that survived compaction; nil if all did
+	left          []int64       // the offsets that survived compaction; nil if all did
+	records       []fingerprint // nil if they were not read
 	producer      int64
 	leaderEpoch   int32
 	crc           uint32
@@ -127,6 +129,7 @@ func (s *Stretch) read(ctx context.Context, client *kgo.Client, from, lowest, hi
 	before, behind := 0, 0    // bytes
 	after, enough := 0, false // after counts batches
 	open := map[int64]bool{}  // by producer id
+	buffers, unpacked := &record.Buffers{MaxBytes: maxUnpacked}, 0
 	s.Ends, err = logread.Batches(ctx, client, s.detail, s.partition, from, func(b record.Batch) error {
 		switch {
 		case b.LastOffset() < lowest:
@@ -143,7 +146,12 @@ func (s *Stretch) read(ctx context.Context, client *kgo.Client, from, lowest, hi
 			return errEnough
 		}
 		if !enough || b.IsControl() && open[b.ProducerID()] {
-			s.batches = append(s.batches, storedOf(b))
+			one, size := storedOf(b), 0
+			if !b.IsControl() && unpacked < maxToMarker {
+				one.records, size, _ = fingerprintsOf(b, buffers) // after an error, the answer says that only a part was compared
+			}
+			unpacked += size
+			s.batches = append(s.batches, one)
 		}
 		if b.IsControl() {
 			delete(open, b.ProducerID())
@@ -232,19 +240,6 @@ func (s *Stretch) holding(offset int64) *stored {
 		return nil
 	}
 	return &s.batches[i]
-}
-
-// alike returns the batches in s with the same checksum and offset count as b, in log order, including b itself.
-func (s *Stretch) alike(b *stored) (all []*stored) {
-	if b.crc == 0 { // events have no checksum
-		return []*stored{b}
-	}
-	for i := range s.batches {
-		if o := &s.batches[i]; o.crc == b.crc && o.control == "" && o.last-o.first == b.last-b.first {
-			all = append(all, o)
-		}
-	}
-	return all
 }
 
 // decidedBy returns the batches whose transaction the given marker ends.

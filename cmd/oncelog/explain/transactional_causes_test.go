@@ -63,7 +63,7 @@ func TestARuleEndsATransaction(t *testing.T) {
 			}
 		}
 		s.ring.Relay(&rule)
-		if got := s.ask(0, true); got.Do != "" { // no advice is expected
+		if got := s.ask(0, true); got.Do != explain.EndedByRule.Do() {
 			t.Errorf("the aborted record: %+v", got)
 		}
 	})

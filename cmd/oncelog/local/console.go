@@ -39,6 +39,7 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	config.Events, config.Inside = c.Events, inside{c.Brokers, c.proxy}
 	config.Why = explain.Handler(config.Client, config.Events)
 	config.History = explain.RecordHistories(config.Client, config.Events)
+	config.Copies = explain.MarkCopies(config.Events)
 	config.Wait = await.Handler(config.Client, config.Events)
 	config.Fixture = changes.FixtureHandler(config.Client)
 	var breaks proxy.Inside

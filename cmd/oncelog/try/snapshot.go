@@ -50,7 +50,7 @@ func (t *trial) saveSnapshot(ctx context.Context, r *verdict.Run, yields []judge
 // collect fills the snapshot with the cluster's console state, and with the explanations of its newest batches.
 func collect(s *verdict.Snapshot, ctx context.Context, c *cluster) (err error) {
 	client := append(asBroker(c.login), kgo.SeedBrokers(c.seeds...))
-	server := console.New(console.Config{Client: client, Software: "oncelog", Events: c.events})
+	server := console.New(console.Config{Client: client, Software: "oncelog", Events: c.events, Copies: explain.MarkCopies(c.events)})
 	defer server.Close()
 	if s.State, err = server.State(ctx); err != nil {
 		return err

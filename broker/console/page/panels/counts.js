@@ -27,13 +27,15 @@ function verdict(c, told) {
   if (c.lost) return `${plural(c.lost, 'acknowledged record')} ${are(c.lost)} lost`
   if (c.doubled) return `${plural(c.doubled, 'record')} ${are(c.doubled)} stored twice`
   if (c.unknown) return `${plural(c.unknown, 'record')} ${are(c.unknown)} stored, but the client got no answer`
-  return told ? 'Each acknowledged record is stored once' : 'No record is stored twice'
+  if (told && c.checked === c.stored) return 'Each acknowledged record is stored once'
+  if (c.checked) return `No copy among the ${plural(c.checked, 'record')} checked`
+  return c.fresh ? 'Checking the records…' : 'Whether records are stored twice is not known'
 }
 
 // count returns the totals of the selected partitions. The logs give the stored records; the events give the lost ones, and those whose
 // response never arrived.
 export function count(view) {
-  const c = { sent: 0, acked: 0, stored: 0, readable: 0, doubled: 0, lost: 0, unknown: 0 }
+  const c = { sent: 0, acked: 0, stored: 0, readable: 0, doubled: 0, lost: 0, unknown: 0, checked: 0, fresh: 0 }
   const untold = unanswered(view)
   for (const p of view.partitions()) {
     for (const e of view.lost(p)) c.lost += e.last_offset - e.offset + 1
@@ -45,8 +47,12 @@ export function count(view) {
       const n = b.last - b.base + 1
       c.stored += n
       if (b.last < p.lso && b.outcome !== 'aborted') c.readable += n
-      if (view.twin(p, b)) c.doubled += n
-      else if (untold.has(`${p.name}/${b.base}`) && !p.batches.some(x => view.twin(p, x) === b)) c.unknown += n
+      const doubled = view.twin(p, b)?.count ?? 0
+      c.doubled += doubled
+      c.lost += n * (b.mistaken ?? 0)
+      if (b.checked) c.checked += n
+      else if (!b.crc) c.fresh += n // only an event has told of it so far
+      if (untold.has(`${p.name}/${b.base}`)) c.unknown += Math.max(0, n - doubled - view.copied(p, b))
     }
   }
   c.sent = c.stored - c.doubled + c.lost

@@ -125,9 +125,9 @@ function place(boxes, width) {
 // measured returns a copy of a batch with its labels and its width.
 function measured(view, p, b, shared, noteOn) {
   if (b.control) return { ...b, at: b.base, width: diamond }
-  const again = view.resent(p, b), twin = view.twin(p, b), mark = view.mark(p, b)
+  const again = view.resent(p, b), twin = view.twin(p, b)
   const name = nameOf(b), place = `offset ${range(b.base, b.last)}`
-  const note = noteOn?.(b) ?? (mark ? { class: 'twin', text: mark } : twin ? { class: 'twin', text: `copy of ${range(twin.base, twin.last)}` } : again > 0 ? { class: 'bounced', text: `↺ ${again}×` } : null)
+  const note = noteOn?.(b) ?? noteOf(view, p, b)
   const cells = shared.map(row => ({ ...cellOf(view, row, b), group: row.group.id }))
   const width = Math.max(widest([name, 14, 650], [place, 12], [note?.text ?? '', 12, 650]), ...cells.map(c => Math.ceil(widthOfCell(c) + 6)))
   return { ...b, at: b.base, again, twin, name, place, note, cells, width }
@@ -152,7 +152,7 @@ function box(view, p, b, last) {
   const state = stateOf(p, b)
   const sequence = b.pid >= 0 ? `producer ${b.pid} epoch ${b.epoch}, sequence ${range(b.seq, b.last_seq)}` : 'no producer id'
   const label = `${b.name}, ${b.place}, from ${writerOf(p, b) || 'an unknown client'}${as(userOf(p, b))} (${sequence}): ${meaning[state]}` +
-    (b.again ? `, sent again ${plural(b.again, 'time')} but stored once` : '') + (b.twin ? `, a copy of offset ${range(b.twin.base, b.twin.last)}` : '') +
+    (b.again ? `, sent again ${plural(b.again, 'time')} but stored once` : '') + (b.twin ? `, ${b.twin.whole ? '' : 'with '}a copy of offset ${b.twin.of}` : '') +
     b.cells.map(c => `; in share group ${c.group}: ${c.words}`).join('')
   return s('g', {
     class: `batch ${state} ${lookOf(p, b)} ${shade(b.epoch)}`, 'data-key': `${p.name}/${b.base}`, 'data-offset': b.base, 'data-outcome': state, 'data-resent': b.again || null, 'data-twin': b.twin?.base,
@@ -228,4 +228,14 @@ function edge(boxes, offset) {
   if (next) return next.x - gap / 2
   const last = boxes.findLast(b => !b.ghost)
   return last ? last.x + last.width + gap / 2 : 2
+}
+
+// noteOf returns the note above a batch, or null.
+function noteOf(view, p, b) {
+  const mark = view.mark(p, b), twin = view.twin(p, b), equal = view.equal(p, b), again = view.resent(p, b)
+  if (mark) return { class: 'twin', text: mark }
+  if (twin) return { class: 'twin', text: `${twin.whole ? '' : `${twin.at}: `}copy of ${twin.of}` }
+  if (b.mistaken) return { class: 'twin', text: 'id used twice' }
+  if (equal) return { class: 'bounced', text: `equal to ${range(equal.base, equal.last)}` }
+  return again > 0 ? { class: 'bounced', text: `↺ ${again}×` } : null
 }

@@ -1,7 +1,7 @@
 // The list of events in words, newest first, and the details of the selected item.
 import { h } from '../dom.js'
 import { userOf, writerOf } from '../producers.js'
-import { apiName, clock, errorMeaning, errorName, range, records } from '../words.js'
+import { apiName, clock, errorMeaning, errorName, records } from '../words.js'
 import { why } from '../why.js'
 import { cellOf, rowsOf } from './shares.js'
 
@@ -43,21 +43,22 @@ const kinds = {
 // batch draws the details of a batch. It requests the server's explanation for the present, or for a batch that a finding marks; for
 // the past, the page uses its own text.
 function batch(view, p, b) {
-  const copies = p.batches.filter(o => b.crc && o.crc === b.crc).length, shared = rowsOf(view, p).map(row => cellOf(view, row, b).key)
+  const copies = [view.copied(p, b), b.copies?.length, b.mistaken], shared = rowsOf(view, p).map(row => cellOf(view, row, b).key)
   const known = [p.leader_epoch, b.outcome, b.last < p.hw, b.last < p.lso, view.resent(p, b), copies, shared].join()
-  const said = view.store.at === null || view.mark(p, b) ? why(view.store, view.chosen, `${p.topic}:${p.partition}@${b.base}`, known) : null
+  const about = `${p.topic}:${p.partition}@${!view.store.live.saved && b.copies ? b.copies[0].offset : b.base}`
+  const said = view.store.at === null || view.mark(p, b) ? why(view.store, view.chosen, about, known) : null
   return [
     words(short(view, p, b), said),
     login({ client: writerOf(p, b), principal: userOf(p, b) }),
     b.records && h('ol', { class: 'records' }, b.records.map(r => h('li', {}, h('span', { class: 'soft' }, `${r.offset} `), r.key && h('b', {}, `${r.key} `), r.value))),
-    fold([{ ...b, records: undefined }]),
+    fold([{ ...b, records: undefined, copies: view.twin(p, b)?.at }]),
   ]
 }
 
 // short returns the page's own text for a batch, which matches the start of the server's explanation.
 function short(view, p, b) {
   const twin = view.twin(p, b)
-  if (twin) return `A copy of offset ${range(twin.base, twin.last)}`
+  if (twin) return `A copy of offset ${twin.of}`
   if (b.control) return `The marker of ${view.state.transactions.find(t => t.pid === b.pid)?.id ?? `producer ${b.pid}`}'s ${b.control}`
   const client = view.events.findLast(e => e.kind === 'append' && e.offset === b.base && e.topic === p.topic && e.partition === p.partition)?.client
   const text = `${records(b.base, b.last)}${client ? ` from ${client}` : ''}`

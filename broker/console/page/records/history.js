@@ -121,9 +121,11 @@ function duplicates(record, copies) {
   const { count, others = [], complete } = copies
   const name = o => o.partition === record.partition ? `offset ${o.offset}` : `partition ${o.partition}, offset ${o.offset}`
   const links = others.map((o, i) => [i > 0 && ', ', linkTo({ topic: record.topic, ...o }, name(o))])
-  const title = count === 0 ? 'Duplicates' : count === 1 ? 'Why it is here twice' : `Why it is here ${number(count + 1)} times`
+  const retry = copies.cause === 'retry', times = count === 1 ? 'twice' : `${number(count + 1)} times`
+  const title = count === 0 ? 'Duplicates' : retry ? `Why it is here ${times}` : 'Equal records'
+  const verdict = copies.role === 'copy' ? 'This is a repeat.' : 'This is the first.'
   return section('copies', title,
-    count > 0 && h('p', {}, h('span', { class: 'note verdict-word' }, copies.role === 'copy' ? 'This is a repeat.' : 'This is the first.'),
+    count > 0 && h('p', {}, retry && h('span', { class: 'note verdict-word' }, verdict),
       ' The same key and value are at ', links, count > others.length && ` and ${number(count - others.length)} more`, '.'),
     h('p', {}, count > 1 && `About ${name(others[0])}: `, copies.text), advice(copies.do),
     !complete && h('p', { class: 'soft' }, `${counted(copies.compared, 'record')} compared`,

@@ -1,0 +1,61 @@
+package proxy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// maxDigestsText is the length after which the digests of a request leave out further batches.
+const maxDigestsText = 4 << 10
+
+// digestsOf returns the field Digests of an event about a request, which is "" unless it is a Produce request.
+func (p *Proxy) digestsOf(request kmsg.Request) string {
+	produce, ok := request.(*kmsg.ProduceRequest)
+	if !ok {
+		return ""
+	}
+	var text strings.Builder
+	for _, t := range produce.Topics {
+		name := cmp.Or(t.Topic, p.topicName(t.TopicID))
+		for _, part := range t.Partitions {
+			if text.Len() < maxDigestsText {
+				fmt.Fprintf(&text, "%.249s:%d:%s ", name, part.Partition, record.Batch(part.Records).Digests())
+			}
+		}
+	}
+	return strings.TrimSpace(text.String())
+}
+
+// discardRequests discards everything that the client sends after a fault has ended its connection, and reports the records in it.
+func (s *session) discardRequests(ctx context.Context) error {
+	for s.discardRequest(ctx) == nil {
+	}
+	// A malformed request must not end the fault early. An error of the connection occurs again here.
+	_, err := io.Copy(io.Discard, s.client.in)
+	return err
+}
+
+func (s *session) discardRequest(ctx context.Context) error {
+	size, _, err := s.client.beginFrame(minRequest, s.p.config.MaxFrame)
+	if err != nil {
+		return err
+	}
+	release, err := s.p.reserveMemory(ctx, size)
+	if err != nil {
+		return err
+	}
+	defer release()
+	var e exchange
+	_, message, err := s.readRequest(&e, size)
+	if err == nil && e.event.Key == keyProduce {
+		s.p.faults.Discarded(s.lastRule, *e.event, s.p.digestsOf(message))
+	}
+	return err
+}

@@ -1,0 +1,90 @@
+package explain
+
+import (
+	"slices"
+
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// duplicates returns an explanation for each range of copies or of suspicious equal records whose write satisfies wanted.
+func (a *Audit) duplicates(wanted func(*event.Event) bool, limit int) (found []Explanation) {
+	newest := slices.SortedStableFunc(slices.Values(a.Copies), func(c, d Copy) int { return d.later - c.later })
+	count := map[Problem]int{}
+	for _, c := range newest {
+		problem := Duplicated
+		if !c.proven() {
+			problem = Equal
+		}
+		if count[problem] == limit || !wanted(&a.all[c.later]) {
+			continue
+		}
+		count[problem]++
+		p := past{all: a.all, at: c.later, e: &a.all[c.later], shown: []int{c.earlier, c.later}}
+		if c.evidence >= 0 {
+			p.show(c.evidence)
+		}
+		x := p.explanation(problem, c.Cause)
+		x.Batch.Offset, x.Batch.LastOffset = c.Second, c.Second+c.Count-1
+		if p.e.ProducerID >= 0 && c.Cause != Forgotten {
+			x.Do = ownKeys
+		}
+		found = append(found, x)
+	}
+	return found
+}
+
+// losses returns an explanation for each batch that satisfies wanted, and that was dropped on its way and is not known to be stored,
+// or that was wrongly taken for a retry.
+func (a *Audit) losses(wanted func(*event.Event) bool) (found []Explanation) {
+	for _, one := range a.attempts {
+		p := past{all: a.all, at: one.at, e: &one.Event, shown: []int{one.at}}
+		switch {
+		case one.fate == fateStored || !wanted(p.e):
+		case one.isMistaken():
+			p.shown = []int{one.write} // the sentence of the event itself repeats the broker's mistake
+			found = append(found, p.explanation(Lost, ReusedID))
+		case neverPassedOn(p.e) && one.fate == fateMissing:
+			found = append(found, p.explanation(Lost, NeverArrived))
+		case neverPassedOn(p.e):
+			x := p.explanation(Unknown, NeverArrived)
+			x.Do = "look for the records with oncelog find: the events and the log no longer show whether the client sent them again"
+			found = append(found, x)
+		}
+	}
+	return found
+}
+
+// isMistaken reports whether the broker took the batch for a retry, although it was none.
+func (a *attempt) isMistaken() bool { return a.Kind == event.Duplicate && a.fate == fateMissing }
+
+// amend adds to the explanation of a rejected request what the logs and the cluster show: whether its records were stored by
+// another request, and whether a retry can succeed.
+func (a *Audit) amend(x *Explanation) {
+	fates, write := map[fate]bool{}, -1
+	for _, one := range a.attempts {
+		if a.all[one.at] == *x.Refused {
+			fates[one.fate] = true
+			write = max(write, one.write)
+		}
+	}
+	switch {
+	case fates[fateMissing]:
+		x.Records = "not stored: no other request of this client has stored all of them so far"
+		if x.Cause == RepeatedLate {
+			x.Cause, x.Do = ReusedID, ReusedID.Do()
+		}
+	case fates[fateUnknown]:
+		x.Records = "it is not known whether another request has stored them"
+	case fates[fateStored]:
+		x.Records = "stored by another request, at " + timeOf(&a.all[write])
+		if x.Cause == Overtaken {
+			x.Do = "check whether the order of the records matters: later ones were stored first"
+		}
+		return
+	}
+	for _, o := range a.outages {
+		if o.explains(x.Refused) {
+			x.Cause, x.Do = NoMajority, o.advice()
+		}
+	}
+}

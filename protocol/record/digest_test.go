@@ -1,0 +1,37 @@
+package record
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestDigests(t *testing.T) {
+	a := []byte("a")
+	builder := NewBuilder(BuilderOptions{})
+	seen, want := map[uint64]bool{}, ""
+	for _, r := range []Record{
+		{}, {Key: []byte{}}, {Value: []byte{}}, {Key: a}, {Value: a}, {Headers: []Header{{Key: "a"}}}, {Headers: []Header{{Value: a}}},
+	} {
+		if seen[r.Digest()] {
+			t.Errorf("%+v has the digest of another record", r)
+		}
+		seen[r.Digest()] = true
+		want += fmt.Sprintf("%016x", r.Digest())
+		r.Timestamp = 7
+		builder.Append(r)
+	}
+	b := builder.Build()
+	if got := b.Digests(); got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+	for i := range b {
+		if got := b[:i].Digests(); got != "" {
+			t.Errorf("the first %d bytes have the digests %s", i, got)
+		}
+		b[i] ^= 0xff
+		if got := b.Digests(); len(got) > len(want) {
+			t.Errorf("with byte %d damaged: %s", i, got)
+		}
+		b[i] ^= 0xff
+	}
+}
