@@ -73,7 +73,10 @@ func (a *attempt) mayBeIn(w *write) bool {
 }
 
 // compare sets the fate of a batch that was taken for a retry, by the batch that has its sequence numbers.
-func (a *attempt) compare(writes []*write) {
+func (a *attempt) compare(writes []*write, places map[uint64][]*write) {
+	isNew := func(digest uint64) bool {
+		return !slices.ContainsFunc(places[digest], func(w *write) bool { return w.Client == a.Client && w.doubt != "" })
+	}
 	for _, w := range slices.Backward(writes) {
 		if !a.mayBeIn(w) {
 			continue
@@ -86,9 +89,13 @@ func (a *attempt) compare(writes []*write) {
 		case a.digests == nil || !w.isRead():
 		case slices.EqualFunc(a.digests, w.records[:min(len(a.digests), len(w.records))], equal):
 			a.fate = fateStored
-		default:
+		case slices.ContainsFunc(a.digests, isNew):
 			a.fate = fateMissing
+		default: // it is the retry of another batch
+			a.fate, a.write = fateStored, -1
+			return
 		}
+		w.recognized = w.recognized || a.fate != fateMissing
 		return
 	}
 }

@@ -144,8 +144,8 @@ func audit(all []event.Event, wanted func(topic string) bool, load loader) *Audi
 		if err := loadSuspects(writes[topic], attempts[topic], load); err != nil {
 			a.Unchecked[topic] = err.Error()
 		}
-		a.Copies = append(a.Copies, findCopies(all, writes[topic], attempts[topic])...)
 		a.settle(writes[topic], attempts[topic])
+		a.Copies = append(a.Copies, findCopies(all, writes[topic], attempts[topic])...)
 	}
 	return a
 }
@@ -167,7 +167,7 @@ func (a *Audit) settle(writes []*write, attempts []*attempt) {
 	}
 	for _, one := range attempts {
 		if one.Kind == event.Duplicate {
-			one.compare(writes)
+			one.compare(writes, places)
 		} else {
 			one.trace(a.all, writes, places)
 		}

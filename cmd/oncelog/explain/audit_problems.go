@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/oncelog/oncelog/protocol/event"
@@ -36,10 +37,13 @@ func (a *Audit) duplicates(wanted func(*event.Event) bool, limit int) (found []E
 // losses returns an explanation for each batch that satisfies wanted, and that was dropped on its way and is not known to be stored,
 // or that was wrongly taken for a retry.
 func (a *Audit) losses(wanted func(*event.Event) bool) (found []Explanation) {
+	listed := map[string]bool{} // a client can send the same records many times in vain
 	for _, one := range a.attempts {
+		records, before := fmt.Sprintf("%q %q %x", one.Client, one.Topic, one.digests), len(found)
 		p := past{all: a.all, at: one.at, e: &one.Event, shown: []int{one.at}}
 		switch {
 		case one.fate == fateStored || !wanted(p.e):
+		case neverPassedOn(p.e) && one.digests != nil && listed[records]:
 		case one.isMistaken():
 			p.shown = []int{one.write} // the sentence of the event itself repeats the broker's mistake
 			found = append(found, p.explanation(Lost, ReusedID))
@@ -50,6 +54,7 @@ func (a *Audit) losses(wanted func(*event.Event) bool) (found []Explanation) {
 			x.Do = "look for the records with oncelog find: the events and the log no longer show whether the client sent them again"
 			found = append(found, x)
 		}
+		listed[records] = listed[records] || len(found) > before
 	}
 	return found
 }

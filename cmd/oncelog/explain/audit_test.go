@@ -153,10 +153,33 @@ func TestAPartitionWithoutAMajority(t *testing.T) {
 func TestRequestsBehindALostResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, keepForever)
-		s.behindFaults("lose-answer then=hang").play("a b c / b")
+		s.behindFaults("lose-answer then=hang").play("a b c c / b")
 		found, _ := s.problems(s.events())
-		if len(found) != 1 || found[0].Problem != explain.Lost || found[0].Batch.Correlation != 3 {
+		if len(found) != 1 || found[0].Problem != explain.Lost || found[0].Batch.Correlation != 4 {
 			t.Errorf("only c is lost: %+v", found)
 		}
 	})
+}
+
+// After a lost response, KafkaJS gives the sequence number to the next record, and retries with a new one.
+func TestARetryWithANewSequenceNumber(t *testing.T) {
+	for between, want := range map[string][]explain.Problem{"other": {explain.Duplicated, explain.Lost}, "": nil} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, 1, nil)
+			p := s.init("shop", "")
+			s.must(s.send(p))
+			lost := s.events()[slices.IndexFunc(s.events(), func(e event.Event) bool { return e.Kind == event.Append })]
+			lost.Kind, lost.State = event.Fault, "lose-answer"
+			s.ring.Relay(&lost)
+			delete(s.clients, "shop") // for a new connection
+			next := p
+			next.value = between
+			s.must(s.send(next))
+			s.must(s.send(p.then(1)))
+			found, _ := s.problems(s.events())
+			if !slices.EqualFunc(found, want, func(x explain.Explanation, p explain.Problem) bool { return x.Problem == p }) {
+				t.Errorf("%+v, want %v", found, want)
+			}
+		})
+	}
 }

@@ -131,9 +131,9 @@ var meanings = map[Cause]meaning{
 		means: "The partition expects a later sequence number. The events do not show whether this batch was stored before.",
 	},
 	ReusedID: {
-		do: "restart the producers, and send the records again. A broker that starts without its data, as oncelog dev does, " +
-			"gives out the ids of running producers again",
-		means: "Another producer has written with the same producer id.",
+		do: "send the records again. If the producer has outlived the broker's data, as in a restart of oncelog dev, restart it too. " +
+			"Otherwise its library reuses sequence numbers after an error, as KafkaJS does: wait for each send before the next",
+		means: "Other records were written with the same producer id and sequence numbers.",
 	},
 	Overlaps: {do: "resend batches unchanged: the broker cannot recognize records that are split into other batches"},
 	UnknownProducer: {

@@ -70,6 +70,7 @@ func findCopies(all []event.Event, writes []*write, attempts []*attempt) []Copy 
 		}
 		for _, c := range own {
 			switch key := (content{w.Client, c.digest}); {
+			case w.recognized && w.doubt != Forgotten:
 			case w.doubt != "":
 				m.doubted[key] = append(m.doubted[key], c)
 				m.expected[key] = true

@@ -126,6 +126,9 @@ func TestHistoryOfCopies(t *testing.T) {
 				s := newStage(t, 1, keepForever)
 				c.do(s)
 				for _, events := range []*event.Ring{s.ring, nil} {
+					if events == nil && c.says == "as new records" {
+						c.cause = "unknown" // only events can rule out a retry with new sequence numbers
+					}
 					for role, pair := range map[string][2]int64{"original": {c.first, c.second}, "copy": {c.second, c.first}} {
 						got := s.historyOf(pair[0], events).Copies
 						if got.Role != role || got.Cause != c.cause || got.Count != 1 || got.Others[0].Offset != pair[1] ||

@@ -8,6 +8,8 @@ import (
 // ownKeys is the advice for records that an application sends again.
 const ownKeys = "if it must count once, give each record an id, and have consumers skip the ids that they have processed"
 
+const notBothWrites = "the brokers do not have the events of both writes"
+
 // explain adds sentences to n on why c.record and other records with its key and value are all stored, and returns the
 // cause: "application", "producers", "aborted" or "unknown".
 func (c *comparison) explain(n *recordNarrator) (cause string) {
@@ -88,13 +90,19 @@ func (c *comparison) appendEventOf(t twin) int {
 }
 
 // byProducers adds sentences to n about two equal records of which at least one has a producer id, and returns the
-// cause: "application" or "producers".
+// cause: "application", "producers" or "unknown".
 func (c *comparison) byProducers(n *recordNarrator, first, second twin) (cause string) {
 	a, b := c.appendEventOf(first), c.appendEventOf(second)
 	switch {
 	case first.batch.producer == second.batch.producer && first.epoch == second.epoch:
-		n.addf("The records are equal, but this is no retry: one idempotent producer wrote both as new records. " +
-			"Idempotence removes only the retries of the client library.")
+		n.addf("The records are equal. One idempotent producer wrote both as new records, with different sequence numbers.")
+		unknown := n.whyUnknown(c.offset)
+		if a < 0 || b < 0 {
+			unknown = notBothWrites
+		}
+		if n.noRetry(unknown); unknown != "" { // KafkaJS can retry with new sequence numbers
+			return "unknown"
+		}
 		return "application"
 	case first.batch.producer == second.batch.producer:
 		n.addf("Producer %d sent it in epoch %d and again in epoch %d. The epoch changes with a restart, after some errors, "+
@@ -119,7 +127,7 @@ func (c *comparison) withoutProducers(n *recordNarrator, first, second twin) (ca
 	n.addf("The records are equal.")
 	switch {
 	case a < 0 || b < 0:
-		n.noRetry("the brokers do not have the events of both writes")
+		n.noRetry(notBothWrites)
 	case c.all[a].Client != c.all[b].Client:
 		n.addf("Two clients sent them: first %s, then %s.", c.all[a].Who(), c.all[b].Who())
 		return "producers"

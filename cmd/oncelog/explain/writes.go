@@ -29,7 +29,8 @@ type write struct {
 	evidence int   // index of the event that shows the doubt; without a doubt, of a nearby failure; otherwise -1
 	held     int   // index of the fault that held it back on its way, or -1
 
-	records []fingerprint // nil if they were not read
+	recognized bool          // its retry has come, and was not stored
+	records    []fingerprint // nil if they were not read
 }
 
 type connection struct{ node, port int32 }
@@ -43,12 +44,11 @@ func senderOf(e *event.Event) sender { return sender{e.Client, e.Principal} }
 
 // A requestIndex finds the events that show what became of a response.
 type requestIndex struct {
-	all        []event.Event
-	outcomes   map[event.RequestID][]int // responses, rejections and faults
-	faults     map[connection][]int      // the faults and slow requests that affect other requests too
-	outages    []int
-	recognized map[sequenced]bool
-	appended   map[sequenced]int // the newest append
+	all      []event.Event
+	outcomes map[event.RequestID][]int // responses, rejections and faults
+	faults   map[connection][]int      // the faults and slow requests that affect other requests too
+	outages  []int
+	appended map[sequenced]int // the newest append
 }
 
 // A sequenced identifies a batch of an idempotent producer.
@@ -66,7 +66,7 @@ func sequenceOf(e *event.Event) sequenced {
 func indexRequests(all []event.Event) *requestIndex {
 	x := &requestIndex{
 		all: all, outcomes: map[event.RequestID][]int{}, faults: map[connection][]int{},
-		recognized: map[sequenced]bool{}, appended: map[sequenced]int{},
+		appended: map[sequenced]int{},
 	}
 	dropped := map[connection]bool{}
 	for i := range all {
@@ -75,8 +75,6 @@ func indexRequests(all []event.Event) *requestIndex {
 		switch {
 		case e.Kind == event.Broker && (isDown(e) || e.State == "resumed"):
 			x.outages = append(x.outages, i)
-		case e.Kind == event.Duplicate:
-			x.recognized[sequenceOf(e)] = true
 		case e.Kind == event.Append && e.ProducerID >= 0:
 			x.appended[sequenceOf(e)] = i
 		case e.Kind == event.Fault && e.State == "drop" && dropped[connectionOf(e)]: // the first one has ended the connection
@@ -115,7 +113,7 @@ func (x *requestIndex) writes(wanted func(topic string) bool) map[string][]*writ
 			switch again := x.appended[sequenceOf(e)]; {
 			case again > i:
 				w.doubt, w.evidence = Forgotten, again
-			case e.TransactionalID != "", x.recognized[sequenceOf(e)]:
+			case e.TransactionalID != "":
 				w.doubt = ""
 			}
 			topics[e.Topic] = append(topics[e.Topic], w)
