@@ -102,6 +102,7 @@ func TestASchemaInAHeaderIsDecoded(t *testing.T) {
 	store(t, b, kgo.KeyStringRecord("ord-1044", "ordered"))
 	tb := open(t, browse(t), b.HTTP+"/#view=records&record=orders:0@0", looks[2])
 	tb.untilText(t, "#rows", `{"weightGrams":750}`)
+	tb.untilText(t, "#rows", `{"size":0}`) // it has no bytes
 	tb.untilText(t, ".same-key", "payments")
 	tb.hit(t, `#rows [data-key="payments:0@0"] .key`)
 	tb.untilText(t, "#record-body", `"due": "2026-12-01"`)

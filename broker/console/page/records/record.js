@@ -124,7 +124,8 @@ function section(name, part, look, absent) {
     subject && h('p', {}, h('a', { href: href({ subject }) }, `Versions of ${subject}`)),
     part.error && h('p', { class: 'note' }, `Not decoded: ${part.error}`),
     h('pre', { tabindex: 0, role: 'group', 'aria-label': name },
-      inHex ? hexDump(atob(part.base64 ?? '').slice(0, maxHex)) : drawn(text, look)),
+      inHex ? hexDump(atob(part.base64 ?? '').slice(0, maxHex)) : drawn(text, look),
+      !inHex && isInteger(part) && soft(`  hex ${hexOf(atob(part.base64), ' ')}`)), // that it is an integer is a guess
     shortened && h('p', { class: 'note' }, 'Only the start is shown.'))
 }
 

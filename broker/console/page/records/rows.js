@@ -34,7 +34,7 @@ function row(record, twin, { where, opened, pattern, dated, stop }) {
 }
 
 function text(part, pattern) {
-  if (part.size === 0) return h('span', { class: 'soft' }, '(empty)')
+  if (part.text === '') return h('span', { class: 'soft' }, '(empty)')
   const form = shown(part), label = labelOf(part) && h('span', { class: 'soft', title: part.error }, `${labelOf(part)} `)
   return [label, highlighted(fromMatch(`${form.from > 0 ? '…' : ''}${oneLine(form.text)}`, pattern), pattern), form.cut && '…']
 }
