@@ -67,7 +67,7 @@ var operations = []operation{
 	{"POST /api/record", "Sends one record with headers, also with a schema.", "", changes.NewRecord{}, changes.Stored{},
 		"/api/record", `{"topic": "orders", "value": {"text": "two"}, "headers": [{"key": "h", "value": {"base64": "AA=="}}]}`},
 	{"GET /api/find", "Lists or searches records, newest first, as a stream.",
-		"topic partition q key limit cursor at_time at_offset follow", nil, stream, "", ""},
+		"topic partition q key limit cursor at_time at_offset oldest follow", nil, stream, "", ""},
 	{"GET /api/record", "Returns one whole record.", "topic* partition* offset*", nil, console.FoundRecord{},
 		"/api/record?topic=orders&partition=0&offset=0", ""},
 	{"POST /api/fixture", "Copies records as a fixture, with their topics and schemas.", "", changes.Copy{}, changes.Copied{},
