@@ -65,7 +65,7 @@ type Part struct {
 	Error    string  `json:"error,omitempty"`  // why it could not be decoded
 	Base64   *string `json:"base64,omitempty"` // the stored bytes, in the form Whole
 
-	SchemaHeader []byte    `json:"schema_header,omitempty"` // the value of the header that names its schema
+	SchemaHeader string    `json:"schema_header,omitempty"` // the value of the header that names its schema, in base64
 	Readable     *Readable `json:"readable,omitempty"`      // nil if people read Text
 }
 
@@ -161,7 +161,7 @@ func (r *Run) partOf(ctx context.Context, t *topic, c content) *Part {
 	own := r.textOf(&c, limit)
 	part := &Part{
 		Format: own.Format, Text: own.Text, Cut: own.Cut, From: own.From,
-		Size: len(c.stored), SchemaID: c.schemaID, SchemaHeader: bytes.Clone(c.schemaHeader),
+		Size: len(c.stored), SchemaID: c.schemaID, SchemaHeader: base64.StdEncoding.EncodeToString(c.schemaHeader),
 	}
 	if form := r.readable(ctx, t, &c); len(form.steps) > 0 {
 		part.Readable = new(r.textOf(&form, readableLimit))
