@@ -16,6 +16,15 @@ const longestName = 18 // characters
 // short truncates a text to the given number of characters, with an ellipsis.
 export const short = (text, most) => text.length > most ? text.slice(0, Math.max(3, most - 1)) + '…' : text
 
+/**
+ * shortName cuts a name in the middle, because the names of instances differ at their ends: consumer-1, consumer-2.
+ * @type {(name: string, most: number) => string}
+ */
+export function shortName(name, most) {
+  const kept = Math.max(3, Math.floor(most) - 1), tail = Math.ceil(kept / 4)
+  return name.length > kept + 1 ? `${name.slice(0, kept - tail)}…${name.slice(-tail)}` : name
+}
+
 // nameOf returns the label of a batch: the key or value of its first record, and the number of records.
 export function nameOf(b) {
   const first = b.records?.[0], n = b.last - b.base + 1

@@ -10,8 +10,8 @@ import (
 
 var billing = Demo{
 	Name:      "billing",
-	Title:     "A customer is charged twice",
-	Question:  "What does a consumer do twice if it commits its offset after the work?",
+	Title:     "Charge first, then commit",
+	Question:  "What can happen if a consumer commits its offset after the work?",
 	Scenarios: []int{23, 24, 44, 45},
 	Moral: []string{
 		"A consumer that works first and commits second delivers at least once.",

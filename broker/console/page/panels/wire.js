@@ -3,7 +3,7 @@
 import { demoOf } from '../demotopics.js'
 import { h, s } from '../dom.js'
 import { lookOfClient } from '../producers.js'
-import { apiName, as, clock, errorName, nameOf, partitionName, range, short } from '../words.js'
+import { apiName, as, clock, errorName, nameOf, partitionName, range, short, shortName } from '../words.js'
 
 const row = 42, headHeight = 30, userHeight = 14, timeWidth = 92
 
@@ -25,7 +25,8 @@ export function wire(view, full, all = view.exchanges(), { rows = maxRows, zoom 
     ends.map(end => s('g', { class: 'life', 'data-key': `life ${end}` },
       s('line', { x1: x(end), x2: x(end), y1: head - 8, y2: height }),
       view.run && typeof end === 'string' && s('rect', { class: `underline ${lookOfClient(end, runOf(view))}`, x: x(end) - 24, width: 48, y: 18, height: 4, rx: 2 }),
-      s('text', { class: 'name', x: x(end), y: 14 }, typeof end !== 'number' ? short(end, column / 8.8) : column < 70 ? `br. ${end}` : `broker ${end}`),
+      s('text', { class: 'name', x: x(end), y: 14 },
+        typeof end !== 'number' ? shortName(end, column / 8.8) : column < 70 ? `br. ${end}` : `broker ${end}`),
       users.get(end) && s('text', { class: 'user', x: x(end), y: 14 + userHeight }, short(users.get(end), column / 7)))),
     exchanges.map((e, i) => exchange(view, e, x(e.client), x(e.node), head + i * row, i === exchanges.length - 1, width)))
 }
