@@ -3,6 +3,7 @@
 //	handler.go  the routes, their limits and their errors
 //	topics.go   empties and deletes topics
 //	send.go     sends one record
+//	key.go      finds the partition that has a key
 //	seek.go     moves the offsets of a group; oncelog group seek uses it too
 //	fixture.go  copies records as a fixture
 package changes

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,6 +24,8 @@ type NewRecord struct {
 	Key       *Content   `json:"key,omitempty"`
 	Value     *Content   `json:"value,omitempty"` // nil for a tombstone
 	Headers   NewHeaders `json:"headers,omitempty"`
+	// FindKey sends nothing. The response is the place of the newest record with this key, or status 204 if there is none.
+	FindKey bool `json:"find_key,omitempty"`
 }
 
 // NewHeaders are the headers of a NewRecord.
@@ -85,6 +88,9 @@ func (s *server) send(ctx context.Context, r *http.Request) (any, error) {
 	record, err := s.recordOf(ctx, &req)
 	if err != nil {
 		return nil, err
+	}
+	if req.FindKey {
+		return s.findKey(ctx, req.Topic, record.Key)
 	}
 	partitioner := kgo.StickyKeyPartitioner(nil)
 	if req.Partition != nil {
@@ -169,5 +175,22 @@ func (s *server) bytesOf(ctx context.Context, topic string, key bool, c *Content
 	case s.encode == nil:
 		return nil, errors.New("there is no schema registry here")
 	}
-	return s.encode(ctx, topic, key, c)
+	return s.encodeText(ctx, topic, key, *c)
+}
+
+// encodeText encodes c.Text with its schema. A string needs no quotes, unless it could be mistyped JSON.
+func (s *server) encodeText(ctx context.Context, topic string, key bool, c Content) ([]byte, error) {
+	encoded, refusal := s.encode(ctx, topic, key, &c)
+	if text := strings.TrimSpace(*c.Text); refusal == nil || text == "" || text == "null" || strings.ContainsAny(text[:1], `{["`) {
+		return encoded, refusal
+	}
+	quoted, err := json.Marshal(*c.Text)
+	if err != nil {
+		return nil, err
+	}
+	c.Text = new(string(quoted))
+	if encoded, err = s.encode(ctx, topic, key, &c); err != nil {
+		return nil, refusal // it describes the text as it was typed
+	}
+	return encoded, nil
 }

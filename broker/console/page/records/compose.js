@@ -1,11 +1,12 @@
 // The dialog that sends a new record, or resends a stored one.
 import { h } from '../dom.js'
-import { ask } from '../server.js'
+import { ask, stream } from '../server.js'
 import { href } from './address.js'
-import { describesFailure, originOf, sourceOf } from './deadletters.js'
-import { checkbox, choice, labeled, openDialog, paragraph, row, setOptions } from './dialog.js'
+import { describesFailure, originalOf, originOf, sourceOf } from './deadletters.js'
+import { checkbox, choice, labeled, openDialog, paragraph, row } from './dialog.js'
 import { headersEditor, partEditor } from './editors.js'
 import { overview, refresh } from './nav.js'
+import { partitionField } from './partition.js'
 
 const maxHeaders = 1000 // the server's limit
 
@@ -29,24 +30,42 @@ export async function sendAgain(record) {
   compose('Edit and send again', cluster, origin?.topic ?? record.topic, record, notes, Boolean(origin))
 }
 
+/**
+ * fillFromNewest offers the chosen topic's newest record that is not a tombstone to the editors of a key and a value.
+ * @type {(select: HTMLSelectElement, key: object, value: object) => Promise<void>}
+ */
+async function fillFromNewest(select, key, value) {
+  const topic = select.value, recent = []
+  let newest = null
+  try {
+    await stream('GET', `api/find?${new URLSearchParams({ topic, limit: 20 })}`, ({ record }) => record?.value && recent.push(record))
+    const { partition, offset } = recent[0] ?? {}
+    if (recent.length > 0) newest = await ask('GET', `api/record?${new URLSearchParams({ topic, partition, offset })}`)
+  } catch (error) {
+    value.field.placeholder = `The newest record of ${topic} cannot be read: ${error.message}`
+  }
+  if (select.value !== topic) return
+  key.suggest(newest?.key)
+  value.suggest(newest?.value)
+}
+
 function compose(title, cluster, first, record, notes, isDeadLetter) {
   const topics = cluster.topics.filter(one => !one.internal && one.name !== '_schemas'), subjects = cluster.subjects ?? []
   if (!topics.some(one => one.name === first)) throw new Error(`The page cannot send to ${first}.`)
   if (record?.more_headers || record?.headers?.length > maxHeaders) throw new Error(`The page sends at most ${maxHeaders} headers.`)
-  const topic = choice(topics.map(one => [one.name, one.name]), first), partition = choice([])
+  const topic = choice(topics.map(one => [one.name, one.name]), first)
   const key = partEditor('Key', record && (record.key ?? null), subjects, first)
   const value = partEditor('Value', record && (record.value ?? null), subjects, first)
+  const partition = partitionField(() => topics.find(one => one.name === topic.value), key, record ? [record, originalOf(record)] : [])
   const headers = headersEditor(record?.headers ?? [])
   const failures = isDeadLetter ? record.headers?.filter(header => describesFailure(header.key)).length : 0
   const without = failures && checkbox(`Leave out the headers that describe the failure (${failures})`, true)
 
   function followTopic() {
-    const count = topics.find(one => one.name === topic.value).partitions
-    const numbers = Array.from({ length: count }, (_, i) => [`${i}`, `${i}`])
-    // Clients differ in how they hash keys, so only the same partition keeps the order of a key.
-    setOptions(partition, [['', 'Chosen by the key'], ...numbers], topic.value === record?.topic ? `${record.partition}` : '')
     key.follow(topic.value)
     value.follow(topic.value)
+    partition.follow()
+    if (!record && subjects.length > 0) fillFromNewest(topic, key, value).then(partition.explain)
   }
   const followHeaders = () => headers.leaveOut(name => without.control.checked && describesFailure(name))
   topic.addEventListener('change', followTopic)
@@ -57,20 +76,21 @@ function compose(title, cluster, first, record, notes, isDeadLetter) {
   }
 
   async function submit() {
-    const stored = await ask('POST', 'api/record', {
-      topic: topic.value, partition: partition.value === '' ? undefined : Number(partition.value),
-      key: key.content(), value: value.content(), headers: headers.content(),
-    })
+    const content = { topic: topic.value, key: key.content(), value: value.content(), headers: headers.content() }
+    const chosen = await partition.choose()
+    if (!dialog.open) return '' // it was canceled during the search for the key
+    const stored = await ask('POST', 'api/record', { ...content, partition: chosen.partition })
     refresh()
     return [
-      `Sent to ${stored.topic}, partition ${stored.partition}, offset ${stored.offset}. `,
+      `Sent to ${stored.topic}, partition ${stored.partition}, offset ${stored.offset}. `, chosen.reason && `${chosen.reason} `,
       record && 'The record that you copied stays where it is. ', h('a', { href: href(stored) }, 'Show the new record'),
     ]
   }
 
-  const place = row(labeled('Topic', topic, { class: 'wide' }), labeled('Partition', partition, { class: 'side' }))
-  const fields = [notes.length && paragraph({}, notes.join(' ')), place, key.element, value.element, headers.element, without]
-  openDialog({ title, fields, action: 'Send', submit })
+  const place = row(labeled('Topic', topic, { class: 'wide' }), labeled('Partition', partition.select, { class: 'side' }))
+  const editors = [key.element, value.element, headers.element]
+  const fields = [notes.length && paragraph({}, notes.join(' ')), place, partition.note, ...editors, without]
+  const dialog = openDialog({ title, fields, action: 'Send', submit })
   value.field.focus()
   value.field.setSelectionRange(0, 0)
   value.field.scrollTop = 0

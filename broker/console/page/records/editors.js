@@ -2,6 +2,7 @@
 // What the user has not touched is sent as the stored bytes: a text field would change line ends, and cannot hold all bytes.
 import { h, make } from '../dom.js'
 import { button, choice, labeled, row } from './dialog.js'
+import { indented } from './text.js'
 
 const hasSchema = part => ['avro', 'protobuf', 'json-schema'].includes(part?.format)
 
@@ -42,8 +43,9 @@ export function partEditor(name, part, subjects, topic) {
   format.addEventListener('change', update)
   update()
 
+  const unchanged = () => part !== undefined && format.value === first && field.value === untouched
   function content() {
-    if (part !== undefined && format.value === first && field.value === untouched) return stored(part)
+    if (unchanged()) return stored(part)
     if (format.value === 'null' || !isValue && field.value === '') return undefined
     if (part?.cut) throw new Error(`The ${name.toLowerCase()} is too large to edit here. It can only be sent as it is.`)
     if (format.value === 'hex') return { base64: fromHex(field.value, `The ${name.toLowerCase()}`) }
@@ -62,10 +64,21 @@ export function partEditor(name, part, subjects, topic) {
     update()
   }
 
+  // suggest fills the field with a stored key or value, if a schema is chosen and the user has typed nothing. null removes it.
+  let suggested = ''
+  const origin = make(h('p', { class: 'soft small', hidden: true }, 'Filled from the newest record.'))
+  function suggest(stored) {
+    if (field.value !== suggested) return
+    const fits = format.value.startsWith('subject ') && hasSchema(stored) && !stored.cut && (isValue || stored.text.startsWith('{'))
+    field.value = suggested = !fits ? '' : isValue ? indented(stored.text) : stored.text
+    field.setSelectionRange(0, 0)
+    origin.hidden = !fits
+  }
+
   const side = make(h('div', { class: 'side' }))
-  side.append(labeled(`${name} format`, format), messageField)
+  side.append(labeled(`${name} format`, format), messageField, origin)
   if (mixed) side.append(make(h('p', { class: 'note' }, 'If you edit it, each CR or CRLF becomes LF.')))
-  return { element: row(labeled(name, field, { class: 'wide' }), side), content, follow, field }
+  return { element: row(labeled(name, field, { class: 'wide' }), side), content, follow, field, suggest, unchanged }
 }
 
 // headersEditor edits a list of headers. leaveOut hides the stored ones that a function selects, and they are then not sent.

@@ -1,7 +1,7 @@
 // The dialog that moves the offsets of a group. It shows what would happen before anything changes.
 import { h, make, show } from '../dom.js'
 import { ask } from '../server.js'
-import { button, choice, labeled, openDialog, paragraph, row } from './dialog.js'
+import { button, choice, labeled, openDialog, paragraph, row, setOptions } from './dialog.js'
 import { counted } from './glance.js'
 import { overview, refresh } from './nav.js'
 import { dayOf, timeOf } from './text.js'
@@ -43,7 +43,7 @@ export async function moveGroup(name) {
       await update()
       throw new Error('Nothing was changed, because the group would skip more than was shown. Check it, and press again.')
     }
-    if (changed.length === 0) return 'Nothing was changed: the group reads these records anyway when it runs.'
+    if (changed.length === 0) return 'Nothing was changed: the group stays where it is in each partition.'
     await commit(name, changed.map(({ topic, partition, to }) => ({ topic, partition, offset: to })))
     if (changed.every(move => move.from !== null)) dialog.querySelector('.buttons').prepend(undoButton(name, changed, dialog))
     return `The offsets of ${name} were moved. When its consumers start, they read from there.`
@@ -63,49 +63,65 @@ function moveForm(group, cluster) {
   const all = own.length > 1 ? [['', `All ${own.length} topics of the group`]] : []
   const topic = choice([...all, ...[...own, ...others].map(one => [one, one])]), target = choice(targets, `${60 * minute}`)
   const time = make(h('input', { type: 'datetime-local', step: 1 })), offset = make(h('input', { type: 'number', min: 0, value: 0 }))
-  const timeField = labeled('Local time', time), offsetField = labeled('Offset in each partition', offset)
+  const timeField = labeled('Local time', time), offsetField = labeled('Offset', offset), partition = choice([])
   time.value = new Date(opened - 60 * minute - new Date().getTimezoneOffset() * minute).toISOString().slice(0, 19)
 
+  function followTopic() {
+    const count = cluster.topics.find(one => one.name === topic.value)?.partitions ?? 0
+    setOptions(partition, [['', 'All'], ...Array.from({ length: count }, (_, i) => [`${i}`, `${i}`])])
+    partition.disabled = !topic.value
+  }
+  topic.addEventListener('change', followTopic)
+  followTopic()
+
   function request() {
+    const only = partition.value === '' ? null : Number(partition.value)
     const kind = target.value, onlyBack = /^\d/.test(kind), topics = topic.value ? [topic.value] : own
     timeField.hidden = kind !== 'time'
     offsetField.hidden = kind !== 'offset'
     if (kind === 'time' && !time.value || kind === 'offset' && !offset.value) throw new Error(`Enter the ${kind}.`)
-    if (!onlyBack && kind !== 'time') return { topics, to: kind === 'offset' ? offset.value : kind }
+    if (!onlyBack && kind !== 'time') return { topics, only, to: kind === 'offset' ? offset.value : kind }
     const since = onlyBack ? opened - Number(kind) : new Date(time.value).getTime()
-    return { topics, to: `@${since}`, since, onlyBack }
+    return { topics, only, to: `@${since}`, since, onlyBack }
   }
-  return { element: row(labeled('What to do', target), timeField, offsetField, labeled('Topic', topic, { class: 'wide' })), request }
+  const place = [labeled('Topic', topic, { class: 'wide' }), labeled('Partition', partition)]
+  return { element: row(labeled('What to do', target), timeField, offsetField, ...place), request }
 }
 
-// plan returns, for each partition, the group's offset (null if it has none) and the new one.
-async function plan(name, { topics, to, onlyBack }) {
-  const preview = { group: name, topics, to, preview: true }
-  const [group, positions] = await Promise.all([describe(name), ask('POST', 'api/group/offsets', preview)])
+// plan returns, for each partition, the group's offset (from), the new one (to), and the first that it may still read (next).
+// Without a commit, from is null, and next is the oldest offset: that is where consumers with auto.offset.reset=earliest begin.
+async function plan(name, { topics, only, to, onlyBack }) {
+  const resolve = target => ask('POST', 'api/group/offsets', { group: name, topics, to: target, preview: true })
+  const [positions, oldest] = await Promise.all([resolve(to), resolve('start')]), group = await describe(name)
   if (group.error) throw new Error(`The offsets of the group are not known: ${group.error}`)
   const committed = new Map(group.offsets?.filter(p => p.committed >= 0).map(p => [`${p.topic}:${p.partition}`, p.committed]))
-  return positions.map(({ topic, partition, offset }) => {
-    const from = committed.get(`${topic}:${partition}`) ?? null, kept = onlyBack && from !== null && from < offset
-    return { topic, partition, from, to: kept ? from : offset, kept }
+  const starts = new Map(oldest.map(p => [`${p.topic}:${p.partition}`, p.offset]))
+  return positions.filter(p => only === null || p.partition === only).map(({ topic, partition, offset }) => {
+    const from = committed.get(`${topic}:${partition}`) ?? null, next = Math.max(from ?? 0, starts.get(`${topic}:${partition}`) ?? 0)
+    const kept = onlyBack && next < offset
+    return { topic, partition, from, next, to: kept ? from : offset, kept }
   })
 }
 
 // distance sums the moves in one direction: 1 is forward, and -1 back.
-const distance = (moves, sign) => moves.reduce((sum, { from, to }) => sum + (from === null ? 0 : Math.max(sign * (to - from), 0)), 0)
+const distance = (moves, sign) => moves.reduce((sum, { next, to, kept }) => sum + (kept ? 0 : Math.max(sign * (to - next), 0)), 0)
 
 function effect(moves, { since }) {
-  const back = distance(moves, -1), forward = distance(moves, 1), kept = moves.filter(move => move.kept).length
+  const back = distance(moves, -1), forward = distance(moves, 1)
+  const kept = moves.filter(move => move.kept && move.from !== null).length, unset = moves.filter(move => move.to === null).length
   return h('p', {},
     since !== undefined && `The first record with a timestamp of ${dayOf(since)} ${timeOf(since).slice(0, 8)} or later counts. `,
     back > 0 && `The group moves back by ${counted(back, 'offset')}. `,
     kept > 0 && `In ${counted(kept, 'partition')}, it has not got that far, and stays where it is. `,
-    moves.some(move => move.from === null) && 'Where it has no offset yet, it will not read the records before the new one. ',
+    unset > 0 && `In ${counted(unset, 'partition')}, it has no offset, and gets none, because that could skip older records. ` +
+      'Its auto.offset.reset decides there; "Go to a time" sets an offset anyway. ',
+    moves.some(move => move.from === null && !move.kept) && 'It gets offsets where it has none, so there is no Undo. ',
     forward > 0 && h('strong', { class: 'bad' }, `It skips ${counted(forward, 'offset')}, and never reads those records.`))
 }
 
 function table(moves) {
   const cell = text => h('td', { class: 'num' }, text), head = text => h('th', { class: 'num' }, text)
-  const line = move => h('tr', {}, h('td', {}, move.topic), cell(move.partition), cell(move.from ?? 'none'), cell(move.to))
+  const line = move => h('tr', {}, h('td', {}, move.topic), cell(move.partition), cell(move.from ?? 'none'), cell(move.to ?? 'none'))
   return [
     h('table', {},
       h('thead', {}, h('tr', {}, h('th', {}, 'Topic'), ['Partition', 'Offset now', 'New offset'].map(head))),
