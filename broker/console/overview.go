@@ -101,12 +101,15 @@ func requiredParameter(r *http.Request, name string) (string, error) {
 	return r.URL.Query().Get(name), nil
 }
 
-func (s *Server) overview(r *http.Request) (any, error) {
-	found, err := s.survey(r.Context(), nil)
+func (s *Server) overview(r *http.Request) (any, error) { return s.Overview(r.Context()) }
+
+// Overview returns the topics, groups and subjects of the cluster, as GET /api/overview does.
+func (s *Server) Overview(ctx context.Context) (*Overview, error) {
+	found, err := s.survey(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
-	o := Overview{
+	o := &Overview{
 		Topics: make([]TopicOverview, len(found.topics)), Groups: make([]GroupOverview, len(found.groups)),
 		Subjects: found.subjects.all, Registry: found.subjects.status, AllGroups: found.allGroups,
 		Changes: s.cfg.Records != nil, Warnings: append([]string{}, found.warnings...),

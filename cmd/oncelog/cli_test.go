@@ -441,7 +441,7 @@ func TestRefusalsNameWhatWasAskedFor(t *testing.T) {
 	var told strings.Builder // output of consume without -e, which waits for the topic
 	a := &app{err: &told, client: clientFlags{brokers: []string{p.Bootstrap}, timeout: time.Minute}}
 	err := a.connected(t.Context(), func(ctx context.Context, client *kgo.Client) error {
-		return a.warnMissing(ctx, client, []string{"orders", "none"})
+		return a.warnMissing(ctx, client, []string{"orders", "none"}, nil)
 	})
 	if want := "topic none does not exist; see oncelog topic list\n  waiting until it is created\n"; err != nil || told.String() != want {
 		t.Errorf("%v, %q; want %q", err, told.String(), want)

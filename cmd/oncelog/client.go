@@ -47,7 +47,7 @@ type clientFlags struct {
 func (a *app) clientFlagsOn(cmd *cobra.Command) *cobra.Command {
 	f, c := cmd.PersistentFlags(), &a.client
 	c.flags = append(c.flags, f)
-	f.StringSliceVarP(&c.brokers, "brokers", "b", []string{"localhost:9092"}, "bootstrap brokers, host:port")
+	f.StringSliceVarP(&c.brokers, "brokers", "b", []string{"localhost:9092"}, "bootstrap brokers, host:port; or set "+brokersVariable)
 	f.DurationVar(&c.timeout, "timeout", 15*time.Second, "give up if the cluster does not answer for this long")
 	c.secureOn(f)
 	return cmd

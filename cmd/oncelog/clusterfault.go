@@ -52,7 +52,7 @@ func (a *app) fault(cmd *cobra.Command, act func(nodes []int32) local.Act) *cobr
 			}
 			nodes = append(nodes, int32(n))
 		}
-		if dir == "" && cmd.Flags().Changed("brokers") {
+		if dir == "" && (cmd.Flags().Changed("brokers") || len(defaultBrokers()) > 0) {
 			var err error
 			if dir, err = dirOfBrokers(a.client.brokers); err != nil {
 				return err

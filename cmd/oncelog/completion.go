@@ -96,7 +96,11 @@ func complete(cmd *cobra.Command, list lister) ([]string, cobra.ShellCompDirecti
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTime)
 	defer cancel()
-	names, err := list(ctx)
+	var names []string
+	err := applyDefaultBrokers(cmd)
+	if err == nil {
+		names, err = list(ctx)
+	}
 	if err != nil {
 		cobra.CompDebugln(err.Error(), false)
 		return nil, cobra.ShellCompDirectiveError

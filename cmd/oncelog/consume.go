@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/times"
 )
 
 // consumeFlags are the flags of the consume command.
@@ -22,6 +24,7 @@ type consumeFlags struct {
 	group       string
 	share       string
 	offset      string
+	partitions  []int32
 	count       int
 	exit        bool
 	uncommitted bool
@@ -37,8 +40,9 @@ func (a *app) consumeCommand() *cobra.Command {
 		Long: `Print records as they arrive. Records of open and aborted transactions are hidden;
 --read-uncommitted shows them.
 
---offset is start, end, -N (the last N records of each partition), @MILLIS (a time),
-or a number. With --group, the offsets that the group has committed are used instead.
+--offset is start, end, -N (the last N records of each partition), a number, or a time:
+` + times.Examples + `.
+With --group, the offsets that the group has committed are used instead.
 With --exit-at-end too, the command reads to the end, commits and leaves the group.
 
 With --share, the command is a worker of a share group: it accepts records once they are
@@ -48,7 +52,7 @@ new group begins, by default at the end.
 -o json prints JSON objects, as --json does.
 
 --format: %t topic, %p partition, %o offset, %T timestamp in ms, %k key,
-%v value, %h headers, \n and \t.
+%v or %s value, %h headers, \n and \t.
 
 Keys and values that were written with a schema are shown as JSON. --json has them in
 key_json and value_json. If one cannot be decoded, its bytes are shown, and stderr says why,
@@ -62,7 +66,13 @@ UTF-8, the order of headers, or a header without a value.`,
 			if err := f.checkShare(cmd.Flags()); err != nil {
 				return err
 			}
+			if len(f.partitions) > 0 && (f.group != "" || f.share != "") {
+				return usage("--partition cannot be used with --group or --share, because the group assigns the partitions")
+			}
 			f.applyJSONAlias()
+			if ms, isTime := times.Parse(f.offset, time.Now()); isTime {
+				f.offset = fmt.Sprint("@", ms)
+			}
 			return explainDeleted(a.consume(cmd.Context(), topics, &f))
 		},
 	})
@@ -70,6 +80,7 @@ UTF-8, the order of headers, or a header without a value.`,
 	flags.StringVarP(&f.group, "group", "g", "", "consume as a member of this group and commit")
 	flags.StringVar(&f.share, "share", "", "consume as a worker of this share group, and accept what is printed")
 	flags.StringVarP(&f.offset, "offset", "o", "start", "where to start")
+	flags.Int32SliceVarP(&f.partitions, "partition", "p", nil, "read only this partition; can be repeated")
 	flags.IntVarP(&f.count, "count", "n", 0, "stop after this many records; 0: no limit")
 	flags.BoolVarP(&f.exit, "exit-at-end", "e", false, "stop at the present end of each partition")
 	flags.BoolVar(&f.uncommitted, "read-uncommitted", false, "show open and aborted transactions too")
@@ -103,7 +114,7 @@ func (f *consumeFlags) start() (kgo.Offset, error) {
 	n, err := strconv.ParseInt(f.offset, 10, 64)
 	switch {
 	case err != nil:
-		return none, usage("--offset must be start, end, -N, @MILLIS or a number, not %q", f.offset)
+		return none, usage("--offset must be start, end, -N, a number, or a time such as %s, not %q", times.Examples, f.offset)
 	case n < 0:
 		return none.AtEnd().Relative(n), nil
 	}
@@ -118,7 +129,7 @@ func (f *consumeFlags) options(topics []string) ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, err
 	}
-	opts := []kgo.Opt{kgo.ConsumeTopics(topics...), kgo.ConsumeResetOffset(start), kgo.FetchMaxWait(500 * time.Millisecond)}
+	opts := []kgo.Opt{f.selection(topics, start), kgo.ConsumeResetOffset(start), kgo.FetchMaxWait(500 * time.Millisecond)}
 	if !f.uncommitted {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
@@ -130,6 +141,26 @@ func (f *consumeFlags) options(topics []string) ([]kgo.Opt, error) {
 		opts = append(opts, kgo.ConsumerGroup(f.group), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll())
 	}
 	return opts, nil
+}
+
+// selection returns the option that selects the topics or, with --partition, those partitions of each.
+func (f *consumeFlags) selection(topics []string, start kgo.Offset) kgo.Opt {
+	if len(f.partitions) == 0 {
+		return kgo.ConsumeTopics(topics...)
+	}
+	starts := map[string]map[int32]kgo.Offset{}
+	for _, topic := range topics {
+		starts[topic] = map[int32]kgo.Offset{}
+		for _, p := range f.partitions {
+			starts[topic][p] = start
+		}
+	}
+	return kgo.ConsumePartitions(starts)
+}
+
+// reads reports whether --partition includes a partition.
+func (f *consumeFlags) reads(partition int32) bool {
+	return len(f.partitions) == 0 || slices.Contains(f.partitions, partition)
 }
 
 func (a *app) consume(ctx context.Context, topics []string, f *consumeFlags) error {
@@ -164,7 +195,7 @@ func (a *app) consume(ctx context.Context, topics []string, f *consumeFlags) err
 		return err
 	}
 	defer client.Close()
-	if err := a.warnMissing(ctx, client, topics); err != nil {
+	if err := a.warnMissing(ctx, client, topics, f.partitions); err != nil {
 		return err
 	}
 	out := bufio.NewWriter(a.out)
@@ -178,7 +209,7 @@ func (a *app) consume(ctx context.Context, topics []string, f *consumeFlags) err
 		client.AllowRebalance()
 	}
 	if err == nil && f.exit && !f.uncommitted && ctx.Err() == nil {
-		if err := a.reportWaiting(ctx, client, topics); err != nil { // all requested records have been printed
+		if err := a.reportWaiting(ctx, client, topics, f.reads); err != nil { // all requested records have been printed
 			fmt.Fprintf(a.err, "cannot tell whether records wait for a transaction: %s\n", explain.PrintableLines(err.Error()))
 		}
 	}
@@ -186,14 +217,17 @@ func (a *app) consume(ctx context.Context, topics []string, f *consumeFlags) err
 }
 
 // warnMissing prints a warning on standard error for each of the topics that does not exist. The consumer waits until
-// they are created.
-func (a *app) warnMissing(ctx context.Context, client *kgo.Client, topics []string) error {
+// they are created. It returns an error if an existing topic lacks one of the partitions.
+func (a *app) warnMissing(ctx context.Context, client *kgo.Client, topics []string, partitions []int32) error {
 	ctx, cancel := context.WithTimeout(ctx, a.client.timeout)
 	defer cancel()
 	found, err := a.adminOf(client).ListTopicsWithInternal(ctx, topics...)
 	for _, topic := range found.Sorted() {
 		if errors.Is(topic.Err, kerr.UnknownTopicOrPartition) {
 			fmt.Fprintf(a.err, "%v\n  waiting until it is created\n", topicError("consume", topic.Topic, topic.Err, ""))
+		}
+		if err == nil && topic.Err == nil {
+			err = checkPartitionsExist(topic.Topic, len(topic.Partitions), partitions)
 		}
 	}
 	return err

@@ -58,6 +58,7 @@ func (f *consumeFlags) remaining(ctx context.Context, admin *kadm.Client, topics
 		switch {
 		case end.Err != nil && end.Partition < 0:
 			failure = topicError("consume", end.Topic, end.Err, "")
+		case !f.reads(end.Partition):
 		case end.Err != nil:
 			failure = fmt.Errorf("%s-%d: %w", end.Topic, end.Partition, end.Err)
 		case !r.group:

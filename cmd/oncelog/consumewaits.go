@@ -19,8 +19,8 @@ import (
 const maxCounted = 10_000
 
 // reportWaiting prints on standard error how many records of the topics a read_committed consumer cannot read yet, and
-// which open transaction blocks them.
-func (a *app) reportWaiting(ctx context.Context, client *kgo.Client, topics []string) error {
+// which open transaction blocks them. reads selects the partitions.
+func (a *app) reportWaiting(ctx context.Context, client *kgo.Client, topics []string, reads func(int32) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, a.client.timeout)
 	defer cancel()
 	admin := a.adminOf(client)
@@ -34,7 +34,7 @@ func (a *app) reportWaiting(ctx context.Context, client *kgo.Client, topics []st
 	}
 	var held kadm.TopicsSet
 	stable.Each(func(o kadm.ListedOffset) {
-		if end, ok := ends.Lookup(o.Topic, o.Partition); ok && o.Err == nil && end.Err == nil && o.Offset < end.Offset {
+		if end, ok := ends.Lookup(o.Topic, o.Partition); ok && reads(o.Partition) && o.Err == nil && end.Err == nil && o.Offset < end.Offset {
 			held.Add(o.Topic, o.Partition)
 		}
 	})

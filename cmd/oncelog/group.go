@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -9,40 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/oncelog/oncelog/cmd/oncelog/changes"
 )
 
 func (a *app) groupCommand() *cobra.Command {
 	return a.commandGroup(&cobra.Command{Use: "group", Short: "List, describe, move and delete consumer groups and share groups"},
 		a.groupList(), a.groupDescribe(), a.groupMembers(), a.groupSeek(), a.groupDelete())
-}
-
-// A groupRow is one group as group list shows it.
-type groupRow struct {
-	Group       string `json:"group"`
-	State       string `json:"state"`
-	Type        string `json:"type"` // "classic", "consumer" for the new protocol (KIP-848), or "share"
-	Protocol    string `json:"protocol_type"`
-	Coordinator int32  `json:"coordinator"`
-}
-
-func (a *app) groupList() *cobra.Command {
-	return &cobra.Command{
-		Use: "list", Short: "List groups",
-		RunE: a.readWithAdmin(func(ctx context.Context, admin *kadm.Client, _ []string) error {
-			groups, err := admin.ListGroups(ctx)
-			if err != nil {
-				return err
-			}
-			found := newListing("GROUP", "STATE", "TYPE", "PROTOCOL", "COORDINATOR")
-			for _, g := range groups.Sorted() {
-				row := groupRow{g.Group, g.State, cmp.Or(g.GroupType, classicGroup), g.ProtocolType, g.Coordinator}
-				found.add(row, row.Group, row.State, row.Type, row.Protocol, row.Coordinator)
-			}
-			return a.printListing(found)
-		}),
-	}
 }
 
 // A lagRow is one partition of one group. In a share group, all records before the committed offset are acknowledged or
@@ -160,43 +130,6 @@ func describeError(ctx context.Context, admin *kadm.Client, group string, err er
 		}
 	}
 	return failed(exitFailed, "describe %s: %w", group, err)
-}
-
-// A seekRow is the offset that group seek committed for one partition.
-type seekRow struct {
-	Group     string `json:"group"`
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	Committed int64  `json:"committed_offset"`
-}
-
-func (a *app) groupSeek() *cobra.Command {
-	var to string
-	cmd := &cobra.Command{
-		Use: "seek GROUP TOPIC", Short: "Move an empty group to other offsets",
-		RunE: a.runWithAdmin(func(ctx context.Context, admin *kadm.Client, args []string) error {
-			where, err := changes.ParseTarget(to)
-			if err != nil {
-				return usage("--to %v", err)
-			}
-			target, err := where.Offsets(ctx, admin, args[1])
-			if err != nil {
-				return refusedAs(err, topicError("find the offsets of", args[1], err, ""))
-			}
-			if err := changes.Commit(ctx, admin, args[0], target); errors.Is(err, changes.ErrMembers) {
-				return failed(exitFailed, "group %s has members: stop them first, then repeat this", args[0])
-			} else if err != nil {
-				return refusedAs(err, failed(exitFailed, "seek %s: %w", args[0], err))
-			}
-			found := newListing("GROUP", "TOPIC", "PARTITION", "COMMITTED")
-			for _, o := range target.Sorted() {
-				found.add(seekRow{args[0], o.Topic, o.Partition, o.At}, args[0], o.Topic, o.Partition, o.At)
-			}
-			return a.printListing(found)
-		}),
-	}
-	cmd.Flags().StringVar(&to, "to", "start", "start, end, @MILLIS (a time) or an offset; limited to offsets that exist")
-	return cmd
 }
 
 // refusedAs returns refusal if err is a Kafka error code from the broker, other than an authorization error. It returns

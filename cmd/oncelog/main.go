@@ -13,6 +13,7 @@
 //	                  brokers, clusterfault.go kills and pauses those of dev
 //	consume.go        reads records: consumeend.go detects the end of the log
 //	produce.go        sends records: sending.go, from lines of JSON (broker/fixture) or csvrecords.go
+//	group.go          groups: grouplist.go lists them with their lag, groupseek.go moves them
 //	logdump.go        reads log files: logdecode.go shows internal topics, logcompare.go compares
 //	txn.go            transactions: txnexplain.go shows the history of one, txnhanging.go finds
 //	                  those that will not end, and txnend.go ends one
@@ -122,6 +123,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(a.versionCommand(), a.connectionHelp())
 	helpOn(root)
 	argumentsOn(root)
+	defaultBrokersOn(root)
 	for _, family := range root.Commands() {
 		if family.HasSubCommands() && family.RunE == nil {
 			family.RunE = helpOrMistake

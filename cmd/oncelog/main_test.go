@@ -27,6 +27,9 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
+	if err := os.Unsetenv(brokersVariable); err != nil {
+		panic(err)
+	}
 	jar, err := cookiejar.New(nil) // stores the tokens of pages, as a browser does
 	if err != nil {
 		panic(err)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -51,8 +52,39 @@ func exactly(names ...string) cobra.PositionalArgs {
 		if len(names) == 0 {
 			return usage("%s takes no arguments: see %s --help", cmd.CommandPath(), cmd.CommandPath())
 		}
+		if len(args) > len(names) {
+			return tooManyArguments(cmd, names, len(args)-len(names))
+		}
 		return usage("%s needs %s: see %s --help", cmd.CommandPath(), strings.Join(names, " and "), cmd.CommandPath())
 	}
+}
+
+// argumentHints has the right form for commands that users often give another argument.
+var argumentHints = map[string]string{
+	"oncelog find":       "write oncelog find 'TEXT' --topic TOPIC",
+	"oncelog produce":    "write echo VALUE | oncelog produce TOPIC",
+	"oncelog group seek": "write oncelog group seek GROUP TOPIC --to OFFSET",
+	"oncelog topic trim": "write oncelog topic trim TOPIC --before OFFSET",
+}
+
+// tooManyArguments returns the error for a command that got extra arguments beyond those called names.
+func tooManyArguments(cmd *cobra.Command, names []string, extra int) error {
+	count, path := "one argument", cmd.CommandPath()
+	if extra > 1 {
+		count = fmt.Sprintf("%d arguments", extra)
+	}
+	hint := cmp.Or(argumentHints[path], "see "+path+" --help")
+	return usage("%s too many: %s takes only %s; %s", count, path, strings.Join(names, " and "), hint)
+}
+
+// checkPartitionsExist returns an error if a topic with count partitions lacks one of those that the user has chosen.
+func checkPartitionsExist(topic string, count int, chosen []int32) error {
+	for _, p := range chosen {
+		if p < 0 || int(p) >= count {
+			return failed(exitFailed, "topic %s has no partition %d (it has 0-%d)", topic, p, count-1)
+		}
+	}
+	return nil
 }
 
 // atLeastOne returns a validator that requires at least one positional argument, called name in its error.

@@ -70,7 +70,7 @@ func (p *recordPrinter) appendVerb(line []byte, verb string, record *kgo.Record,
 		return strconv.AppendInt(line, record.Timestamp.UnixMilli(), 10), true
 	case "%k":
 		return append(line, p.text(record, "key", record.Key)...), true
-	case "%v":
+	case "%v", "%s": // %s is kcat's name
 		return append(line, p.text(record, "value", record.Value)...), true
 	case "%h":
 		headers := make([]string, len(record.Headers))

@@ -5,11 +5,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/times"
 )
 
 func (a *app) saveCommand() *cobra.Command {
@@ -42,9 +44,34 @@ topic _schemas is written too.`,
 	flags := cmd.Flags()
 	flags.StringSliceVar(&what.Topics, "topic", nil, "save this topic (repeat)")
 	flags.StringSliceVar(&what.Groups, "group", nil, "save the committed offsets of this group (repeat)")
-	flags.DurationVar(&what.Since, "since", 0, "save only records of this last time, such as 10m; 0: all")
+	flags.Var((*sinceFlag)(&what), "since", "save only records of this last time, such as 10m, or since a time, such as 14:30; 0: all")
 	flags.IntVarP(&what.Count, "count", "n", 0, "save only this number of records of each partition, the newest; 0: all")
 	return cmd
+}
+
+// A sinceFlag is the value of --since: a duration, or a time in the past.
+type sinceFlag fixture.Selection
+
+func (f *sinceFlag) Type() string { return "duration" }
+
+func (f *sinceFlag) String() string {
+	if f.Since == 0 {
+		return "0" // help then shows no default
+	}
+	return f.Since.String()
+}
+
+func (f *sinceFlag) Set(text string) error {
+	if since, err := time.ParseDuration(text); err == nil {
+		f.Since, f.From = since, time.Time{}
+		return nil
+	}
+	ms, isTime := times.Parse(text, time.Now())
+	if !isTime || ms > time.Now().UnixMilli() {
+		return fmt.Errorf("it must be a duration such as 10m, or a past time such as %s", times.Examples)
+	}
+	f.Since, f.From = 0, time.UnixMilli(ms)
+	return nil
 }
 
 // saveBuffer is the number of bytes that save buffers before it writes any output.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"sort"
 	"strings"
 
@@ -353,7 +354,18 @@ func (a *app) topicTrim() *cobra.Command {
 				[]string{"TOPIC", "PARTITION", "START"}, [][]string{text(args[0], partition, result.LowWatermark)})
 		}),
 	}
+	trim := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !cmd.Flags().Changed("before") {
+			question := fmt.Sprintf("Without --before, this deletes all records of %s-%d. Delete them?", args[0], partition)
+			if err := a.confirm(cmd.Context(), question); err != nil {
+				return err
+			}
+		}
+		return trim(cmd, args)
+	}
 	cmd.Flags().Int32VarP(&partition, "partition", "p", 0, "the partition")
-	cmd.Flags().Int64Var(&before, "before", -1, "the new log start offset; -1 for the high watermark")
+	cmd.Flags().Int64Var(&before, "before", -1,
+		"the new log start offset; -1 for the high watermark. On a terminal, the command asks if it is missing")
 	return cmd
 }

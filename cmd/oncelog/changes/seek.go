@@ -8,13 +8,19 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/times"
 )
 
 // ErrMembers is returned by Commit for a group that has members.
 var ErrMembers = errors.New("the group has members")
+
+// ErrLooksLikeTime is returned by Target.Offsets for an offset that no partition has, and that would be a recent time.
+var ErrLooksLikeTime = errors.New("looks like a time, not an offset")
 
 // A Target is a position to which a group's offsets are moved in each partition of a topic.
 type Target struct {
@@ -22,21 +28,21 @@ type Target struct {
 	number int64
 }
 
-// ParseTarget parses the position to which a group's offsets are to move: start, end, @MILLIS or an offset. Its error
+// ParseTarget parses the position to which a group's offsets are to move: start, end, a time or an offset. Its error
 // text is meant to follow the name of the argument.
 func ParseTarget(to string) (Target, error) {
 	if to == "start" || to == "end" {
 		return Target{kind: to}, nil
 	}
-	digits, isTime := strings.CutPrefix(to, "@")
-	number, err := strconv.ParseInt(digits, 10, 64)
-	switch {
-	case isTime && (err != nil || number < 0): // Kafka gives negative times other meanings, such as the end
+	if ms, isTime := times.Parse(to, time.Now()); isTime {
+		return Target{"time", ms}, nil
+	}
+	if strings.HasPrefix(to, "@") {
 		return Target{}, fmt.Errorf("%q must be @ and milliseconds since 1970", to)
-	case isTime:
-		return Target{"time", number}, nil
-	case err != nil:
-		return Target{}, fmt.Errorf("must be start, end, @MILLIS or an offset, not %q", to)
+	}
+	number, err := strconv.ParseInt(to, 10, 64)
+	if err != nil {
+		return Target{}, fmt.Errorf("must be start, end, an offset, or a time such as %s, not %q", times.Examples, to)
 	}
 	return Target{"offset", number}, nil
 }
@@ -73,12 +79,28 @@ func boundedOffsets(ctx context.Context, admin *kadm.Client, offset int64, topic
 	if err != nil {
 		return nil, err
 	}
-	target := make(kadm.Offsets)
+	target, exists := make(kadm.Offsets), false
 	end.Each(func(e kadm.ListedOffset) {
+		exists = exists || offset <= e.Offset
 		s, _ := start.Lookup(topic, e.Partition)
 		target.AddOffset(topic, e.Partition, min(max(offset, s.Offset), e.Offset), -1)
 	})
-	return target, errors.Join(start.Error(), end.Error())
+	if err := errors.Join(start.Error(), end.Error()); err != nil || exists {
+		return target, err
+	}
+	return target, checkNotTime(offset, time.Now())
+}
+
+// checkNotTime returns ErrLooksLikeTime if number is a time near now, in seconds or milliseconds. Other large numbers,
+// such as 999999999, are a common way to name the end.
+func checkNotTime(number int64, now time.Time) error {
+	from, to := now.AddDate(-10, 0, 0).UnixMilli(), now.AddDate(1, 0, 0).UnixMilli()
+	for _, unit := range []int64{1, 1000} {
+		if from/unit <= number && number <= to/unit {
+			return fmt.Errorf("%d %w: write @%d for the time, or end", number, ErrLooksLikeTime, number*unit)
+		}
+	}
+	return nil
 }
 
 // Commit sets the offsets of a consumer group or a share group; a share group also forgets its deliveries. It returns
@@ -161,7 +183,9 @@ func (s *Seek) targetOffsets(ctx context.Context, admin *kadm.Client) (offsets k
 	}
 	for _, topic := range slices.Compact(slices.Sorted(slices.Values(s.Topics))) {
 		found, err := target.Offsets(ctx, admin, topic)
-		if err != nil {
+		if errors.Is(err, ErrLooksLikeTime) {
+			return nil, badRequest("to %w", err)
+		} else if err != nil {
 			return nil, topicError("find the offsets of", topic, err, "")
 		}
 		found.Each(offsets.Add)

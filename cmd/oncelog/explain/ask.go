@@ -24,12 +24,15 @@ type Question struct {
 	events    []uint64 // their numbers
 }
 
-// ParseQuestion parses "orders:0@6" (the record at offset 6 of orders-0), "event:24" (the event with this number) or
+// ParseQuestion parses "orders:0@6" or "orders-0@6" (the record at offset 6 of orders-0), "event:24" (the event with this number) or
 // "request:23,24" (the request that these events belong to).
 func ParseQuestion(text string) (Question, error) {
 	q := Question{text: text}
 	if place, offset, ok := cutLast(text, "@"); ok {
 		topic, partition, named := cutLast(place, ":")
+		if !named {
+			topic, partition, named = cutLast(place, "-")
+		}
 		p, notPartition := strconv.ParseInt(partition, 10, 32)
 		o, notOffset := strconv.ParseInt(offset, 10, 64)
 		if !named || topic == "" || notPartition != nil || notOffset != nil || p < 0 || o < 0 {

@@ -49,8 +49,8 @@ export function go(to, { replace = false } = {}) {
 // recordName names a record as oncelog why does: orders:0@12.
 export const recordName = ({ topic, partition, offset }) => `${topic}:${partition}@${offset}`
 
-// parseRecord is the reverse of recordName. It returns null for any other text.
+// parseRecord is the reverse of recordName, and also accepts orders-0@12. It returns null for any other text.
 export function parseRecord(name) {
-  const [, topic, partition, offset] = /^(.+):(\d{1,10})@(\d{1,16})$/.exec(name) ?? []
-  return topic ? { topic, partition: Number(partition), offset: Number(offset) } : null
+  const [, topic, partition, offset] = /^([^:]+)[:-](\d{1,10})@(\d{1,16})$/.exec(name) ?? []
+  return topic && partition < 2 ** 31 ? { topic, partition: Number(partition), offset: Number(offset) } : null
 }

@@ -17,19 +17,23 @@ export function timeOf(ms) {
 
 const known = ms => ms >= 0 && !Number.isNaN(new Date(ms).getTime())
 
-const units = { s: 1e3, m: 60e3, h: 3600e3, d: 86400e3 }
+const units = { ms: 1, s: 1e3, m: 60e3, h: 3600e3, d: 86400e3 }
+const amounts = /(\d{1,6}(?:\.\d{1,3})?) ?(ms|s|m|h|d)(?:econd|ec|inute|in|our|ay)?s?/g
+const relative = new RegExp(`^-?(?:${amounts.source} ?){1,5}(?: ago)?$`)
 
 // parseTime returns the timestamp of "2h ago", "14:30" or "2026-05-17 14:30:05", or null for other text.
 // A time includes the whole minute, second or day that it names. A time of day lies in the last 24 hours.
+// The commands have the same syntax: cmd/oncelog/internal/times has the cases that test both.
 export function parseTime(text, now) {
-  const [, amount, unit] = /^-?(\d{1,6}) ?(s|m|h|d)(?:ec|econd|in|inute|our|ay)?s?(?: ago)?$/.exec(text) ?? []
-  if (unit) return Math.max(0, now - amount * units[unit])
-  const [, day, hour, minute, second, ms, zone = ''] =
-    /^(\d{4}-\d\d-\d\d)?[ T]?(?:(\d\d?):(\d\d)(?::(\d\d)(?:\.(\d{3}))?)?(Z|[+-]\d\d:\d\d)?)?$/.exec(text) ?? []
-  if (!day && !hour) return null
+  if (/^@\d{1,15}$/.test(text)) return Number(text.slice(1))
+  if (relative.test(text)) return Math.max(0, [...text.matchAll(amounts)].reduce((t, [, n, unit]) => t - Math.floor(n * units[unit]), now))
+  const [, day, hour, minute, second, fraction, zone = ''] =
+    /^(\d{4}-\d\d-\d\d)?[ T]?(?:(\d\d?):(\d\d)(?::(\d\d)(?:\.(\d{1,9}))?)?(Z|[+-]\d\d:\d\d)?)?$/.exec(text) ?? []
+  if (!day && !hour || hour > 23 || day && !new Date(day).toJSON()?.startsWith(day)) return null // Date accepts February 30
+  const ms = fraction?.padEnd(3, '0').slice(0, 3), span = ms ? 1 : second ? units.s : units.m
   const on = day => Date.parse(`${day}T${pad(hour ?? 23)}:${minute ?? 59}:${second ?? 59}.${ms ?? 999}${zone}`)
   let time = on(day ?? dayOf(now))
-  if (!day && time > now + units.m) time = on(dayOf(now - units.d))
+  if (!day && time - span >= now) time = on(dayOf(new Date(now).setHours(-12)))
   return time >= 0 ? time : null
 }
 

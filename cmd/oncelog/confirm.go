@@ -1,0 +1,38 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"os"
+	"strings"
+
+	"golang.org/x/term"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+)
+
+// confirm asks a question, and returns an error unless the user types yes. It returns nil without asking if standard
+// input or output is not a terminal.
+func (a *app) confirm(ctx context.Context, question string) error {
+	in, isFile := a.in.(*os.File)
+	if _, shown := a.out.(*terminal); !shown || !isFile || !term.IsTerminal(int(in.Fd())) {
+		return nil
+	}
+	fmt.Fprintf(a.out, "%s [y/N] ", explain.Printable(question))
+	agreed := make(chan bool, 1)
+	go func() { // Ctrl-C does not interrupt the read; it ends with the process
+		line, err := bufio.NewReader(in).ReadString('\n')
+		line = strings.ToLower(strings.TrimSpace(line))
+		agreed <- err == nil && (line == "y" || line == "yes")
+	}()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case yes := <-agreed:
+		if !yes {
+			return failed(exitFailed, "nothing was changed")
+		}
+		return nil
+	}
+}
