@@ -110,3 +110,20 @@ func TestATryWithoutValuesIsShownAndRepeated(t *testing.T) {
 		t.Errorf("%s: %s, %v; want it to double a record again", run.What, run.Result(), err)
 	}
 }
+
+// The same holds for a try with --calls from release a9fa025, which stored neither the program's pace nor its groups.
+func TestATryWithCallsIsShownAndRepeated(t *testing.T) {
+	t.Parallel()
+	store, r := openRelease(t, "a9fa025")
+	n := r.Effects[0].DoubledRun
+	says(t, r, "PAY  AT LEAST ONCE SO FAR", "reached PAY twice")
+	shows(t, r, n, store)
+	if r.Fails(verdict.AtLeastOnce) != "" || r.Fails(verdict.EffectivelyOnce) == "" {
+		t.Errorf("--expect at-least-once: %q; effectively-once: %q", r.Fails(verdict.AtLeastOnce), r.Fails(verdict.EffectivelyOnce))
+	}
+	r.Settings.Program = append(settingsOf(t, "pays").Program, "process")
+	run, err := Again(t.Context(), Options{Store: store}, r, n)
+	if err != nil || !repeats(&run, &r.Tried[n-1]) {
+		t.Errorf("%s: %s, %v; want it to double a record again", run.What, run.Result(), err)
+	}
+}
