@@ -57,7 +57,7 @@ func (t *trial) outlast(ctx context.Context, p *program, in *injection) error {
 // the time of Settings.Outage has passed. In that case it sets t.outlasted.
 func (t *trial) outlastRetries(ctx context.Context, p *program, in *injection) error {
 	end, traffic := beginOutage(p, in), t.cluster.traffic
-	for began := time.Now(); !t.outlasted; {
+	for began := time.Now(); t.outlasted == 0; {
 		exited, err := waitFor(ctx, outageInterval, p.process.done)
 		if err != nil {
 			return err
@@ -66,7 +66,9 @@ func (t *trial) outlastRetries(ctx context.Context, p *program, in *injection) e
 		if exited || done {
 			break
 		}
-		t.outlasted = time.Since(began) > t.settings.Outage() || traffic.isHalfFull() // the story must have what follows
+		if lasted := time.Since(began); lasted > t.settings.Outage() || traffic.isHalfFull() { // the story must have what follows
+			t.outlasted = min(lasted, t.settings.Outage())
+		}
 	}
 	traffic.expectRetry(p.number, in.Step)
 	return end()

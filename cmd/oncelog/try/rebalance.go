@@ -25,18 +25,20 @@ const (
 var errSingle = errors.New("a second instance cannot run beside the first")
 
 // joinSecond starts a second instance of the program under test, and waits up to half the run's timeout until it joins
-// the group. It returns errSingle if the instance exits without joining.
+// the group, or fetches if the program joins none. It returns errSingle if the instance exits before that.
 func (t *trial) joinSecond(ctx context.Context, first *program) error {
-	joins := t.cluster.traffic.watch(func(l *story.Line) bool { return l.Program != first.number && l.Joins })
+	joins := t.cluster.traffic.watch(func(l *story.Line) bool {
+		return l.Program != first.number && (l.Joins || len(t.learned.Groups) == 0 && story.IsFetch(l.API))
+	})
 	second, err := t.start()
 	if err != nil {
 		return err
 	}
-	timer := time.NewTimer(t.settings.Timeout / 2)
+	timer := time.NewTimer(runLimit(t.settings, t.learned) / 2)
 	defer timer.Stop()
 	select {
 	case <-second.process.done:
-		if !t.cluster.traffic.any(func(l *story.Line) bool { return l.Program == second.number && l.Joins }) {
+		if !isClosed(joins) {
 			return errSingle
 		}
 	case <-ctx.Done():
@@ -123,7 +125,7 @@ func (t *trial) replace(ctx context.Context, p *program, in *injection) error {
 			return err
 		}
 	}
-	if _, err := t.start(); err != nil {
+	if err := t.joinSecond(ctx, p); err != nil {
 		return err
 	}
 	// The second instance may wait for a lock of the first. That does not count as a stop, because the failure has not ended.

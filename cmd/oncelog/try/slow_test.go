@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os/signal"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -44,4 +45,7 @@ func TestAProgramThatNeedsARestartIsNamed(t *testing.T) {
 	reject := plan.Failure{Act: "reject", Step: story.Step{API: "Produce", Topic: "receipts", Nth: 1}}
 	r, _ := tryThese(t, Options{Settings: settingsOf(t, "deserter")}, reject)
 	says(t, r, "EFFECTIVELY ONCE", "went on only after a restart, such as in run 2")
+	if said := r.Tried[1].Result(); !strings.Contains(said, "only after a restart") {
+		t.Errorf("the run is described as %q", said)
+	}
 }

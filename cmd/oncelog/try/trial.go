@@ -76,8 +76,8 @@ type trial struct {
 	stepsAtExit int  // the progress at the last exit
 	stopped     *judge.Stop
 
-	outlasted      bool // Run.Outlasted
-	revived        bool // Run.Revived
+	outlasted      time.Duration // Run.Outage
+	revived        bool          // Run.Revived
 	killedInOutage bool
 }
 

@@ -239,7 +239,8 @@ func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure)
 			r.Outcome = verdict.Crashed
 		}
 	}
-	r.Outlasted, r.Revived = t.outlasted, t.revived
+	r.Outlasted, r.Outage = t.outlasted > 0, t.outlasted.Seconds()
+	r.Revived = t.revived
 	if t.noCommit {
 		r.What = fmt.Sprintf("killed while %s was under way, after %.0f s without a commit", f.Step, (autoCommit + t.usualPause()).Seconds())
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
@@ -38,6 +39,16 @@ func TestFailuresThatNeedSignalsAreNamedAsUnchecked(t *testing.T) {
 			if strings.Contains(text, sentence) != noSignals {
 				t.Errorf("without signals: %v; not checked: %s", noSignals, text)
 			}
+		}
+	}
+}
+
+func TestAnOutageThatEndedEarlyIsNamed(t *testing.T) {
+	for seconds, want := range map[float64]string{30: "No outage lasted longer than 30s.", 4.2: "The outage of run 3 ended after 4s,"} {
+		r := &verdict.Result{Settings: config.Settings{Inputs: []string{"orders"}, Timeout: time.Minute}}
+		r.Tried = []verdict.Run{{N: 2, Outlasted: true, Outage: 30}, {N: 3, Outlasted: true, Outage: seconds}}
+		if got := verdict.Unchecked(r); len(got) != 1 || !strings.HasPrefix(got[0], want) {
+			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }

@@ -87,6 +87,7 @@ type Run struct {
 	Stops      *judge.Stop   `json:"stops,omitempty"`      // the program made no more progress
 	Unfinished bool          `json:"unfinished,omitempty"` // its failure happened, but it did not end, so a loss would not show
 	Outlasted  bool          `json:"outlasted,omitempty"`  // the program was not done with its input when a long outage ended
+	Outage     float64       `json:"outage,omitempty"`     // the seconds that it had lasted then
 	Revived    bool          `json:"revived,omitempty"`    // the program kept running, but went on only after oncelog had restarted it
 
 	Single    bool                `json:"-"` // a second instance could not run

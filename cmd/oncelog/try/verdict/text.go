@@ -71,6 +71,9 @@ func (r *Run) Result() string {
 	if r.Stops != nil {
 		all = append(all, r.Stops.String())
 	}
+	if r.Revived {
+		all = append(all, "the program went on only after a restart")
+	}
 	if r.Unfinished {
 		all = append(all, r.Problem)
 	}

@@ -68,10 +68,7 @@ func Unchecked(r *Result) (all []string) {
 		all = append(all, "The program was not killed, because it does not continue where it was when it is started again.")
 	}
 	all = append(all, uncheckedSignals(l, s)...)
-	if slices.ContainsFunc(r.Tried, func(one Run) bool { return one.Outlasted && !one.HasLoss() }) {
-		all = append(all, fmt.Sprintf("No outage lasted longer than %v. A program that retries for longer may still give a record up.",
-			s.Outage()))
-	}
+	all = append(all, uncheckedOutages(r)...)
 	if len(s.Uses) == 0 && (len(s.Effects) > 0 || l.Remembers) {
 		all = append(all, "The program's database did not fail. If it has one on a TCP port, name the variable with its address: "+
 			"--uses DATABASE_URL.")
@@ -95,6 +92,22 @@ func Unchecked(r *Result) (all []string) {
 	for i := range l.Yields {
 		if text := uncompared(s, &l.Yields[i], l); text != "" {
 			all = append(all, text)
+		}
+	}
+	return all
+}
+
+// uncheckedOutages returns a sentence on the limit of the long outages, if the program still retried when one ended.
+func uncheckedOutages(r *Result) (all []string) {
+	const open = " A program that retries for longer may still give a record up."
+	for _, one := range r.Tried {
+		switch {
+		case !one.Outlasted || one.HasLoss():
+		case one.Outage < r.Settings.Outage().Seconds():
+			return []string{fmt.Sprintf("The outage of run %d ended after %.0fs, because the program sent too many requests."+open,
+				one.N, one.Outage)}
+		default:
+			all = []string{fmt.Sprintf("No outage lasted longer than %v."+open, r.Settings.Outage())}
 		}
 	}
 	return all
