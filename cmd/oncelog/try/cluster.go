@@ -86,7 +86,10 @@ func startCluster(ctx context.Context, s *config.Settings) (c *cluster, err erro
 		properties["errors.deadletterqueue.topic.name.prefix"] = ""
 	}
 	maps.Copy(properties, behindProxy(c.login))
-	err = c.rig.OpenMemory(ctx, s.Brokers, broker.Config{Events: c.events, Properties: properties})
+	err = withFreePorts(func() error {
+		c.rig = rig.Rig{}
+		return c.rig.OpenMemory(ctx, s.Brokers, broker.Config{Events: c.events, Properties: properties})
+	})
 	if err != nil {
 		return nil, err
 	}

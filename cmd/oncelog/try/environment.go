@@ -2,6 +2,7 @@ package try
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -137,4 +138,17 @@ func freePort() (int, error) {
 		return 0, fmt.Errorf("find a port for the program: %w", err)
 	}
 	return l.Addr().(*net.TCPAddr).Port, l.Close()
+}
+
+// withFreePorts calls open, which chooses ports and then listens on them, again if a port was taken in between. Another
+// process can take it, and a program that a concurrent run starts holds oncelog's sockets for a moment.
+func withFreePorts(open func() error) (err error) {
+	const attempts = 5
+	for range attempts {
+		var failed *net.OpError
+		if err = open(); !errors.As(err, &failed) || failed.Op != "listen" {
+			break
+		}
+	}
+	return err
 }

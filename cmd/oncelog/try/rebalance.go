@@ -34,8 +34,10 @@ func (t *trial) joinSecond(ctx context.Context, first *program) error {
 	if err != nil {
 		return err
 	}
-	timer := time.NewTimer(runLimit(t.settings, t.learned) / 2)
-	defer timer.Stop()
+	began := readLoad()
+	extends := func() bool { return t.settings.TimeoutIsLeast && readLoad().busySince(began) }
+	patience, cancel := withLoadTimeout(context.WithoutCancel(ctx), runLimit(t.settings, t.learned)/2, extends)
+	defer cancel()
 	select {
 	case <-second.process.done:
 		if !isClosed(joins) {
@@ -44,7 +46,7 @@ func (t *trial) joinSecond(ctx context.Context, first *program) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	case <-joins:
-	case <-timer.C:
+	case <-patience.Done():
 		return fmt.Errorf("%w: the second instance did not join the group", errUnplanned)
 	}
 	return nil

@@ -52,7 +52,8 @@ var knownClients = []knownClient{
 		commitOffsets: "Remove spring.kafka.listener.ack-mode, " +
 			"or call acknowledge() of the Acknowledgment when the work on the record is done.",
 		checkSends: "Wait for each result in the listener, kafkaTemplate.send(...).join(), and let its error leave the listener. " +
-			"After ten failures the record is skipped, unless a DefaultErrorHandler with another BackOff is set.",
+			"After ten failures the record is skipped, unless a DefaultErrorHandler with another BackOff is set, " +
+			"or with transactions a DefaultAfterRollbackProcessor.",
 		waitForAcks:      "Set spring.kafka.producer.acks=all.",
 		startAtBeginning: "Set spring.kafka.consumer.auto-offset-reset=earliest.",
 		useIdempotence:   "Set spring.kafka.producer.properties.enable.idempotence=true and spring.kafka.producer.acks=all.",
