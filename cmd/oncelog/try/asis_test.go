@@ -32,6 +32,7 @@ import (
 func init() {
 	maps.Copy(programs, map[string]func(context.Context) error{
 		"fixed": fixedAddress, "first partition": firstPartition, "checks schema": checksSchema, "checks PWD": checksPWD,
+		"export": export,
 	})
 }
 
@@ -207,5 +208,59 @@ func TestABrokerWhosePortWasTakenGetsAnother(t *testing.T) {
 		if (err != nil) != wantError {
 			t.Errorf("the error is %v, want one: %t", err, wantError)
 		}
+	}
+}
+
+// export is a test program that polls once, rewrites a file with the keys, commits, and exits.
+func export(ctx context.Context) error {
+	file, err := os.Create("keys")
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	c, err := client(kgo.DisableAutoCommit(), kgo.MaxConcurrentFetches(0)) // which fetches only during a poll
+	if err != nil {
+		return err
+	}
+	for _, order := range c.PollFetches(ctx).Records() {
+		fmt.Fprintln(file, string(order.Key))
+	}
+	return c.CommitUncommittedOffsets(ctx)
+}
+
+func TestAJobThatHasCommittedAllIsNotRestarted(t *testing.T) {
+	t.Parallel()
+	s := settingsOf(t, "export")
+	s.Effects, s.OwnFolder = []string{"file:keys"}, true
+	s.Partitions = 1
+	kill := plan.Failure{Act: plan.KillBefore, Step: story.Step{API: "OffsetCommit", Topic: "orders", Nth: 1}}
+	r, _ := tryThese(t, Options{Settings: s}, kill)
+	says(t, r, "EFFECTIVELY ONCE")
+}
+
+func TestADatabaseThatDiesIsNotBlamedOnTheProgram(t *testing.T) {
+	o := Options{Store: verdict.Store{Dir: t.TempDir()}}
+	var s *session
+	lives := t.Run("while it lives", func(t *testing.T) { // its cleanup stops the database
+		o.Settings = bankSettings(t, "swallows", startBank(t))
+		if err := o.resolve(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		s = open(o, "try")
+		if err := s.learn(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if !lives || s == nil {
+		return
+	}
+	defer s.guard.close()
+	want := "--uses " + bankVariable
+	kill := plan.Failure{Act: plan.KillBefore, Step: story.Step{API: "OffsetCommit", Topic: "orders", Nth: 1}}
+	if r := s.runIfPossible(t.Context(), 2, kill); r.Judged() || !strings.HasPrefix(r.Problem, want) {
+		t.Errorf("a run with a failure: %s", r.Result())
+	}
+	if err := s.tryAll(t.Context(), []plan.Failure{{Act: plan.Nothing}}); !strings.HasPrefix(fmt.Sprint(err), want) {
+		t.Errorf("the control run ended the try with %v", err)
 	}
 }

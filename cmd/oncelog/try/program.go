@@ -138,7 +138,8 @@ func (t *trial) ended(ctx context.Context, p *program, done bool) (over bool, er
 	case producer && failed && !t.canRestart():
 		t.phase = gaveUp
 		return true, nil
-	case t.learned == nil, !failed && done:
+	// A job that polls once never fetches from the end of its input, but its commit shows that it is done.
+	case t.learned == nil, !failed && (done || !t.learned.Stays && t.cluster.traffic.committed(t.cluster.ends)):
 		t.phase = exited
 		return true, nil
 	case t.recovering:

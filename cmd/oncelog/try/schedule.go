@@ -40,6 +40,9 @@ func (s *session) tryAll(ctx context.Context, failures []plan.Failure) error {
 		until = time.Now().Add(s.Settings.Budget)
 		err = s.runMissing(ctx, failures, runs, until, 1)
 	}
+	if errors.Is(err, errUnlike) {
+		err = cmp.Or(checkServices(&s.Settings, ctx), err)
+	}
 	interrupted := ctx.Err() != nil && runs[0] != nil && countEnded(runs) > 0 // then the runs that have ended are still reported
 	if err != nil && !errors.Is(err, errUnlike) && !interrupted {
 		return err

@@ -214,6 +214,12 @@ func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure)
 	if came && err == nil {
 		err = t.judgeRun(within, &r, yields)
 	}
+	if r.Outcome != verdict.Kept && ctx.Err() == nil {
+		if down := checkServices(t.settings, ctx); down != nil { // so the program is not to blame
+			problem := errors.Join(down, t.close()).Error()
+			return verdict.Run{N: n, Failure: f, What: r.What, Outcome: verdict.Crashed, Problem: problem, Unfinished: t.failed}
+		}
+	}
 	switch {
 	case errors.Is(err, errDiverged):
 		r.Outcome, r.Problem = verdict.Missed, err.Error()
