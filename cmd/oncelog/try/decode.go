@@ -88,6 +88,8 @@ func (t *traffic) describeLocked(l *story.Line, message kmsg.Request, node int32
 				add(topic.Topic, topic.TopicID, p.Partition, p.Offset)
 			}
 		}
+	case *kmsg.OffsetFetchRequest:
+		t.offsetFetchLocked(l, r)
 	case *kmsg.ListOffsetsRequest:
 		for _, topic := range r.Topics {
 			for _, p := range topic.Partitions {
@@ -125,6 +127,19 @@ func (t *traffic) describeLocked(l *story.Line, message kmsg.Request, node int32
 		}
 		t.session = int(r.SessionTimeoutMillis)
 		t.joinedLocked(l, member{l.Group, r.MemberID, r.InstanceID, false})
+	}
+}
+
+// offsetFetchLocked records which topics the groups of an instance read: a member requests their offsets before it fetches.
+func (t *traffic) offsetFetchLocked(l *story.Line, r *kmsg.OffsetFetchRequest) {
+	reads := t.instances[l.Program].reads
+	for _, topic := range r.Topics {
+		reads[groupTopic{r.Group, topic.Topic}] = true
+	}
+	for _, group := range r.Groups {
+		for _, topic := range group.Topics {
+			reads[groupTopic{group.Group, t.nameLocked(topic.Topic, topic.TopicID)}] = true
+		}
 	}
 }
 

@@ -47,7 +47,7 @@ func (t *trial) describe(err error) error {
 	return errors.New(withPrinted("the program must do its work once without a failure, but "+err.Error(), t.dir, advice))
 }
 
-const addressAdvice = "Their address is in KAFKA_BOOTSTRAP_SERVERS and similar variables, " +
+const addressAdvice = "The brokers' address is in KAFKA_BOOTSTRAP_SERVERS and similar variables, " +
 	"and replaces {brokers} in the program's arguments. " +
 	"If the program has a fixed address, such as localhost:9092, use --listen 9092"
 
@@ -61,7 +61,7 @@ func (t *trial) adviseOnAddress() {
 		return
 	}
 	if time.Since(t.programs[0].began) > adviceTime {
-		t.advise("The program has not connected to the test brokers yet. " + addressAdvice + ".")
+		t.advise("The program has not connected to the test brokers yet, and may still be starting. " + addressAdvice + ".")
 		t.advise = nil
 	}
 }

@@ -109,16 +109,23 @@ func sameResults(a, b []judge.Yield) bool {
 }
 
 // missing returns the keys of the input records whose results in yields are lost or differ from those of the run
-// without failures. A value that differs may not be final yet.
+// without failures. A value that differs may not be final yet. Before the last restart, neither is a record that was put
+// aside but not committed.
 func (t *trial) missing(ctx context.Context, yields []judge.Yield) (keys []string, err error) {
 	e, err := t.observe(ctx, yields)
 	if err != nil {
 		return nil, err
 	}
+	var aside []string
 	for _, w := range e.Assess() {
 		keys = slices.Concat(keys, w.Lost, w.Differs)
+		aside = append(aside, w.Aside...)
 	}
-	return keys, nil
+	if len(aside) == 0 || t.phase == rechecking || !t.learned.CommitsLast {
+		return keys, nil
+	}
+	open, _, err := t.uncommitted(ctx)
+	return append(keys, e.Among(aside, open)...), err
 }
 
 // hangs reports whether an idle program has left some records both unprocessed and uncommitted. It may be retrying one

@@ -97,6 +97,7 @@ func (s *session) findInputs(ctx context.Context) error {
 	if err = errors.Join(err, t.close()); err != nil {
 		return t.describe(err)
 	}
+	s.Advise = nil // the program has connected
 	t.settings.Inputs = slices.DeleteFunc(all, func(topic string) bool { return slices.Contains(unread, topic) })
 	s.Settings.Inputs = t.settings.Inputs
 	return s.selectInput()

@@ -27,6 +27,7 @@ func (s *session) learn(ctx context.Context) error {
 	}
 	t := s.trial(0, working)
 	learned, err := s.observe(ctx, t)
+	s.Advise = nil                                                                                          // the program has connected, or the try ends
 	if err == nil && (learned.Out == 0 || len(s.Settings.Inputs) > 0) && t.cluster.traffic.startedAtEnd() { // --before may have put rows there
 		t = s.trial(0, unwritten)
 		if learned, err = s.observe(ctx, t); err == nil {
@@ -206,6 +207,12 @@ func (t *trial) remarks(l *plan.Learned) (all []string) {
 	if s := t.settings; s.Fixture {
 		all = append(all, fmt.Sprintf("The input is the records of %s in %s. Other records, group offsets and topic settings are not used.",
 			strings.Join(s.Inputs, " and "), s.Data))
+	}
+	if l.StartsAtEnd {
+		all = append(all, "It starts at the end of its input, so the first run was repeated with records that arrive after its start.")
+	}
+	if len(t.settings.EffectsNames) == 0 && slices.ContainsFunc(t.settings.Effects, func(e string) bool { return len(e) > judge.MaxName }) {
+		all = append(all, "To give the results of --effects a short name, use --effects-name.")
 	}
 	if l.Pause > 0 {
 		all = append(all, fmt.Sprintf("It paused for up to %.1f s before a result, so each run waits for that.", l.Pause))

@@ -156,6 +156,9 @@ func (t *trial) committedAll(ctx context.Context) (bool, error) {
 	if !t.learned.CommitsLast || t.cluster.traffic.committed(t.cluster.ends) {
 		return t.learned.CommitsLast, nil
 	}
+	if len(t.learned.Groups) > 1 { // for uncommitted, the commit of any group is enough
+		return false, nil
+	}
 	open, _, err := t.uncommitted(ctx) // the brokers also know the commits whose responses were lost
 	return len(open) == 0, err
 }

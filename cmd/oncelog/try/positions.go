@@ -72,11 +72,23 @@ func (t *traffic) committed(ends map[story.TopicPartition]int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for at, end := range ends {
-		if t.offsets.furthest(at) < end {
+		if t.offsets.furthest(at) < end || t.someGroupLagsLocked(at, end) {
 			return false
 		}
 	}
 	return len(ends) > 0
+}
+
+// someGroupLagsLocked reports whether a running instance reads a partition in a group that has not committed it up to end.
+func (t *traffic) someGroupLagsLocked(at story.TopicPartition, end int64) bool {
+	for _, one := range t.instances {
+		for _, m := range one.members {
+			if one.reads[groupTopic{m.group, at.Topic}] && t.offsets.committed[groupPartition{m.group, at}] < end {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // inTransaction reports whether the program has written records or offsets in a transaction that has not ended.

@@ -31,7 +31,7 @@ func init() {
 			return c.ProduceSync(ctx, &kgo.Record{Topic: "failed", Key: order.Key, Value: value}).FirstErr()
 		}),
 		"unchecked": ignoresResults, "retries later": retriesLater, "outbox": outbox, "pays": pays, "accepts": accepts,
-		"timer": timer, "checks first": checksFirst,
+		"timer": timer, "checks first": checksFirst, "never reconnects": neverReconnects,
 	})
 }
 
@@ -86,6 +86,23 @@ func checksFirst(ctx context.Context) error {
 		}
 		return askBank(fmt.Sprintf("add %s 5 0", order.Key))
 	})
+}
+
+// neverReconnects is a test program that adds each order to the fake bank database. From the first error on, it writes
+// all orders to the topic failed, and commits nothing.
+func neverReconnects(ctx context.Context) error {
+	c, err := client(kgo.DisableAutoCommit(), kgo.AllowAutoTopicCreation())
+	for broken := false; err == nil; {
+		for _, order := range c.PollRecords(ctx, 1).Records() {
+			broken = broken || askBank(fmt.Sprintf("add %s %d 0", order.Key, 100*(order.Offset+1))) != nil
+			if broken {
+				err = c.ProduceSync(ctx, &kgo.Record{Topic: "failed", Key: order.Key, Value: order.Value}).FirstErr()
+			} else {
+				err = c.CommitRecords(ctx, order)
+			}
+		}
+	}
+	return err
 }
 
 // askBank connects to the fake bank database, logs in, and sends line. It returns an error unless both responses are OK.

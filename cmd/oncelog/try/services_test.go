@@ -94,8 +94,9 @@ func TestProgramsWithADatabase(t *testing.T) {
 		{"checks first", "ADD", "zombie", verdict.AtLeastOnce, []string{"order-1 is 10 in balances", "had checked for a duplicate"}},
 		{"swallows", "ONCE", "lose-request", verdict.AtMostOnce, []string{"order-1 is missing", "went on with the next record"}},
 		{"puts aside", "ONCE", "down", verdict.EffectivelyOnce, []string{"Put aside: in 1 run, a record went to failed"}},
+		{"never reconnects", "ADD", "lose-answer", verdict.AtLeastOnce, []string{"order-1 is 200 in balances", "only after a restart"}},
 		{"counts attempts", "ATTEMPT", plan.KillApplied, verdict.AtLeastOnce,
-			[]string{"DIFFERS", "It is: order-1|100|2", "order-1|100|1", "--ignore '^"}},
+			[]string{"DIFFERS", "It is: order-1|100|2", "order-1|100|1", "may include it twice", "--ignore '^"}},
 		{"refuses", "UNIQUE", plan.KillApplied, "", []string{"STOPS", "stops at order-1, which it had processed", "duplicate key", "***"}},
 	} {
 		t.Run(c.program, func(t *testing.T) {

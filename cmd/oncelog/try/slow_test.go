@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -47,5 +48,46 @@ func TestAProgramThatNeedsARestartIsNamed(t *testing.T) {
 	says(t, r, "EFFECTIVELY ONCE", "went on only after a restart, such as in run 2")
 	if said := r.Tried[1].Result(); !strings.Contains(said, "only after a restart") {
 		t.Errorf("the run is described as %q", said)
+	}
+}
+
+// twoGroups is a test program that writes a receipt for each order at once. In another group, it collects orders for
+// three seconds, and then writes a mail for each.
+func twoGroups(ctx context.Context) error {
+	c, err := client(kgo.ConsumerGroup("mails"), kgo.DisableAutoCommit())
+	if err != nil {
+		return err
+	}
+	failed := make(chan error, 1)
+	go func() { failed <- commitAfterWork(ctx) }()
+	for err == nil && len(failed) == 0 {
+		orders := c.PollFetches(ctx).Records()
+		timer, cancel := context.WithTimeout(ctx, 3*time.Second)
+		for timer.Err() == nil {
+			orders = append(orders, c.PollFetches(timer).Records()...)
+		}
+		cancel()
+		var mails []*kgo.Record
+		for _, order := range orders {
+			mails = append(mails, &kgo.Record{Topic: "mails", Key: order.Key})
+		}
+		if err = c.ProduceSync(ctx, mails...).FirstErr(); err == nil {
+			err = c.CommitRecords(ctx, orders...)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return <-failed
+}
+
+func TestEachGroupMustCommitBeforeARunIsOver(t *testing.T) {
+	t.Parallel()
+	s := settingsOf(t, "two groups")
+	s.Outputs = []string{"receipts", "mails"}
+	kill := plan.Failure{Act: plan.KillApplied, Step: story.Step{API: "Produce", Topic: "receipts", Nth: 1}}
+	r, _ := tryThese(t, Options{Settings: s}, kill)
+	if r.Learned.Out != 2*r.Learned.In || r.Tried[1].HasLoss() {
+		t.Errorf("%d records in, %d out; after the kill: %s", r.Learned.In, r.Learned.Out, r.Tried[1].Result())
 	}
 }

@@ -57,12 +57,18 @@ type instance struct {
 	pending   map[*fault.Event]*story.Line
 	positions map[story.TopicPartition]int64 // its last fetch offsets
 	shared    map[int32]*shareSession        // by broker
+	reads     map[groupTopic]bool
 	members   []member
 	unaware   []member // members whose ID it never learned, because the JoinGroup response was lost
 }
 
+type groupTopic struct{ group, topic string }
+
 func newInstance() *instance {
-	return &instance{pending: map[*fault.Event]*story.Line{}, positions: map[story.TopicPartition]int64{}, shared: map[int32]*shareSession{}}
+	return &instance{
+		pending: map[*fault.Event]*story.Line{}, positions: map[story.TopicPartition]int64{}, shared: map[int32]*shareSession{},
+		reads: map[groupTopic]bool{},
+	}
 }
 
 // A member identifies an instance within a group.

@@ -152,9 +152,15 @@ func (e *Observation) compareValues(w *Wrong, want, got *Yield) {
 		w.Reordered = b.Reordered(texts)
 	}
 	if want.ComparesValues(e.Sources[want.Effect]) {
-		for _, d := range b.Compare(texts, e.redeliveries()) {
+		redelivered := e.redeliveries()
+		for _, d := range b.Compare(texts, redelivered) {
 			w.addDifference(d)
 		}
+		keys := w.Differs
+		if slices.Contains(keys, "") { // a line without a key may depend on any record
+			keys = inOrder(want.Counts)
+		}
+		w.Repeated = slices.ContainsFunc(keys, redelivered)
 	}
 }
 

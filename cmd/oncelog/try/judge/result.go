@@ -89,6 +89,7 @@ type Wrong struct {
 	Reordered []string `json:"reordered,omitempty"` // keys whose results came in another order
 	Aside     []string `json:"put_aside,omitempty"` // keys that are missing, but are in the topic AsideIn
 	AsideIn   string   `json:"put_aside_in,omitempty"`
+	Repeated  bool     `json:"repeated,omitempty"` // a value differs, and the program had a reason to process its record twice
 	// DeadLetter explains why the dead letter of a key in Lost does not make up for the loss.
 	DeadLetter string `json:"dead_letter,omitempty"`
 }

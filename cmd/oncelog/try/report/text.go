@@ -89,8 +89,9 @@ func remarks(r *verdict.Result, e *verdict.Effect) (all []string) {
 	}
 	if e.Aside > 0 {
 		run := &r.Tried[e.AsideRun-1]
-		all = append(all, fmt.Sprintf("Put aside: in %s, a record went to %s instead, such as in run %d: %s. That does not count as lost.",
-			protocol.Count(e.Aside, "run"), run.Wrong(e.Name).AsideIn, run.N, run.What))
+		w := run.Wrong(e.Name)
+		all = append(all, fmt.Sprintf("Put aside: in %s, a record went to %s instead, such as %s in run %d: %s. That does not count as lost.",
+			protocol.Count(e.Aside, "run"), w.AsideIn, story.ListOf(w.Aside, len(w.Aside)), run.N, run.What))
 	}
 	return all
 }
@@ -178,6 +179,9 @@ func details(r *verdict.Run, wrong ...judge.Wrong) (all [][2]string) {
 		v := w.Values[at]
 		all = append(all, [2]string{"It is", cmp.Or(story.InLine(v.Got), "(nothing)")})
 		all = append(all, [2]string{"Without a failure", cmp.Or(story.InLine(v.Usual), "(nothing)")})
+		if w.Repeated {
+			all = append(all, [2]string{"Possible cause", "A record or a request was repeated in this run. A sum or a count may include it twice."})
+		}
 		var flags []string
 		for _, pattern := range v.Ignore {
 			flags = append(flags, "--ignore '"+strings.ReplaceAll(story.InLine(pattern), "'", `'\''`)+"'")

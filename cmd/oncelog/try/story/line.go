@@ -211,7 +211,12 @@ func (l *Line) String() string {
 	}
 	var b strings.Builder
 	b.WriteString(l.Name())
-	for i, p := range l.Parts[:min(len(l.Parts), 4)] {
+	const maxParts = 4
+	for i, p := range l.Parts {
+		if i == maxParts {
+			fmt.Fprintf(&b, "; and %d more", len(l.Parts)-i)
+			break
+		}
 		if i > 0 {
 			b.WriteString(";")
 		}

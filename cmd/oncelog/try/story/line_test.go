@@ -15,3 +15,13 @@ func TestALineKeepsPartitionsAndKeysApart(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+func TestALineCountsThePartsThatItOmits(t *testing.T) {
+	l := Line{API: "OffsetCommit", AnsweredMs: 1}
+	for n := range int64(6) {
+		l.Parts = append(l.Parts, Part{Topic: "a", Offset: n})
+	}
+	if want := "OffsetCommit a-0 offset 0; a-0 offset 1; a-0 offset 2; a-0 offset 3; and 2 more"; l.String() != want {
+		t.Errorf("%q, want %q", l.String(), want)
+	}
+}
