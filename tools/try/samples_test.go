@@ -86,6 +86,7 @@ func TestSamples(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	t.Setenv("PATH", bin+string(os.PathListSeparator)+os.Getenv("PATH"))
+	t.Setenv("SAMPLES", absolute(t, "."))
 	for _, s := range samples(t) {
 		isGo := !strings.Contains(s.program, " ")
 		if !isGo && !*clients {
