@@ -27,7 +27,8 @@ func (s *session) learn(ctx context.Context) error {
 	}
 	t := s.trial(0, working)
 	learned, err := s.observe(ctx, t)
-	s.Advise = nil                                                                                          // the program has connected, or the try ends
+	// The program has connected, or the try ends.
+	s.Advise = nil
 	if err == nil && (learned.Out == 0 || len(s.Settings.Inputs) > 0) && t.cluster.traffic.startedAtEnd() { // --before may have put rows there
 		t = s.trial(0, unwritten)
 		if learned, err = s.observe(ctx, t); err == nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"runtime"
 	"slices"
@@ -21,7 +22,12 @@ var (
 	errCrowded = errors.New("the program fails beside another run")
 	// errUnlike ends a try whose control run differs from its baseline run.
 	errUnlike = errors.New("the program does not do the same twice")
+	// errUnable ends a try whose runs no longer get to their failures, for example because the database has died.
+	errUnable = errors.New("the try cannot go on")
 )
+
+// maxUnable is the number of consecutive runs that must crash before their failure to end the try.
+const maxUnable = 3
 
 // tryAll runs the program under test once for each injected failure until the time budget is used up, and stores the
 // verdict in s.result. The runs are concurrent if the program allows that, and otherwise sequential.
@@ -42,6 +48,9 @@ func (s *session) tryAll(ctx context.Context, failures []plan.Failure) error {
 	}
 	if errors.Is(err, errUnlike) {
 		err = cmp.Or(checkServices(&s.Settings, ctx), err)
+	}
+	if errors.Is(err, errUnable) {
+		s.result.Tried = listed(failures, runs)
 	}
 	interrupted := ctx.Err() != nil && runs[0] != nil && countEnded(runs) > 0 // then the runs that have ended are still reported
 	if err != nil && !errors.Is(err, errUnlike) && !interrupted {
@@ -99,11 +108,25 @@ func (s *session) runMissing(ctx context.Context, failures []plan.Failure, runs 
 				close(s.controlDone)
 			}
 			runs[i] = &r
+			if err := checkAble(runs[:i+1]); err != nil {
+				stop(err)
+			}
 			s.reportProgress(Progress{Total: len(failures) - 1, Done: countEnded(runs), Run: &r})
 		})
 	}
 	all.Wait()
 	return context.Cause(ctx)
+}
+
+// checkAble returns errUnable if the last maxUnable runs that have ended all crashed before their failure.
+func checkAble(runs []*verdict.Run) error {
+	ended := slices.DeleteFunc(slices.Clone(runs), func(r *verdict.Run) bool { return r == nil })
+	able := func(r *verdict.Run) bool { return r.Outcome != verdict.Crashed || r.Unfinished }
+	if len(ended) < maxUnable || slices.ContainsFunc(ended[len(ended)-maxUnable:], able) {
+		return nil
+	}
+	last := ended[len(ended)-1]
+	return fmt.Errorf("%w: %d runs in a row ended before their failure. In run %d: %s", errUnable, maxUnable, last.N, last.Problem)
 }
 
 // isOwed reports whether the last of the failures is the first of its kind, or the second after one that did not happen.

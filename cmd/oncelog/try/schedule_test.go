@@ -1,6 +1,8 @@
 package try
 
 import (
+	"errors"
+	"fmt"
 	"net"
 	"path/filepath"
 	"slices"
@@ -87,5 +89,19 @@ func TestAFailureThatDidNotHappenIsOwedOnceMore(t *testing.T) {
 	missed, kept := &verdict.Run{Outcome: verdict.Missed}, &verdict.Run{Outcome: verdict.Kept}
 	if !isOwed(kills[:2], []*verdict.Run{missed}) || isOwed(kills[:2], []*verdict.Run{kept}) || isOwed(kills, []*verdict.Run{missed, missed}) {
 		t.Error("want a second run of a kind only after one that did not happen, and no third")
+	}
+}
+
+// One failed --before costs one run. If it keeps failing, the try has no verdict that --expect could accept.
+func TestASetupThatKeepsFailingEndsTheTry(t *testing.T) {
+	t.Parallel()
+	for works, want := range map[string]error{"-ne 8": nil, "-lt 8": errUnable} {
+		s := settingsOf(t, "after")
+		s.Runs = 8
+		s.Before = fmt.Sprintf("cd %q && echo >> calls && test $(wc -l < calls) %s", t.TempDir(), works)
+		r, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
+		if !errors.Is(err, want) || (len(r.Effects) == 0) != (want != nil) {
+			t.Errorf("if --before works in the calls %s, the try ends with %v and the verdict %+v", works, err, r.Effects)
+		}
 	}
 }

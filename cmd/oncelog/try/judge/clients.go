@@ -57,7 +57,8 @@ var knownClients = []knownClient{
 		waitForAcks:      "Set spring.kafka.producer.acks=all.",
 		startAtBeginning: "Set spring.kafka.consumer.auto-offset-reset=earliest.",
 		useIdempotence:   "Set spring.kafka.producer.properties.enable.idempotence=true and spring.kafka.producer.acks=all.",
-		useTransaction: "Set spring.kafka.producer.transaction-id-prefix to a value that no other instance has. " +
+		useTransaction: "Set spring.kafka.producer.transaction-id-prefix, or the transactionIdPrefix of your own ProducerFactory, " +
+			"to a value that no other instance has. " +
 			"Or make the write idempotent.",
 		keepTxid: "Set spring.kafka.producer.transaction-id-prefix to a value that the instance keeps after a restart, " +
 			"and that no other instance has.",
