@@ -17,6 +17,7 @@ jobs:
           # Real clients and Kafka's tools
           - run: make interop
           - run: make interop LOGIN=SCRAM-SHA-512
+          - run: make explanations
           - run: make tools reassign
           - run: make registry
           - run: make examples

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,8 +29,13 @@ type broker struct {
 	transcript []string // the commands and requests, with their output
 }
 
+// starting lets one broker start at a time. With --faults, a broker chooses a free port before it binds it, so two can collide.
+var starting sync.Mutex
+
 // start starts the cell's broker, with the topic.
 func (s *scene) start(partitions int32, flags ...string) {
+	starting.Lock()
+	defer starting.Unlock()
 	args := []string{"dev", "--port", "0", "--isolated", "--until-eof", "-o", "json", "--topic", fmt.Sprint(topic, ":", partitions)}
 	cmd := exec.Command(*program, append(args, flags...)...)
 	cmd.Stderr = os.Stderr

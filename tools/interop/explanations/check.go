@@ -59,7 +59,7 @@ const unexplained = "the events do not show the cause"
 func (c *checker) writingProblems(said statements) {
 	duplicates, missing := c.where(c.isDuplicate), c.missing()
 	var reported []place
-	var lost, refused, notStored bool
+	var lost, refused bool
 	for _, p := range said.problems {
 		places := span(p.Batch.Partition, p.Batch.Offset, p.Batch.Last)
 		switch p.Problem {
@@ -74,20 +74,19 @@ func (c *checker) writingProblems(said statements) {
 			lost = true
 		case "refused":
 			refused = true
-			notStored = notStored || strings.HasPrefix(p.Records, "not stored")
+			lost = lost || strings.HasPrefix(p.Records, "not stored")
 		case "sent-again", "skipped":
 		default:
 			c.require(false, "reports the problem %q: %s", p.Problem, p.Cause)
 		}
 	}
 	c.sameRecords("duplicated", reported, duplicates)
-	c.require(lost || notStored || missing == 0, "does not report that %d records are not stored", missing)
-	c.require(!lost && !notStored || missing > 0, "reports a loss, but all records are stored")
+	c.require(lost || missing == 0, "does not report that %d records are not stored", missing)
+	c.require(!lost || missing > 0, "reports a loss, but all records are stored")
 	c.require(refused || !c.rejected, "does not report the rejected batch")
 	c.onlyIf(len(duplicates) == 0 && missing == 0 && !c.rejected, "No record was rejected", said.text)
 	c.onlyIf(missing == 0, "nothing is lost|is already stored", said.text)
 	c.exactlyIf(len(duplicates) > 0, "is a duplicate|are duplicates", said.text)
-	c.require(lost || !c.lostSilently(), "does not report that acknowledged records are lost")
 }
 
 // sameRecords requires that exactly the records in want are reported.

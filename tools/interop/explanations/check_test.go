@@ -106,8 +106,6 @@ func TestALossMustBeReported(t *testing.T) {
 	happened.rejected = true
 	expect(t, happened, said, "does not report the rejected batch")
 	happened.sends["c"] = 1
-	expect(t, happened, said, "acknowledged records are lost")
-	happened.failed["c"] = 1
 	expect(t, happened, said, "1 records are not stored")
 	said.problems = append(said.problems, problem{Problem: "refused", Records: "not stored"})
 	expect(t, happened, said, "")

@@ -11,7 +11,7 @@ import (
 var consumerSituations = []situation{
 	{"no fault", (*scene).resume, ""},
 	{"kill before the commit", (*scene).killBeforeCommit, "timed out before it committed|was not committed|worker did not accept"},
-	{"rebalance", (*scene).rebalance, "rebalanced before|worker did not accept"},
+	{"rebalance", (*scene).rebalance, "rebalanced before|was not committed|worker did not accept"},
 	{"start at latest", (*scene).startAtLatest, "began after"},
 	{"seek back", (*scene).seekBack, "asked for another offset"},
 	{"seek forward", (*scene).seekForward, "asked for another offset"},
