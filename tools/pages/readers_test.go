@@ -49,9 +49,9 @@ func TestTheInvoiceThatWasChargedTwiceShowsBothDeliveries(t *testing.T) {
 	open(t, browser, b.HTTP, looks[2]).run(t, "billing", true)
 	tb := open(t, browser, b.Console+"/#view=records&q=invoice-3", looks[2])
 	tb.until(t, patience, "an invoice of each scene", `document.querySelectorAll('#rows td.key').length === 3`)
-	tb.hit(t, `(//*[@id="rows"]//td[contains(@class, "key")])[2]`)
+	tb.hit(t, `//*[@id="rows"]/descendant::td[contains(@class, "key")][2]`)
 	tb.untilText(t, "[data-history=groups]", "the commit of consumer-1 was rejected with UNKNOWN_MEMBER_ID")
-	tb.hit(t, `(//*[@id="rows"]//td[contains(@class, "key")])[3]`)
+	tb.hit(t, `//*[@id="rows"]/descendant::td[contains(@class, "key")][3]`)
 	for _, text := range []string{"consumer-1 left the group before it committed", "twice: to consumer-1 at", "and again to consumer-2 at"} {
 		tb.untilText(t, "[data-history=groups]", text)
 	}

@@ -76,8 +76,8 @@ func seeWhoHasReadIt(t *testing.T, tb *tab, _ broker) {
 	tb.enter(t, "#q", "id="+shop.Doubled)
 	tb.untilText(t, "#headline", "is twice in "+shop.Orders)
 	tb.hit(t, "#rows td.key")
-	tb.untilText(t, "#opened", "billing has committed past it")
-	tb.untilText(t, "#opened", "mailer has not committed it yet")
+	tb.untilText(t, "#opened", "billing was sent it once, and has committed past it")
+	tb.untilText(t, "#opened", "mailer was sent it once, and has not committed it yet")
 }
 
 func findWhyItIsThereTwice(t *testing.T, tb *tab, b broker) {

@@ -175,10 +175,10 @@ func (w *writer) commitOffsets(ctx context.Context) error {
 	return nil
 }
 
-// commitAsMember joins a group, commits offset 0 and then the offsets next for the partitions of Orders, and leaves.
+// commitAsMember joins a group, reads Orders, commits offset 0 and then the offsets next for its partitions, and leaves.
 // The console page distrusts a commit from outside a group, and a first commit that is already past a record.
 func (w *writer) commitAsMember(ctx context.Context, group string, next map[int32]int64) error {
-	client, err := w.connect(group + "-1")
+	client, err := w.connect(group+"-1", kgo.FetchMaxWait(100*time.Millisecond))
 	if err != nil {
 		return err
 	}
@@ -192,6 +192,9 @@ func (w *writer) commitAsMember(ctx context.Context, group string, next map[int3
 		return err
 	}
 	if err := kerr.ErrorForCode(joined.ErrorCode); err != nil {
+		return err
+	}
+	if err := readUpTo(ctx, client, next); err != nil {
 		return err
 	}
 	for share := range int64(2) {
@@ -219,6 +222,23 @@ func (w *writer) commitAsMember(ctx context.Context, group string, next map[int3
 		return err
 	}
 	return kerr.ErrorForCode(left.ErrorCode)
+}
+
+// readUpTo reads each partition of Orders at least up to its offset in next.
+func readUpTo(ctx context.Context, client *kgo.Client, next map[int32]int64) error {
+	client.AddConsumeTopics(Orders)
+	for unread := len(next); unread > 0; {
+		fetches := client.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return err
+		}
+		for r := range fetches.RecordsAll() {
+			if r.Offset+1 == next[r.Partition] {
+				unread--
+			}
+		}
+	}
+	return nil
 }
 
 func post(ctx context.Context, url string, body, result any) error {
