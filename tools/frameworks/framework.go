@@ -38,8 +38,9 @@ type framework struct {
 type verdict struct {
 	Program string `json:"program"` // default or safe
 	Seed    int    `json:"seed"`
-	Commit  string `json:"commit"` // of oncelog
-	Runs    int    `json:"runs"`   // that could be judged
+	Commit  string `json:"commit"`            // of oncelog
+	Runs    int    `json:"runs"`              // that could be judged
+	Planned int    `json:"planned,omitempty"` // 0 if the plan had no long outages, and no input after an error
 	Untried int    `json:"untried,omitempty"`
 	Seconds int    `json:"seconds"`
 	Lost    string `json:"lost,omitempty"`    // the failure that lost records

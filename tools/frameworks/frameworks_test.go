@@ -9,9 +9,9 @@ import (
 )
 
 func TestReadVerdict(t *testing.T) {
-	got, err := readVerdict([]byte(`{"seconds":12.7,"runs":3,"untried":4,
+	got, err := readVerdict([]byte(`{"seconds":12.7,"runs":3,"planned":7,"untried":4,
 		"effects":[{"name":"other","lost_run":1},{"name":"receipts","doubled_run":2}],"tried":[{"what":"first"},{"what":"second"}]}`))
-	if want := (verdict{Runs: 3, Untried: 4, Seconds: 12, Doubled: "second"}); err != nil || got != want {
+	if want := (verdict{Runs: 3, Planned: 7, Untried: 4, Seconds: 12, Doubled: "second"}); err != nil || got != want {
 		t.Errorf("%+v, %v, want %+v", got, err, want)
 	}
 	if _, err := readVerdict([]byte(`{"effects":[{"name":"other"}]}`)); err == nil {
@@ -23,9 +23,9 @@ func TestReadVerdict(t *testing.T) {
 // program's delivery guarantee.
 func TestOneBadSeedDecides(t *testing.T) {
 	f := framework{Verdicts: []verdict{
-		{Program: "default", Runs: 20, Doubled: "a"},
+		{Program: "default", Runs: 20, Planned: 20, Doubled: "a"},
 		{Program: "default", Runs: 21, Lost: "b", Doubled: "c"},
-		{Program: "safe", Runs: 22},
+		{Program: "safe", Runs: 22, Planned: 22},
 	}}
 	if got, want := f.together("default"), (judged{"none", verdict{Lost: "b", Doubled: "a"}, 2, 41, true}); got != want {
 		t.Errorf("by default: %+v, want %+v", got, want)
@@ -37,9 +37,10 @@ func TestOneBadSeedDecides(t *testing.T) {
 
 func TestAnUnfinishedTrySaysSoFar(t *testing.T) {
 	for want, verdicts := range map[string][]verdict{
-		"effectively once so far": {{Untried: 36}, {Untried: 1}},
+		"effectively once so far": {{Untried: 36}, {Planned: 46, Untried: 1}},
 		"at least once so far":    {{Untried: 31, Doubled: "a"}},
-		"effectively once":        {{Untried: 36}, {}},
+		"effectively once":        {{Untried: 36}, {Planned: 46}},
+		"at most once so far":     {{Runs: 46, Lost: "a"}},
 		"none":                    {{Untried: 42, Doubled: "a", Lost: "b"}},
 	} {
 		if got := (&framework{Verdicts: verdicts}).together("").Verdict(); got != want {

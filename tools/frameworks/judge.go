@@ -15,8 +15,8 @@ import (
 // output is the topic that all programs write to.
 const output = "receipts"
 
-// budget is how long each try injects failures. The most revealing ones come first.
-const budget = time.Minute
+// budget is long enough for all planned failures of a try.
+const budget = time.Hour
 
 // judge runs oncelog try with seed on the framework's default and safe example programs, and stores the verdicts,
 // labeled with commit. It skips a program that already has a verdict for the seed and, for seeds above 1, one whose
@@ -100,9 +100,9 @@ func (f *framework) try(oncelog, line string, seed int) (v verdict, err error) {
 // topic. It fails if the program wrote nothing to that topic.
 func readVerdict(result []byte) (v verdict, err error) {
 	var r struct {
-		Seconds       float64
-		Runs, Untried int
-		Effects       []struct {
+		Seconds                float64
+		Runs, Planned, Untried int
+		Effects                []struct {
 			Name       string
 			LostRun    int `json:"lost_run"`
 			DoubledRun int `json:"doubled_run"`
@@ -118,7 +118,7 @@ func readVerdict(result []byte) (v verdict, err error) {
 		if e.Name != output {
 			continue
 		}
-		v = verdict{Runs: r.Runs, Untried: r.Untried, Seconds: int(r.Seconds)}
+		v = verdict{Runs: r.Runs, Planned: r.Planned, Untried: r.Untried, Seconds: int(r.Seconds)}
 		for failure, run := range map[*string]int{&v.Lost: e.LostRun, &v.Doubled: e.DoubledRun, &v.Stops: e.StopsRun, &v.Differs: e.DiffersRun} {
 			if run > 0 {
 				*failure = r.Tried[run-1].What
@@ -136,7 +136,7 @@ const (
 )
 
 // waitUntilQuiet blocks until other programs leave the processors idle, and fails after ten minutes; -now skips the
-// wait. On a busy machine, oncelog try fits fewer runs into its time budget.
+// wait. On a busy machine, more runs time out.
 func waitUntilQuiet() error {
 	if *now {
 		return nil

@@ -17,7 +17,7 @@ import (
 	"strings"
 )
 
-var now = flag.Bool("now", false, "do not wait for an idle machine; fewer failures may then fit into the time")
+var now = flag.Bool("now", false, "do not wait for an idle machine; runs may then time out")
 
 func main() {
 	root := flag.String("root", "..", "the folder of the repository")

@@ -38,7 +38,7 @@ type judged struct {
 	Guarantee   string
 	failures    verdict // the failures that show the guarantee
 	Tries, Runs int
-	finished    bool // one of the tries has caused all failures of its plan
+	finished    bool // one of the tries has caused all failures that oncelog try plans
 }
 
 // Verdict returns the guarantee, with "so far" if failures that were not tried could make it worse.
@@ -88,7 +88,7 @@ func (f *framework) together(program string) (j judged) {
 		}
 		j.Tries++
 		j.Runs += v.Runs
-		j.finished = j.finished || v.Untried == 0
+		j.finished = j.finished || v.Planned > 0 && v.Untried == 0
 		all.Lost = cmp.Or(all.Lost, v.Lost)
 		all.Doubled = cmp.Or(all.Doubled, v.Doubled)
 		all.Stops = cmp.Or(all.Stops, v.Stops)
