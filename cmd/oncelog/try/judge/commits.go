@@ -63,6 +63,7 @@ func (e *Observation) commits() (before, after int) {
 
 // Overtaken returns the time of the last commit that followed the request which the failure hit, or 0 if there is none.
 // passed reports whether such a commit covers the record of that request; if the record is not known, any commit does.
+// A later commit of a lower offset takes that back.
 func (e *Observation) Overtaken() (ms float64, passed bool) {
 	hit := slices.IndexFunc(e.Story, func(l story.Line) bool { return l.Act != "" && !l.HeldBack })
 	if hit < 0 {
@@ -76,10 +77,16 @@ func (e *Observation) Overtaken() (ms float64, passed bool) {
 	for i := hit + 1; i < len(e.Story); i++ {
 		if l := &e.Story[i]; l.Commits() && l.OK() && !l.EmptyPoll {
 			ms = l.AnsweredMs
-			passed = passed || at < 0 || covers(l, e.Written[at])
+			passed = at < 0 || covers(l, e.Written[at]) || passed && !setsOffsetOf(l, e.Written[at])
 		}
 	}
 	return ms, passed
+}
+
+// setsOffsetOf reports whether the commit l replaces the committed offset of the partition of r.
+func setsOffsetOf(l *story.Line, r *kgo.Record) bool {
+	return !l.Acknowledges() &&
+		slices.ContainsFunc(l.Parts, func(p story.Part) bool { return p.Topic == r.Topic && p.Partition == r.Partition })
 }
 
 // covers reports whether l commits or acknowledges the record r, and neither failed nor was kept from the broker.
