@@ -97,6 +97,9 @@ func (a *app) why(ctx context.Context, client *kgo.Client, f *whyFlags) error {
 	found := explain.Newest(collected.events, audit, f.wants, f.limit)
 	reading, unknown := explain.ReadingProblems(ctx, client, f.topic, collected.events, f.wants, f.limit)
 	found = explain.WithReadingProblems(found, reading, f.limit)
+	if gaps := slices.Concat(audit.Gaps, collected.silent); len(gaps) > 0 && (len(found) > 0 || a.format == "json") {
+		unknown = append(unknown, "Duplicated or lost records may be missing from this list: "+strings.Join(gaps, "; ")+".")
+	}
 	for _, note := range unknown {
 		fmt.Fprintln(a.err, explain.Printable(note))
 	}

@@ -114,3 +114,20 @@ func TestWhyLeavesOutThePage(t *testing.T) {
 		}
 	}
 }
+
+// An empty list must not pass for "no problem" if the events are incomplete.
+func TestWhyNamesItsGapsInEachFormat(t *testing.T) {
+	t.Parallel()
+	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1", "--set", "oncelog.events=4")
+	for _, value := range []string{"a", "b", "c", "d", "e"} {
+		if code, _, talk := execute(t, value, "produce", "orders", "-b", p.Bootstrap); code != exitOK {
+			t.Fatalf("produce: exit %d, %s", code, talk)
+		}
+	}
+	for _, format := range [][]string{nil, {"-o", "json"}} {
+		_, _, talk := execute(t, "", append([]string{"why", "-b", p.Bootstrap}, format...)...)
+		if !strings.Contains(talk, "the events do not cover all writes") {
+			t.Errorf("%q: %s", format, talk)
+		}
+	}
+}

@@ -159,6 +159,9 @@ func (n *recordNarrator) withoutCopy(subject string, offset int64, equal []strin
 		return
 	case compared && n.whole:
 		n.addf("%s%s. The partition has no equal record.", subject, when)
+		if len(n.detail.Partitions) > 1 && unknown != "" {
+			n.addf("Other partitions were not compared.")
+		}
 	default:
 		n.addf("%s%s. Only a part of the partition was compared.", subject, when)
 	}

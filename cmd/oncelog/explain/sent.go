@@ -215,6 +215,7 @@ func (s sentRecord) deliveries(n *narrator, reader *readers.Reader, sends []*rea
 	}
 	if s.aborted && last.Committed {
 		n.addf("The client uses read_committed, so it discards this aborted record.")
+		n.do = ""
 	}
 }
 

@@ -109,7 +109,7 @@ func (h fetchHistories) candidates(all []event.Event, wanted func(*event.Event) 
 		if more := len(gaps[why]) - 3; more > 0 {
 			names += fmt.Sprintf(" and %d more", more)
 		}
-		unknown = append(unknown, fmt.Sprintf("Whether other records of %s were sent again or skipped is not known: %s.", names, why))
+		unknown = append(unknown, fmt.Sprintf("For some records of %s, it is not known whether they were sent again or skipped: %s.", names, why))
 	}
 	return found, unknown
 }
