@@ -241,6 +241,7 @@ func (b *Broker) listen(ctx context.Context, s *settings) error {
 	b.server = newServer(b.table, b.settings, b.logger, b.buffers)
 	b.server.observe = b.metrics.request
 	b.server.quotas = b.quotas
+	b.server.hasHistory = b.history != nil
 	b.server.clientGate = &b.clientGate
 	if b.cfg.ClientsWait {
 		b.clientGate.apply(gateRequest{Client: rand.Text()}, nil)

@@ -22,6 +22,8 @@ import (
 const (
 	// watchAfter is how long a request may run before the broker reads ahead on its connection to detect a disconnect.
 	watchAfter = 100 * time.Millisecond
+	// watchFetchAfter replaces it for a Fetch if there is a history, which must not count records for a consumer that has exited.
+	watchFetchAfter = 5 * time.Millisecond
 	// readGrace is how long a read-only request continues after its client has stopped sending.
 	readGrace = time.Second
 	// lastWriteTime is how long a client may take to read its response when the broker stops.
@@ -221,7 +223,11 @@ func (c *conn) write(reply []byte) error {
 // serve dispatches frame to its handler and returns the response, appended to dst. Until the handler returns or panics,
 // it watches the connection for a disconnect.
 func (c *conn) serve(frame, dst []byte) ([]byte, error) {
-	c.watch.Reset(watchAfter)
+	if c.key == kmsg.Fetch && c.server.hasHistory {
+		c.watch.Reset(watchFetchAfter)
+	} else {
+		c.watch.Reset(watchAfter)
+	}
 	defer c.endWatch()
 	return c.server.table.Serve(c.ctx, frame, dst)
 }

@@ -79,7 +79,8 @@ func (b *Broker) groupRecorder(ctx context.Context, group, member string) (g gro
 	if b.history == nil || r.Conn == nil {
 		return g, false
 	}
-	source := fetching.Source{Conn: r.Conn.ID, Client: r.ClientName(), Group: group, Member: member, At: fetching.Now()}
+	source := b.fetchers.Source(r.Conn.ID, r.ClientName())
+	source.Group, source.Member = group, member
 	return groupRecorder{b.history, b.image(), source}, true
 }
 

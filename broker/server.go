@@ -33,6 +33,7 @@ type server struct {
 	clientGate *clientGate
 	ended      func(conn int64)
 	silent     func(conn int64) // called, possibly twice, once the peer sends no more requests
+	hasHistory bool             // the broker records what fetches are sent
 
 	ctx       context.Context
 	cancel    context.CancelFunc

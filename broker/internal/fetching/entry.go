@@ -18,11 +18,11 @@ type Entry struct {
 
 	Began, Last Stamp // when its first and its latest request arrived
 	First, End  int64
+	Closed      int64 `json:",omitempty"` // when the connection was closed, in Unix nanoseconds
 
 	// Only a range has the fields below.
 	Position  int64  `json:",omitempty"` // the offset of the latest fetch, which confirms that earlier records have arrived
 	LogStart  int64  `json:",omitempty"` // the log start offset at the first fetch
-	Closed    int64  `json:",omitempty"` // when the connection was closed, in Unix nanoseconds
 	Committed bool   `json:",omitempty"` // read_committed
 	Spans     []Span `json:",omitempty"`
 }

@@ -57,7 +57,7 @@ type entryKey struct {
 type entry struct {
 	Entry
 	key      entryKey
-	closedAt *atomic.Int64 // nil unless it is a range of Fetch requests
+	closedAt *atomic.Int64 // nil for a share group
 }
 
 func (e *entry) size() int {

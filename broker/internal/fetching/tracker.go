@@ -27,9 +27,10 @@ const (
 type Tracker struct {
 	mu          sync.Mutex // guards the fields below
 	connections map[int64]*Connection
-	changed     map[uint64]Stamp // by the hash of the client id
-	overflowed  Stamp            // when changed was last emptied
-	reset       Stamp            // zero if the cluster was never reset
+	closings    map[int64]*atomic.Int64 // by open connection; Forget stores the time there
+	changed     map[uint64]Stamp        // by the hash of the client id
+	overflowed  Stamp                   // when changed was last emptied
+	reset       Stamp                   // zero if the cluster was never reset
 
 	members      map[uint64]*membership           // those with an open connection, by their key
 	disconnected map[uint64]*membership           // those without one that have not left, by their key
@@ -91,11 +92,28 @@ func (t *Tracker) Begin(connection int64, client string, maxWait time.Duration) 
 		if t.connections == nil {
 			t.connections = map[int64]*Connection{}
 		}
-		c = &Connection{first: now, closedAt: new(atomic.Int64), streams: map[streamKey]*stream{}}
+		c = &Connection{first: now, closedAt: t.closingLocked(connection), streams: map[streamKey]*stream{}}
 		t.connections[connection] = c
 	}
 	holds := t.reset != Stamp{} && now.At-t.reset.At < int64(HoldTime)
 	return Fetch{Client: client, New: c.first.After(t.reset), connection: c, at: now, until: now.shifted(int64(maxWait)), holds: holds}
+}
+
+func (t *Tracker) closingLocked(connection int64) *atomic.Int64 {
+	if t.closings == nil {
+		t.closings = map[int64]*atomic.Int64{}
+	}
+	if t.closings[connection] == nil {
+		t.closings[connection] = new(atomic.Int64)
+	}
+	return t.closings[connection]
+}
+
+// Source returns the client and the times of a request about a group, for a History.
+func (t *Tracker) Source(connection int64, client string) Source {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return Source{Conn: connection, Client: client, At: Now(), closedAt: t.closingLocked(connection)}
 }
 
 // Source returns the request's client and times, for a History.
@@ -199,12 +217,15 @@ func (t *Tracker) Forget(connection int64) []Reading {
 	t.mu.Lock()
 	c := t.connections[connection]
 	delete(t.connections, connection)
+	if closedAt := t.closings[connection]; closedAt != nil {
+		closedAt.Store(time.Now().UnixNano())
+		delete(t.closings, connection)
+	}
 	t.forgetMemberships(connection)
 	t.mu.Unlock()
 	if c == nil {
 		return nil
 	}
-	c.closedAt.Store(time.Now().UnixNano())
 	return c.close()
 }
 

@@ -67,6 +67,10 @@ func (n *recordNarrator) readers() {
 			n.addf("read_committed consumers cannot read %s yet: a transaction is open at offset %d.", event.Pronoun(n.b.first, n.b.last), n.LastStable)
 			return
 		}
+		if n.silent {
+			n.addf("Consumers can read %s once the partition has a leader that responds.", event.Pronoun(n.b.first, n.b.last))
+			return
+		}
 		n.addf("Every consumer can read %s.", event.Pronoun(n.b.first, n.b.last))
 		return
 	}

@@ -173,7 +173,7 @@ func (n *narrator) noRetry(unknown string) {
 	if unknown == "" {
 		n.addf("The events show no retry that was stored.")
 	} else {
-		n.addf("Whether the client retried is not known: %s.", unknown)
+		n.addf("Whether the client retried is not known: %s.", strings.TrimSuffix(unknown, "."))
 	}
 }
 

@@ -233,6 +233,18 @@ var sentCases = []struct {
 		s.consume("g", "same")
 		s.consume("", "same")
 	}, "g=once/1 (same)=once/1", ""},
+	{"a tool with the client id of a killed member", func(s *stage) {
+		member := s.consume("g", "same")
+		go member.disconnect(true)
+		time.Sleep(500 * time.Millisecond)
+		s.consume("", "same")
+		time.Sleep(5 * time.Minute)
+	}, "g=unknown/1 (same)=once/1", ""},
+	{"a replay that commits after its last fetch", func(s *stage) {
+		s.consume("g", "g-1").Close()
+		s.fetchAt("admin", 1)
+		s.setOffset("g", 0, 2)
+	}, "g=again/2", explain.Unexplained},
 	{"two groups with one client id", func(s *stage) {
 		s.consume("g", "same")
 		s.consume("h", "same")
@@ -433,4 +445,21 @@ func (s *stage) consumeAtRandom(random *rand.Rand, sharesID bool) (all map[strin
 		time.Sleep(time.Second)
 	}
 	return all, records, steps
+}
+
+// The fetch of a consumer that has just exited still waits in the broker. The next record does not count as sent to it.
+func TestNothingIsSentToAClosedConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		c := s.consume("g", "g-1")
+		s.sendValues(0, 1, "a")
+		synctest.Wait()
+		c.Close()
+		time.Sleep(20 * time.Millisecond)
+		s.sendValues(0, 1, "b")
+		synctest.Wait()
+		if got := states(s.ask(1, true).Sent); got != "g=not-yet/0" {
+			t.Error(got)
+		}
+	})
 }

@@ -92,6 +92,8 @@ func (a *attribution) fit(o *owner, r *Range) fit {
 	if c := o.current; c != nil {
 		continues := c.Position <= r.First && r.First <= c.End
 		switch isBusy := c.Last.After(r.Began); { // a consumer fetches a partition on one connection at a time
+		case !isBusy && !o.isReassignedBefore(r) && o.mayHaveEndedBefore(r) && !(continues && r.Replaces(c)):
+			return possible
 		case continues && (!isBusy || c.Node != r.Node):
 			return expected
 		case isBusy && (!continues || c.Last.After(r.Last)):
@@ -111,6 +113,17 @@ func (a *attribution) fit(o *owner, r *Range) fit {
 		return possible
 	}
 	return seeking
+}
+
+// mayHaveEndedBefore reports whether o's program seems to have ended before r: the connection of its current range was
+// closed long ago, or together with that to its coordinator.
+func (o *owner) mayHaveEndedBefore(r *Range) bool {
+	closed, coordinator := o.current.Closed, o.Closed
+	if n := len(o.assignments); n > 0 {
+		coordinator = o.assignments[n-1].Closed
+	}
+	together := coordinator != 0 && coordinator <= r.Began.At && time.Duration(coordinator-closed).Abs() < reconnectTime
+	return closed != 0 && (together || r.Began.At-closed > startTime)
 }
 
 // isReassignedBefore reports whether o was assigned the partition again between its current range and r.
@@ -148,8 +161,8 @@ func (a *attribution) byCommits() {
 		c := &a.commits[i]
 		var explaining []*Range
 		for _, r := range a.ranges {
-			sent := r.Client == c.Client && r.Contains(c.End-1) && c.Last.After(r.Began)
-			if sent && (r.Group == c.Group || r.Group == "" && r.Last.After(c.Began)) {
+			wasOpen := r.Closed == 0 || r.Closed >= c.Began.At
+			if r.explains(c) && (r.Group == c.Group || r.Group == "" && wasOpen) {
 				explaining = append(explaining, r)
 			}
 		}
@@ -167,6 +180,22 @@ func (a *attribution) byCommits() {
 			r.Candidates = nil
 		}
 	}
+}
+
+// explains reports whether r was sent the record before the newest offset that its client id has committed in c.
+func (r *Range) explains(c *logread.FetchEntry) bool {
+	return r.Client == c.Client && r.Contains(c.End-1) && c.Last.After(r.Began)
+}
+
+// outsiders returns the client ids that have committed offsets for a group after reading them, without being members.
+func (a *attribution) outsiders(group string) map[string]bool {
+	clients := map[string]bool{}
+	for i := range a.commits {
+		if c := &a.commits[i]; c.Group == group && c.Member == "" && !clients[c.Client] {
+			clients[c.Client] = slices.ContainsFunc(a.ranges, func(r *Range) bool { return r.explains(c) })
+		}
+	}
+	return clients
 }
 
 // readers groups the ranges. complete is false if the history may lack assignments.
@@ -210,7 +239,7 @@ func (a *attribution) readers(complete bool) []*Reader {
 func (a *attribution) possible(group *Reader, owners []*owner, complete bool) (found []*Range) {
 	// Without an owner that fetches, the group may commit with one client id and fetch with another.
 	traced := complete && slices.ContainsFunc(owners, func(o *owner) bool { return o.Member != "" || o.current != nil })
-	clients := map[string]bool{}
+	clients, outsiders := map[string]bool{}, a.outsiders(group.Group)
 	for _, r := range group.Ranges {
 		clients[r.Client] = true
 	}
@@ -224,7 +253,7 @@ func (a *attribution) possible(group *Reader, owners []*owner, complete bool) (f
 			return o.Client == r.Client && r.Last.After(o.Began) && r.Began.At <= o.removed && (r.Group == "" || len(group.Ranges) == 0)
 		})
 		untraced := !traced && r.Group == "" && (!complete || len(clients) == 0 || clients[r.Client])
-		if shared || untraced || slices.Contains(r.Candidates, group.Group) {
+		if shared || untraced || r.Group == "" && outsiders[r.Client] || slices.Contains(r.Candidates, group.Group) {
 			found = append(found, r)
 		}
 	}
