@@ -104,6 +104,14 @@ func (s *stage) fetchAt(client string, offset int64) {
 	ask[*kmsg.FetchResponse](s, client, s.leader(), r)
 }
 
+// lookUp requests the committed offset of a group, as a consumer with assign() does.
+func (s *stage) lookUp(client, group string) {
+	lookup := kmsg.NewPtrOffsetFetchRequest()
+	lookup.Group, lookup.Topics = group, []kmsg.OffsetFetchRequestTopic{{Topic: topic, Partitions: []int32{0}}}
+	_, err := lookup.RequestWith(s.t.Context(), s.client(client))
+	s.must(err)
+}
+
 func (s *stage) writeOne() {
 	s.must(s.send(sending{id: -1, epoch: -1, first: -1, node: s.leader(), value: time.Now().String()}))
 	time.Sleep(time.Second)
@@ -218,10 +226,7 @@ var sentCases = []struct {
 		s.setOffset("g", 0, 1)
 		s.must(s.deleteBefore(1))
 		for _, client := range []string{"g-1", "g-2"} {
-			lookup := kmsg.NewPtrOffsetFetchRequest()
-			lookup.Group, lookup.Topics = "g", []kmsg.OffsetFetchRequestTopic{{Topic: topic, Partitions: []int32{0}}}
-			_, err := lookup.RequestWith(s.t.Context(), s.client(client))
-			s.must(err)
+			s.lookUp(client, "g")
 			s.fetchAt(client, 1)
 		}
 	}, "g=again/2", explain.Uncommitted},
@@ -240,6 +245,15 @@ var sentCases = []struct {
 		s.consume("", "same")
 		time.Sleep(5 * time.Minute)
 	}, "g=unknown/1 (same)=once/1", ""},
+	{"a tool begins where a consumer with assign has exited", func(s *stage) {
+		s.setOffset("g", 0, 0)
+		s.lookUp("same", "g")
+		s.fetchAt("same", 0)
+		s.client("same").Close()
+		delete(s.clients, "same")
+		time.Sleep(100 * time.Millisecond)
+		s.fetchAt("same", 1)
+	}, "g=unknown/0 (same)=once/1", ""},
 	{"a replay that commits after its last fetch", func(s *stage) {
 		s.consume("g", "g-1").Close()
 		s.fetchAt("admin", 1)
