@@ -92,7 +92,7 @@ func (a *attribution) fit(o *owner, r *Range) fit {
 	if c := o.current; c != nil {
 		continues := c.Position <= r.First && r.First <= c.End
 		reconnects := continues && o.Member != "" && r.Replaces(c) // a member that exits leaves its group
-		switch isBusy := c.Last.After(r.Began); { // a consumer fetches a partition on one connection at a time
+		switch isBusy := c.Last.After(r.Began); {                  // a consumer fetches a partition on one connection at a time
 		case !isBusy && !o.isReassignedBefore(r) && o.mayHaveEndedBefore(r) && !reconnects:
 			return possible
 		case continues && (!isBusy || c.Node != r.Node):
