@@ -78,6 +78,16 @@ func TestElectionsAmongAppendsWithoutRaft(t *testing.T) {
 // DeleteRecords on a group's only member is safe right after a restart, while Raft is still reading the older entries,
 // and later appends succeed. Raft panics if an entry is missing.
 func TestDeleteRecordsWhileRaftAppliesOldEntries(t *testing.T) {
+	for range 20 { // the scheduler decides whether Raft is done first
+		if deleteWhileRaftApplies(t) {
+			return
+		}
+	}
+	t.Fatal("Raft had always applied the entries before the records were deleted, so the test shows nothing")
+}
+
+// deleteWhileRaftApplies makes one attempt, and reports whether Raft was still reading when the records were deleted.
+func deleteWhileRaftApplies(t *testing.T) (overlapped bool) {
 	synctest.Test(t, func(t *testing.T) {
 		const records = 2000 // more than the log keeps in memory
 		mem := vfs.NewMem()
@@ -99,13 +109,13 @@ func TestDeleteRecordsWhileRaftAppliesOldEntries(t *testing.T) {
 		if _, err := p.DeleteRecords(t.Context(), records); err != nil {
 			t.Fatal(err)
 		}
-		if g := p.group.Load(); g.raft.AppliedIndex() >= g.log.Boundary().Index-1 {
-			t.Fatalf("Raft had applied index %d before the records were deleted, so the test shows nothing", g.raft.AppliedIndex())
-		}
+		g := p.group.Load()
+		overlapped = g.raft.AppliedIndex() < g.log.Boundary().Index-1
 		time.Sleep(time.Minute)
 		mustAppend(t, p, Append{Batch: plainBatch(1), Acks: -1})
 		if p.StartOffset() != records || p.HighWatermark() != records+1 {
 			t.Errorf("log start %d, high watermark %d, want %d and %d", p.StartOffset(), p.HighWatermark(), records, records+1)
 		}
 	})
+	return overlapped
 }
