@@ -61,8 +61,7 @@ func (d deadLetters) Target(ctx context.Context, s deadletter.Source) (deadlette
 // forbid the write. Source: ShareGroupDLQStateManager.validateDlqTopic.
 func (d deadLetters) target(ctx context.Context, s deadletter.Source) (deadletter.Target, error) {
 	set := d.b.topics.load()
-	configs, _ := set.image.Configs(cluster.Resource{Type: cluster.GroupResource, Name: s.Group})
-	g := resolveGroup(configs, set.settings)
+	g := d.b.settingsOfGroup(s.Group) // set can be older than what DescribeConfigs has shown
 	name, prefix := g.deadLetterTopic, set.settings.deadLetterPrefix
 	named := deadletter.Target{Topic: name}
 	t, exists := set.names[name]

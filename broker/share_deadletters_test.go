@@ -6,8 +6,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/oncelog/oncelog/broker/internal/deadletter"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -221,5 +223,29 @@ func TestMarkersGetNoDeadLetters(t *testing.T) {
 		anna.ack(0, 1, delivery.Reject).fetch()
 		want(t, "letters", lettersIn(t, b, "dlq.t"), `"a" t 0 1 g 1 Offset rejected by client.`)
 		wantStart(t, b, anna, 2)
+	})
+}
+
+// A group's config applies to its dead letters as soon as DescribeConfigs shows it, also while the broker still opens other topics.
+func TestDeadLettersUseTheNewestGroupConfig(t *testing.T) {
+	sharing(t, withEvents, []string{"ab"}, func(t *testing.T, b *Broker, _ func(string) *sharer) {
+		lettersTo(t, b, "dlq.t", map[string]string{})
+		for _, copies := range []bool{false, true} {
+			synctest.Wait()
+			older := b.topics.load()
+			configs := map[string]string{
+				"errors.deadletterqueue.topic.name": "dlq.t", "errors.deadletterqueue.copy.record.enable": fmt.Sprint(copies),
+			}
+			if err := b.metadata.ReplaceConfigs(t.Context(), cluster.Resource{Type: cluster.GroupResource, Name: "g"}, configs, false); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			newest := b.topics.set.Swap(older)
+			target, err := deadLetters{b}.target(t.Context(), deadletter.Source{Group: "g"})
+			b.topics.set.Store(newest)
+			if err != nil || target.Copy != copies {
+				t.Errorf("%+v (%v), want Copy %v", target, err, copies)
+			}
+		}
 	})
 }
