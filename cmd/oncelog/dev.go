@@ -176,7 +176,7 @@ func (a *app) dev(ctx context.Context, f *devFlags, portGiven bool) error {
 			return err
 		}
 		defer func() {
-			if err := errors.Join(held.Close(), os.RemoveAll(dir)); err != nil {
+			if err := errors.Join(held.Close(), removeUnlocked(dir)); err != nil {
 				fmt.Fprintf(a.err, "oncelog: remove the temporary folder: %v\n", err)
 			}
 		}()
@@ -333,6 +333,17 @@ func removeIfStale(dir string) error {
 		return fmt.Errorf("remove what an earlier run left: %w", err)
 	}
 	return nil
+}
+
+// removeUnlocked removes a temporary directory whose lock this process has released. Another process may be in
+// removeIfStale and create the lock files again, so it retries while the directory is not empty.
+func removeUnlocked(dir string) (err error) {
+	for range 10 {
+		if err = os.RemoveAll(dir); !errors.Is(err, fs.ErrExist) {
+			break
+		}
+	}
+	return err
 }
 
 // isPrivateDir reports whether dir is a directory, not a symbolic link, that only the current user can access. In the

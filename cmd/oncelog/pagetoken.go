@@ -41,7 +41,7 @@ func recordPage(page pageRecord) (remove func() error, err error) {
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	remove = func() error { return errors.Join(held.Close(), os.RemoveAll(dir)) }
+	remove = func() error { return errors.Join(held.Close(), removeUnlocked(dir)) }
 	text, err := json.Marshal(page)
 	if err == nil {
 		err = os.WriteFile(filepath.Join(dir, pageFile), text, 0o600)
