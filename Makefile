@@ -59,7 +59,7 @@ test-all test-long: export ONCELOG_SKIPPED = $(CURDIR)/bin/skipped.txt
 test-all: ## run the short and the long tests, with new seeds and in random order; SEED=n repeats a run
 	$(call run_all_tests,./...)
 
-# It also checks which package imports which (cmd/layers_test.go), that lines are not dense (cmd/density_test.go), and go.mod.
+# It also checks which package imports which (cmd/layers_test.go) and go.mod.
 check: build ## run the linters of Go, and check that earlier releases stay compatible
 	@! $(MAKE) -n help 2>&1 | grep 'overriding recipe'
 	@test -z "$$(gofmt -l .)" || { echo "gofmt -w these:"; gofmt -l .; exit 1; }
@@ -67,7 +67,7 @@ check: build ## run the linters of Go, and check that earlier releases stay comp
 	$(GO) vet -tags planted,synctests -overlay "$$($(GO) run ./broker/brokertest/planted/overlay bin/planted)" ./broker/brokertest/sim ./cmd/oncelog ./replication
 	$(GO) tool -modfile=tools/go.mod staticcheck ./...
 	$(GO) tool -modfile=tools/go.mod actionlint -shellcheck= -pyflakes=
-	$(GO) test -count=1 -run 'TestImportsPointDown|TestRules|TestOneStatementALine' ./cmd
+	$(GO) test -count=1 -run 'TestImportsPointDown|TestRules' ./cmd
 	$(GO) test -vet=off -run '^TestReference' ./broker
 	$(GO) mod tidy -diff
 	cd tools && $(GO) mod tidy -diff
