@@ -50,6 +50,7 @@
 //	remote_partitions.go    looks up the state of partitions without a local replica
 //	controller.go           carries out reassignments and balances leaders
 //	unclean.go              elects a leader when a majority is permanently lost
+//	two_replicas.go         warns that a partition with two replicas survives no failure
 //
 // Coordinators:
 //

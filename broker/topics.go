@@ -81,6 +81,8 @@ type topics struct {
 	changed atomic.Pointer[chan struct{}]
 	atStart *cluster.Image // the first image; it does not change afterwards
 	soon    atomic.Bool    // a partition failed to open with an error that is retried after reopenAfter
+
+	twoReplicas twoReplicaWarnings // used only by reconcile
 }
 
 func newTopics(b *Broker, s *settings) *topics {
@@ -152,6 +154,7 @@ func (t *topics) reconcile(ctx context.Context, image *cluster.Image) {
 		next.add(t.openTopic(ctx, &tasks, was, one, next.settings))
 	}
 	_ = tasks.Wait() // the tasks log their own errors
+	t.twoReplicas.warn(t.b.logger, old, next)
 	t.set.Store(next)
 	signal := make(chan struct{})
 	close(*t.changed.Swap(&signal))

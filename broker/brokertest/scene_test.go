@@ -49,7 +49,7 @@ func inSceneOf(t *testing.T, given brokertest.Options, brokers int, replicas []i
 		options := given
 		options.Properties = map[string]string{"auto.leader.rebalance.enable": "false"}
 		maps.Copy(options.Properties, given.Properties)
-		if !testing.Verbose() {
+		if options.Logger == nil && !testing.Verbose() {
 			options.Logger = slog.New(slog.DiscardHandler)
 		}
 		s := &scene{T: t, Cluster: brokertest.StartCluster(t, brokers, options)}
