@@ -212,7 +212,7 @@ func (b *Broker) currentMove(m partitionMove) *cluster.Partition {
 }
 
 // moveLag is how recently a voter must have had its leader's whole log to count as in sync for a move. The ISR is not
-// suitable: it keeps a dead broker for replica.lag.time.max.ms, whereas Kafka fences it much sooner.
+// suitable: it keeps a replica that has stopped copying for replica.lag.time.max.ms, as long as its broker responds.
 const moveLag = 2 * time.Second
 
 // awaitedVoter returns a lagging voter that the reassignment of p must wait for: one that is being added or, if the

@@ -11,6 +11,7 @@ import (
 type followerProgress struct {
 	joined     time.Time // when it became a member; responses to older requests are ignored
 	match      uint64    // last index known to match the leader's log
+	rejoinAt   uint64    // commit index when its node last connected; it is out of sync while match is lower
 	commitSent uint64    // highest commit index that it has received
 	failed     bool      // the last append to it got no response
 	waiting    bool      // it is forgetful and rejects appends

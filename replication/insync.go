@@ -2,6 +2,7 @@ package replication
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -33,8 +34,9 @@ func (p *Partition) checkInSync(a Append) (need int, err error) {
 	return need, nil
 }
 
-// InSync returns the voters that have been caught up within replica.lag.time.max.ms, including this leader. It returns
-// nil unless this replica is the ready leader.
+// InSync returns the voters that are in sync, including this leader. A follower is in sync if its node is connected and
+// responds, it holds what was committed while it was away, and it has been caught up within replica.lag.time.max.ms.
+// InSync returns nil unless this replica is the ready leader.
 func (p *Partition) InSync() []int32 {
 	if !p.Leadership().Ready {
 		return nil
@@ -42,11 +44,47 @@ func (p *Partition) InSync() []int32 {
 	g := p.group.Load()
 	var in []int32
 	for _, v := range p.Voters() {
-		if v == p.node.cfg.NodeID || time.Since(g.transport.progressOf(v).caughtUp) <= p.node.cfg.ReplicaLagTimeMax {
+		if v == p.node.cfg.NodeID || p.isFollowerInSync(g, v) {
 			in = append(in, v)
 		}
 	}
 	return in
+}
+
+func (p *Partition) isFollowerInSync(g *group, node int32) bool {
+	if !p.node.canReplicateTo(node) {
+		return false
+	}
+	seen := g.transport.progressOf(node)
+	return seen.match >= seen.rejoinAt && time.Since(seen.caughtUp) <= p.node.cfg.ReplicaLagTimeMax
+}
+
+// canReplicateTo reports whether another node responds and the connection for appends to it is open. That connection
+// ends as soon as the node's process does, before the node counts as dead.
+func (n *Node) canReplicateTo(node int32) bool {
+	if !n.Hears(node) {
+		return false
+	}
+	select {
+	case <-n.cfg.links.up(node):
+		return true
+	default:
+		return false
+	}
+}
+
+// requireCatchUp keeps the follower on a node that has just connected out of sync until it holds all entries that are
+// committed now. A follower that has missed nothing is in sync without an append.
+func (p *Partition) requireCatchUp(node int32) {
+	if !p.isElected() || !slices.Contains(p.Voters(), node) {
+		return
+	}
+	t := p.group.Load().transport
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	seen := t.followers[node]
+	seen.rejoinAt = t.committed.Load()
+	t.followers[node] = seen
 }
 
 // countHolding returns the number of voters known to have the entry at index, including this leader.

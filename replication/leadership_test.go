@@ -333,11 +333,11 @@ func TestTransferToALaggingReplicaFails(t *testing.T) {
 }
 
 // If min.insync.replicas is above the majority, an append with acks=all waits for that many voters. It times out while
-// one is missing, and fails with NOT_ENOUGH_REPLICAS once that voter is out of sync.
+// one lags on a node that responds, and fails with NOT_ENOUGH_REPLICAS once that voter is out of sync.
 func TestMinInSyncAboveTheMajority(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		mustAppend(t, lead, Append{Batch: plainBatch(1), Acks: -1, MinInSync: 7}) // more than the number of replicas
-		c.isolate(3)
+		c.letPass(func(_, to int32, _ any) bool { return to != 3 })
 		mustAppend(t, lead, Append{Batch: plainBatch(1), Acks: -1, MinInSync: 2})
 		_, err := lead.Append(within(time.Second), Append{Batch: plainBatch(1), Acks: -1, MinInSync: 3})
 		if !errors.Is(err, kerr.RequestTimedOut) {

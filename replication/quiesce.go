@@ -85,6 +85,7 @@ func (t *groupTransport) resendCommitIndex(node int32) {
 // peerConnected makes all groups send their commit index to node again, because a node that has just connected may have restarted.
 func (n *Node) peerConnected(node int32) {
 	for _, p := range n.foundedPartitions() {
+		p.requireCatchUp(node)
 		p.group.Load().transport.resendCommitIndex(node)
 	}
 }
