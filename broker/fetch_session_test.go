@@ -129,28 +129,43 @@ func TestFetchSessionMeetsATopicMadeAgain(t *testing.T) {
 }
 
 // An incremental Fetch is rejected with the matching session error if it has the wrong epoch or an unknown session id,
-// or uses topic ids in a session of topic names.
+// or uses topic ids in a session of topic names. The session stays usable, with the epoch and the partitions that it had.
 func TestFetchSessionErrors(t *testing.T) {
-	b, _ := open(t, nil)
-	topic := withTopic(t, b, "t", 1)
-	full := getting(12, topic, 0)
-	full.SessionEpoch = 0
-	id := ask(t, b, full, kmsg.NewPtrFetchResponse()).SessionID
 	for name, c := range map[string]struct {
 		change func(*kmsg.FetchRequest)
 		want   int16
 	}{
-		"an older epoch":   {func(r *kmsg.FetchRequest) { r.SessionEpoch = 3 }, kerr.InvalidFetchSessionEpoch.Code},
+		"an older epoch":   {func(r *kmsg.FetchRequest) { r.SessionEpoch-- }, kerr.InvalidFetchSessionEpoch.Code},
+		"a newer epoch":    {func(r *kmsg.FetchRequest) { r.SessionEpoch++ }, kerr.InvalidFetchSessionEpoch.Code},
 		"another session":  {func(r *kmsg.FetchRequest) { r.SessionID++ }, kerr.FetchSessionIDNotFound.Code},
 		"no session":       {func(r *kmsg.FetchRequest) { r.SessionID = 0 }, kerr.FetchSessionIDNotFound.Code},
 		"ids in a session": {func(r *kmsg.FetchRequest) { r.Version = 13 }, kerr.FetchSessionTopicIDError.Code},
 	} {
-		r := kmsg.NewPtrFetchRequest()
-		r.Version, r.MaxBytes, r.SessionID, r.SessionEpoch = 12, 1<<20, id, 1
-		c.change(r)
-		if resp := ask(t, b, r, kmsg.NewPtrFetchResponse()); resp.ErrorCode != c.want || len(resp.Topics) != 0 {
-			t.Errorf("%s: %v, want %v", name, kerr.ErrorForCode(resp.ErrorCode), kerr.ErrorForCode(c.want))
-		}
+		t.Run(name, func(t *testing.T) {
+			b, _ := open(t, nil)
+			full := getting(12, withTopic(t, b, "t", 1), 0)
+			full.SessionEpoch = 0
+			id := ask(t, b, full, kmsg.NewPtrFetchResponse()).SessionID
+			incremental := func(epoch int32) *kmsg.FetchRequest {
+				r := kmsg.NewPtrFetchRequest()
+				r.Version, r.MaxBytes = 12, 1<<20
+				r.SessionID, r.SessionEpoch = id, epoch
+				return r
+			}
+			if resp := ask(t, b, incremental(1), kmsg.NewPtrFetchResponse()); resp.ErrorCode != 0 {
+				t.Fatal(kerr.ErrorForCode(resp.ErrorCode))
+			}
+			put(t, b, "t", 0, batchOf(record.NoProducer(), "a"), nil)
+			wrong := incremental(2)
+			c.change(wrong)
+			if resp := ask(t, b, wrong, kmsg.NewPtrFetchResponse()); resp.ErrorCode != c.want || len(resp.Topics) != 0 {
+				t.Errorf("%v with %d topics, want %v", kerr.ErrorForCode(resp.ErrorCode), len(resp.Topics), kerr.ErrorForCode(c.want))
+			}
+			resp := ask(t, b, incremental(2), kmsg.NewPtrFetchResponse())
+			if resp.ErrorCode != 0 || resp.SessionID != id || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions[0].RecordBatches) == 0 {
+				t.Errorf("after the rejection: %+v, want the record in session %d", resp, id)
+			}
+		})
 	}
 }
 
