@@ -39,8 +39,7 @@ func testRoundRobin(t *testing.T, partitions int32, between int) {
 	}
 	shareFrom(t, b, topic)
 	anna := &sharer{t: t, b: b, topic: topic, group: "g", member: "anna"}
-	anna.fetch(func(r *kmsg.ShareFetchRequest) { r.MaxRecords = 0 })
-	synctest.Wait() // the state of all partitions is read
+	anna.loadPartitions()
 	var gave []int32
 	for range rounds * partitions {
 		r := anna.request()
@@ -147,8 +146,7 @@ func TestShareSessionHasALimit(t *testing.T) {
 			}
 			return s.send(r)
 		}
-		member("dora").fetch(func(r *kmsg.ShareFetchRequest) { r.MaxRecords = 0 })
-		synctest.Wait() // until the state of the partition is loaded, a fetch that does not wait gets no record
+		member("dora").loadPartitions()
 		anna := member("anna")
 		if resp := name(anna, 0, 1000); resp.ErrorCode != 0 || len(resp.Topics[0].Partitions) != 1000 {
 			t.Fatalf("1,000 partitions: error %d", resp.ErrorCode)

@@ -97,6 +97,16 @@ func (s *sharer) fetch(change ...func(*kmsg.ShareFetchRequest)) string {
 	return strings.Join(got, " ")
 }
 
+// loadPartitions opens the member's session without acquiring a record, and waits until the broker has loaded the
+// group's state of all partitions. Before that, a fetch that does not wait may get no record.
+func (s *sharer) loadPartitions() {
+	s.t.Helper()
+	if got := s.fetch(func(r *kmsg.ShareFetchRequest) { r.MaxRecords = 0 }); got != "" {
+		s.t.Errorf("a fetch of no records: got %q", got)
+	}
+	synctest.Wait()
+}
+
 // ack queues an acknowledgement of type typ for the offsets first to last of partition 0, which the next ShareFetch
 // sends. It returns s.
 func (s *sharer) ack(first, last int64, typ int8) *sharer {
