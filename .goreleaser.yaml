@@ -14,7 +14,7 @@ builds:
     main: ./cmd/oncelog
     env: [CGO_ENABLED=0]
     flags: [-trimpath, -buildvcs=true]
-    ldflags: ["-s -w -X main.version={{ .Version }}"]
+    ldflags: ["-s -w -X github.com/oncelog/oncelog/cmd/oncelog/internal/cli.Version={{ .Version }}"]
     goos: [linux, darwin, windows]
     goarch: [amd64, arm64]
     mod_timestamp: "{{ .CommitTimestamp }}"

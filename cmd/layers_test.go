@@ -78,6 +78,19 @@ var layers = map[string][]string{
 	"broker/internal/deadletter": {"protocol/record", "log"},
 }
 
+// commandPackages lists the packages below cmd/oncelog/internal that make up the command line, each with those of them
+// that it may import. Apart from them, only package main may import one.
+var commandPackages = map[string][]string{
+	"cli":     {},
+	"admin":   {"cli"},
+	"logdump": {"cli"},
+	"records": {"cli"},
+	"serve":   {"cli", "admin"},
+	"control": {"cli", "serve"},
+	"check":   {"cli", "admin", "logdump", "serve"},
+	"trycmd":  {"cli", "records"},
+}
+
 // belowVerdict lists the parts of oncelog try that a verdict is made from.
 var belowVerdict = []string{"cmd/oncelog/try/story", "cmd/oncelog/try/judge", "cmd/oncelog/try/config", "cmd/oncelog/try/plan"}
 
@@ -204,6 +217,9 @@ func TestImportsPointDown(t *testing.T) {
 			t.Errorf("%s: folder %s is in no layer; add it to layers", i.file, dir)
 			continue
 		}
+		if !keepsOrderOfCommands(dir, target) {
+			t.Errorf("%s imports %s, which commandPackages does not allow", i.file, target)
+		}
 		if i.test && target == "protocol/testseed" {
 			continue
 		}
@@ -228,6 +244,28 @@ func allowed(may []string, dir, target string) bool {
 		}
 	}
 	return false
+}
+
+// keepsOrderOfCommands reports whether commandPackages lets the package in dir import target.
+func keepsOrderOfCommands(dir, target string) bool {
+	const internal = "cmd/oncelog/internal/"
+	from, to := strings.TrimPrefix(dir, internal), strings.TrimPrefix(target, internal)
+	_, guarded := commandPackages[to]
+	return !guarded || dir == "cmd/oncelog" || dir == target || slices.Contains(commandPackages[from], to)
+}
+
+func TestImportsAgainstTheOrderOfCommandsAreRefused(t *testing.T) {
+	for from, to := range map[string]string{
+		"internal/cli":     "internal/admin",
+		"internal/admin":   "internal/serve",
+		"internal/records": "internal/admin",
+		"internal/tempdir": "internal/cli",
+		"try":              "internal/cli",
+	} {
+		if keepsOrderOfCommands("cmd/oncelog/"+from, "cmd/oncelog/"+to) {
+			t.Errorf("%s may import %s", from, to)
+		}
+	}
 }
 
 func TestRules(t *testing.T) {

@@ -3,12 +3,12 @@
 package main
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 )
 
@@ -42,14 +42,14 @@ func TestClientsLearnHowToConnect(t *testing.T) {
 	} {
 		before := len(test.broker.errs.String())
 		code, _, errOut := execute(t, "", strings.Fields("topic list --timeout 1m -b "+test.broker.Bootstrap+test.flags)...)
-		if code == exitOK || !strings.Contains(errOut, test.hint) || strings.Contains(errOut, "is a broker running") {
+		if code == cli.ExitOK || !strings.Contains(errOut, test.hint) || strings.Contains(errOut, "is a broker running") {
 			t.Errorf("%s: exit %d, %s", name, code, errOut)
 		}
 		if line := test.broker.errs.awaits(t, `{"time"`, before); !strings.Contains(line, "login failed") || !strings.Contains(line, test.log) {
 			t.Errorf("%s: the log has %q, want %q", name, line, test.log)
 		}
 	}
-	if code, out, errOut := execute(t, "", "topic", "list", "--command-config", filepath.Join(dir, login.ClientFile)); code != exitOK {
+	if code, out, errOut := execute(t, "", "topic", "list", "--command-config", filepath.Join(dir, login.ClientFile)); code != cli.ExitOK {
 		t.Errorf("with the right settings: %s%s", out, errOut)
 	}
 	for p, want := range map[*process]int{secure: 5, open: 1} {
@@ -57,14 +57,5 @@ func TestClientsLearnHowToConnect(t *testing.T) {
 		if got := strings.Count(p.errs.String(), "login failed"); got != want {
 			t.Errorf("%d lines tell of %d failures: %s", got, want, p.errs)
 		}
-	}
-}
-
-// For a TLS alert about an expired certificate, accessHint says that the broker does not accept the client's
-// certificate. Go's client does not present a certificate from a CA that the broker does not name, but it does present
-// an expired one.
-func TestClientsLearnThatTheirCertificateIsRefused(t *testing.T) {
-	if got := accessHint(errors.New("remote error: tls: expired certificate")); !strings.Contains(got, "does not accept the certificate of --tls-cert") {
-		t.Errorf("hint %q", got)
 	}
 }

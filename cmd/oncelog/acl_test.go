@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 )
 
@@ -30,33 +31,19 @@ func TestWhyNamesThePermissionToGrant(t *testing.T) {
 		return out + errOut
 	}
 	for range 3 { // for a producer id, to find the topic, and to write to it
-		run(exitFailed, bob, "v\n", "produce", "orders")
-		told := run(exitOK, alice, "", "why", "--console", strings.TrimPrefix(dev.HTTP, "http://"), "-n", "1")
+		run(cli.ExitFailed, bob, "v\n", "produce", "orders")
+		told := run(cli.ExitOK, alice, "", "why", "--console", strings.TrimPrefix(dev.HTTP, "http://"), "-n", "1")
 		_, command, ok := strings.Cut(told, "oncelog acl add ")
 		if !ok {
 			t.Fatalf("why names no permission to grant: %s", told)
 		}
-		run(exitOK, alice, "", append([]string{"acl", "add"}, strings.Fields(command)...)...)
+		run(cli.ExitOK, alice, "", append([]string{"acl", "add"}, strings.Fields(command)...)...)
 	}
-	run(exitOK, bob, "v\n", "produce", "orders")
-	if got := run(exitOK, alice, "", "acl", "list"); !strings.Contains(got, "write") || !strings.Contains(got, "topic:orders") {
+	run(cli.ExitOK, bob, "v\n", "produce", "orders")
+	if got := run(cli.ExitOK, alice, "", "acl", "list"); !strings.Contains(got, "write") || !strings.Contains(got, "topic:orders") {
 		t.Errorf("acl list: %s", got)
 	}
-	run(exitOK, alice, "", "acl", "remove", "bob", "write", "topic:orders")
-	run(exitFailed, bob, "v\n", "produce", "orders")
-	run(exitFailed, alice, "", "acl", "remove", "bob", "write", "topic:orders")
-}
-
-func TestPermissionsAreSpelledOut(t *testing.T) {
-	for args, want := range map[string]string{
-		"alice read table:a":     "a resource must be topic:NAME",
-		"alice fly topic:a":      "a topic has the operations all, read, write",
-		"alice write group:a":    "a group has the operations all, read, delete",
-		"alice read topic:":      "the name of the resource is empty",
-		"alice alter cluster:me": "kafka-cluster",
-	} {
-		if _, err := new(aclFlags).rules(strings.Fields(args)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", args, err, want)
-		}
-	}
+	run(cli.ExitOK, alice, "", "acl", "remove", "bob", "write", "topic:orders")
+	run(cli.ExitFailed, bob, "v\n", "produce", "orders")
+	run(cli.ExitFailed, alice, "", "acl", "remove", "bob", "write", "topic:orders")
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // An actionRun simulates a GitHub job in which tools/action.sh runs.
@@ -92,7 +94,7 @@ func TestActionStartsABroker(t *testing.T) {
 	if got, want := run.read(t, "path"), run.file("oncelog")+"\n"; got != want {
 		t.Errorf("the next steps find programs in %q, want %q", got, want)
 	}
-	if code, out, errOut := execute(t, "", "topic", "list", "-b", broker.Bootstrap); code != exitOK || !strings.Contains(out, "orders") {
+	if code, out, errOut := execute(t, "", "topic", "list", "-b", broker.Bootstrap); code != cli.ExitOK || !strings.Contains(out, "orders") {
 		t.Errorf("exit %d, %s%s", code, out, errOut)
 	}
 }

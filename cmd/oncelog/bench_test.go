@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/bench"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // TestBench checks that each oncelog bench subcommand succeeds and prints one valid JSON report, that bench compare and
@@ -19,7 +20,7 @@ func TestBench(t *testing.T) {
 		"produce": "--records 300 --acks 1 -z zstd", "consume": "--records 300", "e2e": "--records 100", "txn": "--records 20 --transaction-size 5",
 	} {
 		code, out, errOut := execute(t, "", strings.Fields("bench "+kind+" --warmup 0 -o json -b "+addr+" "+args)...)
-		if code != exitOK || errOut != "" {
+		if code != cli.ExitOK || errOut != "" {
 			t.Fatalf("%s: exit %d, %s\n%s", kind, code, errOut, out)
 		}
 		decoder := json.NewDecoder(strings.NewReader(out))
@@ -37,10 +38,11 @@ func TestBench(t *testing.T) {
 		}
 	}
 	code, out, errOut := execute(t, "", "bench", "compare", files["produce"], files["e2e"])
-	if code != exitOK || !strings.Contains(out, "records/s") || !strings.Contains(out, "ack p99 ms") {
+	if code != cli.ExitOK || !strings.Contains(out, "records/s") || !strings.Contains(out, "ack p99 ms") {
 		t.Errorf("compare: exit %d, %s\n%s", code, errOut, out)
 	}
-	if code, out, errOut := execute(t, "", "bench", "produce", "-b", addr, "--records", "50"); code != exitOK || !strings.Contains(out, "data ok: 51 written, 51 stored") {
+	if code, out, errOut := execute(t, "", "bench", "produce", "-b", addr, "--records", "50"); code != cli.ExitOK ||
+		!strings.Contains(out, "data ok: 51 written, 51 stored") {
 		t.Errorf("table: exit %d, %s\n%s", code, errOut, out)
 	}
 	if _, out, _ := execute(t, "", "topic", "list", "-b", addr); strings.Contains(out, "oncelog-bench") {
@@ -58,14 +60,14 @@ func TestBenchExitCodes(t *testing.T) {
 		code int
 		says string
 	}{
-		"wrong setting":      {"bench txn --acks 1", exitUsage, "transactions need acks=all"},
-		"unknown codec":      {"bench produce -z brotli -b " + inProcess(t), exitUsage, "brotli"},
-		"remote cluster":     {"bench produce -b 192.0.2.1:9092", exitUsage, "--yes-this-cluster"},
-		"nobody there":       {"bench produce -b 127.0.0.1:1 --timeout 1s", exitUnreachable, "127.0.0.1:1"},
-		"report of another":  {"bench compare " + none + " " + none, exitUsage, "schema 99"},
-		"record too large":   {"bench produce --size 2000 --batch-bytes 1024 -b " + inProcess(t), exitFailed, "MESSAGE_TOO_LARGE"},
-		"unknown benchmark":  {"bench prodcue", exitUsage, "prodcue"},
-		"report that is not": {"bench compare main.go main.go", exitUsage, "not a report"},
+		"wrong setting":      {"bench txn --acks 1", cli.ExitUsage, "transactions need acks=all"},
+		"unknown codec":      {"bench produce -z brotli -b " + inProcess(t), cli.ExitUsage, "brotli"},
+		"remote cluster":     {"bench produce -b 192.0.2.1:9092", cli.ExitUsage, "--yes-this-cluster"},
+		"nobody there":       {"bench produce -b 127.0.0.1:1 --timeout 1s", cli.ExitUnreachable, "127.0.0.1:1"},
+		"report of another":  {"bench compare " + none + " " + none, cli.ExitUsage, "schema 99"},
+		"record too large":   {"bench produce --size 2000 --batch-bytes 1024 -b " + inProcess(t), cli.ExitFailed, "MESSAGE_TOO_LARGE"},
+		"unknown benchmark":  {"bench prodcue", cli.ExitUsage, "prodcue"},
+		"report that is not": {"bench compare main.go main.go", cli.ExitUsage, "not a report"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, out, errOut := execute(t, "", strings.Fields(test.args)...)

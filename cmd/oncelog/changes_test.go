@@ -16,6 +16,8 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/changes"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
 )
 
 // A changer sends the requests of the page's dialogs to a broker.
@@ -26,7 +28,8 @@ type changer struct {
 
 func newChanger(t *testing.T, args ...string) changer {
 	t.Parallel()
-	return changer{t, start(t, append([]string{"dev", "--port", "0", "--console-port", "0", "--set", rebalanceDelay + "=0"}, args...)...)}
+	return changer{t, start(t, append([]string{"dev", "--port", "0", "--console-port", "0", "--set", serve.RebalanceDelaySetting + "=0"},
+		args...)...)}
 }
 
 // call sends an HTTP request such as "POST /api/record" to the console page and returns the response body. It fails the
@@ -53,7 +56,7 @@ func (c changer) call(request, body string, status int, want string) []byte {
 func (c changer) run(input string, args ...string) string {
 	c.Helper()
 	code, out, errOut := execute(c.T, input, append(args, "-b", c.Bootstrap)...)
-	if code != exitOK {
+	if code != cli.ExitOK {
 		c.Fatalf("%q: exit %d, %s", args, code, errOut)
 	}
 	return out

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"net/http"
 	"os"
@@ -12,7 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
 )
 
 func TestCommandLineMistakes(t *testing.T) {
@@ -50,8 +51,8 @@ func TestCommandLineMistakes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, out, errOut := execute(t, "", args...)
-			if code != exitUsage || out != "" || !strings.HasPrefix(errOut, "oncelog: ") {
-				t.Errorf("exit %d, output %q, errors %q; want exit %d and one message on standard error", code, out, errOut, exitUsage)
+			if code != cli.ExitUsage || out != "" || !strings.HasPrefix(errOut, "oncelog: ") {
+				t.Errorf("exit %d, output %q, errors %q; want exit %d and one message on standard error", code, out, errOut, cli.ExitUsage)
 			}
 		})
 	}
@@ -69,19 +70,19 @@ func TestMistakesAreAnsweredWithWhatWasMeant(t *testing.T) {
 		"produce":                         "oncelog produce needs TOPIC: see oncelog produce --help",
 		"version now":                     "oncelog version takes no arguments: see oncelog version --help",
 	} {
-		if code, _, errOut := execute(t, "", strings.Fields(line)...); code != exitUsage || errOut != "oncelog: "+want+"\n" {
-			t.Errorf("%s: exit %d, %q; want %d, %q", line, code, errOut, exitUsage, want)
+		if code, _, errOut := execute(t, "", strings.Fields(line)...); code != cli.ExitUsage || errOut != "oncelog: "+want+"\n" {
+			t.Errorf("%s: exit %d, %q; want %d, %q", line, code, errOut, cli.ExitUsage, want)
 		}
 	}
-	if code, out, _ := execute(t, "", "--version"); code != exitOK || !strings.HasPrefix(out, "oncelog version "+version) {
+	if code, out, _ := execute(t, "", "--version"); code != cli.ExitOK || !strings.HasPrefix(out, "oncelog version "+cli.Version) {
 		t.Errorf("--version: exit %d, %q", code, out)
 	}
 }
 
 func TestUnreachableBrokerIsNamed(t *testing.T) {
 	code, _, errOut := execute(t, "", "topic", "list", "-b", "127.0.0.1:1", "--timeout", "1s")
-	if code != exitUnreachable || !strings.Contains(errOut, "127.0.0.1:1") {
-		t.Errorf("exit %d, errors %q; want %d and the address", code, errOut, exitUnreachable)
+	if code != cli.ExitUnreachable || !strings.Contains(errOut, "127.0.0.1:1") {
+		t.Errorf("exit %d, errors %q; want %d and the address", code, errOut, cli.ExitUnreachable)
 	}
 }
 
@@ -93,7 +94,7 @@ func TestDataCommands(t *testing.T) {
 	ok := func(stdin string, args ...string) string {
 		t.Helper()
 		code, out, errOut := execute(t, stdin, append(args, "-b", p.Bootstrap)...)
-		if code != exitOK {
+		if code != cli.ExitOK {
 			t.Fatalf("%v: exit %d\n%s%s", args, code, out, errOut)
 		}
 		return out
@@ -158,7 +159,7 @@ func TestDataCommands(t *testing.T) {
 // response is sent before the markers are written.
 func awaitMarkers(t *testing.T, p *process, id string) {
 	t.Helper()
-	var found []txnDetail
+	var found []admin.TxnDetail
 	untilLed(t, p, &found, func() bool { return strings.HasPrefix(found[0].State, "Complete") }, "txn", "describe", id)
 }
 
@@ -166,12 +167,12 @@ func awaitMarkers(t *testing.T, p *process, id string) {
 // transactional id. ok runs an oncelog command with the given stdin and arguments, and returns its output.
 func txnPartition(t *testing.T, ok func(string, ...string) string, id string) string {
 	t.Helper()
-	var partitions []partitionRow
+	var partitions []admin.PartitionRow
 	if err := json.Unmarshal([]byte(ok("", "topic", "describe", "__transaction_state", "-o", "json")), &partitions); err != nil {
 		t.Fatal(err)
 	}
 	for _, p := range partitions {
-		number := text(p.Partition)[0]
+		number := cli.Cells(p.Partition)[0]
 		if p.End > 0 && strings.Contains(ok("", "log", "dump", "__transaction_state:"+number, "--deep"), id) {
 			return number
 		}
@@ -225,7 +226,7 @@ func TestDevLeavesTheFolderOfAKilledBroker(t *testing.T) {
 	ok := func(stdin string, args ...string) string {
 		t.Helper()
 		code, out, errOut := execute(t, stdin, args...)
-		if code != exitOK {
+		if code != cli.ExitOK {
 			t.Fatalf("%v: exit %d, %s", args, code, errOut)
 		}
 		return out
@@ -239,14 +240,14 @@ func TestDevLeavesTheFolderOfAKilledBroker(t *testing.T) {
 	if len(topics) == 0 {
 		t.Fatal("the broker has come back without its data")
 	}
-	var partitions []partitionRow
+	var partitions []admin.PartitionRow
 	untilLed(t, p, &partitions, func() bool { return partitions[0].Leader > 0 }, "topic", "describe", "orders")
 	if partitions[0].End != 1 {
 		t.Errorf("%+v; want the record from before", partitions)
 	}
 }
 
-// stopCleanly sends SIGTERM and checks that the process exits with code 0 within three times closeTimeout.
+// stopCleanly sends SIGTERM and checks that the process exits with code 0 within three times serve.CloseTimeout.
 func stopCleanly(t *testing.T, p *process) {
 	t.Helper()
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -254,10 +255,10 @@ func stopCleanly(t *testing.T, p *process) {
 	}
 	select {
 	case <-p.done:
-	case <-time.After(3 * closeTimeout): // a parent waits for its children
-		t.Fatalf("still running %v after SIGTERM; the broker said:\n%s", 3*closeTimeout, p.errs)
+	case <-time.After(3 * serve.CloseTimeout): // a parent waits for its children
+		t.Fatalf("still running %v after SIGTERM; the broker said:\n%s", 3*serve.CloseTimeout, p.errs)
 	}
-	if code := p.cmd.ProcessState.ExitCode(); code != exitOK {
+	if code := p.cmd.ProcessState.ExitCode(); code != cli.ExitOK {
 		t.Errorf("exit code %d after SIGTERM, want 0; the broker said:\n%s", code, p.errs)
 	}
 }
@@ -270,7 +271,7 @@ func TestTheSameSignalTwiceEndsCleanly(t *testing.T) {
 		p.cmd.Process.Signal(syscall.SIGTERM) // an error means that it has ended already
 	}
 	<-p.done
-	if code := p.cmd.ProcessState.ExitCode(); code != exitOK {
+	if code := p.cmd.ProcessState.ExitCode(); code != cli.ExitOK {
 		t.Errorf("exit code %d after two signals, want 0; the broker said:\n%s", code, p.errs)
 	}
 }
@@ -279,7 +280,7 @@ func TestOneProcessForOneFolder(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	start(t, "dev", "--headless", "--port", "0", "--log-dirs", dir)
 	code, _, errOut := execute(t, "", "dev", "--headless", "--port", "0", "--log-dirs", dir)
-	if code == exitOK || !strings.Contains(errOut, dir) {
+	if code == cli.ExitOK || !strings.Contains(errOut, dir) {
 		t.Errorf("exit %d, errors %q; want a refusal that names %s", code, errOut, dir)
 	}
 }
@@ -292,7 +293,7 @@ func TestFolderThatCannotBeLocked(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, _, errOut := execute(t, "", "serve", "--set", "log.dirs="+dir, "--set", "listeners=PLAINTEXT://localhost:0")
-	if code == exitOK || !strings.Contains(errOut, dir) || strings.Contains(errOut, "another process") {
+	if code == cli.ExitOK || !strings.Contains(errOut, dir) || strings.Contains(errOut, "another process") {
 		t.Errorf("exit %d, errors %q", code, errOut)
 	}
 }
@@ -303,12 +304,12 @@ func TestDumpOffline(t *testing.T) {
 	dir := t.TempDir()
 	p := start(t, "dev", "--headless", "--port", "0", "--log-dirs", dir)
 	for _, args := range [][]string{{}, {"--txn", "t-1"}, {"--txn", "t-1", "--abort"}} {
-		if code, _, errOut := execute(t, "first-line\nsecond-line\n", append([]string{"produce", "orders", "-b", p.Bootstrap}, args...)...); code != exitOK {
+		if code, _, errOut := execute(t, "first-line\nsecond-line\n", append([]string{"produce", "orders", "-b", p.Bootstrap}, args...)...); code != cli.ExitOK {
 			t.Fatalf("produce %v: exit %d, %s", args, code, errOut)
 		}
 	}
 	// The response to the abort is sent before its marker, at offset 7, is written.
-	if code, _, errOut := execute(t, "", "consume", "orders", "-b", p.Bootstrap, "--show-control", "--read-uncommitted", "-n", "8"); code != exitOK {
+	if code, _, errOut := execute(t, "", "consume", "orders", "-b", p.Bootstrap, "--show-control", "--read-uncommitted", "-n", "8"); code != cli.ExitOK {
 		t.Fatalf("consume: exit %d, %s", code, errOut)
 	}
 	p.kill()
@@ -322,7 +323,7 @@ func TestDumpOffline(t *testing.T) {
 			break
 		}
 	}
-	if code != exitOK || strings.Count(out, "= second-line") != 3 || !strings.Contains(out, "COMMIT") || !strings.Contains(out, "ABORT") {
+	if code != cli.ExitOK || strings.Count(out, "= second-line") != 3 || !strings.Contains(out, "COMMIT") || !strings.Contains(out, "ABORT") {
 		t.Errorf("exit %d, %s, dump:\n%s", code, errOut, out)
 	}
 }
@@ -330,13 +331,13 @@ func TestDumpOffline(t *testing.T) {
 func TestPortInUseIsTheCallers(t *testing.T) {
 	p := start(t, "dev", "--headless", "--port", "0")
 	code, _, errOut := execute(t, "", "dev", "--headless", "--port", p.port())
-	if code != exitUsage || !strings.Contains(errOut, "choose another port") || strings.Contains(errOut, "tried") {
-		t.Errorf("exit %d, errors %q; want %d and what to do", code, errOut, exitUsage)
+	if code != cli.ExitUsage || !strings.Contains(errOut, "choose another port") || strings.Contains(errOut, "tried") {
+		t.Errorf("exit %d, errors %q; want %d and what to do", code, errOut, cli.ExitUsage)
 	}
 	taken := "localhost:" + p.port()
 	code, _, errOut = execute(t, "", "proxy", "--upstream", taken, "--listen", taken)
-	if code != exitUsage || !strings.Contains(errOut, "choose another port (--listen)") {
-		t.Errorf("proxy: exit %d, errors %q; want %d and its own flag", code, errOut, exitUsage)
+	if code != cli.ExitUsage || !strings.Contains(errOut, "choose another port (--listen)") {
+		t.Errorf("proxy: exit %d, errors %q; want %d and its own flag", code, errOut, cli.ExitUsage)
 	}
 }
 
@@ -350,7 +351,7 @@ func TestConsumeCommitsWhatItPrinted(t *testing.T) {
 		{"", "consume orders -g readers -n 1 -f %v", "d"},
 	} {
 		code, out, errOut := execute(t, step.in, append(strings.Fields(step.args), "-b", p.Bootstrap)...)
-		if code != exitOK || out != step.want {
+		if code != cli.ExitOK || out != step.want {
 			t.Fatalf("%s: exit %d, %q, %s; want %q", step.args, code, out, errOut, step.want)
 		}
 	}
@@ -373,7 +374,7 @@ func TestConsumeReadsToTheEndAsAMember(t *testing.T) {
 	} {
 		args := append(strings.Fields(step.args), "-b", p.Bootstrap)
 		code, out, errOut := execute(t, step.in, args...)
-		if code != exitOK || out != step.want {
+		if code != cli.ExitOK || out != step.want {
 			t.Fatalf("%s: exit %d, %q, %s; want %q", step.args, code, out, errOut, step.want)
 		}
 		if strings.Contains(step.args, "--txn t-1") {
@@ -385,15 +386,16 @@ func TestConsumeReadsToTheEndAsAMember(t *testing.T) {
 // If oncelog consume cannot write its output, it fails without committing, so the group gets the records again.
 func TestConsumeCommitsNothingThatItCouldNotPrint(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--headless")
-	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", p.Bootstrap); code != exitOK {
+	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", p.Bootstrap); code != cli.ExitOK {
 		t.Fatal(errOut)
 	}
 	var errOut bytes.Buffer
 	args := []string{"consume", "orders", "-g", "readers", "-n", "2", "-f", "%v", "-b", p.Bootstrap}
-	if code := run(t.Context(), args, nil, &failing{1, syscall.ENOSPC}, &errOut); code != exitFailed || errOut.String() != "oncelog: no space left on device\n" {
+	if code := run(t.Context(), args, nil, &failing{1, syscall.ENOSPC}, &errOut); code != cli.ExitFailed ||
+		errOut.String() != "oncelog: no space left on device\n" {
 		t.Errorf("exit %d, %q", code, &errOut)
 	}
-	if code, out, errOut := execute(t, "", args...); code != exitOK || out != "ab" {
+	if code, out, errOut := execute(t, "", args...); code != cli.ExitOK || out != "ab" {
 		t.Errorf("exit %d, %q, %s; want both records", code, out, errOut)
 	}
 }
@@ -410,7 +412,7 @@ func TestConsumeTellsWhichTransactionHoldsRecords(t *testing.T) {
 		{"", "consume orders -e -f %v --read-uncommitted", "1234", ""},
 	} {
 		code, out, errOut := execute(t, step.in, append(strings.Fields(step.args), "-b", p.Bootstrap)...)
-		if code != exitOK || out != step.out && step.in == "" || errOut != step.errs {
+		if code != cli.ExitOK || out != step.out && step.in == "" || errOut != step.errs {
 			t.Errorf("%s: exit %d, %q, %q; want %q, %q", step.args, code, out, errOut, step.out, step.errs)
 		}
 	}
@@ -434,20 +436,12 @@ func TestRefusalsNameWhatWasAskedFor(t *testing.T) {
 		{"txn producers orders:9", "oncelog: DescribeProducers: " + unknown},
 	} {
 		code, _, errOut := execute(t, "", append(strings.Fields(test.args), "-b", p.Bootstrap)...)
-		if code != exitFailed || errOut != test.want {
-			t.Errorf("%s: exit %d, %q; want %d, %q", test.args, code, errOut, exitFailed, test.want)
+		if code != cli.ExitFailed || errOut != test.want {
+			t.Errorf("%s: exit %d, %q; want %d, %q", test.args, code, errOut, cli.ExitFailed, test.want)
 		}
 	}
-	var told strings.Builder // output of consume without -e, which waits for the topic
-	a := &app{err: &told, client: clientFlags{brokers: []string{p.Bootstrap}, timeout: time.Minute}}
-	err := a.connected(t.Context(), func(ctx context.Context, client *kgo.Client) error {
-		return a.warnMissing(ctx, client, []string{"orders", "none"}, nil)
-	})
-	if want := "topic none does not exist; see oncelog topic list\n  waiting until it is created\n"; err != nil || told.String() != want {
-		t.Errorf("%v, %q; want %q", err, told.String(), want)
-	}
 	code, out, errOut := execute(t, "", "topic", "delete", "none", "orders", "-b", p.Bootstrap)
-	if code != exitFailed || out != "DELETED\norders\n" || errOut != none {
+	if code != cli.ExitFailed || out != "DELETED\norders\n" || errOut != none {
 		t.Errorf("one of two topics is deleted: exit %d, %q, %q", code, out, errOut)
 	}
 }

@@ -5,6 +5,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // In every mode of oncelog dev, oncelog clock advances the broker's clock so that old records expire, and rejects
@@ -21,17 +23,17 @@ func TestClock(t *testing.T) {
 				code int
 				want string
 			}{
-				{"clock", exitOK, "The clock is not ahead.\n"},
-				{"produce orders", exitOK, ""},
-				{"clock +8d", exitOK, "The clock is 8d ahead.\n"},
-				{"consume orders -e", exitOK, ""},
-				{"produce orders", exitOK, ""},
-				{"clock 90s", exitOK, "The clock is 8d1m30s ahead.\n"},
-				{"consume orders -e -f %v.", exitOK, "a."},
-				{"clock 1w", exitUsage, `"1w" is not a time: write 90s, 1h or 8d`},
-				{"clock 99999d", exitUsage, "at most 36500 days"},
-				{"reset", exitOK, "Deleted all topics"},
-				{"clock", exitOK, "The clock is not ahead.\n"},
+				{"clock", cli.ExitOK, "The clock is not ahead.\n"},
+				{"produce orders", cli.ExitOK, ""},
+				{"clock +8d", cli.ExitOK, "The clock is 8d ahead.\n"},
+				{"consume orders -e", cli.ExitOK, ""},
+				{"produce orders", cli.ExitOK, ""},
+				{"clock 90s", cli.ExitOK, "The clock is 8d1m30s ahead.\n"},
+				{"consume orders -e -f %v.", cli.ExitOK, "a."},
+				{"clock 1w", cli.ExitUsage, `"1w" is not a time: write 90s, 1h or 8d`},
+				{"clock 99999d", cli.ExitUsage, "at most 36500 days"},
+				{"reset", cli.ExitOK, "Deleted all topics"},
+				{"clock", cli.ExitOK, "The clock is not ahead.\n"},
 			} {
 				fields, address := strings.Fields(step.args), page
 				if fields[0] == "produce" || fields[0] == "consume" {
@@ -54,7 +56,7 @@ func TestServeWarnsOfAMovedClock(t *testing.T) {
 	const warning = "the clock of this cluster was moved ahead"
 	dir := t.TempDir()
 	dev := start(t, "dev", "--port", "0", "--console-port", "0", "--log-dirs", dir)
-	if code, _, errOut := execute(t, "", "clock", "+4h", "-b", dev.Bootstrap); code != exitOK {
+	if code, _, errOut := execute(t, "", "clock", "+4h", "-b", dev.Bootstrap); code != cli.ExitOK {
 		t.Fatalf("exit %d, %s", code, errOut)
 	}
 	dev.end()

@@ -15,13 +15,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // A fourth broker joins a cluster of three with the configuration from cluster add and takes over all replicas of the
 // third, which then leaves.
 func TestABrokerIsAddedAndAnotherRemoved(t *testing.T) {
 	p := start(t, "dev", "--brokers", "3", "--headless", "--port", "0", "--log-dirs", filepath.Join(t.TempDir(), "data"), "--topic", "orders:3")
-	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", p.Bootstrap); code != exitOK {
+	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", p.Bootstrap); code != cli.ExitOK {
 		t.Fatalf("produce: exit %d, %s", code, errOut)
 	}
 	var properties map[string]string
@@ -35,9 +38,10 @@ func TestABrokerIsAddedAndAnotherRemoved(t *testing.T) {
 	}
 	fourth := start(t, args...)
 
-	var status clusterStatus
+	var status admin.ClusterStatus
 	untilLed(t, p, &status, func() bool { return len(status.Brokers) == 4 && status.Brokers[3].Quorum == "observer" }, "cluster", "status")
-	if code, _, errOut := execute(t, "", "cluster", "remove", "3", "-b", p.Bootstrap); code != exitFailed || !strings.Contains(errOut, "--drain") {
+	if code, _, errOut := execute(t, "", "cluster", "remove", "3", "-b", p.Bootstrap); code != cli.ExitFailed ||
+		!strings.Contains(errOut, "--drain") {
 		t.Errorf("remove without moving: exit %d, %s; want a refusal and what to do", code, errOut)
 	}
 	fourth.kill()
@@ -47,12 +51,12 @@ func TestABrokerIsAddedAndAnotherRemoved(t *testing.T) {
 		return len(status.Brokers) == 3 && status.Brokers[2].ID == 4 && status.Brokers[2].Quorum != "observer"
 	}, "cluster", "status")
 	code, out, errOut := execute(t, "", "consume", "orders", "-e", "-f", `%v\n`, "-b", fourth.Bootstrap)
-	if code != exitOK || len(out) != len("a\nb\n") {
+	if code != cli.ExitOK || len(out) != len("a\nb\n") {
 		t.Errorf("read by the fourth: exit %d, %q, %s; want the records a and b", code, out, errOut)
 	}
 }
 
-// removal.reassignments, on which a broker's drain relies, lists a reassignment in progress with its added and removed
+// Removal.Reassignments, on which a broker's drain relies, lists a reassignment in progress with its added and removed
 // replicas. The target broker is paused so that the move cannot finish.
 func TestDrainFindsWhatMoves(t *testing.T) {
 	r := newProcesses(t)
@@ -61,22 +65,22 @@ func TestDrainFindsWhatMoves(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	removal := removal{client: client, admin: kadm.NewClient(client), id: 1}
+	removal, cluster := admin.NewRemoval(new(cli.App), client, 1), kadm.NewClient(client)
 	var moves kadm.AlterPartitionAssignmentsReq
 	moves.Assign("orders", 0, []int32{1})
-	if done, err := removal.admin.AlterPartitionAssignments(t.Context(), moves); err != nil || done.Error() != nil {
+	if done, err := cluster.AlterPartitionAssignments(t.Context(), moves); err != nil || done.Error() != nil {
 		t.Fatal(err, done.Error())
 	}
-	untilLed(t, r.p, &[]partitionRow{}, func() bool {
-		under, err := removal.reassignments(t.Context())
+	untilLed(t, r.p, &[]admin.PartitionRow{}, func() bool {
+		under, err := removal.Reassignments(t.Context())
 		return err == nil && len(under) == 0
 	}, "topic", "describe", "orders")
 	r.do("pause", "3")
 	moves.Assign("orders", 0, []int32{3})
-	if begun, err := removal.admin.AlterPartitionAssignments(t.Context(), moves); err != nil || begun.Error() != nil {
+	if begun, err := cluster.AlterPartitionAssignments(t.Context(), moves); err != nil || begun.Error() != nil {
 		t.Fatal(err, begun.Error())
 	}
-	under, err := removal.reassignments(t.Context())
+	under, err := removal.Reassignments(t.Context())
 	if got := under["orders"][0]; err != nil || !slices.Equal(got.AddingReplicas, []int32{3}) || !slices.Equal(got.RemovingReplicas, []int32{1}) {
 		t.Errorf("%+v, %v; want orders-0 on its way from broker 1 to 3", under, err)
 	}
@@ -120,7 +124,7 @@ func removeMeanwhile(t *testing.T, p *process, arrive func()) {
 func runJSON(t *testing.T, p *process, into any, args ...string) {
 	t.Helper()
 	code, out, errOut := execute(t, "", append(args, "-o", "json", "-b", p.Bootstrap)...)
-	if err := json.Unmarshal([]byte(out), into); err != nil || code != exitOK {
+	if err := json.Unmarshal([]byte(out), into); err != nil || code != cli.ExitOK {
 		t.Fatalf("%v: exit %d, %s, %v", args, code, errOut, err)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // onTerminal runs a command on a new terminal, on which typed is waiting. It returns the exit code and the screen.
@@ -41,11 +43,11 @@ func TestTrimAsksOnlyOnATerminal(t *testing.T) {
 		code         int
 		left         string
 	}{
-		{"\n", "", exitFailed, "old0 new0 "},
-		{"no\n", "", exitFailed, "old0 new0 "},
-		{"\x04", "", exitFailed, "old0 new0 "},
-		{"no\n", "--before 1", exitOK, "new0 "},
-		{"y\n", "", exitOK, ""},
+		{"\n", "", cli.ExitFailed, "old0 new0 "},
+		{"no\n", "", cli.ExitFailed, "old0 new0 "},
+		{"\x04", "", cli.ExitFailed, "old0 new0 "},
+		{"no\n", "--before 1", cli.ExitOK, "new0 "},
+		{"y\n", "", cli.ExitOK, ""},
 	} {
 		code, screen := c.onTerminal(step.typed, strings.Fields("topic trim orders "+step.flags)...)
 		left := c.run("", "consume", "orders", "-p", "0", "-e", "-f", "%v ")
@@ -62,7 +64,7 @@ func TestTrimAsksOnlyOnATerminal(t *testing.T) {
 func TestGroupListHasTheLagOnATerminal(t *testing.T) {
 	c := withOldAndNew(t)
 	c.run("", "group", "seek", "billing", "orders")
-	if code, screen := c.onTerminal("", "group", "list"); code != exitOK || !strings.HasSuffix(screen, " 4\r\n") {
+	if code, screen := c.onTerminal("", "group", "list"); code != cli.ExitOK || !strings.HasSuffix(screen, " 4\r\n") {
 		t.Errorf("exit %d, %q", code, screen)
 	}
 }

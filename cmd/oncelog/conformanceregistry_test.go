@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // The built-in schema registry passes the registry rules of the conformance suite, which leaves no subjects behind. An
@@ -13,7 +15,7 @@ func TestRegistryConforms(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--schema-registry=localhost:0")
 	code, out, errOut := execute(t, "", "conformance", "run", "--registry-url", p.SchemaRegistry, "--strict")
-	if code != exitOK || !strings.Contains(out, "target  the schema registry at "+p.SchemaRegistry) {
+	if code != cli.ExitOK || !strings.Contains(out, "target  the schema registry at "+p.SchemaRegistry) {
 		t.Errorf("exit %d\n%s%s", code, out, errOut)
 	}
 	answer, err := http.Get(p.SchemaRegistry + "/subjects?deleted=true")
@@ -25,7 +27,7 @@ func TestRegistryConforms(t *testing.T) {
 	if err := json.NewDecoder(answer.Body).Decode(&left); err != nil || len(left) > 0 {
 		t.Errorf("the suite left %v, %v", left, err)
 	}
-	if code, _, errOut := execute(t, "", "conformance", "run", "--registry-url", "localhost"); code != exitUsage {
+	if code, _, errOut := execute(t, "", "conformance", "run", "--registry-url", "localhost"); code != cli.ExitUsage {
 		t.Errorf("a wrong URL: exit %d, %s", code, errOut)
 	}
 }

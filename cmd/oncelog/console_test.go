@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -78,7 +79,7 @@ func recordsOf(s console.State, topic string) (records int64) {
 // console shows the brokers and records too, but is read-only and not live.
 func TestEachNodeServesThePageOfAll(t *testing.T) {
 	p := start(t, "dev", "--brokers", "3", "--port", "0", "--console-port", "0", "--topic", "orders:3")
-	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", p.Bootstrap); code != exitOK {
+	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", p.Bootstrap); code != cli.ExitOK {
 		t.Fatalf("produce: %s", errOut)
 	}
 	for _, n := range p.Brokers {

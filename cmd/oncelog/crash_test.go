@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/check"
 	"github.com/oncelog/oncelog/conformance/verify"
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
@@ -75,7 +76,7 @@ func newCrash(t *testing.T, seed uint64, dir string) *crash {
 func (c *crash) load(seed uint64) *verify.Load {
 	c.Helper()
 	load, err := verify.Start(c.Context(), c.recorder, verify.Options{
-		Brokers: []string{c.p.Bootstrap}, TransactionTimeout: 2 * time.Second, Settle: chaosSettle, Seed: seed,
+		Brokers: []string{c.p.Bootstrap}, TransactionTimeout: 2 * time.Second, Settle: check.ChaosSettle, Seed: seed,
 	})
 	if err != nil {
 		c.Fatal(err)

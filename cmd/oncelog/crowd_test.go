@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/bench"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // crowdTime is set by make idle.
@@ -120,7 +121,7 @@ func measure(t *testing.T, p *process, row string) (p50, p99, peak float64) {
 	defer cancel()
 	var out, errs bytes.Buffer
 	args := []string{"bench", "produce", "-b", p.Bootstrap, "--rate", "1000", "--duration", crowdTime.String(), "-o", "json"}
-	if code := run(ctx, args, strings.NewReader(""), &out, &errs); code != exitOK {
+	if code := run(ctx, args, strings.NewReader(""), &out, &errs); code != cli.ExitOK {
 		t.Fatalf("exit %d, %s", code, &errs)
 	}
 	var report bench.Report

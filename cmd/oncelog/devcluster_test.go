@@ -4,6 +4,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // oncelog dev --brokers 3 forms a replicated cluster in one process that keeps its id and data across a restart. Its
@@ -21,12 +24,12 @@ func TestDevCluster(t *testing.T) {
 		}
 		healthy(t, b.HTTP)
 	}
-	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "--txn", "t-1", "-b", p.Bootstrap); code != exitOK {
+	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "--txn", "t-1", "-b", p.Bootstrap); code != cli.ExitOK {
 		t.Fatalf("produce: exit %d, %s", code, errOut)
 	}
 	awaitMarkers(t, p, "t-1")
 	for _, topic := range []string{"orders", "__transaction_state"} { // leaders move if the machine stalls for a second
-		var partitions []partitionRow
+		var partitions []admin.PartitionRow
 		untilLed(t, p, &partitions, func() bool {
 			leaders := map[int32]bool{}
 			for _, one := range partitions {
@@ -40,7 +43,7 @@ func TestDevCluster(t *testing.T) {
 			}
 		}
 	}
-	var status clusterStatus
+	var status admin.ClusterStatus
 	untilLed(t, p, &status, func() bool {
 		leads := 0
 		for _, b := range status.Brokers {
@@ -61,16 +64,16 @@ func TestDevCluster(t *testing.T) {
 		t.Errorf("cluster id %s after a restart, want %s", again.ClusterID, p.ClusterID)
 	}
 	code, out, errOut := execute(t, "", "consume", "orders", "-e", "-f", `%v\n`, "-b", again.Bootstrap)
-	if code != exitOK || len(out) != len("a\nb\n") {
+	if code != cli.ExitOK || len(out) != len("a\nb\n") {
 		t.Errorf("after a restart: exit %d, %q, %s; want the records a and b", code, out, errOut)
 	}
-	if code, _, errOut := execute(t, "", args...); code != exitFailed || !strings.Contains(errOut, "in use by another process") {
+	if code, _, errOut := execute(t, "", args...); code != cli.ExitFailed || !strings.Contains(errOut, "in use by another process") {
 		t.Errorf("a second one on the same folder: exit %d, %s", code, errOut)
 	}
 	stopCleanly(t, again)
 	for _, brokers := range []string{"1", "5"} {
 		code, _, errOut := execute(t, "", "dev", "--brokers", brokers, "--headless", "--port", "0", "--log-dirs", dir)
-		if code != exitUsage || !strings.Contains(errOut, "use --brokers 3") {
+		if code != cli.ExitUsage || !strings.Contains(errOut, "use --brokers 3") {
 			t.Errorf("%s brokers on the folder of three: exit %d, %s", brokers, code, errOut)
 		}
 	}
@@ -88,26 +91,8 @@ func TestDevClusterChoosesForItself(t *testing.T) {
 		{"--brokers 3 --set listeners=PLAINTEXT://:0", "oncelog serve"},
 	} {
 		code, _, errOut := execute(t, "", append([]string{"dev", "--headless", "--port", "0"}, strings.Fields(test.args)...)...)
-		if code != exitUsage || !strings.Contains(errOut, test.want) {
-			t.Errorf("%s: exit %d, %q; want %d and %q", test.args, code, errOut, exitUsage, test.want)
-		}
-	}
-}
-
-func TestDevGivesEachBrokerItsRack(t *testing.T) {
-	f := devFlags{brokers: 3, racks: []string{"a", " b", "a"}, headless: true}
-	properties, err := f.devProperties(true)
-	if err != nil {
-		t.Fatal(err)
-	}
-	nodes, err := f.nodes(properties, t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, want := range []string{"a", "b", "a"} {
-		got := nodes[i].Properties
-		if got["broker.rack"] != want || !strings.HasSuffix(got["replica.selector.class"], ".RackAwareReplicaSelector") {
-			t.Errorf("broker %d has %v, want rack %s and the selector", i+1, got, want)
+		if code != cli.ExitUsage || !strings.Contains(errOut, test.want) {
+			t.Errorf("%s: exit %d, %q; want %d and %q", test.args, code, errOut, cli.ExitUsage, test.want)
 		}
 	}
 }
@@ -116,16 +101,16 @@ func TestDevGivesEachBrokerItsRack(t *testing.T) {
 func TestDevClusterOnATakenPort(t *testing.T) {
 	taken := start(t, "dev", "--headless", "--port", "0")
 	code, _, errOut := execute(t, "", "dev", "--brokers", "3", "--headless", "--port", taken.port())
-	if code != exitUsage || !strings.Contains(errOut, "choose another port") {
-		t.Errorf("exit %d, %q; want %d and what to do", code, errOut, exitUsage)
+	if code != cli.ExitUsage || !strings.Contains(errOut, "choose another port") {
+		t.Errorf("exit %d, %q; want %d and what to do", code, errOut, cli.ExitUsage)
 	}
 }
 
-// TestPageIsBesideTheBroker checks that consolePort puts the console page 1000 above the broker's port, so that two
+// TestPageIsBesideTheBroker checks that cli.ConsolePort puts the console page 1000 above the broker's port, so that two
 // development brokers do not collide. For port 0 or one too high, it returns 0.
 func TestPageIsBesideTheBroker(t *testing.T) {
 	for port, want := range map[int]int{9092: 10092, 9093: 10093, 0: 0, 64535: 65535, 64536: 0} {
-		if got := consolePort(port); got != want {
+		if got := cli.ConsolePort(port); got != want {
 			t.Errorf("--port %d: the page is at %d, want %d", port, got, want)
 		}
 	}

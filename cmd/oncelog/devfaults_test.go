@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -35,7 +37,7 @@ func newFaulty(t *testing.T, args ...string) *faulty {
 func (f *faulty) fault(into any, args ...string) {
 	f.Helper()
 	code, out, errOut := execute(f.T, "", append(append([]string{"fault"}, args...), "-b", f.control, "-o", "json")...)
-	if code != exitOK {
+	if code != cli.ExitOK {
 		f.Fatalf("fault %v: exit %d, %s", args, code, errOut)
 	}
 	if err := json.Unmarshal([]byte(out), into); err != nil {
@@ -45,7 +47,7 @@ func (f *faulty) fault(into any, args ...string) {
 
 func (f *faulty) produce(value string, args ...string) {
 	f.Helper()
-	if code, _, errOut := execute(f.T, value+"\n", append([]string{"produce", "orders", "-b", f.p.Bootstrap}, args...)...); code != exitOK {
+	if code, _, errOut := execute(f.T, value+"\n", append([]string{"produce", "orders", "-b", f.p.Bootstrap}, args...)...); code != cli.ExitOK {
 		f.Fatalf("produce %s: exit %d, %s", value, code, errOut)
 	}
 }
@@ -55,7 +57,7 @@ func TestDiskFaultsHitATemporaryBroker(t *testing.T) {
 	f := newFaulty(t)
 	f.produce("a")
 	f.fault(new(proxy.NewRule), "add", "fail-disk", "node=1")
-	if code, out, _ := execute(t, "b\n", "produce", "orders", "--timeout", "1s", "-b", f.p.Bootstrap); code == exitOK {
+	if code, out, _ := execute(t, "b\n", "produce", "orders", "--timeout", "1s", "-b", f.p.Bootstrap); code == cli.ExitOK {
 		t.Errorf("a failing disk has stored a record: %s", out)
 	}
 	f.fault(new(proxy.Rules), "clear")
@@ -80,7 +82,7 @@ func TestDevFaults(t *testing.T) {
 			if !strings.HasPrefix(rule.Outcome, "broker ") || !strings.HasSuffix(rule.Outcome, " was killed") {
 				t.Errorf("%+v, want a broker that was killed", rule)
 			}
-			var partitions []partitionRow
+			var partitions []admin.PartitionRow
 			untilLed(t, f.p, &partitions, func() bool { return len(partitions) == 1 && partitions[0].Leader > 0 }, "topic", "describe", "orders")
 			f.produce("b")
 			var rules proxy.Rules
@@ -88,7 +90,8 @@ func TestDevFaults(t *testing.T) {
 			// Wait until the killed broker is back. Until then, a client that contacts it first may give up.
 			whole := func() bool { return len(partitions) == 1 && len(partitions[0].InSync) == len(partitions[0].Replicas) }
 			untilLed(t, f.p, &partitions, whole, "topic", "describe", "orders")
-			if code, out, errOut := execute(t, "", "consume", "orders", "-e", "-f", `%v\n`, "-b", f.p.Bootstrap); code != exitOK || out != "a\nb\n" {
+			if code, out, errOut := execute(t, "", "consume", "orders", "-e", "-f", `%v\n`, "-b", f.p.Bootstrap); code != cli.ExitOK ||
+				out != "a\nb\n" {
 				t.Errorf("exit %d, %q, %s; want the records a and b", code, out, errOut)
 			}
 			stopCleanly(t, f.p)
@@ -144,7 +147,7 @@ func TestDevFaultsOfProcesses(t *testing.T) {
 		t.Errorf("the events tell of %s, want %s", got, want)
 	}
 	code, _, errOut := execute(t, "", "fault", "add", "slow-disk", "by=1s", "node=1", "-b", f.control)
-	if code != exitUsage || !strings.Contains(errOut, "without --processes") {
+	if code != cli.ExitUsage || !strings.Contains(errOut, "without --processes") {
 		t.Errorf("a slow disk of a process: exit %d, %s", code, errOut)
 	}
 	nodes.stop()
@@ -173,7 +176,7 @@ func TestFaultsAreAdded(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"--file", file}, {"drop", "client=my app", "nth=2"}, {`drop client="my app"`}} {
-		if code, _, errOut := execute(t, "", append(append([]string{"fault", "add"}, args...), "-b", f.control)...); code != exitOK {
+		if code, _, errOut := execute(t, "", append(append([]string{"fault", "add"}, args...), "-b", f.control)...); code != cli.ExitOK {
 			t.Errorf("%q: exit %d, %s", args, code, errOut)
 		}
 	}
@@ -188,7 +191,7 @@ func TestFaultsAreAdded(t *testing.T) {
 		t.Errorf("%q, want %q", lines, want)
 	}
 	for _, args := range [][]string{nil, {"drop", "--file", file}, {"--file", "/does/not/exist"}} {
-		if code, _, _ := execute(t, "", append([]string{"fault", "add", "-b", f.control}, args...)...); code != exitUsage {
+		if code, _, _ := execute(t, "", append([]string{"fault", "add", "-b", f.control}, args...)...); code != cli.ExitUsage {
 			t.Errorf("fault add %q: exit %d", args, code)
 		}
 	}
@@ -199,11 +202,12 @@ func TestDevFaultsThatCannotBe(t *testing.T) {
 		"without HTTP":  {"--headless"},
 		"own listeners": {"--set", "listeners=PLAINTEXT://localhost:0"},
 	} {
-		if code, _, errOut := execute(t, "", append([]string{"dev", "--faults"}, args...)...); code != exitUsage {
+		if code, _, errOut := execute(t, "", append([]string{"dev", "--faults"}, args...)...); code != cli.ExitUsage {
 			t.Errorf("%s: exit %d, %s", name, code, errOut)
 		}
 	}
-	if code, _, errOut := execute(t, "", "fault", "list", "-b", "127.0.0.1:1"); code != exitUnreachable || !strings.Contains(errOut, "no fault-control endpoint at 127.0.0.1:1") {
+	if code, _, errOut := execute(t, "", "fault", "list", "-b", "127.0.0.1:1"); code != cli.ExitUnreachable ||
+		!strings.Contains(errOut, "no fault-control endpoint at 127.0.0.1:1") {
 		t.Errorf("where nobody is: exit %d, %s", code, errOut)
 	}
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
@@ -39,7 +41,7 @@ func newCluster(t *testing.T, flags ...string) *driven {
 func (r *driven) do(args ...string) (now local.Now) {
 	r.Helper()
 	code, out, errOut := execute(r.T, "", append(append([]string{"cluster"}, args...), "--dir", r.dir, "-o", "json")...)
-	if code != exitOK {
+	if code != cli.ExitOK {
 		r.Fatalf("cluster %v: exit %d, %s; the cluster said:\n%s", args, code, errOut, r.p.errs)
 	}
 	if err := json.Unmarshal([]byte(out), &now); err != nil {
@@ -80,7 +82,7 @@ func TestClusterCommandsOnEachKindOfCluster(t *testing.T) {
 					t.Errorf("after %s: %s, links %q; want %s, %q", step.do, got, links, step.nodes, step.links)
 				}
 			}
-			if code, _, errOut := execute(t, "a\n", "produce", "orders", "-b", r.p.Bootstrap); code != exitOK {
+			if code, _, errOut := execute(t, "a\n", "produce", "orders", "-b", r.p.Bootstrap); code != cli.ExitOK {
 				t.Errorf("produce: exit %d, %s", code, errOut)
 			}
 			r.stop()
@@ -121,7 +123,7 @@ func TestCommandsAndRulesMeet(t *testing.T) {
 
 func TestProcessesAreKilledStoppedAndStarted(t *testing.T) {
 	r := newProcesses(t)
-	file, err := readClusterFile(r.dir)
+	file, err := cli.ReadClusterFile(r.dir)
 	if err != nil || file.Bootstrap != r.p.Bootstrap || file.ClusterID != r.p.ClusterID || len(file.Nodes) != 3 || file.Nodes[0].PID == 0 {
 		t.Fatalf("cluster.json %+v, %v, want what the banner says: %+v", file, err, r.p.banner)
 	}
@@ -139,7 +141,7 @@ func TestProcessesAreKilledStoppedAndStarted(t *testing.T) {
 			t.Errorf("after %s: %s, want %s", step.do, got, step.want)
 		}
 	}
-	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", r.p.Bootstrap); code != exitOK {
+	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", r.p.Bootstrap); code != cli.ExitOK {
 		t.Errorf("produce: exit %d, %s", code, errOut)
 	}
 	now := r.do("processes")
@@ -168,7 +170,7 @@ func TestAnIsolatedBrokerIsReplaced(t *testing.T) {
 		t.Errorf("links %v", got)
 	}
 	others := strings.Join(strings.Split(r.p.Bootstrap, ",")[1:], ",")
-	var partitions []partitionRow
+	var partitions []admin.PartitionRow
 	untilLed(t, &process{banner: banner{Bootstrap: others}}, &partitions, func() bool {
 		for _, p := range partitions {
 			if p.Leader < 2 {
@@ -217,12 +219,12 @@ func TestFaultsSayWhatIsWrong(t *testing.T) {
 		code int
 		want string
 	}{
-		{"kill 9", exitFailed, "broker 9 does not exist"},
-		{"kill one", exitUsage, "by its node id"},
-		{"resume 1", exitOK, ""},
-		{"cut 1 1", exitFailed, "no link from node 1 to node 1"},
-		{"cut 1", exitUsage, "needs BROKER and BROKER"},
-		{"kill 1 --dir " + empty, exitUsage, "--dir is not the folder of a running cluster"},
+		{"kill 9", cli.ExitFailed, "broker 9 does not exist"},
+		{"kill one", cli.ExitUsage, "by its node id"},
+		{"resume 1", cli.ExitOK, ""},
+		{"cut 1 1", cli.ExitFailed, "no link from node 1 to node 1"},
+		{"cut 1", cli.ExitUsage, "needs BROKER and BROKER"},
+		{"kill 1 --dir " + empty, cli.ExitUsage, "--dir is not the folder of a running cluster"},
 	} {
 		args := strings.Fields("cluster " + test.args)
 		if !strings.Contains(test.args, "--dir") {
@@ -233,15 +235,16 @@ func TestFaultsSayWhatIsWrong(t *testing.T) {
 		}
 	}
 	r.do("kill", "1")
-	if code, _, errOut := execute(t, "", "cluster", "pause", "1", "--dir", r.dir); code != exitFailed || !strings.Contains(errOut, "no running process") {
+	if code, _, errOut := execute(t, "", "cluster", "pause", "1", "--dir", r.dir); code != cli.ExitFailed ||
+		!strings.Contains(errOut, "no running process") {
 		t.Errorf("pause of a broker that was killed: exit %d, %q", code, errOut)
 	}
-	file, err := readClusterFile(r.dir)
+	file, err := cli.ReadClusterFile(r.dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	file.Token = "guess"
-	if _, err := sendAct(t.Context(), file, local.Act{Do: "kill", Node: 2}); err == nil || !strings.Contains(err.Error(), "token") {
+	if _, err := cli.SendAct(t.Context(), file, local.Act{Do: "kill", Node: 2}); err == nil || !strings.Contains(err.Error(), "token") {
 		t.Errorf("%v, want the token asked for", err)
 	}
 	stopCleanly(t, r.p)
@@ -251,11 +254,11 @@ func TestFaultsSayWhatIsWrong(t *testing.T) {
 func TestNodeIDOfABrokerThatIsDownIsNotGiven(t *testing.T) {
 	r := newProcesses(t)
 	r.do("kill", "3")
-	var status clusterStatus
+	var status admin.ClusterStatus
 	untilLed(t, r.p, &status, func() bool { return len(status.Brokers) == 3 && status.Brokers[2].Fenced }, "cluster", "status")
 	var properties map[string]string
 	code, out, errOut := execute(t, "", "cluster", "add", "-o", "json", "-b", r.p.Bootstrap)
-	if err := json.Unmarshal([]byte(out), &properties); code != exitOK || err != nil || properties["node.id"] != "4" {
+	if err := json.Unmarshal([]byte(out), &properties); code != cli.ExitOK || err != nil || properties["node.id"] != "4" {
 		t.Errorf("exit %d, %v, node id %q, %s; want 4", code, err, properties["node.id"], errOut)
 	}
 }
@@ -273,7 +276,7 @@ func TestProcessesKeepTheirLogins(t *testing.T) {
 				t.Fatal(err)
 			}
 			code, out, errOut := execute(t, "", "topic", "list", "-b", n.Address, "--tls-ca", r.p.Client["ssl.ca.location"], "--sasl-mechanism", mechanism, "--sasl-user", "alice", "--sasl-password-file", password)
-			if code != exitOK || !strings.Contains(out, "orders") {
+			if code != cli.ExitOK || !strings.Contains(out, "orders") {
 				t.Errorf("broker %d, %s: exit %d, %s%s", n.ID, mechanism, code, out, errOut)
 			}
 		}

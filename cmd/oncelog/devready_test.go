@@ -9,6 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
 )
 
 // Once oncelog dev has printed its startup banner, a produce succeeds at the first attempt. Programs that start a
@@ -81,11 +84,11 @@ func TestDevEndsWithStandardInput(t *testing.T) {
 	}
 	select {
 	case <-p.done:
-	case <-time.After(3 * closeTimeout):
-		t.Fatalf("still running %v after the end of standard input; the broker said:\n%s", 3*closeTimeout, p.errs)
+	case <-time.After(3 * serve.CloseTimeout):
+		t.Fatalf("still running %v after the end of standard input; the broker said:\n%s", 3*serve.CloseTimeout, p.errs)
 	}
 	left, err := os.ReadDir(os.TempDir())
-	if code := p.cmd.ProcessState.ExitCode(); code != exitOK || err != nil || len(left) > 0 {
+	if code := p.cmd.ProcessState.ExitCode(); code != cli.ExitOK || err != nil || len(left) > 0 {
 		t.Errorf("exit code %d, folders left: %v, %v; want 0 and none", code, left, err)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // mostTemporarySyncs is the most sync calls that a broker may make whose data will be deleted.
@@ -48,7 +50,7 @@ func TestSyncCalls(t *testing.T) {
 func countSyncs(t *testing.T, args []string) int {
 	t.Helper()
 	trace := filepath.Join(t.TempDir(), "trace")
-	dev := command(t, append([]string{"dev", "--port", "0", "--" + untilEOF, "-o", "json"}, args...)...)
+	dev := command(t, append([]string{"dev", "--port", "0", "--until-eof", "-o", "json"}, args...)...)
 	cmd := exec.Command("strace", "-f", "--seccomp-bpf", "-o", trace, "-e", "trace=fsync,fdatasync,sync,syncfs,msync,sync_file_range")
 	cmd.Args = append(cmd.Args, dev.Args...)
 	cmd.Env = dev.Env
@@ -64,7 +66,7 @@ func countSyncs(t *testing.T, args []string) int {
 		{"consume", "orders", "--group", "billing", "--count", "1"},
 	}
 	for _, step := range slices.Concat(work, [][]string{{"reset"}}, work) {
-		if code, out, errOut := execute(t, "a\n", append(step, "-b", p.Bootstrap)...); code != exitOK {
+		if code, out, errOut := execute(t, "a\n", append(step, "-b", p.Bootstrap)...); code != cli.ExitOK {
 			t.Fatalf("%v: exit %d, %s%s", step, code, out, errOut)
 		}
 	}

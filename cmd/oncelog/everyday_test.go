@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // says runs a command, and returns its standard output. It must end with code, and print want on standard error.
@@ -47,11 +49,11 @@ func TestCommandsTakeEverydayInput(t *testing.T) {
 	if got := c.run("", "why", "orders-1@1"); !strings.Contains(got, "One record from oncelog") {
 		t.Errorf("why: %s", got)
 	}
-	c.says(exitUsage, "a past time", "save", "--since", "2999-01-01")
-	c.says(exitFailed, "has no partition 2 (it has 0-1)", "consume", "orders", "-p", "2", "-e")
-	c.says(exitUsage, "cannot be used with --group", "consume", "orders", "-p", "1", "-g", "g")
-	c.says(exitUsage, "one argument too many: oncelog find takes only TEXT; write oncelog find 'TEXT' --topic", "find", "orders", "ord-1")
-	c.says(exitUsage, "echo VALUE | oncelog produce TOPIC", "produce", "orders", "hello")
+	c.says(cli.ExitUsage, "a past time", "save", "--since", "2999-01-01")
+	c.says(cli.ExitFailed, "has no partition 2 (it has 0-1)", "consume", "orders", "-p", "2", "-e")
+	c.says(cli.ExitUsage, "cannot be used with --group", "consume", "orders", "-p", "1", "-g", "g")
+	c.says(cli.ExitUsage, "one argument too many: oncelog find takes only TEXT; write oncelog find 'TEXT' --topic", "find", "orders", "ord-1")
+	c.says(cli.ExitUsage, "echo VALUE | oncelog produce TOPIC", "produce", "orders", "hello")
 }
 
 func TestSeekShowsOldAndNewOffsets(t *testing.T) {
@@ -60,19 +62,19 @@ func TestSeekShowsOldAndNewOffsets(t *testing.T) {
 		t.Helper()
 		c.says(code, want, append([]string{"group", "seek", "billing", "orders"}, flags...)...)
 	}
-	seek(exitOK, "group billing is new", "-p", "1")
-	seek(exitOK, "orders-0: none -> 1\norders-1: 0 -> 1 (skips 1)\n", "--to", "1h ago")
+	seek(cli.ExitOK, "group billing is new", "-p", "1")
+	seek(cli.ExitOK, "orders-0: none -> 1\norders-1: 0 -> 1 (skips 1)\n", "--to", "1h ago")
 	now := time.Now().Unix()
 	for _, number := range []int64{now, now * 1000} {
-		seek(exitUsage, fmt.Sprintf("write @%d for the time", now*1000), "--to", fmt.Sprint(number))
+		seek(cli.ExitUsage, fmt.Sprintf("write @%d for the time", now*1000), "--to", fmt.Sprint(number))
 	}
-	seek(exitFailed, "has no partition 2", "-p", "0,2")
-	seek(exitOK, "orders-0: 1 -> 2", "-p", "0", "--to", "9999999999999")
-	seek(exitOK, "orders-0: 2 -> 0\norders-1: 1 -> 0\n")
+	seek(cli.ExitFailed, "has no partition 2", "-p", "0,2")
+	seek(cli.ExitOK, "orders-0: 1 -> 2", "-p", "0", "--to", "9999999999999")
+	seek(cli.ExitOK, "orders-0: 2 -> 0\norders-1: 1 -> 0\n")
 
 	c.run("", "consume", "orders", "--share", "packers", "-o", "start", "-n", "4")
 	c.run("", "group", "seek", "packers", "orders", "--to", "1")
-	c.says(exitOK, "orders-1: 1 -> 0\n", "group", "seek", "packers", "orders", "-p", "1")
+	c.says(cli.ExitOK, "orders-1: 1 -> 0\n", "group", "seek", "packers", "orders", "-p", "1")
 }
 
 func TestGroupListHasTheLagOfThePage(t *testing.T) {
@@ -111,7 +113,7 @@ func TestThePageFindsThePartitionOfAKey(t *testing.T) {
 func withBrokers(t *testing.T, brokers string, args ...string) string {
 	t.Helper()
 	cmd := command(t, args...)
-	cmd.Env = append(cmd.Env, brokersVariable+"="+brokers)
+	cmd.Env = append(cmd.Env, cli.BrokersVariable+"="+brokers)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%q: %v: %s", args, err, out)
@@ -157,7 +159,7 @@ func TestAnInheritedVariableRedirectsNothing(t *testing.T) {
 		withBrokers(t, other.Addr().String(), args...)
 	}
 	dev := command(t, "dev", "--isolated", "--port", "0", "--console-port", "0", "--topic", "orders:1", "-o", "json") // as in test packages
-	dev.Env = append(dev.Env, brokersVariable+"="+other.Addr().String())
+	dev.Env = append(dev.Env, cli.BrokersVariable+"="+other.Addr().String())
 	launchCommand(t, dev).awaitBanner(t)
 	if other.Close(); <-reached {
 		t.Error("a command has connected to the inherited address")

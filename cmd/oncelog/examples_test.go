@@ -2,11 +2,12 @@ package main
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 const (
@@ -127,7 +128,7 @@ func TestExamplesOfOthersStart(t *testing.T) {
 				args = append(args, "-c", file)
 			}
 			if example.refused != "" {
-				if code, _, errOut := execute(t, "", args...); code != exitUsage || !strings.Contains(errOut, example.refused) {
+				if code, _, errOut := execute(t, "", args...); code != cli.ExitUsage || !strings.Contains(errOut, example.refused) {
 					t.Errorf("exit %d, %s; want %s", code, errOut, example.refused)
 				}
 				return
@@ -137,7 +138,7 @@ func TestExamplesOfOthersStart(t *testing.T) {
 			client := filepath.Join(t.TempDir(), "client.properties")
 			saveFile(t, client, own.Replace(example.client))
 			bootstrap := own.Replace("localhost:PORT1")
-			if code, out, errOut := execute(t, "a\n", "produce", "greetings", "-b", bootstrap, "--command-config", client); code != exitOK {
+			if code, out, errOut := execute(t, "a\n", "produce", "greetings", "-b", bootstrap, "--command-config", client); code != cli.ExitOK {
 				t.Errorf("produce: exit %d, %s%s; the broker said %s", code, out, errOut, p.errs)
 			}
 			const alone = "this broker is a cluster of its own"
@@ -147,24 +148,10 @@ func TestExamplesOfOthersStart(t *testing.T) {
 			if example.client == "" {
 				return
 			}
-			if code, _, _ := execute(t, "", "topic", "list", "-b", bootstrap, "--timeout", "2s"); code == exitOK {
+			if code, _, _ := execute(t, "", "topic", "list", "-b", bootstrap, "--timeout", "2s"); code == cli.ExitOK {
 				t.Error("a client without TLS and login got in")
 			}
 		})
-	}
-}
-
-// The JAAS file named in KAFKA_OPTS also configures a SASL listener that appears only in KAFKA_ADVERTISED_LISTENERS. By
-// default, Kafka's images listen on their advertised listeners.
-func TestALoginFileAppliesToListenersThatAreOnlyAdvertised(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "jaas.conf")
-	saveFile(t, file, "KafkaServer { "+plainLogin+"user_alice=\"wonder\"; };\n")
-	t.Setenv("KAFKA_ADVERTISED_LISTENERS", "SASL_PLAINTEXT://localhost:9092")
-	t.Setenv("KAFKA_OPTS", loginFileOption+file)
-	f := brokerFlags{asImage: true}
-	got, err := f.properties()
-	if err != nil || !strings.Contains(got["listener.name.sasl_plaintext.plain.sasl.jaas.config"], "wonder") {
-		t.Errorf("%v, %v", got, err)
 	}
 }
 
@@ -172,48 +159,5 @@ func saveFile(t *testing.T, name, content string) {
 	t.Helper()
 	if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
-	}
-}
-
-func TestFormatArguments(t *testing.T) {
-	var f serveFlags
-	properties := map[string]string{"controller.quorum.bootstrap.servers": "a:1,b:1"}
-	err := f.applyFormatArguments("--add-scram SCRAM-SHA-256=[name=a,password=b] --initial-controllers=1@a:1:ABC,2@b:1:DEF -g --feature transaction.version=1", properties)
-	if want := map[string]string{"controller.quorum.voters": "1@a:1,2@b:1"}; err != nil || !maps.Equal(properties, want) {
-		t.Errorf("%v, %v; want %v", properties, err, want)
-	}
-	if len(f.scram) != 1 || f.scram[0] != "SCRAM-SHA-256=[name=a,password=b]" || len(f.features) != 1 {
-		t.Errorf("users %v, features %v", f.scram, f.features)
-	}
-	f.scram = nil
-	const quoted = `SCRAM-SHA-256=[name=a,password="b c"]`
-	if err := f.applyFormatArguments("-N --add-scram '"+quoted+"'", properties); err != nil || len(f.scram) != 1 || f.scram[0] != quoted {
-		t.Errorf("a value with a space: %v, %v", f.scram, err)
-	}
-	if err := f.applyFormatArguments("--add-scram SCRAM-SHA-256=[name=a,password=b s3cret]", properties); err == nil || strings.Contains(err.Error(), "s3cret") {
-		t.Errorf("a space without quotation marks: %v", err)
-	}
-	for text, want := range map[string]string{"--release-version 4.0": "--release-version is not supported", "--initial-controllers 1": "must be ID@HOST:PORT:FOLDER_ID"} {
-		if err := f.applyFormatArguments(text, properties); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %s", text, err, want)
-		}
-	}
-}
-
-func TestOptionsOfJavaThatCannotBeFollowed(t *testing.T) {
-	empty := filepath.Join(t.TempDir(), "jaas.conf")
-	saveFile(t, empty, "Client { a.B required; };\n")
-	for options, want := range map[string]string{
-		"-Djava.security.auth.login.config=" + empty:           "the file has no section KafkaServer or sasl_ssl.KafkaServer",
-		"-Djava.security.auth.login.config=" + empty + ".gone": "no such file",
-		"-Djavax.net.ssl.trustStorePassword=s3cret":            "-Djavax.net.ssl.trustStorePassword is not supported; set ssl.truststore.location",
-	} {
-		err := applyJavaOptions(map[string]string{"listeners": "SASL_SSL://:9093"}, options)
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cret") {
-			t.Errorf("%s: %v, want %s", options, err, want)
-		}
-	}
-	if err := applyJavaOptions(map[string]string{"listeners": "PLAINTEXT://:9092"}, "-Xmx1g -Djavax.net.ssl.trustStore=/a -Djava.security.auth.login.config=/gone"); err != nil {
-		t.Errorf("a listener without TLS and logins: %v", err)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/protocol/freeport"
 )
 
@@ -308,15 +309,19 @@ func TestServeRefusesWhatIsNoCluster(t *testing.T) {
 		code int
 		want string
 	}{
-		"no cluster.id":           {serveNode(1, "", t.TempDir(), voters, listeners), exitUsage, "cluster.id must be set"},
-		"at a voter's address":    {serveNode(4, "c", t.TempDir(), voters, listeners), exitFailed, "node.id must differ"},
-		"no controller listener":  {serveNode(1, "c", t.TempDir(), voters, "PLAINTEXT://127.0.0.1:0"), exitUsage, "listeners must include the one"},
-		"a voter that is none":    {serveNode(1, "c", t.TempDir(), "1:9093,2:9093", listeners), exitUsage, "id@host:port"},
-		"a port in use":           {serveNode(1, "c", t.TempDir(), voters, "PLAINTEXT://127.0.0.1:0,CONTROLLER://"+taken.Addr().String()), exitUsage, "choose another port"},
-		"a lone broker's folder":  {serveNode(1, "c", alone, voters, listeners), exitFailed, "belongs to a single broker"},
-		"folder of other cluster": {serveNode(1, "c", filepath.Join(other, "1"), voters, listeners), exitFailed, "belongs to cluster.id"},
-		"folder of other node":    {serveNode(1, "c", filepath.Join(other, "2"), voters, listeners), exitFailed, "belongs to node.id 2, not 1"},
-		"a cluster's folder":      {[]string{"serve", "--set", "log.dirs=" + filepath.Join(other, "1"), "--set", "listeners=PLAINTEXT://127.0.0.1:0"}, exitFailed, "controller.quorum.voters must name"},
+		"no cluster.id":        {serveNode(1, "", t.TempDir(), voters, listeners), cli.ExitUsage, "cluster.id must be set"},
+		"at a voter's address": {serveNode(4, "c", t.TempDir(), voters, listeners), cli.ExitFailed, "node.id must differ"},
+		"no controller listener": {serveNode(1, "c", t.TempDir(), voters, "PLAINTEXT://127.0.0.1:0"), cli.ExitUsage,
+			"listeners must include the one"},
+		"a voter that is none": {serveNode(1, "c", t.TempDir(), "1:9093,2:9093", listeners), cli.ExitUsage, "id@host:port"},
+		"a port in use": {serveNode(1, "c", t.TempDir(), voters, "PLAINTEXT://127.0.0.1:0,CONTROLLER://"+taken.Addr().String()),
+			cli.ExitUsage, "choose another port"},
+		"a lone broker's folder":  {serveNode(1, "c", alone, voters, listeners), cli.ExitFailed, "belongs to a single broker"},
+		"folder of other cluster": {serveNode(1, "c", filepath.Join(other, "1"), voters, listeners), cli.ExitFailed, "belongs to cluster.id"},
+		"folder of other node": {serveNode(1, "c", filepath.Join(other, "2"), voters, listeners), cli.ExitFailed,
+			"belongs to node.id 2, not 1"},
+		"a cluster's folder": {[]string{"serve", "--set", "log.dirs=" + filepath.Join(other, "1"), "--set",
+			"listeners=PLAINTEXT://127.0.0.1:0"}, cli.ExitFailed, "controller.quorum.voters must name"},
 	} {
 		code, _, errOut := execute(t, "", test.args...)
 		if code != test.code || !strings.Contains(errOut, test.want) {

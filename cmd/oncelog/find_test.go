@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 )
 
@@ -72,14 +73,14 @@ func TestFind(t *testing.T) {
 		t.Helper()
 		wantFind(t, line, code, out, said, "-b", w.p.Bootstrap)
 	}
-	find("ORDER", exitOK, "orders-0 3 [open]  order-3\norders-0 1 [aborted]  order-2\norders-0 0 a order-1\n",
+	find("ORDER", cli.ExitOK, "orders-0 3 [open]  order-3\norders-0 1 [aborted]  order-2\norders-0 0 a order-1\n",
 		"3 matches (1 aborted, 1 open); searched all 3 records in 1 topic")
-	find("order -n 1 -f %o,", exitOK, "3,", "stopped by --count")
-	find("trace=7 -t orders -f %h", exitOK, "trace=7", "1 match;")
-	find("order-2 --committed", exitFailed, "", "0 matches (and 1 aborted, not printed)")
-	find("order-4", exitFailed, "", "0 matches; searched all 3 records")
-	find("order -t missing", exitIncomplete, "", "topic missing does not exist")
-	find("order --topic=", exitUsage, "", "--topic must not be empty")
+	find("order -n 1 -f %o,", cli.ExitOK, "3,", "stopped by --count")
+	find("trace=7 -t orders -f %h", cli.ExitOK, "trace=7", "1 match;")
+	find("order-2 --committed", cli.ExitFailed, "", "0 matches (and 1 aborted, not printed)")
+	find("order-4", cli.ExitFailed, "", "0 matches; searched all 3 records")
+	find("order -t missing", cli.ExitIncomplete, "", "topic missing does not exist")
+	find("order --topic=", cli.ExitUsage, "", "--topic must not be empty")
 	if out, _ := w.run("", "find order-2 -o json"); !strings.Contains(out, `"value":"order-2","state":"aborted"}`) {
 		t.Errorf("as JSON: %s", out)
 	}
@@ -87,15 +88,15 @@ func TestFind(t *testing.T) {
 	w.run("", "topic create users")
 	w.register("users-value", oneField("User", "age", "int"))
 	w.run(recordLine("users", "k", "\x00\x00\x00\x00\x01\x54"), "produce users --input json")
-	find("age=42 -f %v", exitOK, `{"age":42}`, "in 2 topics")
-	find("age=42 --schema-registry none", exitFailed, "", "0 matches")
+	find("age=42 -f %v", cli.ExitOK, `{"age":42}`, "in 2 topics")
+	find("age=42 --schema-registry none", cli.ExitFailed, "", "0 matches")
 	found, end := findOnPage(t, w.p.Console, url.Values{"q": {"age=42"}})
 	if len(found) != 1 || found[0].Value.Format != "avro" || !end.Complete {
 		t.Errorf("the page finds %+v and ends with %+v", found, end)
 	}
 	w.run(recordLine("users", "k", "\x00\x00\x00\x00\x09\x54"), "produce users --input json")
-	find("age=43", exitIncomplete, "", "users-0 offset 1 with schema 9")
-	find("age=42 -f %o", exitIncomplete, "0", "the search is incomplete: 1 match")
+	find("age=43", cli.ExitIncomplete, "", "users-0 offset 1 with schema 9")
+	find("age=42 -f %o", cli.ExitIncomplete, "0", "the search is incomplete: 1 match")
 }
 
 func TestFindInDecodedValues(t *testing.T) {
@@ -115,19 +116,19 @@ func TestFindInDecodedValues(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.run("", "topic create "+c.topic)
-		if code, _, said := execute(t, c.value+"\n", "produce", c.topic, "--schema", file, "-b", w.p.Bootstrap); code != exitOK {
+		if code, _, said := execute(t, c.value+"\n", "produce", c.topic, "--schema", file, "-b", w.p.Bootstrap); code != cli.ExitOK {
 			t.Fatalf("produce %s: %s", c.topic, said)
 		}
 		for text := range strings.FieldsSeq(c.yes) {
-			wantFind(t, text+" -f %o", exitOK, "0", "1 match", "-t", c.topic, "-b", w.p.Bootstrap)
+			wantFind(t, text+" -f %o", cli.ExitOK, "0", "1 match", "-t", c.topic, "-b", w.p.Bootstrap)
 		}
 		for text := range strings.FieldsSeq(c.not) {
-			wantFind(t, text, exitFailed, "", "0 matches", "-t", c.topic, "-b", w.p.Bootstrap)
+			wantFind(t, text, cli.ExitFailed, "", "0 matches", "-t", c.topic, "-b", w.p.Bootstrap)
 		}
 	}
 }
 
-// oncelog find exits with exitIncomplete and names the missing permission, instead of reporting "no match", for topics
+// oncelog find exits with cli.ExitIncomplete and names the missing permission, instead of reporting "no match", for topics
 // that its user may not read or even list.
 func TestFindReportsMissingPermissions(t *testing.T) {
 	t.Parallel()
@@ -144,16 +145,16 @@ func TestFindReportsMissingPermissions(t *testing.T) {
 	}
 	asAlice := func(line string) {
 		t.Helper()
-		if code, _, said := execute(t, "secret\n", append(strings.Fields(line), "--command-config", alice)...); code != exitOK {
+		if code, _, said := execute(t, "secret\n", append(strings.Fields(line), "--command-config", alice)...); code != cli.ExitOK {
 			t.Fatalf("%s: %s", line, said)
 		}
 	}
 	asAlice("produce orders")
-	wantFind(t, "other", exitFailed, "", "0 matches", "--command-config", alice)
-	wantFind(t, "secret", exitIncomplete, "", "may not describe", "--command-config", bob)
-	wantFind(t, "secret -t orders", exitIncomplete, "", "TOPIC_AUTHORIZATION_FAILED", "--command-config", bob)
+	wantFind(t, "other", cli.ExitFailed, "", "0 matches", "--command-config", alice)
+	wantFind(t, "secret", cli.ExitIncomplete, "", "may not describe", "--command-config", bob)
+	wantFind(t, "secret -t orders", cli.ExitIncomplete, "", "TOPIC_AUTHORIZATION_FAILED", "--command-config", bob)
 	asAlice("acl add bob describe topic:orders")
-	wantFind(t, "secret -t orders", exitIncomplete, "", "cannot read orders-0: TOPIC_AUTHORIZATION_FAILED", "--command-config", bob)
+	wantFind(t, "secret -t orders", cli.ExitIncomplete, "", "cannot read orders-0: TOPIC_AUTHORIZATION_FAILED", "--command-config", bob)
 	asAlice("acl add bob read topic:orders")
-	wantFind(t, "secret -t orders -f %v", exitOK, "secret", "1 match", "--command-config", bob)
+	wantFind(t, "secret -t orders -f %v", cli.ExitOK, "secret", "1 match", "--command-config", bob)
 }

@@ -23,6 +23,9 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/pages"
@@ -50,7 +53,7 @@ func TestPageCommandsAreComplete(t *testing.T) {
 			t.Errorf("%s is not in pageCommands", name)
 		}
 	}
-	check(new(app).root())
+	check(rootCommand(new(cli.App)))
 }
 
 // A bystander is the page of a broker that no command names. It records the requests that it gets.
@@ -74,7 +77,7 @@ func serveBystander(t *testing.T, l net.Listener, other *process) *bystander {
 	})}}
 	server.Start()
 	t.Cleanup(server.Close)
-	forget, err := recordPage(pageRecord{Addresses: brokerNames(b.address), Token: "the stored token of the bystander"})
+	forget, err := cli.RecordPage(cli.PageRecord{Addresses: cli.BrokerNames(b.address), Token: "the stored token of the bystander"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,8 +106,12 @@ func withPortAbove(t *testing.T, open func() string) (address string, above net.
 	t.Helper()
 	for range 5 {
 		address = open()
-		candidates := (&brokerPages{address: address}).candidates(pages.Page{})
-		l, err := net.Listen("tcp", candidates[0])
+		at, err := net.ResolveTCPAddr("tcp", address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		at.Port = cli.ConsolePort(at.Port)
+		l, err := net.Listen("tcp", at.String())
 		if err == nil {
 			return address, l
 		}
@@ -119,7 +126,7 @@ func withPortAbove(t *testing.T, open func() string) (address string, above net.
 func embed(t *testing.T, list *pages.List) string {
 	t.Helper()
 	b, err := broker.Open(t.Context(), broker.Config{FS: vfs.NewMem(), Pages: list, Properties: map[string]string{
-		"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": "/data", "cluster.id": "same", rebalanceDelay: "0",
+		"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": "/data", "cluster.id": "same", serve.RebalanceDelaySetting: "0",
 	}})
 	if err != nil {
 		t.Fatal(err)
@@ -135,7 +142,7 @@ func embed(t *testing.T, list *pages.List) string {
 // prepareForPageCommands creates a topic, a share group, a group that commits nothing and an open transaction.
 func prepareForPageCommands(t *testing.T, address string) {
 	t.Helper()
-	if code, _, errOut := execute(t, "", "topic", "create", "orders", "-b", address); code != exitOK {
+	if code, _, errOut := execute(t, "", "topic", "create", "orders", "-b", address); code != cli.ExitOK {
 		t.Fatal(errOut)
 	}
 	lockFour(t, &process{banner: banner{Bootstrap: address}})
@@ -179,7 +186,7 @@ func runPageCommand(t *testing.T, name, args, address string) (code int, printed
 		out.cancel = cancel
 	}
 	line := append(strings.Fields(name+" "+args), "-b", address)
-	cmd, _, err := new(app).root().Find(strings.Fields(name))
+	cmd, _, err := rootCommand(new(cli.App)).Find(strings.Fields(name))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -245,7 +252,7 @@ func TestCommandsLeaveAnotherBrokerAlone(t *testing.T) {
 					t.Errorf("%s has looked at the other page: %t, want %t\n%s", c.name, probed, test.probed, printed)
 				}
 				if needsPage := slices.Contains([]string{"reset", "clock", "fault add", "why"}, c.name) && c.args != "orders:0@0"; needsPage {
-					if found := code == exitOK; found != test.found || !found && code != exitUnreachable {
+					if found := code == cli.ExitOK; found != test.found || !found && code != cli.ExitUnreachable {
 						t.Errorf("%s: exit %d, %s", c.name, code, printed)
 					}
 				}
@@ -283,9 +290,10 @@ func TestClusterCommandsLeaveAnotherClusterAlone(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, local.ControlFile), file, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, cmd := range new(app).faultCommands() {
+	for _, cmd := range admin.ClusterFaultCommands(new(cli.App)) {
 		line := strings.Fields("cluster " + strings.ReplaceAll(cmd.Use, "BROKER", "1"))
-		if code, _, errOut := execute(t, "", append(line, "--dir", dir)...); code != exitFailed || !strings.Contains(errOut, "is not running") {
+		if code, _, errOut := execute(t, "", append(line, "--dir", dir)...); code != cli.ExitFailed ||
+			!strings.Contains(errOut, "is not running") {
 			t.Errorf("%s: exit %d, %s", line, code, errOut)
 		}
 	}
@@ -311,8 +319,10 @@ func TestCommandsFindThePageAtItsDefaultPort(t *testing.T) {
 				list.Set(pages.At("inside", closed))
 				handler = pages.Identify("inside", page)
 			}
-			defer (&app{err: os.Stderr}).serveOn(above, handler)()
-			if code, _, errOut := execute(t, "", "reset", "-b", address); code != exitOK {
+			server := &httptest.Server{Listener: above, Config: &http.Server{Handler: handler}}
+			server.Start()
+			defer server.Close()
+			if code, _, errOut := execute(t, "", "reset", "-b", address); code != cli.ExitOK {
 				t.Errorf("exit %d, %s", code, errOut)
 			}
 		})
@@ -334,24 +344,24 @@ func TestCommandsFindThePageWithoutALogin(t *testing.T) {
 			t.Errorf("%s: exit %d, %s; want %d", line, code, errOut, want)
 		}
 	}
-	must(exitOK, "fault add kill node=1")
-	must(exitOK, "reset") // the broker is down, but this user has started it
+	must(cli.ExitOK, "fault add kill node=1")
+	must(cli.ExitOK, "reset") // the broker is down, but this user has started it
 	t.Setenv("TMPDIR", t.TempDir())
-	must(exitFailed, "clock +1h")
-	must(exitOK, "fault add drop api=ApiVersions times=all", "--token-file", file)
-	must(exitOK, "fault clear", "--token-file", file)
+	must(cli.ExitFailed, "clock +1h")
+	must(cli.ExitOK, "fault add drop api=ApiVersions times=all", "--token-file", file)
+	must(cli.ExitOK, "fault clear", "--token-file", file)
 }
 
 // A broker that requires a client certificate cannot be queried for its console page, so oncelog reset -b with its
 // address works only for the user who runs it. Another user is told to pass the page's address.
 func TestCommandsWithoutACertificate(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--tls", "--set", "ssl.client.auth=required")
-	if code, _, errOut := execute(t, "", "reset", "-b", p.Bootstrap); code != exitOK {
+	if code, _, errOut := execute(t, "", "reset", "-b", p.Bootstrap); code != cli.ExitOK {
 		t.Errorf("exit %d, %s", code, errOut)
 	}
 	t.Setenv("TMPDIR", t.TempDir())
 	code, _, errOut := execute(t, "", "reset", "-b", p.Bootstrap)
-	if code != exitUnreachable || !strings.Contains(errOut, "address of its page") || strings.Contains(errOut, "--tls-cert") {
+	if code != cli.ExitUnreachable || !strings.Contains(errOut, "address of its page") || strings.Contains(errOut, "--tls-cert") {
 		t.Errorf("another user: exit %d, %s", code, errOut)
 	}
 }
@@ -363,7 +373,7 @@ func TestCommandsFindTheControlPortOfAProxy(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0")
 	front := start(t, "proxy", "--upstream", p.Bootstrap, "--listen", "localhost:0", "--control", "127.0.0.1:0")
 	for _, line := range []string{"fault add drop api=Produce", "reset"} {
-		if code, _, errOut := execute(t, "", append(strings.Fields(line), "-b", front.Bootstrap)...); code != exitOK {
+		if code, _, errOut := execute(t, "", append(strings.Fields(line), "-b", front.Bootstrap)...); code != cli.ExitOK {
 			t.Errorf("%s: exit %d, %s", line, code, errOut)
 		}
 	}
@@ -379,11 +389,11 @@ func TestClusterCommandsFindTheClusterOfTheNamedBroker(t *testing.T) {
 	temporary := start(t, "dev", "--port", "0", "--console-port", "0", "--faults")
 	named := start(t, "dev", "--port", "0", "--console-port", "0", "--faults", "--log-dirs", t.TempDir())
 	code, _, errOut := execute(t, "", "cluster", "kill", "1", "-b", named.Bootstrap)
-	if code != exitUsage || !strings.Contains(errOut, "--dir") {
+	if code != cli.ExitUsage || !strings.Contains(errOut, "--dir") {
 		t.Errorf("exit %d, %s", code, errOut)
 	}
 	code, out, errOut := execute(t, "", "cluster", "processes", "-b", temporary.Bootstrap)
-	if code != exitOK || !strings.Contains(out, "running") {
+	if code != cli.ExitOK || !strings.Contains(out, "running") {
 		t.Errorf("exit %d, %s%s", code, out, errOut)
 	}
 }

@@ -11,12 +11,13 @@ import (
 
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/changes"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // startWithHeaders starts a broker with records that the Avro, Protobuf and JSON serializers of confluent-kafka 2.16.2 for
 // Python wrote with header_schema_id_serializer.
 func startWithHeaders(t *testing.T) withSchemas {
-	t.Setenv(registryVariable, "")
+	t.Setenv(cli.RegistryVariable, "")
 	return withSchemas{t, start(t, "dev", "--port", "0", "--console-port", "0", "--schema-registry=localhost:0",
 		"--fixture", "testdata/schemas-in-headers.jsonl")}
 }
@@ -29,8 +30,8 @@ func (w withSchemas) wantFind(line string, code int, out, said string) {
 func (w withSchemas) wantOnTerminal(want string, args ...string) {
 	w.Helper()
 	var out, said bytes.Buffer
-	code := run(w.Context(), append(args, "-b", w.p.Bootstrap), nil, &terminal{screen: &out}, &said)
-	if code != exitOK || !strings.Contains(out.String(), want) {
+	code := run(w.Context(), append(args, "-b", w.p.Bootstrap), nil, &cli.Terminal{Screen: &out}, &said)
+	if code != cli.ExitOK || !strings.Contains(out.String(), want) {
 		w.Errorf("%q on a terminal: exit %d\n%s%s\nwant %s", args, code, &out, &said, want)
 	}
 }
@@ -46,12 +47,12 @@ func TestSchemasInHeadersAreDecoded(t *testing.T) {
 		}
 	}
 	for _, query := range []string{"cents=995", "due=20788", "due=2026-12-01", "2026-11-30T08:20", "key=ord-1044", "c60fe8c4"} {
-		w.wantFind(query, exitOK, "payments-0 0 "+payment+"\n", "searched all 5")
+		w.wantFind(query, cli.ExitOK, "payments-0 0 "+payment+"\n", "searched all 5")
 	}
 	w.wantOnTerminal(`"due":"2026-12-01","paid":"2026-11-30T08:20:23.005Z"`, "find", "cents=995")
 	w.wantOnTerminal(`"due":20788`, "find", "cents=995", "-f", "%v")
-	w.wantFind("weight_grams=750 -f %o", exitOK, "1", "searched all 5")
-	w.wantFind("due=2026-12-02", exitFailed, "", `read as the field "due" with the value "2026-12-02"`)
+	w.wantFind("weight_grams=750 -f %o", cli.ExitOK, "1", "searched all 5")
+	w.wantFind("due=2026-12-02", cli.ExitFailed, "", `read as the field "due" with the value "2026-12-02"`)
 
 	w.run("", "topic create orders")
 	w.run("a\n", "produce orders -k ord-1044")
@@ -88,7 +89,7 @@ func TestUnusualSchemaHeaders(t *testing.T) {
 		if out != c.out || !strings.Contains(said, c.said) || c.said == "" && said != "" {
 			t.Errorf("%q: %q, %s", c, out, said)
 		}
-		w.wantFind("absent -t "+topic, map[bool]int{true: exitFailed, false: exitIncomplete}[c.said == ""], "", c.said)
+		w.wantFind("absent -t "+topic, map[bool]int{true: cli.ExitFailed, false: cli.ExitIncomplete}[c.said == ""], "", c.said)
 	}
 }
 
@@ -129,13 +130,13 @@ func TestAnIntegerIsNotASchemaID(t *testing.T) {
 	}
 	w.run(recordLine("counts", fitsNothing, "a")+recordLine("counts", fitsNames, "b"), "produce counts --input json")
 	w.run(recordLine("names.dlq", "hello", fitsNames), "produce names.dlq --input json")
-	w.wantFind("hello -f %v", exitOK, `"ab"`, "searched all 3")
-	w.wantFind("value=17064290 -f %k", exitOK, "hello", "searched all 3")
-	w.wantFind("key=17064290", exitOK, "counts-0 1 "+fitsNames+" b\n", "searched all 3")
+	w.wantFind("hello -f %v", cli.ExitOK, `"ab"`, "searched all 3")
+	w.wantFind("value=17064290 -f %k", cli.ExitOK, "hello", "searched all 3")
+	w.wantFind("key=17064290", cli.ExitOK, "counts-0 1 "+fitsNames+" b\n", "searched all 3")
 	w.wantOnTerminal("counts-0 0 int64 50000000 a\n", "find", "key=50000000")
 	if found, end := findOnPage(t, w.p.Console, url.Values{"key": {"50000000"}}); len(found) != 1 || !end.Complete {
 		t.Errorf("the page finds %+v and ends with %+v", found, end)
 	}
 	w.run(recordLine("users", fitsNothing, "c"), "produce users --input json")
-	w.wantFind("absent", exitIncomplete, "", "users-0 offset 0 with schema 2")
+	w.wantFind("absent", cli.ExitIncomplete, "", "users-0 offset 0 with schema 2")
 }

@@ -17,6 +17,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
 )
 
 var (
@@ -248,8 +250,8 @@ func (f *flood) stop() error {
 	}
 	select {
 	case <-f.world.done:
-	case <-time.After(closeTimeout):
-		return fmt.Errorf("the broker still runs %v after SIGTERM", closeTimeout)
+	case <-time.After(serve.CloseTimeout):
+		return fmt.Errorf("the broker still runs %v after SIGTERM", serve.CloseTimeout)
 	}
 	f.stopTime = max(f.stopTime, time.Since(began))
 	if state := f.world.cmd.ProcessState; !state.Success() {

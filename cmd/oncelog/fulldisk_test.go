@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance/verify"
 )
 
@@ -25,7 +26,7 @@ const ballastTopic = "ballast"
 func TestFullDisk(t *testing.T) {
 	long(t)
 	c := newCrash(t, 1, smallDisk(t, t.TempDir()))
-	if code, _, errOut := execute(t, "", "topic", "create", ballastTopic, "-b", c.p.Bootstrap); code != exitOK {
+	if code, _, errOut := execute(t, "", "topic", "create", ballastTopic, "-b", c.p.Bootstrap); code != cli.ExitOK {
 		t.Fatalf("exit %d, %s", code, errOut)
 	}
 	load := c.load(1)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/check"
 	"github.com/oncelog/oncelog/conformance/verify"
 )
 
@@ -34,7 +35,8 @@ func TestFullDiskOnOneOfThreeProcesses(t *testing.T) {
 			"transaction.state.log.num.partitions=5", "group.initial.rebalance.delay.ms=0", "replica.lag.time.max.ms=2000"),
 		recorder: verify.NewRecorder(),
 	}
-	load, err := verify.Start(t.Context(), c.recorder, verify.Options{Brokers: c.addresses(), TransactionTimeout: 2 * time.Second, Settle: chaosSettle, Seed: 1})
+	load, err := verify.Start(t.Context(), c.recorder,
+		verify.Options{Brokers: c.addresses(), TransactionTimeout: 2 * time.Second, Settle: check.ChaosSettle, Seed: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -185,11 +187,11 @@ func (c *filling) judge(dir string) {
 	for _, p := range c.processes {
 		stopCleanly(c.T, p)
 	}
-	replicas, err := compareReplicas(c.Context(), dir)
+	replicas, err := check.CompareReplicas(c.Context(), dir)
 	if err != nil {
 		c.Fatal(err)
 	}
-	for _, d := range replicas.differences {
+	for _, d := range replicas.Differences {
 		c.Error(d)
 	}
 	if replicas.Partitions == 0 || replicas.Entries == 0 {

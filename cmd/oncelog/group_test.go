@@ -3,12 +3,16 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // beat sends a ConsumerGroupHeartbeat for a member of the group billing and returns the member's new epoch. With epoch
@@ -42,13 +46,13 @@ func TestGroupShowsWhoWaitsForWhom(t *testing.T) {
 	run := func(args ...string) string {
 		t.Helper()
 		code, out, errOut := execute(t, "", append(append([]string{"group"}, args...), "-b", p.Bootstrap)...)
-		if code != exitOK {
+		if code != cli.ExitOK {
 			t.Fatalf("%v: exit %d, %s", args, code, errOut)
 		}
 		return out
 	}
 	epoch := beat(t, p.Bootstrap, "billing-1", 0)
-	if code, _, errOut := execute(t, "2\n", "produce", "orders", "-b", p.Bootstrap); code != exitOK {
+	if code, _, errOut := execute(t, "2\n", "produce", "orders", "-b", p.Bootstrap); code != cli.ExitOK {
 		t.Fatal(errOut)
 	}
 	if out := run("describe", "billing"); strings.Count(out, "billing-1") != 2 {
@@ -63,7 +67,7 @@ func TestGroupShowsWhoWaitsForWhom(t *testing.T) {
 		t.Errorf("the type and the state are missing:\n%s", out)
 	}
 	out := run("members", "billing", "-o", "json")
-	var members []memberRow
+	var members []admin.MemberRow
 	if err := json.Unmarshal([]byte(out), &members); err != nil || len(members) != 2 {
 		t.Fatalf("%v in %s", err, out)
 	}
@@ -74,8 +78,11 @@ func TestGroupShowsWhoWaitsForWhom(t *testing.T) {
 	if len(second.Assigned) != 0 || len(second.WaitsFor) != 1 || second.WaitsFor[0].Member != "billing-1" || second.MemberAt != second.Epoch || second.Epoch <= epoch {
 		t.Errorf("billing-2 must wait for billing-1 in the newest epoch: %+v", second)
 	}
-	moving := partitionList(first.GivesUp)
-	if out := run("members", "billing"); !strings.Contains(out, moving+" of billing-1") {
+	var moving []string
+	for _, p := range first.GivesUp {
+		moving = append(moving, fmt.Sprintf("%s-%d", p.Topic, p.Partition))
+	}
+	if out := run("members", "billing"); !strings.Contains(out, strings.Join(moving, ",")+" of billing-1") {
 		t.Errorf("it is not shown what billing-2 waits for:\n%s", out)
 	}
 	if out := run("lag", "billing", "-o", "json"); strings.Count(out, `"moves_to":"billing-2"`) != 1 || !strings.Contains(out, `"type":"consumer"`) {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/deadletters"
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 	"github.com/oncelog/oncelog/conformance/sharegroup/sharetest"
@@ -25,7 +27,7 @@ func TestShareGroupOnTheTerminal(t *testing.T) {
 	run := func(input string, args ...string) string {
 		t.Helper()
 		code, out, errOut := execute(t, input, append(args, "-b", p.Bootstrap)...)
-		if code != exitOK {
+		if code != cli.ExitOK {
 			t.Fatalf("%v: exit %d, %s", args, code, errOut)
 		}
 		return out
@@ -35,9 +37,9 @@ func TestShareGroupOnTheTerminal(t *testing.T) {
 	if out := run("", append(consume, "--offset", "start", "-n", "2")...); out != "1\n2\n" {
 		t.Errorf("the first worker printed %q, want the first two records", out)
 	}
-	describe := func() lagRow {
+	describe := func() admin.LagRow {
 		t.Helper()
-		var rows []lagRow
+		var rows []admin.LagRow
 		out := run("", "group", "describe", "packers", "--console", p.Console, "-o", "json")
 		if err := json.Unmarshal([]byte(out), &rows); err != nil || len(rows) != 1 {
 			t.Fatalf("%v in %s", err, out)
@@ -67,7 +69,7 @@ func TestShareGroupOnTheTerminal(t *testing.T) {
 // records, which it has acquired but not acknowledged.
 func lockFour(t *testing.T, p *process) (*kgo.Client, []*kgo.Record) {
 	t.Helper()
-	if code, _, errOut := execute(t, "0\n1\n2\n3\n4\n5\n", "produce", "orders", "-b", p.Bootstrap); code != exitOK {
+	if code, _, errOut := execute(t, "0\n1\n2\n3\n4\n5\n", "produce", "orders", "-b", p.Bootstrap); code != cli.ExitOK {
 		t.Fatal(errOut)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), hangs)
@@ -82,8 +84,8 @@ func lockFour(t *testing.T, p *process) (*kgo.Client, []*kgo.Record) {
 	if err := sharegroup.Configure(ctx, admin, "packers", settings); err != nil {
 		t.Fatal(err)
 	}
-	f := consumeFlags{share: "packers", count: 4}
-	worker, err := kgo.NewClient(append(f.shareOptions([]string{"orders"}), seeds, kgo.ClientID("worker-1"), sharetest.NoPrefetch(t))...)
+	worker, err := kgo.NewClient(seeds, kgo.ClientID("worker-1"), kgo.ShareGroup("packers"), kgo.ConsumeTopics("orders"),
+		kgo.MaxConcurrentFetches(0), kgo.ShareMaxRecords(4), kgo.ShareMaxRecordsStrict(), sharetest.NoPrefetch(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +102,7 @@ func lockFour(t *testing.T, p *process) (*kgo.Client, []*kgo.Record) {
 func describePackers(t *testing.T, p *process, flags ...string) (out, errOut string) {
 	t.Helper()
 	code, out, errOut := execute(t, "", append([]string{"group", "describe", "packers", "-b", p.Bootstrap}, flags...)...)
-	if code != exitOK {
+	if code != cli.ExitOK {
 		t.Fatalf("%v: exit %d, %s", flags, code, errOut)
 	}
 	t.Log("\n" + out + errOut)
@@ -153,7 +155,7 @@ func TestDescribeAsksTheConsolesOfProcesses(t *testing.T) {
 			worker.PollFetches(t.Context())
 		}
 	})
-	var rows []lagRow
+	var rows []admin.LagRow
 	shown := func() bool { return len(rows) == 1 && rows[0].InFlight != nil } // a busy console can respond too late
 	untilLed(t, p, &rows, shown, "group", "describe", "packers", "--console", p.Console)
 }
@@ -222,7 +224,7 @@ func TestConsumeRefusesWhatAShareGroupDecides(t *testing.T) {
 		"--offset=7":         "--offset must be start or end with --share",
 	} {
 		code, _, errOut := execute(t, "", "consume", "orders", "--share", "packers", flag)
-		if code != exitUsage || !strings.Contains(errOut, want) {
+		if code != cli.ExitUsage || !strings.Contains(errOut, want) {
 			t.Errorf("%s: exit %d, %s; want %q", flag, code, errOut, want)
 		}
 	}
@@ -237,7 +239,7 @@ func TestDescribeNamesTheDeadLetterTopic(t *testing.T) {
 	out, _ := describePackers(t, p)
 	mustMatch(t, out, `\nThe dead-letter topic of packers is dlq.orders, but it does not exist.\n$`)
 	code, _, errOut := execute(t, "", "topic", "create", "dlq.orders", "--config", deadletters.Enable+"=true", "-b", p.Bootstrap)
-	if code != exitOK {
+	if code != cli.ExitOK {
 		t.Fatal(errOut)
 	}
 	out, _ = describePackers(t, p)
@@ -248,7 +250,7 @@ func TestDescribeNamesTheDeadLetterTopic(t *testing.T) {
 		code, _, errOut := execute(t, "", "topic", "create", topic, "--config", deadletters.Enable+"=true",
 			"--config", "cleanup.policy=compact", "-b", p.Bootstrap)
 		err := sharegroup.Configure(t.Context(), worker, "packers", map[string]string{deadletters.TopicName: topic})
-		if code != exitOK || err != nil {
+		if code != cli.ExitOK || err != nil {
 			t.Fatal(errOut, err)
 		}
 		out, _ = describePackers(t, p)

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/demo"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance"
 )
 
@@ -29,7 +30,7 @@ func TestHelpFitsATerminal(t *testing.T) {
 		}
 		_, help, _ := execute(t, "", append(strings.Fields(cmd.CommandPath())[1:], "--help")...)
 		for line := range strings.Lines(help) {
-			if example := strings.Contains(cmd.Example, strings.TrimRight(line, "\n")); len([]rune(line)) > lineWidth+1 && !example {
+			if example := strings.Contains(cmd.Example, strings.TrimRight(line, "\n")); len([]rune(line)) > cli.LineWidth+1 && !example {
 				t.Errorf("%s: %d columns: %s", cmd.CommandPath(), len([]rune(line))-1, line)
 			}
 		}
@@ -37,22 +38,22 @@ func TestHelpFitsATerminal(t *testing.T) {
 			t.Errorf("%s describes --sasl-user: %t", cmd.CommandPath(), secure)
 		}
 	}
-	a := &app{in: strings.NewReader(""), out: &bytes.Buffer{}, err: &bytes.Buffer{}}
-	check(a.root())
+	a := &cli.App{In: strings.NewReader(""), Out: &bytes.Buffer{}, Err: &bytes.Buffer{}}
+	check(rootCommand(a))
 	if _, help, _ := execute(t, "", "topic", "list", "--help"); !strings.Contains(help, "oncelog help connection") {
 		t.Errorf("topic list does not say where its other flags are:\n%s", help)
 	}
 }
 
-// No file of the package sets a cobra template for help, usage or the version. That would link text/template, which
+// No command sets a cobra template for help, usage or the version. That would link text/template, which
 // makes the linker keep every method of every type.
 func TestHelpNeedsNoTemplates(t *testing.T) {
-	files, err := filepath.Glob("*.go")
+	files, err := filepath.Glob("internal/*/*.go")
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
 	}
 	call := regexp.MustCompile(`\.Set(Help|Usage|Version)Template\(`)
-	for _, name := range files {
+	for _, name := range append(files, "main.go", "version.go") {
 		source, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
@@ -66,7 +67,7 @@ func TestHelpNeedsNoTemplates(t *testing.T) {
 func TestCompletion(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:2")
 	for _, step := range []struct{ in, args string }{{"a\n", "produce orders --txn pay-1"}, {"", "consume orders -e -g readers"}} {
-		if code, _, errOut := execute(t, step.in, append(strings.Fields(step.args), "-b", p.Bootstrap)...); code != exitOK {
+		if code, _, errOut := execute(t, step.in, append(strings.Fields(step.args), "-b", p.Bootstrap)...); code != cli.ExitOK {
 			t.Fatalf("%s: exit %d, %s", step.args, code, errOut)
 		}
 	}
@@ -90,7 +91,8 @@ func TestCompletion(t *testing.T) {
 			args = slices.Insert(args, 2, "-b", p.Bootstrap)
 		}
 		code, out, errOut := execute(t, "", append(args, "")...)
-		if lines := strings.Split(out, "\n"); code != exitOK || want != "" && !slices.Contains(lines, want) || want == "" && !strings.HasPrefix(out, ":") {
+		if lines := strings.Split(out, "\n"); code != cli.ExitOK || want != "" && !slices.Contains(lines, want) ||
+			want == "" && !strings.HasPrefix(out, ":") {
 			t.Errorf("%s: exit %d, %q %s; want %q", typed, code, out, errOut, want)
 		}
 	}
@@ -102,13 +104,13 @@ func TestServeAloneIsTheSameCommand(t *testing.T) {
 		var said [2]string
 		for i := range said {
 			var out bytes.Buffer
-			a := &app{in: strings.NewReader(""), out: &out, err: &out}
-			root := a.rootFor(args)
+			a := &cli.App{In: strings.NewReader(""), Out: &out, Err: &out}
+			root := rootFor(a, args)
 			if i == 1 {
-				root = a.root()
+				root = rootCommand(a)
 			}
 			root.SetArgs(args)
-			code := a.report(t.Context(), root.ExecuteContext(t.Context()))
+			code := a.Report(t.Context(), root.ExecuteContext(t.Context()))
 			said[i] = fmt.Sprintf("exit code %d\n%s", code, &out)
 		}
 		if said[0] != said[1] {

@@ -20,6 +20,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 var (
@@ -119,7 +121,7 @@ func idleInProcesses(t *testing.T, dir string) *idleTrio {
 		}
 		<-p.done
 	})
-	file, err := readClusterFile(dir)
+	file, err := cli.ReadClusterFile(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,7 +160,7 @@ func newIdleTrio(t *testing.T, bootstrap string, said *lines, cpu func() [3]time
 // fault runs a subcommand of oncelog cluster, such as pause, on the cluster in dir.
 func (c *idleTrio) fault(dir string, args ...string) {
 	c.Helper()
-	if code, _, errOut := execute(c.T, "", append(append([]string{"cluster"}, args...), "--dir", dir)...); code != exitOK {
+	if code, _, errOut := execute(c.T, "", append(append([]string{"cluster"}, args...), "--dir", dir)...); code != cli.ExitOK {
 		c.Fatalf("cluster %v: exit %d, %s", args, code, errOut)
 	}
 }

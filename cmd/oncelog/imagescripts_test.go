@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // For each call of Kafka's scripts that docs/containers.md lists, the image prints the replacement from that page, and
@@ -58,12 +60,12 @@ func TestImagePrintsWhatReplacesKafkasScripts(t *testing.T) {
 			continue // macOS has no timeout command
 		}
 		for range 2 {
-			if code, out := shell(replacement); code != exitOK {
+			if code, out := shell(replacement); code != cli.ExitOK {
 				t.Errorf("%s: exit %d, %s", replacement, code, out)
 			}
 		}
 	}
-	if code, _, errOut := execute(t, "", "topic", "create", "orders", "-b", p.Bootstrap); code != exitFailed {
+	if code, _, errOut := execute(t, "", "topic", "create", "orders", "-b", p.Bootstrap); code != cli.ExitFailed {
 		t.Errorf("a topic that exists, without --if-not-exists: exit %d, %s", code, errOut)
 	}
 }

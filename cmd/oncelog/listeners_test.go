@@ -184,7 +184,7 @@ func (m listenerMix) arguments(dir, controller string) []string {
 		"log.dirs=" + dir, "node.id=1", "cluster.id=mix", "controller.quorum.voters=1@" + controller, "controller.listener.names=CONTROLLER",
 		"listeners=CLIENT://127.0.0.1:0,BETWEEN://127.0.0.1:0,CONTROLLER://" + controller, "inter.broker.listener.name=BETWEEN",
 		"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN", "sasl.mechanism.controller.protocol=PLAIN",
-		"connection.failed.authentication.delay.ms=0", eventsKept + "=16", foundingWait + "=0",
+		"connection.failed.authentication.delay.ms=0", "oncelog.events=16", "oncelog.founding.wait.ms=0",
 	}
 	for name, kind := range m.kinds {
 		protocols = append(protocols, strings.ToUpper(name)+":"+kind.protocol)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/logdump"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -51,9 +53,9 @@ func TestLogDumpCompare(t *testing.T) {
 	}
 	cmd := command(t, append([]string{"log", "dump", "--compare", "-o", "json"}, differs...)...)
 	out, err = cmd.Output()
-	var c comparison
-	if err == nil || cmd.ProcessState.ExitCode() != exitFailed {
-		t.Errorf("exit %d, %v, want %d", cmd.ProcessState.ExitCode(), err, exitFailed)
+	var c logdump.Comparison
+	if err == nil || cmd.ProcessState.ExitCode() != cli.ExitFailed {
+		t.Errorf("exit %d, %v, want %d", cmd.ProcessState.ExitCode(), err, cli.ExitFailed)
 	}
 	if err := json.Unmarshal(out, &c); err != nil || len(c.Differences) != 1 || c.Differences[0].Kind != "entry" || c.Differences[0].Offset != 1 {
 		t.Errorf("%v: %s, want one difference at offset 1", err, out)

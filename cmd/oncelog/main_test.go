@@ -16,6 +16,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
 )
 
 // asProgram is the environment variable that makes the test binary act as the program, so that tests can start, signal
@@ -27,7 +30,7 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
-	if err := os.Unsetenv(brokersVariable); err != nil {
+	if err := os.Unsetenv(cli.BrokersVariable); err != nil {
 		panic(err)
 	}
 	jar, err := cookiejar.New(nil) // stores the tokens of pages, as a browser does
@@ -52,15 +55,15 @@ func command(t *testing.T, args ...string) *exec.Cmd {
 
 // A banner is the line that a broker prints with -o json.
 type banner struct {
-	Bootstrap string            `json:"bootstrap"`
-	ClusterID string            `json:"cluster_id"`
-	HTTP      string            `json:"http"`
-	Control   string            `json:"control"`
-	Console   string            `json:"console"`
-	LogDirs   string            `json:"log_dirs"`
-	PID       int               `json:"pid"`
-	Brokers   []bannerNode      `json:"brokers"`
-	Client    map[string]string `json:"client"`
+	Bootstrap string             `json:"bootstrap"`
+	ClusterID string             `json:"cluster_id"`
+	HTTP      string             `json:"http"`
+	Control   string             `json:"control"`
+	Console   string             `json:"console"`
+	LogDirs   string             `json:"log_dirs"`
+	PID       int                `json:"pid"`
+	Brokers   []serve.BannerNode `json:"brokers"`
+	Client    map[string]string  `json:"client"`
 
 	SchemaRegistry string `json:"schema_registry"`
 }
@@ -164,7 +167,7 @@ func (p *process) end() {
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err == nil {
 		select {
 		case <-p.done:
-		case <-time.After(3 * closeTimeout):
+		case <-time.After(3 * serve.CloseTimeout):
 		}
 	}
 	p.kill()
@@ -202,7 +205,7 @@ func untilLed(t *testing.T, p *process, into any, ok func() bool, args ...string
 	var out, errOut string
 	for began := time.Now(); time.Since(began) < hangs; {
 		code, out, errOut = execute(t, "", args...)
-		if code == exitOK && json.Unmarshal([]byte(out), into) == nil && ok() {
+		if code == cli.ExitOK && json.Unmarshal([]byte(out), into) == nil && ok() {
 			return
 		}
 	}

@@ -1,17 +1,15 @@
 package main
 
 import (
-	"crypto/tls"
 	"encoding/json"
 	"io"
-	"log/slog"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // oncelog console and the control port of a proxy need a token if they have credentials, or if the broker restricts its clients.
@@ -58,7 +56,7 @@ func TestServersBeforeABrokerNeedAToken(t *testing.T) {
 				t.Errorf("the control port answers %d, want %d", got, want)
 			}
 			for _, control := range []string{proxy.Control, strings.Replace(proxy.Control, "127.0.0.1", "localhost", 1)} {
-				if code, _, errOut := execute(t, "", "fault", "list", "-b", control); code != exitOK {
+				if code, _, errOut := execute(t, "", "fault", "list", "-b", control); code != cli.ExitOK {
 					t.Errorf("fault list -b %s: exit %d, %s", control, code, errOut)
 				}
 			}
@@ -70,7 +68,7 @@ func TestServersBeforeABrokerNeedAToken(t *testing.T) {
 			if got := answeredWithoutToken(t, http.MethodGet, page+"/api/state"); got != want {
 				t.Errorf("the console answers %d, want %d", got, want)
 			}
-			if found := tokenAt(strings.TrimPrefix(page, "http://")); found != token {
+			if found := cli.TokenAt(strings.TrimPrefix(page, "http://")); found != token {
 				t.Errorf("commands find the token %q, want %q", found, token)
 			}
 		})
@@ -89,7 +87,7 @@ func TestStateAndEventsContainNoToken(t *testing.T) {
 	}
 	for _, address := range []string{page, p.HTTP} {
 		for _, path := range []string{"/api/state", "/api/events?follow=false"} {
-			response, err := sendTo(t.Context(), address, token, http.MethodGet, path, nil)
+			response, err := cli.SendTo(t.Context(), address, token, http.MethodGet, path, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -98,42 +96,6 @@ func TestStateAndEventsContainNoToken(t *testing.T) {
 			if err != nil || response.StatusCode != http.StatusOK || strings.Contains(string(body), token) {
 				t.Errorf("%s%s: %s, %v: %s", address, path, response.Status, err, body)
 			}
-		}
-	}
-}
-
-func TestRegistryThatOtherMachinesReach(t *testing.T) {
-	everywhere, loopback := &net.TCPAddr{IP: net.IPv6unspecified}, &net.TCPAddr{IP: net.IPv6loopback}
-	guard := func(at net.Addr, secure *tls.Config, login, warns bool) http.Handler {
-		var log lines
-		s := &localBrokers{logger: slog.New(slog.NewTextHandler(&log, nil))}
-		guarded := s.guardRegistry(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), at, secure, login)
-		if strings.Contains(log.String(), "open to the network") != warns {
-			t.Errorf("at %v, TLS %t, login %t, the log has %q", at, secure != nil, login, &log)
-		}
-		return guarded
-	}
-	guard(loopback, nil, false, false)
-	guard(everywhere, nil, true, false)
-	guard(everywhere, &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert}, false, false)
-	guard(everywhere, &tls.Config{ClientAuth: tls.VerifyClientCertIfGiven}, false, true)
-	registry := guard(everywhere, nil, false, true)
-	for _, test := range []struct {
-		who, host string
-		header    http.Header
-		want      int
-	}{
-		{"a program", "schema-registry:8081", http.Header{}, 200},
-		{"fetch of Node.js", "schema-registry:8081", http.Header{"Sec-Fetch-Mode": {"cors"}}, 200},
-		{"a page behind a proxy with TLS", "ui.test", http.Header{"Origin": {"https://ui.test"}, "Sec-Fetch-Site": {"same-origin"}}, 200},
-		{"a rebound page", "evil.test:8081", http.Header{"Origin": {"http://evil.test:8081"}}, 421},
-		{"one that hides its origin", "evil.test:8081", http.Header{"Origin": {"null"}}, 421},
-		{"one that sends only its address", "evil.test:8081", http.Header{"Referer": {"http://evil.test:8081/a"}}, 421},
-	} {
-		request, response := httptest.NewRequest(http.MethodPut, "/config", nil), httptest.NewRecorder()
-		request.Host, request.Header = test.host, test.header
-		if registry.ServeHTTP(response, request); response.Code != test.want {
-			t.Errorf("%s: status %d, want %d", test.who, response.Code, test.want)
 		}
 	}
 }

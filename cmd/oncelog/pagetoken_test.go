@@ -1,12 +1,11 @@
 package main
 
 import (
-	"errors"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // answeredWithoutToken sends a request without a token and returns the status code of the response.
@@ -49,60 +48,24 @@ func TestPageAsksForItsTokenWhereClientsLogIn(t *testing.T) {
 				}
 			}
 			address := strings.TrimPrefix(page, "http://")
-			if code, _, errOut := execute(t, "", "reset", "-b", address); code != exitOK {
+			if code, _, errOut := execute(t, "", "reset", "-b", address); code != cli.ExitOK {
 				t.Errorf("reset: exit %d, %s", code, errOut)
 			}
-			if code, _, errOut := execute(t, "", "why", "--console", address, "-b", p.Bootstrap, "--command-config", dir+"/client.properties"); code != exitOK {
+			if code, _, errOut := execute(t, "", "why", "--console", address, "-b", p.Bootstrap, "--command-config", dir+"/client.properties"); code != cli.ExitOK {
 				t.Errorf("why: exit %d, %s", code, errOut)
 			}
 			if p.Control != "" {
-				if code, _, errOut := execute(t, "", "fault", "list", "-b", p.Control); code != exitOK {
+				if code, _, errOut := execute(t, "", "fault", "list", "-b", p.Control); code != cli.ExitOK {
 					t.Errorf("fault list: exit %d, %s", code, errOut)
 				}
 			}
 			t.Setenv("TMPDIR", t.TempDir())
-			if code, _, errOut := execute(t, "", "reset", "-b", address); code != exitFailed || !strings.Contains(errOut, "--token-file") {
+			if code, _, errOut := execute(t, "", "reset", "-b", address); code != cli.ExitFailed || !strings.Contains(errOut, "--token-file") {
 				t.Errorf("reset by another user: exit %d, %s", code, errOut)
 			}
-			if code, _, errOut := execute(t, "", "why", "--console", address, "-b", p.Bootstrap, "--command-config", dir+"/client.properties"); code != exitUnreachable || !strings.Contains(errOut, "--token-file") {
+			if code, _, errOut := execute(t, "", "why", "--console", address, "-b", p.Bootstrap, "--command-config", dir+"/client.properties"); code != cli.ExitUnreachable || !strings.Contains(errOut, "--token-file") {
 				t.Errorf("why by another user: exit %d, %s", code, errOut)
 			}
 		})
-	}
-}
-
-// A token is not read from a directory or symbolic link that another user could have created in a shared temporary directory.
-func TestTokenIsNotTakenFromOthers(t *testing.T) {
-	const address = "localhost:10092"
-	folder := func() string {
-		t.Setenv("TMPDIR", t.TempDir())
-		remove, err := recordPage(pageRecord{Addresses: []string{address}, Token: "planted"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = remove() }) // it may have been moved
-		made, err := filepath.Glob(filepath.Join(os.TempDir(), pagePrefix+"*"))
-		if err != nil || len(made) != 1 {
-			t.Fatal(made, err)
-		}
-		return made[0]
-	}
-	dir := folder()
-	if got := tokenAt(address); got != "planted" {
-		t.Fatalf("token %q of an own folder", got)
-	}
-	if err := os.Chmod(dir, 0o777); err != nil {
-		t.Fatal(err)
-	}
-	if got := tokenAt(address); got != "" {
-		t.Errorf("token %q of a folder that others can write", got)
-	}
-	dir = folder()
-	elsewhere := filepath.Join(t.TempDir(), "elsewhere")
-	if err := errors.Join(os.Rename(dir, elsewhere), os.Symlink(elsewhere, dir)); err != nil {
-		t.Fatal(err)
-	}
-	if got := tokenAt(address); got != "" {
-		t.Errorf("token %q behind a link", got)
 	}
 }

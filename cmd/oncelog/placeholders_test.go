@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // A broker and its clients resolve the placeholders for secrets in their configuration files.
@@ -30,14 +32,16 @@ func TestFilesWithPlaceholders(t *testing.T) {
 		return write("client.properties", providers+"bootstrap.servers="+p.Bootstrap+"\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"+
 			"sasl.jaas.config="+module+`username="alice" password="`+password+`";`+"\n")
 	}
-	if code, out, errOut := execute(t, "", "topic", "list", "--command-config", client("${file:"+secrets+":alice}")); code != exitOK {
+	if code, out, errOut := execute(t, "", "topic", "list", "--command-config", client("${file:"+secrets+":alice}")); code != cli.ExitOK {
 		t.Errorf("exit %d, %s%s", code, out, errOut)
 	}
-	if code, _, errOut := execute(t, "", "topic", "list", "--command-config", client("${file:"+secrets+":bob}")); code != exitUsage || !strings.Contains(errOut, "has no bob") {
+	if code, _, errOut := execute(t, "", "topic", "list", "--command-config", client("${file:"+secrets+":bob}")); code != cli.ExitUsage ||
+		!strings.Contains(errOut, "has no bob") {
 		t.Errorf("a placeholder without a value: exit %d, %s", code, errOut)
 	}
 	t.Setenv("KAFKA_OPTS", "-Dorg.apache.kafka.automatic.config.providers=none")
-	if code, _, errOut := execute(t, "", "topic", "list", "--command-config", client("x")); code != exitUsage || !strings.Contains(errOut, "KAFKA_OPTS allows only") {
+	if code, _, errOut := execute(t, "", "topic", "list", "--command-config", client("x")); code != cli.ExitUsage ||
+		!strings.Contains(errOut, "KAFKA_OPTS allows only") {
 		t.Errorf("a forbidden provider: exit %d, %s", code, errOut)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/protocol/freeport"
 )
 
@@ -58,7 +59,7 @@ func TestProxyThatStartsBeforeItsBroker(t *testing.T) {
 				t.Fatalf("a client without a login: %v", err)
 			}
 			code, rules, errOut := execute(t, "", "fault", "list", "-b", proxy.Control)
-			if code != exitOK || !strings.Contains(rules, "topic=flag") || strings.Contains(rules, "topic=early") == test.restricted {
+			if code != cli.ExitOK || !strings.Contains(rules, "topic=flag") || strings.Contains(rules, "topic=early") == test.restricted {
 				t.Errorf("fault list: exit %d, %s%s", code, rules, errOut)
 			}
 			if n, err := io.ReadFull(monitor.Body, make([]byte, 1)); (n == 0) != test.restricted || os.IsTimeout(err) {

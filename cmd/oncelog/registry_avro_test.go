@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 func TestAvroBranchesAndDecimalsSurviveTheCommands(t *testing.T) {
@@ -22,7 +23,7 @@ func TestAvroBranchesAndDecimalsSurviveTheCommands(t *testing.T) {
 	w.wantOnPage("events", console.Record{Value: shown})
 
 	code, _, errOut := execute(t, `{"amount":1}`, "produce", "events", "--schema", "latest", "-b", w.p.Bootstrap)
-	if code == exitOK || !strings.Contains(errOut, "it fits the branches Paid and Refunded") {
+	if code == cli.ExitOK || !strings.Contains(errOut, "it fits the branches Paid and Refunded") {
 		t.Errorf("an ambiguous value: exit %d, %s", code, errOut)
 	}
 }

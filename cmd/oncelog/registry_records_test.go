@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // A withSchemas is a broker with a schema registry and a page.
@@ -23,7 +24,7 @@ type withSchemas struct {
 }
 
 func startWithSchemas(t *testing.T) withSchemas {
-	t.Setenv(registryVariable, "")
+	t.Setenv(cli.RegistryVariable, "")
 	return withSchemas{t, start(t, "dev", "--port", "0", "--console-port", "0", "--schema-registry=localhost:0")}
 }
 
@@ -77,7 +78,7 @@ func (w withSchemas) register(subject, schema string, references ...string) {
 func (w withSchemas) run(in, line string) (out, errOut string) {
 	w.Helper()
 	code, out, errOut := execute(w.T, in, append(strings.Fields(line), "-b", w.p.Bootstrap)...)
-	if code != exitOK {
+	if code != cli.ExitOK {
 		w.Fatalf("%s: exit %d, %s", line, code, errOut)
 	}
 	return out, errOut
@@ -174,9 +175,9 @@ func TestConsumeSaysWhyRecordsAreNotDecoded(t *testing.T) {
 	broken := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer broken.Close()
 	check("--schema-registry "+broken.URL, fmt.Sprintf(shown, 3, 7)+"the schema registry does not answer")
-	t.Setenv(registryVariable, "none")
+	t.Setenv(cli.RegistryVariable, "none")
 	check("")
-	t.Setenv(registryVariable, "mock://x")
+	t.Setenv(cli.RegistryVariable, "mock://x")
 	check("", fmt.Sprintf(shown, 3, 7)+"no schema registry was found; pass --schema-registry URL")
 }
 

@@ -2,13 +2,13 @@ package main
 
 import (
 	"encoding/json"
-	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 const orderSchema = `{"type":"record","name":"Order","fields":[
@@ -48,12 +48,12 @@ func TestRecordsWithSchemas(t *testing.T) {
 		"mock://x":      asBytes,
 		"registry:8081": asBytes,
 	} {
-		t.Setenv(registryVariable, value)
+		t.Setenv(cli.RegistryVariable, value)
 		check("", "consume orders --exit-at-end --format %v\\n", want)
 	}
-	t.Setenv(registryVariable, "")
+	t.Setenv(cli.RegistryVariable, "")
 	code, _, errOut := execute(t, "", "consume", "orders", "-b", p.Bootstrap, "--schema-registry", "u:secret@b:8081")
-	if code != exitUsage || strings.Contains(errOut, "secret") {
+	if code != cli.ExitUsage || strings.Contains(errOut, "secret") {
 		t.Errorf("a wrong URL: exit %d, %s", code, errOut)
 	}
 	_, out, _ := execute(t, "", "consume", "orders", "--exit-at-end", "--json", "-b", p.Bootstrap)
@@ -85,65 +85,4 @@ func TestRecordsWithSchemas(t *testing.T) {
 	}
 	check("1\n", "produce orders --schema 1", "Schema 1 not found")
 	check("1\n", "produce orders --schema latest", "Subject 'orders-value' not found.")
-}
-
-// By default, commands send the Kafka login only to the brokers' own schema registry. Another registry gets the login
-// that its URL or the configuration file gives it, and redirects are not followed.
-func TestWhichRegistryGetsTheLogin(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir())
-	var got string
-	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		got = strings.TrimSpace(got + " " + r.Header.Get("Authorization"))
-		if r.URL.Path == "/subjects/moved/versions/latest" {
-			http.Redirect(w, r, "/subjects/a/versions/latest", http.StatusFound)
-			return
-		}
-		_, _ = io.WriteString(w, `{"id":7}`)
-	}))
-	defer registry.Close()
-	const (
-		bob   = "Basic Ym9iOnNlY3JldA==" // bob:secret
-		eve   = "Basic ZXZlOng6eQ=="     // eve:x:y
-		login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=bob\nsasl.password=secret\n"
-		token = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n" +
-			"sasl.jaas.config=x required unsecuredLoginStringClaim_sub=\"bob\";\n"
-		inherit = "basic.auth.credentials.source=SASL_INHERIT\n"
-	)
-	check := func(name, user, properties, want string) {
-		t.Helper()
-		got = ""
-		file := filepath.Join(t.TempDir(), "client.properties")
-		if err := os.WriteFile(file, []byte(properties), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		t.Setenv(registryVariable, strings.Replace(registry.URL, "//", "//"+user, 1))
-		a := &app{client: clientFlags{brokers: []string{"localhost:9092"}, timeout: hangs, file: file}}
-		c, err := a.schemas(&registryFlags{})
-		if err != nil {
-			t.Fatal(name, err)
-		}
-		if id, err := c.Latest(t.Context(), "a"); err != nil || id != 7 {
-			t.Errorf("%s: id %d, %v", name, id, err)
-		}
-		if _, err := c.Latest(t.Context(), "moved"); err == nil || !strings.Contains(err.Error(), "302") {
-			t.Errorf("%s: a redirect gives %v", name, err)
-		}
-		if both := strings.TrimSpace(want + " " + want); got != both && (want != "Bearer" || !strings.HasPrefix(got, want)) {
-			t.Errorf("%s: got %q, want %q", name, got, both)
-		}
-	}
-	check("another registry", "", login, "")
-	check("a user in the URL", "eve:x%3Ay@", login+inherit, eve)
-	check("a user in the file", "", login+"basic.auth.credentials.source=USER_INFO\nbasic.auth.user.info=eve:x:y\n", eve)
-	check("the same login in the file", "", login+inherit, bob)
-	check("the same token in the file", "", token+inherit, "Bearer")
-	theirs := strings.Replace(registry.URL, "127.0.0.1", "localhost", 1)
-	forget, err := recordPage(pageRecord{Addresses: []string{"localhost:9092"}, Registry: theirs})
-	if err != nil {
-		t.Fatal(err)
-	}
-	check("the registry of the brokers", "", login, bob)
-	if err := forget(); err != nil {
-		t.Fatal(err)
-	}
 }

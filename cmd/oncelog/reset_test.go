@@ -19,6 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // POST /api/reset on the console page deletes all topics, repeatedly, with one broker and with three. The speed of a
@@ -43,7 +45,7 @@ func TestResetBetweenTests(t *testing.T) {
 					t.Fatal(err, made.Error())
 				}
 				for _, step := range []struct{ in, args string }{{"a\n", "produce t0 --txn pay-1"}, {"", "consume t0 -e -g readers"}} {
-					if code, _, errOut := execute(t, step.in, append(strings.Fields(step.args), "-b", p.Bootstrap)...); code != exitOK {
+					if code, _, errOut := execute(t, step.in, append(strings.Fields(step.args), "-b", p.Bootstrap)...); code != cli.ExitOK {
 						t.Fatalf("%s: exit %d, %s", step.args, code, errOut)
 					}
 				}
@@ -68,14 +70,14 @@ func TestResetEndsFaults(t *testing.T) {
 	var rule proxy.NewRule
 	f.fault(&rule, "add", "kill", "node=1")
 	f.fault(&rule, "add", "lose-answer", "api=Produce", "times=all")
-	if code, out, errOut := execute(t, "", "reset", "-b", f.control); code != exitOK || !strings.HasPrefix(out, "Deleted all topics") {
+	if code, out, errOut := execute(t, "", "reset", "-b", f.control); code != cli.ExitOK || !strings.HasPrefix(out, "Deleted all topics") {
 		t.Fatalf("reset: exit %d, %s%s", code, out, errOut)
 	}
 	var rules proxy.Rules
 	if f.fault(&rules, "list"); len(rules.Rules) > 0 {
 		t.Errorf("rules %v are left", rules)
 	}
-	var status clusterStatus
+	var status admin.ClusterStatus
 	runJSON(t, f.p, &status, "cluster", "status")
 	if len(status.Brokers) != 3 || status.Partitions != 0 {
 		t.Errorf("%+v, want three brokers without partitions", status)
@@ -85,7 +87,7 @@ func TestResetEndsFaults(t *testing.T) {
 // oncelog reset also deletes the topics of a cluster whose brokers run as separate processes (--processes).
 func TestResetOfProcesses(t *testing.T) {
 	p := start(t, "dev", "--brokers", "3", "--processes", "--port", "0", "--console-port", "0", "--topic", "orders:3")
-	if code, _, errOut := execute(t, "", "reset", "-b", strings.TrimPrefix(p.Console, "http://")); code != exitOK {
+	if code, _, errOut := execute(t, "", "reset", "-b", strings.TrimPrefix(p.Console, "http://")); code != cli.ExitOK {
 		t.Fatalf("reset: exit %d, %s", code, errOut)
 	}
 	var topics []any
@@ -106,17 +108,17 @@ func TestCommandsTakeTheAddressThatABrowserShows(t *testing.T) {
 			{"clock", "The clock is not ahead."},
 		} {
 			code, out, errOut := execute(t, "", append(strings.Fields(step.args), "-b", address)...)
-			if code != exitOK || !strings.Contains(out, step.want) {
+			if code != cli.ExitOK || !strings.Contains(out, step.want) {
 				t.Errorf("%s -b %s: exit %d, %q, %s; want %q", step.args, address, code, out, errOut, step.want)
 			}
 		}
-		if code, _, errOut := execute(t, "", "why", "-b", p.Bootstrap, "--console", address); code != exitOK {
+		if code, _, errOut := execute(t, "", "why", "-b", p.Bootstrap, "--console", address); code != cli.ExitOK {
 			t.Errorf("why --console %s: exit %d, %s", address, code, errOut)
 		}
 	}
 	code, _, errOut := execute(t, "", "wait", "records", "orders", "-b", p.Console)
-	if code != exitUsage || !strings.Contains(errOut, "needs that of a broker") {
-		t.Errorf("wait -b %s: exit %d, %q; want %d", p.Console, code, errOut, exitUsage)
+	if code != cli.ExitUsage || !strings.Contains(errOut, "needs that of a broker") {
+		t.Errorf("wait -b %s: exit %d, %q; want %d", p.Console, code, errOut, cli.ExitUsage)
 	}
 	response, err := http.Post(p.Console+"/api/reset?fixtur=shop.jsonl", "", nil)
 	if err != nil {
@@ -128,8 +130,9 @@ func TestCommandsTakeTheAddressThatABrowserShows(t *testing.T) {
 	}
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer other.Close()
-	if code, _, errOut := execute(t, "", "reset", "-b", other.URL); code != exitFailed || !strings.Contains(errOut, "nothing was deleted") {
-		t.Errorf("a reset of another server: exit %d, %q; want %d", code, errOut, exitFailed)
+	if code, _, errOut := execute(t, "", "reset", "-b", other.URL); code != cli.ExitFailed ||
+		!strings.Contains(errOut, "nothing was deleted") {
+		t.Errorf("a reset of another server: exit %d, %q; want %d", code, errOut, cli.ExitFailed)
 	}
 }
 
@@ -164,14 +167,15 @@ func TestResetSaysWhyNot(t *testing.T) {
 		code          int
 		want          string
 	}{
-		{"serve", serve(), exitFailed, "--set oncelog.reset.enable=true"},
-		{"serve with a page", serve("--set", "oncelog.events=100"), exitFailed, "--set oncelog.reset.enable=true"},
-		{"serve that allows it", serve("--set", "oncelog.reset.enable=true"), exitOK, ""},
-		{"the image", serve("--container"), exitOK, ""},
-		{"the image that does not", serve("--container", "--set", "oncelog.reset.enable=false"), exitFailed, "--set oncelog.reset.enable=true"},
-		{"dev that does not", strings.TrimPrefix(off.Console, "http://"), exitFailed, "--set oncelog.reset.enable=true"},
-		{"nobody", silentAddress(t), exitUnreachable, "start oncelog dev"},
-		{"no address", "local host", exitUsage, "host:port"},
+		{"serve", serve(), cli.ExitFailed, "--set oncelog.reset.enable=true"},
+		{"serve with a page", serve("--set", "oncelog.events=100"), cli.ExitFailed, "--set oncelog.reset.enable=true"},
+		{"serve that allows it", serve("--set", "oncelog.reset.enable=true"), cli.ExitOK, ""},
+		{"the image", serve("--container"), cli.ExitOK, ""},
+		{"the image that does not", serve("--container", "--set", "oncelog.reset.enable=false"), cli.ExitFailed,
+			"--set oncelog.reset.enable=true"},
+		{"dev that does not", strings.TrimPrefix(off.Console, "http://"), cli.ExitFailed, "--set oncelog.reset.enable=true"},
+		{"nobody", silentAddress(t), cli.ExitUnreachable, "start oncelog dev"},
+		{"no address", "local host", cli.ExitUsage, "host:port"},
 	} {
 		if code, _, errOut := execute(t, "", "reset", "-b", test.address); code != test.code || !strings.Contains(errOut, test.want) {
 			t.Errorf("%s: exit %d, %q; want %d and %q", test.what, code, errOut, test.code, test.want)
@@ -189,7 +193,7 @@ func TestCommandsSayThatAResetEndedThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	reset := func() {
-		if code, _, errOut := execute(t, "", "reset", "--console", p.Console, "--fixture", file); code != exitOK {
+		if code, _, errOut := execute(t, "", "reset", "--console", p.Console, "--fixture", file); code != cli.ExitOK {
 			t.Fatalf("reset: exit %d, %s", code, errOut)
 		}
 	}
@@ -216,7 +220,7 @@ func TestCommandsSayThatAResetEndedThem(t *testing.T) {
 		}()
 		_, err := io.Copy(io.Discard, printed)
 		in.Close()
-		if code := <-ended; err != nil || code != exitFailed || !strings.Contains(errOut.String(), "was deleted, perhaps by a reset") {
+		if code := <-ended; err != nil || code != cli.ExitFailed || !strings.Contains(errOut.String(), "was deleted, perhaps by a reset") {
 			t.Errorf("%s: exit %d, %v, %s", args, code, err, &errOut)
 		}
 	}

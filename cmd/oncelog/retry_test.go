@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // runWithFault adds a fault rule for the requests of oncelog's own client, runs the command args against p, and returns
@@ -16,11 +18,11 @@ import (
 func runWithFault(t *testing.T, p *process, rule string, args ...string) string {
 	t.Helper()
 	add := append([]string{"fault", "add", "--control", p.Control}, strings.Fields(rule+" client=oncelog")...)
-	if code, _, errOut := execute(t, "", add...); code != exitOK {
+	if code, _, errOut := execute(t, "", add...); code != cli.ExitOK {
 		t.Fatal(errOut)
 	}
 	code, out, errOut := execute(t, "", append(args, "-b", p.Bootstrap, "--timeout", hangs.String())...)
-	if code != exitOK {
+	if code != cli.ExitOK {
 		t.Fatalf("%v with %s: exit %d, %s", args, rule, code, errOut)
 	}
 	return out
@@ -38,9 +40,9 @@ func TestDescribeRetriesTransientErrors(t *testing.T) {
 func TestRetryEnds(t *testing.T) {
 	for answer, want := range map[error]time.Duration{kerr.NotCoordinator: time.Minute, kerr.UnknownTopicOrPartition: 0, nil: 0} {
 		synctest.Test(t, func(t *testing.T) {
-			a := &app{client: clientFlags{timeout: time.Minute}}
+			a := &cli.App{Client: cli.ClientFlags{Timeout: time.Minute}}
 			began := time.Now()
-			err := a.retry(t.Context(), func() error { return answer })
+			err := a.Retry(t.Context(), func() error { return answer })
 			if took := time.Since(began); !errors.Is(err, answer) || took != want {
 				t.Errorf("%v after %v, want %v after %v", err, took, answer, want)
 			}
@@ -50,11 +52,11 @@ func TestRetryEnds(t *testing.T) {
 
 func TestRetryReportsTheCauseOfATimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := &app{client: clientFlags{timeout: time.Minute}}
-		ctx, cancel := context.WithTimeout(t.Context(), a.client.timeout)
+		a := &cli.App{Client: cli.ClientFlags{Timeout: time.Minute}}
+		ctx, cancel := context.WithTimeout(t.Context(), a.Client.Timeout)
 		defer cancel()
 		calls := 0
-		err := a.retry(ctx, func() error {
+		err := a.Retry(ctx, func() error {
 			if calls++; calls == 1 {
 				return kerr.NotCoordinator
 			}

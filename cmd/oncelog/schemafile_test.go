@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 func TestProduceWithProtoFiles(t *testing.T) {
@@ -63,7 +65,7 @@ func TestProduceWithProtoFiles(t *testing.T) {
 		"x --schema " + filepath.Join(dir, "edition.proto"): "editions are not supported",
 	} {
 		code, _, errOut := execute(t, order, strings.Fields("produce "+command+" -b "+w.p.Bootstrap)...)
-		if code == exitOK || !strings.Contains(errOut, want) {
+		if code == cli.ExitOK || !strings.Contains(errOut, want) {
 			t.Errorf("%s: exit %d, %s; want %q", command, code, errOut, want)
 		}
 	}

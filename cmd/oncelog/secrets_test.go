@@ -27,6 +27,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 )
 
@@ -111,7 +112,7 @@ func TestNoOutputHasASecret(t *testing.T) {
 	for _, args := range []string{"user create bob", "user list", "why --console " + strings.TrimPrefix(p.HTTP, "http://"), "topic list", "log dump " + filepath.Join(dir, "data", "00000000000000000000000000000001-0") + " --deep"} {
 		for _, format := range []string{"table", "json"} {
 			code, out, errOut := execute(t, secret+"scram\n", append(strings.Fields(args), "--command-config", clientFile, "-b", at, "-o", format)...)
-			if said[args+" "+format] = out + errOut; code != exitOK {
+			if said[args+" "+format] = out + errOut; code != cli.ExitOK {
 				t.Errorf("%s: exit %d, %s", args, code, errOut)
 			}
 		}
@@ -253,8 +254,8 @@ func TestReportsHaveNoSecret(t *testing.T) {
 	report := func(name string) string { return filepath.Join(dir, "report."+name) }
 	code, out, errOut := execute(t, "", "conformance", "run", "login/password", "group/offset/2", "-b", p.Bootstrap, "--command-config", filepath.Join(broker, login.ClientFile),
 		"--json", report("json"), "--html", report("html"), "--junit", report("xml"), "--md", report("md"), "--traces", filepath.Join(dir, "traces"))
-	if code != exitFailed {
-		t.Errorf("exit %d, want %d for the rule that is not kept: %s", code, exitFailed, errOut)
+	if code != cli.ExitFailed {
+		t.Errorf("exit %d, want %d for the rule that is not kept: %s", code, cli.ExitFailed, errOut)
 	}
 	all, logins := out+errOut, false
 	err := filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/fixture"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // TestProduceReadsWhatPeopleSave checks that produce stores the same two records from text or JSON input with
@@ -38,7 +39,7 @@ func TestProduceReadsWhatPeopleSave(t *testing.T) {
 	} {
 		topic := strings.ReplaceAll(name, " ", "-")
 		code, out, errOut := execute(t, c.in, append(strings.Fields(c.args), "produce", topic, "-b", p.Bootstrap)...)
-		if want := topic + " 0 0\n" + topic + " 0 1\n"; code != exitOK || out != want || errOut != "" {
+		if want := topic + " 0 0\n" + topic + " 0 1\n"; code != cli.ExitOK || out != want || errOut != "" {
 			t.Errorf("%s: exit %d, printed %q, errors %q; want %q", name, code, out, errOut, want)
 			continue
 		}
@@ -61,17 +62,26 @@ func TestProduceSaysWhatItStored(t *testing.T) {
 		stored   int
 		want     string
 	}{
-		"a broken object":          {many + "{\"value\":\n", "--input json", exitUsage, 20_000, "line 20001: the JSON object does not end on its line; write each object on one line; the 20000 records before it are stored"},
-		"two objects on a line":    {"{\"value\":\"1\"}{\"value\":\"2\"}\n", "--input json", exitUsage, 0, `line 1: "{\"value\":\"2\"}" follows the JSON object; write each object on a line of its own; nothing is stored`},
-		"a number in place":        {"{\"value\":\"1\"}\n\n{\"topic\":2}", "--input json", exitUsage, 1, "line 3: topic is a number, want text; the record before it is stored"},
-		"Latin-1":                  {"{\"value\":\"1\"}\n{\"value\":\"M\xfcller\"}", "--input json", exitUsage, 1, "line 2: not UTF-8, save the file as UTF-8; the record before it is stored"},
-		"UTF-16":                   {"\xff\xfea\x00\n\x00b", "", exitUsage, 1, "line 2: half a character of UTF-16"},
-		"no such partition":        {"a\nb\n", "-p 7", exitFailed, 0, "line 1: topic no-such-partition does not exist, and a new one has no partition 7 (it has only 0); create it: oncelog topic create no-such-partition --partitions 8; nothing is stored"},
-		"none in the second line":  {"{\"value\":\"1\"}\n{\"value\":\"2\",\"partition\":1}", "--input json", exitFailed, 1, "line 2: topic none-in-the-second-line has no partition 1 (it has only 0); the record before it is stored"},
-		"a record too large":       {"a\n" + large + "\nb\n", "", exitFailed, 2, "line 2: MESSAGE_TOO_LARGE: The request included a message larger than the max message size the server will accept"},
-		"the same with delimiter":  {"a;" + large + ";b", "-D ;", exitFailed, 2, "record 2: MESSAGE_TOO_LARGE: "},
-		"control records":          {`{"control":"COMMIT","key":null,"value":null}`, "--input json", exitUsage, 0, "line 1: control records cannot be written; leave out --show-control; nothing is stored"},
-		"a transaction is aborted": {"{\"value\":\"1\"}\n{\"valeu\":\"2\"}", "--input json --txn t-1", exitUsage, 1, `line 2: field "valeu" is not known; transaction t-1 is aborted`},
+		"a broken object": {many + "{\"value\":\n", "--input json", cli.ExitUsage, 20_000,
+			"line 20001: the JSON object does not end on its line; write each object on one line; the 20000 records before it are stored"},
+		"two objects on a line": {"{\"value\":\"1\"}{\"value\":\"2\"}\n", "--input json", cli.ExitUsage, 0,
+			`line 1: "{\"value\":\"2\"}" follows the JSON object; write each object on a line of its own; nothing is stored`},
+		"a number in place": {"{\"value\":\"1\"}\n\n{\"topic\":2}", "--input json", cli.ExitUsage, 1,
+			"line 3: topic is a number, want text; the record before it is stored"},
+		"Latin-1": {"{\"value\":\"1\"}\n{\"value\":\"M\xfcller\"}", "--input json", cli.ExitUsage, 1,
+			"line 2: not UTF-8, save the file as UTF-8; the record before it is stored"},
+		"UTF-16": {"\xff\xfea\x00\n\x00b", "", cli.ExitUsage, 1, "line 2: half a character of UTF-16"},
+		"no such partition": {"a\nb\n", "-p 7", cli.ExitFailed, 0, "line 1: topic no-such-partition does not exist, " +
+			"and a new one has no partition 7 (it has only 0); create it: oncelog topic create no-such-partition --partitions 8; nothing is stored"},
+		"none in the second line": {"{\"value\":\"1\"}\n{\"value\":\"2\",\"partition\":1}", "--input json", cli.ExitFailed, 1,
+			"line 2: topic none-in-the-second-line has no partition 1 (it has only 0); the record before it is stored"},
+		"a record too large": {"a\n" + large + "\nb\n", "", cli.ExitFailed, 2,
+			"line 2: MESSAGE_TOO_LARGE: The request included a message larger than the max message size the server will accept"},
+		"the same with delimiter": {"a;" + large + ";b", "-D ;", cli.ExitFailed, 2, "record 2: MESSAGE_TOO_LARGE: "},
+		"control records": {`{"control":"COMMIT","key":null,"value":null}`, "--input json", cli.ExitUsage, 0,
+			"line 1: control records cannot be written; leave out --show-control; nothing is stored"},
+		"a transaction is aborted": {"{\"value\":\"1\"}\n{\"valeu\":\"2\"}", "--input json --txn t-1", cli.ExitUsage, 1,
+			`line 2: field "valeu" is not known; transaction t-1 is aborted`},
 	} {
 		topic := strings.ReplaceAll(name, " ", "-")
 		code, out, errOut := execute(t, c.in, append(strings.Fields(c.args), "produce", topic, "-b", p.Bootstrap)...)
@@ -89,8 +99,8 @@ func TestProduceCreatesNoTopicForAWrongPartition(t *testing.T) {
 		code int
 		list string
 	}{
-		{"-p 3", exitFailed, "[]\n"},
-		{"-p 2", exitOK, `"topic":"t"`},
+		{"-p 3", cli.ExitFailed, "[]\n"},
+		{"-p 2", cli.ExitOK, `"topic":"t"`},
 	} {
 		if code, _, errOut := execute(t, "a\n", append(strings.Fields(c.args), "produce", "t", "-b", p.Bootstrap)...); code != c.code {
 			t.Errorf("%s: exit %d, %s; want %d", c.args, code, errOut, c.code)
@@ -110,11 +120,13 @@ func TestProduceSaysHowItsTransactionEnded(t *testing.T) {
 		code             int
 		read             string // what a read_committed consumer reads afterwards
 	}{
-		{"lose-answer api=EndTxn txid=told", "--txn told", "transaction told committed: 1 record\n", exitOK, "x"},
-		{"error api=EndTxn code=TRANSACTION_ABORTABLE txid=refused", "--txn refused", "oncelog: commit transaction refused: TRANSACTION_ABORTABLE: ", exitFailed, "x"},
-		{"lose-answer api=EndTxn txid=never times=all", "--txn never --timeout 3s", "oncelog: commit transaction never (see oncelog txn describe never): no answer, so it may have happened or not: ", exitUnreachable, "xx"},
+		{"lose-answer api=EndTxn txid=told", "--txn told", "transaction told committed: 1 record\n", cli.ExitOK, "x"},
+		{"error api=EndTxn code=TRANSACTION_ABORTABLE txid=refused", "--txn refused",
+			"oncelog: commit transaction refused: TRANSACTION_ABORTABLE: ", cli.ExitFailed, "x"},
+		{"lose-answer api=EndTxn txid=never times=all", "--txn never --timeout 3s", "oncelog: " +
+			"commit transaction never (see oncelog txn describe never): no answer, so it may have happened or not: ", cli.ExitUnreachable, "xx"},
 	} {
-		if code, _, errOut := execute(t, "", "fault", "add", c.rule, "--control", strings.TrimPrefix(p.HTTP, "http://")); code != exitOK {
+		if code, _, errOut := execute(t, "", "fault", "add", c.rule, "--control", strings.TrimPrefix(p.HTTP, "http://")); code != cli.ExitOK {
 			t.Fatal(errOut)
 		}
 		code, _, errOut := execute(t, "x\n", append(strings.Fields(c.args), "produce", "orders", "-b", p.Bootstrap)...)
@@ -149,8 +161,9 @@ func TestRecordsAreStoredThoughNobodyReadsTheOutput(t *testing.T) {
 		code int
 		want string
 	}{
-		"head": {syscall.EPIPE, exitOK, "standard output was closed; the 20000 records are stored\n"},
-		"full": {syscall.ENOSPC, exitFailed, "oncelog: print where the records went: no space left on device; the 20000 records are stored\n"},
+		"head": {syscall.EPIPE, cli.ExitOK, "standard output was closed; the 20000 records are stored\n"},
+		"full": {syscall.ENOSPC, cli.ExitFailed, "oncelog: print where the records went: no space left on device; " +
+			"the 20000 records are stored\n"},
 	} {
 		var errOut bytes.Buffer
 		in := io.LimitReader(endless("x\n"), 2*n)
@@ -187,7 +200,7 @@ func TestConsumedObjectsAreProducedAgain(t *testing.T) {
 	}
 	copied := strings.Join(in, "\n")
 	for _, topic := range []string{"a", "b"} {
-		if code, _, errOut := execute(t, copied, "produce", topic, "--input", "json", "-b", p.Bootstrap); code != exitOK {
+		if code, _, errOut := execute(t, copied, "produce", topic, "--input", "json", "-b", p.Bootstrap); code != cli.ExitOK {
 			t.Fatalf("exit %d, %s", code, errOut)
 		}
 		_, copied, _ = execute(t, "", "consume", topic, "-e", "-o", "json", "-b", p.Bootstrap)
@@ -249,8 +262,8 @@ func TestProduceEndsWhenTheBrokerIsGone(t *testing.T) {
 			}
 		}
 		p.kill()
-		if code := <-ended; code != exitUnreachable {
-			t.Errorf("%v: exit %d, want %d; it said %.300s", mode, code, exitUnreachable, output)
+		if code := <-ended; code != cli.ExitUnreachable {
+			t.Errorf("%v: exit %d, want %d; it said %.300s", mode, code, cli.ExitUnreachable, output)
 		}
 	}
 }

@@ -1,14 +1,13 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/try"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
@@ -20,16 +19,17 @@ func storeTry(t *testing.T, r *verdict.Result) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	store := verdict.Store{Dir: filepath.FromSlash(verdict.Folder)}
 	files := map[string][]byte{filepath.Join(r.Try, verdict.ResultFile): text}
 	for n := range r.LastRun() + 1 {
-		folder := tries().RunFolder(r.Try, n)
+		folder := store.RunFolder(r.Try, n)
 		if err := os.MkdirAll(folder, 0o700); err != nil {
 			t.Fatal(err)
 		}
 		files[filepath.Join(r.Try, filepath.Base(folder), verdict.StoryFile)] = nil
 	}
 	for name, content := range files {
-		if err := os.WriteFile(filepath.Join(tries().Dir, name), content, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(store.Dir, name), content, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -46,28 +46,14 @@ func TestTheNewestTryWithTheRunIsMeant(t *testing.T) {
 		line, out, err string
 		code           int
 	}{
-		{"try show 2 --no-open", "run 2: killed early", "the newest try failed, so this is run 2 of 20260101-100000: pay all", exitOK},
-		{"try show 0 --no-open", "SyntaxError", "", exitOK},
-		{"try show 3 --no-open", "", "this try has only run 0, without a failure: SyntaxError", exitUsage},
-		{"try show 2 --no-open --try 20260101-100001", "", "this try has only run 0", exitUsage},
+		{"try show 2 --no-open", "run 2: killed early", "the newest try failed, so this is run 2 of 20260101-100000: pay all", cli.ExitOK},
+		{"try show 0 --no-open", "SyntaxError", "", cli.ExitOK},
+		{"try show 3 --no-open", "", "this try has only run 0, without a failure: SyntaxError", cli.ExitUsage},
+		{"try show 2 --no-open --try 20260101-100001", "", "this try has only run 0", cli.ExitUsage},
 	} {
 		code, out, said := execute(t, "", strings.Fields(c.line)...)
 		if code != c.code || !strings.Contains(out, c.out) || !strings.Contains(said, c.err) || (said == "") != (c.err == "") {
 			t.Errorf("%s: exit %d, %s%s, want %s%s", c.line, code, out, said, c.out, c.err)
 		}
-	}
-}
-
-func TestAttemptsInALog(t *testing.T) {
-	var log bytes.Buffer
-	tell := (&app{out: &log}).attempts(2)
-	for _, done := range []int{0, 0, 1} {
-		tell(try.Progress{Total: 3, Done: done})
-	}
-	want := "Repeating run 2: attempt 1 of 3\n" +
-		"Repeating run 2: attempt 1 of 3 again (it could not be judged)\n" +
-		"Repeating run 2: attempt 2 of 3\n"
-	if log.String() != want {
-		t.Errorf("the log has %q, want %q", log.String(), want)
 	}
 }

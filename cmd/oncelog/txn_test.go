@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // explained returns the history of a transactional id, decoded from the JSON output of txn explain.
 func explained(t *testing.T, p *process, id string) (s explain.History) {
 	t.Helper()
 	code, out, errOut := execute(t, "", "txn", "explain", id, "-b", p.Bootstrap, "--console", strings.TrimPrefix(p.HTTP, "http://"), "-o", "json")
-	if code != exitOK {
+	if code != cli.ExitOK {
 		t.Fatalf("explain: exit %d, %s", code, errOut)
 	}
 	if err := json.Unmarshal([]byte(out), &s); err != nil {
@@ -27,7 +28,7 @@ func explained(t *testing.T, p *process, id string) (s explain.History) {
 func TestAnOpenTransactionIsExplainedAndEnded(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1")
 	for _, end := range []string{"abort", "expire"} {
-		if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "--txn", "pay", "--hang", "-b", p.Bootstrap); code != exitOK {
+		if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "--txn", "pay", "--hang", "-b", p.Bootstrap); code != cli.ExitOK {
 			t.Fatalf("produce: exit %d, %s", code, errOut)
 		}
 		s := explained(t, p, "pay")
@@ -39,12 +40,13 @@ func TestAnOpenTransactionIsExplainedAndEnded(t *testing.T) {
 			code int
 			want string
 		}{
-			{"txn find-hanging", exitOK, "0 of 1 open transactions hang"},
-			{"txn abort orders:0 --start-offset " + strings.TrimSpace(text(s.Held[0].First)[0]), exitFailed, "does not hang: it belongs to pay"},
-			{"txn abort orders:0 --start-offset 999", exitFailed, "open ones begin at "},
-			{"txn " + end + " pay", exitOK, "InitProducerId"},
-			{"txn " + end + " pay", exitFailed, "pay has no open transaction; its state is CompleteAbort"},
-			{"txn " + end + " nobody", exitFailed, "TRANSACTIONAL_ID_NOT_FOUND"},
+			{"txn find-hanging", cli.ExitOK, "0 of 1 open transactions hang"},
+			{"txn abort orders:0 --start-offset " + strings.TrimSpace(cli.Cells(s.Held[0].First)[0]), cli.ExitFailed,
+				"does not hang: it belongs to pay"},
+			{"txn abort orders:0 --start-offset 999", cli.ExitFailed, "open ones begin at "},
+			{"txn " + end + " pay", cli.ExitOK, "InitProducerId"},
+			{"txn " + end + " pay", cli.ExitFailed, "pay has no open transaction; its state is CompleteAbort"},
+			{"txn " + end + " nobody", cli.ExitFailed, "TRANSACTIONAL_ID_NOT_FOUND"},
 		} {
 			if code, _, errOut := execute(t, "", append(strings.Fields(test.args), "-b", p.Bootstrap)...); code != test.code || !strings.Contains(errOut, test.want) {
 				t.Errorf("%s: exit %d, %s; want %d, %s", test.args, code, errOut, test.code, test.want)
@@ -67,11 +69,11 @@ func TestAnOpenTransactionIsExplainedAndEnded(t *testing.T) {
 // On a broker with --faults, txn expire makes the transaction time out.
 func TestExpireIsATimeoutWhereFaultsAreTaken(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--faults", "--topic", "orders:1")
-	if code, _, errOut := execute(t, "a\n", "produce", "orders", "--txn", "pay", "--hang", "-b", p.Bootstrap); code != exitOK {
+	if code, _, errOut := execute(t, "a\n", "produce", "orders", "--txn", "pay", "--hang", "-b", p.Bootstrap); code != cli.ExitOK {
 		t.Fatalf("produce: exit %d, %s", code, errOut)
 	}
 	code, _, errOut := execute(t, "", "txn", "expire", "pay", "-b", p.Bootstrap, "--console", strings.TrimPrefix(p.HTTP, "http://"))
-	if code != exitOK || !strings.Contains(errOut, "has timed out") {
+	if code != cli.ExitOK || !strings.Contains(errOut, "has timed out") {
 		t.Fatalf("expire: exit %d, %s", code, errOut)
 	}
 	s := explained(t, p, "pay")

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/check"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance/nemesis"
 	"github.com/oncelog/oncelog/conformance/verify"
 )
@@ -18,25 +20,26 @@ func TestChaos(t *testing.T) {
 	long(t)
 	t.Setenv(asProgram, "1") // for the brokers, which are this program
 	var dir, out, errOut string
-	code, report := exitIncomplete, verdictReport{}
-	for try := 1; code == exitIncomplete && try <= 5; try++ { // a busy machine may make too little progress
-		dir, report = filepath.Join(t.TempDir(), fmt.Sprint("run", try)), verdictReport{}
+	code, report := cli.ExitIncomplete, check.VerdictReport{}
+	for try := 1; code == cli.ExitIncomplete && try <= 5; try++ { // a busy machine may make too little progress
+		dir, report = filepath.Join(t.TempDir(), fmt.Sprint("run", try)), check.VerdictReport{}
 		code, out, errOut = execute(t, "", "verify", "chaos", "--for", fmt.Sprintf("%ds", 1<<(try-1)), "--seed", "1", "--keep", "--dir", dir, "--fault", "kill-leader,isolate-leader,pause-coordinator", "-o", "json")
 		if err := json.Unmarshal([]byte(out), &report); err != nil {
 			t.Fatalf("exit %d, %v; said:\n%s", code, err, errOut)
 		}
 	}
-	if code != exitOK || report.Verdict != "passed" || report.Seed != 1 || report.Figures.Faults["isolate-leader"] == 0 {
+	if code != cli.ExitOK || report.Verdict != "passed" || report.Seed != 1 || report.Figures.Faults["isolate-leader"] == 0 {
 		t.Errorf("exit %d, %+v\n%s", code, report, errOut)
 	}
 	if c := report.Replicas; c == nil || c.Partitions < 3*3+3*3+2*10 || c.Entries < nemesis.RoundAcked || c.Records == 0 {
 		t.Errorf("replicas %+v, want all partitions of the load and of the coordinators compared", report.Replicas)
 	}
 	corruptLog(t, dir)
-	if r, err := compareReplicas(t.Context(), dir); err == nil && len(r.differences) == 0 {
+	if r, err := check.CompareReplicas(t.Context(), dir); err == nil && len(r.Differences) == 0 {
 		t.Error("a changed byte on one broker was not found")
 	}
-	if code, again, errOut := execute(t, "", "verify", "check", filepath.Join(dir, "history.jsonl")); code != exitOK || !strings.Contains(again, "anomalies  0") {
+	if code, again, errOut := execute(t, "", "verify", "check", filepath.Join(dir, "history.jsonl")); code != cli.ExitOK ||
+		!strings.Contains(again, "anomalies  0") {
 		t.Errorf("judged again: exit %d, %s%s", code, again, errOut)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "1.log")); err != nil {
@@ -68,7 +71,7 @@ func corruptLog(t *testing.T, dir string) {
 	}
 }
 
-// compareReplicas reports a replica that holds a different record, and names its directory and the offset.
+// check.CompareReplicas reports a replica that holds a different record, and names its directory and the offset.
 func TestBentReplicaIsFound(t *testing.T) {
 	dir := t.TempDir()
 	for i, folder := range replicaDirs(t, []string{"a", "b", "c"}, []string{"a", "bent", "c"}, []string{"a", "b"}) {
@@ -76,8 +79,9 @@ func TestBentReplicaIsFound(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	r, err := compareReplicas(t.Context(), dir)
-	if err != nil || r.Partitions != 1 || r.Settled != 0 || len(r.differences) != 1 || !strings.Contains(r.differences[0], filepath.Join(dir, "2")) || !strings.Contains(r.differences[0], "offset 1") {
+	r, err := check.CompareReplicas(t.Context(), dir)
+	if err != nil || r.Partitions != 1 || r.Settled != 0 || len(r.Differences) != 1 ||
+		!strings.Contains(r.Differences[0], filepath.Join(dir, "2")) || !strings.Contains(r.Differences[0], "offset 1") {
 		t.Errorf("%+v, %v; want the second broker named, at offset 1", r, err)
 	}
 }
@@ -87,11 +91,11 @@ func TestCompareAcks(t *testing.T) {
 	long(t)
 	t.Setenv(asProgram, "1")
 	var results []nemesis.AcksResult
-	code, out, errOut := exitIncomplete, "", ""
-	for try := 1; code == exitIncomplete && try <= 5; try++ { // if the machine stalls for a second, no acknowledged record is lost
+	code, out, errOut := cli.ExitIncomplete, "", ""
+	for try := 1; code == cli.ExitIncomplete && try <= 5; try++ { // if the machine stalls for a second, no acknowledged record is lost
 		code, out, errOut = execute(t, "", "verify", "acks", "-o", "json")
 	}
-	if err := json.Unmarshal([]byte(out), &results); err != nil || code != exitOK || len(results) != 4 {
+	if err := json.Unmarshal([]byte(out), &results); err != nil || code != cli.ExitOK || len(results) != 4 {
 		t.Fatalf("exit %d, %v, %s\n%s", code, err, out, errOut)
 	}
 	for _, r := range results {
@@ -115,32 +119,38 @@ func TestCheckOfAHistory(t *testing.T) {
 		}
 	}
 	save(verify.History{{Kind: verify.Ack, Value: "gone", Topic: "t"}})
-	if code, out, _ := execute(t, "", "verify", "check", name); code != exitFailed || !strings.Contains(out, "lost-write: gone was acknowledged at t-0@0 and is nowhere") {
+	if code, out, _ := execute(t, "", "verify", "check", name); code != cli.ExitFailed ||
+		!strings.Contains(out, "lost-write: gone was acknowledged at t-0@0 and is nowhere") {
 		t.Errorf("a lost record: exit %d, %s", code, out)
 	}
 	save(nil)
-	if code, out, _ := execute(t, "", "verify", "check", name); code != exitIncomplete || !strings.Contains(out, "missed     0 rounds, at least 1 needed") {
+	if code, out, _ := execute(t, "", "verify", "check", name); code != cli.ExitIncomplete ||
+		!strings.Contains(out, "missed     0 rounds, at least 1 needed") {
 		t.Errorf("nothing: exit %d, %s", code, out)
 	}
 	if err := os.WriteFile(name, []byte("{\"kind\":\"round\"}\r\n{\"kind\":\"acked\"}\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, _, errOut := execute(t, "", "verify", "check", name); code != exitUsage || !strings.Contains(errOut, name+`: line 2: kind "acked" is not known`) {
+	if code, _, errOut := execute(t, "", "verify", "check", name); code != cli.ExitUsage ||
+		!strings.Contains(errOut, name+`: line 2: kind "acked" is not known`) {
 		t.Errorf("no history: exit %d, %s", code, errOut)
 	}
 	undecided := filepath.Join("..", "..", "conformance", "verify", "testdata", "undecided.jsonl")
-	if code, out, errOut := execute(t, "", "verify", "check", undecided, "-o", "json"); code != exitIncomplete || !strings.Contains(out, `"not_judged"`) || !strings.Contains(errOut, "not judged") {
+	if code, out, errOut := execute(t, "", "verify", "check", undecided, "-o", "json"); code != cli.ExitIncomplete ||
+		!strings.Contains(out, `"not_judged"`) || !strings.Contains(errOut, "not judged") {
 		t.Errorf("a search that was given up: exit %d, %s%s", code, out, errOut)
 	}
 	save(verify.History{{Kind: verify.Round}})
 	page := name + ".html"
-	if code, _, errOut := execute(t, "", "verify", "check", name, "--view", page); code != exitOK || !strings.Contains(errOut, page+" was not written: the history has no commit") {
+	if code, _, errOut := execute(t, "", "verify", "check", name, "--view", page); code != cli.ExitOK ||
+		!strings.Contains(errOut, page+" was not written: the history has no commit") {
 		t.Errorf("nothing to draw: exit %d, %s", code, errOut)
 	}
-	if code, _, _ := execute(t, "", "verify", "check", name+".none"); code != exitUsage {
+	if code, _, _ := execute(t, "", "verify", "check", name+".none"); code != cli.ExitUsage {
 		t.Errorf("no file: exit %d", code)
 	}
-	if code, _, errOut := execute(t, "", "verify", "chaos", "--fault", "none"); code != exitUsage || !strings.Contains(errOut, "kill-leader") {
+	if code, _, errOut := execute(t, "", "verify", "chaos", "--fault", "none"); code != cli.ExitUsage ||
+		!strings.Contains(errOut, "kill-leader") {
 		t.Errorf("no such fault: exit %d, %s", code, errOut)
 	}
 }
@@ -151,37 +161,30 @@ func TestVerifyRun(t *testing.T) {
 	long(t)
 	p := start(t, "dev", "--headless", "--port", "0")
 	history, page := filepath.Join(t.TempDir(), "h.jsonl"), filepath.Join(t.TempDir(), "offsets.html")
-	code, out, errOut, report := exitIncomplete, "", "", verdictReport{}
-	for try := 1; code == exitIncomplete && try <= 5; try++ { // a busy machine may make too little progress
-		report = verdictReport{}
+	code, out, errOut, report := cli.ExitIncomplete, "", "", check.VerdictReport{}
+	for try := 1; code == cli.ExitIncomplete && try <= 5; try++ { // a busy machine may make too little progress
+		report = check.VerdictReport{}
 		code, out, errOut = execute(t, "", "verify", "run", "-b", p.Bootstrap, "--for", fmt.Sprintf("%ds", 3<<(try-1)), "--lifetime", "2s", "--late", "0.3", "--lost", "0.05", "--cut", "0.05", "--zombies", "0.1", "--settle", "15s", "--history", history, "-o", "json")
 		if err := json.Unmarshal([]byte(out), &report); err != nil {
 			t.Fatalf("exit %d, %v; said:\n%s", code, err, errOut)
 		}
 	}
 	f := report.Figures
-	if code != exitOK || report.Verdict != "passed" || report.Seed == 0 || report.History != history || f.Transfers == 0 || f.Polled == 0 || f.LateCopies == 0 || f.Zombies == 0 ||
+	if code != cli.ExitOK || report.Verdict != "passed" || report.Seed == 0 || report.History != history || f.Transfers == 0 ||
+		f.Polled == 0 || f.LateCopies == 0 || f.Zombies == 0 ||
 		report.TransactionVersion == nil || *report.TransactionVersion != 2 {
 		t.Errorf("exit %d, %+v\n%s", code, report, errOut)
 	}
-	if code, again, errOut := execute(t, "", "verify", "check", history, "--view", page); code != exitOK || !strings.Contains(again, "anomalies  0") || !strings.Contains(errOut, "draws group") {
+	if code, again, errOut := execute(t, "", "verify", "check", history, "--view", page); code != cli.ExitOK ||
+		!strings.Contains(again, "anomalies  0") || !strings.Contains(errOut, "draws group") {
 		t.Errorf("judged again: exit %d, %s%s", code, again, errOut)
 	}
 	if drawn, err := os.ReadFile(page); err != nil || !strings.Contains(string(drawn), "commit ") {
 		t.Errorf("%v, %d bytes; want the page of an offset", err, len(drawn))
 	}
-	if code, topics, errOut := execute(t, "", "topic", "list", "-b", p.Bootstrap); code != exitOK || strings.Contains(topics, "oncelog-verify") {
+	if code, topics, errOut := execute(t, "", "topic", "list", "-b", p.Bootstrap); code != cli.ExitOK ||
+		strings.Contains(topics, "oncelog-verify") {
 		t.Errorf("left behind: exit %d, %s%s", code, topics, errOut)
-	}
-}
-
-// If verify run cannot read the final logs, as when its broker is gone, it saves the history and exits as incomplete
-// instead of giving a verdict.
-func TestRunWithoutLogsIsNotJudged(t *testing.T) {
-	f := runFlags{history: filepath.Join(t.TempDir(), "h.jsonl")}
-	err := f.notJudged(verify.History{{Kind: verify.Round}})
-	if kept, readErr := os.ReadFile(f.history); exitCode(t.Context(), err) != exitIncomplete || readErr != nil || !strings.Contains(string(kept), "round") {
-		t.Errorf("%v, %q, %v", err, kept, readErr)
 	}
 }
 
@@ -191,11 +194,11 @@ func TestVerifyRunRefuses(t *testing.T) {
 		want string
 		code int
 	}{
-		{[]string{"--workload", "none"}, "append, bank, etl", exitUsage},
-		{[]string{"--late", "30"}, "--late must be between 0 and 1", exitUsage},
-		{[]string{"--for", "0s"}, "--duration must be more than 0s", exitUsage},
-		{[]string{"-b", "192.0.2.1:9092"}, "--yes-this-cluster", exitUsage},
-		{[]string{"-b", "127.0.0.1:1"}, "127.0.0.1:1", exitUnreachable},
+		{[]string{"--workload", "none"}, "append, bank, etl", cli.ExitUsage},
+		{[]string{"--late", "30"}, "--late must be between 0 and 1", cli.ExitUsage},
+		{[]string{"--for", "0s"}, "--duration must be more than 0s", cli.ExitUsage},
+		{[]string{"-b", "192.0.2.1:9092"}, "--yes-this-cluster", cli.ExitUsage},
+		{[]string{"-b", "127.0.0.1:1"}, "127.0.0.1:1", cli.ExitUnreachable},
 	} {
 		if code, _, errOut := execute(t, "", append([]string{"verify", "run"}, c.args...)...); code != c.code || !strings.Contains(errOut, c.want) {
 			t.Errorf("%v: exit %d, %s; want %d and %q", c.args, code, errOut, c.code, c.want)
@@ -217,11 +220,12 @@ func TestHistoriesOfTheManual(t *testing.T) {
 			t.Fatal(err)
 		}
 		code, out, errOut := execute(t, "", "verify", "check", name, "-o", "json")
-		var report verdictReport
+		var report check.VerdictReport
 		if err := json.Unmarshal([]byte(out), &report); err != nil {
 			t.Fatalf("%s: exit %d, %v, %s", want, code, err, errOut)
 		}
-		if passed := want == "passed"; passed != (code == exitOK) || !passed && (code != exitFailed || len(report.Anomalies) != 1 || report.Anomalies[want] != 1) {
+		if passed := want == "passed"; passed != (code == cli.ExitOK) ||
+			!passed && (code != cli.ExitFailed || len(report.Anomalies) != 1 || report.Anomalies[want] != 1) {
 			t.Errorf("want %s: exit %d, %s", want, code, out)
 		}
 		judged++

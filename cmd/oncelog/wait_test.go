@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 const shop = `{"topic": "orders", "partitions": 3}
@@ -40,22 +42,22 @@ func TestWaitAndSave(t *testing.T) {
 				code int
 				want string
 			}{
-				{"wait group billing --topic orders", exitOK, ""},
-				{"wait records orders -n 2", exitOK, `"value":"two"`},
-				{"save", exitOK, `"value":{"amount":5}`},
-				{"produce orders", exitOK, ""},
-				{"wait group billing --topic orders --timeout 3s", exitFailed, "billing has read 2 of 3 records of orders; it has no members"},
-				{"wait records orders -n 4 --timeout 3s", exitFailed, "orders has 3 committed records instead of 4"},
-				{"wait transaction pay-1 --timeout 3s", exitFailed, "no producer has used the transactional id pay-1"},
-				{"wait group billing --members 0", exitOK, ""},
-				{"wait group billing", exitUsage, "--topic TOPIC or --members NUMBER"},
-				{"save --topic order", exitFailed, "order"},
-				{"reset --fixture shop.jsonl", exitOK, "The broker has started from shop.jsonl."},
-				{"reset --fixture other.jsonl", exitUsage, "not started with a fixture other.jsonl, but with shop.jsonl"},
-				{"reset --keep-times", exitUsage, "--keep-times needs --fixture"},
-				{"reset --fixture=", exitUsage, "--fixture needs the name of a file"},
-				{"reset --fixture " + empty, exitUsage, "nothing was deleted: the fixture has no topics and no records"},
-				{"save", exitOK, `"value":{"amount":5}`},
+				{"wait group billing --topic orders", cli.ExitOK, ""},
+				{"wait records orders -n 2", cli.ExitOK, `"value":"two"`},
+				{"save", cli.ExitOK, `"value":{"amount":5}`},
+				{"produce orders", cli.ExitOK, ""},
+				{"wait group billing --topic orders --timeout 3s", cli.ExitFailed, "billing has read 2 of 3 records of orders; it has no members"},
+				{"wait records orders -n 4 --timeout 3s", cli.ExitFailed, "orders has 3 committed records instead of 4"},
+				{"wait transaction pay-1 --timeout 3s", cli.ExitFailed, "no producer has used the transactional id pay-1"},
+				{"wait group billing --members 0", cli.ExitOK, ""},
+				{"wait group billing", cli.ExitUsage, "--topic TOPIC or --members NUMBER"},
+				{"save --topic order", cli.ExitFailed, "order"},
+				{"reset --fixture shop.jsonl", cli.ExitOK, "The broker has started from shop.jsonl."},
+				{"reset --fixture other.jsonl", cli.ExitUsage, "not started with a fixture other.jsonl, but with shop.jsonl"},
+				{"reset --keep-times", cli.ExitUsage, "--keep-times needs --fixture"},
+				{"reset --fixture=", cli.ExitUsage, "--fixture needs the name of a file"},
+				{"reset --fixture " + empty, cli.ExitUsage, "nothing was deleted: the fixture has no topics and no records"},
+				{"save", cli.ExitOK, `"value":{"amount":5}`},
 			} {
 				fields, address := strings.Fields(step.args), p.Bootstrap
 				if fields[0] == "reset" {
@@ -63,7 +65,7 @@ func TestWaitAndSave(t *testing.T) {
 				}
 				code, out, errOut := execute(t, "three\n", append(fields, "-b", address)...)
 				for range 3 { // wait has only a tenth of its timeout to look for reasons, which a busy machine can use up
-					if strings.Contains(step.args, "--timeout") && !strings.Contains(errOut, step.want) && code != exitOK {
+					if strings.Contains(step.args, "--timeout") && !strings.Contains(errOut, step.want) && code != cli.ExitOK {
 						code, out, errOut = execute(t, "", append(fields, "-b", address, "--timeout", "5s")...)
 					}
 				}
@@ -85,8 +87,8 @@ func TestWaitAndSave(t *testing.T) {
 func TestDevNamesTheMistakeInAFixture(t *testing.T) {
 	file := writeFixture(t, shop+"\n\n"+`{"topic": "orders", "valeu": "x"}`)
 	code, _, errOut := execute(t, "", "dev", "--port", "0", "--fixture", file)
-	if want := file + `: line 7: field "valeu" is not known`; code != exitUsage || !strings.Contains(errOut, want) {
-		t.Errorf("exit %d, %q; want %d and %q", code, errOut, exitUsage, want)
+	if want := file + `: line 7: field "valeu" is not known`; code != cli.ExitUsage || !strings.Contains(errOut, want) {
+		t.Errorf("exit %d, %q; want %d and %q", code, errOut, cli.ExitUsage, want)
 	}
 }
 

@@ -4,17 +4,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 func TestWhyARecordWasRefused(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1", "--set", "message.max.bytes=1000")
-	if code, _, _ := execute(t, strings.Repeat("a", 2000), "produce", "orders", "-b", p.Bootstrap); code != exitFailed {
+	if code, _, _ := execute(t, strings.Repeat("a", 2000), "produce", "orders", "-b", p.Bootstrap); code != cli.ExitFailed {
 		t.Fatalf("produce: exit %d", code)
 	}
-	if code, _, errOut := execute(t, "", "group", "seek", "billing", "orders", "-b", p.Bootstrap); code != exitOK {
+	if code, _, errOut := execute(t, "", "group", "seek", "billing", "orders", "-b", p.Bootstrap); code != cli.ExitOK {
 		t.Fatalf("group seek: exit %d, %s", code, errOut)
 	}
 	silent := start(t, "dev", "--port", "0", "--headless")
@@ -24,15 +23,15 @@ func TestWhyARecordWasRefused(t *testing.T) {
 		code      int
 		out, talk string
 	}{
-		{"why -b " + p.Bootstrap, exitOK, "limit 1000", ""},
-		{"why -o json -b " + p.Bootstrap, exitOK, `"cause":"batch too large"`, ""},
-		{"why --client other -b " + p.Bootstrap, exitOK, "", "No record was rejected, duplicated or lost"},
-		{"why --group billing -b " + p.Bootstrap, exitOK, "", "No record was rejected, duplicated or lost"},
-		{"why --group biling -b " + p.Bootstrap, exitOK, "", "group biling does not exist; did you mean billing?\n"},
-		{"why --group mail -o json -b " + p.Bootstrap, exitOK, "[]\n", "group mail does not exist; these exist: billing\n"},
-		{"why --topic other -b " + p.Bootstrap, exitOK, "", "topic other does not exist; these exist: orders\n"},
-		{"why -b " + silent.Bootstrap, exitUnreachable, "", "oncelog.events"},
-		{"why -b " + p.Bootstrap + " --console " + silent.Bootstrap + "," + page, exitOK, "limit 1000", silent.Bootstrap},
+		{"why -b " + p.Bootstrap, cli.ExitOK, "limit 1000", ""},
+		{"why -o json -b " + p.Bootstrap, cli.ExitOK, `"cause":"batch too large"`, ""},
+		{"why --client other -b " + p.Bootstrap, cli.ExitOK, "", "No record was rejected, duplicated or lost"},
+		{"why --group billing -b " + p.Bootstrap, cli.ExitOK, "", "No record was rejected, duplicated or lost"},
+		{"why --group biling -b " + p.Bootstrap, cli.ExitOK, "", "group biling does not exist; did you mean billing?\n"},
+		{"why --group mail -o json -b " + p.Bootstrap, cli.ExitOK, "[]\n", "group mail does not exist; these exist: billing\n"},
+		{"why --topic other -b " + p.Bootstrap, cli.ExitOK, "", "topic other does not exist; these exist: orders\n"},
+		{"why -b " + silent.Bootstrap, cli.ExitUnreachable, "", "oncelog.events"},
+		{"why -b " + p.Bootstrap + " --console " + silent.Bootstrap + "," + page, cli.ExitOK, "limit 1000", silent.Bootstrap},
 	} {
 		args := strings.Fields(test.args)
 		if !strings.Contains(test.args, silent.Bootstrap) {
@@ -58,7 +57,7 @@ func TestWhyARecordIsDuplicatedOrLost(t *testing.T) {
 		{"c\n", "produce orders --acks 0 -b " + p.Bootstrap},
 		{"", "fault hits 2 --wait 1 -b " + at}, // with acks=0, the command ends before its request arrives
 	} {
-		if code, _, errOut := execute(t, step.in, strings.Fields(step.args)...); code != exitOK {
+		if code, _, errOut := execute(t, step.in, strings.Fields(step.args)...); code != cli.ExitOK {
 			t.Fatalf("%s: exit %d, %s", step.args, code, errOut)
 		}
 	}
@@ -71,7 +70,7 @@ func TestWhyARecordIsDuplicatedOrLost(t *testing.T) {
 		{duplicated, "the answer was lost, and the client sent the batch again"},
 		{duplicated, "enable.idempotence=true"},
 	} {
-		if code != exitOK || !strings.Contains(c.got, c.want) {
+		if code != cli.ExitOK || !strings.Contains(c.got, c.want) {
 			t.Errorf("exit %d, %s\n%s\nwant %q", code, errOut, c.got, c.want)
 		}
 	}
@@ -80,37 +79,17 @@ func TestWhyARecordIsDuplicatedOrLost(t *testing.T) {
 		code      int
 		out, talk string
 	}{
-		{"orders:0@1", exitOK, "A copy of offset 0. The broker's answer was lost (injected fault 1, ", ""},
-		{"orders:0@1 -o json", exitOK, `{"about":"orders:0@1","text":"A copy of offset 0. `, ""},
-		{"orders:0@9", exitFailed, "", "orders-0 has no offset 9 yet: the next record gets offset 2"},
-		{"orders:7@0", exitFailed, "", "topic orders has no partition 7 (it has only partition 0)"},
-		{"other:0@0", exitFailed, "", "topic other does not exist"},
-		{"orders:0", exitUsage, "", "ask about TOPIC:PARTITION@OFFSET"},
-		{"orders:0@1 --pid 1", exitUsage, "", "--pid cannot be used with orders:0@1"},
+		{"orders:0@1", cli.ExitOK, "A copy of offset 0. The broker's answer was lost (injected fault 1, ", ""},
+		{"orders:0@1 -o json", cli.ExitOK, `{"about":"orders:0@1","text":"A copy of offset 0. `, ""},
+		{"orders:0@9", cli.ExitFailed, "", "orders-0 has no offset 9 yet: the next record gets offset 2"},
+		{"orders:7@0", cli.ExitFailed, "", "topic orders has no partition 7 (it has only partition 0)"},
+		{"other:0@0", cli.ExitFailed, "", "topic other does not exist"},
+		{"orders:0", cli.ExitUsage, "", "ask about TOPIC:PARTITION@OFFSET"},
+		{"orders:0@1 --pid 1", cli.ExitUsage, "", "--pid cannot be used with orders:0@1"},
 	} {
 		code, out, talk := execute(t, "", append(strings.Fields("why "+c.args), "-b", p.Bootstrap, "--console", at)...)
 		if code != c.code || !strings.HasPrefix(out, c.out) || !strings.Contains(talk, c.talk) || c.out == "" && out != "" {
 			t.Errorf("why %s: exit %d\n%s%s", c.args, code, out, talk)
-		}
-	}
-}
-
-// TestWhyLeavesOutThePage checks that the event filter of oncelog why honors --client, and matches the console page's
-// own client only if --client names it.
-func TestWhyLeavesOutThePage(t *testing.T) {
-	for _, c := range []struct {
-		asked, refused string
-		want           bool
-	}{
-		{"", "shop", true},
-		{"", console.ClientID, false},
-		{"shop", "shop", true},
-		{"shop", "bank", false},
-		{console.ClientID, console.ClientID, true},
-	} {
-		f := whyFlags{client: c.asked, pid: -1}
-		if got := f.wants(&event.Event{Client: c.refused}); got != c.want {
-			t.Errorf("--client %q explains a refusal of %q: %t, want %t", c.asked, c.refused, got, c.want)
 		}
 	}
 }
@@ -120,7 +99,7 @@ func TestWhyNamesItsGapsInEachFormat(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1", "--set", "oncelog.events=4")
 	for _, value := range []string{"a", "b", "c", "d", "e"} {
-		if code, _, talk := execute(t, value, "produce", "orders", "-b", p.Bootstrap); code != exitOK {
+		if code, _, talk := execute(t, value, "produce", "orders", "-b", p.Bootstrap); code != cli.ExitOK {
 			t.Fatalf("produce: exit %d, %s", code, talk)
 		}
 	}

@@ -87,12 +87,17 @@ func (s *scan) node(n ast.Node) bool {
 		s.call(n)
 	case *ast.ValueSpec:
 		for _, name := range n.Names {
-			if c, ok := s.TypesInfo.Defs[name].(*types.Const); ok && s.Name == "main" && strings.HasPrefix(name.Name, "exit") {
-				s.add("exit code %s: %s", c.Val(), name.Name)
+			if c, ok := s.TypesInfo.Defs[name].(*types.Const); ok && s.declaresExitCode(name.Name) {
+				s.add("exit code %s: exit%s", c.Val(), name.Name[len("exit"):])
 			}
 		}
 	}
 	return true
+}
+
+// declaresExitCode reports whether the named constant is an exit code. Earlier releases have them in package main.
+func (s *scan) declaresExitCode(name string) bool {
+	return s.Name == "cli" && strings.HasPrefix(name, "Exit") || s.Name == "main" && strings.HasPrefix(name, "exit")
 }
 
 // text returns the value of a constant string expression, or "" for any other expression.
@@ -146,7 +151,7 @@ func (s *scan) call(n *ast.CallExpr) {
 		if route := s.text(n.Args[0]); route != "" {
 			s.add("route %s", route)
 		}
-	case "print", "printJSON", "Encode":
+	case "Print", "PrintJSON", "print", "printJSON", "Encode":
 		value, ok := n.Args[0].(*ast.CompositeLit)
 		if !ok {
 			return

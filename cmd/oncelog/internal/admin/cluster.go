@@ -1,0 +1,231 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+)
+
+// ClusterCommand returns the command "oncelog cluster".
+func ClusterCommand(a *cli.App) *cobra.Command {
+	return a.CommandGroup(&cobra.Command{
+		Use:   "cluster",
+		Short: "Show, add, remove, kill, pause and partition brokers",
+		Long: `Show, add and remove the brokers of any cluster.
+
+Kill, pause and partition the brokers of oncelog dev, if it runs with --faults or
+--processes. oncelog fault does the same by rules, which can wait for a request.`,
+	}, append(ClusterFaultCommands(a), clusterStatusCommand(a), clusterAdd(a), clusterRemove(a))...)
+}
+
+// A clusterBroker is one broker as cluster status shows it.
+type clusterBroker struct {
+	ID         int32  `json:"node_id"`
+	Address    string `json:"address"`
+	Rack       string `json:"rack,omitempty"`
+	Controller bool   `json:"controller"`
+	Leaders    int    `json:"leaders"`
+	Replicas   int    `json:"replicas"`
+	// Fenced reports whether the broker is registered but does not respond.
+	Fenced bool `json:"fenced"`
+	// Quorum is the broker's role in the metadata quorum: leader, voter or observer. Lag is the number of metadata records
+	// that the broker lacks, or -1 if the leader has not heard from it.
+	Quorum string `json:"quorum,omitempty"`
+	Lag    int64  `json:"lag"`
+}
+
+// A ClusterStatus summarizes the metadata of a cluster, including internal topics.
+type ClusterStatus struct {
+	ClusterID  string          `json:"cluster_id"`
+	Controller int32           `json:"controller"`
+	Brokers    []clusterBroker `json:"brokers"`
+	Partitions int             `json:"partitions"`
+	// Quorum is the reason why the state of the metadata quorum is unknown. It is empty if the state is known.
+	Quorum          string   `json:"quorum_error,omitempty"`
+	Leaderless      []string `json:"without_leader"`
+	UnderReplicated []string `json:"under_replicated"`
+	// Silent lists the brokers that did not respond to this command. Their replicas count as not in sync.
+	Silent []int32 `json:"not_responding,omitempty"`
+
+	replicas map[int32]int // number of replicas by broker
+}
+
+// statusOf summarizes the metadata: the leaders and replicas of each broker, in order of id, and the partitions that
+// are leaderless or under-replicated.
+func statusOf(meta kadm.Metadata) (ClusterStatus, error) {
+	s := ClusterStatus{ClusterID: meta.Cluster, Controller: meta.Controller, Brokers: []clusterBroker{}, Leaderless: []string{},
+		UnderReplicated: []string{}}
+	leaders, replicas := map[int32]int{}, map[int32]int{}
+	for _, topic := range meta.Topics.Sorted() {
+		if topic.Err != nil {
+			return s, fmt.Errorf("topic %s: %w", topic.Topic, topic.Err)
+		}
+		for _, p := range topic.Partitions.Sorted() {
+			if p.Err != nil && !errors.Is(p.Err, kerr.LeaderNotAvailable) && !errors.Is(p.Err, kerr.ReplicaNotAvailable) {
+				return s, fmt.Errorf("%s-%d: %w", p.Topic, p.Partition, p.Err)
+			}
+			s.Partitions++
+			name := fmt.Sprintf("%s-%d", p.Topic, p.Partition)
+			if p.Leader < 0 {
+				s.Leaderless = append(s.Leaderless, name)
+			} else {
+				leaders[p.Leader]++
+			}
+			if len(p.ISR) < len(p.Replicas) {
+				s.UnderReplicated = append(s.UnderReplicated, name)
+			}
+			for _, r := range p.Replicas {
+				replicas[r]++
+			}
+		}
+	}
+	s.replicas = replicas
+	for _, b := range meta.Brokers { // kadm sorts them
+		one := clusterBroker{ID: b.NodeID, Address: fmt.Sprintf("%s:%d", b.Host, b.Port), Controller: b.NodeID == meta.Controller, Leaders: leaders[b.NodeID], Replicas: replicas[b.NodeID]}
+		if b.Rack != nil {
+			one.Rack = *b.Rack
+		}
+		s.Brokers = append(s.Brokers, one)
+	}
+	return s, nil
+}
+
+// addFenced merges the brokers of a DescribeCluster response into s: it marks the fenced ones, and adds those that the
+// metadata did not list.
+func (s *ClusterStatus) addFenced(brokers []kmsg.DescribeClusterResponseBroker) {
+	for _, b := range brokers {
+		if at := slices.IndexFunc(s.Brokers, func(have clusterBroker) bool { return have.ID == b.NodeID }); at >= 0 {
+			s.Brokers[at].Fenced = b.IsFenced
+			continue
+		}
+		one := clusterBroker{ID: b.NodeID, Address: fmt.Sprintf("%s:%d", b.Host, b.Port), Replicas: s.replicas[b.NodeID], Fenced: b.IsFenced}
+		if b.Rack != nil {
+			one.Rack = *b.Rack
+		}
+		s.Brokers = append(s.Brokers, one)
+	}
+	slices.SortFunc(s.Brokers, func(a, b clusterBroker) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// addQuorum sets each broker's role in the metadata quorum, and its lag behind the end of the metadata log.
+func (s *ClusterStatus) addQuorum(state kmsg.DescribeQuorumResponseTopicPartition) {
+	end := int64(0)
+	for _, m := range state.CurrentVoters {
+		end = max(end, m.LogEndOffset)
+	}
+	for role, members := range map[string][]kmsg.DescribeQuorumResponseTopicPartitionReplicaState{"voter": state.CurrentVoters, "observer": state.Observers} {
+		for _, m := range members {
+			at := slices.IndexFunc(s.Brokers, func(b clusterBroker) bool { return b.ID == m.ReplicaID })
+			if at < 0 {
+				continue // a dedicated controller, as Kafka can have
+			}
+			b := &s.Brokers[at]
+			b.Quorum, b.Lag = role, end-m.LogEndOffset
+			if m.LogEndOffset < 0 {
+				b.Lag = -1
+			}
+			if m.ReplicaID == state.LeaderID {
+				b.Quorum = "leader"
+			}
+		}
+	}
+}
+
+// statusTimeout is how long status waits for a broker before it tries another. A paused broker still accepts connections.
+const statusTimeout = time.Second
+
+func clusterStatusCommand(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use: "status", Short: "Show brokers, and partitions without leader or replicas",
+		RunE: a.ReadWithClient(func(ctx context.Context, client *kgo.Client, _ []string) error {
+			status, err := fetchStatus(ctx, client)
+			if err != nil {
+				return err
+			}
+			return printStatus(a, status)
+		}, kgo.RequestTimeoutOverhead(statusTimeout)),
+	}
+}
+
+// fetchStatus requests the metadata, the quorum state and the fenced brokers, and returns the status that cluster
+// status prints. It omits information that an older broker cannot provide.
+func fetchStatus(ctx context.Context, client *kgo.Client) (ClusterStatus, error) {
+	meta, err := kadm.NewClient(client).Metadata(ctx)
+	if err != nil {
+		return ClusterStatus{}, err
+	}
+	silent := confirmPartitions(ctx, client, meta)
+	status, err := statusOf(meta)
+	if err != nil {
+		return status, err
+	}
+	status.Silent = silent
+	quorum, unknown := describeQuorum(ctx, client)
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeFencedBrokers, req.EndpointType = true, 1
+	if resp, err := req.RequestWith(ctx, client); err == nil && resp.ErrorCode == 0 {
+		status.addFenced(resp.Brokers)
+	} else if ctx.Err() != nil {
+		return status, ctx.Err()
+	}
+	if unknown != nil {
+		status.Quorum = unknown.Error()
+	} else {
+		status.addQuorum(quorum.Topics[0].Partitions[0])
+	}
+	return status, nil
+}
+
+func printStatus(a *cli.App, s ClusterStatus) error {
+	var rows [][]string
+	for _, b := range s.Brokers {
+		role, state, lag := b.Quorum, "", fmt.Sprint(b.Lag)
+		if b.Controller {
+			role = "controller"
+		}
+		if b.Fenced {
+			state = "fenced"
+		}
+		if b.Quorum == "" || b.Lag < 0 {
+			lag = "?"
+		}
+		rows = append(rows, cli.Cells(b.ID, b.Address, b.Leaders, b.Replicas, role, lag, state))
+	}
+	if err := a.Print(s, []string{"BROKER", "ADDRESS", "LEADS", "REPLICAS", "ROLE", "LAG", "STATE"}, rows); err != nil || a.Format == "json" {
+		return err
+	}
+	_, err := fmt.Fprintf(a.Out, "\ncluster %s, %d partitions\nwithout leader: %s\nunder-replicated: %s\n",
+		s.ClusterID, s.Partitions, someOf(s.Leaderless), someOf(s.UnderReplicated))
+	if err == nil && len(s.Silent) > 0 {
+		_, err = fmt.Fprintf(a.Out, "brokers %v did not respond, so their partitions count as under-replicated\n", s.Silent)
+	}
+	if err == nil && s.Quorum != "" {
+		_, err = fmt.Fprintf(a.Out, "the quorum is unknown: %s\n", s.Quorum)
+	}
+	return err
+}
+
+// someOf formats a list of partition names as their count and the first ten names, or as "none".
+func someOf(names []string) string {
+	const shown = 10
+	switch n := len(names); {
+	case n == 0:
+		return "none"
+	case n > shown:
+		return fmt.Sprintf("%d (%s and %d more)", n, strings.Join(names[:shown], " "), n-shown)
+	default:
+		return fmt.Sprintf("%d (%s)", n, strings.Join(names, " "))
+	}
+}

@@ -1,0 +1,24 @@
+// Package admin has the commands that show and change the state of a cluster: topic, group, txn, acl, user, cluster and
+// why.
+//
+//	topic.go               oncelog topic
+//	group.go               oncelog group, with describe and delete
+//	group_list.go          group list
+//	group_members.go       group members
+//	group_seek.go          group seek
+//	group_share.go         describes share groups
+//	group_in_flight.go     the records that members of a share group hold
+//	group_dead_letters.go  the dead letters of a share group
+//	txn.go                 oncelog txn, with list, describe and producers
+//	txn_end.go             txn abort and expire
+//	txn_explain.go         txn explain
+//	txn_hanging.go         txn find-hanging
+//	acl.go                 oncelog acl
+//	user.go                oncelog user
+//	cluster.go             oncelog cluster, with status
+//	cluster_leaders.go     checks the status against what each broker reports
+//	cluster_add.go         cluster add
+//	cluster_remove.go      cluster remove
+//	cluster_fault.go       kills, pauses and isolates the brokers of oncelog dev
+//	why.go                 oncelog why
+package admin

@@ -1,0 +1,164 @@
+package admin
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+)
+
+// GroupCommand returns the command "oncelog group".
+func GroupCommand(a *cli.App) *cobra.Command {
+	return a.CommandGroup(&cobra.Command{Use: "group", Short: "List, describe, move and delete consumer groups and share groups"},
+		groupList(a), groupDescribe(a), groupMembersCommand(a), groupSeek(a), groupDelete(a))
+}
+
+// A LagRow is one partition of one group. In a share group, all records before the committed offset are acknowledged or
+// archived, and several members may have the partition; their names are separated by commas.
+type LagRow struct {
+	Group     string `json:"group"`
+	State     string `json:"state"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Committed int64  `json:"committed_offset"`
+	End       int64  `json:"end_offset"`
+	Lag       int64  `json:"lag"`
+	Member    string `json:"member"`
+	Client    string `json:"client_id"`
+	Host      string `json:"host"`
+
+	Type        string `json:"type"`
+	Epoch       int32  `json:"epoch"`        // group epoch; -1 for a classic group, whose members have no epoch either
+	MemberEpoch int32  `json:"member_epoch"` // epoch of the member that owns the partition
+	MovesTo     string `json:"moves_to"`     // client id of the member that gets the partition once the owner has released it
+
+	InFlight *inFlight `json:"in_flight,omitempty"` // of a share group, if a console shows it
+
+	DeadLetterTopic   string `json:"dead_letter_topic,omitempty"`   // of a share group
+	DeadLetterProblem string `json:"dead_letter_problem,omitempty"` // why that topic cannot receive records
+}
+
+func groupDescribe(a *cli.App) *cobra.Command {
+	var consoles cli.EventFlags
+	cmd := &cobra.Command{
+		Use: "describe GROUP...", Aliases: []string{"lag"}, Short: "Show members, committed offsets and lag",
+		Long: `Show the members, committed offsets and lag of groups. A dash means that the broker
+has no such number yet.
+
+For a share group, the command also names its dead-letter topic, and lists the records
+in flight: those that are locked, available again, or waiting for their dead letters.
+The list needs the console of an oncelog broker.`,
+		RunE: a.ReadWithClient(func(ctx context.Context, client *kgo.Client, groups []string) error {
+			admin := a.AdminOf(client)
+			lags, err := admin.Lag(ctx, groups...)
+			if err != nil {
+				return err
+			}
+			var all []LagRow
+			for _, g := range lags.Sorted() {
+				rows, err := describeRows(ctx, client, &g)
+				if err != nil {
+					return describeError(ctx, admin, g.Group, err)
+				}
+				all = append(all, rows...)
+			}
+			if err := addInFlight(ctx, a, client, &consoles, all); err != nil {
+				return err
+			}
+			return printLags(a, all)
+		}),
+	}
+	consoles.On(cmd)
+	return cmd
+}
+
+func printLags(a *cli.App, rows []LagRow) error {
+	found := cli.NewListing("GROUP", "STATE", "TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "CLIENT", "HOST", "MOVES-TO")
+	for _, r := range rows {
+		committed, lag := r.Committed, r.Lag
+		if r.InFlight != nil && (lag < 0 || r.InFlight.Start > committed) { // the leader is ahead of the share coordinator
+			committed, lag = r.InFlight.Start, r.InFlight.Lag
+		}
+		found.Add(r, r.Group, r.State, r.Topic, r.Partition, orDash(committed), orDash(r.End), orDash(lag), r.Client, r.Host, r.MovesTo)
+	}
+	if err := a.PrintListing(found); err != nil || a.Format == "json" {
+		return err
+	}
+	if err := printInFlight(a, rows); err != nil {
+		return err
+	}
+	printDeadLetters(a, rows)
+	return nil
+}
+
+// describeRows returns one row for each partition of a group of any type, with its offsets, lag and member.
+func describeRows(ctx context.Context, client *kgo.Client, g *kadm.DescribedGroupLag) ([]LagRow, error) {
+	err := g.Error()
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return shareRows(ctx, client, g.Group)
+	}
+	if err != nil {
+		return nil, err
+	}
+	rows := lagRows(g)
+	return rows, addMembers(ctx, client, g.Group, rows)
+}
+
+func lagRows(g *kadm.DescribedGroupLag) (rows []LagRow) {
+	for _, p := range g.Lag.Sorted() {
+		row := LagRow{Group: g.Group, State: g.State, Topic: p.Topic, Partition: p.Partition, Committed: p.Commit.At, End: p.End.Offset,
+			Lag: p.Lag}
+		if p.Member != nil {
+			row.Member, row.Client, row.Host = p.Member.MemberID, p.Member.ClientID, p.Member.ClientHost
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// describeError returns the error to print after describing a group failed with err. It lists the groups to distinguish
+// a group that does not exist from other failures, because the client retries a missing group with a request that not
+// every broker supports.
+func describeError(ctx context.Context, admin *kadm.Client, group string, err error) error {
+	if cli.IsTransient(err) { // no broker lists a group that has no coordinator
+		return cli.Failed(cli.ExitFailed, "describe %s: %w", group, err)
+	}
+	if listed, failure := admin.ListGroups(ctx); failure == nil {
+		if _, exists := listed[group]; !exists {
+			return cli.Failed(cli.ExitFailed, "%s", cli.NoSuch("group", group, listed.Groups()))
+		}
+	}
+	return cli.Failed(cli.ExitFailed, "describe %s: %w", group, err)
+}
+
+// refusedAs returns refusal if err is a Kafka error code from the broker, other than an authorization error. It returns
+// other errors, such as of the network, unchanged, so that they keep their own exit code.
+func refusedAs(err, refusal error) error {
+	if errors.As(err, new(*kerr.Error)) && !errors.As(err, new(*kadm.AuthError)) {
+		return refusal
+	}
+	return err
+}
+
+func groupDelete(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use: "delete GROUP...", Short: "Delete empty groups and their offsets",
+		RunE: a.RunWithAdmin(func(ctx context.Context, admin *kadm.Client, groups []string) error {
+			results, err := admin.DeleteGroups(ctx, groups...)
+			if err != nil {
+				return err
+			}
+			return deleteEach(a, groups, func(group string) error {
+				if err := results[group].Err; err != nil {
+					return cli.Failed(cli.ExitFailed, "delete %s: %w", group, err)
+				}
+				return nil
+			})
+		}),
+	}
+}

@@ -1,0 +1,115 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+)
+
+// A groupRow is one group as group list shows it.
+type groupRow struct {
+	Group       string `json:"group"`
+	State       string `json:"state"`
+	Type        string `json:"type"` // "classic", "consumer" for the new protocol (KIP-848), or "share"
+	Protocol    string `json:"protocol_type"`
+	Coordinator int32  `json:"coordinator"`
+
+	// With --lag, these are as in console.GroupOverview.
+	Lag      *int64 `json:"lag,omitempty"`
+	Progress string `json:"progress,omitempty"`
+}
+
+func groupList(a *cli.App) *cobra.Command {
+	var withLag bool
+	cmd := &cobra.Command{
+		Use: "list", Short: "List groups",
+		Long: `List groups. LAG is at most how many records follow the committed offsets, as on the page.
+A + means that other partitions have records but no commit. A dash means that the group has
+no commits, and ? that its lag is not known.`,
+	}
+	cmd.RunE = a.ReadWithAdmin(func(ctx context.Context, admin *kadm.Client, _ []string) error {
+		groups, err := admin.ListGroups(ctx)
+		if err != nil {
+			return err
+		}
+		if _, onTerminal := a.Out.(*cli.Terminal); !cmd.Flags().Changed("lag") {
+			withLag = onTerminal && a.Format == "table"
+		}
+		if !withLag {
+			return printGroups(a, groups, nil)
+		}
+		lags := map[string]console.GroupOverview{}
+		if err := surveyGroups(ctx, a, lags); err != nil {
+			fmt.Fprintf(a.Err, "the lag is not known: %s\n", explain.Printable(err.Error()))
+		}
+		return printGroups(a, groups, lags)
+	})
+	cmd.Flags().BoolVar(&withLag, "lag", false, "add the lag, which a table on a terminal has anyway")
+	return cmd
+}
+
+// surveyGroups stores the page's overview of each group in into, by name.
+func surveyGroups(ctx context.Context, a *cli.App, into map[string]console.GroupOverview) error {
+	options, err := a.Client.Options()
+	if err != nil {
+		return err
+	}
+	page := console.New(console.Config{Client: options})
+	defer page.Close()
+	overview, err := page.Overview(ctx)
+	if err != nil {
+		return err
+	}
+	for _, g := range overview.Groups {
+		into[g.Name] = g
+	}
+	return nil
+}
+
+// printGroups prints the groups, with their lag unless lags is nil.
+func printGroups(a *cli.App, groups kadm.ListedGroups, lags map[string]console.GroupOverview) error {
+	found := cli.NewListing("GROUP", "STATE", "TYPE", "PROTOCOL", "COORDINATOR")
+	if lags != nil {
+		found.Header = append(found.Header, "LAG")
+	}
+	for _, g := range groups.Sorted() {
+		row := groupRow{
+			Group: g.Group, State: g.State, Type: cmp.Or(g.GroupType, classicGroup), Protocol: g.ProtocolType, Coordinator: g.Coordinator,
+		}
+		cells := []any{row.Group, row.State, row.Type, row.Protocol, row.Coordinator}
+		if lags != nil {
+			surveyed, known := lags[g.Group]
+			if !known {
+				surveyed.Lag, surveyed.Progress = -1, "unknown"
+			}
+			row.Lag, row.Progress = &surveyed.Lag, surveyed.Progress
+			cells = append(cells, lagCell(&surveyed))
+		}
+		found.Add(row, cells...)
+	}
+	return a.PrintListing(found)
+}
+
+func lagCell(g *console.GroupOverview) string {
+	switch g.Progress {
+	case "none":
+		return "-"
+	case "unknown":
+		return "?"
+	}
+	lag := fmt.Sprint(g.Lag)
+	if g.Uncommitted > 0 {
+		lag += "+"
+	}
+	if g.Deleted > 0 {
+		lag += fmt.Sprintf(", missed up to %d", g.Deleted)
+	}
+	return lag
+}

@@ -1,0 +1,108 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+)
+
+// A hangingRow is a transaction that will not end by itself.
+type hangingRow struct {
+	explain.OpenTransaction
+	Why string `json:"why"`
+}
+
+func txnFindHanging(a *cli.App) *cobra.Command {
+	var longest time.Duration
+	cmd := &cobra.Command{
+		Use:   "find-hanging [TOPIC|TOPIC:PARTITION]...",
+		Short: "Find transactions that block readers forever",
+		Long: `Find transactions that block read_committed consumers forever: no coordinator
+has them, or they are open for longer than the cluster allows. Without arguments, the
+command searches all partitions. It works with any broker.`,
+		Example: "  oncelog txn find-hanging\n  oncelog txn find-hanging orders payments:3 -b kafka:9092",
+		RunE: a.ReadWithAdmin(func(ctx context.Context, admin *kadm.Client, args []string) error {
+			return findHanging(ctx, a, admin, args, longest)
+		}),
+	}
+	cmd.Flags().DurationVar(&longest, "max-transaction-timeout", 0, "how long a transaction may be open; 0: ask the broker for transaction.max.timeout.ms")
+	return cmd
+}
+
+func findHanging(ctx context.Context, a *cli.App, admin *kadm.Client, args []string, longest time.Duration) error {
+	on, err := namedPartitions(ctx, admin, args)
+	if err != nil {
+		return err
+	}
+	if longest == 0 {
+		if longest, err = brokerDuration(ctx, admin, "transaction.max.timeout.ms"); err != nil {
+			return fmt.Errorf("%w; set --max-transaction-timeout", err)
+		}
+	}
+	open, err := explain.OpenTransactions(ctx, admin, on)
+	if err != nil {
+		return err
+	}
+	found := []hangingRow{}
+	var rows [][]string
+	for _, t := range open {
+		if why := t.Hangs(time.Now(), longest); why != "" {
+			found = append(found, hangingRow{t, why})
+			rows = append(rows, cli.Cells(t.Topic, t.Partition, t.ProducerID, t.ProducerEpoch, t.FirstOffset, t.LastWrite.Format(time.RFC3339), why))
+		}
+	}
+	if err := a.Print(found, []string{"TOPIC", "PARTITION", "PRODUCER ID", "EPOCH", "FIRST OFFSET", "LAST WRITE", "WHY"}, rows); err != nil {
+		return err
+	}
+	fmt.Fprintf(a.Err, "%d of %d open transactions hang\n", len(found), len(open))
+	if len(found) > 0 {
+		t := found[0]
+		fmt.Fprintf(a.Err, "  end one with: oncelog txn abort %s:%d --start-offset %d\n", t.Topic, t.Partition, t.FirstOffset)
+	}
+	return nil
+}
+
+// namedPartitions returns the partitions that the arguments name as TOPIC or TOPIC:PARTITION. Without arguments, it
+// returns all partitions, including internal ones, because transactions also write offsets.
+func namedPartitions(ctx context.Context, admin *kadm.Client, args []string) (kadm.TopicsSet, error) {
+	var set kadm.TopicsSet
+	var whole []string
+	for _, arg := range args {
+		if topic, partition, err := cli.ParsePartition(arg); err == nil {
+			set.Add(topic, partition)
+		} else {
+			whole = append(whole, arg)
+		}
+	}
+	if len(args) > 0 && len(whole) == 0 {
+		return set, nil
+	}
+	topics, err := admin.ListTopicsWithInternal(ctx, whole...)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range topics.Sorted() {
+		if err := cli.TopicError("describe", t.Topic, t.Err, ""); err != nil {
+			return nil, err
+		}
+		set.Add(t.Topic, t.Partitions.Numbers()...)
+	}
+	return set, nil
+}
+
+// brokerDuration returns the named setting of the first listed broker, interpreted as milliseconds.
+func brokerDuration(ctx context.Context, admin *kadm.Client, name string) (time.Duration, error) {
+	value, err := cli.BrokerSetting(ctx, admin, name)
+	if err != nil {
+		return 0, err
+	}
+	ms, err := strconv.ParseInt(value, 10, 64)
+	return time.Duration(ms) * time.Millisecond, err
+}

@@ -1,0 +1,239 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/conformance"
+	"github.com/oncelog/oncelog/conformance/report"
+)
+
+// ConformanceCommand returns the command "oncelog conformance".
+func ConformanceCommand(a *cli.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "conformance",
+		Short: "Check whether a broker answers as Apache Kafka does",
+	}
+	a.FormatFlag(cmd)
+	cmd.AddCommand(conformanceList(a), conformanceRun(a), conformanceReport(a), conformanceDiff(a), conformanceExplain(a),
+		conformanceRecord(a), conformanceMatrix(a))
+	return cmd
+}
+
+// A caseRow is one case as conformance list shows it.
+type caseRow struct {
+	ID          string `json:"id"`
+	Level       string `json:"level"`
+	Title       string `json:"title"`
+	Requirement string `json:"requirement"`
+}
+
+func conformanceList(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "list [ID...]",
+		Short: "List all cases, or those whose ids begin with ID",
+		RunE: func(_ *cobra.Command, filter []string) error {
+			cases, err := conformance.Select(casesWith(filter), filter)
+			if err != nil {
+				return cli.Usage("%w", err)
+			}
+			found := cli.NewListing("ID", "LEVEL", "RULE")
+			for _, c := range cases {
+				row := caseRow{c.ID, string(c.Level), c.Title, c.Requirement}
+				found.Add(row, row.ID, row.Level, row.Title)
+			}
+			return a.PrintListing(found)
+		},
+	}
+}
+
+// suiteFlags holds the flags of conformance run.
+type suiteFlags struct {
+	conformance.Config
+	filter     []string
+	shard      string
+	expect     string
+	strictSkip bool
+	dryRun     bool
+	files      map[string]*string // report file names by format
+
+	registryURL string // test this schema registry instead of a broker
+}
+
+func conformanceRun(a *cli.App) *cobra.Command {
+	var f suiteFlags
+	cmd := &cobra.Command{
+		Use:   "run [ID...]",
+		Short: "Run the cases against a broker",
+		Long: `Run all cases against a broker, or those whose ids begin with ID. The suite creates
+its own topics and groups, named oncelog-..., and deletes them.
+
+With --registry-url, run the rules for schema registries instead, whose ids begin with
+registry.
+
+Exit codes: 0: every case passed or was skipped. 1: a case failed, or passed although
+it was expected to fail. 2: the command line is wrong. 3: no broker answered. 4: a case
+did not run because the broker died, or a case was skipped and you passed
+--strict-skip. 130: you interrupted the run.`,
+		Example: `  oncelog conformance run -b localhost:9092 idempotence txn/fencing
+  oncelog conformance run --destructive --start 'my-broker --port 9092'
+  oncelog conformance run --shard 2/4 --expect known-failures.txt --strict
+  oncelog conformance run --json r.json --junit r.xml --html r.html --md r.md`,
+		RunE: func(cmd *cobra.Command, ids []string) error {
+			f.Filter = append(f.filter, ids...)
+			return runSuite(cmd.Context(), a, f)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringSliceVarP(&f.Brokers, "brokers", "b", []string{"localhost:9092"}, "the broker, host:port")
+	a.Client.FlagSets = append(a.Client.FlagSets, flags)
+	a.Client.SecureOn(flags)
+	flags.BoolVar(&f.AllowRemote, "yes-this-cluster", false, "allow a broker on another machine")
+	flags.StringSliceVar(&f.filter, "filter", nil, "run only the cases whose ids begin like this, as the arguments do")
+	flags.StringVar(&f.shard, "shard", "", "run one part of the cases: 2/4 is the second of four")
+	flags.BoolVar(&f.Destructive, "destructive", false, "also run the cases that can crash a weak broker, last and one by one")
+	flags.StringVar(&f.Start, "start", "", "shell command that starts the broker if none answers, and again if it dies; it is stopped at the end")
+	flags.BoolVar(&f.Strict, "strict", false, "fail if a SHOULD case differs")
+	flags.BoolVar(&f.strictSkip, "strict-skip", false, "exit with code 4 if a case is skipped")
+	flags.StringVar(&f.expect, "expect", "", "file with the cases that are known to fail, one id a line, with the reason after a #")
+	flags.IntVar(&f.Parallel, "parallel", 4, "how many cases run at the same time")
+	flags.IntVar(&f.Repeat, "repeat", 1, "how often each case runs; a case that fails only sometimes is reported as flaky")
+	flags.Uint64Var(&f.Seed, "seed", 0, "shuffle the cases with this seed; 0: run them as listed")
+	flags.DurationVar(&f.Timeout, "timeout", time.Minute, "time limit of one case")
+	flags.StringVar(&f.registryURL, "registry-url", "", "judge this schema registry instead of a broker")
+	f.files = map[string]*string{
+		"json":     flags.String("json", "", "also write the report to this file as JSON (docs/conformance-report.schema.json)"),
+		"junit":    flags.String("junit", "", "also write it as JUnit XML"),
+		"markdown": flags.String("md", "", "also write it as Markdown"),
+		"html":     flags.String("html", "", "also write it as one HTML page"),
+	}
+	flags.StringVar(&f.Traces, "traces", filepath.Join(".oncelog", "runs"), "folder for the requests and answers of each case that differs; empty: none")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "only show which cases would run, and why others would not")
+	return cmd
+}
+
+// config returns the suite's configuration after parsing --shard and the --expect file into it.
+func (f *suiteFlags) config() (conformance.Config, error) {
+	var err error
+	if f.shard != "" {
+		if f.Shard, err = conformance.ParseShard(f.shard); err != nil {
+			return f.Config, err
+		}
+	}
+	if f.expect != "" {
+		file, err := os.Open(f.expect)
+		if err != nil {
+			return f.Config, cli.Usage("--expect: %w", err)
+		}
+		defer file.Close()
+		if f.Expect, err = conformance.ParseExpect(file); err != nil {
+			return f.Config, fmt.Errorf("%s: %w", f.expect, err)
+		}
+	}
+	return f.Config, nil
+}
+
+// runSuite runs the conformance suite against a broker or a schema registry, writes the reports, and returns an error
+// with the exit code for the result. The text report is printed as the cases finish.
+func runSuite(ctx context.Context, a *cli.App, f suiteFlags) error {
+	if f.registryURL != "" {
+		return runRegistrySuite(ctx, a, f)
+	}
+	config, err := f.config()
+	if err != nil {
+		return suiteError(ctx, a, err)
+	}
+	if a.Format != "json" {
+		config.Progress = a.Out
+	}
+	config.Status = terminal(a)
+	if err := suiteAccess(a, &config); err != nil {
+		return err
+	}
+	if f.dryRun {
+		r, err := conformance.Plan(ctx, config)
+		if err != nil {
+			return suiteError(ctx, a, err)
+		}
+		if a.Format == "json" {
+			return r.WriteJSON(a.Out)
+		}
+		return r.WriteText(a.Out)
+	}
+	r, err := conformance.Run(ctx, config)
+	if r.Schema != 0 { // an interrupted run has a report, too
+		if a.Format == "json" {
+			err = errors.Join(err, r.WriteJSON(a.Out))
+		}
+		err = errors.Join(err, f.write(r))
+	}
+	if err != nil {
+		return suiteError(ctx, a, err)
+	}
+	return reportError(r, f.strictSkip)
+}
+
+// suiteAccess sets the TLS configuration and the login in config from the client flags. The --command-config file may
+// also supply the brokers.
+func suiteAccess(a *cli.App, config *conformance.Config) (err error) {
+	a.Client.Brokers = config.Brokers
+	config.TLS, config.Login, err = a.Client.Access()
+	config.Brokers = a.Client.Brokers
+	return err
+}
+
+// write writes the report to each file that the flags name, in that flag's format.
+func (f *suiteFlags) write(r conformance.Report) error {
+	var errs []error
+	for form, name := range f.files {
+		if *name != "" {
+			errs = append(errs, report.WriteFile(*name, report.Forms[form], r))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// terminal returns standard error if it is an interactive terminal and the variable CI is not set. Otherwise it returns nil.
+func terminal(a *cli.App) io.Writer {
+	if file, ok := a.Err.(*os.File); ok && term.IsTerminal(int(file.Fd())) && os.Getenv("CI") == "" && cli.EnableEscapes(file) {
+		return file
+	}
+	return nil
+}
+
+// reportError returns the exit error for a report: cli.ExitFailed if the report is not OK, cli.ExitIncomplete if cases did not
+// run or, with strictSkip, were skipped, and nil otherwise.
+func reportError(r conformance.Report, strictSkip bool) error {
+	switch {
+	case !r.OK():
+		return cli.Failed(cli.ExitFailed, "%s", r.Summary())
+	case r.NotRun() > 0, strictSkip && r.Count(conformance.Skip) > 0:
+		return cli.Failed(cli.ExitIncomplete, "%s", r.Summary())
+	}
+	return nil
+}
+
+// suiteError converts an error of the conformance suite into one with the right exit code and a hint. It distinguishes
+// usage errors from a broker that cannot be reached.
+func suiteError(ctx context.Context, a *cli.App, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, conformance.ErrRemote):
+		return cli.Usage("%w; pass --yes-this-cluster to allow it", err)
+	case errors.Is(err, conformance.ErrConfig):
+		return cli.Usage("%w", err)
+	case errors.Is(err, conformance.ErrAccess):
+		return cli.Failed(cli.ExitUnreachable, "%w; pass --command-config with the properties of a client that can connect", err)
+	}
+	return a.OrPage(ctx, err)
+}

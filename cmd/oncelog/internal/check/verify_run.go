@@ -1,0 +1,297 @@
+package check
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/conformance"
+	"github.com/oncelog/oncelog/conformance/verify"
+)
+
+// runFlags are the flags of verify run.
+type runFlags struct {
+	brokers   []string
+	remote    bool
+	time      time.Duration
+	seed      uint64
+	workloads []string
+	history   string
+	view      string
+	keep      bool
+	settle    time.Duration
+	tolerate  []string
+	verify.Mishaps
+}
+
+func verifyRun(a *cli.App) *cobra.Command {
+	var f runFlags
+	cmd := &cobra.Command{
+		Use:   "run",
+		Short: "Load any broker, disturb its clients, and check the data",
+		Long: `Load any Kafka-compatible broker with idempotent and transactional clients, and
+disturb them: clients are killed, or paused until another one has taken their place;
+connections break; answers get lost; requests arrive a second time, late. The broker
+itself is left alone. At the end, everything that the clients were told is compared
+with the logs.
+
+Workloads: append (transactions over several partitions, with offsets and reads),
+bank (transfers between accounts), etl (consume, transform and produce in
+transactions), idem (idempotent producers), fence (two instances of one transactional
+id), abort (most transactions are aborted or abandoned), churn (group members come
+and go), upgrade (five members of a group change to the new group protocol and back, one
+by one), share (ten workers of a share group; some are slow, and some records always fail).
+
+Exit codes: 0: no guarantee was broken. 1: one was; the history is kept. 2: the command
+line is wrong. 3: no broker answered. 4: not proven, because too little happened, or
+because a check was given up; in that case the history is kept.`,
+		Example: "  oncelog verify run -b localhost:9092 --duration 60s\n  oncelog verify run --workload bank,fence --late 0.3 --history h.jsonl\n  oncelog verify check h.jsonl --view offsets.html",
+		RunE:    func(cmd *cobra.Command, _ []string) error { return verifyBroker(cmd.Context(), a, &f) },
+	}
+	flags := cmd.Flags()
+	flags.StringSliceVarP(&f.brokers, "brokers", "b", []string{"localhost:9092"}, "the broker, host:port")
+	flags.BoolVar(&f.remote, "yes-this-cluster", false, "allow a broker on another machine")
+	durationOn(flags, &f.time, "how long the clients work")
+	flags.Uint64Var(&f.seed, "seed", 0, "seed for what clients do and what happens to them; 0 chooses one and prints it")
+	flags.StringSliceVarP(&f.workloads, "workload", "w", verify.Workloads(), "what the clients do (repeat, or separate with commas); upgrade and share need a broker that supports them")
+	flags.DurationVar(&f.Lifetime, "lifetime", 8*time.Second, "kill each client after about this time; 0: never")
+	flags.Float64Var(&f.Zombies, "zombies", 0.02, "share of the transactions that are paused until another client has taken over the transactional id")
+	flags.Float64Var(&f.Late, "late", 0.05, "share of a producer's requests that arrive a second time, up to 4 s later, on another connection")
+	flags.Float64Var(&f.Lost, "lost", 0.005, "share of these requests whose answer is lost")
+	flags.Float64Var(&f.Cut, "cut", 0.005, "share of these requests that are cut off in the middle")
+	flags.DurationVar(&f.settle, "settle", ChaosSettle,
+		"how long after its timeout an abandoned transaction may stay open; Apache Kafka looks every 10 s")
+	flags.StringSliceVar(&f.tolerate, "tolerate", []string{"lso-above-hw"}, "list these anomalies, but do not fail; why lso-above-hw: docs/verify.md")
+	flags.StringVar(&f.history, "history", "", "write the history to this file, one JSON object a line (docs/verify.md)")
+	flags.StringVar(&f.view, "view", "", "also draw one committed offset, as an HTML page in this file")
+	flags.BoolVar(&f.keep, "keep", false, "do not delete the topics and groups of the run")
+	return cmd
+}
+
+// check validates the flags, and rejects brokers on other machines unless --yes-this-cluster is set.
+func (f *runFlags) check(ctx context.Context) error {
+	if err := verify.CheckWorkloads(f.workloads); err != nil {
+		return cli.Usage("--workload: %w", err)
+	}
+	for name, share := range map[string]float64{"zombies": f.Zombies, "late": f.Late, "lost": f.Lost, "cut": f.Cut} {
+		if share < 0 || share > 1 {
+			return cli.Usage("--%s must be between 0 and 1", name)
+		}
+	}
+	if f.time <= 0 {
+		return cli.Usage("--duration must be more than 0s")
+	}
+	if len(f.workloads) == 0 {
+		return cli.Usage("--workload must name at least one of %s", strings.Join(verify.Workloads(), ", "))
+	}
+	for _, address := range f.brokers {
+		if f.remote {
+			break
+		}
+		if err := conformance.Local(ctx, address); err != nil {
+			return cli.Usage("%w; pass --yes-this-cluster to allow it", err)
+		}
+	}
+	return nil
+}
+
+// runRound is the length of a round; each round must reach a minimum of activity. The first starts once the clients
+// make progress, or after warmUp, because a new broker first creates its coordinators' topics.
+const (
+	runRound = 10 * time.Second
+	warmUp   = 30 * time.Second
+	dialTime = 5 * time.Second // timeout for connecting to a broker
+)
+
+// warm waits, for at most warmUp, until the clients have as many acknowledged records and ended transactions as one
+// round (runRound) of verify run requires. A timeout is not reported, because the history shows it.
+func (f *runFlags) warm(ctx context.Context, recorder *verify.Recorder) {
+	floors := verify.FloorsOf(f.workloads, verify.Mishaps{}, 1)
+	ctx, cancel := context.WithTimeout(ctx, warmUp)
+	defer cancel()
+	_ = recorder.Await(ctx, func(t verify.Tally) bool { return t.Acked >= floors.Acked && t.Ended >= floors.Ended })
+}
+
+func verifyBroker(ctx context.Context, a *cli.App, f *runFlags) error {
+	if err := f.check(ctx); err != nil {
+		return err
+	}
+	a.Client.Brokers = f.brokers // for the error message if no broker responds
+	for f.seed == 0 {
+		f.seed = rand.Uint64()
+	}
+	logf := progress(a)
+	logf("seed %d, workloads %s against %s", f.seed, strings.Join(f.workloads, ", "), strings.Join(f.brokers, ","))
+	if err := checkReachable(ctx, f.brokers); err != nil {
+		return err
+	}
+	level, err := transactionVersion(ctx, f.brokers)
+	if err != nil {
+		return a.OrPage(ctx, err)
+	}
+	recorder := verify.NewRecorder()
+	rounds, err := f.run(ctx, recorder, logf)
+	history := recorder.History()
+	if rounds == 0 {
+		return err // the run did not start
+	}
+	if ctx.Err() != nil && f.history != "" {
+		err = errors.Join(err, writeFile(f.history, history.Write))
+	}
+	if ctx.Err() != nil {
+		return errors.Join(ctx.Err(), err) // an interrupted run has no verdict
+	}
+	if errors.Is(err, verify.ErrLogsNotRead) {
+		return f.notJudged(history)
+	}
+	verdict := verify.Judge(history, verify.FloorsOf(f.workloads, f.Mishaps, rounds))
+	if f.history != "" || err == nil && len(verdict.Anomalies)+len(verdict.NotJudged) > 0 {
+		err = errors.Join(err, f.write(history))
+	}
+	if f.view != "" {
+		err = errors.Join(err, writeView(f.view, history, logf))
+	}
+	return errors.Join(err, reportVerdict(a, verdict, func(r *VerdictReport) {
+		r.Seed, r.History, r.TransactionVersion = f.seed, f.history, &level
+	}))
+}
+
+// notJudged saves the history of a run whose broker stopped responding before its logs were read, and returns an
+// cli.ExitIncomplete error.
+func (f *runFlags) notJudged(history verify.History) error {
+	if err := f.write(history); err != nil {
+		return fmt.Errorf("keep the history: %w", err)
+	}
+	return cli.Failed(cli.ExitIncomplete, "not judged: the broker stopped answering before its logs were read; "+
+		"the history up to there is in %s, and the topics oncelog-verify-%x-... may still exist", f.history, f.seed)
+}
+
+// write writes the history to the file that --history names. Without --history, it creates a temporary file.
+func (f *runFlags) write(history verify.History) error {
+	if f.history != "" {
+		return writeFile(f.history, history.Write)
+	}
+	file, err := os.CreateTemp("", "oncelog-verify-*.jsonl")
+	if err != nil {
+		return err
+	}
+	f.history = file.Name()
+	return errors.Join(history.Write(file), file.Close())
+}
+
+// run runs the workloads for --duration, records their history, and returns the number of rounds, the periods of
+// runRound that must each reach a minimum of activity. Unless --keep is set, it then deletes the workloads' topics and
+// groups.
+func (f *runFlags) run(ctx context.Context, recorder *verify.Recorder, logf func(string, ...any)) (rounds int, err error) {
+	for _, name := range f.tolerate {
+		recorder.Add(verify.Event{Kind: verify.Tolerate, Value: name})
+	}
+	recorder.Add(verify.Event{Kind: verify.Round})
+	load, err := verify.Start(ctx, recorder, verify.Options{
+		Brokers: f.brokers, TransactionTimeout: 2 * time.Second, Settle: f.settle, Seed: f.seed,
+		Name: fmt.Sprintf("oncelog-verify-%x", f.seed), Workloads: f.workloads, Mishaps: f.Mishaps, Dial: (&net.Dialer{Timeout: dialTime}).DialContext,
+	})
+	if err != nil {
+		return 0, err
+	}
+	f.warm(ctx, recorder)
+	end := time.NewTimer(f.time)
+	defer end.Stop()
+	round := time.NewTicker(min(runRound, f.time))
+	defer round.Stop()
+	rounds = 1
+	for working := true; working; {
+		select {
+		case <-ctx.Done():
+			working = false
+		case <-end.C:
+			working = false
+		case <-round.C:
+			t := recorder.Tally()
+			logf("%d records acknowledged, %d transactions ended", t.Acked, t.Ended)
+			if next := time.Duration(rounds+1) * runRound; next <= f.time {
+				recorder.Add(verify.Event{Kind: verify.Round})
+				rounds++
+			}
+		}
+	}
+	load.Calm()
+	logf("the clients leave, and all is read")
+	err = load.Finish(ctx)
+	if !f.keep {
+		err = errors.Join(err, load.Remove(context.WithoutCancel(ctx)))
+	}
+	return rounds, err
+}
+
+// checkReachable returns nil if one of the brokers accepts a TCP connection. The clients of a load would retry a wrong
+// address for too long.
+func checkReachable(ctx context.Context, brokers []string) error {
+	var failures []error
+	for _, address := range brokers {
+		conn, err := (&net.Dialer{Timeout: dialTime}).DialContext(ctx, "tcp", address)
+		if err == nil {
+			return conn.Close()
+		}
+		failures = append(failures, err)
+	}
+	return errors.Join(failures...)
+}
+
+// transactionVersion returns the finalized level of the feature transaction.version, or 0 if the brokers report none.
+// From level 2, every transaction has its own epoch (KIP-890).
+func transactionVersion(ctx context.Context, brokers []string) (int16, error) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.RetryTimeout(dialTime))
+	if err != nil {
+		return 0, err
+	}
+	defer client.Close()
+	request := kmsg.NewPtrApiVersionsRequest()
+	request.ClientSoftwareName, request.ClientSoftwareVersion = "oncelog", "verify"
+	resp, err := request.RequestWith(ctx, client)
+	if err != nil {
+		return 0, fmt.Errorf("ask for the features of %s: %w", strings.Join(brokers, ","), err)
+	}
+	for _, feature := range resp.FinalizedFeatures {
+		if feature.Name == "transaction.version" {
+			return feature.MaxVersionLevel, nil
+		}
+	}
+	return 0, nil
+}
+
+func writeFile(name string, write func(io.Writer) error) error {
+	file, err := os.Create(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(write(file), file.Close())
+}
+
+// writeView writes an HTML page that visualizes the operations on one committed offset in the history to the named
+// file. If there is none, it only logs that, because such a history still has a verdict.
+func writeView(name string, history verify.History, logf func(string, ...any)) error {
+	var page bytes.Buffer
+	drawn, err := verify.ViewRegisters(&page, history)
+	if errors.Is(err, verify.ErrNothingToDraw) {
+		logf("%s was not written: %v", name, err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	logf("%s draws %s", name, drawn)
+	return os.WriteFile(name, page.Bytes(), 0o666)
+}

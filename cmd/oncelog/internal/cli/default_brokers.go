@@ -1,0 +1,41 @@
+package cli
+
+import (
+	"os"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/cobra"
+)
+
+// BrokersVariable names the environment variable with the default of -b.
+const BrokersVariable = "ONCELOG_BROKERS"
+
+// DefaultBrokers returns the addresses in BrokersVariable.
+func DefaultBrokers() []string {
+	return strings.FieldsFunc(os.Getenv(BrokersVariable), func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+}
+
+// DefaultBrokersOn makes all subcommands of parent call applyDefaultBrokers before they run.
+func DefaultBrokersOn(parent *cobra.Command) {
+	for _, below := range parent.Commands() {
+		DefaultBrokersOn(below)
+		below.PreRunE = func(cmd *cobra.Command, _ []string) error { return applyDefaultBrokers(cmd) }
+	}
+}
+
+// applyDefaultBrokers sets the flag -b of cmd from BrokersVariable, unless it was given. Commands that start their own
+// brokers never see the variable: they have no -b, or were given --start.
+func applyDefaultBrokers(cmd *cobra.Command) error {
+	flag, brokers := cmd.Flags().ShorthandLookup("b"), DefaultBrokers()
+	if flag == nil || flag.Changed || len(brokers) == 0 || cmd.Flags().Changed("start") {
+		return nil
+	}
+	if flag.Name != "brokers" { // it takes one address, at which the command finds the page
+		brokers = brokers[:1]
+	}
+	if err := flag.Value.Set(strings.Join(brokers, ",")); err != nil {
+		return Usage("%s must be a list of host:port: %w", BrokersVariable, err)
+	}
+	return nil
+}

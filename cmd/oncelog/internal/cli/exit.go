@@ -1,0 +1,139 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"strings"
+	"syscall"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker/registry/serde"
+	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/cmd/oncelog/processes"
+)
+
+// Exit codes, the same for every command.
+const (
+	ExitOK          = 0
+	ExitFailed      = 1 // the request was rejected, or a check failed
+	ExitUsage       = 2 // the command line or a configuration is wrong
+	ExitUnreachable = 3 // no broker responded in time
+	ExitIncomplete  = 4 // some checks could not be evaluated
+	ExitInterrupted = 130
+)
+
+// errNoBroker reports that none of the command's bootstrap brokers responds.
+var errNoBroker = errors.New("cannot reach a broker")
+
+// An exitError is an error with the exit code that it causes.
+type exitError struct {
+	code int
+	err  error
+}
+
+func (e *exitError) Error() string { return e.err.Error() }
+func (e *exitError) Unwrap() error { return e.err }
+
+// Usage returns a formatted error with exit code ExitUsage, for a mistake in the command line or a configuration.
+func Usage(format string, args ...any) error {
+	return &exitError{ExitUsage, fmt.Errorf(format, args...)}
+}
+
+// Failed returns a formatted error that causes the given exit code.
+func Failed(code int, format string, args ...any) error {
+	return &exitError{code, fmt.Errorf(format, args...)}
+}
+
+// Report prints err, if any, on standard error with advice on connection problems, and returns the exit code for it. It
+// prints nothing for an interrupt.
+func (a *App) Report(ctx context.Context, err error) int {
+	if err == nil {
+		return ExitOK
+	}
+	code := ExitCode(ctx, err)
+	if code == ExitInterrupted {
+		return code
+	}
+	// The error may quote names that clients have chosen.
+	fmt.Fprintf(a.Err, "oncelog: %s\n", explain.PrintableLines(withPlainArguments(err.Error(), a.Args)))
+	var exit *exitError // an error that is not about the brokers of -b contains its own advice
+	hint := accessHint(err)
+	switch {
+	case hint != "":
+		fmt.Fprintf(a.Err, "  %s\n", hint)
+	case code != ExitUnreachable, errors.As(err, &exit) && !errors.Is(err, errNoBroker), errors.Is(err, serde.ErrNoAnswer):
+	case len(a.Client.Brokers) > 0 && ServesPage(context.WithoutCancel(ctx), a.Client.Brokers[0]):
+		fmt.Fprintf(a.Err, "  %s is the page of oncelog dev, not its broker; pass the address that it prints after \"Kafka\"\n",
+			a.Client.Brokers[0])
+	default:
+		fmt.Fprintf(a.Err, "  tried %s; is a broker running there? Start one with: oncelog dev\n", strings.Join(a.Client.Brokers, ","))
+	}
+	return code
+}
+
+// OrPage returns an errNoBroker error that wraps err if the first address of -b is a console page instead of a broker.
+// Otherwise it returns err unchanged.
+func (a *App) OrPage(ctx context.Context, err error) error {
+	if len(a.Client.Brokers) > 0 && ServesPage(ctx, a.Client.Brokers[0]) {
+		return &exitError{ExitUnreachable, fmt.Errorf("%w: %w", errNoBroker, err)}
+	}
+	return err
+}
+
+// ExplainDeleted adds advice to err if it indicates that a topic or group was deleted while the command used it. The
+// client keeps the old topic's id, so the command must be restarted.
+func ExplainDeleted(err error) error {
+	switch {
+	case errors.Is(err, kerr.UnknownTopicID):
+		return fmt.Errorf("%w\n  the topic was deleted, perhaps by a reset; start the command again", err)
+	case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.GroupIDNotFound):
+		return fmt.Errorf("%w\n  the group was deleted, perhaps by a reset, or it removed this member; start the command again", err)
+	}
+	return err
+}
+
+// ExitCode returns the exit code that err causes. ctx tells whether the command was interrupted.
+func ExitCode(ctx context.Context, err error) int {
+	var exit *exitError
+	if errors.As(err, &exit) {
+		return exit.code
+	}
+	var ended *processes.EndedError // a broker of dev --processes, which has printed the cause
+	if errors.As(err, &ended) {
+		return max(ended.ExitCode(), ExitFailed)
+	}
+	if ctx.Err() != nil {
+		return ExitInterrupted
+	}
+	switch {
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, io.EOF), errors.Is(err, kgo.ErrRecordTimeout), isNetworkError(err):
+		return ExitUnreachable
+	case strings.HasPrefix(err.Error(), "unknown command"), strings.HasPrefix(err.Error(), "required flag"), wrongPath(err):
+		return ExitUsage
+	}
+	return ExitFailed
+}
+
+// isNetworkError reports whether err comes from a connection or a DNS lookup. A test for net.Error would not do,
+// because the operating system's file errors implement it too.
+func isNetworkError(err error) bool {
+	var (
+		connection *net.OpError
+		name       *net.DNSError
+		ended      *kgo.ErrFirstReadEOF
+	)
+	return errors.As(err, &connection) || errors.As(err, &name) || errors.As(err, &ended)
+}
+
+// wrongPath reports whether err is a file error caused by an unusable path: no permission, a read-only file system, a
+// directory in place of a file, or the reverse.
+func wrongPath(err error) bool {
+	var path *fs.PathError
+	return errors.As(err, &path) && (errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.EISDIR) || errors.Is(err, syscall.EROFS))
+}

@@ -1,0 +1,147 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/oncelog/oncelog/protocol/spelling"
+)
+
+// HelpOrMistake is the RunE of a command that only has subcommands. It prints the help if there are no arguments, and
+// otherwise returns an "unknown command" error with a suggestion.
+func HelpOrMistake(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return cmd.Help()
+	}
+	cmd.SuggestionsMinimumDistance = 2
+	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
+		return Usage("unknown command %q for %q; did you mean %s?", args[0], cmd.CommandPath(), near[0])
+	}
+	return Usage("unknown command %q for %q: see %s --help", args[0], cmd.CommandPath(), cmd.CommandPath())
+}
+
+// ArgumentsOn installs argument validation on all subcommands of cmd, derived from the arguments in their usage lines.
+// It skips commands that set their own Args, and those with [NAME...], which accept any number.
+func ArgumentsOn(cmd *cobra.Command) {
+	for _, below := range cmd.Commands() {
+		ArgumentsOn(below)
+		names := strings.Fields(below.Use)[1:]
+		optional := len(names) == 1 && strings.HasPrefix(names[0], "[")
+		if below.Args != nil || below.RunE == nil || optional {
+			continue
+		}
+		below.Args = Exactly(names...)
+		if len(names) == 1 && strings.HasSuffix(names[0], "...") {
+			below.Args = AtLeastOne(strings.TrimSuffix(names[0], "..."))
+		}
+	}
+}
+
+// Exactly returns a validator that requires one positional argument for each of names, and lists the names in its error.
+func Exactly(names ...string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) == len(names) {
+			return nil
+		}
+		if len(names) == 0 {
+			return Usage("%s takes no arguments: see %s --help", cmd.CommandPath(), cmd.CommandPath())
+		}
+		if len(args) > len(names) {
+			return tooManyArguments(cmd, names, len(args)-len(names))
+		}
+		return Usage("%s needs %s: see %s --help", cmd.CommandPath(), strings.Join(names, " and "), cmd.CommandPath())
+	}
+}
+
+// argumentHints has the right form for commands that users often give another argument.
+var argumentHints = map[string]string{
+	"oncelog find":       "write oncelog find 'TEXT' --topic TOPIC",
+	"oncelog produce":    "write echo VALUE | oncelog produce TOPIC",
+	"oncelog group seek": "write oncelog group seek GROUP TOPIC --to OFFSET",
+	"oncelog topic trim": "write oncelog topic trim TOPIC --before OFFSET",
+}
+
+// tooManyArguments returns the error for a command that got extra arguments beyond those called names.
+func tooManyArguments(cmd *cobra.Command, names []string, extra int) error {
+	count, path := "one argument", cmd.CommandPath()
+	if extra > 1 {
+		count = fmt.Sprintf("%d arguments", extra)
+	}
+	hint := cmp.Or(argumentHints[path], "see "+path+" --help")
+	return Usage("%s too many: %s takes only %s; %s", count, path, strings.Join(names, " and "), hint)
+}
+
+// CheckPartitionsExist returns an error if a topic with count partitions lacks one of those that the user has chosen.
+func CheckPartitionsExist(topic string, count int, chosen []int32) error {
+	for _, p := range chosen {
+		if p < 0 || int(p) >= count {
+			return Failed(ExitFailed, "topic %s has no partition %d (it has 0-%d)", topic, p, count-1)
+		}
+	}
+	return nil
+}
+
+// AtLeastOne returns a validator that requires at least one positional argument, called name in its error.
+func AtLeastOne(name string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			return nil
+		}
+		return Usage("%s needs at least one %s: see %s --help", cmd.CommandPath(), name, cmd.CommandPath())
+	}
+}
+
+// kafkaFlagHints maps flags of Kafka's own tools to advice on what to use instead.
+var kafkaFlagHints = map[string]string{
+	"from-beginning":   "consume starts at the beginning already",
+	"bootstrap-server": "use --brokers",
+	"max-messages":     "use --count",
+	"topic":            "name the topic without a flag",
+	"for":              "use --duration",
+	"output":           "use --json",
+}
+
+// NoSuch returns the message that a topic or a group (kind) does not exist. It suggests the closest of the known names,
+// or else lists them if there are at most five.
+func NoSuch(kind, name string, known []string) string {
+	text := fmt.Sprintf("%s %s does not exist", kind, name)
+	meant := spelling.Nearest(name, slices.Values(known))
+	switch {
+	case meant != "":
+		return text + "; did you mean " + meant + "?"
+	case len(known) == 0:
+		return text + "; there are no " + kind + "s yet"
+	case len(known) > 5:
+		return text + "; see oncelog " + kind + " list"
+	}
+	return text + "; these exist: " + strings.Join(known, ", ")
+}
+
+// FlagMistake converts a flag parsing error into a usage error. For an unknown flag, it suggests the one that was probably meant.
+func FlagMistake(cmd *cobra.Command, err error) error {
+	var unknown *pflag.NotExistError
+	if !errors.As(err, &unknown) {
+		return Usage("%w", err)
+	}
+	name := unknown.GetSpecifiedName()
+	if how := kafkaFlagHints[name]; how != "" {
+		return Usage("%w; %s", err, how)
+	}
+	var known []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			known = append(known, f.Name)
+		}
+	})
+	nearest := spelling.Nearest(name, slices.Values(known))
+	if nearest != "" {
+		return Usage("%w; did you mean --%s?", err, nearest)
+	}
+	return Usage("%w: see %s --help", err, cmd.CommandPath())
+}

@@ -1,0 +1,83 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/tempdir"
+	"github.com/oncelog/oncelog/cmd/oncelog/local"
+)
+
+// SendAct sends act to the control endpoint of the oncelog dev process that file describes, and returns the resulting
+// state of the cluster. If act.Do is empty, it only reads the state.
+func SendAct(ctx context.Context, file local.Control, act local.Act) (now local.Now, err error) {
+	method, body := http.MethodGet, []byte(nil)
+	if act.Do != "" {
+		if body, err = json.Marshal(act); err != nil {
+			return now, err
+		}
+		method = http.MethodPost
+	}
+	if file.PageID != "" { // a killed process leaves its file behind, and another process may have its port now
+		if err := confirmID(ctx, file.Control, file.PageID); errors.Is(err, errNoPage) {
+			return now, Failed(ExitUnreachable, "process %d of oncelog dev does not answer: %w", file.PID, err)
+		} else if err != nil {
+			return now, Failed(ExitFailed, "the cluster of this folder is not running: %w", err)
+		}
+	}
+	target := "?" + url.Values{local.ClusterParameter: {file.ClusterID}}.Encode()
+	response, err := SendTo(ctx, file.Control, file.Token, method, target, body)
+	if err != nil {
+		return now, Failed(ExitUnreachable, "process %d of oncelog dev does not answer: %w", file.PID, err)
+	}
+	if response.StatusCode == http.StatusUnauthorized {
+		defer response.Body.Close()
+		return now, Failed(ExitFailed, "the cluster of this folder is not running: "+
+			"its port now belongs to a process that refuses the token in %s", local.ControlFile)
+	}
+	if err := responseError(response); err != nil {
+		return now, err
+	}
+	defer response.Body.Close()
+	err = json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(&now)
+	return now, err
+}
+
+// ReadClusterFile reads the control file of the dev cluster in dir. If dir is empty, it looks in the temporary
+// directories, where exactly one cluster must be running.
+func ReadClusterFile(dir string) (f local.Control, err error) {
+	found := []string{filepath.Join(dir, local.ControlFile)}
+	if dir == "" {
+		if found, err = filepath.Glob(filepath.Join(os.TempDir(), tempdir.DevPrefix+"*", local.ControlFile)); err != nil {
+			return f, err
+		}
+	}
+	switch {
+	case len(found) == 0:
+		return f, Usage("found no running cluster whose brokers can be killed or paused. " +
+			"Start one with oncelog dev --brokers 3, and --faults or --processes, or pass the folder of its data with --dir")
+	case len(found) > 1:
+		var dirs []string
+		for _, file := range found {
+			dirs = append(dirs, filepath.Dir(file))
+		}
+		return f, Usage("several clusters are running; choose one with --dir: %s", strings.Join(dirs, " "))
+	}
+	text, err := os.ReadFile(found[0])
+	if err != nil {
+		return f, Usage("--dir is not the folder of a running cluster whose brokers can be killed or paused: "+
+			"oncelog dev needs --faults or --processes for that: %w", err)
+	}
+	if err := json.Unmarshal(text, &f); err != nil {
+		return f, fmt.Errorf("%s: %w", found[0], err)
+	}
+	return f, nil
+}

@@ -1,0 +1,290 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/protocol/pages"
+)
+
+// This file finds the console page of a broker. An address that the user has not named is sent a token or a modifying
+// request only after brokerPages.confirm has accepted it.
+
+// consoleAbove is the default distance of the page's port above the broker's port.
+const consoleAbove = 1000
+
+// FindTime is the timeout for each step of the search for a page that a command requires.
+const FindTime = 10 * time.Second
+
+// brokerPages holds the console pages that a broker has reported.
+type brokerPages struct {
+	address string       // where the command reached the broker
+	pages   []pages.Page // a page for the whole cluster comes first
+	control []pages.Page // control ports of a proxy in front of the broker
+
+	// metadata is set only for a broker that cannot list its pages: an earlier release, or another product.
+	metadata *kmsg.MetadataResponse
+}
+
+// requestPages asks the broker at address for its console pages and proxy control ports. For a broker that cannot list
+// them, it fetches the metadata instead, by which a page can be recognized.
+func requestPages(ctx context.Context, address string, broker kmsg.Requestor) (*brokerPages, error) {
+	response, err := pages.Request().RequestWith(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	b := &brokerPages{address: address}
+	if b.control, _, err = pages.OfProxy.Read(response); err != nil {
+		return nil, err
+	}
+	var listed bool
+	if b.pages, listed, err = pages.OfBroker.Read(response); listed || err != nil {
+		return b, err
+	}
+	request := kmsg.NewPtrMetadataRequest()
+	request.Version, request.Topics = 4, []kmsg.MetadataRequestTopic{}
+	if b.metadata, err = request.RequestWith(ctx, broker); err != nil && len(b.control) == 0 {
+		return nil, fmt.Errorf("it does not report the address of its page, and its cluster id is unknown: %w", err)
+	}
+	return b, nil
+}
+
+// wanted returns the console pages to look for: those that the broker listed or, for a broker that cannot list them,
+// one page without an id.
+func (b *brokerPages) wanted() []pages.Page {
+	if b.metadata != nil {
+		return []pages.Page{{}}
+	}
+	return b.pages
+}
+
+// candidates returns the addresses at which a console page may be reachable. The last is the default distance above the
+// broker's port: it serves containers whose ports are mapped with the same shift, and brokers that cannot list their
+// pages.
+func (b *brokerPages) candidates(page pages.Page) (all []string) {
+	host, port, err := net.SplitHostPort(b.address)
+	if err != nil {
+		return nil
+	}
+	if page.Host != "" {
+		all = append(all, page.On(page.Host))
+	}
+	if page.Port != 0 && host != page.Host {
+		all = append(all, page.On(host))
+	}
+	if number, err := strconv.Atoi(port); err == nil && number+consoleAbove != page.Port && ConsolePort(number) != 0 {
+		all = append(all, net.JoinHostPort(host, strconv.Itoa(number+consoleAbove)))
+	}
+	return all
+}
+
+// locate returns the first of the console page's possible addresses at which the server proves to be that page, or an
+// error that lists all failures. timeout applies to each address.
+func (b *brokerPages) locate(ctx context.Context, page pages.Page, timeout time.Duration) (string, error) {
+	var failures []string
+	for _, address := range b.candidates(page) {
+		err := b.confirm(ctx, page, address, timeout)
+		if err == nil {
+			return address, nil
+		}
+		failures = append(failures, err.Error())
+	}
+	if page.ID == "" {
+		failures = slices.Insert(failures, 0, "the broker does not report the address of its page")
+	}
+	return "", errors.New(strings.Join(failures, "; "))
+}
+
+// confirm returns nil if the server at address is the given console page of the broker: it has the page's id or, for a
+// broker that cannot list its pages, shows the same cluster. It sends no token.
+func (b *brokerPages) confirm(ctx context.Context, page pages.Page, address string, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if b.metadata == nil || page.ID != "" {
+		return confirmID(ctx, address, page.ID)
+	}
+	var state console.State
+	if err := getWithoutToken(ctx, address, "/api/state", &state); err != nil {
+		return err
+	}
+	if !showsCluster(&state, b.metadata) {
+		return fmt.Errorf("the page at %s shows another cluster", address)
+	}
+	return nil
+}
+
+// confirmID returns nil if the HTTP server at address reports id as the identity of its console page. It sends no token.
+func confirmID(ctx context.Context, address, id string) error {
+	var found pages.Identity
+	if err := getWithoutToken(ctx, address, pages.Path, &found); err != nil {
+		return err
+	}
+	if found.ID == "" || found.ID != id {
+		return fmt.Errorf("the page at %s belongs to another broker", address)
+	}
+	return nil
+}
+
+// showsCluster reports whether a console's state describes the same cluster as a Metadata response. Cluster ids can be
+// equal by configuration, so the ports of the brokers must match too. Hosts are not compared, because they depend on
+// the client's address.
+func showsCluster(state *console.State, metadata *kmsg.MetadataResponse) bool {
+	if metadata.ClusterID == nil || *metadata.ClusterID != state.ClusterID || len(metadata.Brokers) == 0 {
+		return false
+	}
+	for _, b := range metadata.Brokers {
+		same := func(n console.Node) bool {
+			return n.ID == b.NodeID && strings.HasSuffix(n.Address, fmt.Sprint(":", b.Port))
+		}
+		if !slices.ContainsFunc(state.Nodes, same) {
+			return false
+		}
+	}
+	return true
+}
+
+// errNoPage reports that no HTTP server has responded.
+var errNoPage = errors.New("no page")
+
+// probes is an HTTP client that follows no redirects, because the target's identity proves nothing about the redirecting server.
+var probes = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+
+// getWithoutToken sends a GET request for path to a server that is not yet known to be the broker's console page,
+// without a token or redirects, and decodes the JSON response into the value that into points to.
+func getWithoutToken(ctx context.Context, address, path string, into any) error {
+	page, _, err := locatePage(address)
+	if err != nil {
+		return err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+page.Host+path, nil)
+	if err != nil {
+		return err
+	}
+	response, err := probes.Do(request)
+	if err != nil {
+		return fmt.Errorf("%w at %s: %w", errNoPage, address, withoutAddress(err))
+	}
+	defer response.Body.Close()
+	switch {
+	case response.StatusCode == http.StatusUnauthorized:
+		return fmt.Errorf("the page at %s does not say without a token to which broker it belongs", address)
+	case response.StatusCode != http.StatusOK:
+		return fmt.Errorf("the server at %s is not the broker's page: it answers %s", address, response.Status)
+	}
+	if err := json.NewDecoder(io.LimitReader(response.Body, maxConsoleResponse)).Decode(into); err != nil {
+		return fmt.Errorf("the server at %s is not the broker's page: %w", address, err)
+	}
+	return nil
+}
+
+// PageOfBroker returns the confirmed address of the console page of the broker at address, for commands that have no
+// Kafka client. If control is set, it prefers a proxy's control port.
+func PageOfBroker(ctx context.Context, address string, control bool) (string, error) {
+	named, _, err := locatePage(address)
+	if err != nil {
+		return "", err
+	}
+	recorded := pagesRecordedFor(named.Host) // for a broker that is down or paused, or needs a client certificate
+	timeout := FindTime
+	if len(recorded) > 0 {
+		timeout = ConsoleTime
+	}
+	requestCtx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	b, err := requestPages(requestCtx, named.Host, anonymousClient(named.Host))
+	switch {
+	case err != nil && len(recorded) == 0:
+		return "", fmt.Errorf("ask the broker at %s for its page: %w", named.Host, err)
+	case err != nil:
+		b = &brokerPages{address: named.Host, pages: recorded}
+	}
+	wanted := b.wanted()
+	if control && len(b.control) > 0 {
+		wanted = b.control
+	}
+	if len(wanted) == 0 {
+		return "", fmt.Errorf("the broker at %s serves no page", named.Host)
+	}
+	return b.locate(ctx, wanted[0], FindTime)
+}
+
+// PagesOfCluster returns the confirmed addresses of the console pages of all brokers, and the reasons why some are
+// missing. For a broker that cannot list its pages, it also tries the addresses in also.
+func PagesOfCluster(ctx context.Context, client *kgo.Client, also ...string) (found, missing []string, err error) {
+	request := kmsg.NewPtrMetadataRequest()
+	request.Topics = []kmsg.MetadataRequestTopic{}
+	cluster, err := request.RequestWith(ctx, client)
+	if err != nil {
+		return nil, nil, err
+	}
+	slices.SortFunc(cluster.Brokers, func(a, b kmsg.MetadataResponseBroker) int { return int(a.NodeID - b.NodeID) })
+	each, failures := make([][]string, len(cluster.Brokers)), make([][]string, len(cluster.Brokers))
+	var wg sync.WaitGroup // concurrently: behind a firewall, each takes ConsoleTime
+	for i, b := range cluster.Brokers {
+		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		wg.Go(func() { each[i], failures[i] = pagesOfMember(ctx, address, client.Broker(int(b.NodeID)), also) })
+	}
+	wg.Wait()
+	return distinct(slices.Concat(each...)), distinct(slices.Concat(failures...)), nil
+}
+
+// pagesOfMember returns the confirmed addresses of one broker's console pages, and the reasons why some are missing. If
+// the broker cannot list its pages, it also tries the addresses in also.
+func pagesOfMember(ctx context.Context, address string, broker kmsg.Requestor, also []string) (found, missing []string) {
+	requestCtx, cancel := context.WithTimeout(ctx, ConsoleTime)
+	defer cancel()
+	b, err := requestPages(requestCtx, address, broker)
+	if err != nil {
+		return nil, []string{fmt.Sprintf("ask the broker at %s for its page: %v", address, err)}
+	}
+	if len(b.wanted()) == 0 {
+		return nil, []string{fmt.Sprintf("the broker at %s serves no page", address)}
+	}
+	for _, page := range b.wanted() {
+		if at, err := b.locate(ctx, page, ConsoleTime); err != nil {
+			missing = append(missing, err.Error())
+		} else {
+			found = append(found, at)
+		}
+	}
+	for _, at := range also {
+		if b.metadata != nil && b.confirm(ctx, pages.Page{}, at, ConsoleTime) == nil {
+			found = append(found, at)
+		}
+	}
+	return found, missing
+}
+
+// distinct returns texts without duplicates, in their original order.
+func distinct(texts []string) (once []string) {
+	for _, text := range texts {
+		if !slices.Contains(once, text) {
+			once = append(once, text)
+		}
+	}
+	return once
+}
+
+// ConsolePort returns the default port of the console page: 1000 above the client port, so that the pages of two
+// brokers do not collide. It returns 0, meaning any free port, if port is 0 or too high for that.
+func ConsolePort(port int) int {
+	if port == 0 || port+consoleAbove > math.MaxUint16 {
+		return 0
+	}
+	return port + consoleAbove
+}

@@ -1,0 +1,84 @@
+package control
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/local"
+)
+
+// ClockCommand returns the command "oncelog clock".
+func ClockCommand(a *cli.App) *cobra.Command {
+	var f cli.ControlFlags // address and token of the console page
+	cmd := &cobra.Command{
+		Use:   "clock [+TIME]",
+		Short: "Let an hour or a week go by at once in a development broker",
+		Long: `Move the clock of a broker or cluster that oncelog dev runs, so that a test need not wait.
+Records, committed offsets, transactions, transactional ids and producer ids expire as if the
+time had passed. Members of groups that are alive stay, and new records are new. The command
+ends when all that is due is done.
+
+Without TIME, it prints how far the clock is ahead. oncelog reset sets it back.
+
+oncelog serve refuses this, unless it is started with oncelog.reset.enable=true and --http.
+
+A program can send POST /api/clock with {"by": "1h"} to the page's port instead.`,
+		Example: "  oncelog clock +1h\n  oncelog clock +8d -b localhost:9192\n  oncelog clock",
+		Args:    cobra.MaximumNArgs(1),
+		RunE:    func(cmd *cobra.Command, args []string) error { return clock(cmd.Context(), a, &f, args) },
+	}
+	cmd.Flags().StringVarP(&f.Address, "console", "b", cli.DefaultConsole, "address of the page or of the broker, host:port")
+	f.TokenFlag.On(cmd, "that the page needs beyond its own machine")
+	return cmd
+}
+
+func clock(ctx context.Context, a *cli.App, f *cli.ControlFlags, args []string) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*local.ResetTime)
+	defer cancel()
+	method, body := http.MethodGet, []byte(nil)
+	if len(args) > 0 {
+		by, err := local.ParseTime(args[0])
+		if err != nil {
+			return cli.Usage("%w", err)
+		}
+		method, body = http.MethodPost, fmt.Appendf(nil, `{"by":%q}`, by)
+	}
+	response, err := f.RequestPage(ctx, method, "/api/clock", body)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	var clock local.Clock
+	if err := json.NewDecoder(response.Body).Decode(&clock); err != nil {
+		return fmt.Errorf("the answer of %s: %w", f.Address, err)
+	}
+	ahead, err := time.ParseDuration(clock.Ahead)
+	if err != nil {
+		return fmt.Errorf("the answer of %s: %w", f.Address, err)
+	}
+	if ahead == 0 {
+		_, err = fmt.Fprintln(a.Out, "The clock is not ahead.")
+		return err
+	}
+	_, err = fmt.Fprintf(a.Out, "The clock is %s ahead.\n", inDays(ahead))
+	return err
+}
+
+// inDays formats a duration with days as the largest unit, such as 8d1h0m0s or 8d.
+func inDays(d time.Duration) string {
+	const day = 24 * time.Hour
+	if d < day {
+		return d.String()
+	}
+	text := fmt.Sprintf("%dd", d/day)
+	if d%day != 0 {
+		text += (d % day).String()
+	}
+	return text
+}

@@ -1,0 +1,92 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+)
+
+// A partitioner uses the partition that a record names. For -1, it chooses as Java's producer does, by the key if there is one.
+type partitioner struct{}
+
+func (partitioner) ForTopic(topic string) kgo.TopicPartitioner {
+	const batch = 64 << 10
+	chooses := kgo.UniformBytesPartitioner(batch, true, true, nil).ForTopic(topic)
+	return topicPartitioner{chooses.(kgo.TopicBackupPartitioner)}
+}
+
+type topicPartitioner struct{ kgo.TopicBackupPartitioner }
+
+func (t topicPartitioner) RequiresConsistency(r *kgo.Record) bool {
+	return r.Partition >= 0 || t.TopicBackupPartitioner.RequiresConsistency(r)
+}
+
+func (t topicPartitioner) PartitionByBackup(r *kgo.Record, n int, backup kgo.TopicBackupIter) int {
+	if r.Partition >= 0 {
+		return int(r.Partition)
+	}
+	return t.TopicBackupPartitioner.PartitionByBackup(r, n, backup)
+}
+
+// checkPartition returns an error if the record names a partition that its topic does not have, or would not have once
+// the record has created it.
+func (s *sender) checkPartition(ctx context.Context, r *kgo.Record) error {
+	if r.Partition < s.partitions {
+		return nil
+	}
+	if err := s.client.Flush(ctx); err != nil { // an earlier record may be creating the topic
+		return err
+	}
+	return s.app.Admin(ctx, func(ctx context.Context, admin *kadm.Client) error { // this client's requests do not create topics
+		return s.lookUpPartition(ctx, admin, r)
+	})
+}
+
+func (s *sender) lookUpPartition(ctx context.Context, admin *kadm.Client, r *kgo.Record) error {
+	topics, err := admin.ListTopicsWithInternal(ctx, r.Topic)
+	if err != nil {
+		return err
+	}
+	topic := topics[r.Topic]
+	if errors.Is(topic.Err, kerr.UnknownTopicOrPartition) {
+		return s.checkNewTopic(ctx, admin, r)
+	}
+	if s.partitions = int32(len(topic.Partitions)); topic.Err != nil || r.Partition < s.partitions {
+		return topic.Err
+	}
+	return fmt.Errorf("topic %s has no partition %d (it has %s)", r.Topic, r.Partition, upTo(s.partitions))
+}
+
+// checkNewTopic returns an error if the record's partition would not exist in a topic that is auto-created with the
+// broker's num.partitions.
+func (s *sender) checkNewTopic(ctx context.Context, admin *kadm.Client, r *kgo.Record) error {
+	const setting = "num.partitions"
+	value, err := cli.BrokerSetting(ctx, admin, setting)
+	if err != nil {
+		return nil // not every broker reveals its settings; it will reject the record itself
+	}
+	count, err := strconv.ParseInt(value, 10, 32)
+	if err != nil {
+		return fmt.Errorf("the broker's %s: %w", setting, err)
+	}
+	if s.partitions = int32(count); r.Partition < s.partitions {
+		return nil
+	}
+	return fmt.Errorf("topic %s does not exist, and a new one has no partition %d (it has %s); create it: oncelog topic create %s --partitions %d",
+		r.Topic, r.Partition, upTo(s.partitions), r.Topic, r.Partition+1)
+}
+
+// upTo formats the range of partition numbers for a partition count, such as "0-2" or "only 0".
+func upTo(partitions int32) string {
+	if partitions == 1 {
+		return "only 0"
+	}
+	return fmt.Sprintf("0-%d", partitions-1)
+}

@@ -1,0 +1,126 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oncelog/oncelog/broker/await"
+	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/cmd/oncelog/changes"
+	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// consoleFlags holds the flags of the console command.
+type consoleFlags struct {
+	listen   string
+	registry cli.RegistryFlags
+	cli.TokenFlag
+}
+
+const tokenOfPage = "that the page needs beyond this machine, or with TLS, logins or permissions (default: a new one at each start)"
+
+// ConsoleCommand returns the command "oncelog console".
+func ConsoleCommand(a *cli.App) *cobra.Command {
+	var f consoleFlags
+	cmd := &cobra.Command{
+		Use:   "console",
+		Short: "Show any Kafka-compatible cluster in a browser, read-only",
+		Long: `Serve a page that shows the topics, newest batches, transactions, producers and groups
+of any Kafka-compatible cluster. The page only reads, and sends requests only while it
+is open in a browser. oncelog dev already serves this page, with more detail.
+
+The page needs a token if other machines can reach it, if it has a login or a certificate,
+or if the cluster has permissions. The printed address contains the token.`,
+		Example: "  oncelog console -b localhost:9092\n  oncelog console -b kafka-1:9092 --listen :10092",
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runConsole(cmd.Context(), a, &f) },
+	}
+	cmd.Flags().StringVar(&f.listen, "listen", "localhost:10092", "address of the page, host:port; port 0: any free port")
+	f.registry.On(cmd.Flags())
+	f.TokenFlag.On(cmd, tokenOfPage)
+	a.FormatFlag(cmd)
+	return a.ClientFlagsOn(cmd)
+}
+
+// runConsole serves the read-only console page for a cluster until ctx is done. It connects first, so that a wrong
+// address is reported immediately.
+func runConsole(ctx context.Context, a *cli.App, f *consoleFlags) (err error) {
+	options, err := a.Client.Options()
+	if err != nil {
+		return err
+	}
+	schemas, err := a.Schemas(&f.registry)
+	if err != nil {
+		return err
+	}
+	client, err := a.Dial(ctx)
+	if err != nil {
+		return err
+	}
+	client.Close()
+	server, _, err := beforeBrokers(ctx, &a.Client)
+	if err != nil {
+		return err
+	}
+	l, err := protocol.Listen(net.Listen, f.listen)
+	if err != nil {
+		return cli.Usage("--listen: %w", err)
+	}
+	server.Address = l.Addr()
+	token, err := tokenFor(&f.TokenFlag, server)
+	if err != nil {
+		return errors.Join(err, l.Close())
+	}
+	forget := shareToken(newLogger(a, false), f.listen, l.Addr().String(), token)
+	defer func() { err = errors.Join(err, forget()) }()
+	config := console.Config{
+		Client: options, Command: commandName(os.Args[0]), Why: explain.Handler(options, nil), Wait: await.Handler(options, nil), Token: token,
+	}
+	config.History = explain.RecordHistories(options, nil)
+	config.Fixture = changes.FixtureHandler(options)
+	if schemas != nil {
+		config.Registry, config.Text = schemas.Get, local.TextOf(schemas)
+		config.Deserialize = local.DecoderOf(schemas)
+	}
+	page := console.New(config)
+	stop := serveOn(a, l, page)
+	defer stop()
+	defer page.Close()
+	url := cli.PageAt("http://"+local.Localhost(l.Addr().String()), token)
+	if a.Format == "json" {
+		err = a.PrintJSON(map[string]any{"console": url, "pid": os.Getpid()})
+	} else {
+		_, err = fmt.Fprintf(a.Out, "Console of %s: %s  (Ctrl-C to stop)\n", strings.Join(a.Client.Brokers, ","), url)
+	}
+	if err == nil {
+		<-ctx.Done()
+	}
+	return err
+}
+
+// pageURL returns the URL of the console page, including its token, or "" if no page is served.
+func (s *localBrokers) pageURL() string {
+	if s.console == nil {
+		return ""
+	}
+	return cli.PageAt("http://"+local.Localhost(s.servers[0].listener.Addr().String()), s.token)
+}
+
+// besidePage returns a handler that routes /metrics, /healthz and /readyz to node, and all other paths to page.
+func besidePage(node http.Handler, page http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	for _, path := range []string{"/metrics", "/healthz", "/readyz"} {
+		mux.Handle(path, node)
+	}
+	mux.Handle("/", page)
+	return mux
+}

@@ -1,0 +1,277 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/broker/rig"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/tempdir"
+	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// devFlags are the flags of the dev command.
+type devFlags struct {
+	brokerFlags
+	topics   []string
+	fixtures []string
+	brokers  int
+	racks    []string
+	port     int
+	httpPort int
+	headless bool
+	logDirs  string
+
+	processes bool // run each broker in its own process
+	faults    bool
+	tethered  bool // exit when standard input ends
+	isolated  bool // skip the KAFKA_* variables that are not meant for this broker
+
+	security devSecurity
+}
+
+// RebalanceDelaySetting is the setting for how long a new group waits for more members.
+const RebalanceDelaySetting = "group.initial.rebalance.delay.ms"
+
+// eventsKept is the setting for how many events a broker keeps.
+const eventsKept = "oncelog.events"
+
+// foundingWait is the setting for how long an empty broker without configured peers waits for an existing cluster.
+const foundingWait = "oncelog.founding.wait.ms"
+
+// DevCommand returns the command "oncelog dev".
+func DevCommand(a *cli.App) *cobra.Command {
+	var f devFlags
+	cmd := &cobra.Command{
+		Use:   "dev",
+		Short: "Run a development broker that needs no configuration",
+		Long: `Run a development broker on localhost. It deletes its data when it ends, unless you pass
+--log-dirs. It has Kafka's default settings, with three exceptions: the first member of a
+group does not wait for others (group.initial.rebalance.delay.ms=0), the broker keeps its
+events for oncelog why and the console (oncelog.events), and oncelog reset may delete all
+topics (oncelog.reset.enable).
+
+Data that will be deleted is never synced to the disk, unless you set oncelog.fsync.
+
+--topic creates topics at the start. --fixture loads a file with topics, records and offsets of
+groups, unless the broker has topics already, as it has with --log-dirs at the next start.
+oncelog save writes such files.
+
+--brokers 3 starts a cluster of three brokers in one process. Each has its own port and
+folder, and topics have three replicas (default.replication.factor=3). With --processes,
+each broker is a separate process. A broker that ends is not restarted.
+
+--racks a,b,c puts each broker into a rack, and lets consumers with client.rack read from the
+replica in their rack (broker.rack, replica.selector.class).
+
+--schema-registry also runs a schema registry with the API of Confluent's, at
+http://localhost:8081. With --port 0, it takes a free port if that one is taken.
+
+KAFKA_* variables are settings, as in Kafka's container image. With --isolated, which the test
+packages pass, those that set an address or a directory, or that a broker would reject, are
+skipped with a warning: they are probably meant for your application or for another broker.
+
+With --faults, a proxy in front of the brokers injects faults into requests,
+transactions, disks and brokers. Control it with oncelog fault, or on the page.
+
+With --faults or --processes, oncelog cluster can kill, pause, restart and partition the
+brokers.
+
+With --tls and --user, clients must use TLS and log in. The command prints what to paste
+into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tools. With
+--acl, users also need permissions, which oncelog acl grants.`,
+		Example: "  oncelog dev --topic orders:3 --topic users\n  oncelog dev --fixture shop.jsonl\n  oncelog dev --brokers 3 --faults\n  oncelog dev --brokers 3 --processes\n  oncelog dev --brokers 3 --racks a,b,c\n  oncelog dev --port 0 --headless -o json",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			portGiven := cmd.Flags().Changed("port")
+			if portGiven && !cmd.Flags().Changed("console-port") {
+				f.httpPort = cli.ConsolePort(f.port)
+			}
+			f.registryFree = f.port == 0
+			ctx := cmd.Context()
+			if f.isolated {
+				f.inherited = inherit(ctx, os.Environ(), f.brokers)
+				for _, warning := range f.inherited.warnings() {
+					fmt.Fprintln(a.Err, "oncelog: warning:", warning)
+				}
+			}
+			if f.tethered {
+				ctx = cancelAtEOF(ctx, a)
+			}
+			return dev(ctx, a, &f, portGiven)
+		},
+	}
+	f.on(cmd)
+	flags := cmd.Flags()
+	flags.StringArrayVar(&f.topics, "topic", nil, "create a topic, NAME or NAME:PARTITIONS (repeat)")
+	flags.StringArrayVar(&f.fixtures, "fixture", nil, "start from the topics, records and offsets in this file (repeat)")
+	flags.IntVar(&f.brokers, "brokers", 1, "run a cluster of 3 or 5 brokers in this process")
+	flags.StringSliceVar(&f.racks, "racks", nil, "the rack of each broker, such as a,b,c; consumers with client.rack read from their rack")
+	flags.BoolVar(&f.processes, "processes", false, "run each broker in its own process, for oncelog cluster")
+	flags.BoolVar(&f.faults, "faults", false, "allow fault injection, by oncelog fault and on the page")
+	flags.BoolVar(&f.security.TLS, "tls", false, "accept only TLS, with certificates of a new CA")
+	flags.StringArrayVar(&f.security.users, "user", nil, "accept only clients that log in; a user as NAME:PASSWORD (repeat)")
+	flags.BoolVar(&f.security.acl, "acl", false, "ask clients for permissions; the first --user may do everything, the others nothing yet")
+	flags.IntVar(&f.port, "port", 9092, "client port of the first broker; the others use the next ports; 0: any free ports")
+	flags.IntVar(&f.httpPort, "console-port", 10092,
+		"port for the page and, without --processes, for /metrics, /healthz and /readyz; by default 1000 above --port")
+	flags.BoolVar(&f.headless, "headless", false, "do not serve HTTP: no page, no metrics")
+	flags.StringVar(&f.logDirs, "log-dirs", "", "keep the data in this folder")
+	flags.BoolVar(&f.tethered, untilEOF, false, "end when standard input ends, as it does when the program that started this one dies")
+	flags.BoolVar(&f.isolated, "isolated", false, "skip KAFKA_* variables that set addresses or directories, or are invalid for a broker")
+	a.FormatFlag(cmd)
+	return cmd
+}
+
+// dev validates the flags and runs the development broker or cluster until ctx is done. portGiven reports whether
+// --port was set explicitly.
+func dev(ctx context.Context, a *cli.App, f *devFlags, portGiven bool) error {
+	topics, err := cli.ParseTopics(f.topics)
+	if err != nil {
+		return err
+	}
+	if f.brokers != 1 && f.brokers != 3 && f.brokers != 5 {
+		return cli.Usage("--brokers must be 1, 3 or 5, not %d", f.brokers)
+	}
+	if f.processes && f.brokers == 1 {
+		return cli.Usage("--processes needs --brokers 3 or 5; for one broker use oncelog serve")
+	}
+	if f.faults && f.headless {
+		return cli.Usage("--faults cannot be used with --headless: fault rules arrive on the console port")
+	}
+	properties, err := f.devProperties(portGiven)
+	if err != nil {
+		return err
+	}
+	dir := cmp.Or(properties["log.dirs"], properties["log.dir"])
+	if dir == "" {
+		f.disk.temporary = true
+		var held io.Closer
+		if dir, held, err = temporaryDir(a); err != nil {
+			return err
+		}
+		defer func() {
+			if err := errors.Join(held.Close(), tempdir.RemoveUnlocked(dir)); err != nil {
+				fmt.Fprintf(a.Err, "oncelog: remove the temporary folder: %v\n", err)
+			}
+		}()
+	}
+	if f.brokers > 1 {
+		held, err := lockDir(dir)
+		if err != nil {
+			return err
+		}
+		defer held.Close()
+	}
+	if err := f.security.secure(properties, dir); err != nil {
+		return err
+	}
+	data, err := prepareFixtures("--fixture", f.fixtures, properties)
+	if err != nil {
+		return err
+	}
+	if f.processes {
+		return runProcesses(ctx, a, f, properties, topics, data, dir)
+	}
+	if f.faults {
+		f.disk.boot = newBootID() // for brokers that a fault kills
+	}
+	c := &local.Cluster{Dir: dir, Fixtures: local.FixtureNames(f.fixtures), Loads: data != nil}
+	if c.Nodes, err = f.nodes(properties, dir); err != nil {
+		return err
+	}
+	return runBrokers(ctx, a, &f.brokerFlags, c, !f.headless, func(s *localBrokers, r *rig.Rig) error {
+		if err := s.load(ctx, data); err != nil {
+			return err
+		}
+		return s.ready(ctx, r, topics, &f.security)
+	})
+}
+
+// ready creates the given topics, waits until all brokers serve, stores the users of security and writes its client
+// configuration files, and prints the startup banner.
+func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, topics []broker.NewTopic, security *devSecurity) error {
+	first := r.Brokers()[0]
+	for _, t := range topics {
+		if err := first.EnsureNewTopic(ctx, t); err != nil {
+			return fmt.Errorf("create topic %s: %w", t.Name, err)
+		}
+	}
+	if err := r.WaitReady(ctx); err != nil {
+		return err
+	}
+	kind := "development broker"
+	if len(s.cluster.Nodes) > 1 {
+		kind = "development cluster"
+	}
+	if err := security.StoreUsers(ctx, first); err != nil {
+		return err
+	}
+	if err := security.WriteFiles(strings.Join(s.cluster.Bootstrap(), ",")); err != nil {
+		return err
+	}
+	s.banner(fmt.Sprintf("%s · %s (data in %s)", cli.Title(), kind, s.cluster.Dir), security)
+	return nil
+}
+
+// devProperties returns the broker properties from the flags, as for serve, plus the defaults that let dev run without
+// configuration.
+func (f *devFlags) devProperties(portGiven bool) (map[string]string, error) {
+	properties, err := f.properties()
+	if err != nil {
+		return nil, err
+	}
+	if err := f.security.check(properties); err != nil {
+		return nil, err
+	}
+	if err := f.setRacks(properties); err != nil {
+		return nil, err
+	}
+	_, configured := properties["listeners"]
+	if configured && f.faults && !portGiven {
+		return nil, cli.Usage("the setting listeners=%s cannot be used with --faults; use --port", properties["listeners"])
+	}
+	if f.brokers == 1 && (portGiven || !configured) {
+		properties["listeners"] = fmt.Sprintf("%s://localhost:%d", f.security.Protocol(), f.port)
+	}
+	setDefault(properties, RebalanceDelaySetting, "0") // a lone developer's first consumer need not wait for others
+	setDefault(properties, cli.ResetSetting, "true")
+	setDefault(properties, foundingWait, "0")
+	if !f.headless {
+		setDefault(properties, eventsKept, strconv.Itoa(event.DefaultSize))
+	}
+	if f.logDirs != "" {
+		properties["log.dirs"] = f.logDirs
+	}
+	return properties, nil
+}
+
+// temporaryDir creates and locks the temporary directory of this run; closing held releases the lock. It first removes
+// the directories that killed runs left behind, which are those that no process has locked.
+func temporaryDir(a *cli.App) (dir string, held io.Closer, err error) {
+	left, err := filepath.Glob(filepath.Join(os.TempDir(), tempdir.DevPrefix+"*"))
+	if err != nil {
+		return "", nil, err
+	}
+	for _, dir := range left {
+		if err := tempdir.RemoveIfStale(dir); err != nil { // on Windows, a virus scanner may hold one of its files
+			fmt.Fprintf(a.Err, "oncelog: warning: %v\n", err)
+		}
+	}
+	if dir, err = os.MkdirTemp("", tempdir.DevPrefix+"*"); err != nil {
+		return "", nil, err
+	}
+	held, err = vfs.OS.Lock(filepath.Join(dir, tempdir.DevLock))
+	return dir, held, err
+}

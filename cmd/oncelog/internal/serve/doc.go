@@ -1,0 +1,26 @@
+// Package serve has the commands that run a server: serve, dev, console and proxy. The command health checks one.
+//
+//	serve.go               oncelog serve, and the flags that all brokers have
+//	users.go               --add-scram
+//	image.go               the defaults of the container image, and the topics that it creates
+//	image_environment.go   settings from the variables of Kafka's images
+//	image_format.go        the arguments of kafka-storage format
+//	image_java_options.go  KAFKA_OPTS
+//	image_key_stores.go    the key stores of Kafka's images
+//	container.go           the network and the memory limit of a container
+//	dev.go                 oncelog dev
+//	dev_cluster.go         plans a cluster of several brokers
+//	dev_processes.go       runs each broker in a process of its own
+//	dev_environment.go     selects the variables that a test's broker inherits
+//	dev_security.go        the flags for TLS and logins
+//	local_brokers.go       opens, serves and closes the brokers of serve and dev
+//	banner.go              prints their addresses
+//	disk.go                decides whether their data is synced
+//	fixtures.go            loads the data that they start from
+//	registry.go            serves their schema registry
+//	console.go             oncelog console
+//	page_access.go         decides whether a page needs a token
+//	proxy.go               oncelog proxy
+//	proxy_access.go        guards the control port of a proxy that starts before its broker
+//	health.go              oncelog health
+package serve

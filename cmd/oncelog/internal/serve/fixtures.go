@@ -1,0 +1,57 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/oncelog/oncelog/broker/fixture"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/local"
+)
+
+// imageFixtures is the directory in which a container looks for fixtures, as database images do for their initial data.
+const imageFixtures = "/docker-entrypoint-initdb.d"
+
+// fixturesIn returns the sorted paths of the *.jsonl fixtures in dir, or in the image's fixture directory if dir is
+// empty. A missing directory has none.
+func fixturesIn(dir string) []string {
+	files, err := filepath.Glob(filepath.Join(cmp.Or(dir, imageFixtures), "*.jsonl"))
+	if err != nil {
+		return nil // the directory name is a malformed pattern
+	}
+	return files
+}
+
+// prepareFixtures reads and validates the fixture files before the brokers start. It returns nil if there are no files.
+// what names the flag or source in error messages.
+func prepareFixtures(what string, files []string, properties map[string]string) (*fixture.Prepared, error) {
+	if len(files) == 0 {
+		return nil, nil
+	}
+	defer local.CollectOften()()
+	f, err := fixture.ReadFiles(files...)
+	if err != nil {
+		return nil, cli.Usage("%s: %w", what, err)
+	}
+	data, err := local.Prepare(f, properties, false)
+	if err != nil {
+		return nil, cli.Usage("%s: %w", what, err)
+	}
+	return data, nil
+}
+
+// load loads the fixture data into the brokers, unless data is nil. If they already have topics, it prints a notice and
+// loads nothing.
+func (s *localBrokers) load(ctx context.Context, data *fixture.Prepared) error {
+	if data == nil {
+		return nil
+	}
+	defer local.CollectOften()()
+	loaded, err := s.cluster.StartFrom(ctx, data)
+	if err == nil && !loaded {
+		fmt.Fprintln(s.app.Err, "the broker has topics already, so the fixture was not loaded; oncelog reset --fixture starts from it anew")
+	}
+	return err
+}

@@ -1,0 +1,141 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/sleep"
+)
+
+// The defaults of serve --container. The directory is the one that Confluent's image uses, and a volume in Apache Kafka's.
+const (
+	imageLogDirs = "/var/lib/kafka/data"
+	imagePort    = "9092"
+	imageHTTP    = ":10092"
+)
+
+// startedLine is the line that Testcontainers waits for in the log of a Kafka container: its Java and Go versions match
+// the state transition, and its Python version the server.
+const startedLine = "Kafka Server started: [KafkaServer id=%d] started, Transitioning from RECOVERY to RUNNING\n"
+
+// imageDefaults adds the container image's defaults to properties, where they are not set. clusterID, if not empty, is
+// the default of cluster.id.
+func imageDefaults(properties map[string]string, clusterID string) {
+	if properties["log.dirs"] == "" && properties["log.dir"] == "" {
+		properties["log.dirs"] = imageLogDirs
+	}
+	if clusterID != "" {
+		setDefault(properties, "cluster.id", clusterID)
+	}
+	setDefault(properties, "listeners", imageListeners(properties["advertised.listeners"]))
+	setDefault(properties, eventsKept, strconv.Itoa(event.DefaultSize))
+	setDefault(properties, cli.ResetSetting, "true")
+	if voters := properties["controller.quorum.voters"]; strings.Contains(voters, "@localhost:") || strings.Contains(voters, "@127.0.0.1:") {
+		setDefault(properties, foundingWait, "0") // no broker of another container can connect
+	}
+}
+
+// imageListeners derives the listeners setting from advertised.listeners: as in Kafka's images, each advertised port on
+// every interface. It always includes port 9092, to which another host port may be mapped; clients that connect there
+// get the first advertised address.
+func imageListeners(advertised string) string {
+	var listeners []string
+	first, hasPort := "PLAINTEXT", false
+	for text := range strings.SplitSeq(advertised, ",") {
+		name, address, ok := strings.Cut(strings.TrimSpace(text), "://")
+		if !ok {
+			continue // auto, or a value that the broker will reject
+		}
+		port := address[strings.LastIndex(address, ":")+1:]
+		if len(listeners) == 0 {
+			first = name
+		}
+		listeners = append(listeners, name+"://:"+port)
+		hasPort = hasPort || port == imagePort
+	}
+	if !hasPort {
+		listeners = append(listeners, first+"://:"+imagePort)
+	}
+	return strings.Join(listeners, ",")
+}
+
+// topicsSetting is the property that corresponds to KAFKA_CREATE_TOPICS of wurstmeister's image.
+const topicsSetting = "create.topics"
+
+// takeTopics removes create.topics from properties and returns the topics that it lists. Each is
+// NAME:PARTITIONS:REPLICAS with an optional cleanup policy; the default separator is a comma.
+func takeTopics(properties map[string]string) ([]broker.NewTopic, error) {
+	list, separator := properties[topicsSetting], properties[topicsSetting+".separator"]
+	delete(properties, topicsSetting)
+	delete(properties, topicsSetting+".separator")
+	if separator == "" {
+		separator = ","
+	}
+	var topics []broker.NewTopic
+	for text := range strings.SplitSeq(list, separator) {
+		if text = strings.TrimSpace(text); text == "" {
+			continue
+		}
+		t, err := parseNewTopic(text)
+		if err != nil {
+			return nil, err
+		}
+		topics = append(topics, t)
+	}
+	return topics, nil
+}
+
+func parseNewTopic(text string) (broker.NewTopic, error) {
+	wrong := cli.Usage("KAFKA_CREATE_TOPICS: %q must be NAME:PARTITIONS:REPLICAS, such as orders:3:1 or users:1:1:compact", text)
+	fields := strings.Split(text, ":")
+	if len(fields) > 4 || fields[0] == "" {
+		return broker.NewTopic{}, wrong
+	}
+	t := broker.NewTopic{Name: fields[0]}
+	for i, field := range fields[1:] {
+		if i == 2 {
+			t.Configs = map[string]string{"cleanup.policy": field}
+			break
+		}
+		n, err := strconv.ParseInt(field, 10, 16)
+		if err != nil || n < 1 {
+			return t, wrong
+		}
+		if i == 0 {
+			t.Partitions = int32(n)
+		} else {
+			t.Replicas = int16(n)
+		}
+	}
+	return t, nil
+}
+
+// registrationTimeout is how long topic creation waits for the other brokers of a cluster to register, if a topic needs
+// replicas on them.
+const registrationTimeout = 30 * time.Second
+
+// createTopics creates the topics of KAFKA_CREATE_TOPICS that do not exist yet. If several is set, the broker is part
+// of a cluster, and createTopics retries until enough brokers have registered for the replication factor.
+func createTopics(ctx context.Context, b *broker.Broker, topics []broker.NewTopic, several bool) error {
+	ctx, cancel := context.WithTimeout(ctx, registrationTimeout)
+	defer cancel()
+	for _, t := range topics {
+		err := b.EnsureNewTopic(ctx, t)
+		for errors.Is(err, kerr.InvalidReplicationFactor) && several && sleep.For(ctx, 100*time.Millisecond) {
+			err = b.EnsureNewTopic(ctx, t)
+		}
+		if err != nil {
+			return fmt.Errorf("create topic %s: %w", t.Name, err)
+		}
+	}
+	return nil
+}

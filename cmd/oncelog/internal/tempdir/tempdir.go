@@ -1,0 +1,60 @@
+package tempdir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/oncelog/oncelog/log/vfs"
+)
+
+// DevPrefix is the prefix of every temporary directory that dev creates.
+const DevPrefix = "oncelog-dev-"
+
+// DevLock is the lock file that dev holds in its temporary directory while it runs. A broker holds its own lock, but
+// releases it when a fault kills it.
+const DevLock = ".dev.lock"
+
+// RemoveIfStale removes a temporary directory of this user if no process holds its locks. A directory without a lock
+// file stays, because it may be in the middle of being set up.
+func RemoveIfStale(dir string) error {
+	if !IsPrivateDir(dir) {
+		return nil
+	}
+	if _, err := os.Stat(filepath.Join(dir, ".lock")); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, name := range []string{DevLock, ".lock"} {
+		held, err := vfs.OS.Lock(filepath.Join(dir, name))
+		if err != nil {
+			return nil // locked by a running dev, or owned by another user
+		}
+		if err := held.Close(); err != nil {
+			return fmt.Errorf("release %s in %s: %w", name, dir, err)
+		}
+	}
+	if err := os.RemoveAll(dir); err != nil {
+		return fmt.Errorf("remove what an earlier run left: %w", err)
+	}
+	return nil
+}
+
+// RemoveUnlocked removes a temporary directory whose lock this process has released. Another process may be in
+// RemoveIfStale and create the lock files again, so it retries while the directory is not empty.
+func RemoveUnlocked(dir string) (err error) {
+	for range 10 {
+		if err = os.RemoveAll(dir); !errors.Is(err, fs.ErrExist) {
+			break
+		}
+	}
+	return err
+}
+
+// IsPrivateDir reports whether dir is a directory, not a symbolic link, that only the current user can access. In the
+// shared temporary directory, other users can create entries with any name.
+func IsPrivateDir(dir string) bool {
+	info, err := os.Lstat(dir)
+	return err == nil && info.IsDir() && isPrivate(info)
+}

@@ -1,0 +1,347 @@
+package trycmd
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/demo"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/local"
+)
+
+// DemoCommand returns the command "oncelog demo".
+func DemoCommand(a *cli.App) *cobra.Command {
+	cmd := &cobra.Command{Use: "demo", Short: "See how records are lost, duplicated and kept, and why"}
+	list := &cobra.Command{
+		Use:   "list",
+		Short: "List the demos and the question that each answers",
+		RunE:  func(*cobra.Command, []string) error { return listDemos(a) },
+	}
+	show := &cobra.Command{
+		Use:   "show NAME",
+		Short: "Print the client code of a demo, as it runs",
+		RunE:  func(_ *cobra.Command, args []string) error { return showDemo(a, args[0]) },
+	}
+	cmd.AddCommand(list, runDemosCommand(a), show)
+	a.FormatFlag(cmd)
+	return cmd
+}
+
+// demoFlags holds the flags of demo run.
+type demoFlags struct {
+	demo.Options
+	pace       string
+	assertOnly bool
+}
+
+func runDemosCommand(a *cli.App) *cobra.Command {
+	var f demoFlags
+	cmd := &cobra.Command{
+		Use:   "run NAME...",
+		Short: "Run demos, and check what happened to each record",
+		Long: `Run demos by name; "all" runs every demo. A demo starts its own brokers in memory, or
+uses those of --against: any Kafka-compatible brokers, such as a running oncelog dev. A
+proxy between clients and brokers injects the faults. Some demos also break the brokers
+themselves; these run only on their own brokers.
+
+Exit codes: 0: every record ended as the demo says. 1: one did not.`,
+		Example: "  oncelog demo run payments\n  oncelog demo run billing --pace step --against localhost:9092\n  oncelog demo run all --assert-only",
+		Args:    cobra.ArbitraryArgs,
+		RunE:    func(cmd *cobra.Command, args []string) error { return runDemos(cmd.Context(), a, &f, args) },
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&f.pace, "pace", "", "slow, step (waits for Enter) or fast; default: slow on a terminal")
+	flags.StringVar(&f.Against, "against", "", "brokers that run already, host:port with commas")
+	flags.BoolVar(&f.Remote, "yes-this-cluster", false, "run against brokers that are not on this machine")
+	flags.BoolVar(&f.Keep, "keep", false, "leave the topics and groups on the brokers of --against")
+	flags.BoolVar(&f.assertOnly, "assert-only", false, "print only the result of each demo")
+	return cmd
+}
+
+func listDemos(a *cli.App) error {
+	var rows [][]string
+	all := demo.All()
+	for i := range all {
+		runs := "any broker"
+		if !all[i].Anywhere() {
+			runs = "its own brokers"
+		}
+		rows = append(rows, cli.Cells(all[i].Name, all[i].Question, runs))
+	}
+	return a.Print(all, []string{"DEMO", "QUESTION", "RUNS ON"}, rows)
+}
+
+func showDemo(a *cli.App, name string) error {
+	d, err := demo.Find(name)
+	if err != nil {
+		return cli.Usage("%w", err)
+	}
+	source, err := d.Source()
+	if err != nil {
+		return err
+	}
+	if a.Format == "json" {
+		return a.PrintJSON(map[string]string{"demo": name, "code": source})
+	}
+	_, err = io.WriteString(a.Out, source)
+	return err
+}
+
+// paceOf returns the function that pauses a demo after each explanation, according to --pace. It returns nil for no
+// pause. The default is slow on a terminal.
+func paceOf(a *cli.App, f *demoFlags) (func(context.Context) error, error) {
+	pace := f.pace
+	if _, ok := a.Out.(*cli.Terminal); pace == "" && ok && !f.assertOnly && a.Format != "json" {
+		pace = "slow"
+	}
+	switch pace {
+	case "", "fast":
+		return nil, nil
+	case "slow":
+		return demo.Slow, nil
+	case "step":
+		lines := bufio.NewReader(a.In)
+		return func(context.Context) error {
+			fmt.Fprint(a.Err, "  [Enter] ")
+			_, err := lines.ReadString('\n')
+			return err
+		}, nil
+	}
+	return nil, cli.Usage("--pace must be slow, step or fast, not %q", pace)
+}
+
+// selected returns the demos with the given names. The name "all" selects every demo that can run on the chosen brokers.
+func (f *demoFlags) selected(names []string) (found []demo.Demo, err error) {
+	if len(names) == 0 {
+		return nil, cli.Usage("name a demo: oncelog demo list shows them, and oncelog demo run all runs every one")
+	}
+	for _, name := range names {
+		if name != "all" {
+			d, err := demo.Find(name)
+			if err != nil {
+				return nil, cli.Usage("%w", err)
+			}
+			found = append(found, d)
+			continue
+		}
+		for _, d := range demo.All() {
+			if f.Against == "" || d.Anywhere() {
+				found = append(found, d)
+			}
+		}
+	}
+	return found, nil
+}
+
+func runDemos(ctx context.Context, a *cli.App, f *demoFlags, names []string) (err error) {
+	demos, err := f.selected(names)
+	if err != nil {
+		return err
+	}
+	if f.Pace, err = paceOf(a, f); err != nil {
+		return err
+	}
+	if f.Against != "" {
+		a.Client.Brokers = strings.Split(f.Against, ",") // for the error message if no broker responds
+	}
+	if page := pageOf(ctx, f.Against); page != "" && !f.assertOnly && a.Format != "json" {
+		fmt.Fprintf(a.Out, "Watch it in the brokers: %s\n\n", page)
+	}
+	wrong := 0
+	for i := range demos {
+		d := &demos[i]
+		stage := &narrator{app: a, demo: d, alone: f.Against == ""}
+		f.Steps = nil
+		if !f.assertOnly {
+			f.Steps = stage.step
+			stage.begin()
+		}
+		result, err := demo.Run(ctx, d.Name, f.Options)
+		switch {
+		case errors.Is(err, demo.ErrUnsuited):
+			return cli.Usage("%w", err)
+		case err != nil && (!f.assertOnly || ctx.Err() != nil || len(demos) == 1):
+			return err
+		case err != nil: // the other demos may still succeed
+			result.Failed = append(result.Failed, err.Error())
+		}
+		if len(result.Failed) > 0 {
+			wrong++
+		}
+		if err := stage.end(&result, f.assertOnly); err != nil {
+			return err
+		}
+	}
+	if wrong > 0 {
+		return cli.Failed(cli.ExitFailed, "%d of %d demos did not end as expected", wrong, len(demos))
+	}
+	return nil
+}
+
+// pageOf returns the URL of the console page of the brokers at against, or "" if they have none.
+func pageOf(ctx context.Context, against string) string {
+	if against == "" {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, cli.ConsoleTime)
+	defer cancel()
+	if page, err := cli.PageOfBroker(ctx, against, false); err == nil && cli.ServesPage(ctx, page) { // most brokers have none
+		return cli.PageAt("http://"+local.Localhost(page), cli.TokenAt(page))
+	}
+	return ""
+}
+
+// A narrator prints the progress of one demo, as text or as one JSON line per step.
+type narrator struct {
+	app   *cli.App
+	demo  *demo.Demo
+	alone bool // the demo runs on its own brokers, which have no console page
+}
+
+func (n *narrator) printf(format string, args ...any) { fmt.Fprintf(n.app.Out, format, args...) }
+
+// printWrapped prints the text after the prefix head, wrapped at spaces.
+func (n *narrator) printWrapped(head, what string) {
+	for _, line := range cli.WrapLines(head, what) {
+		n.printf("%s\n", line)
+	}
+}
+
+func (n *narrator) begin() {
+	if n.app.Format != "json" {
+		n.printWrapped("", n.demo.Title)
+		n.printWrapped("", n.demo.Question)
+	}
+}
+
+func (n *narrator) step(s demo.Step) {
+	if n.app.Format == "json" {
+		if err := n.app.PrintJSON(s); err != nil {
+			fmt.Fprintf(n.app.Err, "oncelog: %v\n", err)
+		}
+		return
+	}
+	switch s.Kind {
+	case demo.Begins:
+		n.printf("\n== %s\n", s.What)
+	case demo.Explains:
+		n.printf("\n")
+		n.printWrapped("", s.What)
+	case demo.Breaks:
+		n.printWrapped(fmt.Sprintf("  %-12s ! ", s.Who), s.What)
+	case demo.Does:
+		n.printWrapped(fmt.Sprintf("  %-12s   ", s.Who), s.What)
+	case demo.Counts:
+		n.ledger(s.Result)
+	}
+}
+
+// A scene's table shows all records if there are at most maxRows. Otherwise it shows the first maxWrongRows that were
+// lost or duplicated.
+const maxRows, maxWrongRows = 12, 5
+
+func (n *narrator) ledger(r *demo.SceneResult) {
+	rows, more := r.Rows, 0
+	if len(rows) > maxRows {
+		rows = r.Wrong()
+		more = max(len(rows)-maxWrongRows, 0)
+		rows = rows[:len(rows)-more]
+	}
+	header, table := []string{"  RECORD", "SENT", "ACKED", "STORED"}, [][]string{}
+	if r.Effect != "" {
+		header = append(header, strings.ToUpper(r.Effect))
+	}
+	for _, row := range rows {
+		line := cli.Cells("  "+row.Record, row.Sent, row.Acked, row.Stored)
+		if r.Effect != "" {
+			line = append(line, fmt.Sprint(row.Processed))
+		}
+		table = append(table, append(line, row.Words))
+	}
+	n.printf("\n")
+	if len(rows) > 0 {
+		if err := n.printOutcomes(append(header, ""), table, rows); err != nil {
+			fmt.Fprintf(n.app.Err, "oncelog: %v\n", err)
+		}
+	}
+	if more > 0 {
+		n.printf("  and %d more like these\n", more)
+	}
+	n.printf("  => %s\n", r.Verdict)
+}
+
+// printOutcomes prints a table whose last column is the outcome of each record in rows, and highlights the outcomes that are wrong.
+func (n *narrator) printOutcomes(header []string, table [][]string, rows []demo.Row) error {
+	var text strings.Builder
+	if err := cli.WriteTable(&text, header, table); err != nil {
+		return err
+	}
+	for i, line := range strings.Split(strings.TrimSuffix(text.String(), "\n"), "\n") {
+		if i == 0 || rows[i-1].Fate == "" {
+			n.printf("%s\n", line)
+			continue
+		}
+		words := rows[i-1].Words
+		n.printf("%s", strings.TrimSuffix(line, words))
+		if err := cli.Alarm(n.app.Out, words); err != nil {
+			return err
+		}
+		n.printf("\n")
+	}
+	return nil
+}
+
+// scenes prints a table that compares the lost and duplicated records of a demo's scenes (its separately counted runs).
+// It prints nothing for fewer than two scenes.
+func (n *narrator) scenes(all []demo.SceneResult) error {
+	if len(all) < 2 {
+		return nil
+	}
+	var rows [][]string
+	for _, s := range all {
+		rows = append(rows, cli.Cells("  "+s.Scene, len(s.Rows), s.Lost, s.Doubled))
+	}
+	n.printf("\n")
+	return n.app.Print(nil, []string{"  SCENE", "RECORDS", "LOST", "DOUBLED"}, rows)
+}
+
+// end prints the result of the demo: a table of lost and duplicated records, its lessons, and any failed expectations.
+// If short is set, it prints only a verdict line and the failures. With JSON output, it prints r instead.
+func (n *narrator) end(r *demo.Result, short bool) error {
+	if n.app.Format == "json" {
+		return n.app.PrintJSON(r)
+	}
+	if short {
+		verdict := "ok  "
+		if len(r.Failed) > 0 {
+			verdict = "FAIL"
+		}
+		n.printf("%s %-18s %6.2fs\n", verdict, n.demo.Name, r.Took.Seconds())
+	} else {
+		if err := n.scenes(r.Scenes); err != nil {
+			return err
+		}
+		n.printf("\n")
+		for _, line := range n.demo.Moral {
+			n.printWrapped("  * ", line)
+		}
+		if n.demo.Correction != "" {
+			n.printf("\n")
+			n.printWrapped("A common mistake: ", n.demo.Correction)
+		}
+		n.printf("\nThe client code:   oncelog demo show %s\n", n.demo.Name)
+		if n.alone && n.demo.Anywhere() {
+			n.printf("Inside the broker: start oncelog dev, open http://%s, and run it there\n", cli.DefaultConsole)
+		}
+	}
+	for _, wrong := range r.Failed {
+		n.printf("     not as it must be: %s\n", wrong)
+	}
+	return nil
+}

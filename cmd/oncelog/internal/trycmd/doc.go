@@ -1,0 +1,9 @@
+// Package trycmd has the commands try and demo, which show what failures do to a program. The packages try and demo do
+// the work.
+//
+//	try.go        oncelog try
+//	try_input.go  reads the input of --data
+//	try_runs.go   try again, show and list
+//	browser.go    opens a report in the browser
+//	demo.go       oncelog demo
+package trycmd

@@ -1,0 +1,325 @@
+package trycmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/records"
+	"github.com/oncelog/oncelog/cmd/oncelog/login"
+	"github.com/oncelog/oncelog/cmd/oncelog/try"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/report"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
+)
+
+// tryFlags holds the flags of the try command.
+type tryFlags struct {
+	config.Settings
+	users    []string // NAME:PASSWORD
+	topics   []string // NAME or NAME:PARTITIONS
+	response string   // the file for CallsResponse
+	expect   string
+	junit    string
+	html     string
+}
+
+// TryCommand returns the command "oncelog try".
+func TryCommand(a *cli.App) *cobra.Command {
+	var f tryFlags
+	cmd := &cobra.Command{
+		Use:   "try [flags] -- PROGRAM [ARGUMENT...]",
+		Short: "Find out which delivery guarantee your own program has",
+		Long: `Run your own program while the broker, its database and the services that it calls fail on
+purpose, at each step that the program takes. The answer is one of: no guarantee, at most
+once, at least once, effectively once; or that the program stops, or that a value differs.
+It comes with the run that proves it, the cause, and what was not checked.
+
+The program finds the broker's address in KAFKA_BOOTSTRAP_SERVERS, BOOTSTRAP_SERVERS,
+SPRING_KAFKA_BOOTSTRAP_SERVERS and similar variables, or instead of {brokers} in its
+arguments. If it has a fixed address, such as localhost:9092, use --listen 9092.
+With --tls and --user, the brokers accept only clients that use TLS and log in.
+The program gets generated records with distinct keys, or your own with --data: from the
+topics of --input, or by HTTP with --post.
+
+By default, oncelog looks at the topics that the program writes to. --effects looks at
+what it does elsewhere: "stdout" counts the lines that it prints, "file:NAME" reads a file,
+and any other text is a command whose lines are compared after each run. --uses makes the
+program's database fail, too. --calls gives it an HTTP service that counts its requests.
+
+With --bad-records, it also says what the program does with records that it cannot read:
+stop, skip them, put them aside, or lose others. The guarantee is judged without them.
+
+Exit codes: 0: the guarantee is as good as --expect, or nothing was expected. 1: it is
+not, the program stops, or it could not be tried; or it must lose no records, and bad ones
+kept it from processing good ones.`,
+		Example: `  oncelog try --input orders --calls PAYMENTS_URL -- python billing.py
+  oncelog try --input orders --expect at-least-once -- java -jar app.jar {brokers}
+  oncelog try --post http://localhost:8080/orders --output orders -- ./api
+  oncelog try --input orders --uses DATABASE_URL --before 'psql "$DATABASE_URL" -f schema.sql' \
+    --effects 'psql -At "$DATABASE_URL" -c "select * from balances"' -- ./payments`,
+		Args: cli.AtLeastOne("PROGRAM"),
+		RunE: func(cmd *cobra.Command, program []string) error {
+			f.Program = program
+			if len(f.Uses) > 0 && !cmd.Flags().Changed("budget") { // with --uses, the runs are sequential
+				f.Budget = 5 * time.Minute
+			}
+			f.TimeoutIsLeast, f.BudgetIsLeast = !cmd.Flags().Changed("timeout"), !cmd.Flags().Changed("budget")
+			return runTry(cmd.Context(), a, &f)
+		},
+	}
+	f.on(cmd)
+	a.FormatFlag(cmd)
+	cmd.Flags().StringVarP(&a.Format, "format", "o", "table", "output: table or json") // in try, --output names a topic
+	cmd.AddCommand(tryAgainCommand(a), tryShowCommand(a), tryListCommand(a))
+	return cmd
+}
+
+func (f *tryFlags) on(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.SetInterspersed(false) // arguments after the program belong to the program
+	flags.StringArrayVar(&f.Inputs, "input", nil, "topic that the program reads (repeat); without it, the program is a producer")
+	flags.StringArrayVar(&f.Outputs, "output", nil, "topic that the program writes to (repeat; default: those that it is seen to write to)")
+	flags.StringArrayVar(&f.Effects, "effects", nil, `what the program does elsewhere: "stdout", "file:NAME" or a command (repeat)`)
+	flags.StringArrayVar(&f.EffectsNames, "effects-name", nil, "name for an --effects in the verdict (repeat, in the same order)")
+	flags.StringArrayVar(&f.Ignore, "ignore", nil,
+		"regular expression for a part of the results that may change; of one with a group, only the group (repeat)")
+	flags.StringArrayVar(&f.Uses, "uses", nil,
+		"variable with the address of a database or another TCP service, whose connections fail too (repeat)")
+	flags.StringArrayVar(&f.Calls, "calls", nil, "variable to set to the URL of an HTTP service that counts the program's requests (repeat)")
+	flags.StringVar(&f.response, "calls-response", "", "file with the body of that service's responses (default: {})")
+	flags.IntVar(&f.CallsStatus, "calls-status", 0, "status of that service's responses, 200 to 299 (default: 200)")
+	flags.StringVar(&f.Post, "post", "", "post the input to this URL of the program; {port} is a free port, which it finds in PORT")
+	flags.StringArrayVar(&f.topics, "topic", nil, "create a topic, NAME or NAME:PARTITIONS (repeat)")
+	flags.StringVar(&f.Schema, "schema", "",
+		"write the input with this schema: a file (.avsc, .json or .proto), or latest if --before registers one")
+	records.SchemaMessageFlag(flags, &f.SchemaMessage)
+	flags.StringVar(&f.KeyField, "key-field", "", "field with the key, if --data has a JSON value in each line; or the key's column in CSV")
+	flags.StringVar(&f.Match, "match", "",
+		"where an effect names its input record: a JSON field, or a regular expression with a group (default: learned)")
+	flags.IntVar(&f.Records, "records", 24, "how many records to generate")
+	flags.StringVar(&f.Data, "data", "",
+		"file with the input: what oncelog save writes, JSON lines as of produce --input json, or CSV whose first column is the key")
+	flags.Int32Var(&f.Partitions, "partitions", 2, "partitions of each topic")
+	flags.IntVar(&f.Brokers, "brokers", 1, "run the program with 1, 3 or 5 brokers")
+	flags.IntVar(&f.Listen, "listen", 0, "also serve the brokers on this loopback `PORT`, for a program with a fixed address")
+	flags.BoolVar(&f.TLS, "tls", false,
+		"the program connects with TLS; it finds the CA in KAFKA_SSL_CA_LOCATION, or instead of {ca} in its arguments")
+	flags.StringArrayVar(&f.users, "user", nil, "the program logs in as this user, NAME:PASSWORD (repeat); "+
+		"it finds the first one in KAFKA_SASL_USERNAME and KAFKA_SASL_PASSWORD, or instead of {user} and {password}")
+	flags.StringVar(&f.Before, "before", "", "command to run before each run, such as one that empties the database")
+	flags.BoolVar(&f.OwnFolder, "own-folder", false, "start each run in an empty folder of its own")
+	flags.DurationVar(&f.Quiet, "quiet", time.Second, "a run is over when the program only polls for this long")
+	flags.DurationVar(&f.Timeout, "timeout", time.Minute, "give up a run after this long; slow programs get longer by default")
+	flags.DurationVar(&f.Budget, "budget", 2*time.Minute,
+		"begin no more runs after this long; 5m with --uses, and by default not before each kind of failure was tried")
+	flags.StringVar(&f.DeadLetterTopic, "dead-letter-topic", "",
+		"give the program's share group this dead-letter `TOPIC`, with copies of the records; or name the one that the program writes and reads")
+	flags.BoolVar(&f.BadRecords, "bad-records", false,
+		"also say what the program does with records that it cannot read: two of the input are broken in one more run")
+	flags.IntVar(&f.Runs, "runs", 0, "how many failures to try (default: up to 46, or more for the steps of --uses)")
+	flags.Uint64Var(&f.Seed, "seed", 1, "choose other failures; the same seed chooses the same ones")
+	flags.StringVar(&f.expect, "expect", "", "fail unless the program is at-most-once, at-least-once or effectively-once")
+	flags.StringVar(&f.junit, "junit", "", "write the result as JUnit XML to this file")
+	flags.StringVar(&f.html, "html", "", "write a report to this file")
+}
+
+// tries returns the store, below the current directory, in which oncelog try keeps its results and the files of each
+// run of the tested program.
+func tries() verdict.Store { return verdict.Store{Dir: filepath.FromSlash(verdict.Folder)} }
+
+// check validates the flags of oncelog try, completes the settings from them, and verifies that the program to test can
+// be found. It returns a usage error for the first problem.
+func (f *tryFlags) check() (err error) {
+	switch {
+	case f.Brokers != 1 && f.Brokers != 3 && f.Brokers != 5:
+		return cli.Usage("--brokers must be 1, 3 or 5, not %d", f.Brokers)
+	case f.Partitions < 1 || f.Partitions > 100:
+		return cli.Usage("--partitions must be 1 to 100, not %d", f.Partitions)
+	case f.Records < 1 || f.Records > try.MaxInput:
+		return cli.Usage("--records must be 1 to %d, not %d", try.MaxInput, f.Records)
+	case f.BadRecords && len(f.Inputs) == 0:
+		return cli.Usage("--bad-records needs --input: a program that only writes meets no bad records")
+	case f.BadRecords && f.Records < try.MinWithBad:
+		return cli.Usage("--bad-records needs --records %d or more", try.MinWithBad)
+	case f.Runs < 0:
+		return cli.Usage("--runs must be 1 or more, not %d", f.Runs)
+	case f.Quiet <= 0 || f.Timeout <= f.Quiet || f.Budget <= 0:
+		return cli.Usage("--quiet and --budget must be above 0, and --timeout above --quiet")
+	case f.expect != "" && !slices.Contains([]verdict.Guarantee{verdict.AtMostOnce, verdict.AtLeastOnce, verdict.EffectivelyOnce},
+		verdict.Guarantee(f.expect)):
+		return cli.Usage("--expect must be at-most-once, at-least-once or effectively-once, not %q", f.expect)
+	}
+	if err := f.checkServices(); err != nil {
+		return err
+	}
+	if err := f.Check(); err != nil {
+		return cli.Usage("%w", err)
+	}
+	if f.Users, err = login.ParseUsers(f.users); err != nil {
+		return cli.Usage("%w", err)
+	}
+	return checkProgram(f.Program[0])
+}
+
+// checkProgram returns a usage error if name, the first word of the program under test, cannot be started.
+func checkProgram(name string) error {
+	_, err := exec.LookPath(name)
+	if err == nil {
+		return nil
+	}
+	here := "." + string(filepath.Separator) + name
+	if _, err := exec.LookPath(here); err == nil {
+		return cli.Usage("cannot start %s, because it is not in your PATH; for the program in this directory, write %s", name, here)
+	}
+	return cli.Usage("cannot start %s: %w", name, err)
+}
+
+// checkServices validates the flags of oncelog try for topics, schemas, --key-field and the mock HTTP service
+// (--calls), and completes the settings from them.
+func (f *tryFlags) checkServices() error {
+	switch {
+	case f.KeyField != "" && f.Data == "":
+		return cli.Usage("--key-field needs --data")
+	case f.SchemaMessage != "" && f.Schema == "":
+		return records.ErrMessageWithoutSchema
+	case f.Schema != "" && len(f.Inputs) == 0:
+		return cli.Usage("--schema needs --input")
+	case (f.response != "" || f.CallsStatus != 0) && len(f.Calls) == 0:
+		return cli.Usage("--calls-response and --calls-status need --calls")
+	case f.CallsStatus != 0 && f.CallsStatus/100 != 2:
+		return cli.Usage("--calls-status must be 200 to 299, not %d", f.CallsStatus)
+	}
+	if f.response != "" {
+		var err error
+		if f.CallsResponse, err = records.ReadSchema(f.response); err != nil {
+			return cli.Usage("--calls-response: %w", err)
+		}
+	}
+	topics, err := cli.ParseTopics(f.topics)
+	if len(topics) > 0 {
+		f.Topics = map[string]int32{}
+	}
+	for _, t := range topics {
+		if slices.Contains(f.Inputs, t.Name) {
+			return cli.Usage("--topic %s is an --input, which is created anyway: set its size with --partitions", t.Name)
+		}
+		f.Topics[t.Name] = t.Partitions
+	}
+	return err
+}
+
+func runTry(ctx context.Context, a *cli.App, f *tryFlags) error {
+	if err := f.check(); err != nil {
+		return err
+	}
+	o, err := tryOptions(&f.Settings)
+	if err != nil {
+		return err
+	}
+	o.Advise = func(advice string) { fmt.Fprintf(a.Err, "\noncelog: %s\n", advice) }
+	if a.Format != "json" {
+		o.Progress = tryProgress(a)
+		fmt.Fprint(a.Out, "Learning what the program does ... ")
+	}
+	r, err := try.Do(ctx, o)
+	if err != nil {
+		if a.Format != "json" {
+			fmt.Fprintln(a.Out)
+		}
+		if ctx.Err() != nil && r != nil && len(r.Effects) > 0 {
+			return errors.Join(err, printTry(a, r, f))
+		}
+		return err
+	}
+	if err := printTry(a, r, f); err != nil || f.expect == "" {
+		return err
+	}
+	if why := r.Fails(verdict.Guarantee(f.expect)); why != "" {
+		return cli.Failed(cli.ExitFailed, "%s", why)
+	}
+	if bad := r.BadRecords; bad != nil && bad.Outcome == verdict.BadUnknown {
+		fmt.Fprintf(a.Err, "oncelog: --expect %s was judged without bad records. %s\n", f.expect, bad.What)
+	}
+	if why := r.Unproven(verdict.Guarantee(f.expect)); why != "" {
+		fmt.Fprintf(a.Err, "oncelog: --expect %s holds so far. %s\n", f.expect, why)
+	}
+	return nil
+}
+
+// printTry prints the result of oncelog try as text or JSON, and writes the --junit and --html reports if they were requested.
+func printTry(a *cli.App, r *verdict.Result, f *tryFlags) error {
+	if a.Format == "json" {
+		if err := a.PrintJSON(r); err != nil {
+			return err
+		}
+	} else {
+		report.Write(r, a.Out)
+	}
+	for name, write := range map[string]func(io.Writer) error{
+		f.junit: func(w io.Writer) error { return report.JUnit(r, w, verdict.Guarantee(f.expect)) },
+		f.html: func(w io.Writer) error {
+			return report.HTML(r, w, func(run int) ([]story.Line, error) { return tries().Story(r.Try, run) })
+		},
+	} {
+		if name == "" {
+			continue
+		}
+		file, err := os.Create(name)
+		if err != nil {
+			return cli.Usage("%w", err)
+		}
+		if err := errors.Join(write(file), file.Close()); err != nil {
+			return fmt.Errorf("write %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// tryProgress returns a callback that prints how many failures oncelog try has tested. On a terminal, it updates a
+// progress bar; elsewhere, it prints only the final count.
+func tryProgress(a *cli.App) func(try.Progress) {
+	const wide = 24
+	began := time.Now()
+	t, live := a.Out.(*cli.Terminal)
+	return func(p try.Progress) {
+		if p.BadRecords {
+			fmt.Fprintln(a.Out, "Trying records that cannot be read")
+			return
+		}
+		if p.Run == nil {
+			l := p.Learned
+			records := fmt.Sprintf("%d records in, %d out", l.In, l.Out)
+			if l.In == 0 {
+				records = fmt.Sprintf("%d records out", l.Out)
+			}
+			fmt.Fprintf(a.Out, "%s, %d kinds of requests (%.1f s)\n", records, len(l.Kinds), l.Seconds)
+			for _, remark := range l.Remarks {
+				fmt.Fprintf(a.Out, "  %s\n", remark)
+			}
+		}
+		done := wide * p.Done / max(p.Total, 1)
+		line := fmt.Sprintf("Trying %d failures %s%s %d/%d  %v", p.Total, strings.Repeat("█", done), strings.Repeat("░", wide-done), p.Done,
+			p.Total, time.Since(began).Round(time.Second))
+		switch {
+		case live && !t.Plain:
+			fmt.Fprintf(t.Screen, "\r%s", line) // t would escape the carriage return
+			if p.Done == p.Total {
+				fmt.Fprintln(t.Screen)
+			}
+		case p.Done == p.Total:
+			fmt.Fprintln(a.Out, line)
+		}
+	}
+}

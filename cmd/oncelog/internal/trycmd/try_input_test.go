@@ -1,0 +1,96 @@
+package trycmd
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+)
+
+func TestReadInput(t *testing.T) {
+	dir := t.TempDir()
+	for name, c := range map[string]struct{ text, want string }{
+		"a.jsonl": {`{"key":"a","value":"1"}` + "\n\n" + `{"key":"b","value":"2"}` + "\n", "a=1 b=2"},
+		"b.csv":   {"\ufefforder,amount\r\na,1\r\nb,\"2,5\"\r\n", `a={"amount":"1","order":"a"} b={"amount":"2,5","order":"b"}`},
+		"c.jsonl": {"\n", "c.jsonl has no records"},
+		"d.jsonl": {`{"key":"a"}` + "\nx\n", "line 2: a line must be a JSON object"},
+		"e.csv":   {"order,amount\n\na\n", "line 3: the row has another number of values (1) than the first line (2)"},
+		"f.csv":   {"order; amount\r\na; 1,5\r\n;\r\n \r\nb;\"2;3\"\r\n", `a={"amount":"1,5","order":"a"} b={"amount":"2;3","order":"b"}`},
+		"g.csv":   {"order\tamount\tnote\na\t\tx y\n", `a={"amount":"","note":"x y","order":"a"}`},
+		"h.csv":   {"Orders of May,\norder,amount\na,1\n", `line 1: "Orders of May" is a title; delete this line`},
+		"k.csv":   {"Orders of May\norder;amount\na;1\n", `line 1: "Orders of May" is a title; delete this line`},
+		"l.csv":   {"order,amount,\na,1,2\n", "line 1: column 3 needs a name of its own: the first line must name the columns"},
+		"m.csv":   {"sep=;\r\norder;amount\r\na;1,5\r\n", `a={"amount":"1,5","order":"a"}`},
+		"n.csv":   {"order,by\na,Smith & Co <x>\n", `a={"by":"Smith & Co <x>","order":"a"}`},
+		"o.csv":   {"note\nhello; world\n", `hello; world={"note":"hello; world"}`},
+		"i.csv":   {"order,amount\na,\xfc\n", "line 2: not UTF-8, save the file as UTF-8"},
+		"j.csv":   {"", "j.csv has no records"},
+	} {
+		file := filepath.Join(dir, name)
+		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		records, err := readInput(&config.Settings{Data: file})
+		var got []string
+		for _, r := range records {
+			got = append(got, string(r.Key)+"="+string(r.Value))
+		}
+		if err != nil {
+			got = []string{err.Error()}
+		}
+		if text := strings.Join(got, " "); !strings.Contains(text, c.want) {
+			t.Errorf("%s: %s, want %s", name, text, c.want)
+		}
+	}
+}
+
+func TestReadInputWithAKeyField(t *testing.T) {
+	for _, c := range []struct{ name, text, field, schema, want string }{
+		{"a.jsonl", "\ufeff" + `{"id": 1000001, "value": 2}` + "\r\n\r\n", "id", "", `1000001={"id": 1000001, "value": 2}`},
+		{"a.jsonl", `{"order":{"id":"a"}}`, "order.id", "", `a={"order"`},
+		{"a.jsonl", `{"id":"a"}` + "\n{}", "id", "", `line 2: --key-field: the line has no field "id"`},
+		{"a.jsonl", `{"id":"a"}`, "", "", "--key-field NAME"},
+		{"a.jsonl", `{"key":"a","value_base64":"AAAAAAcC","value_json":{"n":1}}`, "", "a.avsc", `a={"n":1}`},
+		{"a.csv", "amount,id\n1,a\n", "id", "", `a={"amount"`},
+		{"a.csv", "amount,id\n1,a\n", "key", "", `no column "key"`},
+	} {
+		file := filepath.Join(t.TempDir(), c.name)
+		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		records, err := readInput(&config.Settings{Data: file, KeyField: c.field, Schema: c.schema})
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprintf("%s=%s", records[0].Key, records[0].Value)
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%s: %s, want %s", c.text, got, c.want)
+		}
+	}
+}
+
+func TestOnlyAFileWithATopicLineIsAFixture(t *testing.T) {
+	const topic, record = `{"topic":"orders","partitions":2}` + "\n", `{"topic":"orders","key":"a","value":"1"}` + "\n"
+	for text, want := range map[string]string{
+		topic + record:                           "a fixture",
+		record:                                   "1 record",
+		topic + "x\n":                            "line 2",
+		topic + strings.Repeat("\n", maxFixture): "larger than the 16 MB",
+	} {
+		file := filepath.Join(t.TempDir(), "data.jsonl")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		o, err := tryOptions(&config.Settings{Data: file})
+		got := fmt.Sprint(len(o.Input), " records ", err)
+		if o.Fixture != nil {
+			got = "a fixture"
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%.80q: %s, want %s", text, got, want)
+		}
+	}
+}
