@@ -25,12 +25,12 @@ func (b *Broker) removeStalePartitions(ctx context.Context, dir string) error {
 	image := b.image()
 	for _, entry := range entries {
 		name, removed := log.RemovedFolder(entry.Name())
-		if removed {
+		id, ok := parsePartitionDir(name)
+		if ok && removed {
 			if err := b.cfg.FS.RemoveAll(filepath.Join(dir, entry.Name())); err != nil {
 				b.logger.Warn("could not delete the rest of a removed replica", "folder", entry.Name(), "error", err)
 			}
 		}
-		id, ok := parsePartitionDir(name)
 		if !ok || !entry.IsDir() || id.TopicID == cluster.MetadataTopicID {
 			continue
 		}

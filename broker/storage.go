@@ -33,6 +33,9 @@ func (b *Broker) openStorage(ctx context.Context, s *settings) error {
 	if err != nil {
 		return fmt.Errorf("log.dirs: %w", err)
 	}
+	if err := warnOfForeignData(b.cfg.FS, dir, b.logger); err != nil {
+		return fmt.Errorf("log.dirs: %w", err)
+	}
 	b.releaseReserve()
 	mesh, err := b.openMesh(s, stored)
 	if err != nil {
