@@ -100,9 +100,10 @@ type settings struct {
 	interBrokerProtocol                    string
 	interBrokerListener                    string
 
-	fsync        string
-	eventsKept   int32
-	resetEnabled bool
+	fsync           string
+	eventsKept      int32
+	resetEnabled    bool
+	firstProducerID int32
 }
 
 // brokerKeys defines the broker settings, sorted by name, with the defaults of Kafka 4.3.1. Some are only accepted and
@@ -234,6 +235,10 @@ var brokerKeys = newKeyTable(slices.Concat(securityKeys, shareKeys, shareCoordin
 	{name: budget.Setting, typ: typeLong, def: "100663296", check: atLeast(1 << 20),
 		bind: func(s *settings) any { return &s.responseMaxBytes },
 		doc:  "The memory that one response may take while the broker builds it. All responses together may take a quarter more."},
+	{name: "oncelog.first.producer.id", typ: typeInt, def: "-1", internal: true, check: atLeast(-1),
+		bind: func(s *settings) any { return &s.firstProducerID },
+		doc: "The first producer id of a new cluster. With -1 it comes from the clock, so that producers that have outlived an earlier " +
+			"cluster do not share their ids with new ones. Kafka begins at 0, and so do brokers whose files are in memory."},
 	{name: "oncelog.first.request.max.ms", typ: typeLong, def: "10000", check: atLeast(1), bind: func(s *settings) any { return &s.firstRequestMax },
 		doc: "The maximum time between the first and the last byte of the first request on a connection. For later requests it is connections.max.idle.ms."},
 	{name: "oncelog.founding.wait.ms", typ: typeLong, def: "3000", internal: true, check: atLeast(0),

@@ -78,6 +78,9 @@ func (b *Broker) openMetadata(ctx context.Context, s *settings, isNew bool) (err
 		NodeID: s.nodeID, Joins: joins, ClusterID: s.clusterID, Dir: dir, Features: b.cfg.Features,
 		NumPartitions: s.numPartitions, ReplicationFactor: s.replicationFactor, Rules: configRules{b}, Logger: b.logger,
 	}
+	if _, inMemory := b.cfg.FS.(*vfs.Mem); !inMemory || s.firstProducerID >= 0 {
+		metadata.FirstProducerID = int64(s.firstProducerID)
+	}
 	if b.plan.joins {
 		metadata.Forward, metadata.Fenced = b.forwardChange, b.fenced
 		metadata.CheckSupport = b.checkPeersSupport

@@ -135,6 +135,9 @@ func open(ctx context.Context, options Options, faults *faults) (*Server, error)
 		host := s.Network.Host(options.Host)
 		config.Listen, config.Dial = s.tapped(host.Listen), host.Dial
 	}
+	if _, inMemory := s.FS.(*vfs.Mem); !inMemory && s.FS != vfs.OS {
+		s.properties["oncelog.first.producer.id"] = "0" // the broker cannot see that a wrapped file system is in memory
+	}
 	maps.Copy(s.properties, options.Properties)
 	b, err := broker.Open(ctx, config)
 	if err != nil {

@@ -240,7 +240,7 @@ func (m *Metadata) decide(ctx context.Context, c change) (out outcome, err error
 		case c.Unregister != nil:
 			return decideUnregister(img, c.Unregister.Broker)
 		case c.ProducerIDs != nil:
-			out.IDs, err = decideProducerIDs(img, c.ProducerIDs.Broker)
+			out.IDs, err = decideProducerIDs(img, c.ProducerIDs.Broker, firstProducerID(m.cfg.FirstProducerID, in.time))
 			return []command{{ProducerIDs: out.IDs}}, err
 		case c.Reset != nil:
 			return decideReset(img, m.resetFeatures(img), in.time)

@@ -56,6 +56,8 @@ type Config struct {
 	NumPartitions int32
 	// ReplicationFactor applies to topics that are created without one (default.replication.factor). The default is 1.
 	ReplicationFactor int16
+	// FirstProducerID applies if this node grants the cluster's first block of producer ids. If it is negative, the clock decides.
+	FirstProducerID int64
 	// Rules validates configurations. If it is nil, all are accepted.
 	Rules ConfigRules
 	// Forward sends a request to Metadata.Serve on another node. It is nil if this node is the only one.

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -24,9 +25,29 @@ func (m *Metadata) AllocateProducerIDs(ctx context.Context) (first int64, n int3
 	return out.IDs.First, out.IDs.Count, nil
 }
 
-func decideProducerIDs(img *Image, broker int32) (*producerIDs, error) {
-	if img.nextProducerID > math.MaxInt64-blockSize {
+// A cluster that takes its first block from the clock has ids of nine digits. Each millisecond has its own block. Their number is
+// not round, so that restarts at regular times do not meet the same block again.
+const (
+	lowestClockBlock = 100_000
+	clockBlocks      = 867_319
+)
+
+// firstProducerID returns configured or, if that is negative, the start of the block of now, a Unix time in milliseconds.
+//
+// A producer can outlive its cluster, as when oncelog dev restarts. If a new producer got the same id, a partition would take the
+// batches of one for retries of the other's, acknowledge them, and drop them.
+func firstProducerID(configured, now int64) int64 {
+	if configured >= 0 {
+		return configured
+	}
+	return (lowestClockBlock + max(now, 0)%clockBlocks) * blockSize
+}
+
+// decideProducerIDs grants the next block to broker. It begins at first if no block was granted before.
+func decideProducerIDs(img *Image, broker int32, first int64) (*producerIDs, error) {
+	next := cmp.Or(img.nextProducerID, first)
+	if next > math.MaxInt64-blockSize {
 		return nil, fmt.Errorf("all producer ids are used: %w", kerr.UnknownServerError)
 	}
-	return &producerIDs{Broker: broker, First: img.nextProducerID, Count: blockSize}, nil
+	return &producerIDs{Broker: broker, First: next, Count: blockSize}, nil
 }

@@ -131,7 +131,7 @@ var meanings = map[Cause]meaning{
 		means: "The partition expects a later sequence number. The events do not show whether this batch was stored before.",
 	},
 	ReusedID: {
-		do: "send the records again. If the producer has outlived the broker's data, as in a restart of oncelog dev, restart it too. " +
+		do: "send the records again. If the producer has outlived the broker's data, restart it. " +
 			"Otherwise its library reuses sequence numbers after an error, as KafkaJS does: wait for each send before the next",
 		means: "Other records were written with the same producer id and sequence numbers.",
 	},
