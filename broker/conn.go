@@ -54,15 +54,16 @@ type conn struct {
 	cancel  context.CancelCauseFunc
 	account *budget.Account // accounts for the response's memory
 
-	began   time.Time // when the first byte of the current request arrived
-	served  time.Time // when the broker started to handle it
-	size    int       // its size in bytes
-	key     kmsg.Key  // its API key
-	largest int       // size of the largest frame so far; 0 before the first
-	holds   bool      // the request has reserved memory in server.held
-	watch   *time.Timer
-	watched chan struct{} // receives one value when the watcher exits
-	ended   *time.Timer   // started when the client stops sending; nil before
+	began    time.Time  // when the first byte of the current request arrived
+	served   time.Time  // when the broker started to handle it
+	size     int        // its size in bytes
+	key      kmsg.Key   // its API key
+	largest  int        // size of the largest frame so far; 0 before the first
+	holds    bool       // the request has reserved memory in server.held
+	admitted *admission // nil unless other requests wait for this one
+	watch    *time.Timer
+	watched  chan struct{} // receives one value when the watcher exits
+	ended    *time.Timer   // started when the client stops sending; nil before
 }
 
 func newConn(s *server, socket net.Conn, info *protocol.Conn, e *endpoint) *conn {

@@ -46,6 +46,7 @@ func (c *conn) nextRequest() ([]byte, error) {
 	}
 	var buf []byte
 	if size > 0 && size <= limit {
+		c.size = int(size)
 		if buf, err = c.frameBuffer(int(size)); err != nil {
 			return nil, err
 		}
@@ -57,6 +58,9 @@ func (c *conn) nextRequest() ([]byte, error) {
 	}
 	frame, err := protocol.ReadFrame(c.reader, limit, buf, c.grow)
 	c.largest = max(c.largest, len(frame))
+	if c.admitted != nil {
+		c.admitted.slow.Stop()
+	}
 	if c.holds {
 		if refused := c.server.held.markArrived(c); refused != nil {
 			return nil, refused
@@ -76,8 +80,12 @@ func (c *conn) maxFrame() int32 {
 
 // reserveMemory reserves size bytes for a large request in the server's budget, before its buffer is allocated.
 func (c *conn) reserveMemory(size int) error {
+	limit := c.server.settings().queuedMaxBytes
+	if !c.holds {
+		c.admitted = c.server.held.admit(c.ctx, int64(c.size), limit)
+	}
 	c.holds = true
-	return c.server.held.reserve(c, size, c.server.settings().queuedMaxBytes)
+	return c.server.held.reserve(c, size, limit)
 }
 
 // grow returns a pooled buffer of size bytes with the contents of old, and returns old to the pool, where other
@@ -96,6 +104,11 @@ func (c *conn) release() {
 	if c.holds {
 		c.holds = false
 		c.server.held.release(c)
+	}
+	if c.admitted != nil {
+		c.admitted.slow.Stop()
+		c.admitted.release()
+		c.admitted = nil
 	}
 }
 

@@ -232,6 +232,21 @@ func TestConnectionsAreLimited(t *testing.T) {
 	}
 }
 
+// A load test runs on one machine, and must not lock out the other clients there.
+func TestOneAddressMayOpenManyConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, network := startServer(t, nil, heartbeat(func(context.Context) error { return nil }))
+		for i := range int32(1500) {
+			c := dial(t, network)
+			send(t, c, i, kmsg.NewPtrHeartbeatRequest())
+			if got := receive(t, bufio.NewReader(c)); got != i {
+				t.Fatalf("connection %d got the correlation id %d", i, got)
+			}
+		}
+		stop(t, s)
+	})
+}
+
 func TestIdleConnectionIsClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, network := startServer(t, map[string]string{"connections.max.idle.ms": "60000"}, heartbeat(func(context.Context) error { return nil }))

@@ -1,10 +1,13 @@
 package broker
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/oncelog/oncelog/protocol"
 )
@@ -12,12 +15,45 @@ import (
 // requestMemory limits the total size of the large requests in memory, while they arrive and while they are served
 // (queued.max.request.bytes).
 //
-// When the limit is reached, the request that has been arriving for the longest time loses its connection, so a client
-// that sends slowly on purpose is dropped first. Kafka stops reading instead, which such clients could prolong.
+// A request first waits until its announced size fits beside those of the others, so that many producers are slowed down, as by
+// Kafka. Clients that send slowly must not prolong this wait. Therefore it is bounded, and their requests soon stop counting.
+// If the bytes that have arrived exceed the limit, the request that has been arriving for the longest time loses its connection.
 type requestMemory struct {
+	announced *semaphore.Weighted // the announced sizes of the requests that are served or arrive promptly
+
 	mu       sync.Mutex // guards the fields below
 	bytes    int64
 	requests map[*conn]*requestShare
+}
+
+const (
+	// maxMemoryWait is how long a request waits for the memory of others.
+	maxMemoryWait = 5 * time.Second
+	// promptArrival is how long others wait for a request that is still arriving.
+	promptArrival = 2 * time.Second
+)
+
+// An admission counts the announced size of a request in requestMemory.announced.
+type admission struct {
+	release func()      // safe to call more than once
+	slow    *time.Timer // calls release; stopped when the request has arrived
+}
+
+// admit waits until a request of size bytes fits within limit. It returns nil if there is no limit, the request can never fit, or the
+// wait ended early. The request may then still be read, as far as reserve allows.
+func (h *requestMemory) admit(ctx context.Context, size, limit int64) *admission {
+	if size > limit {
+		return nil
+	}
+	if !h.announced.TryAcquire(size) {
+		ctx, cancel := context.WithTimeout(ctx, maxMemoryWait)
+		defer cancel()
+		if h.announced.Acquire(ctx, size) != nil {
+			return nil
+		}
+	}
+	release := sync.OnceFunc(func() { h.announced.Release(size) })
+	return &admission{release: release, slow: time.AfterFunc(promptArrival, release)}
 }
 
 // A requestShare is the memory of one connection's request. It is guarded by

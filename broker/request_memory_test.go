@@ -10,6 +10,8 @@ import (
 	"log/slog"
 	"net"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,7 +60,7 @@ func TestSlowestRequestMakesRoom(t *testing.T) {
 		}))
 		first, second := dial(t, network), dial(t, network)
 		partly(t, first, largeHeartbeat(200_000))
-		time.Sleep(time.Second)
+		time.Sleep(promptArrival)
 		partly(t, second, largeHeartbeat(200_000))
 		served := dial(t, network)
 		send(t, served, 7, largeHeartbeat(700_000))
@@ -68,6 +70,8 @@ func TestSlowestRequestMakesRoom(t *testing.T) {
 		}
 		last := dial(t, network) // evicts the second, and then itself
 		partly(t, last, largeHeartbeat(700_000))
+		time.Sleep(maxMemoryWait)
+		synctest.Wait()
 		if !isClosed(second) || isClosed(served) || !isClosed(last) {
 			t.Errorf("closed: %v %v %v, want all but the one that is served", isClosed(second), isClosed(served), isClosed(last))
 		}
@@ -114,5 +118,37 @@ func TestLengthAloneHoldsNothing(t *testing.T) {
 			t.Errorf("%d bytes are held", s.held.bytes)
 		}
 		stop(t, s)
+	})
+}
+
+// Producers that together send far more than queued.max.request.bytes are slowed down, and none loses its connection.
+func TestRequestsWaitForMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var serving atomic.Int32
+		s, network := startServer(t, map[string]string{"queued.max.request.bytes": "1000000"}, heartbeat(func(context.Context) error {
+			if n := serving.Add(1); n > 3 {
+				t.Errorf("%d requests of 300 kB are in memory", n)
+			}
+			time.Sleep(100 * time.Millisecond)
+			serving.Add(-1)
+			return nil
+		}))
+		var clients sync.WaitGroup
+		for range 30 {
+			c := dial(t, network)
+			clients.Go(func() {
+				for i := range int32(3) {
+					send(t, c, i, largeHeartbeat(300_000))
+					if got := receive(t, bufio.NewReader(c)); got != i {
+						t.Errorf("correlation id %d, want %d", got, i)
+					}
+				}
+			})
+		}
+		clients.Wait()
+		stop(t, s)
+		if !s.held.announced.TryAcquire(1_000_000) {
+			t.Error("a request that was served is still counted")
+		}
 	})
 }

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
@@ -59,7 +61,8 @@ func newServer(table *protocol.Table, current func() *settings, logger *slog.Log
 		table: table, settings: current, logger: logger, ctx: ctx, cancel: cancel,
 		observe: func(uint16, time.Duration) {}, ended: func(int64) {}, silent: func(int64) {},
 		clientGate: new(clientGate), responses: budget.NewPool(current().responseMaxBytes),
-		buffers: buffers, conns: map[*conn]struct{}{}, perIP: map[string]int{}, held: requestMemory{requests: map[*conn]*requestShare{}},
+		buffers: buffers, conns: map[*conn]struct{}{}, perIP: map[string]int{},
+		held:    requestMemory{announced: semaphore.NewWeighted(max(current().queuedMaxBytes, 0)), requests: map[*conn]*requestShare{}},
 		refused: refusalLog{users: map[string]int{}},
 	}
 }
