@@ -118,7 +118,7 @@ func (d *detector) applyDecision(q *groupStatus, v electionDecision, leaderless 
 	switch {
 	case v.leader >= 0:
 		p.proposer.acceptLeader(v.leader, v.epoch)
-		p.leaderConfirmedAt.Store(time.Now().UnixNano())
+		p.leaderConfirmedAt.mark()
 	case v.leaderDenies:
 		p.proposer.dropLeader(q.leader)
 	}
@@ -145,7 +145,7 @@ func (d *detector) suspectsLeader(p *Partition) bool {
 	case !d.alive(leader):
 		return !p.isVoter() || d.isLostByMajority(p, leader)
 	}
-	return time.Since(g.raft.LastContact()) > silentLeader && time.Since(time.Unix(0, p.leaderConfirmedAt.Load())) > silentLeader
+	return time.Since(g.raft.LastContact()) > silentLeader && !p.leaderConfirmedAt.within(silentLeader)
 }
 
 // campaignWhenDue starts an election for p once this replica's delay has passed. The delay grows with rank, the number
@@ -184,7 +184,7 @@ func (p *Partition) pausesElections(now time.Time) bool {
 	p.mu.Lock()
 	failed := now.Sub(p.failed) < diskFailurePause
 	p.mu.Unlock()
-	return failed || p.node.leaving.Load() || now.Sub(time.Unix(0, p.handedOverAt.Load())) < handoverPause
+	return failed || p.node.leaving.Load() || p.handedOverAt.within(handoverPause)
 }
 
 // isLostByMajority reports whether a majority of p's voters has lost contact with the leader's node. This node is

@@ -177,12 +177,12 @@ func (n *Node) handleLogPiece(body []byte) ([]byte, error) {
 	if p == nil {
 		return nil, fmt.Errorf("%v: %w", id, errOffline)
 	}
-	p.piecesReadAt.Store(time.Now().UnixNano())
+	p.piecesReadAt.mark()
 	return p.Log().ReadPiece(piece)
 }
 
 // isReadByFollower reports whether a follower has requested a piece of this replica's compacted files within the last
 // pieceReadPause.
 func (p *Partition) isReadByFollower() bool {
-	return time.Since(time.Unix(0, p.piecesReadAt.Load())) < pieceReadPause
+	return p.piecesReadAt.within(pieceReadPause)
 }

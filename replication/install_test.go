@@ -428,8 +428,8 @@ func TestInterruptedTransfer(t *testing.T) {
 		c.delay.Store(300_000)
 		for range 5 {
 			c.heal()
-			asked := lead.piecesReadAt.Load()
-			for tries := 0; lead.piecesReadAt.Load() == asked; tries++ {
+			asked := lead.piecesReadAt.at.Load()
+			for tries := 0; lead.piecesReadAt.at.Load() == asked; tries++ {
 				if tries == 60_000 {
 					t.Fatal("the follower asks for no piece within ten minutes")
 				}

@@ -108,10 +108,10 @@ type Partition struct {
 
 	group             atomic.Pointer[group] // nil while unfounded
 	config            atomic.Pointer[log.Config]
-	piecesReadAt      atomic.Int64 // when a follower last read a piece of a compacted log, ns
-	leaderConfirmedAt atomic.Int64 // when the leader last confirmed that it leads, ns
+	piecesReadAt      instant // when a follower last read a piece of a compacted log
+	leaderConfirmedAt instant // when the leader last confirmed that it leads
 
-	handedOverAt    atomic.Int64            // when this replica last transferred the leadership, ns
+	handedOverAt    instant                 // when this replica last transferred the leadership
 	changingVoters  atomic.Bool             // SetVoters is running
 	changingMembers atomic.Int32            // number of changes of members in progress; appends then go through Raft
 	preferred       atomic.Pointer[[]int32] // if nil, Raft's order applies
