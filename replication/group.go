@@ -127,6 +127,7 @@ func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 	g.raft = r
 	g.transport.term, g.store.commitIndex = r.CurrentTerm, r.CommitIndex
 	g.transport.countVoters = func() int { return len(votersOf(r.GetConfiguration().Configuration())) }
+	g.transport.leads = g.leads
 	g.snapshots.started.Store(true)
 	if g.store.failed.Load() {
 		return nil, errors.Join(errOffline, g.stop())
@@ -200,6 +201,12 @@ func (g *group) startLeaderTerm() {
 	g.tasks.Go(func() {
 		g.raft.ApplyLog(raft.Log{Extensions: marks[log.KindVoid]}, 0)
 	})
+}
+
+// leads reports whether this replica is the leader in term, and node is a member of the group.
+func (g *group) leads(node int32, term uint64) bool {
+	return g.raft.State() == raft.Leader && g.raft.CurrentTerm() == term &&
+		g.memberIs(node, func(member bool, _ raft.ServerSuffrage) bool { return member })
 }
 
 // verifyLeadership asks the followers, in the background, to confirm immediately that this replica is still their

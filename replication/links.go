@@ -70,8 +70,12 @@ func (n *Node) receiveFromPeer(_ int32, group transport.Group, request any) tran
 
 // SetPeers sets the other nodes and their addresses.
 func (n *Node) SetPeers(addresses map[int32]string) {
-	if n.mesh != nil {
-		n.mesh.SetPeers(addresses)
+	if n.mesh == nil {
+		return
+	}
+	n.mesh.SetPeers(addresses)
+	for _, p := range n.foundedPartitions() {
+		p.group.Load().transport.signalFollowerOpened() // appends may wait for a node that had no address, or another one
 	}
 }
 

@@ -27,12 +27,12 @@ import (
 //	members_fuzz_judge_test.go       what must hold
 
 var (
-	memberSeeds = flag.Uint64("members", 0, "how many seeds TestMembersFuzz runs; 0: 60, or 20 with -short")
+	memberSeeds = flag.Uint64("members", 0, "how many seeds TestMembersFuzz runs; 0: 300, or 20 with -short")
 	firstMember = flag.Uint64("members-from", 0, "its first seed; 0: derived from ONCELOG_SEED")
 )
 
 func TestMembersFuzz(t *testing.T) {
-	seeds, first := cmp.Or(*memberSeeds, 60), cmp.Or(*firstMember, testseed.Get(t))
+	seeds, first := cmp.Or(*memberSeeds, 300), cmp.Or(*firstMember, testseed.Get(t))
 	if testing.Short() {
 		seeds = cmp.Or(*memberSeeds, 20)
 	}

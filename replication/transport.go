@@ -21,7 +21,7 @@ type links interface {
 	// send sends a request to a group's replica on another node, and calls done once with the response. The request's
 	// bytes may be reused when send returns.
 	send(to int32, id PartitionID, generation uint32, request any, done func(response any, err error))
-	// up returns a channel that is closed while the node can be reached.
+	// up returns a channel that is closed while the node can be reached. It returns nil if the node is unknown.
 	up(to int32) <-chan struct{}
 	// peer returns the link to another node, or nil if the node is unknown.
 	peer(node int32) peer
@@ -63,6 +63,9 @@ type groupTransport struct {
 	throttle     *throttle
 	markComplete func()    // records in the slot that the log is complete again
 	completed    sync.Once // calls markComplete once
+
+	// leads reports whether this replica is the leader in term, and node is a member. It is set with term.
+	leads func(node int32, term uint64) bool
 
 	forgetful          atomic.Pointer[readmission] // nil while this replica is intact; see forgetful.go
 	forgetfulFollowers atomic.Bool                 // a follower has reported that it is forgetful
@@ -147,22 +150,41 @@ func (t *groupTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 // the response. It may send fewer entries than requested, and then shortens args, from which Raft computes its
 // progress.
 //
-// If the follower's node is unreachable or has not opened the group, it waits up to reachTimeout at a time. An error
-// would make Raft back off for up to several seconds, even after the follower is back.
+// If the follower's node is unreachable or has not opened the group, it waits for as long as this replica leads that
+// follower. Each error would double Raft's backoff, up to 10 s, and the follower's return does not end a backoff.
 func (t *groupTransport) AppendEntries(
 	id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
+	node, ok := nodeOf(id)
+	if !ok || t.links == nil {
+		return errNoLink
+	}
 	for {
-		if err := t.awaitReachable(id); err != nil {
-			return err
+		opened := t.nextFollowerOpened()
+		up := t.links.up(node)
+		select {
+		case <-up:
+			if err := t.appendOnce(id, args, resp); !errors.Is(err, transport.ErrNotOpen) {
+				return err
+			}
+			up = nil
+		default:
 		}
-		arrived := t.nextFollowerOpened()
-		err := t.appendOnce(id, args, resp)
-		if !errors.Is(err, transport.ErrNotOpen) || t.awaitFollower(arrived) != nil {
-			return err
+		select {
+		case <-up:
+		case <-opened:
+		case <-time.After(followerRecheck):
+		case <-t.stop:
+			return errOffline
+		}
+		if !t.leads(node, args.Term) {
+			return fmt.Errorf("node %d: %w", node, errNoLink)
 		}
 	}
 }
+
+// followerRecheck is how often an append that waits for a follower checks whether it is still needed, and tries again.
+const followerRecheck = 5 * time.Second
 
 func (t *groupTransport) appendOnce(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	response, err := awaitResponse(t, func(done func(*raft.AppendEntriesResponse, error)) { t.sendAppend(id, args, done) })
@@ -170,43 +192,6 @@ func (t *groupTransport) appendOnce(id raft.ServerID, args *raft.AppendEntriesRe
 		*resp = *response
 	}
 	return err
-}
-
-// awaitReachable blocks until the node of the follower id is reachable. It returns an error after reachTimeout, or if
-// the transport stops.
-func (t *groupTransport) awaitReachable(id raft.ServerID) error {
-	node, ok := nodeOf(id)
-	if !ok || t.links == nil {
-		return errNoLink
-	}
-	up := t.links.up(node)
-	select {
-	case <-up:
-		return nil
-	default:
-	}
-	if err := t.awaitFollower(up); err != nil {
-		return fmt.Errorf("node %d: %w", node, err)
-	}
-	return nil
-}
-
-// reachTimeout bounds the wait for a follower that cannot be reached.
-const reachTimeout = 5 * time.Second
-
-// awaitFollower blocks until the channel reached is closed. It returns errNoLink after reachTimeout, and errOffline if
-// the transport stops.
-func (t *groupTransport) awaitFollower(reached <-chan struct{}) error {
-	late := time.NewTimer(reachTimeout)
-	defer late.Stop()
-	select {
-	case <-reached:
-		return nil
-	case <-late.C:
-		return errNoLink
-	case <-t.stop:
-		return errOffline
-	}
 }
 
 // nextFollowerOpened returns a channel that is closed when a follower next opens the
@@ -217,7 +202,7 @@ func (t *groupTransport) nextFollowerOpened() <-chan struct{} {
 	return t.followerOpened.next()
 }
 
-// signalFollowerOpened wakes the appends that are waiting for a follower to open the group, so that they are retried.
+// signalFollowerOpened wakes the appends that are waiting for a follower, so that they are retried.
 func (t *groupTransport) signalFollowerOpened() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

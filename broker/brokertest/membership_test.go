@@ -162,8 +162,7 @@ func TestABrokerJoinsWithoutAnAnswer(t *testing.T) {
 		time.AfterFunc(10*time.Second, func() { slow(0) })
 		began := time.Now()
 		c.Add(t)
-		// In some runs, the metadata reaches the new member only 5 s after its first contact.
-		if took := time.Since(began); took < 10*time.Second || took > 17*time.Second {
+		if took := time.Since(began); took < 10*time.Second || took > 15*time.Second {
 			t.Errorf("the broker joined after %v, want some seconds after the 10 in which it got no answer", took)
 		}
 	})
