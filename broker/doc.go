@@ -45,6 +45,7 @@
 //	topics.go               publishes the topics that this node serves
 //	topics_replicas.go      opens and removes replicas; stale_partitions.go cleans up at startup
 //	foreign_data.go         warns of the files of Apache Kafka or Redpanda in the data directory
+//	topics_disk.go          which partitions may have been lost with an earlier disk
 //	forget_topics.go        drops the ids of deleted topics from the metadata
 //	leader.go               checks that this replica is the leader; leader_hint.go names the leader to clients
 //	leaders.go              queries other nodes for leaders, and transfers leaderships

@@ -79,8 +79,9 @@ type topics struct {
 	b       *Broker
 	set     atomic.Pointer[topicSet]
 	changed atomic.Pointer[chan struct{}]
-	atStart *cluster.Image // the first image; it does not change afterwards
-	soon    atomic.Bool    // a partition failed to open with an error that is retried after reopenAfter
+	started bool        // the first image has been applied
+	disk    diskAge     // set with the first image
+	soon    atomic.Bool // a partition failed to open with an error that is retried after reopenAfter
 
 	twoReplicas twoReplicaWarnings // used only by reconcile
 }
@@ -135,9 +136,9 @@ func (t *topics) reconcile(ctx context.Context, image *cluster.Image) {
 	if old.image == image && old.isFullyOpen() {
 		return
 	}
-	t.b.updateHistory(old.image, image, t.atStart == nil)
-	if t.atStart == nil {
-		t.atStart = image
+	t.b.updateHistory(old.image, image, !t.started)
+	if !t.started {
+		t.started, t.disk = true, t.b.readDiskAge()
 	}
 	t.b.noteReset(old, image)
 	t.resignDeletedCoordinators(old, image)

@@ -97,7 +97,8 @@ func (t *topics) openPartition(ctx context.Context, one *topic, i int32, config 
 	}
 	p, err := t.b.node.OpenPartition(ctx, replication.Spec{
 		ID: id, Topic: one.Name, Voters: founders, Replicas: record.Replicas, Joins: !slices.Contains(founders, s.nodeID),
-		Existed: t.existedAtStart(id), Log: config, Recovery: recoveryOf(record), OnDemand: !record.Moving(),
+		Existed: t.disk.mayHaveLost(id), LostTerm: t.disk.lostTerm(id),
+		Log: config, Recovery: recoveryOf(record), OnDemand: !record.Moving(),
 	})
 	if err != nil {
 		return nil, err
@@ -131,13 +132,6 @@ func (t *topics) syncBeforeFirstMove(p *replication.Partition) {
 	if err := p.Log().Sync(); err != nil {
 		t.b.logger.Warn("could not sync a partition before its first move", "topic", p.Topic(), "partition", p.ID().Partition, "error", err)
 	}
-}
-
-// existedAtStart reports whether a partition may be older than this run of the broker. If the
-// disk has nothing of such a partition, the disk may have been replaced.
-func (t *topics) existedAtStart(id replication.PartitionID) bool {
-	one, ok := t.atStart.TopicByID(id.TopicID)
-	return !t.b.caughtUp || ok && int(id.Partition) < len(one.Partitions)
 }
 
 // removeMovedReplicas removes the local replicas of a topic that are open in the snapshot was but not in now, because

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -33,6 +34,20 @@ const (
 // termsApart is how far a recovery's leader epoch lies above the highest that any survivor knows, because the abandoned
 // replicas may have elected leaders since.
 const termsApart = 1000
+
+// A termBounds returns an upper bound of the terms that each partition has used.
+type termBounds func() map[replication.PartitionID]uint64
+
+// termBounds returns a function that reads the bounds from the metadata log at its first call.
+func (b *Broker) termBounds() termBounds {
+	return sync.OnceValue(func() map[replication.PartitionID]uint64 {
+		bounds, err := b.metadata.TermBounds(b.image().Offset)
+		if err != nil {
+			b.logger.Error("unclean elections use only the leader epochs that the running replicas report", "error", err)
+		}
+		return bounds
+	})
+}
 
 // silentMajority reports whether this node is in contact with too few of a partition's voters for them to elect a leader.
 func (b *Broker) silentMajority(p *cluster.Partition) bool {
@@ -69,6 +84,7 @@ func (c *controller) recoverLostMajorities(ctx context.Context) {
 		}
 	}
 	leaders, silent := c.b.leadersOf(ctx, allowed), map[replication.PartitionID]time.Time{}
+	bounds := c.b.termBounds()
 	for _, p := range allowed {
 		if c.b.seemsLed(p, leaders) {
 			continue
@@ -82,7 +98,7 @@ func (c *controller) recoverLostMajorities(ctx context.Context) {
 			continue
 		}
 		silent[p.id()] = time.Now() // if the recovery fails, wait a full timeout before the next
-		if err := c.b.recoverUnclean(ctx, p, false); err != nil && !errors.Is(err, kerr.ElectionNotNeeded) {
+		if err := c.b.recoverUnclean(ctx, p, bounds, false); err != nil && !errors.Is(err, kerr.ElectionNotNeeded) {
 			c.b.logger.Warn("no unclean election", "topic", p.topic.Name, "partition", p.partition, "error", err)
 		}
 	}
@@ -107,7 +123,7 @@ func (c *controller) noteRecovered(ctx context.Context, p placedPartition, r clu
 //
 // Errors: ELECTION_NOT_NEEDED if the partition has a leader; ELIGIBLE_LEADERS_NOT_AVAILABLE if no replica can continue
 // or a running one has not responded; NOT_CONTROLLER.
-func (b *Broker) recoverUnclean(ctx context.Context, p placedPartition, requested bool) error {
+func (b *Broker) recoverUnclean(ctx context.Context, p placedPartition, bounds termBounds, requested bool) error {
 	logs := b.logInfosOf(ctx, p)
 	for _, node := range b.heard(p.record().Replicas) {
 		if _, responded := logs[node]; !responded { // its log would be discarded unseen
@@ -118,12 +134,14 @@ func (b *Broker) recoverUnclean(ctx context.Context, p placedPartition, requeste
 	if err != nil {
 		return err
 	}
+	r.Term = max(r.Term, bounds()[p.id()]) // the replicas that knew the newest term may all be gone
 	if err := b.metadata.Recover(ctx, p.topic.ID, p.partition, r); err != nil {
 		return err
 	}
 	b.metrics.unclean.Inc()
 	b.logger.Warn("unclean election: committed records that the new leader does not have are lost",
-		"topic", p.topic.Name, "partition", p.partition, "voters", p.record().Voted(), "survivor", r.Survivor, "generation", r.Generation, "leader_epoch", r.Term)
+		"topic", p.topic.Name, "partition", p.partition, "voters", p.record().Voted(), "survivor", r.Survivor,
+		"generation", r.Generation, "leader_epoch", r.Term)
 	return nil
 }
 
@@ -201,6 +219,7 @@ func (b *Broker) localLogInfo(id replication.PartitionID) replication.ReplicaLog
 func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition) []error {
 	each := make([]error, len(partitions))
 	states := b.awaitCleanElections(ctx, partitions)
+	bounds := b.termBounds()
 	var tasks parallelTasks
 	slots := make(chan struct{}, maxConcurrentMoves) // each recovery queries the replicas, which must respond in time
 	for i, p := range partitions {
@@ -211,7 +230,7 @@ func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition)
 		tasks.start(func() {
 			slots <- struct{}{}
 			defer func() { <-slots }()
-			if each[i] = b.recoverUnclean(ctx, p, true); each[i] == nil {
+			if each[i] = b.recoverUnclean(ctx, p, bounds, true); each[i] == nil {
 				each[i] = b.awaitLeader(ctx, p, p.record().Generation()+1)
 			}
 		})

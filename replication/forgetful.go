@@ -21,7 +21,7 @@ import (
 //     majority. forgetful_decision.go decides whose responses suffice.
 //  2. It does not vote until its log has everything that it may have confirmed.
 //  3. If too few voters are intact, it votes once all of them have responded, and only for
-//     the most complete log.
+//     the most complete log. If a majority may have lost the term too, it votes only above Spec.LostTerm.
 //
 // This file enforces the rule. The detector queries the other voters (forgetful_detector.go).
 
@@ -70,7 +70,7 @@ func (r *readmission) allowsVote(term uint64, candidate logPosition) bool {
 func (p *Partition) markForgetful(v *slot, empty bool) error {
 	next := v.value
 	lost := p.existed || v.value.term > 0
-	soleFounder := !p.joins && len(p.voters) == 1 // no other replica has a more complete log
+	soleFounder := p.foundsAlone() // no other replica has a more complete log
 	next.catchingUp = next.catchingUp || p.joins && empty || lost && !soleFounder && (empty || v.value.term == 0)
 	next.uncleanShutdown = next.uncleanShutdown || p.lostEntries
 	if next == v.value {
@@ -123,6 +123,18 @@ func (t *groupTransport) refuseLeader(leader raft.RPCHeader, term uint64, stale 
 func (t *groupTransport) checkVote(term uint64, candidate logPosition) error {
 	if r := t.forgetful.Load(); r != nil && !r.allowsVote(term, candidate) {
 		return errForgetful
+	}
+	return nil
+}
+
+// refuseCandidate returns the response to a vote request that this replica must not pass to Raft, or nil. A candidate
+// whose term is too low learns the right one, because it would otherwise try each term in between.
+func (t *groupTransport) refuseCandidate(request *raft.RequestVoteRequest) transport.Wait {
+	if r := t.forgetful.Load(); r != nil && request.Term < r.voteAbove {
+		return func(context.Context) (any, error) { return &raft.RequestVoteResponse{Term: r.voteAbove}, nil }
+	}
+	if err := t.checkVoteRequest(request); err != nil {
+		return failedWait(err)
 	}
 	return nil
 }

@@ -106,6 +106,15 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 	return d
 }
 
+// above returns the decision for a replica that may have lost terms up to lostTerm with its disk. If a majority is
+// forgetful, no response may show the newest term, and a leader among them may have been replaced long ago.
+func (d readmissionDecision) above(lostTerm uint64) readmissionDecision {
+	if d.quorum == allVoters && d.mayBeLost && d.term < lostTerm {
+		d.term, d.end = lostTerm, 0
+	}
+	return d
+}
+
 // hasHalfRemovedVoter reports whether a replica has stored its own removal, which the voters have not received: its log
 // is ahead of best, the most complete log of a voter. It neither campaigns nor votes for their shorter logs, yet they
 // still count it as a voter.

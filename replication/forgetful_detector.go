@@ -57,6 +57,9 @@ func (d *detector) readmit(q *groupStatus) {
 		}
 	}
 	decision := q.decideReadmission(d.node.cfg.NodeID, p.replicas())
+	if before.term == 0 && q.own.beganEmpty {
+		decision = decision.above(p.lostTerm)
+	}
 	after := *before
 	if g.wait.isOver(decision, time.Now()) {
 		after = after.apply(decision)
@@ -119,6 +122,10 @@ func (p *Partition) reportUncleanVote(d readmissionDecision) {
 	p.node.uncleanVotes.Add(1)
 	if !d.mayBeLost {
 		p.logger.Info("too few replicas are intact to elect a leader; all have responded, and the most complete log wins")
+		return
+	}
+	if d.best.term <= 1 {
+		p.logger.Warn("the partition begins empty: no replica has its log, and any records that it had are lost")
 		return
 	}
 	p.logger.Warn("a majority of the replicas may have lost entries; all have responded, and the most complete log wins: "+

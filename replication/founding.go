@@ -13,7 +13,7 @@ import (
 )
 
 // A partition whose only replica is on this node needs no log and no Raft group before it is used (Spec.OnDemand).
-// Until then it has nothing on disk, and this node leads it with an empty log. The first append founds it: its
+// Until then it has no files, and this node leads it with an empty log. The first append founds it: its
 // directory, its files and its group are created, and the group elects this node.
 //
 // After a restart, a partition without a directory was either never founded or lost. The slot file distinguishes the
@@ -33,25 +33,48 @@ type founding struct {
 	err  error // set before done is closed
 }
 
-// canDeferFounding reports whether the creation of the partition's log and Raft group can wait until its first use.
-// That requires an on-demand partition whose only voter is this node, and of which nothing was ever stored here.
-func (p *Partition) canDeferFounding(spec Spec) bool {
-	if !spec.OnDemand || p.joins || p.recovery.Generation > 0 || !slices.Equal(p.voters, []int32{p.node.cfg.NodeID}) ||
-		p.node.slots.has(p.id) {
-		return false
-	}
+// foundsAlone reports whether this node creates the partition's group as its only voter.
+func (p *Partition) foundsAlone() bool {
+	return !p.joins && slices.Equal(p.voters, []int32{p.node.cfg.NodeID})
+}
+
+// lacksDirectory reports whether the partition's directory is certain not to exist.
+func (p *Partition) lacksDirectory() bool {
 	_, err := p.node.cfg.FS.Stat(p.dir)
 	return errors.Is(err, fs.ErrNotExist)
+}
+
+// replaceLostTerm saves Spec.LostTerm as the term of an only voter that has none, because no other replica remembers it.
+func (p *Partition) replaceLostTerm() error {
+	if p.lostTerm == 0 || !p.foundsAlone() || p.node.slots.stateOf(p.id).term > 0 {
+		return nil
+	}
+	v, err := p.node.slots.openSlot(p.id)
+	if err != nil {
+		return err
+	}
+	if p.lacksDirectory() {
+		p.logger.Warn("the partition begins empty: its only replica was on an earlier disk, and any records that it had are lost",
+			"leader_epoch", p.lostTerm+1)
+	}
+	return p.node.slots.save(v, hardState{term: p.lostTerm})
+}
+
+// canDeferFounding reports whether the creation of the partition's log and Raft group can wait until its first use.
+// That requires an on-demand partition whose only voter is this node, and which has neither a vote nor files here.
+func (p *Partition) canDeferFounding(spec Spec) bool {
+	return spec.OnDemand && p.foundsAlone() && p.recovery.Generation == 0 && p.node.slots.stateOf(p.id).voteTerm == 0 && p.lacksDirectory()
 }
 
 // awaitFirstUse marks the partition as unfounded (without a log or Raft group yet), and publishes this node as its
 // ready leader. It does not block.
 func (p *Partition) awaitFirstUse() {
 	p.unfounded.Store(true)
+	epoch := max(int32(p.node.slots.stateOf(p.id).term)+1, firstLeaderEpoch) // the term of its first election
 	o := &p.proposer
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	v := view{leadership: Leadership{Leader: p.node.cfg.NodeID, Epoch: firstLeaderEpoch, Ready: true}}
+	v := view{leadership: Leadership{Leader: p.node.cfg.NodeID, Epoch: epoch, Ready: true}}
 	o.publishViewLocked(v)
 	o.addAdvanceEventLocked(v, 0)
 }
@@ -62,7 +85,7 @@ func (p *Partition) emptyLog() *log.Log {
 	if l := p.empty.Load(); l != nil {
 		return l
 	}
-	p.empty.CompareAndSwap(nil, log.Empty(*p.config.Load(), firstLeaderEpoch))
+	p.empty.CompareAndSwap(nil, log.Empty(*p.config.Load(), p.Leadership().Epoch))
 	return p.empty.Load()
 }
 
@@ -164,7 +187,7 @@ func (p *Partition) closeUnfounded(remove bool) error {
 	return p.node.cfg.FS.RemoveAll(p.dir)
 }
 
-// IsUnfounded reports whether the partition has never been used (Spec.OnDemand), and so has nothing on disk.
+// IsUnfounded reports whether the partition has never been used (Spec.OnDemand), and so has no files.
 func (p *Partition) IsUnfounded() bool { return p.unfounded.Load() }
 
 // hasFailed reports whether a disk error has stopped the partition's current Raft group.

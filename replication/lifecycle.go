@@ -22,8 +22,16 @@ const (
 func (n *Node) partitionDir(id PartitionID) string { return filepath.Join(n.cfg.Dir, id.String()) }
 
 // start opens the log and starts its Raft group. The only voter of a group is elected immediately; with several voters,
-// the node's failure detector starts an election once a majority can vote.
-func (p *Partition) start() error {
+// the node's failure detector starts an election once a majority can vote. A partition that was never used may defer
+// all this (see founding.go).
+func (p *Partition) start(spec Spec) error {
+	if err := p.replaceLostTerm(); err != nil {
+		return err
+	}
+	if p.canDeferFounding(spec) {
+		p.awaitFirstUse()
+		return nil
+	}
 	g, err := p.openGroup()
 	if err != nil {
 		return err
@@ -59,7 +67,7 @@ func (p *Partition) openGroup() (*group, error) {
 	}
 	p.lostEntries, p.lastIndexBefore = false, 0
 	if l.LastIndex() == 0 && !p.joins {
-		if v.value.term > 0 {
+		if v.value.voteTerm > 0 || v.value.term > 0 && !p.foundsAlone() {
 			p.logger.Warn("the partition's files are missing: this replica starts with an empty log", "dir", p.dir, "leader_epoch", v.value.term)
 		}
 		if err := writeFirstConfiguration(l, p.voters); err != nil {

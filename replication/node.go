@@ -32,6 +32,7 @@
 //	node.go               all partitions of a broker; lifecycle.go opens and closes one
 //	founding.go           a partition without other replicas has no group before its first use
 //	slots.go              Raft's term and vote on disk; stable.go is Raft's StableStore
+//	disk_origin.go        since when the node has had its disk
 //	reassign.go           decides how voters are replaced; members.go does a step of it
 //	removed.go            the state that remains of a replica that has moved away
 //	follower_progress.go  the leader's record of its followers' progress; insync.go is the ISR
@@ -234,6 +235,7 @@ func (n *Node) openAndStart(spec Spec, busy chan struct{}) (*Partition, error) {
 		voters:   slices.Clone(spec.Voters),
 		joins:    spec.Joins || spec.Recovery.discardsLogOf(n.cfg.NodeID),
 		existed:  spec.Existed,
+		lostTerm: spec.LostTerm,
 		recovery: spec.Recovery,
 		sync:     spec.Sync,
 		prompt:   spec.Prompt,
@@ -249,12 +251,7 @@ func (n *Node) openAndStart(spec Spec, busy chan struct{}) (*Partition, error) {
 		p.SetPreferred(spec.Replicas)
 	}
 	p.rewriteUnsynced = n.slots.previousKilled && p.syncsAlways()
-	var err error
-	if p.canDeferFounding(spec) {
-		p.awaitFirstUse()
-	} else {
-		err = p.start()
-	}
+	err := p.start(spec)
 	if err == nil {
 		p.applyConfig(spec.Log)
 	}

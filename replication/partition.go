@@ -40,9 +40,12 @@ type Spec struct {
 	// Joins means that the group already exists. Its leader adds this node (see AddObserver) and replicates the log to it;
 	// the local log starts empty.
 	Joins bool
-	// Existed means that the partition may be older than this start of the node. If the node then has no data for it, the
+	// Existed means that the partition may be older than the node's disk. If the node then has no data for it, the
 	// replica has lost its data (see forgetful.go).
 	Existed bool
+	// LostTerm is an upper bound of the terms that this node may have stored on an earlier disk, or 0. If too few other
+	// replicas remember the group's term, the group continues above LostTerm, so that its leader epoch does not fall.
+	LostTerm uint64
 	// Replicas lists the nodes that hold the partition according to the cluster's metadata, the preferred leader first;
 	// SetPreferred updates it. A replica that may have lost entries queries them. Nil means that the group founds a
 	// cluster, so empty founders wait only 5 s for a missing one.
@@ -91,6 +94,7 @@ type Partition struct {
 	proposer proposer
 	voters   []int32             // initial members; Raft's configuration supersedes them
 	existed  bool                // Spec.Existed
+	lostTerm uint64              // Spec.LostTerm
 	recovery Recovery            // Spec.Recovery
 	sync     bool                // Spec.Sync
 	prompt   bool                // Spec.Prompt

@@ -33,8 +33,8 @@ func (t *groupTransport) receive(req any) transport.Wait {
 		return t.install(r)
 	case *raft.RequestVoteRequest:
 		t.observeTerm(r.Term)
-		if err := t.checkVoteRequest(r); err != nil {
-			return failedWait(err)
+		if refusal := t.refuseCandidate(r); refusal != nil {
+			return refusal
 		}
 		// Raft rejects a candidate that its log does not list, unless the request has no ID. But this replica may have missed
 		// the change that made the candidate a voter.

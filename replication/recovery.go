@@ -39,7 +39,7 @@ func (p *Partition) enterGeneration(v *slot) error {
 	if p.recovery.discardsLogOf(p.node.cfg.NodeID) {
 		err = p.discardLog(v)
 	} else {
-		next = hardState{term: p.recovery.Term, generation: p.recovery.Generation}
+		next = hardState{term: max(p.recovery.Term, v.value.term), generation: p.recovery.Generation}
 		err = p.becomeOnlyVoter(v)
 	}
 	if err != nil {

@@ -66,8 +66,9 @@ type slots struct {
 
 	sync           *vfs.SharedSync
 	syncFailures   atomic.Int64
-	thisRun        runRecord // of this process
-	previousKilled bool      // the last run was killed, and the system has not rebooted since
+	thisRun        runRecord        // of this process
+	origin         [originSize]byte // the encoded DiskOrigin when the file was opened
+	previousKilled bool             // the last run was killed, and the system has not rebooted since
 }
 
 // A slot is the part of the file that holds one group's hard state. Only its owner writes to it.
@@ -155,6 +156,7 @@ func (s *slots) load(fsys vfs.FS, dir string) error {
 		}
 	}
 	s.thisRun.encode(buf)
+	s.loadOrigin(buf)
 	return s.rewrite(buf)
 }
 
@@ -229,6 +231,7 @@ func (s *slots) create(fsys vfs.FS, dir string) error {
 	copy(head, slotMagic)
 	binary.BigEndian.PutUint32(head[4:], slotVersion)
 	s.thisRun.encode(head)
+	s.loadOrigin(head)
 	s.count = slotGrow / slotSize
 	return vfs.SyncTogether(func() error { return s.extend(head, 0) }, func() error { return fsys.SyncDir(dir) })
 }
@@ -252,6 +255,16 @@ func (s *slots) has(id PartitionID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.byID[id] != nil
+}
+
+// stateOf returns the saved state of partition id, which must not have a running group. It is zero if there is no slot.
+func (s *slots) stateOf(id PartitionID) hardState {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if v := s.byID[id]; v != nil {
+		return v.value
+	}
+	return hardState{}
 }
 
 // groups returns the ids of all partitions that have a slot for their Raft term and vote.

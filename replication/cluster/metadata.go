@@ -80,16 +80,17 @@ type Config struct {
 // The shard owns all state; image is the state that it last published. The state file is used only while the shard
 // applies its log, which one goroutine does at a time, and by Close after the shard is closed.
 type Metadata struct {
-	cfg      Config
-	logger   *slog.Logger
-	shard    *shard.Shard[*view]
-	group    *replication.Partition // nil if the shard runs on another kind of partition
-	view     *view
-	state    *stateFile // nil if there is no state file
-	stateDue bool       // the log was empty, so the state file is created on its first write and does not delay the start
-	saved    time.Time  // when the state file was last written
-	image    atomic.Pointer[Image]
-	changed  atomic.Pointer[chan struct{}]
+	cfg       Config
+	logger    *slog.Logger
+	shard     *shard.Shard[*view]
+	group     *replication.Partition // nil if the shard runs on another kind of partition
+	partition shard.Partition
+	view      *view
+	state     *stateFile // nil if there is no state file
+	stateDue  bool       // the log was empty, so the state file is created on its first write and does not delay the start
+	saved     time.Time  // when the state file was last written
+	image     atomic.Pointer[Image]
+	changed   atomic.Pointer[chan struct{}]
 }
 
 // OpenOn opens the metadata on p, the partition __cluster_metadata-0. It returns immediately with the image from the
@@ -98,7 +99,7 @@ func OpenOn(ctx context.Context, p shard.Partition, cfg Config) (*Metadata, erro
 	if err := cfg.check(); err != nil {
 		return nil, err
 	}
-	m := &Metadata{cfg: cfg, logger: cfg.Logger}
+	m := &Metadata{cfg: cfg, logger: cfg.Logger, partition: p}
 	first := newImage()
 	if _, err := os.Stat(filepath.Join(cfg.Dir, stateName)); cfg.Dir != "" && p.EndOffset() == 0 && errors.Is(err, fs.ErrNotExist) {
 		m.stateDue = true
