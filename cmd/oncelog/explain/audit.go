@@ -71,7 +71,7 @@ func Check(ctx context.Context, client *kgo.Client, all []event.Event, topic str
 	if err != nil {
 		return nil, err
 	}
-	outages := outagesOf(cluster, all)
+	outages := findOutages(ctx, client, cluster, all)
 	ctx, cancel := context.WithTimeout(ctx, compareTime)
 	defer cancel()
 	wanted := func(name string) bool { return (topic == "" || name == topic) && cluster.Topics.Has(name) }

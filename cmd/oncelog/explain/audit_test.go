@@ -147,6 +147,14 @@ func TestAPartitionWithoutAMajority(t *testing.T) {
 				}
 			}
 		}
+		elect := kmsg.NewPtrElectLeadersRequest()
+		elect.ElectionType = 1 // unclean
+		elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "pairs", Partitions: []int32{0}}}
+		s.must(kerr.ErrorForCode(ask[*kmsg.ElectLeadersResponse](s, "admin", 1, elect).Topics[0].Partitions[0].ErrorCode))
+		time.Sleep(5 * time.Second)
+		if found, _ := s.problems(nil); len(found) != 0 {
+			t.Errorf("after an unclean election: %+v", found)
+		}
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -66,6 +67,57 @@ func outagesOf(cluster kadm.Metadata, all []event.Event) (found []outage) {
 		}
 	}
 	return append(found, internal...)
+}
+
+// findOutages is like outagesOf, but does not count replicas that are being added, which have no vote yet. After an unclean
+// election, these are all but the survivor. If no broker lists the reassignments, all replicas count.
+func findOutages(ctx context.Context, client *kgo.Client, cluster kadm.Metadata, all []event.Event) (found []outage) {
+	suspected := outagesOf(cluster, all)
+	if len(suspected) == 0 {
+		return nil
+	}
+	up := slices.DeleteFunc(cluster.Brokers.NodeIDs(), func(node int32) bool { return slices.Contains(suspected[0].down, node) })
+	adding := addingReplicas(ctx, client, up)
+	for _, o := range suspected {
+		added := adding[o.topic][o.partition]
+		o.replicas -= len(added)
+		o.down = slices.DeleteFunc(o.down, func(node int32) bool { return slices.Contains(added, node) })
+		if len(o.down) > 0 && o.needs() > 0 {
+			found = append(found, o)
+		}
+	}
+	return found
+}
+
+// addingReplicas returns the replicas that are being added, by topic and partition, from the first of brokers that lists
+// them. It returns nil if none does. It does not look for the controller, because the cluster may have none.
+func addingReplicas(ctx context.Context, client *kgo.Client, brokers []int32) map[string]map[int32][]int32 {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	for _, node := range brokers {
+		resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, client.Broker(int(node)))
+		if err != nil || resp.ErrorCode != 0 {
+			continue
+		}
+		adding := map[string]map[int32][]int32{}
+		for _, t := range resp.Topics {
+			adding[t.Topic] = map[int32][]int32{}
+			for _, p := range t.Partitions {
+				adding[t.Topic][p.Partition] = p.AddingReplicas
+			}
+		}
+		return adding
+	}
+	return nil
+}
+
+// WithoutMajority returns the partitions of an oncelog cluster that have no majority among the brokers that cluster lists.
+func WithoutMajority(ctx context.Context, client *kgo.Client, cluster kadm.Metadata) (stopped []Stopped) {
+	a := Audit{outages: findOutages(ctx, client, cluster, nil)}
+	for _, x := range a.unavailable(func(*event.Event) bool { return true }) {
+		stopped = append(stopped, *x.Stopped)
+	}
+	return stopped
 }
 
 // needs returns how many brokers must come back.
