@@ -3,6 +3,7 @@ package rig
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -11,7 +12,7 @@ import (
 )
 
 // OpenMemory starts one or three in-memory brokers that serve clients over TCP. A killed broker restarts at the same
-// address, and the client can produce again.
+// address with its records, and the client can produce again.
 func TestOpenMemory(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		r := new(Rig)
@@ -19,7 +20,7 @@ func TestOpenMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := r.Broker(1).Addr().String()
-		client, err := kgo.NewClient(kgo.SeedBrokers(before), kgo.AllowAutoTopicCreation())
+		client, err := kgo.NewClient(kgo.SeedBrokers(before), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(100*time.Millisecond))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -39,8 +40,12 @@ func TestOpenMemory(t *testing.T) {
 		if after := r.Broker(1).Addr().String(); after != before {
 			t.Errorf("a broker came back at %s, not at %s", after, before)
 		}
-		if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("b")}).FirstErr(); err != nil {
+		last := &kgo.Record{Topic: "orders", Value: []byte("b")}
+		if err := client.ProduceSync(t.Context(), last).FirstErr(); err != nil {
 			t.Error(err)
+		}
+		if got := readOrders(t, client, last.Offset+1); got != "a b" {
+			t.Errorf("%d brokers: stored %s, want a b", n, got)
 		}
 		client.Close()
 		if err := r.Close(context.WithoutCancel(t.Context())); err != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 // When a fault rule kills a partition's leader immediately, at a Produce request or at its response, another broker
-// takes over and producing continues. The killed broker restarts when the rule is removed.
+// takes over and producing continues. The killed broker restarts when the rule is removed, and then has all records.
 func TestKillAndComeBack(t *testing.T) {
 	for _, line := range []string{"kill topic=orders", "kill api=Produce topic=orders", "kill api=Produce topic=orders at=answer"} {
 		t.Run(line, func(t *testing.T) {
@@ -41,9 +41,20 @@ func TestKillAndComeBack(t *testing.T) {
 				s.heal(id)
 				time.Sleep(10 * time.Second)
 				if s.rig.Broker(before) == nil {
-					s.Errorf("broker %d is dead still", before)
+					s.Fatalf("broker %d is dead still", before)
 				}
 				s.produce(client, "d")
+				if got := s.read(4); got != "a b c d" {
+					s.Errorf("stored %s, want a b c d", got)
+				}
+				time.Sleep(time.Second)
+				replica, exists := s.rig.Broker(before).Replica("orders", 0)
+				if !exists {
+					s.Fatalf("broker %d has no replica", before)
+				}
+				if _, _, end := replica.Ends(); end != 4 {
+					s.Errorf("the log of broker %d ends at %d, want 4", before, end)
+				}
 			})
 		})
 	}
@@ -56,6 +67,9 @@ func TestOneBrokerComesBackByItself(t *testing.T) {
 		s.do("kill for=5s")
 		if took := s.produce(client, "b"); took < 5*time.Second {
 			s.Errorf("a dead broker took a record after %v", took)
+		}
+		if got := s.read(2); got != "a b" {
+			s.Errorf("stored %s, want a b", got)
 		}
 	})
 }

@@ -176,14 +176,20 @@ func (s *stand) leader() int32 {
 // read consumes the topic orders from the start until it has reached offset end, and returns the values separated by spaces.
 func (s *stand) read(end int64) string {
 	s.Helper()
-	reader := s.client(kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	ctx, cancel := context.WithTimeout(s.Context(), 5*time.Minute)
+	return readOrders(s.T, s.client(), end)
+}
+
+// readOrders is like stand.read, with a client that has not consumed yet.
+func readOrders(t *testing.T, reader *kgo.Client, end int64) string {
+	t.Helper()
+	reader.AddConsumeTopics("orders")
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	var values []string
 	for last := int64(-1); last < end-1; {
 		fetches := reader.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
-			s.Fatal(err)
+			t.Fatalf("after the records %q: %v", values, err)
 		}
 		fetches.EachRecord(func(r *kgo.Record) { values, last = append(values, string(r.Value)), r.Offset })
 	}
