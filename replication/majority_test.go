@@ -12,13 +12,20 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/protocol/testseed"
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
 // A leader that is cut off is Fenced (stops serving) before another replica is elected, so two leaders never serve at
 // once. The nodes ping at different moments, so the voters' time limit may start up to an interval before the leader's.
+// With -short, the test's seed selects one of the schedules.
 func TestNeverTwoLeaders(t *testing.T) {
-	for seed := range uint64(24) {
+	const schedules = 24
+	selected := testseed.Get(t) % schedules
+	for seed := range uint64(schedules) {
+		if testing.Short() && seed != selected {
+			continue
+		}
 		inFleet(t, 1, func(t *testing.T, f *fleet) {
 			rng := rand.New(rand.NewPCG(seed, 24))
 			for id := range int32(3) { // give the nodes' pings a different phase in each round

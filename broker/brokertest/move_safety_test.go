@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
 // A reassignment does not delete a replica while the follower that is to remain is down. The partition accepts records
@@ -31,9 +32,14 @@ func TestMoveWaitsForTheReplicasThatStay(t *testing.T) {
 
 // No acknowledged record is lost if a partition is reassigned away and back while its old leader is cut off: that
 // leader must not report the move back as complete. It races with Raft's next attempt to reach a follower, so the test
-// runs twenty times.
+// runs twenty times. With -short, the seed selects one of these attempts.
 func TestDeposedLeaderCannotEndAMove(t *testing.T) {
-	for attempt := range 20 {
+	const attempts = 20
+	selected := testseed.Get(t) % attempts
+	for attempt := range uint64(attempts) {
+		if testing.Short() && attempt != selected {
+			continue
+		}
 		t.Run(fmt.Sprint(attempt), func(t *testing.T) {
 			inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
 				s.write("on all", 1)
