@@ -39,6 +39,20 @@ func allow(principal string) *kadm.ACLBuilder {
 	return kadm.NewACLs().Allow(principal).AllowHosts("*").ResourcePatternType(kadm.ACLPatternLiteral)
 }
 
+// waitForAllBrokers lets virtual time pass, in which the other brokers of a cluster apply a change of the metadata. It
+// does not wait for a single broker, which must have applied a change when it responds.
+func waitForAllBrokers(t *testing.T, admin *kadm.Client) {
+	t.Helper()
+	brokers, err := admin.ListBrokers(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(brokers) > 1 {
+		time.Sleep(time.Second)
+	}
+}
+
+// grant creates ACLs, and waits until all brokers have them.
 func grant(t *testing.T, admin *kadm.Client, b *kadm.ACLBuilder) {
 	t.Helper()
 	results, err := admin.CreateACLs(t.Context(), b)
@@ -50,14 +64,17 @@ func grant(t *testing.T, admin *kadm.Client, b *kadm.ACLBuilder) {
 			t.Fatal(r.Err, r.ErrMessage)
 		}
 	}
+	waitForAllBrokers(t, admin)
 }
 
+// revoke deletes ACLs, and waits until no broker has them.
 func revoke(t *testing.T, admin *kadm.Client, b *kadm.ACLBuilder) {
 	t.Helper()
 	results, err := admin.DeleteACLs(t.Context(), b)
 	if err != nil || len(results) == 0 || len(results[0].Deleted) == 0 {
 		t.Fatal(results, err)
 	}
+	waitForAllBrokers(t, admin)
 }
 
 // A transaction whose producer loses a topic permission can still be aborted. If the producer loses the permission for
@@ -135,39 +152,48 @@ func anyEvent(ring *event.Ring, wanted func(event.Event) bool) bool {
 	return slices.ContainsFunc(events[:n], wanted)
 }
 
-// An ACL that allows a write still does so after a restart, and the write also succeeds once authorizer.class.name is removed.
+// After a restart, an ACL still allows the write that it names, and no other. Once authorizer.class.name is removed,
+// the stored ACLs restrict nothing.
 func TestACLsAreKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
-		write := func(want error, settings map[string]string) {
-			s := brokertest.Start(t, brokertest.Options{Properties: settings, FS: disk})
-			alice, err := as("alice", s, kgo.DefaultProduceTopic("a"), kgo.AllowAutoTopicCreation())
-			if err != nil {
-				t.Fatal(err)
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-			if err := alice.ProduceSync(ctx, kgo.StringRecord("v")).FirstErr(); !errors.Is(err, want) {
-				t.Errorf("write: %v, want %v", err, want)
-			}
-			alice.Close()
-			if want != nil {
-				root, err := as("admin", s)
-				if err != nil {
-					t.Fatal(err)
-				}
-				grant(t, kadm.NewClient(root), allow("User:alice").Topics("a").Operations(kadm.OpWrite, kadm.OpCreate))
-				root.Close()
-			}
+		s := brokertest.Start(t, brokertest.Options{Properties: guarded(), FS: disk})
+		restart := func(settings map[string]string) {
 			if err := s.Stop(); err != nil {
 				t.Fatal(err)
 			}
+			s = brokertest.Start(t, brokertest.Options{Properties: settings, FS: disk})
 		}
-		write(kerr.TopicAuthorizationFailed, guarded())
-		write(nil, guarded())
+		write := func(topic string, want error) {
+			t.Helper()
+			alice, err := as("alice", s, kgo.DefaultProduceTopic(topic), kgo.AllowAutoTopicCreation())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer alice.Close()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			if err := alice.ProduceSync(ctx, kgo.StringRecord("v")).FirstErr(); !errors.Is(err, want) {
+				t.Errorf("write to %s: %v, want %v", topic, err, want)
+			}
+		}
+		write("a", kerr.TopicAuthorizationFailed)
+		root, err := as("admin", s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		grant(t, kadm.NewClient(root), allow("User:alice").Topics("a").Operations(kadm.OpWrite, kadm.OpCreate))
+		grant(t, kadm.NewClient(root), allow("User:bob").Topics("b").Operations(kadm.OpWrite))
+		root.Close()
+
+		restart(guarded())
+		write("a", nil)
+		write("b", kerr.TopicAuthorizationFailed)
+
 		open := guarded()
 		delete(open, "authorizer.class.name")
-		write(nil, open)
+		restart(open)
+		write("b", nil)
 	})
 }
 

@@ -217,7 +217,6 @@ func TestDeadLettersWithLoginsAndACLs(t *testing.T) {
 		setGroup(t, client, "g", "share.auto.offset.reset", "earliest")
 		setGroup(t, client, "g", "errors.deadletterqueue.topic.name", letterTopic)
 		grant(t, admin, allow("User:alice").Topics("t").Groups("g").Operations(kadm.OpRead))
-		time.Sleep(time.Second) // until all brokers have applied the ACLs and the configs
 		alice, err := as("alice", g.servers[0], kgo.ShareGroup("g"), kgo.ConsumeTopics("t"))
 		s.must(err)
 		defer alice.Close()

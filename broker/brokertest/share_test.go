@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,7 +29,7 @@ func (w *worked) count() int {
 	return len(w.accepted)
 }
 
-// setGroup changes a setting of a group.
+// setGroup changes a setting of a group, and waits until all brokers have it.
 func setGroup(t *testing.T, c *kgo.Client, group, name, value string) {
 	t.Helper()
 	r := kmsg.NewPtrIncrementalAlterConfigsRequest()
@@ -42,6 +43,7 @@ func setGroup(t *testing.T, c *kgo.Client, group, name, value string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	waitForAllBrokers(t, kadm.NewClient(c))
 }
 
 // work consumes records as a share group member until ctx is done. It releases every tenth record on its first
