@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,17 +25,31 @@ import (
 // A stage is a test fixture: a broker with the topic orders, running in virtual time.
 type stage struct {
 	*testing.T
-	server *brokertest.Server
+	server  *brokertest.Server
+	delayed *sync.WaitGroup // the calls of after
+}
+
+func newStage(t *testing.T, server *brokertest.Server) stage {
+	return stage{t, server, new(sync.WaitGroup)}
 }
 
 func onStage(t *testing.T, test func(s stage)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := stage{t, brokertest.Start(t, brokertest.Options{Events: event.NewRing(1000)})}
+		s := newStage(t, brokertest.Start(t, brokertest.Options{Events: event.NewRing(1000)}))
 		if err := s.server.EnsureTopic(t.Context(), "orders", 1); err != nil {
 			t.Fatal(err)
 		}
+		defer s.delayed.Wait()
 		test(s)
+	})
+}
+
+// after calls do in the background after delay. onStage waits for it before the clients are closed.
+func (s stage) after(delay time.Duration, do func()) {
+	s.delayed.Go(func() {
+		time.Sleep(delay)
+		do()
 	})
 }
 
@@ -233,7 +248,7 @@ func TestACommitWithoutMarkersCounts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		held := make(chan struct{})
-		s := stage{t, brokertest.Start(t, brokertest.Options{HoldTransaction: func(context.Context, string, string, int32) { <-held }})}
+		s := newStage(t, brokertest.Start(t, brokertest.Options{HoldTransaction: func(context.Context, string, string, int32) { <-held }}))
 		if err := s.server.EnsureTopic(t.Context(), "orders", 1); err != nil {
 			t.Fatal(err)
 		}

@@ -24,20 +24,17 @@ func TestAnOffsetBeyondTheEndDoesNotCount(t *testing.T) {
 		if missing := s.hasRead("billing"); !strings.HasPrefix(missing, want) {
 			s.Errorf("%q, want %q", missing, want)
 		}
-		time.AfterFunc(100*time.Millisecond, func() { s.produce(producer, 4) })
+		s.after(100*time.Millisecond, func() { s.produce(producer, 4) })
 		if missing := s.hasRead("billing"); !strings.HasPrefix(missing, want) {
 			s.Errorf("while the log grows: %q, want %q", missing, want)
 		}
-		committed := make(chan struct{})
-		time.AfterFunc(100*time.Millisecond, func() {
-			defer close(committed)
+		s.after(100*time.Millisecond, func() {
 			s.produce(producer, 1)
 			s.commit("billing", 7)
 		})
 		if missing := s.hasRead("billing"); missing != "" {
 			s.Errorf("an offset behind records that came during the wait: %s", missing)
 		}
-		<-committed
 	})
 }
 
@@ -243,20 +240,20 @@ func TestTheEndOfATransactionIsNotMissed(t *testing.T) {
 			s.Fatal(err)
 		}
 	}
-	soon := func(do func()) { time.AfterFunc(501*time.Millisecond, do) }
+	const soon = 501 * time.Millisecond
 	for _, test := range []struct {
 		name string
 		do   func(s stage, open *kgo.Client)
 		want string
 	}{
 		{"the next one begins at once", func(s stage, open *kgo.Client) {
-			soon(func() {
+			s.after(soon, func() {
 				s.end(open, kgo.TryCommit)
 				s.begin(open)
 			})
 		}, "committed"},
 		{"the next one ends in another way", func(s stage, open *kgo.Client) {
-			soon(func() {
+			s.after(soon, func() {
 				s.end(open, kgo.TryAbort)
 				s.begin(open)
 				s.end(open, kgo.TryCommit)
@@ -271,21 +268,21 @@ func TestTheEndOfATransactionIsNotMissed(t *testing.T) {
 		{"an earlier one has ended", func(s stage, open *kgo.Client) {
 			s.end(open, kgo.TryCommit)
 			s.begin(open)
-			soon(func() { // this changes the start time that the broker reports
+			s.after(soon, func() { // this changes the start time that the broker reports
 				if err := s.server.Clock(s.Context(), time.Second); err != nil {
 					s.Error(err)
 				}
 			})
 		}, "transaction pay is open: its producer has neither committed nor aborted it"},
 		{"a reset deletes it during the wait", func(s stage, _ *kgo.Client) {
-			soon(func() {
+			s.after(soon, func() {
 				if err := s.server.Reset(s.Context()); err != nil {
 					s.Error(err)
 				}
 			})
 		}, "a reset has deleted transaction pay; its last known state is Ongoing"},
 		{"another one with its id follows that reset", func(s stage, _ *kgo.Client) {
-			soon(func() {
+			s.after(soon, func() {
 				if err := s.server.Reset(s.Context()); err != nil {
 					s.Error(err)
 				}
@@ -309,7 +306,6 @@ func TestTheEndOfATransactionIsNotMissed(t *testing.T) {
 				if got := s.outcome(); got != test.want {
 					s.Errorf("%q, want %q", got, test.want)
 				}
-				time.Sleep(time.Second) // for the rest of test.do
 			})
 		})
 	}

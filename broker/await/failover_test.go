@@ -49,7 +49,7 @@ func TestAWaitFollowsACoordinatorThatFails(t *testing.T) {
 
 func testFailover(t *testing.T, paused bool, wait func(context.Context, *await.Cluster) error) {
 	cluster := brokertest.StartCluster(t, 3, brokertest.Options{})
-	s := stage{t, cluster.Servers[0]}
+	s := newStage(t, cluster.Servers[0])
 	admin := kadm.NewClient(s.client())
 	if _, err := admin.CreateTopic(t.Context(), 1, 3, nil, "orders"); err != nil {
 		t.Fatal(err)

@@ -99,7 +99,7 @@ func TestTheNextRecordReachesAMemberThatUsesLatest(t *testing.T) {
 			t.Run(fmt.Sprint(protocol, brokers), func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
-					s := stage{t, brokertest.StartCluster(t, brokers, brokertest.Options{}).Servers[0]} // without events
+					s := newStage(t, brokertest.StartCluster(t, brokers, brokertest.Options{}).Servers[0]) // without events
 					if _, err := kadm.NewClient(s.client()).CreateTopic(t.Context(), 3, 1, nil, "orders"); err != nil {
 						t.Fatal(err)
 					}
@@ -123,7 +123,7 @@ func TestTheFetchesOfOthersDoNotCount(t *testing.T) {
 			s.members("audit", 1)
 		},
 		"another group that starts later": func(s stage, protocol string) {
-			time.AfterFunc(100*time.Millisecond, func() { s.member(protocol, "audit") })
+			s.after(100*time.Millisecond, func() { s.member(protocol, "audit") })
 		},
 		"an earlier member": func(s stage, protocol string) {
 			earlier := s.member(protocol, "billing")

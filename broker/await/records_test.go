@@ -78,7 +78,7 @@ func TestOnlyCommittedRecordsAreReturned(t *testing.T) {
 // process.
 func TestRecordsTakeBoundedMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := stage{t, brokertest.Start(t, brokertest.Options{})}
+		s := newStage(t, brokertest.Start(t, brokertest.Options{}))
 		if err := s.server.EnsureTopic(t.Context(), "orders", 1); err != nil {
 			t.Fatal(err)
 		}
@@ -106,7 +106,7 @@ func TestAWaitEndsWhenItsClientHasGone(t *testing.T) {
 		targets := []string{"records?topic=orders&count=9", "group?group=g&topic=orders", "group?group=g&members=1", "transaction?id=x"}
 		for _, target := range targets {
 			ctx, leave := context.WithCancel(s.Context())
-			time.AfterFunc(time.Second, leave)
+			s.after(time.Second, leave)
 			began := time.Now()
 			if response := s.get(ctx, "/api/wait/"+target); time.Since(began) != time.Second || response.Code < 400 {
 				s.Errorf("%s: status %d after %v, want an error after 1 s", target, response.Code, time.Since(began))
