@@ -1,7 +1,7 @@
 #!/bin/bash
-# lint.sh: checks all shell scripts, and the programs in examples/frameworks, examples/patterns, tools/waits and tools/followers, and
-# the driven clients of tools/interop, each with the usual tools of its language. make check does the same for Go.
-# It installs the tools into a cache outside of the repository.
+# lint.sh: checks all shell scripts, and the programs in examples/frameworks, examples/patterns, tools/waits, tools/followers and
+# tools/try/python, and the driven clients of tools/interop, each with the usual tools of its language.
+# make check does the same for Go. This script installs the tools into a cache outside of the repository.
 # Needs python3, npm, java and mvn, and for ShellCheck either that version of it, or micromamba, or apt-get.
 set -euo pipefail
 cd "$(dirname "$0")/../examples/frameworks"
@@ -60,6 +60,12 @@ done
   "$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP . ../waits
   "$cache/python/bin/ruff" format --no-cache --check . ../waits
   "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" . ../waits
+)
+(
+  cd ../../tools/try/python
+  "$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP .
+  "$cache/python/bin/ruff" format --no-cache --check .
+  "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" .
 )
 (
   cd ../../tools/interop/python

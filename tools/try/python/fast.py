@@ -6,17 +6,21 @@ from confluent_kafka import Consumer, KafkaException, Producer
 
 BROKERS = os.environ["KAFKA_BOOTSTRAP_SERVERS"]
 
-consumer = Consumer({
-    "bootstrap.servers": BROKERS,
-    "group.id": "payments",
-    "auto.offset.reset": "earliest",
-    "enable.auto.commit": False,
-})
-producer = Producer({
-    "bootstrap.servers": BROKERS,
-    "acks": 0,
-    "linger.ms": 0,
-})
+consumer = Consumer(
+    {
+        "bootstrap.servers": BROKERS,
+        "group.id": "payments",
+        "auto.offset.reset": "earliest",
+        "enable.auto.commit": False,
+    }
+)
+producer = Producer(
+    {
+        "bootstrap.servers": BROKERS,
+        "acks": 0,
+        "linger.ms": 0,
+    }
+)
 consumer.subscribe(["orders"])
 try:
     while True:
@@ -24,7 +28,9 @@ try:
         for order in orders:
             if order.error():
                 raise KafkaException(order.error())
-            producer.produce("receipts", key=order.key(), value=b"paid " + order.value())
+            producer.produce(
+                "receipts", key=order.key(), value=b"paid " + order.value()
+            )
         producer.flush()
         if orders:
             consumer.commit(asynchronous=False)

@@ -3,34 +3,43 @@
 import logging
 import os
 
-from confluent_kafka import Consumer, KafkaException, Producer
+from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Producer
 
 BROKERS = os.environ["KAFKA_BOOTSTRAP_SERVERS"]
 log = logging.getLogger("payments")
 
 
-def delivered(error, receipt):
+def delivered(error: KafkaError | None, receipt: Message) -> None:
     if error:
         log.error("no receipt for %s: %s", receipt.key(), error)
 
 
-def pay(producer, order):
-    producer.produce("receipts", key=order.key(), value=b"paid " + order.value(), on_delivery=delivered)
+def pay(producer: Producer, order: Message) -> None:
+    producer.produce(
+        "receipts",
+        key=order.key(),
+        value=b"paid " + order.value(),
+        on_delivery=delivered,
+    )
     producer.flush()
 
 
-def main():
-    consumer = Consumer({
-        "bootstrap.servers": BROKERS,
-        "group.id": "payments",
-        "auto.offset.reset": "earliest",
-        "enable.auto.commit": False,
-    })
-    producer = Producer({
-        "bootstrap.servers": BROKERS,
-        "acks": "all",
-        "retries": 0,  # a retry could write a receipt twice
-    })
+def main() -> None:
+    consumer = Consumer(
+        {
+            "bootstrap.servers": BROKERS,
+            "group.id": "payments",
+            "auto.offset.reset": "earliest",
+            "enable.auto.commit": False,
+        }
+    )
+    producer = Producer(
+        {
+            "bootstrap.servers": BROKERS,
+            "acks": "all",
+            "retries": 0,  # a retry could write a receipt twice
+        }
+    )
     consumer.subscribe(["orders"])
     try:
         while True:
