@@ -47,7 +47,7 @@ test: ## run the short tests, with fixed seeds; use it after each edit
 	$(GO) test -short -vet=off -timeout 15m ./cmd/oncelog ./broker/brokertest ./replication ./log ./...
 	@echo "The long tests were skipped, among them those that need the right to mount. make test-all runs them."
 
-# run_all_tests runs all tests of the packages in its argument.
+# run_all_tests runs go test without -short. Its argument selects the packages and the tests.
 define run_all_tests
 @mkdir -p bin && : >"$$ONCELOG_SKIPPED"
 $(GO) test -vet=off -shuffle=$(NEW_SEED) -timeout 30m ./cmd/oncelog ./replication ./cmd/oncelog/try ./log $(1) || \
@@ -67,8 +67,10 @@ check: build ## run the linters of Go, and check that earlier releases stay comp
 	$(GO) vet -tags planted,synctests -overlay "$$($(GO) run ./broker/brokertest/planted/overlay bin/planted)" ./broker/brokertest/sim ./cmd/oncelog ./replication
 	$(GO) tool -modfile=tools/go.mod staticcheck ./...
 	$(GO) tool -modfile=tools/go.mod actionlint -shellcheck= -pyflakes=
+ifndef TESTED # make test runs these too
 	$(GO) test -count=1 -run 'TestImportsPointDown|TestRules' ./cmd
 	$(GO) test -vet=off -run '^TestReference' ./broker
+endif
 	$(GO) mod tidy -diff
 	cd tools && $(GO) mod tidy -diff
 	cd tools && $(GO) vet ./...
@@ -84,11 +86,17 @@ ONE_BY_ONE := TestCrashAtEveryWrite TestCrashDuringCompaction TestDamagedBytes T
 	TestOpenOnAFullDisk TestPowerCutWhileARowIsSynced TestOldOffsetIsFoundInALongHistory TestSearchAgreesWithEveryOrder \
 	TestASearchThatIsGivenUpIsNotJudged TestSearchGrowsWithTheHistory
 
+# HALF=1 selects the two longest packages of RACE, and HALF=2 all others.
+RACE_LONGEST := %/broker/brokertest %/replication
+RACE_HALF1 = $(filter $(RACE_LONGEST),$(shell $(GO) list -e $(RACE)))
+RACE_HALF2 = $(filter-out $(RACE_LONGEST),$(shell $(GO) list -e $(RACE)))
+RACE_SELECTED = $(if $(HALF),$(or $(RACE_HALF$(HALF)),$(error HALF must be 1 or 2, and select a package of RACE)),$(RACE))
+
 # Each package uses one thread (-cpu 1). Go 1.26 runs all timers of a synctest bubble with one context of the race detector, and
 # can crash when two threads use it. The detector does not depend on real parallelism.
 race: export ONCELOG_FUZZ_SECONDS = 10
 race: ## run the packages with goroutines under the race detector
-	$(GO) test -race -vet=off -cpu 1 -short -timeout 30m -skip "^($$(echo $(ONE_BY_ONE) | tr ' ' '|'))$$" $(RACE)
+	$(GO) test -race -vet=off -cpu 1 -short -timeout 30m -skip "^($$(echo $(ONE_BY_ONE) | tr ' ' '|'))$$" $(RACE_SELECTED)
 
 # It leaves out broker/registry, whose files have the responses of Confluent's registry.
 golden: ## rewrite the files of expected output; read the diff before you commit it
@@ -101,7 +109,7 @@ chaos: build ## kill, pause and partition three brokers under load for a minute
 	bin/oncelog verify chaos --seed $(SEED) $(if $(LONG),--duration 10m --transactors 32 --min-txns 20000 --min-faults 60 --min-client-kills 300 --min-zombies 100 --min-late-copies 2000,$(if $(MOVES),--moves --duration 3m,$(if $(GROUPS),--groups --every 10s --duration 3m,$(if $(SHARES),--shares --every 10s --duration 3m --transactors 0 --min-deliveries 100000,--duration 55s))))
 
 pages: build site ## open the web pages in headless Chromium; check errors, links and layout
-	tools/pages/run.sh
+	tools/pages/run.sh $(if $(ONLY),-run '$(value ONLY)')
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^##@ / {print "\n" substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' Makefile
@@ -128,11 +136,10 @@ cross: ## check the program's types for each system and each processor
 
 ##@ More tests
 
-# The tests of all other packages have no long form and take no seed, so make test runs them in full.
-LONG_PACKAGES = $(shell $(GO) list ./... | sed 's|^github.com/oncelog/oncelog|.|' | while read -r dir; do \
-	! grep -qsE 'testing\.Short|/testseed"|/rapid"|ONCELOG_(SEED|FUZZ)' $$dir/*_test.go || echo $$dir; done)
-test-long: ## like test-all, but without the packages that make test runs in full
-	$(call run_all_tests,$(LONG_PACKAGES))
+# All other tests have no long form and take no seed, so make test runs them in full.
+test-long: ## like test-all, but only the tests that are long or take a seed
+	mkdir -p bin && $(GO) run -C tools ./longtests .. >bin/long-tests.txt
+	$(call run_all_tests,$$(cat bin/long-tests.txt))
 
 wine: ## run the end-to-end test of the program for Windows under Wine
 	GO=$(GO) tools/wine.sh

@@ -68,7 +68,7 @@ func TestWorkflowsCallTargetsThatExist(t *testing.T) {
 		}
 	}
 	build := readFile(t, ".github/workflows/build.yml")
-	if !strings.Contains(build, "- run: .ci/run\n") || len(calledTargets(build)) > 0 {
+	if !strings.Contains(build, "- run: .ci/run ${{ matrix.group }}\n") || len(calledTargets(build)) > 0 {
 		t.Error("build.yml must run .ci/run, and no targets of its own")
 	}
 }

@@ -1,4 +1,5 @@
-# Every push and pull request runs .ci/run on Linux, and an end-to-end test on macOS and Windows. For a tag, release.yml runs them before it publishes.
+# Every push and pull request runs the groups of .ci/run side by side on Linux, and an end-to-end test on macOS and Windows.
+# For a tag, release.yml runs them before it publishes.
 name: build
 on:
   pull_request:
@@ -9,13 +10,19 @@ permissions:
   contents: read
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        group: [check, clients, lint, long, pages, planted, race1, race2, sim, test]
     runs-on: ubuntu-24.04 # has the version of ShellCheck that tools/lint.sh requires
-    timeout-minutes: 90
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with: {go-version: "1.26"}
-      - run: .ci/run
+      - if: matrix.group == 'long'
+        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends strace
+      - run: .ci/run ${{ matrix.group }}
   platforms: # the tests of make wine, on the real systems
     strategy:
       fail-fast: false

@@ -1,36 +1,34 @@
 #!/bin/bash
-# run.sh: the pages that oncelog writes and serves, opened in a headless Chromium and judged. Needs bin/oncelog (make build). Pictures: out/pages.
-# Root gets Debian's headless shell, which needs half the time of a whole Chromium. Without any, or without the modules that drive it, a line says why nothing was opened.
-# axe-core, which judges whether everybody can use them, comes from npm into a cache outside of the repository.
+# run.sh [FLAG...]: opens the pages that oncelog writes and serves in a headless Chromium, and checks them. The flags are those of go test.
+# Needs bin/oncelog and dist/site (make build site), and npm. Screenshots go to out/pages.
+# If root has no Chromium, it installs Debian's headless shell, which needs half the time of a whole Chromium.
+# axe-core, which checks accessibility, comes from npm into a cache outside of the repository.
 set -euo pipefail
 cd "$(dirname "$0")"
+. ../fetch.sh
 axe=4.14.1 # axe-core's version
-skip() { echo "pages: SKIPPED, no page was opened: $*"; exit 0; }
-found() { local name; for name in chromium-headless-shell chromium chromium-browser google-chrome; do ! type -P "$name" >/dev/null || return 0; done; return 1; }
-apt() { DEBIAN_FRONTEND=noninteractive timeout 180 apt-get -q -y -o Acquire::Retries=0 -o Acquire::http::Timeout=15 "$@"; }
-log=$(mktemp); trap 'rm -f "$log"' EXIT
-if ! type -P chromium-headless-shell >/dev/null && test "$(id -u)" = 0 && type -P apt-get >/dev/null; then
-  echo "pages: installing chromium-headless-shell"
-  { apt install --no-install-recommends chromium-headless-shell || { apt update && apt install --no-install-recommends chromium-headless-shell; }; } >"$log" 2>&1 ||
-    echo "pages: chromium-headless-shell cannot be installed: $(tail -1 "$log")"
-fi
-found || skip "no Chromium is installed (apt-get install chromium-headless-shell)"
-timeout 120 go mod download >"$log" 2>&1 || skip "the modules of tools/pages cannot be fetched: $(tail -1 "$log")"
+
+fail() {
+  echo "pages: no page was opened: $*" >&2
+  exit 1
+}
+
+test -n "$(type -P google-chrome chromium chromium-browser)" ||
+  need_program chromium-headless-shell chromium-headless-shell || fail "Chromium is not installed"
+retry go mod download || fail "the Go modules of tools/pages cannot be fetched"
+
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/oncelog/axe-core-$axe
-if ! test -f "$cache/node_modules/axe-core/axe.min.js"; then
+export AXE=$cache/node_modules/axe-core/axe.min.js
+if ! test -s "$AXE"; then
   echo "pages: fetching axe-core $axe"
   mkdir -p "${cache%/*}"
-  new=$(mktemp -d "$cache.XXXXXX") # what npm has not finished must not be taken for the whole by the next run
-  if timeout 120 npm install --prefix "$new" --no-save --ignore-scripts --no-audit --no-fund "axe-core@$axe" >"$log" 2>&1; then
-    rm -rf "$cache"
-    mv "$new" "$cache"
-  else
-    echo "pages: what axe-core would find stays unknown, it cannot be fetched: $(tail -1 "$log")"
-    rm -rf "$new"
-  fi
+  new=$(mktemp -d "$cache.XXXXXX") # the next run must not find an unfinished installation
+  trap 'rm -rf "$new"' EXIT
+  retry npm install --prefix "$new" --no-save --ignore-scripts --no-audit --no-fund --fetch-timeout 60000 "axe-core@$axe" ||
+    fail "axe-core cannot be fetched"
+  rm -rf "$cache"
+  mv "$new" "$cache"
 fi
-AXE=$cache/node_modules/axe-core/axe.min.js
-test -f "$AXE" || AXE=
-export AXE
+
 go vet ./...
-CHROMIUM=must go test -count=1 -parallel 4 -timeout 30m ./... # pages mostly wait for brokers
+go test -count=1 -vet=off -parallel 4 -timeout 30m ./... "$@" # pages mostly wait for brokers

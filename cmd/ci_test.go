@@ -1,0 +1,159 @@
+//go:build unix
+
+package cmd_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A checkout has copies of the scripts of CI, and a PATH in which every program that builds, fetches or waits is a stand-in.
+type checkout struct {
+	*testing.T
+	dir string
+}
+
+func newCheckout(t *testing.T) checkout {
+	c := checkout{t, t.TempDir()}
+	for _, name := range []string{".ci/run", "tools/fetch.sh", "tools/pages/run.sh"} {
+		c.write(name, readFile(t, name))
+	}
+	c.write("bin/skipped.txt", "SKIPPED TestDisk\n")
+	for _, name := range strings.Fields("go npm sleep strace prlimit chromium-headless-shell") {
+		c.standIn(name, "")
+	}
+	c.standIn("make", `echo "made: $*"`)
+	c.standIn("nice", `exec "$@"`)
+	c.standIn("id", "echo 0")
+	c.standIn("uname", "echo Linux")
+	for _, name := range strings.Fields("cat cp date dirname echo env getconf mkdir mktemp mv rm sed xargs") {
+		path, err := exec.LookPath(name)
+		c.must(err)
+		c.must(os.Symlink(path, filepath.Join(c.dir, "bin", name)))
+	}
+	return c
+}
+
+func (c checkout) must(err error) {
+	c.Helper()
+	if err != nil {
+		c.Fatal(err)
+	}
+}
+
+func (c checkout) write(name, content string) {
+	path := filepath.Join(c.dir, name)
+	c.must(os.MkdirAll(filepath.Dir(path), 0o755))
+	c.must(os.WriteFile(path, []byte(content), 0o755))
+}
+
+func (c checkout) standIn(program, script string) { c.write("bin/"+program, "#!/bin/sh\n"+script+"\n") }
+
+func (c checkout) uninstall(program string) { c.must(os.Remove(filepath.Join(c.dir, "bin", program))) }
+
+// run runs a script and returns its output. It fails the test unless the script exits with status and prints text.
+func (c checkout) run(status int, text string, args ...string) string {
+	c.Helper()
+	script := exec.CommandContext(c.Context(), "bash", args...)
+	script.Dir = c.dir
+	script.Env = []string{"PATH=" + filepath.Join(c.dir, "bin"), "HOME=" + c.dir}
+	out, err := script.CombinedOutput()
+	if script.ProcessState.ExitCode() != status || !strings.Contains(string(out), text) {
+		c.Fatalf("%s: %v, want status %d and %q in:\n%s", args, err, status, text, out)
+	}
+	return string(out)
+}
+
+func (c checkout) groups() []string { return strings.Fields(c.run(0, "test", ".ci/run", "--list")) }
+
+// made runs .ci/run, and returns the arguments of each call of make.
+func (c checkout) made(args ...string) (calls []string) {
+	for line := range strings.Lines(c.run(0, "== passed", append([]string{".ci/run"}, args...)...)) {
+		if call, found := strings.CutPrefix(line, "made: "); found {
+			calls = append(calls, strings.TrimSpace(call))
+		}
+	}
+	return calls
+}
+
+func TestWorkflowRunsEveryGroup(t *testing.T) {
+	matrix := regexp.MustCompile(`(?m)^ +group: \[(.*)\]$`).FindStringSubmatch(readFile(t, ".github/workflows/build.yml"))
+	if want := strings.Join(newCheckout(t).groups(), ", "); matrix == nil || matrix[1] != want {
+		t.Errorf("build.yml must have the line group: [%s]", want)
+	}
+}
+
+func TestGroupsAddUpToTheWholeRun(t *testing.T) {
+	c := newCheckout(t)
+	parts := []string{"build"} // the targets that need the program depend on it
+	for _, group := range c.groups() {
+		parts = append(parts, c.made(group)...)
+	}
+	whole := c.made()
+	if i := slices.Index(whole, "race"); i >= 0 {
+		whole = slices.Replace(whole, i, i+1, "race HALF=1", "race HALF=2")
+	}
+	slices.Sort(parts)
+	slices.Sort(whole)
+	if !slices.Equal(parts, whole) {
+		t.Errorf("the groups make\n%q\nbut the whole run makes\n%q", parts, whole)
+	}
+	if !slices.Contains(whole, "test") || len(slices.Compact(slices.Clone(whole))) != len(whole) {
+		t.Errorf("the whole run makes %q, want test among them and nothing twice", whole)
+	}
+}
+
+func TestEveryStepCanFailTheRun(t *testing.T) {
+	c := newCheckout(t)
+	for _, call := range c.made() {
+		c.standIn("make", `test "$*" != "`+call+`"`)
+		c.run(1, "== FAILED", ".ci/run")
+	}
+	c.standIn("make", "exit 1")
+	for _, group := range c.groups() {
+		c.run(1, "== FAILED", ".ci/run", group)
+	}
+}
+
+func TestUnknownGroupIsRejected(t *testing.T) {
+	c := newCheckout(t)
+	c.run(2, `there is no group "tset"`, ".ci/run", "tset")
+	c.run(2, `there is no group ""`, ".ci/run", "")
+	c.run(2, `there is no group "test lint"`, ".ci/run", "test", "lint")
+}
+
+func TestLongTestsAreNotSkippedSilently(t *testing.T) {
+	c := newCheckout(t)
+	c.run(0, "SKIPPED TestDisk\n== passed", ".ci/run")
+	for _, program := range []string{"prlimit", "strace"} {
+		c.uninstall(program)
+		c.run(1, program+" is missing", ".ci/run", "long")
+	}
+}
+
+func TestPagesFailWithoutTheirTools(t *testing.T) {
+	for program, want := range map[string]string{
+		"chromium-headless-shell": "Chromium is not installed",
+		"go":                      "modules of tools/pages cannot be fetched",
+		"npm":                     "axe-core cannot be fetched",
+	} {
+		c := newCheckout(t)
+		c.uninstall(program)
+		c.standIn("apt-get", "exit 100")
+		c.run(1, want, "tools/pages/run.sh")
+	}
+}
+
+func TestPagesInstallChromiumAfterAnOutage(t *testing.T) {
+	c := newCheckout(t)
+	c.uninstall("chromium-headless-shell")
+	c.standIn("sleep", `test "$1" = 0 || : >"$HOME/waited"`)
+	c.standIn("apt-get", `test -e "$HOME/waited" && cp "$0" "$HOME/bin/chromium-headless-shell"`)
+	c.standIn("go", `echo "$1 with ${AXE##*/}"`)
+	c.run(0, "test with axe.min.js", "tools/pages/run.sh")
+}
