@@ -87,7 +87,7 @@ func TestStateAndEventsContainNoToken(t *testing.T) {
 	}
 	for _, address := range []string{page, p.HTTP} {
 		for _, path := range []string{"/api/state", "/api/events?follow=false"} {
-			response, err := cli.SendTo(t.Context(), address, token, http.MethodGet, path, nil)
+			response, err := cli.Page{Address: address, Token: token}.Do(t.Context(), http.MethodGet, path, nil)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -81,7 +81,7 @@ func fetchStates(ctx context.Context, addresses []string, token, clusterID strin
 	failures := make([]error, len(addresses))
 	var wg sync.WaitGroup // concurrently: behind a firewall, each takes cli.ConsoleTime
 	for i, address := range addresses {
-		wg.Go(func() { failures[i] = cli.QueryConsole(ctx, address, token, "/api/state", &states[i]) })
+		wg.Go(func() { failures[i] = cli.Page{Address: address, Token: token}.Get(ctx, "/api/state", &states[i]) })
 	}
 	wg.Wait()
 	for i, address := range addresses {

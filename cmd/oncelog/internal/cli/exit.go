@@ -68,7 +68,7 @@ func (a *App) Report(ctx context.Context, err error) int {
 	case hint != "":
 		fmt.Fprintf(a.Err, "  %s\n", hint)
 	case code != ExitUnreachable, errors.As(err, &exit) && !errors.Is(err, errNoBroker), errors.Is(err, serde.ErrNoAnswer):
-	case len(a.Client.Brokers) > 0 && ServesPage(context.WithoutCancel(ctx), a.Client.Brokers[0]):
+	case len(a.Client.Brokers) > 0 && (Page{Address: a.Client.Brokers[0]}).HasDemos(context.WithoutCancel(ctx)):
 		fmt.Fprintf(a.Err, "  %s is the page of oncelog dev, not its broker; pass the address that it prints after \"Kafka\"\n",
 			a.Client.Brokers[0])
 	default:
@@ -80,7 +80,7 @@ func (a *App) Report(ctx context.Context, err error) int {
 // OrPage returns an errNoBroker error that wraps err if the first address of -b is a console page instead of a broker.
 // Otherwise it returns err unchanged.
 func (a *App) OrPage(ctx context.Context, err error) error {
-	if len(a.Client.Brokers) > 0 && ServesPage(ctx, a.Client.Brokers[0]) {
+	if len(a.Client.Brokers) > 0 && (Page{Address: a.Client.Brokers[0]}).HasDemos(ctx) {
 		return &exitError{ExitUnreachable, fmt.Errorf("%w: %w", errNoBroker, err)}
 	}
 	return err

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"os"
@@ -34,7 +33,7 @@ func SendAct(ctx context.Context, file local.Control, act local.Act) (now local.
 		}
 	}
 	target := "?" + url.Values{local.ClusterParameter: {file.ClusterID}}.Encode()
-	response, err := SendTo(ctx, file.Control, file.Token, method, target, body)
+	response, err := Page{Address: file.Control, Token: file.Token}.Do(ctx, method, target, body)
 	if err != nil {
 		return now, Failed(ExitUnreachable, "process %d of oncelog dev does not answer: %w", file.PID, err)
 	}
@@ -46,8 +45,7 @@ func SendAct(ctx context.Context, file local.Control, act local.Act) (now local.
 	if err := responseError(response); err != nil {
 		return now, err
 	}
-	defer response.Body.Close()
-	err = json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(&now)
+	err = DecodeResponse(response, &now)
 	return now, err
 }
 

@@ -64,7 +64,7 @@ func (f *EventFlags) Read(ctx context.Context, client *kgo.Client, query url.Val
 	seen := map[event.Event]bool{}
 	for _, address := range addresses {
 		var some []event.Event
-		err := QueryConsole(ctx, address, token, "/api/events?"+query.Encode(), &some)
+		err := Page{Address: address, Token: token}.Get(ctx, "/api/events?"+query.Encode(), &some)
 		if unreached := new(url.Error); errors.As(err, &unreached) {
 			closed, why = append(closed, address), withoutAddress(err)
 			continue

@@ -2,10 +2,8 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"net"
 	"net/http"
@@ -186,15 +184,15 @@ func getWithoutToken(ctx context.Context, address, path string, into any) error 
 	case response.StatusCode != http.StatusOK:
 		return fmt.Errorf("the server at %s is not the broker's page: it answers %s", address, response.Status)
 	}
-	if err := json.NewDecoder(io.LimitReader(response.Body, maxConsoleResponse)).Decode(into); err != nil {
+	if err := DecodeResponse(response, into); err != nil {
 		return fmt.Errorf("the server at %s is not the broker's page: %w", address, err)
 	}
 	return nil
 }
 
-// PageOfBroker returns the confirmed address of the console page of the broker at address, for commands that have no
+// FindPage returns the confirmed address of the console page of the broker at address, for commands that have no
 // Kafka client. If control is set, it prefers a proxy's control port.
-func PageOfBroker(ctx context.Context, address string, control bool) (string, error) {
+func FindPage(ctx context.Context, address string, control bool) (string, error) {
 	named, _, err := locatePage(address)
 	if err != nil {
 		return "", err

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 
@@ -62,7 +61,8 @@ func (f *ControlFlags) Open(ctx context.Context, method, path string, body []byt
 	if f.Address == "" {
 		addresses = []string{DefaultControl, DefaultConsole}
 		for _, f.Address = range addresses {
-			if response, err = SendTo(ctx, f.Address, token, method, path, body); err == nil || ctx.Err() != nil {
+			response, err = Page{Address: f.Address, Token: token}.Do(ctx, method, path, body)
+			if err == nil || ctx.Err() != nil {
 				break
 			}
 		}
@@ -86,12 +86,12 @@ func (f *ControlFlags) Open(ctx context.Context, method, path string, body []byt
 // ones go to the broker's console page instead. If control is set, they go to the control port of a proxy in front of
 // the broker, if there is one.
 func (f *ControlFlags) send(ctx context.Context, control bool, token, method, path string, body []byte) (*http.Response, error) {
-	response, err := SendTo(ctx, f.Address, token, method, path, body)
+	response, err := Page{Address: f.Address, Token: token}.Do(ctx, method, path, body)
 	var wrong *exitError
 	if err == nil || ctx.Err() != nil || errors.As(err, &wrong) {
 		return response, err
 	}
-	page, errBroker := PageOfBroker(ctx, f.Address, control)
+	page, errBroker := FindPage(ctx, f.Address, control)
 	if isDialError(errBroker) {
 		return nil, withoutAddress(err) // nothing listens there
 	}
@@ -99,7 +99,7 @@ func (f *ControlFlags) send(ctx context.Context, control bool, token, method, pa
 		return nil, errBroker
 	}
 	f.Address = page
-	return SendTo(ctx, page, token, method, path, body)
+	return Page{Address: page, Token: token}.Do(ctx, method, path, body)
 }
 
 // Request sends one HTTP request to the fault-control endpoint and decodes the JSON response into the value that into points to.
@@ -108,8 +108,7 @@ func (f *ControlFlags) Request(ctx context.Context, method, path string, body []
 	if err != nil {
 		return err
 	}
-	defer response.Body.Close()
-	return json.NewDecoder(io.LimitReader(response.Body, 64<<20)).Decode(into)
+	return DecodeResponse(response, into)
 }
 
 // RequestPage sends an HTTP request to the console page for an operation that oncelog.reset.enable allows. The address

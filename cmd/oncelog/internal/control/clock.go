@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"time"
@@ -53,9 +52,8 @@ func clock(ctx context.Context, a *cli.App, f *cli.ControlFlags, args []string) 
 	if err != nil {
 		return err
 	}
-	defer response.Body.Close()
 	var clock local.Clock
-	if err := json.NewDecoder(response.Body).Decode(&clock); err != nil {
+	if err := cli.DecodeResponse(response, &clock); err != nil {
 		return fmt.Errorf("the answer of %s: %w", f.Address, err)
 	}
 	ahead, err := time.ParseDuration(clock.Ahead)

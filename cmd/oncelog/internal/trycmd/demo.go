@@ -191,7 +191,7 @@ func pageOf(ctx context.Context, against string) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, cli.ConsoleTime)
 	defer cancel()
-	if page, err := cli.PageOfBroker(ctx, against, false); err == nil && cli.ServesPage(ctx, page) { // most brokers have none
+	if page, err := cli.FindPage(ctx, against, false); err == nil && (cli.Page{Address: page}).HasDemos(ctx) { // most brokers have none
 		return cli.PageAt("http://"+local.Localhost(page), cli.TokenAt(page))
 	}
 	return ""
