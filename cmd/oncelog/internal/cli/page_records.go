@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/tempdir"
-	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/pages"
 )
 
@@ -38,11 +37,11 @@ func RecordPage(page PageRecord) (remove func() error, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("keep the token of the page for other commands: %w", err)
 	}
-	held, err := vfs.OS.Lock(filepath.Join(dir, ".lock"))
+	unlock, err := tempdir.Lock(dir)
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	remove = func() error { return errors.Join(held.Close(), tempdir.RemoveUnlocked(dir)) }
+	remove = func() error { return errors.Join(unlock(), tempdir.RemoveUnlocked(dir)) }
 	text, err := json.Marshal(page)
 	if err == nil {
 		err = os.WriteFile(filepath.Join(dir, pageFile), text, 0o600)

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 )
 
@@ -40,5 +42,34 @@ func TestTokenIsNotTakenFromOthers(t *testing.T) {
 	}
 	if got := TokenAt(address); got != "" {
 		t.Errorf("token %q behind a link", got)
+	}
+}
+
+// A command that looks for a token removes stale records. It must not take a record that is being written for one.
+func TestRecordSurvivesASearchAtItsStart(t *testing.T) {
+	const address = "localhost:10092"
+	t.Setenv("TMPDIR", t.TempDir())
+	for i := range 200 {
+		ctx, cancel := context.WithCancel(t.Context())
+		var searches sync.WaitGroup
+		for range 4 {
+			searches.Go(func() {
+				for ctx.Err() == nil {
+					TokenAt(address)
+				}
+			})
+		}
+		remove, err := RecordPage(PageRecord{Addresses: []string{address}, Token: "secret"})
+		cancel()
+		searches.Wait()
+		if err != nil {
+			t.Fatalf("record %d: %v", i, err)
+		}
+		if got := TokenAt(address); got != "secret" {
+			t.Fatalf("record %d has the token %q", i, got)
+		}
+		if err := remove(); err != nil {
+			t.Fatalf("remove record %d: %v", i, err)
+		}
 	}
 }

@@ -17,6 +17,20 @@ const DevPrefix = "oncelog-dev-"
 // releases it when a fault kills it.
 const DevLock = ".dev.lock"
 
+// Lock marks a new temporary directory without a broker as in use, until unlock is called. It takes DevLock first:
+// RemoveIfStale acts as soon as the other lock file exists, and that is created a moment before it is locked.
+func Lock(dir string) (unlock func() error, err error) {
+	first, err := vfs.OS.Lock(filepath.Join(dir, DevLock))
+	if err != nil {
+		return nil, err
+	}
+	second, err := vfs.OS.Lock(filepath.Join(dir, ".lock"))
+	if err != nil {
+		return nil, errors.Join(err, first.Close())
+	}
+	return func() error { return errors.Join(second.Close(), first.Close()) }, nil
+}
+
 // RemoveIfStale removes a temporary directory of this user if no process holds its locks. A directory without a lock
 // file stays, because it may be in the middle of being set up.
 func RemoveIfStale(dir string) error {
