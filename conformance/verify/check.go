@@ -58,6 +58,7 @@ type Figures struct {
 	ClientKills, Zombies, LateCopies, LostAnswers, Cuts int
 	Taken, ProtocolChanges                              int
 	Delivered, Redelivered                              int // to workers of share groups
+	DeadLetters                                         int // that share groups wrote
 
 	Recovery       time.Duration // the longest time from a heal to the next acknowledgement
 	RecoveryOfEach time.Duration // the longest such time for any single partition
@@ -66,7 +67,7 @@ type Figures struct {
 // A Verdict is the result of Judge for a history. A run passes if Anomalies and Missed are empty.
 type Verdict struct {
 	Anomalies []Anomaly
-	Allowed   []Anomaly // anomalies that Kafka does not promise to prevent, for information
+	Allowed   []Anomaly // anomalies that Kafka does not promise to prevent, and losses that the history cannot rule out
 	Missed    []string  // floors that were not reached, with the required and actual counts, and abandoned checks
 	NotJudged []Anomaly // abandoned checks, which are also listed in Missed
 	Figures   Figures
@@ -98,7 +99,9 @@ func (v Verdict) Outcome() Outcome {
 func Judge(h History, f Floors) Verdict {
 	figures, x := figuresOf(h), newIndex(h)
 	v := Verdict{Allowed: x.run(allowedCycles), Missed: missed(h, f, figures), Figures: figures}
-	for _, a := range x.check() {
+	found := x.check()
+	v.Allowed = append(v.Allowed, x.doubts...)
+	for _, a := range found {
 		switch {
 		case a.Name == NotJudged:
 			v.NotJudged = append(v.NotJudged, a)
@@ -160,6 +163,7 @@ type index struct {
 	markers   bool                 // the log has control records
 	ends      map[partition]*Event // the Watermark event with the highest high watermark
 	found     []Anomaly            // anomalies reported by the running checks
+	doubts    []Anomaly            // what a correct broker can cause, but the checks cannot tell from a violation
 }
 
 // A transaction holds the positions of one transaction's events and its outcome.

@@ -1,11 +1,5 @@
 package verify
 
-import "slices"
-
-// maxUnseen is how many consecutive deliveries of a record may have been in flight to workers that were killed. More
-// are so unlikely that a lost record is the better explanation.
-const maxUnseen = 2
-
 // A sharedPlace identifies a record within a share group.
 type sharedPlace struct {
 	group string
@@ -23,6 +17,7 @@ type sharedRecord struct {
 	other   string // another worker that acknowledged it while this one held it
 	done    int    // position of the response that confirmed an accept or reject; 0 if none
 	counted int32  // the delivery count that the next leader must know
+	outcome string // accept or reject, if the broker confirmed that to a worker that may have held the lock
 
 	// rival is a delivery to another worker that may be the newest one instead, because it may come from another leader.
 	rival *sharedRecord
@@ -31,20 +26,22 @@ type sharedRecord struct {
 // A shareCheck holds the state of one pass over the history of all share groups.
 type shareCheck struct {
 	*index
-	leaders leaderships
-	records map[sharedPlace]*sharedRecord
-	limits  map[string]int32 // delivery limit, by group
-	closed  map[string]int   // by worker: the position at which it last lost a connection, and its locks with it
-	lost    []int            // the positions at which any worker lost one
+	leaders  leaderships
+	records  map[sharedPlace]*sharedRecord
+	limits   map[string]int32     // delivery limit, by group
+	closed   map[string]int       // by worker: the position at which it last lost a connection, and its locks with it
+	lost     []int                // the positions at which any worker lost one
+	rejected map[sharedPlace]bool // the records that a worker has tried to reject
 }
 
 // shares checks that a share group gives each record to one worker at a time, until it is acknowledged or given up, and
 // counts its deliveries correctly. It reports share-two-workers, share-lock-kept, share-redelivered, share-count-lost,
-// share-over-limit and share-lost-record.
+// share-over-limit, and the anomalies of shareCheck.ended.
 func shares(x *index) {
 	s := &shareCheck{
 		index: x, leaders: leadershipsOf(x.history),
 		records: map[sharedPlace]*sharedRecord{}, limits: map[string]int32{}, closed: map[string]int{},
+		rejected: map[sharedPlace]bool{},
 	}
 	for i, e := range x.history.each(Sharing, Take, Acknowledge, Acknowledged, Disconnect, Mishap) {
 		switch e.Kind {
@@ -55,11 +52,16 @@ func shares(x *index) {
 				s.delivered(i, e)
 			}
 		case Mishap:
-			s.closed[e.Process] = i
+			if e.Value != LateCopy { // a copy has a connection of its own
+				s.closed[e.Process] = i
+			}
 		case Disconnect:
 			s.closed[e.Process] = i
 			s.lost = append(s.lost, i)
 		case Acknowledge:
+			if e.Type == reject {
+				s.rejected[e.sharedPlace()] = true
+			}
 			for r := s.records[e.sharedPlace()]; r != nil; r = r.rival {
 				s.acknowledge(i, e, r)
 			}
@@ -89,14 +91,14 @@ func (s *shareCheck) delivered(i int, e *Event) {
 	if r.done > 0 {
 		s.report(i, "share-redelivered", "%s was given %s, which had been acknowledged (event %d)", e.Process, e.place(), r.done)
 	}
-	if before.Process != e.Process && s.locked(r, i) {
+	if s.locked(r, i) {
 		s.report(i, "share-two-workers", "%s was given %s while it was locked for %s", e.Process, e.place(), before.Process)
 	}
 	if e.Deliveries <= r.counted || e.Deliveries <= before.Deliveries && s.leaders.stayed(e.partition(), before.Since, i) {
 		s.report(i, "share-count-lost", "%s was given %s as delivery %d, after delivery %d",
 			e.Process, e.place(), e.Deliveries, before.Deliveries)
 	}
-	*r = sharedRecord{last: i, done: r.done, counted: r.counted}
+	*r = sharedRecord{last: i, done: r.done, counted: r.counted, outcome: r.outcome}
 }
 
 // overtaken reports whether the broker may have made the share group delivery e, at history position i, before the
@@ -155,6 +157,7 @@ func (s *shareCheck) acknowledged(i int, e *Event, r *sharedRecord) {
 			e.Process, e.place(), given.Process)
 	}
 	// A record that was given up lies before the group's start offset, where a broker accepts any acknowledgement.
+	// Its last delivery need not be in the history.
 	givenUp := given.Deliveries+1 >= s.limits[e.Group]
 	if r.late && current && !givenUp && s.leaders.stayed(e.partition(), given.Since, i) {
 		s.report(i, "share-lock-kept", "the broker took the acknowledgement of %s for %s, whose lock had ended long before",
@@ -163,40 +166,12 @@ func (s *shareCheck) acknowledged(i int, e *Event, r *sharedRecord) {
 	switch e.Type {
 	case accept, reject:
 		r.done = i
+		// A broker also confirms an outdated acknowledgement if it has lost the record, and its start offset has passed it.
+		outdated := current && r.late || !current && e.Deliveries < given.Deliveries
+		if r.outcome != accept && (!outdated || !s.leaders.stayed(e.partition(), given.Since, i)) {
+			r.outcome = e.Type
+		}
 	case release:
 		r.counted = max(r.counted, e.Deliveries)
 	}
-}
-
-// ended checks, at the end of the history, that every committed record of the share groups' topics was acknowledged or
-// given up, and reports share-lost-record.
-func (s *shareCheck) ended() {
-	groups := map[string][]*Event{} // by topic
-	for _, e := range s.history.each(Sharing) {
-		groups[e.Topic] = append(groups[e.Topic], e)
-	}
-	for i, e := range s.history.each(View) {
-		for _, sharing := range groups[e.Topic] {
-			r := s.records[sharedPlace{sharing.Group, e.place()}]
-			if r == nil {
-				s.report(i, "share-lost-record", "no worker of group %s was given %s at %s", sharing.Group, e.Value, e.place())
-			} else if !s.finished(r, sharing.Deliveries) {
-				given := &s.history[r.last]
-				s.report(r.last, "share-lost-record", "%s was given %s at %s as delivery %d, which was neither acknowledged nor the last allowed one",
-					given.Process, e.Value, e.place(), given.Deliveries)
-			}
-		}
-	}
-}
-
-// finished reports whether r needs no further delivery: it was accepted or rejected, possibly without a response, or it
-// may have reached the delivery limit, counting deliveries that were lost with a connection.
-func (s *shareCheck) finished(r *sharedRecord, limit int32) bool {
-	if r.rival != nil && s.finished(r.rival, limit) {
-		return true
-	}
-	deliveries := s.history[r.last].Deliveries
-	behind, _ := slices.BinarySearch(s.lost, r.last)
-	deliveries += int32(min(len(s.lost)-behind, maxUnseen))
-	return r.done > 0 || r.ackType == accept || r.ackType == reject || deliveries >= limit
 }

@@ -130,8 +130,9 @@ func doubled(x *index) {
 			case any && epoch < e.Epoch:
 				ended[e.ProducerID] = e
 				delete(data, e.ProducerID)
-			case before != nil && !any && before.Epoch == e.Epoch && before.Commit == e.Commit:
-				x.report(i, "marker-mismatch", "the marker of producer id %d epoch %d at %s is there again at %s", e.ProducerID, e.Epoch, before.place(), e.place())
+			case before != nil && !any && before.Epoch == e.Epoch:
+				x.report(i, "marker-mismatch", "the marker of producer id %d epoch %d at %s is there again at %s",
+					e.ProducerID, e.Epoch, before.place(), e.place())
 			default:
 				delete(ended, e.ProducerID)
 				delete(data, e.ProducerID)

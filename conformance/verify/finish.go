@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -52,7 +53,7 @@ func (l *Load) Finish(ctx context.Context) error {
 	if l.does(Share) {
 		l.awaitShared(ctx, client, view)
 	}
-	errs = append(errs, l.members.stop())
+	errs = append(errs, l.members.stop(), l.recordDeadLetters(ctx))
 	l.await(ctx, func(t Tally) int { return t.ReadStable }, records(view))
 	l.await(ctx, func(t Tally) int { return t.Read - t.ReadStable }, len(log))
 	errs = append(errs, l.followers.stop())
@@ -130,7 +131,11 @@ func (l *Load) Remove(ctx context.Context) error {
 	defer cancel()
 	admin := kadm.NewClient(client)
 	var errs []error
-	deleted, err := admin.DeleteTopics(ctx, l.names.topics...)
+	topics := slices.Clone(l.names.topics)
+	if l.names.deadLetters != "" {
+		topics = append(topics, l.names.deadLetters)
+	}
+	deleted, err := admin.DeleteTopics(ctx, topics...)
 	errs = append(errs, err)
 	for _, topic := range deleted {
 		errs = append(errs, topic.Err)
@@ -192,6 +197,16 @@ func endsOf(ctx context.Context, client *kgo.Client, isolation kgo.IsolationLeve
 // readTo reads topics from the start to the high watermark or, for read_committed, to the last stable offset. It
 // returns a Log event for each record, including control records.
 func (l *Load) readTo(ctx context.Context, isolation kgo.IsolationLevel, topics ...string) ([]Event, error) {
+	read, err := l.readRecords(ctx, isolation, topics...)
+	events := make([]Event, len(read))
+	for i, r := range read {
+		events[i] = recordEvent(Log, "end", isolation == kgo.ReadCommitted(), r)
+	}
+	return events, err
+}
+
+// readRecords is like readTo, but returns the records themselves.
+func (l *Load) readRecords(ctx context.Context, isolation kgo.IsolationLevel, topics ...string) ([]*kgo.Record, error) {
 	client, err := l.client(kgo.FetchIsolationLevel(isolation), kgo.ConsumePartitions(fromStart(topics)), kgo.KeepControlRecords())
 	if err != nil {
 		return nil, err
@@ -207,7 +222,7 @@ func (l *Load) readTo(ctx context.Context, isolation kgo.IsolationLevel, topics 
 	if err != nil {
 		return nil, err
 	}
-	all := collect(ctx, client.PollFetches, ends, isolation == kgo.ReadCommitted())
+	all := collect(ctx, client.PollFetches, ends)
 	if len(ends) > 0 {
 		_, err = getEnds() // if the broker responds, its log has a hole, which Judge reports
 	}
@@ -215,18 +230,17 @@ func (l *Load) readTo(ctx context.Context, isolation kgo.IsolationLevel, topics 
 }
 
 // collect polls until every partition in ends has been read to its end offset, or nothing has arrived for waitTime, and
-// returns the records as Log events, marked as read_committed if stable is set. It deletes each finished partition from
-// ends.
-func collect(ctx context.Context, poll func(context.Context) kgo.Fetches, ends map[partition]int64, stable bool) (all []Event) {
+// returns the records. It deletes each finished partition from ends.
+func collect(ctx context.Context, poll func(context.Context) kgo.Fetches, ends map[partition]int64) (all []*kgo.Record) {
 	for len(ends) > 0 {
 		quiet, cancel := context.WithTimeout(ctx, waitTime)
 		before := len(all)
 		for len(all) == before && quiet.Err() == nil {
 			poll(quiet).EachRecord(func(r *kgo.Record) {
-				e := recordEvent(Log, "end", stable, r)
-				all = append(all, e)
-				if end, open := ends[e.partition()]; open && r.Offset >= end-1 {
-					delete(ends, e.partition())
+				all = append(all, r)
+				p := partition{r.Topic, r.Partition}
+				if end, open := ends[p]; open && r.Offset >= end-1 {
+					delete(ends, p)
 				}
 			})
 		}

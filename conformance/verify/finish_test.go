@@ -30,7 +30,7 @@ func TestLogsAreReadWhileRecordsCome(t *testing.T) {
 				return kgo.Fetches{{Topics: []kgo.FetchTopic{{Topic: "t", Partitions: []kgo.FetchPartition{{Records: []*kgo.Record{{Topic: "t", Offset: next - 1}}}}}}}}
 			}
 			ends := map[partition]int64{{"t", 0}: 10}
-			if all := collect(t.Context(), poll, ends, false); len(all) != c.stored || len(ends) != c.left {
+			if all := collect(t.Context(), poll, ends); len(all) != c.stored || len(ends) != c.left {
 				t.Errorf("%s: %d records and %d partitions left, want %d and %d", name, len(all), len(ends), c.stored, c.left)
 			}
 		})

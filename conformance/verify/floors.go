@@ -63,6 +63,7 @@ func figuresOf(h History) Figures {
 	f.Read = events[Read]
 	f.Positions = events[Committed]
 	f.Delivered = events[Take] - f.Taken
+	f.DeadLetters = events[DeadLetter]
 	f.Grants = events[Grant]
 	f.Polled = events[Poll]
 	f.ClientKills = mishaps[ClientKill]

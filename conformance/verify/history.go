@@ -56,18 +56,19 @@ const (
 	Healed Kind = "healed"
 
 	// The events of share group workers. Sharing declares that the workers of Group receive each record of Topic at most
-	// Deliveries times.
+	// Deliveries times. To is the group's dead-letter topic, if it has one.
 	Sharing      Kind = "sharing"
 	Acknowledge  Kind = "acknowledge"  // Process sends an acknowledgement of the given Type
 	Acknowledged Kind = "acknowledged" // the broker responded to that acknowledgement
 	Disconnect   Kind = "disconnect"   // Process closes a connection, which releases its locks
+	DeadLetter   Kind = "dead-letter"  // at the end, Group's dead-letter topic has this record; Type is reject if it names that cause
 )
 
 // kinds lists all event kinds.
 var kinds = []Kind{
 	Send, Ack, Fail, Include, End, Ended, Unsure, Grant, Poll, Read, Loss, Watermark, Commit, Committed, Position,
 	Own, Disown, Take, Pipeline, Left, Log, View, Round, Tolerate, Kill, Fault, Mishap, Zombie, Healed,
-	Sharing, Acknowledge, Acknowledged, Disconnect,
+	Sharing, Acknowledge, Acknowledged, Disconnect, DeadLetter,
 }
 
 // The values of a Mishap event.
@@ -109,7 +110,7 @@ type Event struct {
 	Generation int32  `json:"generation,omitempty"` // of a group, or the epoch of its member
 	Deliveries int32  `json:"deliveries,omitempty"` // how often a share group has delivered the record, this time included
 	Type       string `json:"type,omitempty"`       // of an acknowledgement: accept, release, reject or renew
-	To         string `json:"to,omitempty"`         // where a pipeline writes
+	To         string `json:"to,omitempty"`         // where a pipeline writes, or a share group's dead-letter topic
 	Commit     bool   `json:"commit,omitempty"`
 	Stable     bool   `json:"stable,omitempty"` // read with read_committed
 

@@ -20,6 +20,8 @@ func TestSavedHistoriesStayReadable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// That release had no dead letters.
+	written = append(written, `{"kind":"dead-letter","at":9,"topic":"t","value":"a","group":"g","deliveries":1,"type":"reject"}`+"\n"...)
 	h, err := ReadHistory(bytes.NewReader(written))
 	if err != nil {
 		t.Fatal(err)

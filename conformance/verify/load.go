@@ -40,6 +40,9 @@ type Options struct {
 	Racks     []string                  // assigned in round-robin order to readers and groups as client.rack; nil for none
 	Shrinking bool                      // also write to topics from which the brokers drop records
 	Only      func(process string) bool // selects the processes to run; nil for all. A complete load needs at least one of each kind
+
+	// NoDeadLetters gives the share group no dead-letter topic, even if the brokers support one.
+	NoDeadLetters bool
 }
 
 // names are the topics and groups of a load.
@@ -55,6 +58,7 @@ type names struct {
 	upgraded     string // group that reads all topics, and changes its protocol
 	offsets      string // group without members; transactors commit offsets of plain for it
 	shared       string // share group that reads all topics
+	deadLetters  string // dead-letter topic of the share group; "" if it has none
 }
 
 func namesOf(name string) names {

@@ -36,60 +36,89 @@ const alwaysFails = "13"
 // errNoShareGroups indicates that the brokers lack the features that the workload share needs.
 var errNoShareGroups = errors.New("the brokers do not support share groups")
 
-// startSharing configures the share group and records a Sharing event with the delivery limit for each topic.
+// startSharing configures the share group, with a dead-letter topic if the brokers support one, and records a Sharing
+// event for each topic.
 func (l *Load) startSharing(ctx context.Context) error {
 	client, err := l.client()
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	limit, err := deliveryLimit(ctx, kadm.NewClient(client))
+	support, err := describeShareSupport(ctx, kadm.NewClient(client))
 	if err != nil {
 		return err
 	}
-	err = sharegroup.Configure(ctx, client, l.names.shared, map[string]string{
+	settings := map[string]string{
 		sharegroup.OffsetReset:  "earliest",
 		sharegroup.Isolation:    "read_committed",
 		sharegroup.LockDuration: strconv.FormatInt(l.options.Lock.Milliseconds(), 10),
-	})
-	if err != nil {
+	}
+	if support.deadLetters && !l.options.NoDeadLetters {
+		l.names.deadLetters = support.deadLetterPrefix + l.names.base
+		enabled := map[string]*string{"errors.deadletterqueue.group.enable": new("true")}
+		if err := l.createTopics(ctx, enabled, l.names.deadLetters); err != nil {
+			return err
+		}
+		settings["errors.deadletterqueue.topic.name"] = l.names.deadLetters
+		settings["errors.deadletterqueue.copy.record.enable"] = "true"
+	}
+	if err := sharegroup.Configure(ctx, client, l.names.shared, settings); err != nil {
 		return err
 	}
 	for _, topic := range l.names.topics {
-		l.recorder.Add(Event{Kind: Sharing, Group: l.names.shared, Topic: topic, Deliveries: limit})
+		l.recorder.Add(Event{Kind: Sharing, Group: l.names.shared, Topic: topic, Deliveries: support.limit, To: l.names.deadLetters})
 	}
 	return nil
 }
 
-// deliveryLimit returns the brokers' group.share.delivery.count.limit: how often they deliver a record before giving it
-// up. The error wraps errNoShareGroups if they do not support share groups.
-func deliveryLimit(ctx context.Context, admin *kadm.Client) (int32, error) {
+// shareSupport describes what the brokers offer to share groups.
+type shareSupport struct {
+	limit            int32  // how often they deliver a record before giving it up
+	deadLetters      bool   // they write dead-letter topics (KIP-1191)
+	deadLetterPrefix string // the name of such a topic must begin with it
+}
+
+// describeShareSupport reads the brokers' features and settings. The error wraps errNoShareGroups if they do not
+// support share groups.
+func describeShareSupport(ctx context.Context, admin *kadm.Client) (support shareSupport, err error) {
 	versions, err := admin.ApiVersions(ctx)
 	if err != nil {
-		return 0, err
+		return support, err
 	}
 	for _, broker := range versions {
-		if _, known := broker.KeyMaxVersion(kmsg.ShareFetch.Int16()); broker.Err == nil && !known {
-			return 0, errNoShareGroups
+		if broker.Err != nil {
+			continue
+		}
+		if _, known := broker.KeyMaxVersion(kmsg.ShareFetch.Int16()); !known {
+			return support, errNoShareGroups
+		}
+		for _, feature := range broker.Raw().FinalizedFeatures {
+			if feature.Name == "share.version" && feature.MaxVersionLevel >= 2 {
+				support.deadLetters = true
+			}
 		}
 	}
 	brokers, err := admin.ListBrokers(ctx)
 	if err != nil {
-		return 0, err
+		return support, err
 	}
 	described, err := admin.DescribeBrokerConfigs(ctx, brokers.NodeIDs()...)
 	if err != nil {
-		return 0, fmt.Errorf("ask for the delivery limit of share groups: %w", err)
+		return support, fmt.Errorf("ask for the delivery limit of share groups: %w", err)
 	}
+	settings := map[string]string{}
 	for _, broker := range described {
 		for _, config := range broker.Configs {
-			if config.Key == "group.share.delivery.count.limit" {
-				limit, err := strconv.ParseInt(config.MaybeValue(), 10, 32)
-				return int32(limit), err
-			}
+			settings[config.Key] = config.MaybeValue()
 		}
 	}
-	return 0, fmt.Errorf("%w: they have no group.share.delivery.count.limit", errNoShareGroups)
+	text, known := settings["group.share.delivery.count.limit"]
+	if !known {
+		return support, fmt.Errorf("%w: they have no group.share.delivery.count.limit", errNoShareGroups)
+	}
+	limit, err := strconv.ParseInt(text, 10, 32)
+	support.limit, support.deadLetterPrefix = int32(limit), settings["errors.deadletterqueue.topic.name.prefix"]
+	return support, err
 }
 
 // share returns a function that consumes and acknowledges records as a member of the share group until its context is

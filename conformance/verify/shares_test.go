@@ -140,7 +140,8 @@ func TestRecordsThatAreNotSharedWell(t *testing.T) {
 		want string
 		bend func(*queue)
 	}{
-		"two workers have a record": {"share-two-workers", func(q *queue) { q.gives("b", 0, 2) }},
+		"two workers have a record":            {"share-two-workers", func(q *queue) { q.gives("b", 0, 2) }},
+		"a worker gets a record that it holds": {"share-two-workers", func(q *queue) { q.gives("a", 0, 2) }},
 		"a worker acknowledges what another one has": {"share-two-workers", func(q *queue) {
 			q.now += time.Minute
 			q.gives("b", 0, 2)

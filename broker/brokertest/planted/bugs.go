@@ -416,6 +416,36 @@ var brokerBugs = []Bug{
 		},
 	},
 	{
+		Name: "released-record-lost", Does: "a record that is released after its third delivery counts as accepted", Simulated: true,
+		Edits: []Edit{
+			{File: "broker/share/delivery/acknowledge.go", Is: `		if state == Available && r.deliveries >= l.Deliveries {`,
+				Becomes: `		if BUG && by == actions[Release] && r.deliveries == 3 {
+			next.State = Acknowledged
+		}
+		if state == Available && r.deliveries >= l.Deliveries {`},
+		},
+	},
+	{
+		Name: "expired-record-lost", Does: "a record whose lock expires counts as accepted", Simulated: true,
+		Edits: []Edit{
+			{File: "broker/share/delivery/acknowledge.go", Is: `		if state == Available && r.deliveries >= l.Deliveries {`,
+				Becomes: `		if BUG && by == Expired {
+			next.State = Acknowledged
+		}
+		if state == Available && r.deliveries >= l.Deliveries {`},
+		},
+	},
+	{
+		Name: "loaded-record-lost", Does: "the next leader counts a record that waits for another delivery as accepted", Simulated: true,
+		Edits: []Edit{
+			{File: "broker/share/delivery/partition.go", Is: `		p.cover(first - 1)`,
+				Becomes: `		if BUG && b.State == Available {
+			b.State = Acknowledged
+		}
+		p.cover(first - 1)`},
+		},
+	},
+	{
 		Name: "dead-letter-forgotten", Does: "the next leader archives a record whose dead letter is not written yet", Simulated: true,
 		Edits: []Edit{
 			{File: "broker/share/delivery/partition.go", Is: `		if b.Last < p.start {`,

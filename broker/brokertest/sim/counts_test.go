@@ -51,6 +51,7 @@ func (c counts) addFigures(f verify.Figures) {
 		"records through a pipeline": f.Transformed, "offsets committed by classic groups": f.Positions,
 		"changes of a group's protocol": f.ProtocolChanges, "records delivered to share groups": f.Delivered,
 		"killed clients": f.ClientKills, "late copies of requests": f.LateCopies, "lost responses": f.LostAnswers, "zombies": f.Zombies,
+		"dead letters": f.DeadLetters,
 	})
 }
 
@@ -98,7 +99,6 @@ func everything() counts {
 	all.addFigures(verify.Figures{})
 	names := slices.Concat(slices.Collect(maps.Keys(all)), slices.Collect(maps.Keys(logged)),
 		[]string{lostEntries, movedPartitions, canceledPartitions, servedByMajority, followerBytes, "worlds that grew from one broker"})
-	names = append(names, writtenLetters)
 	for _, k := range kinds {
 		names = append(names, string(k.kind))
 	}

@@ -83,9 +83,11 @@ func planFor(name string, seed uint64) plan {
 		}
 	case "aborted-list-stale":
 		return planOf(seed)
-	case "lock-unending":
+	case "lock-unending", "expired-record-lost":
 		p.shares, p.faults = true, nil
-	case "deliveries-forgotten":
+	case "released-record-lost":
+		p.shares = true
+	case "deliveries-forgotten", "loaded-record-lost":
 		p.shares = true
 		p.faults = []fault{{at: 5 * time.Second, kind: killed, node: int32(1 + seed%3), length: time.Second}}
 		p.end = 7 * time.Second

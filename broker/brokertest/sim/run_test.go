@@ -28,6 +28,7 @@ import (
 const (
 	transactionTimeout = 2 * time.Second
 	recordLock         = 2 * time.Second // of the share group
+	letterTopic        = "dlq.sim"       // its dead-letter topic, which package verify creates
 )
 
 // groupMembers run if the workload has their group. share-0 holds its records for longer than their locks last.
@@ -194,13 +195,6 @@ func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
 		}
 		c.sides = append(c.sides, w)
 	}
-	if n.shares && n.seed%5 != 0 { // the others have no dead-letter topic
-		j, err := n.newLetterJudge(ctx, c.options)
-		if err != nil {
-			return nil, err
-		}
-		c.sides = append(c.sides, j)
-	}
 	var sides errgroup.Group
 	running, cancel := context.WithCancel(ctx)
 	for _, s := range c.sides {
@@ -213,7 +207,7 @@ func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
 	c.load, err = verify.Start(ctx, n.recorder, verify.Options{
 		Brokers: n.cluster.Addresses(), TransactionTimeout: transactionTimeout, Settle: 15 * time.Second, Seed: n.seed, Name: "sim",
 		Dial: dial, Pace: 80, Mishaps: n.mishaps, Shares: n.shares, Lock: recordLock, Upgrades: n.upgrades,
-		Racks: n.clientRacks(),
+		Racks: n.clientRacks(), NoDeadLetters: n.seed%5 == 0,
 		Only: func(process string) bool {
 			return slices.Contains(n.clients, process) || slices.Contains(groupMembers, process)
 		},
