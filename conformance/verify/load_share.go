@@ -122,7 +122,7 @@ func describeShareSupport(ctx context.Context, admin *kadm.Client) (support shar
 }
 
 // share returns a function that consumes and acknowledges records as a member of the share group until its context is
-// done. If slow is set, it acknowledges them long after their locks have expired.
+// done. If slow is set, it releases them long after their locks have expired.
 func (l *Load) share(slow bool) func(ctx context.Context, process string) error {
 	return func(ctx context.Context, process string) error {
 		admin, err := l.client()
@@ -205,7 +205,8 @@ func (w *worker) work(ctx context.Context, client *kgo.Client) {
 	if len(records) == 0 {
 		return
 	}
-	if w.slow {
+	late := w.slow && !w.calm.Load()
+	if late {
 		w.eventually(ctx, 3*w.options.Lock, func(context.Context) bool { return w.calm.Load() })
 	}
 	w.mu.Lock()
@@ -213,7 +214,7 @@ func (w *worker) work(ctx context.Context, client *kgo.Client) {
 	w.mu.Unlock()
 	var asked []Event
 	for _, r := range records {
-		how := w.chooseAck(r)
+		how := w.chooseAck(r, late)
 		e := Event{
 			Kind: Acknowledge, Process: w.sess.name, Group: w.names.shared, Topic: r.Topic, Partition: r.Partition, Offset: r.Offset,
 			Deliveries: r.DeliveryCount(), Type: how.String(),
@@ -246,10 +247,13 @@ func (w *worker) work(ctx context.Context, client *kgo.Client) {
 
 // chooseAck returns the share group acknowledgement type for r: release if its value marks it as always failing,
 // otherwise accept, or at random a release (5%) or reject (2%).
-func (w *worker) chooseAck(r *kgo.Record) kgo.AckStatus {
+//
+// A late worker, whose locks have expired, always releases. If the broker lost the record at the expiry, it would confirm
+// a late acceptance. While brokers have faults, the checks cannot tell that from a lock that a paused broker still kept.
+func (w *worker) chooseAck(r *kgo.Record, late bool) kgo.AckStatus {
 	chance := w.random.IntN(100)
 	switch {
-	case strings.HasSuffix(string(r.Value), alwaysFails), chance < 5:
+	case late, strings.HasSuffix(string(r.Value), alwaysFails), chance < 5:
 		return kgo.AckRelease
 	case chance < 7:
 		return kgo.AckReject
