@@ -64,7 +64,7 @@ type VerdictReport struct {
 	Verdict    verify.Outcome   `json:"verdict"`
 	Anomalies  map[string]int   `json:"anomalies"`
 	Found      []verify.Anomaly `json:"found"`   // the first few of each name
-	Allowed    []verify.Anomaly `json:"allowed"` // cycles that Kafka does not promise to prevent, the first of each
+	Allowed    []verify.Anomaly `json:"allowed"` // findings that do not fail the run, the first of each name
 	Missed     []string         `json:"missed"`
 	NotJudged  []verify.Anomaly `json:"not_judged,omitempty"` // checks that were abandoned; Missed has them too
 	Skipped    []string         `json:"skipped"`              // faults that the brokers do not support
@@ -152,6 +152,9 @@ func printWorkloads(a *cli.App, f *verify.Figures) {
 	}
 	if f.Delivered > 0 {
 		fmt.Fprintf(a.Out, "share      %d records delivered to workers, %d of them again\n", f.Delivered, f.Redelivered)
+	}
+	if f.DeadLetters > 0 {
+		fmt.Fprintf(a.Out, "given up   %d dead letters compared with the history\n", f.DeadLetters)
 	}
 }
 
