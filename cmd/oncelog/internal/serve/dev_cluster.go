@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -106,45 +107,78 @@ func setDefault(properties map[string]string, name, value string) {
 }
 
 // clusterIn returns the cluster id in the brokers' data directories below dir, or a new id if there are none. It fails
-// unless the existing data belongs to exactly n brokers.
+// unless the existing data belongs to a cluster of n brokers.
 func clusterIn(dir string, n int) (clusterID string, err error) {
 	if _, found, err := broker.ReadFolder(dir); err != nil {
 		return "", err
 	} else if found {
 		return "", cli.Usage("%s holds the data of one broker: use --brokers 1, or another folder", dir)
 	}
-	dirs, err := dataDirsIn(dir)
-	if err != nil {
+	stored, err := readCluster(dir)
+	switch {
+	case err != nil:
 		return "", err
-	}
-	if len(dirs) == 0 {
+	case len(stored.dirs) == 0:
 		return cluster.NewUUID().String(), nil
+	case stored.size == n, len(stored.dirs) == n && slices.Max(stored.dirs) == n: // further brokers may have joined with oncelog serve
+		return stored.id, nil
 	}
-	if len(dirs) != n {
-		return "", cli.Usage("%s holds the data of %d brokers, not %d: use --brokers %d, or another folder", dir, len(dirs), n, len(dirs))
-	}
-	return dirs[0].ClusterID, nil
+	return "", cli.Usage("%s holds the data of %d brokers, not %d: use --brokers %d, or another folder", dir, stored.size, n, stored.size)
 }
 
 // refuseCluster returns a usage error if dir holds the data directories of a cluster, where a single broker must not start.
 func refuseCluster(dir string) error {
-	dirs, err := dataDirsIn(dir)
-	if err != nil || len(dirs) == 0 {
+	stored, err := readCluster(dir)
+	if err != nil || len(stored.dirs) == 0 {
 		return err
 	}
-	return cli.Usage("%s holds the data of %d brokers: use --brokers %d, or another folder", dir, len(dirs), len(dirs))
+	return cli.Usage("%s holds the data of %d brokers: use --brokers %d, or another folder", dir, stored.size, stored.size)
 }
 
-// dataDirsIn reads the identities of the brokers' data directories below dir, which are named 1, 2 and so on. It stops
-// at the first that is missing.
-func dataDirsIn(dir string) (dirs []broker.Folder, err error) {
-	for i := 1; ; i++ {
-		identity, found, err := broker.ReadFolder(filepath.Join(dir, strconv.Itoa(i)))
-		if err != nil || !found {
-			return dirs, err
+// A storedCluster is what an earlier run of dev with several brokers has left in its directory.
+type storedCluster struct {
+	id   string
+	size int   // 3 or 5
+	dirs []int // the brokers whose data directories exist; the others copy their data at the start
+}
+
+// readCluster reads the brokers' data directories below dir, which are named 1 to 5.
+func readCluster(dir string) (storedCluster, error) {
+	stored := storedCluster{size: 3}
+	for node := 1; node <= 5; node++ {
+		own := filepath.Join(dir, strconv.Itoa(node))
+		owner, found, err := broker.ReadFolder(own)
+		if err != nil {
+			return stored, err
 		}
-		dirs = append(dirs, identity)
+		if !found {
+			continue
+		}
+		if len(stored.dirs) > 0 && owner.ClusterID != stored.id {
+			return stored, cli.Usage("the folders %d and %d in %s belong to different clusters: remove one of them", stored.dirs[0], node, dir)
+		}
+		peers, err := peersOf(own)
+		if err != nil {
+			return stored, err
+		}
+		if node > 3 || peers[4] != "" && peers[5] != "" {
+			stored.size = 5
+		}
+		stored.id = owner.ClusterID
+		stored.dirs = append(stored.dirs, node)
 	}
+	return stored, nil
+}
+
+// peersOf returns the addresses of the brokers that the data directory dir lists (docs/format/folder.md).
+func peersOf(dir string) (map[int]string, error) {
+	text, err := os.ReadFile(filepath.Join(dir, "oncelog.json"))
+	if err != nil {
+		return nil, err
+	}
+	var format struct{ Nodes map[int]string }
+	err = json.Unmarshal(text, &format)
+	return format.Nodes, err
 }
 
 // lockDir creates and locks the directory of a cluster. The lock keeps a second dev out, and shows later runs that this
