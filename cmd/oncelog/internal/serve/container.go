@@ -120,9 +120,10 @@ func memoryLimit(root fs.FS) int64 {
 // obeyMemoryLimit keeps the broker below its container's memory limit in bytes, at which Linux would kill it; 0 means
 // no limit. Unless GOMEMLIMIT is set, it sets Go's memory limit to three quarters, because the page cache and kernel
 // buffers count too. It also lowers the default of queued.max.request.bytes in properties to a sixth: with more, four
-// producers at full speed exceed 64 MB.
+// producers at full speed exceed 64 MB. That of max.connections leaves 32 KiB for each connection.
 func obeyMemoryLimit(limit int64, properties map[string]string) {
-	const unlimited = 512 << 20 // the default of queued.max.request.bytes
+	const unlimited = 512 << 20   // the default of queued.max.request.bytes
+	const maxConnections = 30_000 // the default of max.connections
 	if limit == 0 {
 		return
 	}
@@ -131,5 +132,8 @@ func obeyMemoryLimit(limit int64, properties map[string]string) {
 	}
 	if limit/6 < unlimited {
 		setDefault(properties, "queued.max.request.bytes", strconv.FormatInt(limit/6, 10))
+	}
+	if connections := limit / (32 << 10); connections < maxConnections {
+		setDefault(properties, "max.connections", strconv.FormatInt(connections, 10))
 	}
 }
