@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
+	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -108,7 +110,7 @@ func (b *Broker) produce(ctx context.Context, req *kmsg.ProduceRequest) (protoco
 	}
 	r := b.newProduceReply(req)
 	set, permissions := b.topics.load(), b.permissionsOf(ctx)
-	permissions.checkProduce(set, req, r.all)
+	authorizeProduce(permissions, set, req, r.all)
 	for i := range r.all {
 		if r.all[i].err == nil {
 			b.checkProduce(ctx, set, req, &r.all[i])
@@ -184,7 +186,7 @@ func (b *Broker) checkProduce(ctx context.Context, set *topicSet, req *kmsg.Prod
 		return
 	}
 	now := time.Now().UnixMilli()
-	limits := p.topic.settings.recordLimits(now)
+	limits := p.topic.settings.RecordLimits(now)
 	limits.NoZstd = req.Version < 7
 	limits.Budget = b.decompressing
 	batch, info, err := record.Validate(p.batch, limits)
@@ -194,7 +196,7 @@ func (b *Broker) checkProduce(ctx context.Context, set *topicSet, req *kmsg.Prod
 		p.fromLog = !errors.As(err, &invalid) || !invalid.Framing
 		return
 	}
-	target := p.topic.settings.recordTarget(now + set.image.Ahead().Milliseconds())
+	target := p.topic.settings.RecordTarget(now + set.image.Ahead().Milliseconds())
 	target.Budget = b.decompressing
 	p.batch, p.err = record.Rewrite(batch, info, target)
 	p.fromLog = p.err != nil
@@ -241,7 +243,7 @@ func (b *Broker) append(ctx context.Context, req *kmsg.ProduceRequest, all []pro
 	if req.Acks == -1 {
 		deadline = time.Now().Add(time.Duration(max(req.TimeoutMillis, 0)) * time.Millisecond)
 	}
-	var others *parallelTasks
+	var others *server.Tasks
 	last := -1
 	for i := range all {
 		if all[i].err != nil {
@@ -249,8 +251,8 @@ func (b *Broker) append(ctx context.Context, req *kmsg.ProduceRequest, all []pro
 		}
 		if last >= 0 {
 			if others == nil {
-				others = new(parallelTasks)
-				defer others.wait()
+				others = new(server.Tasks)
+				defer others.Wait()
 			}
 			b.startAppendOne(ctx, others, req, deadline, &all[last])
 		}
@@ -263,8 +265,10 @@ func (b *Broker) append(ctx context.Context, req *kmsg.ProduceRequest, all []pro
 
 // startAppendOne appends the batch of p in a new goroutine that others tracks. It is separate from append so that a
 // request for one partition does not allocate the closure.
-func (b *Broker) startAppendOne(ctx context.Context, others *parallelTasks, req *kmsg.ProduceRequest, deadline time.Time, p *producePartition) {
-	others.start(func() { b.appendOne(ctx, req, deadline, p) })
+func (b *Broker) startAppendOne(
+	ctx context.Context, others *server.Tasks, req *kmsg.ProduceRequest, deadline time.Time, p *producePartition,
+) {
+	others.Start(func() { b.appendOne(ctx, req, deadline, p) })
 }
 
 // maxVerifyAttempts is the maximum number of append attempts for a batch whose transaction ends between its verification and the
@@ -274,8 +278,8 @@ const maxVerifyAttempts = 3
 // appendOne appends the batch of p to its partition and stores the outcome in p. A non-zero deadline limits only the
 // wait for other replicas, as in Kafka.
 func (b *Broker) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadline time.Time, p *producePartition) {
-	since := beginWait(ctx)
-	defer endWait(ctx, since)
+	since := server.BeginWait(ctx)
+	defer server.EndWait(ctx, since)
 	awaitLeader(ctx, p.partition, time.Duration(req.TimeoutMillis)*time.Millisecond)
 	transactional := p.batch.IsTransactional()
 	for attempt := 1; ; attempt++ {
@@ -336,9 +340,9 @@ func (r *produceReply) findLeaders(ctx context.Context) {
 	}
 }
 
-// checkProduce sets an authorization error on each partition that the client may not write to. It runs before all other
+// authorizeProduce sets an authorization error on each partition that the client may not write to. It runs before all other
 // checks, because Kafka does not reveal whether a topic exists to clients that may not write to it.
-func (p *clientPermissions) checkProduce(set *topicSet, req *kmsg.ProduceRequest, all []producePartition) {
+func authorizeProduce(p *access.Permissions, set *topicSet, req *kmsg.ProduceRequest, all []producePartition) {
 	if p == nil {
 		return
 	}
@@ -346,8 +350,8 @@ func (p *clientPermissions) checkProduce(set *topicSet, req *kmsg.ProduceRequest
 	if slices.ContainsFunc(all, isTransactional) {
 		if id := req.TransactionID; id == nil {
 			whole = errNoTransactionalID
-		} else if !p.may(acl.Write, acl.TransactionalID, *id) {
-			whole = p.missing(acl.Write, acl.TransactionalID, *id)
+		} else if !p.May(acl.Write, acl.TransactionalID, *id) {
+			whole = p.Missing(acl.Write, acl.TransactionalID, *id)
 		}
 	}
 	for i := range all {
@@ -362,8 +366,8 @@ func (p *clientPermissions) checkProduce(set *topicSet, req *kmsg.ProduceRequest
 		switch {
 		case whole != nil:
 			one.err = whole
-		case known && !p.may(acl.Write, acl.Topic, name):
-			one.err = p.missing(acl.Write, acl.Topic, name)
+		case known && !p.May(acl.Write, acl.Topic, name):
+			one.err = p.Missing(acl.Write, acl.Topic, name)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol"
@@ -77,11 +78,11 @@ func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Re
 	r := fetchReplies.Get().(*fetchReply)
 	r.request = protocol.RequestFrom(ctx)
 	r.b, r.conn, r.version, r.committed, r.measured = b, r.request.Conn, req.Version, req.IsolationLevel == readCommitted, -1
-	r.maxBytes = int(min(max(req.MaxBytes, 0), b.settings().fetchMaxBytes))
-	r.maxBytes = b.quotas.consumerWindow(r.request, r.maxBytes)
+	r.maxBytes = int(min(max(req.MaxBytes, 0), b.settings().FetchMaxBytes))
+	r.maxBytes = b.server.Quotas().ConsumerWindow(r.request, r.maxBytes)
 	r.minBytes = min(int(req.MinBytes), r.maxBytes) // as in KafkaApis: the response never exceeds maxBytes
-	r.maxBytes = min(r.maxBytes, max(r.minBytes, replyLimit(b.server.writing.Load())))
-	f, err := b.sessions.useSession(req, b.settings().fetchSessionSlots)
+	r.maxBytes = min(r.maxBytes, max(r.minBytes, replyLimit(b.server.Writing.Load())))
+	f, err := b.sessions.useSession(req, b.settings().FetchSessionSlots)
 	if err != nil {
 		r.failure = err
 		return r, nil
@@ -184,12 +185,12 @@ func (r *fetchReply) checkItems(ctx context.Context, began time.Time, maxWait ti
 }
 
 // checkPermissions records an authorization error for each partition whose topic the client may not read.
-func (r *fetchReply) checkPermissions(p *clientPermissions) {
+func (r *fetchReply) checkPermissions(p *access.Permissions) {
 	if p == nil {
 		return
 	}
 	for i, part := range r.plan.parts {
-		if err := p.requireTopic(acl.Read, part.key.name, part.key.id, r.version >= 13); !errors.Is(err, kerr.UnknownTopicID) {
+		if err := p.RequireTopic(acl.Read, part.key.name, part.key.id, r.version >= 13); !errors.Is(err, kerr.UnknownTopicID) {
 			r.items[i].missing = err
 		}
 	}
@@ -293,7 +294,7 @@ func (r *fetchReply) visibleSize() (size int64) {
 
 // countBytes reads the records that the response would contain and returns their size. It stops once it reaches MinBytes.
 func (r *fetchReply) countBytes() int {
-	scratch := r.b.buffers.take(r.minBytes)
+	scratch := r.b.server.Buffers().Take(r.minBytes)
 	left, total := r.maxBytes, 0
 	for i := range r.items {
 		item := &r.items[i]
@@ -304,7 +305,7 @@ func (r *fetchReply) countBytes() int {
 		total += len(scratch)
 		left = max(0, left-len(scratch))
 	}
-	r.b.buffers.put(scratch)
+	r.b.server.Buffers().Put(scratch)
 	return total
 }
 

@@ -61,7 +61,7 @@ func (b *Broker) listOffsets(ctx context.Context, req *kmsg.ListOffsetsRequest, 
 	for _, t := range req.Topics {
 		topic := protocol.Append(&resp.Topics)
 		topic.Topic = t.Topic
-		missing := permissions.require(acl.Describe, acl.Topic, t.Topic)
+		missing := permissions.Require(acl.Describe, acl.Topic, t.Topic)
 		for _, p := range t.Partitions {
 			result := protocol.Append(&topic.Partitions)
 			result.Partition = p.Partition

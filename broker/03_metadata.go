@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication"
@@ -46,7 +47,7 @@ func (b *Broker) handleMetadata(ctx context.Context, req *kmsg.MetadataRequest, 
 	controller := b.controllerID()
 	resp.ControllerID = -1 // makes clients retry, rather than look for a broker that is not listed
 	for _, node := range image.Brokers() {
-		if b.fenced(node.ID) {
+		if b.member.Fenced(node.ID) {
 			continue
 		}
 		if node.ID == controller {
@@ -60,13 +61,13 @@ func (b *Broker) handleMetadata(ctx context.Context, req *kmsg.MetadataRequest, 
 		}
 	}
 	if req.IncludeClusterAuthorizedOperations {
-		resp.AuthorizedOperations = permissions.clusterOperations()
+		resp.AuthorizedOperations = permissions.ClusterOperations()
 	}
 	if req.Topics == nil || req.Version == 0 && len(req.Topics) == 0 {
 		set := b.topics.load()
 		var all []*topic
 		for _, one := range set.image.Topics() {
-			if t, ok := set.ids[one.ID]; ok && permissions.may(acl.Describe, acl.Topic, one.Name) {
+			if t, ok := set.ids[one.ID]; ok && permissions.May(acl.Describe, acl.Topic, one.Name) {
 				all = append(all, t)
 			}
 		}
@@ -102,18 +103,21 @@ func byID(requested kmsg.MetadataRequestTopic) bool { return requested.TopicID !
 
 // metadataOf returns the Metadata response entry for one topic that was requested by name or id. It may create the
 // topic automatically.
-func (b *Broker) metadataOf(ctx context.Context, req *kmsg.MetadataRequest, permissions *clientPermissions, creation *autoCreation, requested kmsg.MetadataRequestTopic) kmsg.MetadataResponseTopic {
+func (b *Broker) metadataOf(
+	ctx context.Context, req *kmsg.MetadataRequest, permissions *access.Permissions, creation *autoCreation,
+	requested kmsg.MetadataRequestTopic,
+) kmsg.MetadataResponseTopic {
 	var t *topic
 	var err error
 	if requested.Topic != nil && !byID(requested) {
-		if err = permissions.require(acl.Describe, acl.Topic, *requested.Topic); err == nil {
+		if err = permissions.Require(acl.Describe, acl.Topic, *requested.Topic); err == nil {
 			t, err = b.topicToDescribe(ctx, *requested.Topic, permissions, creation)
 		}
 	} else {
 		var ok bool
 		if t, ok = b.topics.load().ids[requested.TopicID]; !ok {
 			err, requested.Topic = kerr.UnknownTopicID, nil
-		} else if err = permissions.require(acl.Describe, acl.Topic, t.Name); err != nil {
+		} else if err = permissions.Require(acl.Describe, acl.Topic, t.Name); err != nil {
 			requested.Topic = nil
 		}
 	}
@@ -124,7 +128,7 @@ func (b *Broker) metadataOf(ctx context.Context, req *kmsg.MetadataRequest, perm
 	result := topicMetadataError(req, requested, err)
 	result.IsInternal = requested.Topic != nil && cluster.IsInternal(*requested.Topic)
 	if req.IncludeTopicAuthorizedOperations && requested.Topic != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
-		result.AuthorizedOperations = permissions.operations(acl.Topic, *requested.Topic) // even if the topic does not exist
+		result.AuthorizedOperations = permissions.Operations(acl.Topic, *requested.Topic) // even if the topic does not exist
 	}
 	return result
 }
@@ -146,17 +150,19 @@ type autoCreation struct {
 }
 
 func (b *Broker) mayCreate(req *kmsg.MetadataRequest) bool {
-	return (req.AllowAutoTopicCreation || req.Version < 4) && b.settings().autoCreateTopics
+	return (req.AllowAutoTopicCreation || req.Version < 4) && b.settings().AutoCreateTopics
 }
 
 // topicToDescribe returns the topic with the given name. If it does not exist, topicToDescribe may create it for the
 // next request; as in Kafka, the current request gets UNKNOWN_TOPIC_OR_PARTITION.
-func (b *Broker) topicToDescribe(ctx context.Context, name string, permissions *clientPermissions, creation *autoCreation) (*topic, error) {
+func (b *Broker) topicToDescribe(
+	ctx context.Context, name string, permissions *access.Permissions, creation *autoCreation,
+) (*topic, error) {
 	if t, ok := b.topics.load().names[name]; ok {
 		return t, nil
 	}
 	if creation.allowed {
-		if err := permissions.create(name); err != nil {
+		if err := permissions.RequireCreate(name); err != nil {
 			return nil, err
 		}
 	}
@@ -165,7 +171,7 @@ func (b *Broker) topicToDescribe(ctx context.Context, name string, permissions *
 	}
 	if creation.allowed && ctx.Err() == nil {
 		if err := b.autoCreate(ctx, name, creation.tried); err != nil {
-			b.server.logLimited(slog.LevelWarn, "automatic topic creation failed", "topic", name, "error", err)
+			b.server.LogLimited(slog.LevelWarn, "automatic topic creation failed", "topic", name, "error", err)
 		}
 		creation.tried = append(creation.tried, name)
 	}
@@ -189,11 +195,13 @@ func (b *Broker) autoCreate(ctx context.Context, name string, beside []string) e
 
 // describeMetadata returns the Metadata response entry for an existing topic. elsewhere holds the states of partitions
 // without a local replica.
-func (b *Broker) describeMetadata(req *kmsg.MetadataRequest, permissions *clientPermissions, t *topic, elsewhere map[replication.PartitionID]partitionState) kmsg.MetadataResponseTopic {
+func (b *Broker) describeMetadata(
+	req *kmsg.MetadataRequest, permissions *access.Permissions, t *topic, elsewhere map[replication.PartitionID]partitionState,
+) kmsg.MetadataResponseTopic {
 	result := kmsg.NewMetadataResponseTopic()
 	result.Topic, result.TopicID, result.IsInternal = &t.Name, t.ID, t.Internal
 	if req.IncludeTopicAuthorizedOperations {
-		result.AuthorizedOperations = permissions.operations(acl.Topic, t.Name)
+		result.AuthorizedOperations = permissions.Operations(acl.Topic, t.Name)
 	}
 	result.Partitions = make([]kmsg.MetadataResponseTopicPartition, 0, len(t.partitions))
 	for i := range t.partitions {
@@ -226,7 +234,7 @@ func (b *Broker) stateOf(t *topic, partition int, elsewhere map[replication.Part
 		state.offline = []int32{b.nodeID()}
 		return state
 	}
-	if p := t.partitions[partition]; p != nil && (b.served(p.Leadership()) || p.Leadership().Stranded) {
+	if p := t.partitions[partition]; p != nil && (b.member.Served(p.Leadership()) || p.Leadership().Stranded) {
 		l := p.Leadership()
 		state.leader, state.epoch, state.inSync = l.Leader, l.Epoch, b.inSync(t, partition)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -20,7 +21,7 @@ import (
 // Versions: v2-4 retention time; v6 leader epoch; v7 static members (KIP-345); v8 flexible; v9 GROUP_ID_NOT_FOUND (KIP-848); v10 topic ids (KIP-848).
 func (b *Broker) offsetCommit(ctx context.Context, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) error {
 	p := b.permissionsOf(ctx)
-	group := p.require(acl.Read, acl.Group, req.Group)
+	group := p.Require(acl.Read, acl.Group, req.Group)
 	var refused []kmsg.OffsetCommitResponseTopic
 	refuse := func(t *kmsg.OffsetCommitRequestTopic, err error) {
 		topic := protocol.Append(&refused)
@@ -30,11 +31,11 @@ func (b *Broker) offsetCommit(ctx context.Context, req *kmsg.OffsetCommitRequest
 			one.Partition, one.ErrorCode = requested.Partition, protocol.Code(err)
 		}
 	}
-	req.Topics = permitted(p, req.Topics, func(t *kmsg.OffsetCommitRequestTopic) error {
+	req.Topics = access.Permitted(p, req.Topics, func(t *kmsg.OffsetCommitRequestTopic) error {
 		if group != nil {
 			return group
 		}
-		return p.requireTopic(acl.Read, t.Topic, t.TopicID, req.Version >= 10)
+		return p.RequireTopic(acl.Read, t.Topic, t.TopicID, req.Version >= 10)
 	}, refuse)
 	if group == nil {
 		if group = b.checkCommitter(ctx, req); group != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -29,14 +30,16 @@ func (b *Broker) offsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequest, 
 		return b.offsetFetchOfOne(ctx, p, req, resp)
 	}
 	refused := map[string][]kmsg.OffsetFetchResponseGroupTopic{} // by group
-	req.Groups = permitted(p, req.Groups, func(g *kmsg.OffsetFetchRequestGroup) error { return p.require(acl.Describe, acl.Group, g.Group) }, func(g *kmsg.OffsetFetchRequestGroup, err error) {
-		one := protocol.Append(&resp.Groups)
-		one.Group, one.ErrorCode = g.Group, protocol.Code(err)
-	})
+	req.Groups = access.Permitted(p, req.Groups,
+		func(g *kmsg.OffsetFetchRequestGroup) error { return p.Require(acl.Describe, acl.Group, g.Group) },
+		func(g *kmsg.OffsetFetchRequestGroup, err error) {
+			one := protocol.Append(&resp.Groups)
+			one.Group, one.ErrorCode = g.Group, protocol.Code(err)
+		})
 	for i := range req.Groups {
 		g := &req.Groups[i]
-		g.Topics = permitted(p, g.Topics, func(t *kmsg.OffsetFetchRequestGroupTopic) error {
-			return p.requireTopic(acl.Describe, t.Topic, t.TopicID, req.Version >= 10)
+		g.Topics = access.Permitted(p, g.Topics, func(t *kmsg.OffsetFetchRequestGroupTopic) error {
+			return p.RequireTopic(acl.Describe, t.Topic, t.TopicID, req.Version >= 10)
 		}, func(t *kmsg.OffsetFetchRequestGroupTopic, err error) {
 			refused[g.Group] = append(refused[g.Group], refusedOffsets(t, err))
 		})
@@ -55,25 +58,27 @@ func (b *Broker) offsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequest, 
 
 // mayDescribe reports whether the client may describe a topic, given by name or id. An unknown id is allowed, because
 // it reveals nothing.
-func (b *Broker) mayDescribe(p *clientPermissions, name string, id [16]byte) bool {
+func (b *Broker) mayDescribe(p *access.Permissions, name string, id [16]byte) bool {
 	if t, ok := b.image().TopicByID(id); ok && name == "" {
 		name = t.Name
 	}
-	return name == "" || p.may(acl.Describe, acl.Topic, name)
+	return name == "" || p.May(acl.Describe, acl.Topic, name)
 }
 
 // offsetFetchOfOne handles OffsetFetch before v8, where a request names a single group, and applies the client's permissions p.
-func (b *Broker) offsetFetchOfOne(ctx context.Context, p *clientPermissions, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) error {
-	missing := p.require(acl.Describe, acl.Group, req.Group)
+func (b *Broker) offsetFetchOfOne(
+	ctx context.Context, p *access.Permissions, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse,
+) error {
+	missing := p.Require(acl.Describe, acl.Group, req.Group)
 	if missing != nil && req.Version >= 2 {
 		return missing
 	}
 	var refused []kmsg.OffsetFetchResponseTopic
-	req.Topics = permitted(p, req.Topics, func(t *kmsg.OffsetFetchRequestTopic) error {
+	req.Topics = access.Permitted(p, req.Topics, func(t *kmsg.OffsetFetchRequestTopic) error {
 		if missing != nil {
 			return missing
 		}
-		return p.require(acl.Describe, acl.Topic, t.Topic)
+		return p.Require(acl.Describe, acl.Topic, t.Topic)
 	}, func(t *kmsg.OffsetFetchRequestTopic, err error) {
 		topic := protocol.Append(&refused)
 		topic.Topic = t.Topic
@@ -87,7 +92,8 @@ func (b *Broker) offsetFetchOfOne(ctx context.Context, p *clientPermissions, req
 	if missing == nil {
 		err = b.groups.OffsetFetch(ctx, req, resp)
 	}
-	resp.Topics = slices.DeleteFunc(resp.Topics, func(t kmsg.OffsetFetchResponseTopic) bool { return !p.may(acl.Describe, acl.Topic, t.Topic) })
+	resp.Topics = slices.DeleteFunc(resp.Topics,
+		func(t kmsg.OffsetFetchResponseTopic) bool { return !p.May(acl.Describe, acl.Topic, t.Topic) })
 	resp.Topics = append(resp.Topics, refused...)
 	return err
 }

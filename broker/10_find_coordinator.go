@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
@@ -69,20 +71,20 @@ func (b *Broker) coordinatorOf(
 	var number func(string) int32
 	switch req.CoordinatorType {
 	case groupCoordinator:
-		missing = permissions.require(acl.Describe, acl.Group, key)
+		missing = permissions.Require(acl.Describe, acl.Group, key)
 		name, number = offsetsTopic, b.groups.Partition
 	case txnCoordinator:
-		missing = permissions.require(acl.Describe, acl.TransactionalID, key)
+		missing = permissions.Require(acl.Describe, acl.TransactionalID, key)
 		name, number = txnTopic, b.txns.Partition
 	case shareCoordinator:
 		if req.Version < 6 {
-			return refuse(kerr.InvalidRequest, "share coordinators need version 6 of FindCoordinator, not %d", req.Version)
+			return kafkaerr.New(kerr.InvalidRequest, "share coordinators need version 6 of FindCoordinator, not %d", req.Version)
 		}
 		id, err := parseShareKey(key)
-		missing = cmp.Or(permissions.cluster(acl.ClusterAction), err)
+		missing = cmp.Or(permissions.RequireCluster(acl.ClusterAction), err)
 		name, number = shareTopic, func(string) int32 { return b.shareStates.Partition(id) }
 	default:
-		return refuse(kerr.InvalidRequest, "there is no coordinator of type %d", req.CoordinatorType)
+		return kafkaerr.New(kerr.InvalidRequest, "there is no coordinator of type %d", req.CoordinatorType)
 	}
 	if missing != nil {
 		return missing
@@ -115,12 +117,12 @@ func (b *Broker) coordinatorOf(
 //
 // Errors: INVALID_REQUEST. Source: SharePartitionKey.getInstance.
 func parseShareKey(key string) (delivery.Key, error) {
-	rest, partition, _ := cutLast(key, ":")
-	group, topic, _ := cutLast(rest, ":")
+	rest, partition, _ := settings.CutLast(key, ":")
+	group, topic, _ := settings.CutLast(rest, ":")
 	id, idErr := cluster.ParseUUID(topic)
 	number, numberErr := strconv.ParseInt(partition, 10, 32)
 	if idErr != nil || numberErr != nil || strings.TrimSpace(group) == "" {
-		return delivery.Key{}, refuse(kerr.InvalidRequest, "the key of a share coordinator must be group:topicId:partition")
+		return delivery.Key{}, kafkaerr.New(kerr.InvalidRequest, "the key of a share coordinator must be group:topicId:partition")
 	}
 	return delivery.Key{Group: group, Topic: id, Partition: int32(number)}, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/group"
 	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -24,11 +25,11 @@ const maxProtocols = 100
 //
 // Versions: v1 rebalance timeout; v5 static members (KIP-345); v6 flexible; v7 protocol type; v8 reason (KIP-800); v9 skip assignment (KIP-814).
 func (b *Broker) joinGroup(ctx context.Context, req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse) error {
-	if err := b.permissionsOf(ctx).require(acl.Read, acl.Group, req.Group); err != nil {
+	if err := b.permissionsOf(ctx).Require(acl.Read, acl.Group, req.Group); err != nil {
 		return err
 	}
 	if len(req.Protocols) > maxProtocols {
-		return refuse(kerr.PolicyViolation, "a member may have at most %d protocols, not %d", maxProtocols, len(req.Protocols))
+		return kafkaerr.New(kerr.PolicyViolation, "a member may have at most %d protocols, not %d", maxProtocols, len(req.Protocols))
 	}
 	b.noteMemberChange(ctx)
 	arrived := fetching.Now()

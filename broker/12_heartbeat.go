@@ -16,7 +16,7 @@ import (
 //
 // Versions: v3 static members (KIP-345); v4 flexible.
 func (b *Broker) heartbeat(ctx context.Context, req *kmsg.HeartbeatRequest, resp *kmsg.HeartbeatResponse) error {
-	if err := b.permissionsOf(ctx).require(acl.Read, acl.Group, req.Group); err != nil {
+	if err := b.permissionsOf(ctx).Require(acl.Read, acl.Group, req.Group); err != nil {
 		return err
 	}
 	b.noteMember(ctx, req.Group, req.MemberID, fetching.Stamp{})

@@ -16,7 +16,7 @@ import (
 //
 // Versions: v3 static members (KIP-345); v4 flexible; v5 protocol type and name (KIP-559).
 func (b *Broker) syncGroup(ctx context.Context, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse) error {
-	if err := b.permissionsOf(ctx).require(acl.Read, acl.Group, req.Group); err != nil {
+	if err := b.permissionsOf(ctx).Require(acl.Read, acl.Group, req.Group); err != nil {
 		return err
 	}
 	b.noteMemberChange(ctx)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -19,14 +20,15 @@ import (
 func (b *Broker) describeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) error {
 	p := b.permissionsOf(ctx)
 	var refused []kmsg.DescribeGroupsResponseGroup
-	req.Groups = permitted(p, req.Groups, func(name *string) error { return p.require(acl.Describe, acl.Group, *name) }, func(name *string, err error) {
-		one := protocol.Append(&refused)
-		one.Group, one.ErrorCode = *name, protocol.Code(err)
-	})
+	req.Groups = access.Permitted(p, req.Groups, func(name *string) error { return p.Require(acl.Describe, acl.Group, *name) },
+		func(name *string, err error) {
+			one := protocol.Append(&refused)
+			one.Group, one.ErrorCode = *name, protocol.Code(err)
+		})
 	err := b.groups.DescribeGroups(ctx, req, resp)
 	for i := range resp.Groups {
 		if g := &resp.Groups[i]; req.IncludeAuthorizedOperations && g.ErrorCode == 0 {
-			g.AuthorizedOperations = p.operations(acl.Group, g.Group)
+			g.AuthorizedOperations = p.Operations(acl.Group, g.Group)
 		}
 	}
 	b.reportFetchers(ctx, req, resp)

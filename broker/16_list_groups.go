@@ -16,8 +16,9 @@ import (
 // Versions: v3 flexible; v4 states (KIP-518); v5 types (KIP-848).
 func (b *Broker) listGroups(ctx context.Context, req *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsResponse) error {
 	err := b.groups.ListGroups(ctx, req, resp)
-	if p := b.permissionsOf(ctx); !p.may(acl.Describe, acl.Cluster, acl.ClusterName) {
-		resp.Groups = slices.DeleteFunc(resp.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !p.may(acl.Describe, acl.Group, g.Group) })
+	if p := b.permissionsOf(ctx); !p.May(acl.Describe, acl.Cluster, acl.ClusterName) {
+		resp.Groups = slices.DeleteFunc(resp.Groups,
+			func(g kmsg.ListGroupsResponseGroup) bool { return !p.May(acl.Describe, acl.Group, g.Group) })
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -15,11 +16,11 @@ import (
 //     on a connection that has logged in and need not reauthenticate.
 //   - With v0, the SASL tokens that follow are sent bare, without a request header.
 func (b *Broker) saslHandshake(ctx context.Context, req *kmsg.SASLHandshakeRequest, resp *kmsg.SASLHandshakeResponse) error {
-	l := loginFrom(ctx)
-	if l == nil || l.done {
+	l := server.LoginFrom(ctx)
+	if l == nil || l.IsDone() {
 		return kerr.IllegalSaslState
 	}
-	resp.SupportedMechanisms = l.endpoint.sasl.Load().Mechanisms // also if the requested mechanism is rejected
-	resp.ErrorCode = protocol.Code(l.begin(req.Mechanism, req.Version))
+	resp.SupportedMechanisms = l.Mechanisms() // also if the requested mechanism is rejected
+	resp.ErrorCode = protocol.Code(l.Begin(req.Mechanism, req.Version))
 	return nil
 }

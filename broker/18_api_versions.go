@@ -6,11 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/pages"
 	"github.com/oncelog/oncelog/replication/cluster"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // isSoftwareName reports whether s is valid as a client's software name or version: ASCII letters and digits, with dots
@@ -32,7 +35,7 @@ func isSoftwareName(s string) bool {
 func (b *Broker) apiVersions(ctx context.Context, req *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) error {
 	if req.Version >= 3 {
 		if !isSoftwareName(req.ClientSoftwareName) || !isSoftwareName(req.ClientSoftwareVersion) {
-			return refuse(kerr.InvalidRequest, "client software name %q, version %q", req.ClientSoftwareName, req.ClientSoftwareVersion)
+			return kafkaerr.New(kerr.InvalidRequest, "client software name %q, version %q", req.ClientSoftwareName, req.ClientSoftwareVersion)
 		}
 		if conn := protocol.RequestFrom(ctx).Conn; conn != nil {
 			conn.SetSoftware(protocol.Software{Name: req.ClientSoftwareName, Version: req.ClientSoftwareVersion})
@@ -43,8 +46,8 @@ func (b *Broker) apiVersions(ctx context.Context, req *kmsg.ApiVersionsRequest, 
 	if otherCluster || req.NodeID >= 0 && req.Version >= 5 && req.NodeID != b.nodeID() {
 		return kerr.RebootstrapRequired
 	}
-	if l := loginFrom(ctx); l != nil {
-		l.versions = true
+	if l := server.LoginFrom(ctx); l != nil {
+		l.NoteAPIVersions()
 	}
 	resp.ApiKeys = b.table.ApiVersions()
 	supported := cluster.SupportedFeatures()

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -40,15 +42,15 @@ func (b *Broker) createTopics(ctx context.Context, req *kmsg.CreateTopicsRequest
 		result := protocol.Append(&resp.Topics)
 		result.Topic, result.Configs = t.Topic, []kmsg.CreateTopicsResponseTopicConfig{}
 		var made cluster.Topic
-		err := cmp.Or(permissions.create(t.Topic), checkTimeout(req.TimeoutMillis), checkChanges(changing, len(req.Topics)))
+		err := cmp.Or(permissions.RequireCreate(t.Topic), checkTimeout(req.TimeoutMillis), checkChanges(changing, len(req.Topics)))
 		switch {
 		case err != nil:
 		case named[t.Topic] > 1:
-			err = refuse(kerr.InvalidRequest, "Duplicate topic name.")
+			err = kafkaerr.New(kerr.InvalidRequest, "Duplicate topic name.")
 		default:
-			if b.quotas.limitsMutations() { // only valid topics count against the quota, also with ValidateOnly
+			if b.server.Quotas().LimitsMutations() { // only valid topics count against the quota, also with ValidateOnly
 				if made, err = b.createTopic(changing, t, created, true); err == nil {
-					err = b.quotas.mutate(ctx, len(made.Partitions), req.Version >= 6)
+					err = b.server.Quotas().Mutate(ctx, len(made.Partitions), req.Version >= 6)
 				}
 			}
 			if err == nil {
@@ -62,7 +64,7 @@ func (b *Broker) createTopics(ctx context.Context, req *kmsg.CreateTopicsRequest
 		named[t.Topic] = 0
 		switch {
 		case err != nil:
-		case permissions.may(acl.DescribeConfigs, acl.Topic, t.Topic):
+		case permissions.May(acl.DescribeConfigs, acl.Topic, t.Topic):
 			b.describeCreated(result, made)
 		default:
 			result.TopicID, result.ConfigErrorCode = made.ID, kerr.TopicAuthorizationFailed.Code
@@ -82,7 +84,7 @@ func (b *Broker) createTopic(ctx context.Context, t kmsg.CreateTopicsRequestTopi
 	}
 	for _, c := range t.Configs {
 		if c.Value == nil {
-			return cluster.Topic{}, refuse(kerr.InvalidConfig, "Null value not supported for topic configs: %s", c.Name)
+			return cluster.Topic{}, kafkaerr.New(kerr.InvalidConfig, "Null value not supported for topic configs: %s", c.Name)
 		}
 		spec.Configs[c.Name] = *c.Value
 	}
@@ -103,7 +105,8 @@ func assignmentsOf(given []kmsg.CreateTopicsRequestTopicReplicaAssignment) ([][]
 	assignments := make([][]int32, len(given))
 	for _, a := range given {
 		if a.Partition < 0 || int(a.Partition) >= len(given) || assignments[a.Partition] != nil {
-			return nil, refuse(kerr.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence, got %d of %d", a.Partition, len(given))
+			return nil, kafkaerr.New(kerr.InvalidReplicaAssignment,
+				"partitions should be a consecutive 0-based integer sequence, got %d of %d", a.Partition, len(given))
 		}
 		assignments[a.Partition] = a.Replicas
 		if a.Replicas == nil {
@@ -119,10 +122,10 @@ func assignmentsOf(given []kmsg.CreateTopicsRequestTopicReplicaAssignment) ([][]
 func (b *Broker) addTopic(ctx context.Context, spec cluster.TopicSpec) (cluster.Topic, error) {
 	if len(spec.Assignments) == 0 {
 		if spec.Partitions == -1 {
-			spec.Partitions = b.settings().numPartitions
+			spec.Partitions = b.settings().NumPartitions
 		}
 		if spec.ReplicationFactor == -1 {
-			spec.ReplicationFactor = b.settings().replicationFactor
+			spec.ReplicationFactor = b.settings().ReplicationFactor
 		}
 	}
 	partitions, replicas := int(spec.Partitions), int(spec.Partitions)*int(spec.ReplicationFactor)
@@ -163,14 +166,14 @@ func (b *Broker) describeCreated(result *kmsg.CreateTopicsResponseTopic, made cl
 	result.NumPartitions = int32(len(made.Partitions))
 	result.ReplicationFactor = int16(len(made.Partitions[0].Replicas))
 	s := b.settings()
-	for _, c := range describeTopic(made.Configs, s, nil) {
+	for _, c := range settings.DescribeTopic(made.Configs, s, nil) {
 		one := protocol.Append(&result.Configs)
 		one.Name, one.Value, one.ReadOnly, one.Source, one.IsSensitive = c.Name, c.Value, c.ReadOnly, int8(c.Source), c.IsSensitive
 		// As in Kafka, where the controller builds this response: the topic's own values are returned as they were given, and
 		// defaults have the source of the broker setting behind them, such as log.retention.hours. Source: KafkaConfigSchema.
 		if value, ok := made.Configs[c.Name]; ok {
 			one.Value = &value
-		} else if _, from, ok := s.topicDefault(topicKeys.byName[c.Name]); ok {
+		} else if from, ok := s.InheritedSource(c.Name); ok {
 			one.Source = int8(from)
 		}
 	}

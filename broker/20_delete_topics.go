@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -30,7 +32,7 @@ func (b *Broker) deleteTopics(ctx context.Context, req *kmsg.DeleteTopicsRequest
 		protocol.Append(&requested).Topic = &req.TopicNames[i]
 	}
 	permissions := b.permissionsOf(ctx)
-	if permissions.may(acl.Delete, acl.Cluster, acl.ClusterName) {
+	if permissions.May(acl.Delete, acl.Cluster, acl.ClusterName) {
 		permissions = nil // the cluster permission covers all topics
 	}
 	named := countNames(requested, func(t *kmsg.DeleteTopicsRequestTopic) topicKey { return topicKeyOf(t.Topic, t.TopicID) })
@@ -49,12 +51,12 @@ func (b *Broker) deleteTopics(ctx context.Context, req *kmsg.DeleteTopicsRequest
 		switch {
 		case err != nil:
 		case (t.Topic != nil) == (t.TopicID != [16]byte{}):
-			err = refuse(kerr.InvalidRequest, "Each topic must have either a name or an id.")
+			err = kafkaerr.New(kerr.InvalidRequest, "Each topic must have either a name or an id.")
 		case named[key] > 1:
-			err = refuse(kerr.InvalidRequest, "Duplicate topic name.")
+			err = kafkaerr.New(kerr.InvalidRequest, "Duplicate topic name.")
 		case both:
 			result.TopicID = other.id
-			err = refuse(kerr.InvalidRequest, "The provided topic name maps to an ID that was already supplied.")
+			err = kafkaerr.New(kerr.InvalidRequest, "The provided topic name maps to an ID that was already supplied.")
 		default:
 			if err = b.deleteTopic(changing, permissions, t, req.Version, result); err == nil {
 				err = ignoreTimeout(b.topics.awaitNewestMetadata(waiting))
@@ -77,10 +79,10 @@ func topicKeyOf(name *string, id [16]byte) topicKey {
 
 // otherKey returns the alternative key of an existing topic: its id if t gives its name, and its name if t gives its
 // id. exists is false if the topic is unknown or the client may not delete it.
-func (b *Broker) otherKey(permissions *clientPermissions, t kmsg.DeleteTopicsRequestTopic) (key topicKey, exists bool) {
+func (b *Broker) otherKey(permissions *access.Permissions, t kmsg.DeleteTopicsRequestTopic) (key topicKey, exists bool) {
 	found, err := b.topicToDelete(t)
 	switch {
-	case err != nil || !permissions.may(acl.Delete, acl.Topic, found.Name):
+	case err != nil || !permissions.May(acl.Delete, acl.Topic, found.Name):
 		return key, false
 	case t.Topic != nil:
 		return topicKey{id: found.ID}, true
@@ -90,34 +92,37 @@ func (b *Broker) otherKey(permissions *clientPermissions, t kmsg.DeleteTopicsReq
 
 func (b *Broker) deletionAllowed(version int16) error {
 	switch {
-	case b.settings().deleteTopics:
+	case b.settings().DeleteTopics:
 		return nil
 	case version < 3:
-		return refuse(kerr.InvalidRequest, "This version does not support topic deletion being disabled.")
+		return kafkaerr.New(kerr.InvalidRequest, "This version does not support topic deletion being disabled.")
 	}
 	return kerr.TopicDeletionDisabled
 }
 
 // deleteTopic checks permissions and the mutation quota, deletes one topic, and stores its name and id in result.
-func (b *Broker) deleteTopic(ctx context.Context, permissions *clientPermissions, t kmsg.DeleteTopicsRequestTopic, version int16, result *kmsg.DeleteTopicsResponseTopic) error {
+func (b *Broker) deleteTopic(
+	ctx context.Context, permissions *access.Permissions, t kmsg.DeleteTopicsRequestTopic, version int16,
+	result *kmsg.DeleteTopicsResponseTopic,
+) error {
 	if t.Topic != nil {
-		if err := permissions.require(acl.Describe, acl.Topic, *t.Topic); err != nil {
+		if err := permissions.Require(acl.Describe, acl.Topic, *t.Topic); err != nil {
 			return err
 		}
 	}
 	found, err := b.topicToDelete(t)
 	if err == nil {
-		err = permissions.require(acl.Describe, acl.Topic, found.Name)
+		err = permissions.Require(acl.Describe, acl.Topic, found.Name)
 	}
 	if err != nil {
 		return err
 	}
 	result.Topic = &found.Name
-	if err := permissions.require(acl.Delete, acl.Topic, found.Name); err != nil {
+	if err := permissions.Require(acl.Delete, acl.Topic, found.Name); err != nil {
 		return err
 	}
 	result.TopicID = found.ID
-	if err := b.quotas.mutate(ctx, len(found.Partitions), version >= 5); err != nil {
+	if err := b.server.Quotas().Mutate(ctx, len(found.Partitions), version >= 5); err != nil {
 		return err
 	}
 	return b.metadata.DeleteTopic(ctx, found.ID)

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -30,7 +31,7 @@ func (b *Broker) deleteRecords(ctx context.Context, req *kmsg.DeleteRecordsReque
 	for _, t := range req.Topics {
 		topic := protocol.Append(&resp.Topics)
 		topic.Topic = t.Topic
-		missing := permissions.require(acl.Delete, acl.Topic, t.Topic)
+		missing := permissions.Require(acl.Delete, acl.Topic, t.Topic)
 		for _, requested := range t.Partitions {
 			result := protocol.Append(&topic.Partitions)
 			result.Partition = requested.Partition
@@ -53,9 +54,10 @@ func (b *Broker) deleteBefore(ctx context.Context, topic string, partition int32
 	}
 	switch t, _ := b.image().Topic(topic); {
 	case t != nil && t.Internal:
-		return -1, refuse(kerr.InvalidTopicException, "Cannot delete records of internal topic %s", topic)
+		return -1, kafkaerr.New(kerr.InvalidTopicException, "Cannot delete records of internal topic %s", topic)
 	case !p.Log().Config().CleanupDelete:
-		return -1, refuse(kerr.PolicyViolation, "Records of partition %s-%d can not be deleted due to the configured policy", topic, partition)
+		return -1, kafkaerr.New(kerr.PolicyViolation, "Records of partition %s-%d can not be deleted due to the configured policy",
+			topic, partition)
 	}
 	low, err := p.DeleteRecords(ctx, offset)
 	if err != nil {

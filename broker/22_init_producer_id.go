@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/txn"
 )
 
@@ -21,7 +20,7 @@ import (
 // Versions: v2 flexible; v3 the producer's own id and epoch (KIP-360); v4
 // PRODUCER_FENCED (KIP-588); v5 TRANSACTION_ABORTABLE (KIP-890).
 func (b *Broker) initProducerID(ctx context.Context, req *kmsg.InitProducerIDRequest, resp *kmsg.InitProducerIDResponse) error {
-	if err := b.permissionsOf(ctx).producerID(req.TransactionalID); err != nil {
+	if err := b.permissionsOf(ctx).RequireProducerID(req.TransactionalID); err != nil {
 		return err
 	}
 	var got txn.ProducerIDAndEpoch
@@ -36,16 +35,4 @@ func (b *Broker) initProducerID(ctx context.Context, req *kmsg.InitProducerIDReq
 	}
 	resp.ProducerID, resp.ProducerEpoch = got.ID, got.Epoch
 	return err
-}
-
-// producerID returns an error unless the client may obtain a producer id. That requires Write on the transactional id
-// or, without one, IdempotentWrite on the cluster or Write on any topic (KIP-679).
-func (p *clientPermissions) producerID(transactionalID *string) error {
-	if transactionalID != nil {
-		return p.require(acl.Write, acl.TransactionalID, *transactionalID)
-	}
-	if p.may(acl.IdempotentWrite, acl.Cluster, acl.ClusterName) || p.rules.AllowedAny(p.who, acl.Write, acl.Topic) {
-		return nil
-	}
-	return p.refuse(acl.IdempotentWrite, acl.Cluster, acl.ClusterName)
 }

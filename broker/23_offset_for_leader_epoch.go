@@ -20,11 +20,11 @@ import (
 // Versions: v2 current leader epoch (KIP-320); v3 replica id; v4 flexible.
 func (b *Broker) offsetForLeaderEpoch(ctx context.Context, req *kmsg.OffsetForLeaderEpochRequest, resp *kmsg.OffsetForLeaderEpochResponse) error {
 	permissions := b.permissionsOf(ctx)
-	if permissions.may(acl.ClusterAction, acl.Cluster, acl.ClusterName) {
+	if permissions.May(acl.ClusterAction, acl.Cluster, acl.ClusterName) {
 		permissions = nil
 	}
 	for _, t := range req.Topics {
-		missing := permissions.require(acl.Describe, acl.Topic, t.Topic)
+		missing := permissions.Require(acl.Describe, acl.Topic, t.Topic)
 		topic := protocol.Append(&resp.Topics)
 		topic.Topic = t.Topic
 		for _, requested := range t.Partitions {

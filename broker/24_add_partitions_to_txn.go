@@ -25,8 +25,8 @@ import (
 // Versions: v2 PRODUCER_FENCED (KIP-588); v3 flexible. From v4 on brokers ask
 // each other (KIP-890), which is not done over this listener.
 func (b *Broker) addPartitionsToTxn(ctx context.Context, req *kmsg.AddPartitionsToTxnRequest, resp *kmsg.AddPartitionsToTxnResponse) error {
-	set, permissions := b.topics.load(), b.permissionsOf(ctx).within(req.TransactionalID)
-	whole := permissions.require(acl.Write, acl.TransactionalID, req.TransactionalID)
+	set, permissions := b.topics.load(), b.permissionsOf(ctx).Within(req.TransactionalID)
+	whole := permissions.Require(acl.Write, acl.TransactionalID, req.TransactionalID)
 	var all []txn.Participant
 	refused := whole != nil // if one partition is rejected, all are
 	req.Topics = lastOfEach(req.Topics, func(t *kmsg.AddPartitionsToTxnRequestTopic) (topicKey, *[]int32) {
@@ -41,7 +41,7 @@ func (b *Broker) addPartitionsToTxn(ctx context.Context, req *kmsg.AddPartitions
 		case cluster.IsInternal(t.Topic):
 			missing = fmt.Errorf("clients cannot add the internal topic %s to a transaction: %w", t.Topic, kerr.TopicAuthorizationFailed)
 		default:
-			missing = permissions.require(acl.Write, acl.Topic, t.Topic)
+			missing = permissions.Require(acl.Write, acl.Topic, t.Topic)
 		}
 		one, ok := set.names[t.Topic]
 		for _, partition := range t.Partitions {

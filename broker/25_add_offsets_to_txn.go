@@ -16,11 +16,11 @@ import (
 //
 // Versions: v2 PRODUCER_FENCED (KIP-588); v3 flexible; v4 TRANSACTION_ABORTABLE (KIP-890).
 func (b *Broker) addOffsetsToTxn(ctx context.Context, req *kmsg.AddOffsetsToTxnRequest, _ *kmsg.AddOffsetsToTxnResponse) error {
-	p := b.permissionsOf(ctx).within(req.TransactionalID)
-	if err := p.require(acl.Write, acl.TransactionalID, req.TransactionalID); err != nil {
+	p := b.permissionsOf(ctx).Within(req.TransactionalID)
+	if err := p.Require(acl.Write, acl.TransactionalID, req.TransactionalID); err != nil {
 		return err
 	}
-	if err := p.require(acl.Read, acl.Group, req.Group); err != nil {
+	if err := p.Require(acl.Read, acl.Group, req.Group); err != nil {
 		return err
 	}
 	if err := b.ensureInternal(ctx, offsetsTopic); err != nil {

@@ -26,8 +26,8 @@ import (
 func (b *Broker) writeTxnMarkers(ctx context.Context, req *kmsg.WriteTxnMarkersRequest, resp *kmsg.WriteTxnMarkersResponse) error {
 	p := b.permissionsOf(ctx)
 	var missing error
-	if !p.may(acl.ClusterAction, acl.Cluster, acl.ClusterName) {
-		missing = p.cluster(acl.Alter)
+	if !p.May(acl.ClusterAction, acl.Cluster, acl.ClusterName) {
+		missing = p.RequireCluster(acl.Alter)
 	}
 	for _, m := range req.Markers {
 		one := protocol.Append(&resp.Markers)
@@ -63,7 +63,7 @@ func (b *Broker) abortHanging(ctx context.Context, topic string, partition int32
 	if err != nil {
 		return err
 	}
-	b.server.logLimited(slog.LevelWarn, "a client aborts a hanging transaction",
+	b.server.LogLimited(slog.LevelWarn, "a client aborts a hanging transaction",
 		"topic", topic, "partition", partition, "producer_id", m.ProducerID, "producer_epoch", m.ProducerEpoch)
 	return p.AppendMarker(ctx, log.Marker{ProducerID: m.ProducerID, Epoch: m.ProducerEpoch, CoordinatorEpoch: m.CoordinatorEpoch})
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -19,17 +20,17 @@ import (
 //
 // Versions: v2 leader epoch; v3 flexible; v4 TRANSACTION_ABORTABLE (KIP-890); v6 topic ids, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-1319).
 func (b *Broker) txnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, resp *kmsg.TxnOffsetCommitResponse) error {
-	p := b.permissionsOf(ctx).within(req.TransactionalID)
-	whole := p.require(acl.Write, acl.TransactionalID, req.TransactionalID)
+	p := b.permissionsOf(ctx).Within(req.TransactionalID)
+	whole := p.Require(acl.Write, acl.TransactionalID, req.TransactionalID)
 	if whole == nil {
-		whole = p.require(acl.Read, acl.Group, req.Group)
+		whole = p.Require(acl.Read, acl.Group, req.Group)
 	}
 	var refused []kmsg.TxnOffsetCommitResponseTopic
-	req.Topics = permitted(p, req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) error {
+	req.Topics = access.Permitted(p, req.Topics, func(t *kmsg.TxnOffsetCommitRequestTopic) error {
 		if whole != nil {
 			return whole
 		}
-		return p.requireTopic(acl.Read, t.Topic, t.TopicID, req.Version >= 6)
+		return p.RequireTopic(acl.Read, t.Topic, t.TopicID, req.Version >= 6)
 	}, func(t *kmsg.TxnOffsetCommitRequestTopic, err error) {
 		topic := protocol.Append(&refused)
 		topic.Topic, topic.TopicID = t.Topic, t.TopicID

@@ -6,13 +6,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
 // errNoAuthorizer is the error that Kafka returns without authorizer.class.name: there are no ACLs, and every client
 // may do everything.
-var errNoAuthorizer = refuse(kerr.SecurityDisabled, "No Authorizer is configured on the broker")
+var errNoAuthorizer = kafkaerr.New(kerr.SecurityDisabled, "No Authorizer is configured on the broker")
 
 // DescribeACLs: v1-3
 //
@@ -50,7 +51,7 @@ func (b *Broker) administersACLs(ctx context.Context, op acl.Operation) error {
 	if b.authorizer == nil {
 		return errNoAuthorizer
 	}
-	return b.permissionsOf(ctx).cluster(op)
+	return b.permissionsOf(ctx).RequireCluster(op)
 }
 
 func aclFilter(f kmsg.DeleteACLsRequestFilter) acl.Filter {

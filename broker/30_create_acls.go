@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -29,7 +30,7 @@ func (b *Broker) createACLs(ctx context.Context, req *kmsg.CreateACLsRequest, re
 			Principal: c.Principal, Host: c.Host, Operation: acl.Operation(c.Operation), Permission: acl.Permission(c.PermissionType),
 		}
 		if err := r.Check(); whole == nil && err != nil {
-			errs[i] = refuse(kerr.InvalidRequest, "%v", err)
+			errs[i] = kafkaerr.New(kerr.InvalidRequest, "%v", err)
 			continue
 		}
 		add = append(add, r)

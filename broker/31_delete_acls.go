@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -23,7 +24,7 @@ func (b *Broker) deleteACLs(ctx context.Context, req *kmsg.DeleteACLsRequest, re
 	for i, f := range req.Filters {
 		filter := aclFilter(f)
 		if err := filter.Check(); whole == nil && err != nil {
-			errs[i] = refuse(kerr.InvalidRequest, "%v", err)
+			errs[i] = kafkaerr.New(kerr.InvalidRequest, "%v", err)
 			continue
 		}
 		filters = append(filters, filter)

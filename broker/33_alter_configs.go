@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
@@ -41,18 +42,18 @@ func (b *Broker) replaceConfigs(ctx context.Context, target cluster.Resource, r 
 	values, change := make(map[string]string, len(r.Configs)), make(map[string]*string, len(r.Configs))
 	for _, c := range r.Configs {
 		if c.Value == nil {
-			return refuse(kerr.InvalidRequest, "Null value not supported for : %s", c.Name)
+			return kafkaerr.New(kerr.InvalidRequest, "Null value not supported for : %s", c.Name)
 		}
 		if _, twice := values[c.Name]; twice {
-			return refuse(kerr.InvalidRequest, "configuration %s is named twice", c.Name)
+			return kafkaerr.New(kerr.InvalidRequest, "configuration %s is named twice", c.Name)
 		}
 		if c.Name == "" && target.Type == cluster.BrokerResource {
-			return refuse(kerr.InvalidRequest, "configuration without a name")
+			return kafkaerr.New(kerr.InvalidRequest, "configuration without a name")
 		}
 		values[c.Name] = *c.Value
 		change[c.Name] = c.Value
 	}
-	if err := b.checkEndpoints(target, change); err != nil {
+	if err := b.endpoints.CheckChange(target, change, b.settings(), b.cfg.providers()); err != nil {
 		return err
 	}
 	if err := b.metadata.ReplaceConfigs(ctx, target, values, validateOnly); err != nil {

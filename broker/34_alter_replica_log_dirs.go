@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -22,10 +23,10 @@ import (
 // broker. Source: ReplicaManager.alterReplicaLogDirs.
 func (b *Broker) alterReplicaLogDirs(ctx context.Context, req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.AlterReplicaLogDirsResponse) error {
 	set := b.topics.load()
-	missing := b.permissionsOf(ctx).cluster(acl.Alter)
-	own, err := filepath.Abs(set.settings.logDirs[0])
+	missing := b.permissionsOf(ctx).RequireCluster(acl.Alter)
+	own, err := filepath.Abs(set.settings.LogDirs[0])
 	if err != nil {
-		own = set.settings.logDirs[0] // the working directory no longer exists
+		own = set.settings.LogDirs[0] // the working directory no longer exists
 	}
 	type move struct {
 		dir string
@@ -55,7 +56,7 @@ func (b *Broker) alterReplicaLogDirs(ctx context.Context, req *kmsg.AlterReplica
 // topic has a replica on this broker.
 func checkReplicaDir(set *topicSet, own, dir, name string, partition int32) error {
 	if dir != own {
-		return refuse(kerr.LogDirNotFound, "Log dir %s is not found in the config.", dir)
+		return kafkaerr.New(kerr.LogDirNotFound, "Log dir %s is not found in the config.", dir)
 	}
 	t, ok := set.names[name]
 	if !ok || !t.has(partition) || t.partitions[partition] == nil {

@@ -22,13 +22,13 @@ import (
 //
 // Versions: v2 flexible; v3 top-level error; v4 sizes of the volume (KIP-827); v5 cordoned folders (KIP-1066). Source: ReplicaManager.describeLogDirs.
 func (b *Broker) describeLogDirs(ctx context.Context, req *kmsg.DescribeLogDirsRequest, resp *kmsg.DescribeLogDirsResponse) error {
-	if err := b.permissionsOf(ctx).cluster(acl.Describe); err != nil {
+	if err := b.permissionsOf(ctx).RequireCluster(acl.Describe); err != nil {
 		resp.ErrorCode = protocol.Code(err) // versions below v3 have no such field, so their response is empty
 		return nil
 	}
 	set := b.topics.load()
 	dir := protocol.Append(&resp.Dirs)
-	dir.Dir = set.settings.logDirs[0]
+	dir.Dir = set.settings.LogDirs[0]
 	if absolute, err := filepath.Abs(dir.Dir); err == nil { // if the working directory no longer exists, keep the configured name
 		dir.Dir = absolute
 	}

@@ -5,6 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/server"
 )
 
 // SaslAuthenticate: v0-2
@@ -15,11 +18,11 @@ import (
 //
 // Versions: v1 session lifetime (KIP-368); v2 flexible.
 func (b *Broker) saslAuthenticate(ctx context.Context, req *kmsg.SASLAuthenticateRequest, resp *kmsg.SASLAuthenticateResponse) error {
-	l := loginFrom(ctx)
-	if l == nil || l.exchange == nil {
-		return refuse(kerr.IllegalSaslState, "SaslAuthenticate request received after successful authentication")
+	l := server.LoginFrom(ctx)
+	if l == nil || !l.ExpectsToken() {
+		return kafkaerr.New(kerr.IllegalSaslState, "SaslAuthenticate request received after successful authentication")
 	}
-	token, lifetime, err := l.step(ctx, req.SASLAuthBytes)
+	token, lifetime, err := l.Step(ctx, req.SASLAuthBytes)
 	resp.ErrorMessage = new(string)
 	resp.SASLAuthBytes, resp.SessionLifetimeMillis = token, lifetime.Milliseconds()
 	return err

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -30,11 +31,11 @@ func (b *Broker) createPartitions(ctx context.Context, req *kmsg.CreatePartition
 		}
 		result := protocol.Append(&resp.Topics)
 		result.Topic = t.Topic
-		err := cmp.Or(permissions.require(acl.Alter, acl.Topic, t.Topic), checkTimeout(req.TimeoutMillis), checkChanges(ctx, len(req.Topics)))
+		err := cmp.Or(permissions.Require(acl.Alter, acl.Topic, t.Topic), checkTimeout(req.TimeoutMillis), checkChanges(ctx, len(req.Topics)))
 		switch {
 		case err != nil:
 		case named[t.Topic] > 1:
-			err = refuse(kerr.InvalidRequest, "Duplicate topic name.")
+			err = kafkaerr.New(kerr.InvalidRequest, "Duplicate topic name.")
 		default:
 			err = b.growTopic(changing, waiting, t, req.Version, req.ValidateOnly)
 		}
@@ -61,7 +62,7 @@ func (b *Broker) growTopic(changing, waiting context.Context, t kmsg.CreateParti
 	added := int(t.Count) - len(topic.Partitions)
 	tooMany := b.checkFiles(changing, added, added*len(topic.Partitions[0].Replicas))
 	if added > 0 {
-		if err := b.quotas.mutate(changing, added, version >= 3); err != nil {
+		if err := b.server.Quotas().Mutate(changing, added, version >= 3); err != nil {
 			return err
 		}
 	}

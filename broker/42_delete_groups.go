@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -24,10 +25,11 @@ func (b *Broker) deleteGroups(ctx context.Context, req *kmsg.DeleteGroupsRequest
 		return again
 	})
 	var refused []kmsg.DeleteGroupsResponseGroup
-	req.Groups = permitted(p, req.Groups, func(name *string) error { return p.require(acl.Delete, acl.Group, *name) }, func(name *string, err error) {
-		one := protocol.Append(&refused)
-		one.Group, one.ErrorCode, one.ErrorMessage = *name, protocol.Code(err), protocol.Message(err)
-	})
+	req.Groups = access.Permitted(p, req.Groups, func(name *string) error { return p.Require(acl.Delete, acl.Group, *name) },
+		func(name *string, err error) {
+			one := protocol.Append(&refused)
+			one.Group, one.ErrorCode, one.ErrorMessage = *name, protocol.Code(err), protocol.Message(err)
+		})
 	err := b.groups.DeleteGroups(ctx, req, resp)
 	resp.Groups = append(resp.Groups, refused...)
 	return err

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -38,9 +39,9 @@ func (b *Broker) electLeaders(ctx context.Context, req *kmsg.ElectLeadersRequest
 	if req.Version == 0 {
 		kind = electPreferred
 	}
-	err := b.permissionsOf(ctx).cluster(acl.Alter)
+	err := b.permissionsOf(ctx).RequireCluster(acl.Alter)
 	if err == nil && kind != electPreferred && kind != electUnclean {
-		err = refuse(kerr.InvalidRequest, "Unknown election type %d", kind)
+		err = kafkaerr.New(kerr.InvalidRequest, "Unknown election type %d", kind)
 	}
 	if err = cmp.Or(err, checkTimeout(req.TimeoutMillis)); err != nil {
 		resp.ErrorCode = protocol.Code(err)
@@ -109,9 +110,9 @@ func findPlaced(image *cluster.Image, topic string, partition int32) (placedPart
 	t, ok := image.Topic(topic)
 	switch {
 	case !ok:
-		return placedPartition{}, refuse(kerr.UnknownTopicOrPartition, "No such topic as %s", topic)
+		return placedPartition{}, kafkaerr.New(kerr.UnknownTopicOrPartition, "No such topic as %s", topic)
 	case partition < 0 || int(partition) >= len(t.Partitions):
-		return placedPartition{}, refuse(kerr.UnknownTopicOrPartition, "No such partition as %s-%d", topic, partition)
+		return placedPartition{}, kafkaerr.New(kerr.UnknownTopicOrPartition, "No such partition as %s-%d", topic, partition)
 	}
 	return placedPartition{t, partition}, nil
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -51,7 +53,7 @@ func (b *Broker) alterResource(
 		}
 		ops[i] = cluster.ConfigOp{Name: c.Name, Kind: cluster.ConfigOpKind(c.Op), Value: c.Value}
 	}
-	if err := b.checkEndpoints(target, change); err != nil {
+	if err := b.endpoints.CheckChange(target, change, b.settings(), b.cfg.providers()); err != nil {
 		return err
 	}
 	if err := b.metadata.AlterConfigs(ctx, target, ops, validateOnly); err != nil {
@@ -67,17 +69,17 @@ func configResource(kind kmsg.ConfigResourceType, name string) cluster.Resource 
 // alterableResource returns the resource with the given kind and name, and an error unless the client may alter its
 // configs on this broker. named holds how often each resource occurs in the request; duplicates are rejected.
 func (b *Broker) alterableResource(
-	p *clientPermissions, kind kmsg.ConfigResourceType, name string, named map[cluster.Resource]int,
+	p *access.Permissions, kind kmsg.ConfigResourceType, name string, named map[cluster.Resource]int,
 ) (cluster.Resource, error) {
 	r := configResource(kind, name)
-	if err := p.configs(acl.AlterConfigs, kind, name); err != nil {
+	if err := p.RequireConfigs(acl.AlterConfigs, kind, name); err != nil {
 		return r, err
 	}
 	switch {
 	case named[r] > 1:
-		return r, refuse(kerr.InvalidRequest, "Each resource must appear at most once.")
+		return r, kafkaerr.New(kerr.InvalidRequest, "Each resource must appear at most once.")
 	case kind == kmsg.ConfigResourceTypeTopic && name == "":
-		return r, refuse(kerr.InvalidRequest, "Default topic resources are not allowed.")
+		return r, kafkaerr.New(kerr.InvalidRequest, "Default topic resources are not allowed.")
 	case kind == kmsg.ConfigResourceTypeTopic:
 		return r, cluster.CheckTopicName(name)
 	case kind == kmsg.ConfigResourceTypeBroker && name != "":
@@ -85,9 +87,9 @@ func (b *Broker) alterableResource(
 	case kind == kmsg.ConfigResourceTypeBroker:
 		return r, nil
 	case kind == kmsg.ConfigResourceTypeGroupConfig && name == "":
-		return r, refuse(kerr.InvalidRequest, "Default group resources are not allowed.")
+		return r, kafkaerr.New(kerr.InvalidRequest, "Default group resources are not allowed.")
 	case kind == kmsg.ConfigResourceTypeGroupConfig:
 		return r, nil
 	}
-	return r, refuse(kerr.InvalidRequest, "Unknown resource type %v", kind)
+	return r, kafkaerr.New(kerr.InvalidRequest, "Unknown resource type %v", kind)
 }

@@ -37,7 +37,7 @@ func (b *Broker) alterPartitionReassignments(ctx context.Context, req *kmsg.Alte
 		}
 	}
 	var each []error
-	err := cmp.Or(b.permissionsOf(ctx).cluster(acl.Alter), checkTimeout(req.TimeoutMillis))
+	err := cmp.Or(b.permissionsOf(ctx).RequireCluster(acl.Alter), checkTimeout(req.TimeoutMillis))
 	if err == nil {
 		each, err = b.metadata.Reassign(changing, moves, req.Version >= 1 && !req.AllowReplicationFactorChange)
 	}

@@ -18,7 +18,7 @@ import (
 // Source: KIP-455, ReplicationControlManager.listPartitionReassignments.
 func (b *Broker) listPartitionReassignments(ctx context.Context, req *kmsg.ListPartitionReassignmentsRequest, resp *kmsg.ListPartitionReassignmentsResponse) error {
 	resp.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{}
-	if err := b.permissionsOf(ctx).cluster(acl.Describe); err != nil {
+	if err := b.permissionsOf(ctx).RequireCluster(acl.Describe); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = protocol.Code(err), protocol.Message(err)
 		echoRequested(resp, req.Topics)
 		return nil

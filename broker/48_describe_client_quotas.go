@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -21,7 +22,7 @@ import (
 //
 // Versions: v1 flexible. Source: org.apache.kafka.image.ClientQuotasImage.describe.
 func (b *Broker) describeClientQuotas(ctx context.Context, req *kmsg.DescribeClientQuotasRequest, resp *kmsg.DescribeClientQuotasResponse) error {
-	if err := b.permissionsOf(ctx).cluster(acl.DescribeConfigs); err != nil {
+	if err := b.permissionsOf(ctx).RequireCluster(acl.DescribeConfigs); err != nil {
 		return err
 	}
 	if err := checkQuotaFilter(req.Components); err != nil {
@@ -53,29 +54,30 @@ func checkQuotaFilter(components []kmsg.DescribeClientQuotasRequestComponent) er
 	for _, c := range components {
 		switch {
 		case c.EntityType == "":
-			return refuse(kerr.InvalidRequest, "Invalid empty entity type.")
+			return kafkaerr.New(kerr.InvalidRequest, "Invalid empty entity type.")
 		case seen[c.EntityType]:
-			return refuse(kerr.InvalidRequest, "Entity type %s cannot appear more than once in the filter.", c.EntityType)
+			return kafkaerr.New(kerr.InvalidRequest, "Entity type %s cannot appear more than once in the filter.", c.EntityType)
 		case !slices.Contains([]string{cluster.QuotaUser, cluster.QuotaClientID, cluster.QuotaIP}, c.EntityType):
-			return refuse(kerr.UnsupportedVersion, "Unsupported entity type %s", c.EntityType)
+			return kafkaerr.New(kerr.UnsupportedVersion, "Unsupported entity type %s", c.EntityType)
 		}
 		seen[c.EntityType] = true
 		switch c.MatchType {
 		case kmsg.QuotasMatchTypeExact:
 			if c.Match == nil {
-				return refuse(kerr.InvalidRequest, "Request specified MATCH_TYPE_EXACT, but set match string to null.")
+				return kafkaerr.New(kerr.InvalidRequest, "Request specified MATCH_TYPE_EXACT, but set match string to null.")
 			}
 		case kmsg.QuotasMatchTypeDefault, kmsg.QuotasMatchTypeAny:
 			if c.Match != nil {
 				name := map[kmsg.QuotasMatchType]string{kmsg.QuotasMatchTypeDefault: "DEFAULT", kmsg.QuotasMatchTypeAny: "SPECIFIED"}[c.MatchType]
-				return refuse(kerr.InvalidRequest, "Request specified MATCH_TYPE_%s, but also specified a match string.", name)
+				return kafkaerr.New(kerr.InvalidRequest, "Request specified MATCH_TYPE_%s, but also specified a match string.", name)
 			}
 		default:
-			return refuse(kerr.InvalidRequest, "Unknown match type %d", c.MatchType)
+			return kafkaerr.New(kerr.InvalidRequest, "Unknown match type %d", c.MatchType)
 		}
 	}
 	if seen[cluster.QuotaIP] && len(seen) > 1 {
-		return refuse(kerr.InvalidRequest, "Invalid entity filter component combination. IP filter component should not be used with user or clientId filter component.")
+		return kafkaerr.New(kerr.InvalidRequest,
+			"Invalid entity filter component combination. IP filter component should not be used with user or clientId filter component.")
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -23,7 +24,7 @@ import (
 func (b *Broker) alterClientQuotas(ctx context.Context, req *kmsg.AlterClientQuotasRequest, resp *kmsg.AlterClientQuotasResponse) error {
 	requested, err := quotaAlterations(req)
 	errs := make([]error, len(req.Entries))
-	err = cmp.Or(b.permissionsOf(ctx).cluster(acl.AlterConfigs), checkChanges(ctx, len(req.Entries)), err)
+	err = cmp.Or(b.permissionsOf(ctx).RequireCluster(acl.AlterConfigs), checkChanges(ctx, len(req.Entries)), err)
 	if err == nil {
 		errs, err = b.metadata.AlterQuotas(ctx, requested, req.ValidateOnly)
 		b.logUnexpected("quotas were not altered", err)
@@ -52,7 +53,7 @@ func quotaAlterations(req *kmsg.AlterClientQuotasRequest) ([]cluster.QuotaAltera
 		requested[i].Entity = cluster.QuotaEntity{}
 		for _, part := range entry.Entity {
 			if _, twice := requested[i].Entity[part.Type]; twice {
-				return nil, refuse(kerr.InvalidRequest, "Invalid client quota entity, %s is named twice", part.Type)
+				return nil, kafkaerr.New(kerr.InvalidRequest, "Invalid client quota entity, %s is named twice", part.Type)
 			}
 			requested[i].Entity[part.Type] = part.Name
 		}
@@ -61,7 +62,7 @@ func quotaAlterations(req *kmsg.AlterClientQuotasRequest) ([]cluster.QuotaAltera
 			switch {
 			case op.Remove:
 			case math.IsNaN(op.Value) || math.IsInf(op.Value, 0): // Kafka accepts these values, which limit nothing
-				return nil, refuse(kerr.InvalidRequest, "Quota %s must be a number, not %v", op.Key, op.Value)
+				return nil, kafkaerr.New(kerr.InvalidRequest, "Quota %s must be a number, not %v", op.Key, op.Value)
 			default:
 				one.Value = &op.Value
 			}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -22,7 +23,7 @@ var scramTypes = map[int8]string{1: auth.ScramSHA256, 2: auth.ScramSHA512}
 //
 // Source: org.apache.kafka.image.ScramImage.describe.
 func (b *Broker) describeUserScramCredentials(ctx context.Context, req *kmsg.DescribeUserSCRAMCredentialsRequest, resp *kmsg.DescribeUserSCRAMCredentialsResponse) error {
-	if err := b.permissionsOf(ctx).cluster(acl.Describe); err != nil {
+	if err := b.permissionsOf(ctx).RequireCluster(acl.Describe); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = protocol.Code(err), protocol.Message(err)
 		for range req.Users {
 			refused := protocol.Append(&resp.Results)
@@ -45,9 +46,10 @@ func (b *Broker) describeUserScramCredentials(ctx context.Context, req *kmsg.Des
 		case times[requested.Name] == 0: // a duplicate that already has its result
 			continue
 		case times[requested.Name] > 1:
-			err = refuse(kerr.DuplicateResource, "Cannot describe SCRAM credentials for the same user twice in a single request: %s", requested.Name)
+			err = kafkaerr.New(kerr.DuplicateResource, "Cannot describe SCRAM credentials for the same user twice in a single request: %s",
+				requested.Name)
 		case !ok:
-			err = refuse(kerr.ResourceNotFound, "Attempt to describe a user credential that does not exist: %s", requested.Name)
+			err = kafkaerr.New(kerr.ResourceNotFound, "Attempt to describe a user credential that does not exist: %s", requested.Name)
 		}
 		times[requested.Name] = 0
 		result := protocol.Append(&resp.Results)

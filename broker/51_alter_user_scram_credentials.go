@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -21,7 +22,7 @@ import (
 // Source: org.apache.kafka.controller.ScramControlManager.
 func (b *Broker) alterUserScramCredentials(ctx context.Context, req *kmsg.AlterUserSCRAMCredentialsRequest, resp *kmsg.AlterUserSCRAMCredentialsResponse) error {
 	users, alterations, refused := scramAlterations(req)
-	if err := cmp.Or(b.permissionsOf(ctx).cluster(acl.Alter), checkChanges(ctx, len(users))); err != nil {
+	if err := cmp.Or(b.permissionsOf(ctx).RequireCluster(acl.Alter), checkChanges(ctx, len(users))); err != nil {
 		for _, user := range users {
 			refused[user] = err
 		}
@@ -57,11 +58,11 @@ func scramAlterations(req *kmsg.AlterUserSCRAMCredentialsRequest) (users []strin
 		switch {
 		case refused[user] != nil:
 		case user == "":
-			refused[user] = refuse(kerr.UnacceptableCredential, "Username must not be empty")
+			refused[user] = kafkaerr.New(kerr.UnacceptableCredential, "Username must not be empty")
 		case !known:
-			refused[user] = refuse(kerr.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
+			refused[user] = kafkaerr.New(kerr.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
 		case times[user] > 1:
-			refused[user] = refuse(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
+			refused[user] = kafkaerr.New(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
 		default:
 			c, err := credential(mechanism)
 			if refused[user] = err; err == nil {
@@ -76,9 +77,9 @@ func scramAlterations(req *kmsg.AlterUserSCRAMCredentialsRequest) (users []strin
 		take(u.Name, u.Mechanism, func(mechanism string) (*cluster.ScramCredential, error) {
 			switch {
 			case u.Iterations < auth.MinIterations:
-				return nil, refuse(kerr.UnacceptableCredential, "Too few iterations")
+				return nil, kafkaerr.New(kerr.UnacceptableCredential, "Too few iterations")
 			case u.Iterations > auth.MaxIterations:
-				return nil, refuse(kerr.UnacceptableCredential, "Too many iterations")
+				return nil, kafkaerr.New(kerr.UnacceptableCredential, "Too many iterations")
 			}
 			c := cluster.ScramCredential(auth.NewCredential(mechanism, u.Salt, u.SaltedPassword, u.Iterations))
 			return &c, nil
@@ -110,7 +111,7 @@ func (b *Broker) SetPassword(ctx context.Context, user, password string) error {
 // AddUser creates a user's credential for one SCRAM mechanism. It does nothing if the user already has a credential for
 // that mechanism.
 func (b *Broker) AddUser(ctx context.Context, mechanism, user, password string, iterations int32) error {
-	if _, exists := b.scramUser(mechanism, user); exists {
+	if _, exists := b.endpoints.ScramUser(mechanism, user); exists {
 		return nil
 	}
 	one, err := hashedPassword(mechanism, user, password, iterations)
@@ -123,7 +124,7 @@ func (b *Broker) AddUser(ctx context.Context, mechanism, user, password string, 
 // AddHashedUser creates a user's credential for one SCRAM mechanism from a salted password and its salt. It does
 // nothing if the user already has a credential for that mechanism.
 func (b *Broker) AddHashedUser(ctx context.Context, mechanism, user string, salt, salted []byte, iterations int32) error {
-	if _, exists := b.scramUser(mechanism, user); exists {
+	if _, exists := b.endpoints.ScramUser(mechanism, user); exists {
 		return nil
 	}
 	stored := cluster.ScramCredential(auth.NewCredential(mechanism, salt, salted, iterations))

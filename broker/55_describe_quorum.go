@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/hostport"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -84,7 +85,7 @@ func (b *Broker) quorum(ctx context.Context) (quorumState, error) {
 //
 // Versions: v1 times of each replica (KIP-836); v2 directory ids, nodes and messages (KIP-853).
 func (b *Broker) describeQuorum(ctx context.Context, req *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQuorumResponse) error {
-	if err := b.permissionsOf(ctx).cluster(acl.Describe); err != nil {
+	if err := b.permissionsOf(ctx).RequireCluster(acl.Describe); err != nil {
 		return err
 	}
 	known := len(req.Topics) == 1 && req.Topics[0].Topic == cluster.MetadataTopic && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].Partition == 0
@@ -132,10 +133,10 @@ func (b *Broker) quorumNodes(s quorumState) []kmsg.DescribeQuorumResponseNode {
 		}
 		node := protocol.Append(&nodes)
 		node.NodeID = m.Node
-		if known.Address != "" && b.plan.controller != nil {
-			host, port := splitHostPort(known.Address)
+		if known.Address != "" && b.plan.Controller != nil {
+			host, port := hostport.Split(known.Address)
 			listener := protocol.Append(&node.Listeners)
-			listener.Name, listener.Host, listener.Port = b.plan.controller.name, host, uint16(port)
+			listener.Name, listener.Host, listener.Port = b.plan.Controller.Name, host, uint16(port)
 		}
 	}
 	return nodes

@@ -19,7 +19,7 @@ import (
 //
 // Versions: v1 upgrade type and validate only; v2 no result of each (KIP-1022).
 func (b *Broker) updateFeatures(ctx context.Context, req *kmsg.UpdateFeaturesRequest, resp *kmsg.UpdateFeaturesResponse) error {
-	if err := b.permissionsOf(ctx).cluster(acl.Alter); err != nil {
+	if err := b.permissionsOf(ctx).RequireCluster(acl.Alter); err != nil {
 		return err
 	}
 	updates := make([]cluster.FeatureUpdate, len(req.FeatureUpdates))

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -30,21 +31,22 @@ func (b *Broker) describeCluster(ctx context.Context, req *kmsg.DescribeClusterR
 	resp.EndpointType = req.EndpointType
 	resp.ClusterAuthorizedOperations = operationsOmitted
 	if req.IncludeClusterAuthorizedOperations {
-		resp.ClusterAuthorizedOperations = b.permissionsOf(ctx).clusterOperations()
+		resp.ClusterAuthorizedOperations = b.permissionsOf(ctx).ClusterOperations()
 	}
 	if req.Version >= 1 && req.EndpointType != brokerEndpoints {
 		code := kerr.UnsupportedEndpointType
 		if req.EndpointType == controllerEndpoints {
 			code = kerr.MismatchedEndpointType
 		}
-		return refuse(code, "The request was sent to an endpoint of the wrong type: %d, but must be %d for brokers", req.EndpointType, brokerEndpoints)
+		return kafkaerr.New(code, "The request was sent to an endpoint of the wrong type: %d, but must be %d for brokers",
+			req.EndpointType, brokerEndpoints)
 	}
 	image := b.image()
 	resp.ClusterID = image.ClusterID
 	controller := b.controllerID()
 	resp.ControllerID = -1
 	for _, known := range image.Brokers() {
-		fenced := b.fenced(known.ID)
+		fenced := b.member.Fenced(known.ID)
 		if fenced && !req.IncludeFencedBrokers {
 			continue
 		}

@@ -22,7 +22,7 @@ import (
 func (b *Broker) describeProducers(ctx context.Context, req *kmsg.DescribeProducersRequest, resp *kmsg.DescribeProducersResponse) error {
 	permissions := b.permissionsOf(ctx)
 	resp.Topics = budget.Map(ctx, req.Topics, func(t kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {
-		if err := cmp.Or(permissions.require(acl.Read, acl.Topic, t.Topic), cluster.CheckTopicName(t.Topic)); err != nil {
+		if err := cmp.Or(permissions.Require(acl.Read, acl.Topic, t.Topic), cluster.CheckTopicName(t.Topic)); err != nil {
 			return refusedProducers(t, err)
 		}
 		describe := func(id int32) producersOfPartition { return b.producersOf(t.Topic, id) }

@@ -17,7 +17,7 @@ import (
 //   - A broker that holds replicas is rejected with INVALID_REQUEST. Kafka would remove it and leave the partitions
 //     short of a replica.
 func (b *Broker) unregisterBroker(ctx context.Context, req *kmsg.UnregisterBrokerRequest, _ *kmsg.UnregisterBrokerResponse) error {
-	if err := b.permissionsOf(ctx).cluster(acl.Alter); err != nil {
+	if err := b.permissionsOf(ctx).RequireCluster(acl.Alter); err != nil {
 		return err
 	}
 	return b.Unregister(ctx, req.BrokerID)

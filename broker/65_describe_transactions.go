@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/protocol/budget"
@@ -33,9 +34,9 @@ func transactionResult(id string, err error) transactionState {
 	return result
 }
 
-func (b *Broker) describeTransaction(ctx context.Context, permissions *clientPermissions, id string) transactionState {
+func (b *Broker) describeTransaction(ctx context.Context, permissions *access.Permissions, id string) transactionState {
 	var t txn.Transaction
-	err := permissions.require(acl.Describe, acl.TransactionalID, id)
+	err := permissions.Require(acl.Describe, acl.TransactionalID, id)
 	if err == nil {
 		t, err = b.txns.Describe(ctx, id)
 	}
@@ -50,7 +51,7 @@ func (b *Broker) describeTransaction(ctx context.Context, permissions *clientPer
 		result.StartTimestamp -= b.ClockAhead().Milliseconds()
 	}
 	result.ProducerID, result.ProducerEpoch = t.ProducerID, t.ProducerEpoch
-	visible := slices.DeleteFunc(t.Participants, func(p txn.Participant) bool { return !permissions.may(acl.Describe, acl.Topic, p.Topic) })
+	visible := slices.DeleteFunc(t.Participants, func(p txn.Participant) bool { return !permissions.May(acl.Describe, acl.Topic, p.Topic) })
 	for i, p := range visible { // sorted by topic
 		if i == 0 || p.Topic != visible[i-1].Topic {
 			protocol.Append(&result.Topics).Topic = p.Topic

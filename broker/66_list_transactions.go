@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/txn"
@@ -20,13 +21,13 @@ func (b *Broker) listTransactions(ctx context.Context, req *kmsg.ListTransaction
 	filter := txn.ListRequest{ProducerIDs: req.ProducerIDFilters, States: req.StateFilters, Duration: -1}
 	filter.Pattern = protocol.ValueOr(req.TransactionalIDPattern, "")
 	if req.Version >= 1 && req.DurationFilterMillis >= 0 {
-		filter.Duration = milliseconds(req.DurationFilterMillis)
+		filter.Duration = settings.Milliseconds(req.DurationFilterMillis)
 	}
 	permissions := b.permissionsOf(ctx)
 	reply, err := b.txns.List(ctx, filter)
 	resp.UnknownStateFilters = reply.UnknownStates
 	for _, one := range reply.Transactions {
-		if !permissions.may(acl.Describe, acl.TransactionalID, one.TransactionalID) {
+		if !permissions.May(acl.Describe, acl.TransactionalID, one.TransactionalID) {
 			continue
 		}
 		state := protocol.Append(&resp.TransactionStates)

@@ -25,11 +25,11 @@ func (b *Broker) consumerGroupHeartbeat(ctx context.Context, req *kmsg.ConsumerG
 		return kerr.UnsupportedVersion
 	}
 	p := b.permissionsOf(ctx)
-	if err := p.require(acl.Read, acl.Group, req.Group); err != nil {
+	if err := p.Require(acl.Read, acl.Group, req.Group); err != nil {
 		return err
 	}
 	for _, topic := range req.SubscribedTopicNames {
-		if err := p.require(acl.Describe, acl.Topic, topic); err != nil {
+		if err := p.Require(acl.Describe, acl.Topic, topic); err != nil {
 			return err
 		}
 	}

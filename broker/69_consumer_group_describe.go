@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -24,19 +25,20 @@ func (b *Broker) consumerGroupDescribe(ctx context.Context, req *kmsg.ConsumerGr
 	}
 	p := b.permissionsOf(ctx)
 	var refused []kmsg.ConsumerGroupDescribeResponseGroup
-	req.Groups = permitted(p, req.Groups, func(name *string) error { return p.require(acl.Describe, acl.Group, *name) }, func(name *string, err error) {
-		refused = append(refused, refusedDescription(*name, err))
-	})
+	req.Groups = access.Permitted(p, req.Groups, func(name *string) error { return p.Require(acl.Describe, acl.Group, *name) },
+		func(name *string, err error) {
+			refused = append(refused, refusedDescription(*name, err))
+		})
 	err := b.groups.ConsumerGroupDescribe(ctx, req, resp)
 	for i := range resp.Groups {
 		g := &resp.Groups[i]
 		if g.ErrorCode != 0 {
 			continue
 		}
-		if missing := p.describeAssigned(g); missing != nil {
+		if missing := requireAssignedTopics(p, g); missing != nil {
 			*g = refusedDescription(g.Group, errHiddenTopics)
 		} else if req.IncludeAuthorizedOperations {
-			g.AuthorizedOperations = p.operations(acl.Group, g.Group)
+			g.AuthorizedOperations = p.Operations(acl.Group, g.Group)
 		}
 	}
 	resp.Groups = append(resp.Groups, refused...)
@@ -49,16 +51,16 @@ func refusedDescription(group string, err error) kmsg.ConsumerGroupDescribeRespo
 	return one
 }
 
-// describeAssigned returns an error unless the client may describe every topic in the current and target assignments of
+// requireAssignedTopics returns an error unless the client may describe every topic in the current and target assignments of
 // g's members.
-func (p *clientPermissions) describeAssigned(g *kmsg.ConsumerGroupDescribeResponseGroup) error {
+func requireAssignedTopics(p *access.Permissions, g *kmsg.ConsumerGroupDescribeResponseGroup) error {
 	if p == nil {
 		return nil
 	}
 	for _, member := range g.Members {
 		for _, topics := range [][]kmsg.AssignmentTopicPartition{member.Assignment.TopicPartitions, member.TargetAssignment.TopicPartitions} {
 			for _, t := range topics {
-				if err := p.require(acl.Describe, acl.Topic, t.Topic); err != nil {
+				if err := p.Require(acl.Describe, acl.Topic, t.Topic); err != nil {
 					return err
 				}
 			}

@@ -30,7 +30,7 @@ var listedResources = []int8{
 // Errors: UNSUPPORTED_VERSION for an unknown type. Versions: v1 types
 // (KIP-1142). Source: KafkaApis.handleListConfigResources.
 func (b *Broker) listConfigResources(ctx context.Context, req *kmsg.ListConfigResourcesRequest, resp *kmsg.ListConfigResourcesResponse) error {
-	if err := b.permissionsOf(ctx).cluster(acl.DescribeConfigs); err != nil {
+	if err := b.permissionsOf(ctx).RequireCluster(acl.DescribeConfigs); err != nil {
 		return err
 	}
 	types := req.ResourceTypes

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -39,16 +41,16 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, req *kmsg.Describe
 	permissions := b.permissionsOf(ctx)
 	names = slices.DeleteFunc(names, func(name string) bool {
 		if len(req.Topics) == 0 {
-			return !permissions.may(acl.Describe, acl.Topic, name)
+			return !permissions.May(acl.Describe, acl.Topic, name)
 		}
-		missing := permissions.require(acl.Describe, acl.Topic, name)
+		missing := permissions.Require(acl.Describe, acl.Topic, name)
 		if missing != nil {
 			result := protocol.Append(&resp.Topics)
 			result.Topic, result.ErrorCode = &name, protocol.Code(missing)
 		}
 		return missing != nil
 	})
-	remaining := max(min(int(set.settings.maxPartitionsPerPage), int(req.ResponsePartitionLimit)), 1)
+	remaining := max(min(int(set.settings.MaxPartitionsPerPage), int(req.ResponsePartitionLimit)), 1)
 	for _, name := range names {
 		if remaining == 0 {
 			resp.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: name}
@@ -78,7 +80,7 @@ func topicsFrom(req *kmsg.DescribeTopicPartitionsRequest, set *topicSet) (names 
 	from, at := "", 0
 	if c := req.Cursor; c != nil {
 		if c.Partition < 0 {
-			return nil, nil, refuse(kerr.InvalidRequest, "cursor: partition %d of topic %s must be 0 or more", c.Partition, c.Topic)
+			return nil, nil, kafkaerr.New(kerr.InvalidRequest, "cursor: partition %d of topic %s must be 0 or more", c.Partition, c.Topic)
 		}
 		from, at = c.Topic, int(c.Partition)
 	}
@@ -89,7 +91,7 @@ func topicsFrom(req *kmsg.DescribeTopicPartitionsRequest, set *topicSet) (names 
 		names = append(names, t.Topic)
 	}
 	if req.Cursor != nil && len(req.Topics) > 0 && !slices.Contains(names, from) {
-		return nil, nil, refuse(kerr.InvalidRequest, "cursor: topic %s is not one of the requested topics", from)
+		return nil, nil, kafkaerr.New(kerr.InvalidRequest, "cursor: topic %s is not one of the requested topics", from)
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return strings.Compare(name, from) < 0 })
 	slices.Sort(names)
@@ -101,9 +103,9 @@ func topicsFrom(req *kmsg.DescribeTopicPartitionsRequest, set *topicSet) (names 
 	}, nil
 }
 
-func noSuchTopic(permissions *clientPermissions, name string) kmsg.DescribeTopicPartitionsResponseTopic {
+func noSuchTopic(permissions *access.Permissions, name string) kmsg.DescribeTopicPartitionsResponseTopic {
 	result := kmsg.NewDescribeTopicPartitionsResponseTopic()
-	result.Topic, result.IsInternal, result.AuthorizedOperations = &name, cluster.IsInternal(name), permissions.operations(acl.Topic, name)
+	result.Topic, result.IsInternal, result.AuthorizedOperations = &name, cluster.IsInternal(name), permissions.Operations(acl.Topic, name)
 	result.ErrorCode = kerr.UnknownTopicOrPartition.Code
 	if err := cluster.CheckTopicName(name); err != nil {
 		result.ErrorCode = protocol.Code(err)
@@ -113,9 +115,12 @@ func noSuchTopic(permissions *clientPermissions, name string) kmsg.DescribeTopic
 
 // describePartitions returns the response entry for up to count partitions of t, starting at first. next is the first
 // partition that it did not include.
-func (b *Broker) describePartitions(ctx context.Context, permissions *clientPermissions, t *topic, first, count int) (result kmsg.DescribeTopicPartitionsResponseTopic, next int) {
+func (b *Broker) describePartitions(
+	ctx context.Context, permissions *access.Permissions, t *topic, first, count int,
+) (result kmsg.DescribeTopicPartitionsResponseTopic, next int) {
 	result = kmsg.NewDescribeTopicPartitionsResponseTopic()
-	result.Topic, result.TopicID, result.IsInternal, result.AuthorizedOperations = &t.Name, t.ID, t.Internal, permissions.operations(acl.Topic, t.Name)
+	result.Topic, result.TopicID, result.IsInternal = &t.Name, t.ID, t.Internal
+	result.AuthorizedOperations = permissions.Operations(acl.Topic, t.Name)
 	elsewhere := b.remotePartitionStates(ctx, t)
 	var described []placedPartition
 	for i := first; i < min(len(t.partitions), first+count); i++ {

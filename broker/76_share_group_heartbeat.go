@@ -25,7 +25,7 @@ func (b *Broker) shareGroupHeartbeat(
 		return err
 	}
 	for _, topic := range req.SubscribedTopicNames {
-		if err := p.require(acl.Describe, acl.Topic, topic); err != nil {
+		if err := p.Require(acl.Describe, acl.Topic, topic); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -22,8 +24,8 @@ func (b *Broker) shareGroupDescribe(ctx context.Context, req *kmsg.ShareGroupDes
 	}
 	p := b.permissionsOf(ctx)
 	var refused []kmsg.ShareGroupDescribeResponseGroup
-	mayDescribe := func(name *string) error { return p.require(acl.Describe, acl.Group, *name) }
-	req.GroupIDs = permitted(p, req.GroupIDs, mayDescribe, func(name *string, err error) {
+	mayDescribe := func(name *string) error { return p.Require(acl.Describe, acl.Group, *name) }
+	req.GroupIDs = access.Permitted(p, req.GroupIDs, mayDescribe, func(name *string, err error) {
 		refused = append(refused, refusedShareDescription(*name, err))
 	})
 	err := b.groups.ShareGroupDescribe(ctx, req, resp)
@@ -32,10 +34,10 @@ func (b *Broker) shareGroupDescribe(ctx context.Context, req *kmsg.ShareGroupDes
 		if g.ErrorCode != 0 {
 			continue
 		}
-		if p.describeShared(g) != nil {
+		if requireSharedTopics(p, g) != nil {
 			*g = refusedShareDescription(g.GroupID, errHiddenTopics)
 		} else if req.IncludeAuthorizedOperations {
-			g.AuthorizedOperations = p.operations(acl.Group, g.GroupID)
+			g.AuthorizedOperations = p.Operations(acl.Group, g.GroupID)
 		}
 	}
 	resp.Groups = append(resp.Groups, refused...)
@@ -43,7 +45,7 @@ func (b *Broker) shareGroupDescribe(ctx context.Context, req *kmsg.ShareGroupDes
 }
 
 // errHiddenTopics is Kafka's error for describing a group whose topics the client may not describe.
-var errHiddenTopics = refuse(kerr.TopicAuthorizationFailed,
+var errHiddenTopics = kafkaerr.New(kerr.TopicAuthorizationFailed,
 	"The group has described topic(s) that the client is not authorized to describe.")
 
 func refusedShareDescription(group string, err error) kmsg.ShareGroupDescribeResponseGroup {
@@ -53,14 +55,14 @@ func refusedShareDescription(group string, err error) kmsg.ShareGroupDescribeRes
 	return one
 }
 
-// describeShared returns an error unless the client may describe every topic that is assigned to g's members.
-func (p *clientPermissions) describeShared(g *kmsg.ShareGroupDescribeResponseGroup) error {
+// requireSharedTopics returns an error unless the client may describe every topic that is assigned to g's members.
+func requireSharedTopics(p *access.Permissions, g *kmsg.ShareGroupDescribeResponseGroup) error {
 	if p == nil {
 		return nil
 	}
 	for _, member := range g.Members {
 		for _, t := range member.Assignment.TopicPartitions {
-			if err := p.require(acl.Describe, acl.Topic, t.Topic); err != nil {
+			if err := p.Require(acl.Describe, acl.Topic, t.Topic); err != nil {
 				return err
 			}
 		}

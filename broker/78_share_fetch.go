@@ -13,6 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/broker/share"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/protocol"
@@ -135,11 +138,11 @@ var errSessionSuperseded = fmt.Errorf("another request of the share session came
 func checkShareFetch(req *kmsg.ShareFetchRequest, acknowledges bool) error {
 	switch {
 	case req.ShareAcquireMode < 0 || req.ShareAcquireMode > 1:
-		return refuse(kerr.InvalidRequest, "Unknown share acquire mode id: %d", req.ShareAcquireMode)
+		return kafkaerr.New(kerr.InvalidRequest, "Unknown share acquire mode id: %d", req.ShareAcquireMode)
 	case req.IsRenewAck && (req.MaxBytes != 0 || req.MinBytes != 0 || req.MaxRecords != 0 || req.MaxWaitMillis != 0):
-		return refuse(kerr.InvalidRequest, "maxBytes, minBytes, maxRecords and maxWaitMs must be 0 if isRenewAck is true.")
+		return kafkaerr.New(kerr.InvalidRequest, "maxBytes, minBytes, maxRecords and maxWaitMs must be 0 if isRenewAck is true.")
 	case req.ShareSessionEpoch == 0 && acknowledges:
-		return refuse(kerr.InvalidRequest, "The request that begins a share session cannot acknowledge records.")
+		return kafkaerr.New(kerr.InvalidRequest, "The request that begins a share session cannot acknowledge records.")
 	}
 	return nil
 }
@@ -188,7 +191,7 @@ func (b *Broker) updateSession(s *share.Session, req *kmsg.ShareFetchRequest) er
 		limit += len(t.partitions)
 	}
 	if len(s.Partitions) > limit {
-		return refuse(kerr.InvalidRequest, "A share session can have at most %d partitions, %d more than the cluster.",
+		return kafkaerr.New(kerr.InvalidRequest, "A share session can have at most %d partitions, %d more than the cluster.",
 			limit, spareSessionPartitions)
 	}
 	return nil
@@ -198,9 +201,9 @@ func (b *Broker) updateSession(s *share.Session, req *kmsg.ShareFetchRequest) er
 func (r *shareFetchReply) init(ctx context.Context, b *Broker, req *kmsg.ShareFetchRequest, member string, s share.Settings) {
 	r.b, r.request = b, protocol.RequestFrom(ctx)
 	r.version = req.Version
-	r.maxBytes = b.quotas.consumerWindow(r.request, int(min(max(req.MaxBytes, 0), b.settings().fetchMaxBytes)))
+	r.maxBytes = b.server.Quotas().ConsumerWindow(r.request, int(min(max(req.MaxBytes, 0), b.settings().FetchMaxBytes)))
 	r.minBytes = int64(min(int(req.MinBytes), r.maxBytes))
-	r.maxBytes = min(r.maxBytes, replyLimit(b.server.writing.Load()))
+	r.maxBytes = min(r.maxBytes, replyLimit(b.server.Writing.Load()))
 	r.records = int64(req.MaxRecords)
 	r.fetch.Settings, r.fetch.Member = s, member
 	r.fetch.Exact = req.ShareAcquireMode == 1
@@ -212,9 +215,9 @@ func (r *shareFetchReply) init(ctx context.Context, b *Broker, req *kmsg.ShareFe
 
 // list adds an item for each partition of the session, in the round-robin order in which they deliver records. Topics
 // that the client may not read get an authorization error.
-func (r *shareFetchReply) list(s *share.Session, p *clientPermissions) {
+func (r *shareFetchReply) list(s *share.Session, p *access.Permissions) {
 	for _, part := range s.Turns() {
-		r.items = append(r.items, shareItem{part: part, missing: p.requireTopic(acl.Read, "", part.Topic, true)})
+		r.items = append(r.items, shareItem{part: part, missing: p.RequireTopic(acl.Read, "", part.Topic, true)})
 	}
 }
 
@@ -273,9 +276,9 @@ func (r *shareFetchReply) wait(ctx context.Context, group string, maxWait time.D
 		if r.acquire(ctx) || !waits {
 			return nil
 		}
-		since := beginWait(ctx)
+		since := server.BeginWait(ctx)
 		woken := waitAny(ctx, timer, r.moved)
-		endWait(ctx, since)
+		server.EndWait(ctx, since)
 		if !woken {
 			gone := context.Cause(ctx)
 			if gone != nil {
@@ -359,7 +362,7 @@ func (r *shareFetchReply) Outcome() protocol.Outcome {
 
 // release returns the reply and its buffer to their pools.
 func (r *shareFetchReply) release() {
-	r.b.buffers.put(r.batches)
+	r.b.server.Buffers().Put(r.batches)
 	clear(r.items)
 	clear(r.moved)
 	*r = shareFetchReply{items: r.items[:0], moved: r.moved[:0], fetch: r.fetch.Reset()}

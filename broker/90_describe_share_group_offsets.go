@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/group/consumer"
+	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	sharestore "github.com/oncelog/oncelog/broker/share/store"
@@ -41,7 +42,7 @@ func (b *Broker) describeShareGroupOffsets(
 		result := shareOffsetsResult(requested, nil)
 		err := b.requireShareGroups()
 		if err == nil {
-			err = p.require(acl.Describe, acl.Group, requested.GroupID)
+			err = p.Require(acl.Describe, acl.Group, requested.GroupID)
 		}
 		if err == nil {
 			err = b.listSharePartitions(ctx, p, &requested, &result)
@@ -91,7 +92,7 @@ func shareOffsetsResult(requested kmsg.DescribeShareGroupOffsetsRequestGroup, er
 //
 // Errors: those of SharePartitions.
 func (b *Broker) listSharePartitions(
-	ctx context.Context, p *clientPermissions, requested *kmsg.DescribeShareGroupOffsetsRequestGroup, result *shareOffsetsOfGroup,
+	ctx context.Context, p *access.Permissions, requested *kmsg.DescribeShareGroupOffsetsRequestGroup, result *shareOffsetsOfGroup,
 ) error {
 	topics := requested.Topics
 	if topics == nil {
@@ -105,7 +106,7 @@ func (b *Broker) listSharePartitions(
 	for _, t := range topics {
 		topic := protocol.Append(&result.Topics)
 		topic.Topic = t.Topic
-		refused := p.require(acl.Describe, acl.Topic, t.Topic)
+		refused := p.Require(acl.Describe, acl.Topic, t.Topic)
 		for _, index := range t.Partitions {
 			one := protocol.Append(&topic.Partitions)
 			one.Partition, one.StartOffset = index, -1
@@ -121,11 +122,11 @@ func (b *Broker) listSharePartitions(
 // describableTopics groups partitions by topic in the form of a request, omitting topics that do not exist or that the
 // client may not describe.
 func (b *Broker) describableTopics(
-	p *clientPermissions, partitions []consumer.Partition,
+	p *access.Permissions, partitions []consumer.Partition,
 ) (topics []kmsg.DescribeShareGroupOffsetsRequestGroupTopic) {
 	for _, one := range partitions { // sorted by topic
 		t, exists := b.image().TopicByID(one.Topic)
-		if !exists || !p.may(acl.Describe, acl.Topic, t.Name) {
+		if !exists || !p.May(acl.Describe, acl.Topic, t.Name) {
 			continue
 		}
 		if n := len(topics); n == 0 || topics[n-1].Topic != t.Name {

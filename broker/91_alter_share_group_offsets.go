@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -21,12 +22,12 @@ func (b *Broker) alterShareGroupOffsets(
 		return err
 	}
 	p := b.permissionsOf(ctx)
-	if err := p.require(acl.Read, acl.Group, req.GroupID); err != nil {
+	if err := p.Require(acl.Read, acl.Group, req.GroupID); err != nil {
 		return err
 	}
 	var refused []kmsg.AlterShareGroupOffsetsResponseTopic
-	mayRead := func(t *kmsg.AlterShareGroupOffsetsRequestTopic) error { return p.require(acl.Read, acl.Topic, t.Topic) }
-	req.Topics = permitted(p, req.Topics, mayRead, func(t *kmsg.AlterShareGroupOffsetsRequestTopic, err error) {
+	mayRead := func(t *kmsg.AlterShareGroupOffsetsRequestTopic) error { return p.Require(acl.Read, acl.Topic, t.Topic) }
+	req.Topics = access.Permitted(p, req.Topics, mayRead, func(t *kmsg.AlterShareGroupOffsetsRequestTopic, err error) {
 		topic := protocol.Append(&refused)
 		topic.Topic = t.Topic
 		for _, requested := range t.Partitions {

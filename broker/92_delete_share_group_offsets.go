@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -21,14 +22,14 @@ func (b *Broker) deleteShareGroupOffsets(
 		return err
 	}
 	p := b.permissionsOf(ctx)
-	if err := p.require(acl.Delete, acl.Group, req.GroupID); err != nil {
+	if err := p.Require(acl.Delete, acl.Group, req.GroupID); err != nil {
 		return err
 	}
 	var refused []kmsg.DeleteShareGroupOffsetsResponseTopic
 	mayRead := func(t *kmsg.DeleteShareGroupOffsetsRequestTopic) error {
-		return p.require(acl.Read, acl.Topic, t.Topic)
+		return p.Require(acl.Read, acl.Topic, t.Topic)
 	}
-	req.Topics = permitted(p, req.Topics, mayRead, func(t *kmsg.DeleteShareGroupOffsetsRequestTopic, err error) {
+	req.Topics = access.Permitted(p, req.Topics, mayRead, func(t *kmsg.DeleteShareGroupOffsetsRequestTopic, err error) {
 		topic := protocol.Append(&refused)
 		topic.Topic = t.Topic
 		topic.ErrorCode, topic.ErrorMessage = protocol.Code(err), protocol.Message(err)

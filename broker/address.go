@@ -5,14 +5,12 @@ import (
 	"context"
 	"net"
 	"slices"
-	"strconv"
 
+	"github.com/oncelog/oncelog/broker/internal/hostport"
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
-
-// localhost is the host that is advertised to a local client when the broker listens on all interfaces.
-const localhost = "localhost"
 
 // addressFor returns the address at which the client of the request in ctx should dial node. That is the entry of
 // advertised.listeners for the client's listener or, by default, the address that the client itself dialed.
@@ -31,8 +29,8 @@ func (b *Broker) addressOn(conn *protocol.Conn, node *cluster.Broker) (host stri
 			host, port = l.Host, l.Port
 		}
 	}
-	if host == localhost && conn != nil && conn.Local != nil { // both brokers are on one machine, which the client can reach
-		if b.plan.advertised[conn.Listener].host == "" {
+	if host == hostport.Localhost && conn != nil && conn.Local != nil { // both brokers are on one machine, which the client can reach
+		if b.plan.Advertised[conn.Listener].Host == "" {
 			host, _ = b.ownAddress(conn)
 		}
 	}
@@ -41,14 +39,14 @@ func (b *Broker) addressOn(conn *protocol.Conn, node *cluster.Broker) (host stri
 
 // ownAddress returns the address that this broker advertises for itself to the client of conn.
 func (b *Broker) ownAddress(conn *protocol.Conn) (host string, port int32) {
-	advertised := b.plan.advertised[conn.Listener]
-	if advertised.host != "" {
-		return advertised.host, int32(advertised.port)
+	advertised := b.plan.Advertised[conn.Listener]
+	if advertised.Host != "" {
+		return advertised.Host, int32(advertised.Port)
 	}
-	host, port = splitAddress(conn.Local)
-	port = cmp.Or(int32(advertised.port), port)
+	host, port = hostport.SplitAddr(conn.Local)
+	port = cmp.Or(int32(advertised.Port), port)
 	if ip := net.ParseIP(host); ip != nil && ip.IsLoopback() && b.isWildcardListener(conn.Listener) || b.cfg.Forwarded != nil && b.cfg.Forwarded(conn.Local, conn.Remote) {
-		host = localhost
+		host = hostport.Localhost
 	}
 	return b.override(host, port)
 }
@@ -60,35 +58,20 @@ func (b *Broker) override(host string, port int32) (string, int32) {
 
 // isWildcardListener reports whether the named listener is bound to all interfaces, of both IPv4 and IPv6.
 func (b *Broker) isWildcardListener(name string) bool {
-	return slices.ContainsFunc(b.plan.listen, func(l listener) bool { return l.name == name && (l.host == "" || l.host == "::") })
+	return slices.ContainsFunc(b.plan.Listen, func(l settings.Listener) bool { return l.Name == name && (l.Host == "" || l.Host == "::") })
 }
 
 // registeredAddress returns the address that this broker registers in the cluster metadata for the listener on, which
 // is bound to bound. Other nodes advertise it to their clients.
-func (b *Broker) registeredAddress(on listener, bound net.Addr) (host string, port int32) {
-	advertised := b.plan.advertised[on.name]
-	if advertised.host != "" {
-		return advertised.host, int32(advertised.port)
+func (b *Broker) registeredAddress(on settings.Listener, bound net.Addr) (host string, port int32) {
+	advertised := b.plan.Advertised[on.Name]
+	if advertised.Host != "" {
+		return advertised.Host, int32(advertised.Port)
 	}
-	host, port = splitAddress(bound)
-	port = cmp.Or(int32(advertised.port), port)
-	if ip := net.ParseIP(host); on.host == localhost || ip == nil || ip.IsUnspecified() {
-		host = localhost
+	host, port = hostport.SplitAddr(bound)
+	port = cmp.Or(int32(advertised.Port), port)
+	if ip := net.ParseIP(host); on.Host == hostport.Localhost || ip == nil || ip.IsUnspecified() {
+		host = hostport.Localhost
 	}
 	return b.override(host, port)
-}
-
-func splitAddress(a net.Addr) (host string, port int32) { return splitHostPort(a.String()) }
-
-// splitHostPort splits "host:port". Any other text is returned as the host, and an invalid port as 0.
-func splitHostPort(address string) (host string, port int32) {
-	host, text, err := net.SplitHostPort(address)
-	if err != nil {
-		return address, 0
-	}
-	n, err := strconv.ParseUint(text, 10, 16)
-	if err != nil {
-		return host, 0
-	}
-	return host, int32(n)
 }

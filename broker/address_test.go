@@ -4,6 +4,7 @@ import (
 	"net"
 	"testing"
 
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -22,7 +23,11 @@ func TestOwnAddress(t *testing.T) {
 		"the host's side of a mapped port":         {nil, Config{Forwarded: func(_, remote net.Addr) bool { return remote.String() == "172.17.0.1:40000" }}, "172.17.0.2:9092", "localhost:9092"},
 		"the outer port of a container":            {nil, Config{AdvertisedHost: "docker.test", AdvertisedPort: 32768}, "172.17.0.2:9092", "docker.test:32768"},
 	} {
-		plan, err := mustSettings(t, c.static).plan()
+		s, err := settings.New(c.static, nil, nil, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		plan, err := s.Plan()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,9 +7,6 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// maxKey is greater than every API key.
-const maxKey = 128
-
 // apis returns the table of all supported APIs with their lowest and highest versions. ApiVersions, the dispatcher,
 // docs/apis.md and the sweep test all derive from it.
 func (b *Broker) apis() []protocol.API {

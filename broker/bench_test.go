@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"net"
 	"os"
 	"strconv"
@@ -16,30 +17,56 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A wire is a fake socket whose peer is the benchmark. Requests are served by the real connection code, in the
-// benchmark's goroutine.
+// A wire is a fake socket whose peer is the benchmark. The broker's server serves it like any connection.
 type wire struct {
 	net.Conn
-	conn   *conn
-	asked  []byte // not read yet
-	answer []byte
+	requests chan []byte
+	idle     chan struct{} // receives a value when the server waits for a request; closed with the connection
+	asked    []byte        // not read yet
+	serving  bool          // the last request has no response yet
+	answer   []byte
 }
 
+// A wireListener accepts one connection.
+type wireListener struct {
+	net.Listener
+	next *wire
+}
+
+func (l *wireListener) Accept() (net.Conn, error) {
+	w := l.next
+	if w == nil {
+		return nil, net.ErrClosed
+	}
+	l.next = nil
+	return w, nil
+}
+
+func (*wireListener) Close() error { return nil }
+
 func newWire(tb testing.TB, b *Broker) *wire {
-	w := new(wire)
-	info := &protocol.Conn{ID: 1, Listener: "PLAINTEXT", Local: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9092}, Remote: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 40000}, Host: "/127.0.0.1"}
-	w.conn = newConn(b.server, w, info, b.endpoints[0])
-	tb.Cleanup(func() { w.conn.cancel(errPeerGone) })
+	w := &wire{requests: make(chan []byte), idle: make(chan struct{})}
+	b.server.Serve(&wireListener{next: w}, b.endpoints.At(0))
+	<-w.idle
+	tb.Cleanup(func() {
+		close(w.requests)
+		<-w.idle
+	})
 	return w
 }
 
-// Read returns the pending request bytes. If there are none, it returns a timeout.
+// Read returns the bytes of the next request. It returns a timeout if the server reads ahead during a request.
 func (w *wire) Read(p []byte) (int, error) {
+	if !w.serving {
+		w.idle <- struct{}{}
+		if w.asked, w.serving = <-w.requests; !w.serving {
+			return 0, io.EOF
+		}
+	}
 	if len(w.asked) == 0 {
 		return 0, os.ErrDeadlineExceeded
 	}
@@ -49,25 +76,28 @@ func (w *wire) Read(p []byte) (int, error) {
 }
 
 func (w *wire) Write(p []byte) (int, error) {
-	w.answer = append(w.answer[:0], p...)
+	w.answer = append(w.answer, p...)
+	w.serving = false
 	return len(p), nil
 }
 
+func (w *wire) Close() error {
+	close(w.idle)
+	return nil
+}
+
+func (*wire) LocalAddr() net.Addr              { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9092} }
+func (*wire) RemoteAddr() net.Addr             { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 40000} }
 func (*wire) SetReadDeadline(time.Time) error  { return nil }
 func (*wire) SetWriteDeadline(time.Time) error { return nil }
 
-// ask has the broker's connection code read and handle one request frame, like one iteration of conn.run. The response
-// is left in w.answer, and an error fails the test.
+// ask sends one request frame, and waits until its response is in w.answer.
 func (w *wire) ask(tb testing.TB, frame []byte) {
-	w.asked = frame
-	got, err := w.conn.nextRequest()
-	if err != nil {
-		tb.Fatal(err)
+	w.answer = w.answer[:0]
+	w.requests <- frame
+	if _, open := <-w.idle; !open {
+		tb.Fatal("the broker has closed the connection")
 	}
-	if err := w.conn.handleRequest(got); err != nil {
-		tb.Fatal(err)
-	}
-	w.conn.server.buffers.put(got)
 }
 
 // decode decodes the last response that w received into as, in the given version, and returns as.

@@ -9,7 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -19,11 +18,15 @@ import (
 
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/broker/group"
+	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/broker/internal/hostport"
+	"github.com/oncelog/oncelog/broker/internal/membership"
+	"github.com/oncelog/oncelog/broker/internal/server"
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
 	"github.com/oncelog/oncelog/broker/share"
 	sharestore "github.com/oncelog/oncelog/broker/share/store"
-	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/iomutex"
@@ -51,16 +54,17 @@ const (
 // Requests run in the goroutines of their connections, and topics.run applies changes of the metadata. The components
 // have goroutines of their own, which Close stops.
 //
-// Open sets the fields, and most of them are not assigned again. The exceptions are met and clock, which their mutexes
-// guard, and the atomic flags. Fields that hold a component by value (schemas, clientGate, fetchers, pausedReplicas,
+// Open sets the fields, and most of them are not assigned again. The exceptions are clock, which its mutex
+// guards, and the atomic flags. Fields that hold a component by value (schemas, clientGate, fetchers, pausedReplicas,
 // readerEvents and fileCounter) also change, and synchronize their own state.
 type Broker struct {
 	cfg    Config
 	logger *slog.Logger
 	events event.Sink
-	plan   listenerPlan
+	plan   settings.Plan
 	lock   io.Closer
 
+	member   *membership.Member
 	node     *replication.Node
 	metadata *cluster.Metadata
 	caughtUp bool // at startup, the metadata was as recent as the controller's
@@ -73,29 +77,20 @@ type Broker struct {
 	schemas     registrystore.Leader
 
 	table         *protocol.Table
-	server        *server
-	clientGate    clientGate
-	buffers       *bufferPool
+	server        *server.Server
+	clientGate    server.Gate
 	sessions      *sessionCache
 	fetchers      fetching.Tracker
-	history       *fetching.History // nil if events are off
-	authorizer    *authorizer       // nil if every client may do everything
-	quotas        *quotas
+	history       *fetching.History  // nil if events are off
+	authorizer    *access.Authorizer // nil if every client may do everything
 	decompressing *record.Budget
 	metrics       *metrics
 	listening     []net.Addr
-	endpoints     []*endpoint // those of plan.listen, then the one for other nodes, if any
+	endpoints     *server.Endpoints // those of plan.listen, then the one for other nodes, if any
 	dir           string
-	address       string         // where other nodes reach this one; empty for a single broker
-	gate          *nodeGate      // nil if every node may connect
-	guard         *foundingGuard // nil for a single broker
 
 	pausedReplicas replicaPauses
 	readerEvents   readerEventLimit
-
-	metMu     sync.Mutex // guards met and its copy in the data directory
-	met       map[int32]string
-	dismissed atomic.Bool // this broker's removal from the cluster has been logged
 
 	openFiles      func() (open, limit int, err error)
 	fileCounter    fileCounter
@@ -115,7 +110,10 @@ type Broker struct {
 // Errors: ErrConfig for invalid settings, which are reported together; a data directory that another process has locked
 // or that a newer release wrote; a listener that cannot be opened.
 func Open(ctx context.Context, cfg Config) (*Broker, error) {
-	b := &Broker{cfg: cfg.WithDefaults(), closed: make(chan struct{}), serving: make(chan struct{}), clockMu: iomutex.New(), markerSessions: new(txn.Sessions), buffers: new(bufferPool), sessions: newSessionCache()}
+	b := &Broker{
+		cfg: cfg.WithDefaults(), closed: make(chan struct{}), serving: make(chan struct{}), clockMu: iomutex.New(),
+		markerSessions: new(txn.Sessions), sessions: newSessionCache(),
+	}
 	b.openFiles = b.fileCounter.count
 	b.logger = b.cfg.Logger
 	b.decompressing = record.NewBudget(decompressBudget)
@@ -125,46 +123,45 @@ func Open(ctx context.Context, cfg Config) (*Broker, error) {
 			return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 		}
 	}
-	s, err := newSettings(b.cfg.Properties, nil, nil, nil)
+	s, err := settings.New(b.cfg.Properties, nil, nil, nil)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	if err := auth.CheckClasses(b.cfg.Properties); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
-	if b.plan, err = s.plan(); err != nil {
+	if b.plan, err = s.Plan(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
-	for _, l := range b.plan.listen {
-		e, err := b.newEndpoint(l.name, s)
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrConfig, err)
-		}
-		b.endpoints = append(b.endpoints, e)
-	}
-	if b.authorizer, err = newAuthorizer(s); err != nil {
+	b.endpoints = &server.Endpoints{FS: b.cfg.FS, Dial: b.cfg.Dial, Image: b.image, Logger: b.logger}
+	if err := b.endpoints.Open(b.plan.Listen, s); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
-	if unknown := unknownNames(b.cfg.Properties); len(unknown) > 0 {
-		b.logger.Warn("these settings have no effect", "names", withSuggestions(unknown))
+	if b.cfg.Events == nil && s.EventsKept > 0 {
+		b.cfg.Events = event.NewRing(int(s.EventsKept))
 	}
-	b.warnOfTextPlaceholders(b.cfg.Properties)
-	b.warnOfZooKeeper(s)
-	b.warnOfSelector(s)
+	b.events = b.cfg.Events.Sink(s.NodeID)
+	b.authorizer, err = access.New(s, access.Config{
+		Image: b.image, Events: b.events, Logger: b.logger,
+		Go: func(task func(context.Context)) { b.server.Go(task) }, // the server exists before the first request
+	})
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	s.Warn(b.logger, b.cfg.providers())
 	b.checkInternal(s)
-	if b.cfg.Events == nil && s.eventsKept > 0 {
-		b.cfg.Events = event.NewRing(int(s.eventsKept))
-	}
-	b.events = b.cfg.Events.Sink(s.nodeID)
 	if b.events.On() {
-		b.history = fetching.NewHistory(s.nodeID)
+		b.history = fetching.NewHistory(s.NodeID)
 	}
 	b.metrics = newMetrics(b)
 	b.topics = newTopics(b, s)
-	if b.authorizer != nil && len(b.authorizer.superUsers) == 0 {
+	if b.authorizer != nil && !b.authorizer.HasSuperUsers() {
 		b.logger.Warn("authorizer.class.name is set without super.users: only users whom an ACL already allows it can grant permissions")
 	}
-	b.quotas = &quotas{b: b}
+	b.member = membership.New(membership.Config{
+		Settings: s, Plan: b.plan, Endpoints: b.endpoints, Authorizer: b.authorizer, JoinCall: peerJoin,
+		FS: b.cfg.FS, Listen: b.cfg.Listen, Dial: b.cfg.Dial, Logger: b.logger,
+	})
 	if err := b.start(ctx, s); err != nil {
 		return nil, errors.Join(err, b.Close(context.WithoutCancel(ctx)))
 	}
@@ -173,22 +170,9 @@ func Open(ctx context.Context, cfg Config) (*Broker, error) {
 	return b, nil
 }
 
-// WithDefaults returns a copy of c with defaults for FS, Logger, Listen and Dial where they are nil.
-func (c Config) WithDefaults() Config {
-	c.FS = cmp.Or(c.FS, vfs.OS)
-	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
-	if c.Listen == nil {
-		c.Listen = net.Listen
-	}
-	if c.Dial == nil {
-		c.Dial = new(net.Dialer).DialContext
-	}
-	return c
-}
-
 // start starts all layers in order, from storage to listeners. If it fails, the caller must call Close to stop the
 // parts that have started.
-func (b *Broker) start(ctx context.Context, s *settings) error {
+func (b *Broker) start(ctx context.Context, s *settings.Broker) error {
 	if err := b.openStorage(ctx, s); err != nil {
 		return err
 	}
@@ -207,81 +191,92 @@ func (b *Broker) start(ctx context.Context, s *settings) error {
 	background, cancel := context.WithCancel(context.Background())
 	b.cancel = cancel
 	b.clock = b.ClockAhead() // a broker that has just started has no clock changes to apply
-	if err := b.removeStalePartitions(ctx, s.logDirs[0]); err != nil {
+	if err := b.removeStalePartitions(ctx, s.LogDirs[0]); err != nil {
 		return fmt.Errorf("log.dirs: %w", err)
 	}
 	close(b.serving)
 	b.topics.reconcile(ctx, b.metadata.Image())
 	b.following.Store(true)
+	b.member.MarkStarted()
 	b.tasks.Go(func() { b.topics.run(background) })
-	if b.plan.joins {
-		b.tasks.Go(func() { b.metadata.KeepMembers(background, b.node.Hears) })
-		b.tasks.Go(func() { b.guard.announce(background) })
-	}
-	if b.gate != nil {
-		b.tasks.Go(func() { b.gate.run(background) })
-	}
+	b.member.Run(background, &b.tasks)
 	b.tasks.Go(func() { (&controller{b: b}).run(background) })
 	b.tasks.Go(func() { b.keepSchemas(background) })
-	if slices.ContainsFunc(b.endpoints, func(e *endpoint) bool { return usesTLS(e.protocol) }) {
-		b.tasks.Go(func() { b.watchCertificates(background) })
+	if b.endpoints.AnyUsesTLS() {
+		b.tasks.Go(func() { b.endpoints.WatchCertificates(background, b.settings) })
 	}
 	if err := b.listen(ctx, s); err != nil {
 		return err
 	}
-	if b.guard != nil {
-		b.tasks.Go(func() { b.guard.disconnectWhenDisplaced(background) })
+	if b.plan.Joins {
+		b.tasks.Go(func() { b.disconnectWhenDisplaced(background) })
 	}
 	return nil
 }
 
 // listen opens the client listeners, registers their addresses in the cluster metadata, waits for partition leaders,
 // and starts accepting connections.
-func (b *Broker) listen(ctx context.Context, s *settings) error {
-	b.server = newServer(b.table, b.settings, b.logger, b.buffers)
-	b.server.observe = b.metrics.request
-	b.server.quotas = b.quotas
-	b.server.hasHistory = b.history != nil
-	b.server.clientGate = &b.clientGate
+func (b *Broker) listen(ctx context.Context, s *settings.Broker) error {
+	b.server = server.New(server.Config{
+		Table: b.table, Settings: b.settings, Logger: b.logger,
+		Quotas: server.NewQuotas(b.image, b.settings), Gate: &b.clientGate, HasHistory: b.history != nil,
+		Served: b.metrics.request, Silent: b.forgetFetcher, Ended: b.shares.EndConnection,
+	})
 	if b.cfg.ClientsWait {
-		b.clientGate.apply(gateRequest{Client: rand.Text()}, nil)
+		b.clientGate.Apply(server.GateRequest{Client: rand.Text()}, nil)
 	}
-	b.server.ended, b.server.silent = b.shares.EndConnection, b.forgetFetcher
 	var opened []net.Listener
 	closeAll := func() {
 		for _, l := range opened {
 			_ = l.Close() // it has accepted no connection
 		}
 	}
-	node := cluster.Broker{ID: s.nodeID, Rack: s.rack, Address: b.address}
-	for _, l := range b.plan.listen {
-		listener, err := protocol.Listen(b.cfg.Listen, l.address())
+	node := cluster.Broker{ID: s.NodeID, Rack: s.Rack, Address: b.member.Address()}
+	for _, l := range b.plan.Listen {
+		listener, err := protocol.Listen(b.cfg.Listen, l.Address())
 		if err != nil {
 			closeAll()
-			return fmt.Errorf("listeners: %s: %w", l.name, err)
+			return fmt.Errorf("listeners: %s: %w", l.Name, err)
 		}
 		opened = append(opened, listener)
 		b.listening = append(b.listening, listener.Addr())
 		host, port := b.registeredAddress(l, listener.Addr())
-		node.Listeners = append(node.Listeners, cluster.Listener{Name: l.name, Protocol: s.protocolOf(l.name), Host: host, Port: port})
+		node.Listeners = append(node.Listeners, cluster.Listener{Name: l.Name, Protocol: s.ProtocolOf(l.Name), Host: host, Port: port})
 	}
 	if err := b.register(ctx, node); err != nil {
 		closeAll()
 		return fmt.Errorf("register the broker: %w", err)
 	}
-	if err := cmp.Or(b.awaitLeaders(ctx), b.guard.checkDisplaced()); err != nil {
+	if err := cmp.Or(b.awaitLeaders(ctx), b.member.Conflict()); err != nil {
 		closeAll()
 		return err
 	}
 	b.keepReserve()
 	for i, l := range opened {
-		b.server.serve(l, b.endpoints[i])
-		b.logger.Info("listening", "listener", b.plan.listen[i].name, "address", l.Addr().String())
-		if ip := net.ParseIP(hostOf(l.Addr())); ip != nil && !ip.IsLoopback() && !b.endpoints[i].identifies() && b.authorizer == nil {
-			b.logger.Warn("the listener is open to the network without authentication: every client that reaches it can read, write and delete. To require a login, set the protocol of the listener to SASL_SSL (listener.security.protocol.map)", "listener", b.plan.listen[i].name, "address", l.Addr().String())
+		b.server.Serve(l, b.endpoints.At(i))
+		b.logger.Info("listening", "listener", b.plan.Listen[i].Name, "address", l.Addr().String())
+		if ip := net.ParseIP(hostport.Host(l.Addr())); ip != nil && !ip.IsLoopback() && !b.endpoints.At(i).Identifies() && b.authorizer == nil {
+			b.logger.Warn("the listener is open to the network without authentication: every client that reaches it can read, "+
+				"write and delete. To require a login, set the protocol of the listener to SASL_SSL (listener.security.protocol.map)",
+				"listener", b.plan.Listen[i].Name, "address", l.Addr().String())
 		}
 	}
 	return nil
+}
+
+// disconnectWhenDisplaced disconnects all clients once another cluster claims this broker's
+// address. Clients of that cluster would get producer ids and offsets from the wrong history.
+func (b *Broker) disconnectWhenDisplaced(ctx context.Context) {
+	select {
+	case <-b.member.Displaced():
+	case <-ctx.Done():
+		return
+	}
+	b.logger.Error("this broker no longer serves clients, because a running cluster with other data has it as a member. "+
+		"To join that cluster, stop this broker and start it with an empty data directory", "error", b.member.Conflict())
+	if err := b.server.Disconnect(); err != nil {
+		b.logger.Error("could not close a listener", "error", err)
+	}
 }
 
 // register records this broker in the cluster metadata, checks the cluster id, and sets the feature levels of Config.Features.
@@ -289,7 +284,7 @@ func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 	if _, err := b.metadata.RegisterBroker(ctx, node); err != nil {
 		return err
 	}
-	if want, is := b.settings().clusterID, b.ClusterID(); b.plan.joins && is != want {
+	if want, is := b.settings().ClusterID, b.ClusterID(); b.plan.Joins && is != want {
 		return fmt.Errorf("the folder belongs to cluster.id %q, not %q: set that cluster.id, or name another folder: %w", is, want, ErrConfig)
 	}
 	for name, level := range b.cfg.Features {
@@ -314,7 +309,7 @@ func (b *Broker) Close(ctx context.Context) error {
 		}
 		b.handOver(ctx)
 		if b.server != nil {
-			all = append(all, b.server.stop(ctx, b.stopBackgroundWork))
+			all = append(all, b.server.Stop(ctx, b.stopBackgroundWork))
 		}
 		b.stopBackgroundWork()
 		if b.metadata != nil {
@@ -326,7 +321,9 @@ func (b *Broker) Close(ctx context.Context) error {
 		if b.lock != nil {
 			all = append(all, b.lock.Close())
 		}
-		b.buffers.close()
+		if b.server != nil {
+			b.server.Buffers().Close()
+		}
 	})
 	return errors.Join(all...)
 }
@@ -370,12 +367,17 @@ func (b *Broker) NodeID() int32 { return b.nodeID() }
 func (b *Broker) ClusterID() string { return b.image().ClusterID }
 
 // settings returns the settings that are currently in effect.
-func (b *Broker) settings() *settings { return b.topics.load().settings }
+func (b *Broker) settings() *settings.Broker { return b.topics.load().settings }
 
 // image returns this node's latest snapshot of the cluster metadata.
 func (b *Broker) image() *cluster.Image { return b.metadata.Image() }
 
-func (b *Broker) nodeID() int32 { return b.settings().nodeID }
+func (b *Broker) nodeID() int32 { return b.settings().NodeID }
+
+// permissionsOf returns the permissions of the client whose request is in ctx.
+func (b *Broker) permissionsOf(ctx context.Context) *access.Permissions {
+	return b.authorizer.For(ctx)
+}
 
 func nodeName(id int32) string { return strconv.Itoa(int(id)) }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -103,9 +104,9 @@ func (b *Broker) moveClock(ctx context.Context, d time.Duration) error {
 		}
 		callCtx, cancel := context.WithTimeout(ctx, clockPeerTime)
 		defer cancel()
-		result, err := askPeer[servedRequest, peerError](callCtx, b, node, peerClock, servedRequest{offset})
+		result, err := askPeer[servedRequest, kafkaerr.Remote](callCtx, b, node, peerClock, servedRequest{offset})
 		if err == nil {
-			err = result.err(node)
+			err = result.Err(node)
 		}
 		return err, err != nil && b.node.Hears(node)
 	})

@@ -1,17 +1,13 @@
 package broker
 
 import (
-	"math"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol"
 )
 
 // After a restart with new limits in server.properties, dynamic settings that violate them are clamped, and other
@@ -37,77 +33,10 @@ func TestDynamicSettingsOutliveNewLimits(t *testing.T) {
 		b, _ = openOn(t, disk, limits)
 		synctest.Wait()
 		s := b.settings()
-		if s.share.assignment != 5*time.Second || s.consumerAssignment != 100*time.Millisecond || s.minInSyncReplicas != 3 {
+		if s.GroupDefaults().Share.Assignment != 5*time.Second || s.GroupDefaults().Assignment != 100*time.Millisecond ||
+			s.MinInSyncReplicas != 3 {
 			t.Errorf("the intervals are %v and %v, and min.insync.replicas %d; want 5s, 100ms and 3",
-				s.share.assignment, s.consumerAssignment, s.minInSyncReplicas)
+				s.GroupDefaults().Share.Assignment, s.GroupDefaults().Assignment, s.MinInSyncReplicas)
 		}
 	})
-}
-
-// nearestValid clamps each dynamic setting with limits to them. It drops and reports a value that only a newer release
-// accepts, without affecting the others.
-func TestDynamicSettingsAreMadeValid(t *testing.T) {
-	bounded := 0
-	for _, k := range brokerKeys.keys {
-		kind, rest, _ := strings.Cut(strings.TrimPrefix(k.name, "group."), ".")
-		least, most := "group."+kind+".min."+rest, "group."+kind+".max."+rest
-		if !k.dynamic || brokerKeys.byName[most] == nil {
-			continue
-		}
-		bounded++
-		static := map[string]string{k.name: "850", least: "800", most: "900"}
-		for set, want := range map[string]string{"0": "800", "820": "820", "10000": "900"} {
-			dynamic := map[string]string{k.name: set, "log.retention.ms": "3600000", "compression.type": "brotli"}
-			valid, err := mustSettings(t, static).nearestValid(dynamic)
-			if err == nil || !strings.Contains(err.Error(), "brotli") {
-				t.Errorf("%s: the error does not name the wrong compression type: %v", k.name, err)
-			}
-			s, err := newSettings(static, valid, nil, nil)
-			if err != nil {
-				t.Fatalf("%s=%s: %v", k.name, set, err)
-			}
-			if s.values[k.name] != want || s.values["log.retention.ms"] != "3600000" || s.values["compression.type"] != "" {
-				t.Errorf("%s=%s: in force are %v", k.name, set, valid)
-			}
-		}
-	}
-	if bounded != 2 {
-		t.Errorf("%d dynamic settings have limits, want 2", bounded)
-	}
-}
-
-// A broker, topic or group setting that is too large for its integer field is clamped, not truncated to a small number,
-// so a huge share.delivery.count.limit is rejected.
-func TestLargeSettingsStayLarge(t *testing.T) {
-	stayLarge(t, brokerKeys, &settings{})
-	stayLarge(t, topicKeys, &topicSettings{})
-	stayLarge(t, groupKeys, &groupSettings{})
-	err := checkGroupConfigs(map[string]string{"share.delivery.count.limit": "65541"}, mustSettings(t, nil))
-	if protocol.Code(err) != kerr.InvalidConfig.Code {
-		t.Errorf("share.delivery.count.limit=65541: %v", err)
-	}
-}
-
-func stayLarge[S any](t *testing.T, table keyTable[S], s *S) {
-	t.Helper()
-	for _, k := range table.keys {
-		for _, value := range []string{"65541", "4294967301"} { // 5 in the lowest 16 and 32 bits
-			v, err := k.parse(value)
-			if err != nil || k.bind == nil {
-				continue
-			}
-			to := k.bind(s)
-			store(to, v)
-			kept := int64(math.MaxInt16)
-			switch to := to.(type) {
-			case *int16:
-				kept = int64(*to)
-			case *int32:
-				kept = int64(*to)
-			}
-			if kept < math.MaxInt16 {
-				t.Errorf("%s=%s means %d", k.name, value, kept)
-			}
-		}
-	}
 }

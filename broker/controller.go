@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
@@ -69,7 +70,7 @@ func (c *controller) run(ctx context.Context) {
 // checkLostMajorities looks for partitions that have lost their Raft majority and need an unclean election, if the
 // check interval has passed. It returns the time until the next check, which is an hour for a single broker.
 func (c *controller) checkLostMajorities(ctx context.Context) time.Duration {
-	if !c.b.plan.joins {
+	if !c.b.plan.Joins {
 		return time.Hour
 	}
 	if wait := time.Until(c.lastLostCheck.Add(uncleanCheckInterval)); wait > 0 {
@@ -148,7 +149,7 @@ func (c *controller) continueReassignments(ctx context.Context, moving []placedP
 // the voters: those that are being added. After an unclean election, it omits those that are not reachable.
 func (c *controller) awaitedNodes(p *cluster.Partition) []int32 {
 	if p.Recovery != nil {
-		return c.b.heard(p.Adding)
+		return c.b.member.Heard(p.Adding)
 	}
 	return p.Adding
 }
@@ -178,7 +179,7 @@ func (c *controller) metadataOffsets(ctx context.Context, moving []placedPartiti
 
 // changeLocalVoters changes the voters of partitions that this node leads, as far as it gets within moveTime. It
 // returns one result for each move.
-func (b *Broker) changeLocalVoters(ctx context.Context, all []partitionMove) []peerError {
+func (b *Broker) changeLocalVoters(ctx context.Context, all []partitionMove) []kafkaerr.Remote {
 	return runForEach(ctx, all, func(ctx context.Context, m partitionMove) error {
 		p := b.node.Partition(m.ID)
 		if p == nil {
@@ -237,10 +238,10 @@ func awaitedVoter(p *cluster.Partition, members []replication.Member) (node int3
 // nextBalance returns the time until leaders are next balanced, or an hour if balancing is off or the broker is alone.
 func (c *controller) nextBalance() time.Duration {
 	s := c.b.settings()
-	if !s.leaderRebalance || !c.b.plan.joins {
+	if !s.LeaderRebalance || !c.b.plan.Joins {
 		return time.Hour
 	}
-	return time.Until(c.balanced.Add(time.Duration(s.imbalanceSeconds) * time.Second))
+	return time.Until(c.balanced.Add(time.Duration(s.ImbalanceSeconds) * time.Second))
 }
 
 // balanceLeaders moves leaderships back to the preferred replicas where possible (auto.leader.rebalance.enable). It

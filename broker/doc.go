@@ -5,26 +5,20 @@
 // The broker responds to the requests of one connection in order and serves every version that it
 // advertises. Close stops every goroutine that Open started.
 //
-// A request passes through these files in order:
+// This package has the request handlers, and connects the parts. Four parts below internal own their state and do not
+// import it: settings, server (connections, logins and quotas), access (permissions) and membership (the other brokers).
 //
-//	server.go               accepts connections
-//	endpoint.go             holds a listener's TLS and SASL configuration; keyfiles.go reads its files
-//	identify.go             performs the TLS handshake; login.go runs the SASL login
-//	conn.go                 serves requests and writes responses, in one goroutine per connection
-//	conn_read.go            reads a request, within the limits of time and memory
-//	client_gate.go          holds other clients while one has exclusive access
+// The server passes each request to a handler:
+//
 //	apis.go                 lists all supported API keys
 //	NN_name.go              handles the requests of API key NN
-//	permissions.go          checks ACLs; refusal_log.go logs denials
-//	quotas.go               throttles clients
 //	encoder.go              encodes protocol types; produce_encode.go encodes Produce responses
 //
 // Helpers for handlers:
 //
 //	address.go              chooses the addresses that the broker advertises
-//	errors.go               defines the package's errors, and errors with Kafka's wording
+//	errors.go               defines the package's errors
 //	events.go               emits the events of requests
-//	parallel_tasks.go       runs the parts of a request concurrently
 //	repeats.go              limits the entries of a request and removes duplicates
 //	timeout.go              applies the timeouts of admin requests
 //	wait.go                 waits for any of several partitions to change
@@ -67,15 +61,10 @@
 // The node and its cluster:
 //
 //	broker.go               has Open and Close
-//	storage.go              opens the data directory; format.go records its version and owner
-//	membership.go           lets nodes find each other, join and leave
-//	first_broker.go         decides whether an empty broker founds a cluster or joins one
-//	founding.go             identifies a cluster's history; founding_guard.go rejects brokers with another
+//	config.go               has Config, and the exported functions for settings
+//	storage.go              opens the data directory and the metadata
 //	peer.go                 sends and handles calls between brokers
 //	features.go             checks that all brokers support a feature level
-//	nodes_security.go       secures connections between brokers
-//	nodes_permission.go     decides which nodes may connect; nodes_second.go checks the second listener's requirements
-//	nodes_requirement.go    phases in requirements that earlier releases did not have
 //	health.go               reports whether the broker is ready
 //	metrics.go              exports metrics, with metrics_deadletters.go; metrics_js.go is the stub for browsers
 //
@@ -83,24 +72,12 @@
 //
 //	embedding.go            has the API beyond Kafka's protocol
 //	reset.go                deletes everything between two tests; reset_check.go checks what can be loaded afterwards
+//	exclusive_access.go     lets one client go first, on all brokers
 //	clock.go                moves the cluster's clock forward
 //	topic_rules.go          validates topics and groups without a running broker
 //
-// Settings:
+// Files:
 //
-//	config.go               has Config, and parses settings and listeners
-//	config_key.go           defines the key type of the tables below, and their validators
-//	config_broker.go        lists the broker's settings; config_security.go lists those for TLS and SASL
-//	config_topic.go         lists the topic configs; topic_settings.go converts them for the log
-//	config_group.go         lists the group configs
-//	config_share.go         lists the settings of share groups, and config_share_coordinator.go those of their coordinator
-//	config_dynamic.go       reads the dynamic broker settings from the metadata
-//	properties.go           parses Kafka's properties files; placeholders.go resolves ${...} in them
-//
-// Memory and files:
-//
-//	pool.go                 pools buffers
-//	request_memory.go       limits the memory of large requests
 //	openfiles.go            limits partitions by free file descriptors, with openfiles_unix.go and openfiles_other.go
 //	disk_reserve.go         reserves disk space for a start on a full disk
 package broker

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/broker/share"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/log"
@@ -29,19 +30,19 @@ type Access struct {
 
 // AsksLogin reports whether any listener authenticates its clients, with SASL or a client certificate.
 func (b *Broker) AsksLogin() bool {
-	return slices.ContainsFunc(b.endpoints, (*endpoint).identifies)
+	return b.endpoints.AnyIdentifies()
 }
 
 // Access returns the TLS configuration and the credentials for the broker's first listener.
 func (b *Broker) Access() Access {
-	e, s := b.endpoints[0], b.settings()
+	e, s := b.endpoints.At(0), b.settings()
 	var a Access
-	if usesTLS(e.protocol) {
-		a.Server, a.Client.TLS = e.tls.Server(), e.tls.OwnClient()
+	if settings.UsesTLS(e.Protocol) {
+		a.Server, a.Client.TLS = e.TLS.Server(), e.TLS.OwnClient()
 	}
-	if usesSASL(e.protocol) {
-		own := auth.ForListener(s.values, e.name)
-		a.Client.Mechanism, a.Client.User, a.Client.Password = ownLogin(own, e.sasl.Load().Mechanisms)
+	if settings.UsesSASL(e.Protocol) {
+		own := auth.ForListener(s.Values, e.Name)
+		a.Client.Mechanism, a.Client.User, a.Client.Password = ownLogin(own, e.Mechanisms())
 	}
 	return a
 }

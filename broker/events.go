@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/group"
+	"github.com/oncelog/oncelog/broker/internal/access"
+	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/broker/share"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol"
@@ -32,25 +34,9 @@ func (b *Broker) emitShareStart(id string, s group.ShareStart) {
 	}
 }
 
-// changesState marks the API keys of requests that change state. These emit an event on success too, not only on
-// errors. A Fetch counts if it returned records.
-var changesState = func() (keys [maxKey]bool) {
-	for _, key := range []kmsg.Key{
-		kmsg.Produce, kmsg.Fetch, kmsg.OffsetCommit, kmsg.JoinGroup, kmsg.LeaveGroup, kmsg.SyncGroup, kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.DeleteRecords,
-		kmsg.InitProducerID, kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.EndTxn, kmsg.WriteTxnMarkers, kmsg.TxnOffsetCommit,
-		kmsg.AlterConfigs, kmsg.AlterReplicaLogDirs, kmsg.CreatePartitions, kmsg.DeleteGroups, kmsg.ElectLeaders, kmsg.IncrementalAlterConfigs,
-		kmsg.AlterPartitionAssignments, kmsg.OffsetDelete, kmsg.AlterClientQuotas, kmsg.UpdateFeatures, kmsg.UnregisterBroker,
-		kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterUserSCRAMCredentials, kmsg.ShareFetch, kmsg.ShareAcknowledge,
-		kmsg.AlterShareGroupOffsets, kmsg.DeleteShareGroupOffsets,
-	} {
-		keys[key] = true
-	}
-	return keys
-}()
-
 // emitRequest emits an event for a request that changed state or failed.
 func (b *Broker) emitRequest(r *protocol.Request, o protocol.Outcome, took time.Duration) {
-	if o.Code == 0 && (o.Idle || !changesState[r.Key]) {
+	if o.Code == 0 && (o.Idle || !server.ChangesState(r.Key)) {
 		return
 	}
 	e := r.Event(event.Request)
@@ -154,7 +140,7 @@ func (r *produceReply) emitRefused(ctx context.Context) {
 // emitRefusedTopic emits an event if err prevented the creation of a topic. It skips a missing permission, whose event
 // was emitted when it was detected.
 func (b *Broker) emitRefusedTopic(ctx context.Context, topic string, err error) {
-	if err == nil || !b.events.On() || errors.As(err, new(*missingPermission)) {
+	if err == nil || !b.events.On() || errors.As(err, new(*access.Denial)) {
 		return
 	}
 	e := protocol.RequestFrom(ctx).Event(event.Refused)
@@ -172,6 +158,6 @@ func (b *Broker) emitRefused(e *event.Event, err error) {
 	if errors.As(err, &translated) {
 		e.RealCode = translated.Was.Code
 	}
-	describePermission(e, err)
+	access.DescribeDenial(e, err)
 	b.events.Add(e)
 }

@@ -134,7 +134,7 @@ func (r *fetchReply) grow(dst []byte) []byte {
 	if size <= cap(dst) {
 		return dst
 	}
-	return append(r.b.buffers.take(size), dst...)
+	return append(r.b.server.Buffers().Take(size), dst...)
 }
 
 // estimate returns the probable size of the Fetch response in bytes.

@@ -43,7 +43,7 @@ func (r *fetchReply) emitReaders() {
 	if !r.b.events.On() || r.tracked == (fetching.Fetch{}) {
 		return
 	}
-	selects := r.mayBeRedirected() && r.b.settings().selectsByRack()
+	selects := r.mayBeRedirected() && r.b.settings().SelectsByRack()
 	if !selects && !r.tracked.HasStates() && !r.atFollower {
 		return
 	}

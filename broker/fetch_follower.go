@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/replication"
 )
@@ -40,7 +41,7 @@ func (b *Broker) isFollower(l replication.Leadership) bool {
 // renewLeases requests a read lease (the leader's time-limited permission to serve consumers) for each partition of the
 // fetch that this broker follows, so that the fetch waits only once for all of them.
 func (r *fetchReply) renewLeases() {
-	if r.version < followerFetch || len(r.plan.parts) == 1 || r.b.address == "" {
+	if r.version < followerFetch || len(r.plan.parts) == 1 || r.b.member.Address() == "" {
 		return
 	}
 	set := r.b.topics.load()
@@ -101,7 +102,7 @@ func (b *Broker) followerReadError(item *fetchItem, err error) error {
 // or ctx is done first. At a follower it also returns true twice a second, so that the fetch renews the read lease or
 // notices its expiry.
 func (r *fetchReply) waitForMove(ctx context.Context, timer *time.Timer) bool {
-	defer endWait(ctx, beginWait(ctx))
+	defer server.EndWait(ctx, server.BeginWait(ctx))
 	if !r.atFollower {
 		return waitAny(ctx, timer, r.moved)
 	}

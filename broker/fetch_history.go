@@ -185,7 +185,7 @@ func (b *Broker) reportHistory(ctx context.Context, topics []kmsg.DescribeProduc
 	switch {
 	case b.history == nil:
 		return fetching.HistoryReport{Error: "it keeps none without the setting oncelog.events"}
-	case !permissions.may(acl.Describe, acl.Cluster, acl.ClusterName):
+	case !permissions.May(acl.Describe, acl.Cluster, acl.ClusterName):
 		return fetching.HistoryReport{Error: "you need the permission to describe the cluster"}
 	}
 	for _, node := range set.image.Brokers() {
@@ -194,7 +194,7 @@ func (b *Broker) reportHistory(ctx context.Context, topics []kmsg.DescribeProduc
 	size := 0
 	for _, requested := range topics {
 		t := set.names[requested.Topic]
-		if _, repeated := report.Topics[requested.Topic]; repeated || t == nil || !permissions.may(acl.Read, acl.Topic, t.Name) {
+		if _, repeated := report.Topics[requested.Topic]; repeated || t == nil || !permissions.May(acl.Read, acl.Topic, t.Name) {
 			continue
 		}
 		size += b.history.Size(t.ID)

@@ -13,7 +13,7 @@ func (b *Broker) reserveRecords(ctx context.Context, size int) error {
 	if size <= largestReply {
 		return nil
 	}
-	return budget.From(ctx).Reserve(min(int64(size), b.settings().responseMaxBytes))
+	return budget.From(ctx).Reserve(min(int64(size), b.settings().ResponseMaxBytes))
 }
 
 // reserveResponse reserves memory for a large response in the budget. If that fails, the response gets fewer records or
@@ -21,7 +21,7 @@ func (b *Broker) reserveRecords(ctx context.Context, size int) error {
 func (r *fetchReply) reserveResponse(ctx context.Context) {
 	size, first := 0, r.largeFirstBatch()
 	if r.maxBytes > largestReply {
-		if size = r.estimate(); int64(size) > r.b.settings().responseMaxBytes {
+		if size = r.estimate(); int64(size) > r.b.settings().ResponseMaxBytes {
 			size, r.maxBytes = 0, largestReply
 		}
 	}
@@ -57,4 +57,4 @@ func (r *fetchReply) largeFirstBatch() int {
 
 // takesLargeBatches reports whether the topic's max.message.bytes exceeds largestReply, the usual limit for the records
 // of a Fetch response.
-func (t *topic) takesLargeBatches() bool { return t.settings.log.MaxMessageBytes > largestReply }
+func (t *topic) takesLargeBatches() bool { return t.settings.Log.MaxMessageBytes > largestReply }

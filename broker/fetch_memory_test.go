@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/testutil"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -23,22 +24,22 @@ func TestLargeBatchesCountAgainstTheBudget(t *testing.T) {
 		topic := withTopic(t, b, "t", 1)
 		noError(t, put(t, b, "t", 0, batchOf(record.NoProducer(), strings.Repeat("v", size)), nil).ErrorCode)
 		for range 4 { // they never read
-			c := dial(t, network)
+			c := testutil.Dial(t, network)
 			defer c.Close()
-			send(t, c, 1, getting(12, topic, 0))
+			testutil.Send(t, c, 1, getting(12, topic, 0))
 			time.Sleep(3 * time.Second)
 		}
-		if held := b.server.writing.Load(); held > size+1000 {
+		if held := b.server.Writing.Load(); held > size+1000 {
 			t.Errorf("unread responses hold %d bytes", held)
 		}
 
 		var consumers sync.WaitGroup
 		for range 3 { // each needs 20 s for the batch
-			c := dial(t, network)
+			c := testutil.Dial(t, network)
 			defer c.Close()
 			consumers.Go(func() {
 				for got := int64(0); got < size; {
-					send(t, c, 1, getting(12, topic, 0))
+					testutil.Send(t, c, 1, getting(12, topic, 0))
 					var length uint32
 					err := binary.Read(c, binary.BigEndian, &length)
 					for got = 0; err == nil && got < int64(length); time.Sleep(time.Second) {
@@ -46,8 +47,8 @@ func TestLargeBatchesCountAgainstTheBudget(t *testing.T) {
 						n, err = io.CopyN(io.Discard, c, min(size/20, int64(length)-got))
 						got += n
 					}
-					if err != nil || b.server.writing.Load() > size+1000 {
-						t.Errorf("a consumer that reads got %v, while responses hold %d bytes", err, b.server.writing.Load())
+					if err != nil || b.server.Writing.Load() > size+1000 {
+						t.Errorf("a consumer that reads got %v, while responses hold %d bytes", err, b.server.Writing.Load())
 						return
 					}
 				}
@@ -57,15 +58,16 @@ func TestLargeBatchesCountAgainstTheBudget(t *testing.T) {
 
 		shareFrom(t, b, topic)
 		for _, member := range []string{"anna", "bert"} {
-			c := dial(t, network)
+			c := testutil.Dial(t, network)
 			defer c.Close()
-			send(t, c, 1, (&sharer{topic: topic, group: "g", member: member}).request())
+			testutil.Send(t, c, 1, (&sharer{topic: topic, group: "g", member: member}).request())
 			time.Sleep(3 * time.Second)
 		}
-		if got := askOver(t, network, getting(12, topic, 0), new(kmsg.FetchResponse)); len(got.Topics[0].Partitions[0].RecordBatches) < size {
+		got := testutil.Ask(t, network, getting(12, topic, 0), new(kmsg.FetchResponse))
+		if len(got.Topics[0].Partitions[0].RecordBatches) < size {
 			t.Error("the batch was not sent")
 		}
-		if held := b.server.writing.Load(); held > 1000 {
+		if held := b.server.Writing.Load(); held > 1000 {
 			t.Errorf("an unread ShareFetch response still holds %d bytes", held)
 		}
 	})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -19,9 +18,6 @@ import (
 // first asks the follower whether it would serve that fetch. So no consumer is sent to a follower that would send it
 // back, or that runs an earlier release.
 
-// rackAwareSelector is the one value of replica.selector.class that has an effect.
-const rackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
-
 const (
 	// offerTimeout is how long a fetch waits for followers to respond. A follower may itself wait 500 ms for its lease.
 	offerTimeout = 750 * time.Millisecond
@@ -35,20 +31,6 @@ const (
 	maxOfferPause = 10 * time.Second
 )
 
-// selectsByRack reports whether leaders send consumers to the replica in their rack.
-func (s *settings) selectsByRack() bool {
-	return strings.TrimSpace(s.replicaSelector) == rackAwareSelector
-}
-
-// warnOfSelector logs a warning if replica.selector.class has an unsupported value. Earlier releases ignored the
-// setting, so it is no error.
-func (b *Broker) warnOfSelector(s *settings) {
-	if strings.TrimSpace(s.replicaSelector) != "" && !s.selectsByRack() {
-		b.logger.Warn("replica.selector.class is not supported, so consumers read from leaders; oncelog cannot load Java classes",
-			"class", s.replicaSelector, "supported", rackAwareSelector)
-	}
-}
-
 // A readOffer is a leader's request to a follower to confirm that it would serve a consumer.
 type readOffer struct {
 	Topic            cluster.UUID `json:"topic"`
@@ -61,7 +43,7 @@ type readOffer struct {
 // redirect marks partitions that this broker leads for redirection to a follower in the consumer's rack, after that
 // follower has agreed. It reports whether it redirected any.
 func (r *fetchReply) redirect(ctx context.Context) (redirected bool) {
-	if s := r.b.settings(); !r.mayBeRedirected() || !s.selectsByRack() || r.rack == s.rack {
+	if s := r.b.settings(); !r.mayBeRedirected() || !s.SelectsByRack() || r.rack == s.Rack {
 		return false
 	}
 	byFollower := map[int32][]*fetchItem{}

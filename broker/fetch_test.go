@@ -206,9 +206,9 @@ func TestFetchRepliesAreBounded(t *testing.T) {
 	} {
 		r := getting(12, topic, 0)
 		r.MaxBytes, r.MinBytes, r.Topics[0].Partitions[0].PartitionMaxBytes = 50<<20, int32(c.minBytes), 50<<20
-		b.server.writing.Add(c.writing)
+		b.server.Writing.Add(c.writing)
 		resp := ask(t, b, r, kmsg.NewPtrFetchResponse())
-		b.server.writing.Add(-c.writing)
+		b.server.Writing.Add(-c.writing)
 		if got := len(resp.Topics[0].Partitions[0].RecordBatches) / batch.Size(); got != c.want {
 			t.Errorf("bounded %s: %d batches, want %d", name, got, c.want)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
@@ -117,7 +118,7 @@ func (b *Broker) checkCommitter(ctx context.Context, req *kmsg.OffsetCommitReque
 // noteReset notifies the fetch tracker if the metadata change from old to image was a cluster reset, which is the only
 // change that deletes __consumer_offsets while clients are connected. It is called before requests see the new image.
 func (b *Broker) noteReset(old *topicSet, image *cluster.Image) {
-	if !old.settings.resetEnabled {
+	if !old.settings.ResetEnabled {
 		return
 	}
 	deleted := false
@@ -170,7 +171,7 @@ func (b *Broker) laggingMembers(ctx context.Context, group string) (lagging []fe
 			if one.Verdict != fetching.Polling {
 				one.Verdict = verdict
 			}
-			if permissions.may(acl.Describe, acl.Topic, p.Topic) {
+			if permissions.May(acl.Describe, acl.Topic, p.Topic) {
 				one.Partitions = append(one.Partitions, p)
 			}
 		}
@@ -211,8 +212,8 @@ type fetchersRequest struct {
 }
 
 type fetchersResponse struct {
-	View  fetching.View `json:"view"`
-	Error peerError     `json:"error"`
+	View  fetching.View   `json:"view"`
+	Error kafkaerr.Remote `json:"error"`
 }
 
 // fetchEvidence collects from all running brokers which partitions the given client ids fetch and which they are
@@ -249,7 +250,7 @@ func (b *Broker) fetchersOf(ctx context.Context, node int32, r fetchersRequest) 
 		return b.localFetchers(ctx, r)
 	}
 	response, err := askPeer[fetchersRequest, fetchersResponse](ctx, b, node, peerFetchers, r)
-	return response.View, errors.Join(err, response.Error.err(node))
+	return response.View, errors.Join(err, response.Error.Err(node))
 }
 
 func (b *Broker) localFetchers(ctx context.Context, r fetchersRequest) (view fetching.View, err error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
@@ -55,22 +56,22 @@ func (b *Broker) usedTopics(ctx context.Context, node int32, ids []cluster.UUID)
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
 	result, err := askPeer[[]cluster.UUID, usedTopics](ctx, b, node, peerUsedTopics, ids)
-	return result.IDs, errors.Join(err, result.Error.err(node))
+	return result.IDs, errors.Join(err, result.Error.Err(node))
 }
 
 type usedTopics struct {
-	IDs   []cluster.UUID `json:"ids"`
-	Error peerError      `json:"error"`
+	IDs   []cluster.UUID  `json:"ids"`
+	Error kafkaerr.Remote `json:"error"`
 }
 
 // topicsWithFiles returns those of the topic ids that have files on this broker. It syncs the data directory, so that
 // the files of the others cannot reappear after a power failure.
 func (b *Broker) topicsWithFiles(ids []cluster.UUID) (used []cluster.UUID, err error) {
-	entries, err := b.cfg.FS.ReadDir(b.settings().logDirs[0])
+	entries, err := b.cfg.FS.ReadDir(b.settings().LogDirs[0])
 	if err != nil {
 		return nil, err
 	}
-	if err := b.cfg.FS.SyncDir(b.settings().logDirs[0]); err != nil {
+	if err := b.cfg.FS.SyncDir(b.settings().LogDirs[0]); err != nil {
 		return nil, err
 	}
 	here := map[cluster.UUID]bool{}

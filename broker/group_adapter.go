@@ -8,6 +8,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/group"
 	"github.com/oncelog/oncelog/broker/group/consumer"
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/broker/share"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/protocol/acl"
@@ -15,19 +16,19 @@ import (
 )
 
 // newGroups creates the group coordinator and connects it to this broker's metadata and settings.
-func (b *Broker) newGroups(s *settings) (*group.Coordinator, error) {
-	delay := cmp.Or(s.groupInitialRebalanceDelay, -1) // -1 means no delay; zero would select the default
+func (b *Broker) newGroups(s *settings.Broker) (*group.Coordinator, error) {
+	delay := cmp.Or(s.GroupInitialRebalanceDelay, -1) // -1 means no delay; zero would select the default
 	return group.New(group.Config{
 		Consumer: group.ConsumerConfig{
 			Topics: func() consumer.Topics { return topicImage{b.image()} }, TopicNames: b.topicNames, Settings: b.consumerSettings,
 		},
 		Share:      group.ShareConfig{Settings: b.shareMemberSettings, States: groupStates{b, shareStore{b}}},
-		Partitions: func() int32 { return b.partitionsOf(offsetsTopic, s.offsetsPartitions) }, Topics: groupTopics{b}, Verify: b.verifyOffsets,
+		Partitions: func() int32 { return b.partitionsOf(offsetsTopic, s.OffsetsPartitions) }, Topics: groupTopics{b}, Verify: b.verifyOffsets,
 		Ahead:             b.ClockAhead,
 		WasReset:          b.fetchers.WasReset,
-		SessionTimeoutMin: s.groupMinSession, SessionTimeoutMax: s.groupMaxSession, InitialRebalanceDelay: delay, MaxSize: int(s.groupMaxSize),
-		OffsetMetadataMaxSize: int(s.offsetMetadataMaxBytes), OffsetsRetention: time.Duration(s.offsetsRetentionMinutes) * time.Minute,
-		OffsetsRetentionCheckInterval: s.offsetsRetentionCheck, OffsetCommitTimeout: s.offsetsTimeout, Logger: b.logger, Events: b.events,
+		SessionTimeoutMin: s.GroupMinSession, SessionTimeoutMax: s.GroupMaxSession, InitialRebalanceDelay: delay, MaxSize: int(s.GroupMaxSize),
+		OffsetMetadataMaxSize: int(s.OffsetMetadataMaxBytes), OffsetsRetention: time.Duration(s.OffsetsRetentionMinutes) * time.Minute,
+		OffsetsRetentionCheckInterval: s.OffsetsRetentionCheck, OffsetCommitTimeout: s.OffsetsTimeout, Logger: b.logger, Events: b.events,
 	})
 }
 
@@ -54,7 +55,7 @@ func (b *Broker) topicNames(ctx context.Context) []string {
 	permissions := b.permissionsOf(ctx)
 	var names []string
 	for _, t := range b.image().Topics() {
-		if permissions.may(acl.Describe, acl.Topic, t.Name) {
+		if permissions.May(acl.Describe, acl.Topic, t.Name) {
 			names = append(names, t.Name)
 		}
 	}
@@ -119,4 +120,22 @@ func (i topicImage) Racks(of consumer.Topic, partition int32) (racks []string) {
 	}
 	slices.Sort(racks)
 	return racks
+}
+
+// settingsOfGroup returns the effective settings of a group.
+func (b *Broker) settingsOfGroup(group string) settings.Group {
+	s := b.settings()
+	if configs, _ := b.image().Configs(cluster.Resource{Type: cluster.GroupResource, Name: group}); len(configs) > 0 {
+		return settings.ForGroup(configs, s)
+	}
+	return s.GroupDefaults()
+}
+
+// consumerSettings returns the effective configuration of a consumer group of the new protocol (KIP-848).
+func (b *Broker) consumerSettings(group string) consumer.Config {
+	s, g := b.settings(), b.settingsOfGroup(group)
+	return consumer.Config{
+		HeartbeatInterval: g.Heartbeat, SessionTimeout: g.Session, AssignmentInterval: g.Assignment,
+		MaxSize: int(s.ConsumerMaxSize), Assignors: settings.AssignorNames(s.ConsumerAssignors), Migration: s.ConsumerMigration(),
+	}
 }

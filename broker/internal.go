@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/replication/cluster"
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // coordinatorTopics lists the topics whose leaders are coordinators: the internal topics, and that of the schema registry.
@@ -48,7 +50,7 @@ func (b *Broker) makeInternal(ctx context.Context, name string) (cluster.Topic, 
 		return cluster.Topic{}, err
 	}
 	// Voters that have not registered yet count too: it is better that the topic waits for them than that it lacks a replica forever.
-	spec.ReplicationFactor = min(spec.ReplicationFactor, int16(max(len(b.image().Brokers()), len(b.plan.voters))))
+	spec.ReplicationFactor = min(spec.ReplicationFactor, int16(max(len(b.image().Brokers()), len(b.plan.Voters))))
 	made, err := b.addTopic(ctx, spec)
 	if protocol.Code(err) == kerr.TopicAlreadyExists.Code {
 		if t, ok := b.image().Topic(name); ok {
@@ -60,11 +62,11 @@ func (b *Broker) makeInternal(ctx context.Context, name string) (cluster.Topic, 
 
 // checkInternal logs a warning for each internal topic that cannot be created with the settings s. Kafka starts with
 // such settings too, and they do no harm if the topic exists.
-func (b *Broker) checkInternal(s *settings) {
+func (b *Broker) checkInternal(s *settings.Broker) {
 	for _, name := range coordinatorTopics {
 		spec, err := internalSpec(name, s)
 		if err == nil {
-			err = checkTopicConfigs(spec.Configs, s)
+			err = settings.CheckTopic(spec.Configs, s)
 		}
 		if err != nil {
 			b.logger.Warn("the settings do not allow to create a topic that coordinators need", "topic", name, "error", err)
@@ -73,27 +75,27 @@ func (b *Broker) checkInternal(s *settings) {
 }
 
 // internalSpec returns the partition count, replication factor and configs with which the named internal topic is created.
-func internalSpec(name string, s *settings) (cluster.TopicSpec, error) {
+func internalSpec(name string, s *settings.Broker) (cluster.TopicSpec, error) {
 	spec := cluster.TopicSpec{Name: name, Configs: map[string]string{"cleanup.policy": "compact"}}
 	switch name {
 	case offsetsTopic:
-		spec.Partitions, spec.ReplicationFactor = s.offsetsPartitions, s.offsetsReplication
+		spec.Partitions, spec.ReplicationFactor = s.OffsetsPartitions, s.OffsetsReplication
 		spec.Configs["compression.type"] = "producer"
-		spec.Configs["segment.bytes"] = strconv.Itoa(int(s.offsetsSegmentBytes))
+		spec.Configs["segment.bytes"] = strconv.Itoa(int(s.OffsetsSegmentBytes))
 	case txnTopic:
-		spec.Partitions, spec.ReplicationFactor = s.txnPartitions, s.txnReplication
+		spec.Partitions, spec.ReplicationFactor = s.TxnPartitions, s.TxnReplication
 		spec.Configs["compression.type"] = "uncompressed"
 		spec.Configs["unclean.leader.election.enable"] = "false"
-		spec.Configs["min.insync.replicas"] = strconv.Itoa(int(s.txnMinISR))
-		spec.Configs["segment.bytes"] = strconv.Itoa(int(s.txnSegmentBytes))
+		spec.Configs["min.insync.replicas"] = strconv.Itoa(int(s.TxnMinISR))
+		spec.Configs["segment.bytes"] = strconv.Itoa(int(s.TxnSegmentBytes))
 	case shareTopic:
-		spec.Partitions, spec.ReplicationFactor = s.sharePartitions, s.shareReplication
+		spec.Partitions, spec.ReplicationFactor = s.SharePartitions, s.ShareReplication
 		spec.Configs["cleanup.policy"] = "delete" // only the coordinator may delete records, once they are no longer needed
 		spec.Configs["retention.ms"] = "-1"
 		spec.Configs["retention.bytes"] = "-1"
 		spec.Configs["compression.type"] = "producer"
-		spec.Configs["min.insync.replicas"] = strconv.Itoa(int(s.shareMinISR))
-		spec.Configs["segment.bytes"] = strconv.Itoa(int(s.shareSegmentBytes))
+		spec.Configs["min.insync.replicas"] = strconv.Itoa(int(s.ShareMinISR))
+		spec.Configs["segment.bytes"] = strconv.Itoa(int(s.ShareSegmentBytes))
 	case registrystore.Topic:
 		spec.Partitions = 1
 		spec.ReplicationFactor = 3
@@ -109,42 +111,4 @@ func ignoreExists(err error) error {
 		return nil
 	}
 	return err
-}
-
-// configRules provides the cluster metadata with this broker's validation rules and defaults for configs.
-type configRules struct{ b *Broker }
-
-// Validate returns an error unless values, the complete dynamic configs of a topic, group or broker, are valid.
-func (r configRules) Validate(resource cluster.Resource, values map[string]string) error {
-	switch resource.Type {
-	case cluster.TopicResource:
-		return checkTopicConfigs(values, r.b.settings())
-	case cluster.GroupResource:
-		return checkGroupConfigs(values, r.b.settings())
-	}
-	return checkBrokerConfigs(values, r.b.settings(), resource.Name != "")
-}
-
-// List reports whether the named config of a resource is a list, and if so returns the value that applies if the
-// resource does not set it.
-func (r configRules) List(resource cluster.Resource, name string) (string, bool) {
-	s := r.b.settings()
-	if resource.Type == cluster.TopicResource {
-		k := topicKeys.byName[name]
-		if k == nil || k.typ != typeList {
-			return "", false
-		}
-		if value, _, ok := s.topicDefault(k); ok {
-			return value, true
-		}
-		return k.def, true
-	}
-	k := brokerKey(name)
-	if k == nil || k.typ != typeList || resource.Type == cluster.GroupResource {
-		return "", false
-	}
-	if value, _, ok := s.lookup(name); ok {
-		return value, true
-	}
-	return k.def, true
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
@@ -65,7 +66,7 @@ func (b *Broker) ledByName(name string, partition, currentEpoch int32) (*replica
 }
 
 // errUnknownTopic is the error for a topic that does not exist, with Kafka's wording.
-var errUnknownTopic = refuse(kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
+var errUnknownTopic = kafkaerr.New(kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
 
 // countNames returns how often each key occurs in all, where name extracts an element's key. Handlers use it to detect
 // duplicates, which most requests do not allow.

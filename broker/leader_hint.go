@@ -67,7 +67,7 @@ func (b *Broker) findLeaders(ctx context.Context, all []wantedLeader) {
 func (b *Broker) askForLeaders(ctx context.Context, all []wantedLeader) {
 	queries, wanted := map[int32][]replication.PartitionID{}, map[int32][]*currentLeader{}
 	for _, one := range all {
-		for _, node := range b.heard(one.topic.Partitions[one.partition].Replicas) {
+		for _, node := range b.member.Heard(one.topic.Partitions[one.partition].Replicas) {
 			if node != b.nodeID() {
 				queries[node] = append(queries[node], one.topic.partitionID(int(one.partition)))
 				wanted[node] = append(wanted[node], one.leader)
@@ -120,7 +120,7 @@ func (b *Broker) encodeNodeEndpoints(e *encoder, conn *protocol.Conn) {
 // hintedNodes returns the brokers that the response in e has named as leaders, except unknown and fenced ones.
 func (b *Broker) hintedNodes(e *encoder) (found []*cluster.Broker) {
 	for _, id := range e.hintedLeaders {
-		if node, ok := b.image().Broker(id); ok && !b.fenced(id) {
+		if node, ok := b.image().Broker(id); ok && !b.member.Fenced(id) {
 			found = append(found, node)
 		}
 	}

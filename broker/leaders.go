@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/protocol/sleep"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -32,7 +34,7 @@ func (p placedPartition) record() *cluster.Partition { return &p.topic.Partition
 func (b *Broker) leadersOf(ctx context.Context, partitions []placedPartition) map[replication.PartitionID]peerState {
 	queries := map[int32][]replication.PartitionID{}
 	for _, p := range partitions {
-		for _, node := range b.heard(p.record().Replicas) {
+		for _, node := range b.member.Heard(p.record().Replicas) {
 			queries[node] = append(queries[node], p.id())
 		}
 	}
@@ -78,7 +80,7 @@ const (
 
 // handOverLocal transfers the leadership of partitions that this node leads to the requested voters. It returns one
 // result for each request.
-func (b *Broker) handOverLocal(ctx context.Context, all []handoverRequest) []peerError {
+func (b *Broker) handOverLocal(ctx context.Context, all []handoverRequest) []kafkaerr.Remote {
 	return runForEach(ctx, all, func(ctx context.Context, y handoverRequest) error {
 		p := b.node.Partition(y.ID)
 		if p == nil {
@@ -93,17 +95,17 @@ func (b *Broker) handOverLocal(ctx context.Context, all []handoverRequest) []pee
 
 // runForEach calls do for each element with limited concurrency and a total time limit of moveTime. It returns the
 // errors in order, in the form that is sent between brokers.
-func runForEach[T any](ctx context.Context, all []T, do func(context.Context, T) error) []peerError {
+func runForEach[T any](ctx context.Context, all []T, do func(context.Context, T) error) []kafkaerr.Remote {
 	ctx, cancel := context.WithTimeout(ctx, moveTime)
 	defer cancel()
-	results := make([]peerError, len(all))
+	results := make([]kafkaerr.Remote, len(all))
 	for i, err := range forEachLimited(all, func(one T) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		return do(ctx, one)
 	}) {
-		results[i] = peerErrorOf(err)
+		results[i] = kafkaerr.ToRemote(err)
 	}
 	return results
 }
@@ -113,34 +115,36 @@ func runForEach[T any](ctx context.Context, all []T, do func(context.Context, T)
 func forEachLimited[T any](all []T, do func(T) error) []error {
 	errs := make([]error, len(all))
 	semaphore := make(chan struct{}, maxConcurrentMoves)
-	var tasks parallelTasks
+	var tasks server.Tasks
 	for i, one := range all {
 		semaphore <- struct{}{}
-		tasks.start(func() {
+		tasks.Start(func() {
 			defer func() { <-semaphore }()
 			errs[i] = do(one)
 		})
 	}
-	tasks.wait()
+	tasks.Wait()
 	return errs
 }
 
 // askLeaders sends each node its list of requests in one peer call of type what, and returns one error per request, by
 // node. For this node it calls local instead. All requests to a node that does not respond fail with NETWORK_EXCEPTION.
-func askLeaders[Q any](ctx context.Context, b *Broker, what byte, requests map[int32][]Q, local func(context.Context, []Q) []peerError) map[int32][]error {
+func askLeaders[Q any](
+	ctx context.Context, b *Broker, what byte, requests map[int32][]Q, local func(context.Context, []Q) []kafkaerr.Remote,
+) map[int32][]error {
 	return gather(maps.Keys(requests), func(node int32) ([]error, bool) {
 		all := requests[node]
-		var out []peerError
+		var out []kafkaerr.Remote
 		var err error
 		if node == b.nodeID() {
 			out = local(ctx, all)
-		} else if out, err = askPeer[[]Q, []peerError](ctx, b, node, what, all); err == nil && len(out) != len(all) {
+		} else if out, err = askPeer[[]Q, []kafkaerr.Remote](ctx, b, node, what, all); err == nil && len(out) != len(all) {
 			err = fmt.Errorf("%d answers to %d questions: %w", len(out), len(all), kerr.NetworkException)
 		}
 		each := make([]error, len(all))
 		for i := range each {
 			if each[i] = err; err == nil {
-				each[i] = out[i].err(node)
+				each[i] = out[i].Err(node)
 			}
 		}
 		return each, true
@@ -175,7 +179,7 @@ func (b *Broker) electPreferred(ctx context.Context, partitions []placedPartitio
 			at := requested[node][i]
 			if err != nil {
 				b.logger.Info("could not make the preferred replica the leader", "topic", partitions[at].topic.Name, "partition", partitions[at].partition, "error", err)
-				each[at] = refuse(kerr.PreferredLeaderNotAvailable, "%v", err)
+				each[at] = kafkaerr.New(kerr.PreferredLeaderNotAvailable, "%v", err)
 				continue
 			}
 			moved = append(moved, partitions[at])

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -31,7 +32,7 @@ type metrics struct {
 	messagesIn, bytesIn, bytesOut *prometheus.CounterVec
 	unclean, followerBytesOut     prometheus.Counter
 	letters                       *deadLetterMetrics
-	times                         [maxKey]requestTimes
+	times                         [server.MaxKey]requestTimes
 }
 
 func newMetrics(b *Broker) *metrics {
@@ -74,7 +75,7 @@ func (c *topicCounters) produced(batch record.Batch) {
 
 // request records the duration of a completed request with the given API key.
 func (m *metrics) request(key uint16, took time.Duration) {
-	if key < maxKey {
+	if key < server.MaxKey {
 		m.times[key].observe(took)
 	}
 }
@@ -142,7 +143,7 @@ var gauges = []gauge{
 	newGauge("kafka_server_replicamanager_offlinereplicacount", "Replicas that could not be opened.", func(b *Broker) float64 { return float64(b.replicas().offline) }),
 	newGauge("kafka_server_replicamanager_underreplicatedpartitions", "Partitions led here with fewer replicas in sync than they have.", func(b *Broker) float64 { return float64(b.replicas().under) }),
 	newGauge("kafka_controller_kafkacontroller_globaltopiccount", "Topics of the cluster.", func(b *Broker) float64 { return float64(len(b.image().Topics())) }),
-	newGauge("oncelog_connections", "Open client connections.", func(b *Broker) float64 { return float64(b.server.connections()) }),
+	newGauge("oncelog_connections", "Open client connections.", func(b *Broker) float64 { return float64(b.server.Connections()) }),
 	newGauge("oncelog_fetch_sessions", "Incremental fetch sessions held.", func(b *Broker) float64 { return float64(b.sessions.count()) }),
 	newGauge("oncelog_forgetful_votes", "Replicas here that voted although a power failure or a new disk may have cost them entries, because too few others were left.", func(b *Broker) float64 { return float64(b.node.UncleanVotes()) }),
 	newGauge("oncelog_ready", "1 when a produce would succeed.", func(b *Broker) float64 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -138,7 +139,8 @@ func checkFileCapacities(capacities []fileCapacity, partitions, replicas int) er
 	}
 	for _, capacity := range capacities {
 		if need, free := need[capacity.Process], max(0, capacity.Free-wanted[capacity.Process]); need > free {
-			return refuse(kerr.PolicyViolation, "%d partitions need %d open files, but only %d of %d are left for partitions: raise the limit (ulimit -n) or create fewer partitions",
+			return kafkaerr.New(kerr.PolicyViolation, "%d partitions need %d open files, but only %d of %d are left for "+
+				"partitions: raise the limit (ulimit -n) or create fewer partitions",
 				partitions, need, free, capacity.Limit)
 		}
 	}
@@ -148,7 +150,7 @@ func checkFileCapacities(capacities []fileCapacity, partitions, replicas int) er
 // remoteFileCapacities queries the other running brokers for their free file descriptors. A broker that does not
 // respond counts as unlimited.
 func (b *Broker) remoteFileCapacities(ctx context.Context) (capacities []fileCapacity) {
-	if !b.plan.joins {
+	if !b.plan.Joins {
 		return nil
 	}
 	heard := b.heardPeers()

@@ -12,8 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/membership"
+	"github.com/oncelog/oncelog/broker/internal/server"
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
-	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/oncelog/oncelog/txn"
 )
@@ -47,26 +49,6 @@ const (
 	peerFeatures                  // any node: report the supported feature levels
 )
 
-// A peerError is an error in the form in which it is sent between brokers.
-type peerError struct {
-	Code    int16  `json:"code"`
-	Message string `json:"message,omitempty"`
-}
-
-func peerErrorOf(err error) peerError {
-	if err == nil {
-		return peerError{}
-	}
-	return peerError{protocol.Code(err), err.Error()}
-}
-
-func (p peerError) err(node int32) error {
-	if p.Code == 0 {
-		return nil
-	}
-	return fmt.Errorf("node %d: %s: %w", node, p.Message, kerr.ErrorForCode(p.Code))
-}
-
 // servePeer handles a call from the broker from and returns the encoded response. The first byte of body selects the
 // type of call. It blocks until this broker has started far enough to serve calls.
 func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte, error) {
@@ -87,34 +69,34 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 	case peerChange:
 		return b.metadata.Serve(ctx, body)
 	case peerMarker:
-		return handlePeerCall(body, func(m txn.Marker) peerError {
-			return peerErrorOf(markers{b}.writeLocalMarker(ctx, m))
+		return handlePeerCall(body, func(m txn.Marker) kafkaerr.Remote {
+			return kafkaerr.ToRemote(markers{b}.writeLocalMarker(ctx, m))
 		})
 	case peerEnsure:
-		return handlePeerCall(body, func(q addOrVerifyCall) []peerError {
-			var out []peerError
+		return handlePeerCall(body, func(q addOrVerifyCall) []kafkaerr.Remote {
+			var out []kafkaerr.Remote
 			for _, err := range b.txns.AddOrVerify(q.withClientRequest(ctx), q.AddOrVerifyRequest) {
-				out = append(out, peerErrorOf(err))
+				out = append(out, kafkaerr.ToRemote(err))
 			}
 			return out
 		})
 	case peerStates:
 		return handlePeerCall(body, b.localPeerStates)
 	case peerJoin:
-		return handlePeerCall(body, func(q joinRequest) joinResponse { return b.acceptJoin(ctx, from, q) })
+		return handlePeerCall(body, func(q membership.JoinRequest) membership.JoinResponse { return b.member.AcceptJoin(ctx, from, q) })
 	case peerMoves:
-		return handlePeerCall(body, func(all []partitionMove) []peerError { return b.changeLocalVoters(ctx, all) })
+		return handlePeerCall(body, func(all []partitionMove) []kafkaerr.Remote { return b.changeLocalVoters(ctx, all) })
 	case peerLogInfo:
 		return handlePeerCall(body, b.localLogInfo)
 	case peerHandover:
-		return handlePeerCall(body, func(all []handoverRequest) []peerError { return b.handOverLocal(ctx, all) })
+		return handlePeerCall(body, func(all []handoverRequest) []kafkaerr.Remote { return b.handOverLocal(ctx, all) })
 	case peerServed:
 		return handlePeerCall(body, func(q servedRequest) int64 { return b.awaitOffset(ctx, q.AtLeast) })
 	case peerQuorum:
 		return handlePeerCall(body, func(struct{}) quorumState { return b.localQuorum() })
 	case peerOpened:
-		return handlePeerCall(body, func(q awaitServedRequest) peerError {
-			return peerErrorOf(b.topics.waitReady(ctx, q.Topic, q.Partitions))
+		return handlePeerCall(body, func(q awaitServedRequest) kafkaerr.Remote {
+			return kafkaerr.ToRemote(b.topics.waitReady(ctx, q.Topic, q.Partitions))
 		})
 	case peerFiles:
 		return handlePeerCall(body, func(struct{}) fileCapacity { return b.localFileCapacity() })
@@ -125,28 +107,28 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 	case peerUsedTopics:
 		return handlePeerCall(body, func(ids []cluster.UUID) usedTopics {
 			used, err := b.topicsWithFiles(ids)
-			return usedTopics{used, peerErrorOf(err)}
+			return usedTopics{used, kafkaerr.ToRemote(err)}
 		})
 	case peerClock:
-		return handlePeerCall(body, func(q servedRequest) peerError {
+		return handlePeerCall(body, func(q servedRequest) kafkaerr.Remote {
 			b.awaitOffset(ctx, q.AtLeast)
-			return peerErrorOf(b.followClock(ctx))
+			return kafkaerr.ToRemote(b.followClock(ctx))
 		})
 	case peerTimeout:
 		return handlePeerCall(body, func(limit time.Duration) time.Duration { return b.txns.LastTimeout(ctx, limit) })
 	case peerSchemas:
 		return handlePeerCall(body, func(r registrystore.Request) schemasResponse { return b.serveSchemas(ctx, r) })
 	case peerClientGate:
-		return handlePeerCall(body, func(r gateRequest) struct{} {
-			b.clientGate.apply(r, func(ctx context.Context) bool { return b.isAccessAbandoned(ctx, from, r.Client) })
+		return handlePeerCall(body, func(r server.GateRequest) struct{} {
+			b.clientGate.Apply(r, func(ctx context.Context) bool { return b.isAccessAbandoned(ctx, from, r.Client) })
 			return struct{}{}
 		})
 	case peerIsExclusive:
-		return handlePeerCall(body, b.clientGate.isExclusive)
+		return handlePeerCall(body, b.clientGate.IsExclusive)
 	case peerFetchers:
 		return handlePeerCall(body, func(r fetchersRequest) fetchersResponse {
 			view, err := b.localFetchers(ctx, r)
-			return fetchersResponse{view, peerErrorOf(err)}
+			return fetchersResponse{view, kafkaerr.ToRemote(err)}
 		})
 	case peerReadOffers:
 		return handlePeerCall(body, func(offers []readOffer) []bool { return b.acceptReads(ctx, offers) })
@@ -205,9 +187,9 @@ func askNodes[A any](
 func gather[A any](nodes iter.Seq[int32], ask func(node int32) (result A, ok bool)) map[int32]A {
 	results := map[int32]A{}
 	var mu sync.Mutex // guards results
-	var tasks parallelTasks
+	var tasks server.Tasks
 	for node := range nodes {
-		tasks.start(func() {
+		tasks.Start(func() {
 			result, ok := ask(node)
 			mu.Lock()
 			defer mu.Unlock()
@@ -216,7 +198,7 @@ func gather[A any](nodes iter.Seq[int32], ask func(node int32) (result A, ok boo
 			}
 		})
 	}
-	tasks.wait()
+	tasks.Wait()
 	return results
 }
 
@@ -230,39 +212,6 @@ func (t *topic) isHere(partition int, self int32) bool {
 	return slices.Contains(t.Partitions[partition].Replicas, self)
 }
 
-// contactGrace is how long a starting node assumes that other nodes are alive before its first contact with them. A
-// client whose metadata listed only this node would never try another.
-const contactGrace = time.Second
-
-// fenced reports whether the broker node is out of contact, so that clients must not be sent to it. A node that is not
-// in contact with a majority fences no broker: a client whose metadata listed only this node would retry it forever,
-// while the others continue without it.
-func (b *Broker) fenced(node int32) bool {
-	if b.node.Hears(node) {
-		return false
-	}
-	all := b.image().Brokers()
-	heard := 0
-	for _, other := range all {
-		if b.node.Hears(other.ID) {
-			heard++
-		}
-	}
-	if heard <= len(all)/2 {
-		return false
-	}
-	mesh := b.node.Mesh()
-	if mesh == nil {
-		return true
-	}
-	peer := mesh.Peer(node)
-	if peer == nil {
-		return true
-	}
-	age, ever := peer.LastContact()
-	return ever || age > contactGrace
-}
-
 // inSync returns the in-sync replicas of a partition as this node knows them. A node that is not the leader
 // approximates them by the replicas whose nodes it is in contact with.
 func (b *Broker) inSync(t *topic, partition int) []int32 {
@@ -273,12 +222,7 @@ func (b *Broker) inSync(t *topic, partition int) []int32 {
 	if p != nil && p.Leadership().Stranded {
 		return []int32{b.nodeID()}
 	}
-	return b.heard(t.Partitions[partition].Replicas)
-}
-
-// heard returns those of the given nodes that this node is in contact with.
-func (b *Broker) heard(nodes []int32) []int32 {
-	return slices.DeleteFunc(slices.Clone(nodes), func(node int32) bool { return !b.node.Hears(node) })
+	return b.member.Heard(t.Partitions[partition].Replicas)
 }
 
 // controllerID returns the id of the node that leads the metadata, or this node's id while no leader is known.

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/oncelog/oncelog/broker/internal/testutil"
 )
 
 // TestReferencePageOfMetrics checks that docs/metrics.md lists all metrics of a broker; -golden rewrites it.
@@ -29,11 +31,11 @@ func TestReferencePageOfMetrics(t *testing.T) {
 			kind := strings.ToLower(family.GetType().String())
 			table += fmt.Sprintf("| `%s` | %s | %s | %s |\n", family.GetName(), kind, strings.Join(labels, ", "), family.GetHelp())
 		}
-		checkReferencePage(t, "../docs/metrics.md", table)
+		testutil.CheckPage(t, "../docs/metrics.md", table, *golden)
 
 		// A metric with labels is gathered only after its first use, so the source shows whether one is missing.
 		names := regexp.MustCompile(`"((?:kafka|oncelog)_[a-z_]+)"|per(?:Topic|Group)\((?:kafka\+)?"([a-z_]+)"`)
-		for _, match := range names.FindAllStringSubmatch(sourceOf(t, "."), -1) {
+		for _, match := range names.FindAllStringSubmatch(testutil.Source(t, "."), -1) {
 			if name := slices.Max(match[1:]); !strings.Contains(table, name) {
 				t.Errorf("the metric %s has no series; cause one in registryWithAllSeries", name)
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
@@ -106,15 +107,15 @@ type awaitServedRequest struct {
 //
 // Errors: KAFKA_STORAGE_ERROR if a node cannot open a partition.
 func (b *Broker) awaitServed(ctx context.Context, id cluster.UUID, partitions int) error {
-	if err := b.topics.waitReady(ctx, id, partitions); err != nil || !b.plan.joins {
+	if err := b.topics.waitReady(ctx, id, partitions); err != nil || !b.plan.Joins {
 		return err
 	}
 	callCtx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
 	broken := gather(slices.Values(b.heardPeers()), func(node int32) (error, bool) {
-		result, err := askPeer[awaitServedRequest, peerError](callCtx, b, node, peerOpened, awaitServedRequest{id, partitions})
+		result, err := askPeer[awaitServedRequest, kafkaerr.Remote](callCtx, b, node, peerOpened, awaitServedRequest{id, partitions})
 		if err == nil {
-			err = result.err(node)
+			err = result.Err(node)
 		}
 		if err != nil {
 			b.logger.Debug("a broker has not opened a new topic yet", "peer", node, "topic_id", id, "error", err)
@@ -139,7 +140,7 @@ func (b *Broker) peers() (nodes []int32) {
 
 // heardPeers returns the ids of the other brokers that this one is in contact with.
 func (b *Broker) heardPeers() []int32 {
-	return b.heard(b.peers())
+	return b.member.Heard(b.peers())
 }
 
 // leaderOf returns the id of a partition's leader, or -1 if none is known. It queries another node if there is no local replica.

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 )
 
 // This file has helpers for requests with many or duplicate elements.
@@ -16,7 +18,8 @@ const maxPooledPartitions = 16 << 10
 // QuorumController.MAX_RECORDS_PER_USER_OP.
 const maxChanges = 10_000
 
-var errTooManyChanges = refuse(kerr.PolicyViolation, "A request may have at most %d changes. Send them in several requests.", maxChanges)
+var errTooManyChanges = kafkaerr.New(kerr.PolicyViolation, "A request may have at most %d changes. Send them in several requests.",
+	maxChanges)
 
 // checkChanges returns an error if a request with the given number of entries must not start another change, because it
 // has more than maxChanges or ctx is done.

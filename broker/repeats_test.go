@@ -1,48 +1,19 @@
 package broker
 
 import (
-	"bufio"
-	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/testutil"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/memnet"
 	"github.com/oncelog/oncelog/protocol/record"
 )
-
-// askOver sends r over a new connection, so that the server's memory budget for requests applies, decodes the response
-// into as and returns it.
-func askOver[R kmsg.Response](t *testing.T, network *memnet.Network, r kmsg.Request, as R) R {
-	t.Helper()
-	c := dial(t, network)
-	defer c.Close()
-	send(t, c, 1, r)
-	var size [4]byte
-	if _, err := io.ReadFull(c, size[:]); err != nil {
-		t.Fatalf("%T: %v", r, err)
-	}
-	frame := make([]byte, binary.BigEndian.Uint32(size[:]))
-	if _, err := io.ReadFull(c, frame); err != nil {
-		t.Fatal(err)
-	}
-	_, body, err := protocol.ParseResponse(r.Key(), r.GetVersion(), frame)
-	as.SetVersion(r.GetVersion())
-	if err = errors.Join(err, as.ReadFrom(body)); err != nil {
-		t.Fatal(err)
-	}
-	return as
-}
 
 func describing(kind kmsg.ConfigResourceType, name string, times int) *kmsg.DescribeConfigsRequest {
 	resource := []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}
@@ -54,7 +25,7 @@ func describing(kind kmsg.ConfigResourceType, name string, times int) *kmsg.Desc
 func TestResponsePastTheBudgetNamesTheLimit(t *testing.T) {
 	_, network := open(t, map[string]string{"node.id": "1", "oncelog.response.max.bytes": "1048576"})
 	for times, want := range map[int]int16{5: 0, 500: kerr.PolicyViolation.Code} {
-		got := askOver(t, network, describing(kmsg.ConfigResourceTypeBroker, "1", times), new(kmsg.DescribeConfigsResponse)).Resources
+		got := testutil.Ask(t, network, describing(kmsg.ConfigResourceTypeBroker, "1", times), new(kmsg.DescribeConfigsResponse)).Resources
 		if len(got) != times {
 			t.Fatalf("%d results for %d resources", len(got), times)
 		}
@@ -67,51 +38,6 @@ func TestResponsePastTheBudgetNamesTheLimit(t *testing.T) {
 	}
 }
 
-func TestBudgetCoversAHandlerThatIgnoresIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := func(_ context.Context, _ *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsResponse) error {
-			resp.Groups = slices.Repeat([]kmsg.ListGroupsResponseGroup{{Group: strings.Repeat("g", 30_000)}}, 100)
-			return nil
-		}
-		s, network := startServer(t, map[string]string{"oncelog.response.max.bytes": "1048576"}, protocol.On(0, 0, list))
-		got := askOver(t, network, new(kmsg.ListGroupsRequest), new(kmsg.ListGroupsResponse))
-		if got.ErrorCode != kerr.PolicyViolation.Code || len(got.Groups) != 0 {
-			t.Errorf("error code %d, %d groups", got.ErrorCode, len(got.Groups))
-		}
-		stop(t, s)
-	})
-}
-
-func TestUnreadResponsesLoseTheirConnection(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := func(_ context.Context, _ *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsResponse) error {
-			resp.Groups = slices.Repeat([]kmsg.ListGroupsResponseGroup{{Group: strings.Repeat("g", 30_000)}}, 300)
-			return nil
-		}
-		s, network := startServer(t, map[string]string{"oncelog.response.max.bytes": "10000000"}, protocol.On(0, 0, list))
-		for range 5 {
-			c := dial(t, network)
-			defer c.Close()
-			send(t, c, 1, new(kmsg.ListGroupsRequest))
-			time.Sleep(3 * time.Second)
-		}
-		if open := s.connections(); open != 1 {
-			t.Errorf("%d connections hold a response of 9 MB each", open)
-		}
-		if got := askOver(t, network, new(kmsg.ListGroupsRequest), new(kmsg.ListGroupsResponse)); len(got.Groups) != 300 {
-			t.Errorf("a client that reads got the error code %d", got.ErrorCode)
-		}
-		last := dial(t, network)
-		defer last.Close()
-		send(t, last, 1, new(kmsg.ListGroupsRequest))
-		synctest.Wait()
-		began := time.Now()
-		if stop(t, s); time.Since(began) != lastWriteTime {
-			t.Errorf("a client that does not read delayed the stop by %v", time.Since(began))
-		}
-	})
-}
-
 func TestLargeResponsesFitTheBudget(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes long; make test-all runs it")
@@ -119,7 +45,7 @@ func TestLargeResponsesFitTheBudget(t *testing.T) {
 	b, network := open(t, nil)
 	name := strings.Repeat("t", 100)
 	topic := withTopic(t, b, name, 1)
-	configs := askOver(t, network, describing(kmsg.ConfigResourceTypeTopic, name, 10_000), new(kmsg.DescribeConfigsResponse)).Resources
+	configs := testutil.Ask(t, network, describing(kmsg.ConfigResourceTypeTopic, name, 10_000), new(kmsg.DescribeConfigsResponse)).Resources
 	if last := configs[9_999]; last.ErrorCode != 0 || len(last.Configs) == 0 {
 		t.Errorf("DescribeConfigs of 10,000 topics: %s", protocol.ValueOr(last.ErrorMessage, ""))
 	}
@@ -129,8 +55,8 @@ func TestLargeResponsesFitTheBudget(t *testing.T) {
 		asked := kmsg.OffsetFetchRequestGroupTopic{Topic: fmt.Sprint(name, i), Partitions: []int32{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}}
 		offsets.Groups[0].Topics = append(offsets.Groups[0].Topics, asked)
 	}
-	askOver(t, network, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}, new(kmsg.FindCoordinatorResponse))
-	if got := askOver(t, network, offsets, new(kmsg.OffsetFetchResponse)).Groups[0]; len(got.Topics) != 10_000 {
+	testutil.Ask(t, network, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}, new(kmsg.FindCoordinatorResponse))
+	if got := testutil.Ask(t, network, offsets, new(kmsg.OffsetFetchResponse)).Groups[0]; len(got.Topics) != 10_000 {
 		t.Errorf("OffsetFetch of 100,000 partitions: error code %d", got.ErrorCode)
 	}
 
@@ -141,7 +67,7 @@ func TestLargeResponsesFitTheBudget(t *testing.T) {
 	fetch := getting(12, topic, 0)
 	fetch.MinBytes, fetch.MaxBytes = 55<<20, 100<<20
 	fetch.MaxWaitMillis, fetch.Topics[0].Partitions[0].PartitionMaxBytes = 1, 100<<20
-	if got := askOver(t, network, fetch, new(kmsg.FetchResponse)).Topics[0].Partitions[0]; len(got.RecordBatches) < 54<<20 {
+	if got := testutil.Ask(t, network, fetch, new(kmsg.FetchResponse)).Topics[0].Partitions[0]; len(got.RecordBatches) < 54<<20 {
 		t.Errorf("Fetch of fetch.max.bytes: %d bytes, error code %d", len(got.RecordBatches), got.ErrorCode)
 	}
 }
@@ -238,34 +164,4 @@ func TestLastRepeatOfAPartitionCounts(t *testing.T) {
 	if len(added) != 1 || len(moved) != 1 || len(listed.UnknownStateFilters) != 1 {
 		t.Errorf("AddPartitionsToTxn: %+v; AlterReplicaLogDirs: %+v; ListTransactions: %v", added, moved, listed.UnknownStateFilters)
 	}
-}
-
-func TestReadEndsSoonAfterItsClientLeft(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ended := make(chan time.Time, 1)
-		wait := func(ctx context.Context, _ *kmsg.ListGroupsRequest, _ *kmsg.ListGroupsResponse) error {
-			select {
-			case <-ctx.Done():
-			case <-time.After(time.Minute):
-			}
-			ended <- time.Now()
-			return nil
-		}
-		s, network := startServer(t, nil, protocol.On(0, 0, wait))
-		c := dial(t, network)
-		send(t, c, 1, new(kmsg.ListGroupsRequest))
-		send(t, c, 2, new(kmsg.ListGroupsRequest))
-		if err := c.(interface{ CloseWrite() error }).CloseWrite(); err != nil {
-			t.Fatal(err)
-		}
-		began := time.Now()
-		first, last := <-ended, <-ended
-		if first.Sub(began) != time.Minute || last.Sub(first) != watchAfter+readGrace {
-			t.Errorf("a request with another behind it ended after %v, the last one after %v", first.Sub(began), last.Sub(first))
-		}
-		if got := receive(t, bufio.NewReader(c)); got != 1 {
-			t.Errorf("correlation id %d, want 1", got)
-		}
-		stop(t, s)
-	})
 }

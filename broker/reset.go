@@ -9,7 +9,7 @@ import (
 )
 
 // ResetAllowed reports whether Reset is enabled (oncelog.reset.enable).
-func (b *Broker) ResetAllowed() bool { return b.settings().resetEnabled }
+func (b *Broker) ResetAllowed() bool { return b.settings().ResetEnabled }
 
 // Reset returns the cluster to the state of a new one while clients stay connected, for use between two tests. It
 // deletes all topics, including the internal ones, so no group, transaction or producer state remains. Dynamic broker

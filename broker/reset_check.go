@@ -6,9 +6,9 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"slices"
 	"time"
 
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/sleep"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -49,23 +49,23 @@ func (b *Broker) CheckAfterReset(ctx context.Context, rules TopicRules, topics [
 // checkOwnPermissions returns an error if the broker's own client depends on ACLs, which a reset deletes. That is the
 // case if an authorizer denies by default and the client is not a super user.
 func (b *Broker) checkOwnPermissions() error {
-	if b.authorizer == nil || b.authorizer.ifNone {
+	if !b.authorizer.DeniesByDefault() {
 		return nil
 	}
-	e, own := b.endpoints[0], b.Access().Client
+	e, own := b.endpoints.At(0), b.Access().Client
 	principal := protocol.Anonymous
-	if usesSASL(e.protocol) {
+	if settings.UsesSASL(e.Protocol) {
 		principal = "User:" + own.User
-	} else if own.TLS != nil && e.tls.Server().ClientAuth != tls.NoClientCert {
+	} else if own.TLS != nil && e.TLS.Server().ClientAuth != tls.NoClientCert {
 		leaf, err := x509.ParseCertificate(own.TLS.Certificates[0].Certificate[0])
 		if err == nil {
-			principal, err = e.tls.Principal(tls.ConnectionState{PeerCertificates: []*x509.Certificate{leaf}})
+			principal, err = e.TLS.Principal(tls.ConnectionState{PeerCertificates: []*x509.Certificate{leaf}})
 		}
 		if err != nil {
 			return fmt.Errorf("find the principal of the broker's certificate: %w", err)
 		}
 	}
-	if !slices.Contains(b.authorizer.superUsers, principal) {
+	if !b.authorizer.IsSuperUser(principal) {
 		return fmt.Errorf("the broker writes the data as %s, and a reset deletes all ACLs: add this principal to super.users", principal)
 	}
 	return nil
@@ -73,11 +73,11 @@ func (b *Broker) checkOwnPermissions() error {
 
 // specAfterReset returns the spec with which t would be created under the settings s, in a cluster with the given
 // number of brokers.
-func (b *Broker) specAfterReset(s *settings, t NewTopic, brokers int) (cluster.TopicSpec, error) {
+func (b *Broker) specAfterReset(s *settings.Broker, t NewTopic, brokers int) (cluster.TopicSpec, error) {
 	if !cluster.IsInternal(t.Name) {
 		return cluster.TopicSpec{
 			Name: t.Name, Configs: t.Configs,
-			Partitions: cmp.Or(t.Partitions, s.numPartitions), ReplicationFactor: cmp.Or(t.Replicas, s.replicationFactor),
+			Partitions: cmp.Or(t.Partitions, s.NumPartitions), ReplicationFactor: cmp.Or(t.Replicas, s.ReplicationFactor),
 		}, nil
 	}
 	if t.Name == shareTopic && b.requireShareGroups() != nil {
@@ -88,7 +88,7 @@ func (b *Broker) specAfterReset(s *settings, t NewTopic, brokers int) (cluster.T
 		return spec, err
 	}
 	spec.ReplicationFactor = min(spec.ReplicationFactor, int16(brokers))
-	if err := checkTopicConfigs(spec.Configs, s); err != nil {
+	if err := settings.CheckTopic(spec.Configs, s); err != nil {
 		return spec, fmt.Errorf("the broker's settings do not allow to create %s: %w", t.Name, err)
 	}
 	return spec, nil
@@ -96,16 +96,16 @@ func (b *Broker) specAfterReset(s *settings, t NewTopic, brokers int) (cluster.T
 
 // checkReplicas returns an error unless the cluster has enough brokers for the topic's replication factor, and enough
 // of them are running for its min.insync.replicas. It waits briefly for missing brokers.
-func (b *Broker) checkReplicas(ctx context.Context, s *settings, spec cluster.TopicSpec, brokers int) error {
+func (b *Broker) checkReplicas(ctx context.Context, s *settings.Broker, spec cluster.TopicSpec, brokers int) error {
 	if spec.ReplicationFactor < 1 || int(spec.ReplicationFactor) > brokers {
 		return fmt.Errorf("topic %s would have %d replicas (default.replication.factor), but the cluster has %s",
 			spec.Name, spec.ReplicationFactor, protocol.Count(brokers, "broker"))
 	}
-	resolved, err := resolveTopic(spec.Configs, s)
+	resolved, err := settings.ForTopic(spec.Configs, s)
 	if err != nil {
 		return err
 	}
-	needed := int(min(resolved.minInSyncReplicas, spec.ReplicationFactor))
+	needed := int(min(resolved.MinInSyncReplicas, spec.ReplicationFactor))
 	for began := time.Now(); 1+len(b.heardPeers()) < needed; { // a broker that a fault has stopped may just be returning
 		if time.Since(began) > peerWaitTime || !sleep.For(ctx, coordinatorRetry) {
 			return fmt.Errorf("topic %s needs %d running brokers (min.insync.replicas), but the cluster has %d",

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/sleep"
@@ -37,7 +38,7 @@ func (b *Broker) ExchangeSchemas(ctx context.Context, r registrystore.Request) (
 // A schemasResponse is the response of the leader of _schemas to another broker.
 type schemasResponse struct {
 	registrystore.Answer
-	Error peerError `json:"error"`
+	Error kafkaerr.Remote `json:"error"`
 }
 
 // exchangeSchemasOnce makes one attempt to read and append the records of _schemas that r asks for: it creates the
@@ -52,7 +53,7 @@ func (b *Broker) exchangeSchemasOnce(ctx context.Context, r registrystore.Reques
 	}
 	result, err := askPeer[registrystore.Request, schemasResponse](ctx, b, leader, peerSchemas, r)
 	if err == nil {
-		err = result.Error.err(leader)
+		err = result.Error.Err(leader)
 	}
 	return result.Answer, err
 }
@@ -60,7 +61,7 @@ func (b *Broker) exchangeSchemasOnce(ctx context.Context, r registrystore.Reques
 // serveSchemas handles a schema registry request that another broker has forwarded to this one, the leader of _schemas.
 func (b *Broker) serveSchemas(ctx context.Context, r registrystore.Request) schemasResponse {
 	result, err := b.schemas.Do(ctx, r)
-	return schemasResponse{result, peerErrorOf(err)}
+	return schemasResponse{result, kafkaerr.ToRemote(err)}
 }
 
 // canExpire reports whether a log deletes records because of their age or its size.

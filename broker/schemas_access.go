@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/broker/internal/server"
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
@@ -22,18 +22,18 @@ import (
 //
 // Errors: SASL_AUTHENTICATION_FAILED, TOPIC_AUTHORIZATION_FAILED.
 func (b *Broker) AdmitToSchemas(r *http.Request, change bool) error {
-	e := b.endpoints[0]
+	e := b.endpoints.At(0)
 	who := acl.Subject{Principal: protocol.Anonymous}
 	if host, _, err := net.SplitHostPort(r.RemoteAddr); err == nil {
 		who.Host = acl.PlainHost(host)
 	}
-	name, err := e.identifySender(r)
-	if errors.Is(err, errNoCredentials) {
+	name, err := e.IdentifySender(r)
+	if errors.Is(err, server.ErrNoCredentials) {
 		return fmt.Errorf("%w: %w", err, kerr.SaslAuthenticationFailed)
 	}
 	if err != nil {
 		b.logger.Warn("login failed", "listener", "schema registry", "peer", r.RemoteAddr, "error", err)
-		sleep.For(r.Context(), b.settings().failedLoginDelay)
+		sleep.For(r.Context(), b.settings().FailedLoginDelay)
 		return fmt.Errorf("the user, the password or the token is wrong: %w", kerr.SaslAuthenticationFailed)
 	}
 	if name != "" {
@@ -43,38 +43,9 @@ func (b *Broker) AdmitToSchemas(r *http.Request, change bool) error {
 	if change {
 		op = acl.Write
 	}
-	if b.authorizer != nil && !b.aclIndex().Allowed(who, op, acl.Topic, registrystore.Topic) {
+	if b.authorizer != nil && !b.authorizer.Rules().Allowed(who, op, acl.Topic, registrystore.Topic) {
 		return fmt.Errorf("%s has no permission to %s the topic %s: %w",
 			who.Principal, strings.ToLower(op.String()), registrystore.Topic, kerr.TopicAuthorizationFailed)
 	}
 	return nil
-}
-
-var errNoCredentials = errors.New("the request needs a user name and a password, as clients of the broker do")
-
-// identifySender authenticates an HTTP request with the listener's SASL or TLS configuration and returns the sender's
-// principal, or "" if the listener does not authenticate it.
-func (e *endpoint) identifySender(r *http.Request) (principal string, err error) {
-	if !usesSASL(e.protocol) {
-		if r.TLS == nil {
-			return "", nil
-		}
-		return e.tls.Principal(*r.TLS)
-	}
-	var who *auth.Identity
-	logins := e.sasl.Load()
-	token, isToken := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	user, password, hasPassword := r.BasicAuth()
-	switch {
-	case hasPassword:
-		who, err = logins.CheckPassword(r.Context(), user, password)
-	case isToken:
-		who, err = logins.CheckToken(r.Context(), token)
-	default:
-		err = errNoCredentials
-	}
-	if err != nil {
-		return "", err
-	}
-	return "User:" + who.Name, nil
 }

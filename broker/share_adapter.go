@@ -7,6 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/group/consumer"
+	"github.com/oncelog/oncelog/broker/internal/access"
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/broker/share"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/protocol"
@@ -19,7 +23,7 @@ import (
 // newShareLeader creates the component that delivers records of this broker's partitions to share groups.
 func (b *Broker) newShareLeader() *share.Leader {
 	return share.NewLeader(share.Config{
-		Store: shareStore{b}, Settings: b.shareSettings, MaxSessions: func() int { return int(b.settings().shareMaxSessions) },
+		Store: shareStore{b}, Settings: b.shareSettings, MaxSessions: func() int { return int(b.settings().ShareMaxSessions) },
 		Stopping: b.closed, Logger: b.logger, Events: b.events, DeadLetters: deadLetters{b},
 	})
 }
@@ -51,18 +55,18 @@ func (b *Broker) requireShareGroups() error {
 // Read permission on the group, and returns both ids.
 //
 // Errors: UNSUPPORTED_VERSION until share.version 1 is finalized, INVALID_REQUEST, GROUP_AUTHORIZATION_FAILED.
-func (b *Broker) shareMember(p *clientPermissions, groupID, memberID *string) (group, member string, err error) {
+func (b *Broker) shareMember(p *access.Permissions, groupID, memberID *string) (group, member string, err error) {
 	if err := b.requireShareGroups(); err != nil {
 		return "", "", err
 	}
 	if groupID == nil {
-		return "", "", refuse(kerr.InvalidRequest, "Invalid group id in the request.")
+		return "", "", kafkaerr.New(kerr.InvalidRequest, "Invalid group id in the request.")
 	}
-	if err := p.require(acl.Read, acl.Group, *groupID); err != nil {
+	if err := p.Require(acl.Read, acl.Group, *groupID); err != nil {
 		return "", "", err
 	}
 	if memberID == nil || *memberID == "" || utf8.RuneCountInString(*memberID) > longestMemberID {
-		return "", "", refuse(kerr.InvalidRequest, "Invalid member id in the request.")
+		return "", "", kafkaerr.New(kerr.InvalidRequest, "Invalid member id in the request.")
 	}
 	return *groupID, *memberID, nil
 }
@@ -98,13 +102,13 @@ type shareAck struct {
 // acknowledge starts to apply and store a share group member's acknowledgements. In each element of all it sets err on
 // failure, or else the channel stored, which awaitStored waits for. renews is the request's IsRenewAck. The records are
 // not redelivered until the change is stored.
-func (b *Broker) acknowledge(ctx context.Context, p *clientPermissions, group, member string, all []shareAck, renews bool) {
+func (b *Broker) acknowledge(ctx context.Context, p *access.Permissions, group, member string, all []shareAck, renews bool) {
 	var away []wantedLeader
 	set, cause := b.topics.load(), b.deliveryCause(ctx)
 	for i := range all {
 		a := &all[i]
 		a.leader = currentLeader{-1, -1}
-		if a.err = p.requireTopic(acl.Read, "", a.id, true); a.err != nil {
+		if a.err = p.RequireTopic(acl.Read, "", a.id, true); a.err != nil {
 			continue
 		}
 		t, partition, err := set.resolve("", a.id, true, a.partition)
@@ -128,8 +132,8 @@ func (b *Broker) acknowledge(ctx context.Context, p *clientPermissions, group, m
 
 // awaitStored blocks until all acknowledgements are stored or have failed, or ctx is done, and sets the err of each.
 func awaitStored(ctx context.Context, all []shareAck) {
-	since := beginWait(ctx)
-	defer endWait(ctx, since)
+	since := server.BeginWait(ctx)
+	defer server.EndWait(ctx, since)
 	for i := range all {
 		a := &all[i]
 		if a.stored == nil {
@@ -141,5 +145,33 @@ func awaitStored(ctx context.Context, all []shareAck) {
 			a.err = ctx.Err()
 		}
 		a.stored = nil
+	}
+}
+
+// shareMemberSettings returns the effective membership settings of a share group: heartbeat interval, session timeout,
+// assignment interval and maximum size.
+func (b *Broker) shareMemberSettings(group string) consumer.Config {
+	g := b.settingsOfGroup(group)
+	return consumer.Config{
+		HeartbeatInterval:  g.Share.Heartbeat,
+		SessionTimeout:     g.Share.Session,
+		AssignmentInterval: g.Share.Assignment,
+		MaxSize:            int(b.settings().ShareMaxSize),
+	}
+}
+
+// shareSettings returns the effective settings for delivering records to a share group.
+func (b *Broker) shareSettings(group string) share.Settings {
+	g := b.settingsOfGroup(group)
+	return share.Settings{
+		LockDuration:  g.Share.Lock,
+		DeliveryLimit: g.Share.Deliveries,
+		MaxLocks:      g.Share.Locks,
+		OffsetReset:   g.OffsetReset,
+		ReadCommitted: g.ReadsCommitted(),
+		Renew:         g.Renew,
+
+		DeadLetterTopic: g.DeadLetterTopic,
+		DeadLetters:     g.DeadLetterTopic != "" && b.image().Feature(cluster.ShareVersion) >= deadLetterVersion,
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/broker/internal/deadletter"
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	sharestore "github.com/oncelog/oncelog/broker/share/store"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -62,7 +64,7 @@ func (d deadLetters) Target(ctx context.Context, s deadletter.Source) (deadlette
 func (d deadLetters) target(ctx context.Context, s deadletter.Source) (deadletter.Target, error) {
 	set := d.b.topics.load()
 	g := d.b.settingsOfGroup(s.Group) // set can be older than what DescribeConfigs has shown
-	name, prefix := g.deadLetterTopic, set.settings.deadLetterPrefix
+	name, prefix := g.DeadLetterTopic, set.settings.DeadLetterPrefix
 	named := deadletter.Target{Topic: name}
 	t, exists := set.names[name]
 	switch {
@@ -70,7 +72,7 @@ func (d deadLetters) target(ctx context.Context, s deadletter.Source) (deadlette
 		return named, refuseLetters("the group no longer has a dead-letter topic")
 	case !strings.HasPrefix(name, prefix):
 		return named, refuseLetters("the name %s does not begin with %q (errors.deadletterqueue.topic.name.prefix)", name, prefix)
-	case !exists && !set.settings.deadLetterCreate:
+	case !exists && !set.settings.DeadLetterCreate:
 		return named, refuseLetters("topic %s does not exist, and the broker is not set to create dead-letter topics", name)
 	case !exists:
 		if err := d.create(ctx, name); err != nil {
@@ -81,16 +83,16 @@ func (d deadLetters) target(ctx context.Context, s deadletter.Source) (deadlette
 		}
 	}
 	switch {
-	case !t.settings.takesDeadLetters:
+	case !t.settings.TakesDeadLetters:
 		return named, refuseLetters("topic %s does not have errors.deadletterqueue.group.enable=true", name)
-	case t.settings.compacted() && !g.deadLetterCopy:
+	case t.settings.Compacted() && !g.DeadLetterCopy:
 		return named, refuseLetters("topic %s is compacted, and dead letters have no key without errors.deadletterqueue.copy.record.enable", name)
 	}
 	target := deadletter.Target{
 		Topic: name, TopicID: t.ID, Partition: s.Partition % int32(len(t.partitions)),
-		MaxBytes: int(t.settings.log.MaxMessageBytes), Copy: g.deadLetterCopy,
+		MaxBytes: int(t.settings.Log.MaxMessageBytes), Copy: g.DeadLetterCopy,
 	}
-	if d.b.plan.joins {
+	if d.b.plan.Joins {
 		target.MaxBytes = min(target.MaxBytes, largestPeerLetter)
 	}
 	return target, nil
@@ -104,7 +106,7 @@ func refuseLetters(format string, args ...any) error {
 func (d deadLetters) create(ctx context.Context, name string) error {
 	err := d.b.createTopicAndWait(ctx, cluster.TopicSpec{
 		Name: name, Partitions: -1, ReplicationFactor: -1,
-		Configs: map[string]string{deadLetterEnable: "true", "message.timestamp.type": "CreateTime"},
+		Configs: map[string]string{settings.DeadLetterEnable: "true", "message.timestamp.type": "CreateTime"},
 	})
 	switch {
 	case errors.Is(err, kerr.InvalidTopicException), errors.Is(err, kerr.InvalidConfig):
@@ -138,8 +140,8 @@ func (d deadLetters) Lost(s deadletter.Source, records int64) {
 
 // A deadLetterResponse is the response to peerDeadLetters.
 type deadLetterResponse struct {
-	Offset int64     `json:"offset"`
-	Error  peerError `json:"error"`
+	Offset int64           `json:"offset"`
+	Error  kafkaerr.Remote `json:"error"`
 }
 
 // appendAtLeader appends a batch of dead letters to the target partition, locally or on its leader as this broker knows
@@ -163,7 +165,7 @@ func (d deadLetters) appendAtLeader(ctx context.Context, target deadletter.Targe
 	if err := json.Unmarshal(body, &response); err != nil {
 		return -1, fmt.Errorf("response of node %d: %w", leader, err)
 	}
-	return response.Offset, response.Error.err(leader)
+	return response.Offset, response.Error.Err(leader)
 }
 
 // serve handles a peerDeadLetters call: it appends the batch of dead letters in body and returns an encoded deadLetterResponse.
@@ -173,7 +175,7 @@ func (d deadLetters) serve(ctx context.Context, body []byte) ([]byte, error) {
 	}
 	batch := slices.Clone(body[deadLetterHead:]) // the log may need it after this call has timed out
 	offset, err := d.appendLocal(ctx, cluster.UUID(body[:16]), int32(binary.BigEndian.Uint32(body[16:])), batch)
-	return json.Marshal(deadLetterResponse{offset, peerErrorOf(err)})
+	return json.Marshal(deadLetterResponse{offset, kafkaerr.ToRemote(err)})
 }
 
 // appendLocal validates a batch of dead letters, appends it to the local replica of the partition, waits for its
@@ -184,15 +186,15 @@ func (d deadLetters) appendLocal(ctx context.Context, id cluster.UUID, partition
 	if err != nil {
 		return -1, err
 	}
-	if !t.settings.takesDeadLetters { // the sender's next attempt finds out whose metadata is stale
+	if !t.settings.TakesDeadLetters { // the sender's next attempt finds out whose metadata is stale
 		return -1, fmt.Errorf("topic %s is no dead-letter topic: %w", t.Name, kerr.InvalidTopicException)
 	}
 	now := time.Now().UnixMilli()
-	limits := t.settings.recordLimits(now)
+	limits := t.settings.RecordLimits(now)
 	limits.TimestampBefore, limits.TimestampAfter = 0, 0 // a broker has set the timestamps
 	batch, info, err := record.Validate(batch, limits)
 	if err == nil {
-		batch, err = record.Rewrite(batch, info, t.settings.recordTarget(now+set.image.Ahead().Milliseconds()))
+		batch, err = record.Rewrite(batch, info, t.settings.RecordTarget(now+set.image.Ahead().Milliseconds()))
 	}
 	if err != nil {
 		return -1, err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/deadletter"
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -22,7 +23,7 @@ import (
 func lettersTo(t *testing.T, b *Broker, name string, configs map[string]string) {
 	t.Helper()
 	if configs != nil {
-		all := map[string]string{deadLetterEnable: "true"}
+		all := map[string]string{settings.DeadLetterEnable: "true"}
 		maps.Copy(all, configs)
 		spec := cluster.TopicSpec{Name: name, Partitions: 1, ReplicationFactor: 1, Configs: all}
 		if err := b.createTopicAndWait(t.Context(), spec); err != nil {
@@ -152,7 +153,7 @@ func TestLostDeadLettersAreReported(t *testing.T) {
 		reason  string
 	}{
 		{"dlq.t", nil, 2, "topic dlq.t does not exist"},
-		{"dlq.t", map[string]string{deadLetterEnable: "false"}, 2, "does not have errors.deadletterqueue.group.enable=true"},
+		{"dlq.t", map[string]string{settings.DeadLetterEnable: "false"}, 2, "does not have errors.deadletterqueue.group.enable=true"},
 		{"letters", map[string]string{}, 2, `does not begin with "dlq."`},
 		{"dlq.t", map[string]string{"max.message.bytes": "100"}, 2, "MESSAGE_TOO_LARGE"},
 		{"dlq.t", map[string]string{"cleanup.policy": "compact"}, 2, "INVALID_RECORD"},

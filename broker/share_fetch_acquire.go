@@ -38,7 +38,7 @@ func (r *shareFetchReply) acquire(ctx context.Context) (ready bool) {
 // acquireFrom acquires records of one partition for the member, appends their batches to r.batches, and stores the outcome in item.
 func (r *shareFetchReply) acquireFrom(ctx context.Context, item *shareItem) {
 	if r.fetch.First && item.topic.takesLargeBatches() { // the first batch is sent whole, and is held twice while it is encoded
-		largest := min(item.partition.Log().Size(), int64(item.topic.settings.log.MaxMessageBytes))
+		largest := min(item.partition.Log().Size(), int64(item.topic.settings.Log.MaxMessageBytes))
 		if largest > largestReply && r.b.reserveRecords(ctx, 2*int(largest)) != nil {
 			budget.From(ctx).Release()
 			return
@@ -67,8 +67,8 @@ func (r *shareFetchReply) grow(b []byte, size int) []byte {
 	if size += len(b); size <= cap(b) {
 		return b
 	}
-	larger := append(r.b.buffers.take(size), b...)
-	r.b.buffers.put(b)
+	larger := append(r.b.server.Buffers().Take(size), b...)
+	r.b.server.Buffers().Put(b)
 	return larger
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
+	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -12,8 +13,8 @@ import (
 func (r *shareFetchReply) AppendTo(dst []byte) ([]byte, error) {
 	defer r.release()
 	start := len(dst)
-	if size := start + len(r.batches) + replySize; len(r.batches) > 0 && size > cap(dst) {
-		dst = append(r.b.buffers.take(size), dst...)
+	if size := start + len(r.batches) + server.ReplySize; len(r.batches) > 0 && size > cap(dst) {
+		dst = append(r.b.server.Buffers().Take(size), dst...)
 	}
 	e := encoder{b: dst, flexible: true}
 	e.int32(0) // throttle time

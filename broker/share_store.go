@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/broker/share"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	sharestore "github.com/oncelog/oncelog/broker/share/store"
@@ -15,15 +17,15 @@ import (
 )
 
 // newShareStates creates the share coordinator and connects it to this broker's metadata and settings.
-func (b *Broker) newShareStates(s *settings) *sharestore.Coordinator {
+func (b *Broker) newShareStates(s *settings.Broker) *sharestore.Coordinator {
 	return sharestore.New(sharestore.Config{
-		Partitions: func() int32 { return b.partitionsOf(shareTopic, s.sharePartitions) },
+		Partitions: func() int32 { return b.partitionsOf(shareTopic, s.SharePartitions) },
 		Deleted: func(id [16]byte) bool {
 			_, dead := b.image().Dead(id)
 			return dead
 		},
-		UpdatesPerSnapshot: cmp.Or(int(s.shareUpdatesPerSnapshot), -1), // -1 means none; zero would select the default
-		PruneInterval:      s.sharePruneInterval,
+		UpdatesPerSnapshot: cmp.Or(int(s.ShareUpdatesPerSnapshot), -1), // -1 means none; zero would select the default
+		PruneInterval:      s.SharePruneInterval,
 		Logger:             b.logger,
 		Resume:             b.resumeDeadLetters,
 		Dropped:            b.reportDroppedLetters,
@@ -97,7 +99,7 @@ func (s shareStore) ask(ctx context.Context, r sharestore.Request) (delivery.Sna
 	if _, exists := s.b.image().Topic(shareTopic); !exists && (r.Kind == sharestore.Delete || r.Kind == sharestore.Summary) {
 		return sharestore.Uninitialized, nil // nothing was ever stored, so do not create the topic
 	}
-	bounded, cancel := context.WithTimeout(ctx, s.b.settings().shareWriteTimeout)
+	bounded, cancel := context.WithTimeout(ctx, s.b.settings().ShareWriteTimeout)
 	defer cancel()
 	if err := s.b.ensureInternal(bounded, shareTopic); err != nil {
 		return delivery.Snapshot{}, err
@@ -134,7 +136,7 @@ type shareStateRequest struct {
 // A shareStateResponse is a share coordinator's response to another broker.
 type shareStateResponse struct {
 	Snapshot delivery.Snapshot `json:"snapshot"`
-	Error    peerError         `json:"error"`
+	Error    kafkaerr.Remote   `json:"error"`
 }
 
 // askOnce sends r to the share coordinator that this node currently knows for r.Key, without retrying.
@@ -146,7 +148,7 @@ func (s shareStore) askOnce(ctx context.Context, r sharestore.Request) (delivery
 	_, deleted := s.b.image().Dead(r.Key.Topic)
 	result, err := askPeer[shareStateRequest, shareStateResponse](ctx, s.b, leader, peerShareState, shareStateRequest{r, deleted})
 	if err == nil {
-		err = result.Error.err(leader)
+		err = result.Error.Err(leader)
 	}
 	return result.Snapshot, err
 }
@@ -157,8 +159,8 @@ func (s shareStore) askOnce(ctx context.Context, r sharestore.Request) (delivery
 func (b *Broker) serveShareState(ctx context.Context, r shareStateRequest) shareStateResponse {
 	if _, exists := b.image().TopicByID(r.Key.Topic); exists && r.TopicDeleted {
 		err := fmt.Errorf("the metadata of broker %d still has the deleted topic: %w", b.nodeID(), kerr.CoordinatorLoadInProgress)
-		return shareStateResponse{Error: peerErrorOf(err)}
+		return shareStateResponse{Error: kafkaerr.ToRemote(err)}
 	}
 	snapshot, err := b.shareStates.Do(ctx, r.Request)
-	return shareStateResponse{snapshot, peerErrorOf(err)}
+	return shareStateResponse{snapshot, kafkaerr.ToRemote(err)}
 }

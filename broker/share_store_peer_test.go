@@ -24,7 +24,7 @@ func TestShareCoordinatorAwaitsTheDeletionOfATopic(t *testing.T) {
 	}
 	remove := sharestore.Request{Kind: sharestore.Delete, Key: key}
 	remove.Created = before.Created
-	if err := b.serveShareState(t.Context(), shareStateRequest{remove, true}).Error.err(1); err == nil || isShareRefusal(err) {
+	if err := b.serveShareState(t.Context(), shareStateRequest{remove, true}).Error.Err(1); err == nil || isShareRefusal(err) {
 		t.Errorf("got %v, want an error that the sender retries", err)
 	}
 	if after, err := store.Summary(t.Context(), key); err != nil || after.Start != 7 {

@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"maps"
 	"path/filepath"
-	"time"
 
+	"github.com/oncelog/oncelog/broker/internal/membership"
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -16,8 +15,8 @@ import (
 
 // openStorage creates and locks the data directory, checks its format, and opens the replication node and the cluster
 // metadata in it.
-func (b *Broker) openStorage(ctx context.Context, s *settings) error {
-	dir := s.logDirs[0]
+func (b *Broker) openStorage(ctx context.Context, s *settings.Broker) error {
+	dir := s.LogDirs[0]
 	if err := b.cfg.FS.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("log.dirs: %w", err)
 	}
@@ -27,9 +26,7 @@ func (b *Broker) openStorage(ctx context.Context, s *settings) error {
 	}
 	b.lock = lock
 	b.dir = dir
-	_, err = b.cfg.FS.Stat(filepath.Join(dir, formatName))
-	isNew := errors.Is(err, fs.ErrNotExist)
-	stored, mark, err := checkFormat(b.cfg.FS, dir, b.plan.format(s))
+	isNew, mark, err := b.member.CheckDir(dir)
 	if err != nil {
 		return fmt.Errorf("log.dirs: %w", err)
 	}
@@ -37,19 +34,20 @@ func (b *Broker) openStorage(ctx context.Context, s *settings) error {
 		return fmt.Errorf("log.dirs: %w", err)
 	}
 	b.releaseReserve()
-	mesh, err := b.openMesh(s, stored)
+	mesh, err := b.member.OpenMesh(b.servePeer)
 	if err != nil {
 		return err
 	}
-	fsync, interval := s.fsyncPolicy()
+	fsync, interval := s.FsyncPolicy()
 	openNode := func() (err error) {
 		if b.node != nil {
 			return nil
 		}
 		b.node, err = replication.Open(replication.Config{
-			NodeID: s.nodeID, Dir: dir, FS: b.cfg.FS, Logger: b.logger, Mesh: mesh, Fsync: fsync, FsyncInterval: interval,
-			RetentionCheckInterval: s.logRetentionCheck, CleanerBackoff: s.cleanerPause(), ProducerExpiryInterval: s.producerIDChecks, ReplicaLagTimeMax: s.replicaLagMax,
-			Events: b.events,
+			NodeID: s.NodeID, Dir: dir, FS: b.cfg.FS, Logger: b.logger, Mesh: mesh, Fsync: fsync, FsyncInterval: interval,
+			RetentionCheckInterval: s.LogRetentionCheck, CleanerBackoff: s.CleanerPause(), ProducerExpiryInterval: s.ProducerIDChecks,
+			ReplicaLagTimeMax: s.ReplicaLagMax,
+			Events:            b.events,
 		})
 		return err
 	}
@@ -59,45 +57,37 @@ func (b *Broker) openStorage(ctx context.Context, s *settings) error {
 		}
 		return fmt.Errorf("log.dirs: %w", err)
 	}
-	nodes := map[int32]string{}
-	maps.Copy(nodes, stored.Nodes)
-	maps.Copy(nodes, b.plan.voterAddresses())
-	b.setKnownNodes(nodes)
+	b.member.AttachNode(b.node)
 	return b.openMetadata(ctx, s, isNew)
 }
 
 // openMetadata opens the cluster metadata, waits until it has a leader, and tries to catch up with that leader. isNew
 // is whether the data directory is new.
-func (b *Broker) openMetadata(ctx context.Context, s *settings, isNew bool) (err error) {
-	dir := s.logDirs[0]
-	joins, err := b.joinsExisting(ctx, s)
+func (b *Broker) openMetadata(ctx context.Context, s *settings.Broker, isNew bool) (err error) {
+	dir := s.LogDirs[0]
+	joins, err := b.member.JoinsExisting(ctx)
 	if err != nil {
 		return fmt.Errorf("metadata: %w", err)
 	}
 	metadata := cluster.Config{
-		NodeID: s.nodeID, Joins: joins, ClusterID: s.clusterID, Dir: dir, Features: b.cfg.Features,
-		NumPartitions: s.numPartitions, ReplicationFactor: s.replicationFactor, Rules: configRules{b}, Logger: b.logger,
+		NodeID: s.NodeID, Joins: joins, ClusterID: s.ClusterID, Dir: dir, Features: b.cfg.Features,
+		NumPartitions: s.NumPartitions, ReplicationFactor: s.ReplicationFactor, Rules: settings.Rules{Current: b.settings}, Logger: b.logger,
 	}
-	if _, inMemory := b.cfg.FS.(*vfs.Mem); !inMemory || s.firstProducerID >= 0 {
-		metadata.FirstProducerID = int64(s.firstProducerID)
+	if _, inMemory := b.cfg.FS.(*vfs.Mem); !inMemory || s.FirstProducerID >= 0 {
+		metadata.FirstProducerID = int64(s.FirstProducerID)
 	}
-	if b.plan.joins {
-		metadata.Forward, metadata.Fenced = b.forwardChange, b.fenced
+	if b.plan.Joins {
+		metadata.Forward, metadata.Fenced = b.forwardChange, b.member.Fenced
 		metadata.CheckSupport = b.checkPeersSupport
 	}
 	if err := b.retryWhileDiskFull(ctx, isNew, func() (err error) {
-		b.metadata, err = cluster.Open(ctx, b.node, b.plan.voterIDs(), b.cfg.FS, metadata)
+		b.metadata, err = cluster.Open(ctx, b.node, b.plan.VoterIDs(), b.cfg.FS, metadata)
 		return err
 	}); err != nil {
 		return fmt.Errorf("metadata: %w", err)
 	}
-	if b.gate != nil {
-		close(b.gate.opened)
-	}
-	if b.guard != nil {
-		close(b.guard.opened)
-	}
-	if err := b.awaitMajority(ctx, s); err != nil {
+	b.member.AttachMetadata(b.metadata)
+	if err := b.member.AwaitMajority(ctx); err != nil {
 		return fmt.Errorf("metadata: %w", err)
 	}
 	if err := b.metadata.CatchUp(ctx); err == nil {
@@ -108,15 +98,17 @@ func (b *Broker) openMetadata(ctx context.Context, s *settings, isNew bool) (err
 	return nil
 }
 
-// cleanerPause returns log.cleaner.backoff.ms, but at least 1 ms, so that compaction always lets other work run between its passes.
-func (s *settings) cleanerPause() time.Duration { return max(s.cleanerBackoff, time.Millisecond) }
+// A Folder identifies the broker that owns a data directory.
+type Folder struct {
+	NodeID    int32
+	ClusterID string // empty for a single broker
+}
 
-// fsyncPolicy returns the mode and the interval of oncelog.fsync, which has already been validated.
-func (s *settings) fsyncPolicy() (replication.Fsync, time.Duration) {
-	before, after, _ := cutLast(s.fsync, "=")
-	interval, err := time.ParseDuration(after)
-	if err != nil {
-		interval = 0
-	}
-	return replication.Fsync(before), interval
+// ReadFolder returns the owner of the data directory dir in the operating system's file system. found is false if dir
+// is not a broker's data directory.
+//
+// Errors: ErrNewerFormat.
+func ReadFolder(dir string) (owner Folder, found bool, err error) {
+	owner.NodeID, owner.ClusterID, found, err = membership.ReadOwner(vfs.OS, dir)
+	return owner, found, err
 }

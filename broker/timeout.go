@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 )
 
 // withTimeout returns two contexts for a request that changes something within a timeout of millis. changing is for the
@@ -27,7 +29,7 @@ func withTimeout(ctx context.Context, millis int32) (changing, waiting context.C
 // Errors: REQUEST_TIMED_OUT.
 func checkTimeout(millis int32) error {
 	if millis <= 0 {
-		return refuse(kerr.RequestTimedOut, "The timeout is %d ms, so nothing was changed. Set a timeout above 0.", millis)
+		return kafkaerr.New(kerr.RequestTimedOut, "The timeout is %d ms, so nothing was changed. Set a timeout above 0.", millis)
 	}
 	return nil
 }

@@ -5,32 +5,28 @@ import (
 	"math"
 	"unicode/utf16"
 
+	"github.com/oncelog/oncelog/broker/internal/server"
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
 // TopicRules check what a broker would accept in its topics and groups, using only its settings and without contacting it.
-type TopicRules struct{ settings *settings }
+type TopicRules struct{ settings *settings.Broker }
 
 // TopicRulesOf returns the rules by which a broker with these properties and no dynamic settings, as after a Reset,
 // validates topics and groups.
 func TopicRulesOf(properties map[string]string) (TopicRules, error) {
-	s, err := newSettings(properties, nil, nil, nil)
+	s, err := settings.New(properties, nil, nil, nil)
 	return TopicRules{s}, err
 }
 
-// IsTopicConfig reports whether the broker has a topic config of this name.
-func IsTopicConfig(name string) bool { return topicKeys.byName[name] != nil }
-
-// IsGroupConfig reports whether the broker has a group config of this name.
-func IsGroupConfig(name string) bool { return groupKeys.byName[name] != nil }
-
 // MaxRequest returns the size of the largest request that the broker accepts, in bytes.
 func (r TopicRules) MaxRequest() int {
-	if queued := r.settings.queuedMaxBytes; queued >= 0 { // requests up to readerSize do not count against it
-		return int(min(int64(r.settings.requestMaxBytes), max(queued, readerSize)))
+	if queued := r.settings.QueuedMaxBytes; queued >= 0 { // requests up to server.ReaderSize do not count against it
+		return int(min(int64(r.settings.RequestMaxBytes), max(queued, server.ReaderSize)))
 	}
-	return int(r.settings.requestMaxBytes)
+	return int(r.settings.RequestMaxBytes)
 }
 
 // CheckGroup returns an error if a group could not have this name or these configs.
@@ -38,7 +34,7 @@ func (r TopicRules) CheckGroup(name string, configs map[string]string) error {
 	if len(name) > math.MaxInt16 {
 		return fmt.Errorf("the name of the group has %d bytes, but the limit is %d", len(name), math.MaxInt16)
 	}
-	return checkGroupConfigs(configs, r.settings)
+	return settings.CheckGroup(configs, r.settings)
 }
 
 // CheckOffsetMetadata returns an error if a group could not commit an offset with this metadata.
@@ -46,7 +42,7 @@ func (r TopicRules) CheckOffsetMetadata(metadata string) error {
 	if len(metadata) > math.MaxInt16 {
 		return fmt.Errorf("metadata has %d bytes, but offset.metadata.max.bytes can allow at most %d", len(metadata), math.MaxInt16)
 	}
-	if length, limit := len(utf16.Encode([]rune(metadata))), int(r.settings.offsetMetadataMaxBytes); length > limit {
+	if length, limit := len(utf16.Encode([]rune(metadata))), int(r.settings.OffsetMetadataMaxBytes); length > limit {
 		return fmt.Errorf("metadata has %d characters, but offset.metadata.max.bytes is %d", length, limit)
 	}
 	return nil
@@ -58,12 +54,12 @@ func (r TopicRules) Limits(t NewTopic, now int64) (record.Limits, error) {
 	if err := cluster.CheckTopicName(t.Name); err != nil {
 		return record.Limits{}, err
 	}
-	if err := checkTopicConfigs(t.Configs, r.settings); err != nil {
+	if err := settings.CheckTopic(t.Configs, r.settings); err != nil {
 		return record.Limits{}, err
 	}
-	s, err := resolveTopic(t.Configs, r.settings)
+	s, err := settings.ForTopic(t.Configs, r.settings)
 	if err != nil {
 		return record.Limits{}, err
 	}
-	return s.recordLimits(now), nil
+	return s.RecordLimits(now), nil
 }

@@ -8,16 +8,19 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/oncelog/oncelog/replication"
-	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/settings"
+	"github.com/oncelog/oncelog/replication"
+	"github.com/oncelog/oncelog/replication/cluster"
 )
 
 // A topic is an immutable snapshot of one topic as this node serves it. A change creates a new topic value.
 type topic struct {
 	*cluster.Topic
-	settings topicSettings
+	settings settings.Topic
 	// partitions has an entry for each partition, which is nil if this node has no replica or could not open it.
 	partitions []*replication.Partition
 	counters   topicCounters
@@ -55,7 +58,7 @@ func (b *topicStart) listed(led bool) bool {
 
 // minInSync returns the topic's min.insync.replicas, capped at the partition's number of replicas.
 func (t *topic) minInSync(partition int32) int16 {
-	return min(t.settings.minInSyncReplicas, int16(len(t.Partitions[partition].Replicas)))
+	return min(t.settings.MinInSyncReplicas, int16(len(t.Partitions[partition].Replicas)))
 }
 
 // has reports whether the topic has a partition with this number, which may be any value from a client.
@@ -66,7 +69,7 @@ func (t *topic) has(partition int32) bool {
 // A topicSet is an immutable snapshot of the topics and settings at one offset of the metadata. Requests are resolved against it.
 type topicSet struct {
 	image    *cluster.Image
-	settings *settings
+	settings *settings.Broker
 	names    map[string]*topic
 	ids      map[cluster.UUID]*topic
 }
@@ -86,7 +89,7 @@ type topics struct {
 	twoReplicas twoReplicaWarnings // used only by reconcile
 }
 
-func newTopics(b *Broker, s *settings) *topics {
+func newTopics(b *Broker, s *settings.Broker) *topics {
 	t := &topics{b: b}
 	t.set.Store(&topicSet{image: &cluster.Image{}, settings: s})
 	next := make(chan struct{})
@@ -107,7 +110,7 @@ const (
 func (t *topics) run(ctx context.Context) {
 	for {
 		changed := t.b.metadata.Changed()
-		t.b.followBrokers(t.b.metadata.Image())
+		t.b.member.FollowBrokers(t.b.metadata.Image())
 		t.reconcile(ctx, t.b.metadata.Image())
 		var again <-chan time.Time
 		if !t.load().isFullyOpen() {
@@ -148,7 +151,7 @@ func (t *topics) reconcile(ctx context.Context, image *cluster.Image) {
 	tasks.SetLimit(maxConcurrentOpens)
 	for _, one := range image.Topics() {
 		was, ok := old.ids[one.ID]
-		if ok && was.Topic == one && old.settings == next.settings && was.isFullyOpen(next.settings.nodeID) {
+		if ok && was.Topic == one && old.settings == next.settings && was.isFullyOpen(next.settings.NodeID) {
 			next.add(was)
 			continue
 		}
@@ -177,7 +180,7 @@ func (s *topicSet) add(t *topic) {
 // isFullyOpen reports whether every replica that is assigned to this node is open.
 func (s *topicSet) isFullyOpen() bool {
 	for _, t := range s.names {
-		if !t.isFullyOpen(s.settings.nodeID) {
+		if !t.isFullyOpen(s.settings.NodeID) {
 			return false
 		}
 	}
@@ -196,28 +199,28 @@ func (t *topic) isFullyOpen(self int32) bool {
 
 // settingsOf returns the broker's settings for image. If the dynamic settings differ from those of old, it parses them
 // again and applies them to compaction and the listeners. If they are invalid, it keeps the old settings.
-func (t *topics) settingsOf(old *topicSet, image *cluster.Image) *settings {
-	all, node := dynamicSettings(image, old.settings.nodeID)
-	wasAll, wasNode := dynamicSettings(old.image, old.settings.nodeID)
+func (t *topics) settingsOf(old *topicSet, image *cluster.Image) *settings.Broker {
+	all, node := settings.Dynamic(image, old.settings.NodeID)
+	wasAll, wasNode := settings.Dynamic(old.image, old.settings.NodeID)
 	if maps.Equal(all, wasAll) && maps.Equal(node, wasNode) {
 		return old.settings
 	}
-	all, invalid := old.settings.nearestValid(all)
-	node, invalidNode := old.settings.nearestValid(node)
+	all, invalid := old.settings.NearestValid(all)
+	node, invalidNode := old.settings.NearestValid(node)
 	if invalid = errors.Join(invalid, invalidNode); invalid != nil {
 		t.b.logger.Warn("some dynamic broker settings are not valid any more", "error", invalid)
 	}
-	s, err := newSettings(old.settings.static, all, node, t.b.cfg.Providers)
+	s, err := settings.New(old.settings.Static, all, node, t.b.cfg.providers())
 	if err != nil {
 		t.b.logger.Warn("invalid dynamic broker settings; keeping the previous ones", "error", err)
 		return old.settings
 	}
-	if s.unresolved != nil {
-		t.b.logger.Warn("dynamic broker settings have placeholders without a value; they are not in force", "error", s.unresolved)
+	if s.Unresolved != nil {
+		t.b.logger.Warn("dynamic broker settings have placeholders without a value; they are not in force", "error", s.Unresolved)
 	}
-	t.b.warnOfTextPlaceholders(s.values)
-	t.b.node.SetCleanerBackoff(s.cleanerPause())
-	t.b.applySecurity(s)
+	s.WarnOfTextPlaceholders(t.b.logger, t.b.cfg.providers())
+	t.b.node.SetCleanerBackoff(s.CleanerPause())
+	t.b.endpoints.Reload(s)
 	return s
 }
 
@@ -266,7 +269,8 @@ func (t *topics) waitReady(ctx context.Context, id cluster.UUID, partitions int)
 	}
 	found.begin.listed(true) // all its leaders are elected
 	if !found.isFullyOpen(t.b.nodeID()) {
-		return refuse(kerr.KafkaStorageError, "topic %s exists, but node %d cannot open all of its partitions: its log says why", found.Name, t.b.nodeID())
+		return kafkaerr.New(kerr.KafkaStorageError, "topic %s exists, but node %d cannot open all of its partitions: its log says why",
+			found.Name, t.b.nodeID())
 	}
 	return nil
 }
@@ -313,8 +317,8 @@ func (s *topicSet) resolve(name string, id cluster.UUID, useID bool, partition i
 		return nil, nil, fmt.Errorf("topic %s has no partition %d (it has 0-%d): %w", t.Name, partition, len(t.partitions)-1, kerr.UnknownTopicOrPartition)
 	}
 	p := t.partitions[partition]
-	if p == nil && !t.isHere(int(partition), s.settings.nodeID) {
-		return t, nil, fmt.Errorf("node %d has no replica of %s-%d: %w", s.settings.nodeID, t.Name, partition, kerr.NotLeaderForPartition)
+	if p == nil && !t.isHere(int(partition), s.settings.NodeID) {
+		return t, nil, fmt.Errorf("node %d has no replica of %s-%d: %w", s.settings.NodeID, t.Name, partition, kerr.NotLeaderForPartition)
 	}
 	if p == nil {
 		return t, nil, errors.Join(errors.New("the partition could not be opened"), kerr.KafkaStorageError)

@@ -39,7 +39,7 @@ func (b *Broker) readDiskAge() diskAge {
 			}
 		})
 	}
-	if origin.Upgraded && !b.plan.joins {
+	if origin.Upgraded && !b.plan.Joins {
 		return diskAge{} // without other replicas and lost terms, the age has no effect
 	}
 	older, err := b.metadata.TermBounds(origin.Offset)

@@ -7,14 +7,16 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/oncelog/oncelog/broker/group"
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/sleep"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/oncelog/oncelog/replication/shard"
-	"golang.org/x/sync/errgroup"
 )
 
 // maxConcurrentOpens limits how many partitions are opened concurrently, and maxConcurrentRemovals how many are removed
@@ -26,7 +28,7 @@ const (
 
 // openTopic returns the new snapshot of the topic one, reusing the open replicas of its previous snapshot was, which
 // may be nil. Replicas that must be opened are opened by goroutines of tasks, which the caller must wait for.
-func (t *topics) openTopic(ctx context.Context, tasks *errgroup.Group, was *topic, one *cluster.Topic, s *settings) *topic {
+func (t *topics) openTopic(ctx context.Context, tasks *errgroup.Group, was *topic, one *cluster.Topic, s *settings.Broker) *topic {
 	next := &topic{Topic: one, partitions: make([]*replication.Partition, len(one.Partitions)), counters: t.b.metrics.topic(one.Name)}
 	if was != nil {
 		next.begin = was.begin
@@ -34,19 +36,19 @@ func (t *topics) openTopic(ctx context.Context, tasks *errgroup.Group, was *topi
 		next.begin = &topicStart{since: time.Now()}
 	}
 	var err error
-	if next.settings, err = resolveTopic(one.Configs, s); err != nil {
+	if next.settings, err = settings.ForTopic(one.Configs, s); err != nil {
 		t.b.logger.Warn("invalid topic settings; using the defaults", "topic", one.Name, "error", err)
-		if next.settings, err = resolveTopic(nil, s); err != nil {
+		if next.settings, err = settings.ForTopic(nil, s); err != nil {
 			panic(fmt.Sprintf("broker: checked settings do not resolve: %v", err))
 		}
 	}
-	config := next.settings.logConfig(s)
+	config := next.settings.LogConfig(s)
 	if one.Name == registrystore.Topic && canExpire(config) {
 		next.schemasExpire = true
 		config.Retention, config.RetentionBytes = log.Unlimited, log.Unlimited // until keepSchemas has changed the policy
 	}
 	for i := range one.Partitions {
-		if !next.isHere(i, s.nodeID) {
+		if !next.isHere(i, s.NodeID) {
 			continue // no replica on this node
 		}
 		config := config
@@ -88,15 +90,17 @@ func mustReopen(p *replication.Partition, record *cluster.Partition) bool {
 	return p.Generation() < record.Generation() || record.Moving() && p.IsUnfounded()
 }
 
-func (t *topics) openPartition(ctx context.Context, one *topic, i int32, config log.Config, s *settings) (*replication.Partition, error) {
+func (t *topics) openPartition(
+	ctx context.Context, one *topic, i int32, config log.Config, s *settings.Broker,
+) (*replication.Partition, error) {
 	id := replication.PartitionID{TopicID: one.ID, Partition: i}
 	record := &one.Partitions[i]
 	founders := record.FoundedBy()
-	if r := record.Recovery; r != nil && r.Survivor == s.nodeID {
-		founders = []int32{s.nodeID} // no replica has copied its log yet, so it may also start with an empty one
+	if r := record.Recovery; r != nil && r.Survivor == s.NodeID {
+		founders = []int32{s.NodeID} // no replica has copied its log yet, so it may also start with an empty one
 	}
 	p, err := t.b.node.OpenPartition(ctx, replication.Spec{
-		ID: id, Topic: one.Name, Voters: founders, Replicas: record.Replicas, Joins: !slices.Contains(founders, s.nodeID),
+		ID: id, Topic: one.Name, Voters: founders, Replicas: record.Replicas, Joins: !slices.Contains(founders, s.NodeID),
 		Existed: t.disk.mayHaveLost(id), LostTerm: t.disk.lostTerm(id),
 		Log: config, Recovery: recoveryOf(record), OnDemand: !record.Moving(),
 	})
@@ -108,14 +112,14 @@ func (t *topics) openPartition(ctx context.Context, one *topic, i int32, config 
 	}
 	switch one.Name {
 	case offsetsTopic:
-		err = t.b.groups.Lead(i, shard.OnReplica(p, s.nodeID, one.minInSync(i)))
+		err = t.b.groups.Lead(i, shard.OnReplica(p, s.NodeID, one.minInSync(i)))
 	case txnTopic:
-		t.b.txns.Lead(i, shard.OnReplica(p, s.nodeID, one.minInSync(i)))
+		t.b.txns.Lead(i, shard.OnReplica(p, s.NodeID, one.minInSync(i)))
 	case shareTopic:
-		t.b.shareStates.Lead(i, shard.OnReplica(p, s.nodeID, one.minInSync(i)), p.DeleteRecords)
+		t.b.shareStates.Lead(i, shard.OnReplica(p, s.NodeID, one.minInSync(i)), p.DeleteRecords)
 	case registrystore.Topic:
 		if i == 0 {
-			t.b.schemas.Lead(one.ID, shard.OnReplica(p, s.nodeID, one.minInSync(i)))
+			t.b.schemas.Lead(one.ID, shard.OnReplica(p, s.NodeID, one.minInSync(i)))
 		}
 	}
 	return p, err

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
@@ -49,12 +50,12 @@ func (w *twoReplicaWarnings) warn(logger *slog.Logger, old, next *topicSet) {
 }
 
 // twoReplicaSettings returns the sorted names of the replication factors that are 2.
-func twoReplicaSettings(s *settings) (names []string) {
+func twoReplicaSettings(s *settings.Broker) (names []string) {
 	for name, factor := range map[string]int{
-		"default.replication.factor":                       int(s.replicationFactor),
-		"offsets.topic.replication.factor":                 int(s.offsetsReplication),
-		"share.coordinator.state.topic.replication.factor": int(s.shareReplication),
-		"transaction.state.log.replication.factor":         int(s.txnReplication),
+		"default.replication.factor":                       int(s.ReplicationFactor),
+		"offsets.topic.replication.factor":                 int(s.OffsetsReplication),
+		"share.coordinator.state.topic.replication.factor": int(s.ShareReplication),
+		"transaction.state.log.replication.factor":         int(s.TxnReplication),
 	} {
 		if factor == 2 {
 			names = append(names, name)

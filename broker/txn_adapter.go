@@ -7,17 +7,20 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/sleep"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/oncelog/oncelog/txn"
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // newTxns creates the transaction coordinator and connects it to this broker's partitions, metadata and settings.
-func (b *Broker) newTxns(s *settings) *txn.Coordinator {
+func (b *Broker) newTxns(s *settings.Broker) *txn.Coordinator {
 	var hold func(ctx context.Context, id string, at txn.Participant)
 	if b.cfg.HoldTransaction != nil {
 		hold = func(ctx context.Context, id string, at txn.Participant) {
@@ -30,10 +33,10 @@ func (b *Broker) newTxns(s *settings) *txn.Coordinator {
 			_, dead := b.image().Dead(id)
 			return dead
 		},
-		Partitions:         func() int32 { return b.partitionsOf(txnTopic, s.txnPartitions) },
+		Partitions:         func() int32 { return b.partitionsOf(txnTopic, s.TxnPartitions) },
 		TransactionVersion: func() int16 { return b.image().Feature(cluster.TransactionVersion) },
 		Ahead:              b.ClockAhead,
-		MaxTimeout:         s.txnMaxTimeout, IDExpiration: s.txnIDExpiration, IDExpiryInterval: s.txnRemoveInterval,
+		MaxTimeout:         s.TxnMaxTimeout, IDExpiration: s.TxnIDExpiration, IDExpiryInterval: s.TxnRemoveInterval,
 	})
 }
 
@@ -62,11 +65,11 @@ func (m markers) WriteMarker(ctx context.Context, w txn.Marker) error {
 	if leader < 0 || leader == m.b.nodeID() {
 		return m.writeLocalMarker(ctx, w)
 	}
-	result, err := askPeer[txn.Marker, peerError](ctx, m.b, leader, peerMarker, w)
+	result, err := askPeer[txn.Marker, kafkaerr.Remote](ctx, m.b, leader, peerMarker, w)
 	if err != nil {
 		return fmt.Errorf("marker for %v: %w", w, err)
 	}
-	return result.err(leader)
+	return result.Err(leader)
 }
 
 // writeLocalMarker appends the marker w to a partition that this node leads, unless the partition's state shows that it
@@ -151,14 +154,14 @@ func (b *Broker) addOrVerifyAt(ctx context.Context, node int32, r txn.AddOrVerif
 	if client := protocol.RequestFrom(ctx); client.Conn != nil {
 		call.Client, call.Connection, call.Correlation = client.ClientName(), client.Conn.ID, client.CorrelationID
 	}
-	results, err := askPeer[addOrVerifyCall, []peerError](ctx, b, node, peerEnsure, call)
+	results, err := askPeer[addOrVerifyCall, []kafkaerr.Remote](ctx, b, node, peerEnsure, call)
 	if err == nil && len(results) != len(r.Participants) {
 		err = fmt.Errorf("node %d answered for %d of %d partitions: %w", node, len(results), len(r.Participants), kerr.UnknownServerError)
 	}
 	errs = make([]error, len(r.Participants))
 	for i := range errs {
 		if errs[i] = r.Translate(err); err == nil {
-			errs[i] = results[i].err(node)
+			errs[i] = results[i].Err(node)
 		}
 	}
 	return errs, !errors.Is(err, kerr.NetworkException)

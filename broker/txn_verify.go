@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/shard"
 	"github.com/oncelog/oncelog/txn"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A txnBatch is a transactional batch that is about to be appended.
@@ -35,11 +37,11 @@ func (b *Broker) verifyTxns(ctx context.Context, batches []txnBatch) []error {
 	errs := make([]error, len(batches))
 	for i := range batches {
 		if batches[i].producerID != batches[0].producerID || batches[i].producerEpoch != batches[0].producerEpoch {
-			err := refuse(kerr.InvalidProducerIDMapping, "Transactional records contained more than one producer ID")
+			err := kafkaerr.New(kerr.InvalidProducerIDMapping, "Transactional records contained more than one producer ID")
 			return slices.Repeat([]error{err}, len(batches))
 		}
 	}
-	if !b.settings().txnVerification && batches[0].version < 12 {
+	if !b.settings().TxnVerification && batches[0].version < 12 {
 		for i := range batches {
 			batches[i].takeGuard(ctx)
 		}

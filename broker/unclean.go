@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/protocol/sleep"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -52,7 +54,7 @@ func (b *Broker) termBounds() termBounds {
 // silentMajority reports whether this node is in contact with too few of a partition's voters for them to elect a leader.
 func (b *Broker) silentMajority(p *cluster.Partition) bool {
 	voted := p.Voted()
-	return len(b.heard(voted)) <= len(voted)/2
+	return len(b.member.Heard(voted)) <= len(voted)/2
 }
 
 // seemsLed reports whether a partition has a reachable leader with a majority in sync, according to leaders, the states
@@ -60,7 +62,7 @@ func (b *Broker) silentMajority(p *cluster.Partition) bool {
 func (b *Broker) seemsLed(p placedPartition, leaders map[replication.PartitionID]peerState) bool {
 	s, led := leaders[p.id()]
 	fewestVoters := min(len(p.record().Voted()), len(p.record().Replicas)-len(p.record().Adding))
-	return led && b.node.Hears(s.Leader) && len(b.heard(s.InSync)) > fewestVoters/2
+	return led && b.node.Hears(s.Leader) && len(b.member.Heard(s.InSync)) > fewestVoters/2
 }
 
 // recoverLostMajorities starts an unclean leader election for each partition that has had no leader for uncleanTimeout
@@ -78,7 +80,7 @@ func (c *controller) recoverLostMajorities(ctx context.Context) {
 			if r := p.record().Recovery; r != nil && r.Survivor >= 0 {
 				c.noteRecovered(ctx, p, *r)
 			}
-			if t.settings.uncleanElection {
+			if t.settings.UncleanElection {
 				allowed = append(allowed, p)
 			}
 		}
@@ -125,9 +127,9 @@ func (c *controller) noteRecovered(ctx context.Context, p placedPartition, r clu
 // or a running one has not responded; NOT_CONTROLLER.
 func (b *Broker) recoverUnclean(ctx context.Context, p placedPartition, bounds termBounds, requested bool) error {
 	logs := b.logInfosOf(ctx, p)
-	for _, node := range b.heard(p.record().Replicas) {
+	for _, node := range b.member.Heard(p.record().Replicas) {
 		if _, responded := logs[node]; !responded { // its log would be discarded unseen
-			return refuse(kerr.EligibleLeadersNotAvailable, "broker %d is running but has not described its replica; try again", node)
+			return kafkaerr.New(kerr.EligibleLeadersNotAvailable, "broker %d is running but has not described its replica; try again", node)
 		}
 	}
 	r, err := chooseSurvivor(p.record(), logs, requested)
@@ -177,7 +179,7 @@ func chooseSurvivor(p *cluster.Partition, logs map[int32]replication.ReplicaLogI
 		}
 	}
 	if r.Survivor < 0 {
-		return r, refuse(kerr.EligibleLeadersNotAvailable, "none of the replicas %v is running and has its data", p.Replicas)
+		return r, kafkaerr.New(kerr.EligibleLeadersNotAvailable, "none of the replicas %v is running and has its data", p.Replicas)
 	}
 	r.Term += termsApart
 	return r, nil
@@ -187,7 +189,7 @@ func chooseSurvivor(p *cluster.Partition, logs map[int32]replication.ReplicaLogI
 // leader reports that it has lost its majority, that overrides its followers, which do not know it.
 func (b *Broker) logInfosOf(ctx context.Context, p placedPartition) map[int32]replication.ReplicaLogInfo {
 	known, hasLeader := b.leadersOf(ctx, []placedPartition{p})[p.id()]
-	heard := slices.Values(b.heard(p.record().Replicas))
+	heard := slices.Values(b.member.Heard(p.record().Replicas))
 	logs := askNodes(ctx, b, heard, "its replica", func(ctx context.Context, node int32) (replication.ReplicaLogInfo, error) {
 		if node == b.nodeID() {
 			return b.localLogInfo(p.id()), nil
@@ -220,14 +222,14 @@ func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition)
 	each := make([]error, len(partitions))
 	states := b.awaitCleanElections(ctx, partitions)
 	bounds := b.termBounds()
-	var tasks parallelTasks
+	var tasks server.Tasks
 	slots := make(chan struct{}, maxConcurrentMoves) // each recovery queries the replicas, which must respond in time
 	for i, p := range partitions {
 		if b.seemsLed(p, states) {
 			each[i] = kerr.ElectionNotNeeded
 			continue
 		}
-		tasks.start(func() {
+		tasks.Start(func() {
 			slots <- struct{}{}
 			defer func() { <-slots }()
 			if each[i] = b.recoverUnclean(ctx, p, bounds, true); each[i] == nil {
@@ -235,7 +237,7 @@ func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition)
 			}
 		})
 	}
-	tasks.wait()
+	tasks.Wait()
 	return each
 }
 

@@ -76,6 +76,21 @@ var layers = map[string][]string{
 		[]string{"protocol", "broker/console", "broker/fault", "conformance", "cmd/oncelog/explain", "cmd/oncelog/try/verdict"}),
 
 	"broker/internal/deadletter": {"protocol/record", "log"},
+
+	// The parts of a broker. None imports package broker, or a part that is listed after it.
+	"broker/internal/kafkaerr": {"protocol"},
+	"broker/internal/testutil": {"protocol"},
+	"broker/internal/settings": slices.Concat(belowParts, []string{"replication", "broker/quota", "broker/share", "broker/group/consumer"}),
+	"broker/internal/access":   slices.Concat(belowParts, []string{"broker/internal/settings"}),
+	"broker/internal/server":   slices.Concat(belowParts, []string{"broker/internal/settings", "broker/quota"}),
+	"broker/internal/membership": slices.Concat(belowParts, []string{
+		"replication", "broker/internal/certproof", "broker/internal/settings", "broker/internal/access", "broker/internal/server",
+	}),
+}
+
+// belowParts lists what all parts of a broker may import.
+var belowParts = []string{
+	"protocol", "log", "replication/cluster", "broker/auth", "broker/internal/kafkaerr", "broker/internal/hostport",
 }
 
 // commandPackages lists the packages below cmd/oncelog/internal that make up the command line, each with those of them
@@ -96,6 +111,9 @@ var belowVerdict = []string{"cmd/oncelog/try/story", "cmd/oncelog/try/judge", "c
 
 // forTests lists the additional imports allowed in the tests of a part.
 var forTests = map[string][]string{
+	"broker/internal/settings": {"broker/internal/testutil"},
+	"broker/internal/server":   {"broker/internal/testutil"},
+
 	"log":                    {"protocol/scenario"},
 	"replication":            {"broker/brokertest/planted"}, // it imports nothing of the project
 	"broker/proxy":           {"broker", "log/vfs"},
@@ -264,6 +282,18 @@ func TestImportsAgainstTheOrderOfCommandsAreRefused(t *testing.T) {
 	} {
 		if keepsOrderOfCommands("cmd/oncelog/"+from, "cmd/oncelog/"+to) {
 			t.Errorf("%s may import %s", from, to)
+		}
+	}
+}
+
+func TestPartsOfTheBrokerCannotImportItOrLaterParts(t *testing.T) {
+	order := []string{"broker/internal/settings", "broker/internal/access", "broker/internal/server", "broker/internal/membership", "broker"}
+	for i, dir := range order {
+		from, _ := part(dir)
+		for _, later := range order[i+1:] {
+			if allowed(slices.Concat(layers[from], forTests[from]), dir, later) {
+				t.Errorf("%s may import %s", dir, later)
+			}
 		}
 	}
 }

@@ -38,10 +38,16 @@ func TestPackageCommentsNameFilesThatExist(t *testing.T) {
 // numberedHandler matches the files that handle one API key, such as 00_produce.go.
 var numberedHandler = regexp.MustCompile(`^[0-9]+_`)
 
-// TestBrokerCommentNamesEveryFile checks that the package comment in broker/doc.go names every non-test Go file of the
-// package. The numbered handlers share one entry.
+// TestBrokerCommentNamesEveryFile checks that the package comments of the broker and its parts name every non-test Go file
+// of their package. The numbered handlers share one entry.
 func TestBrokerCommentNamesEveryFile(t *testing.T) {
-	dir := filepath.Join("..", "broker")
+	for _, dir := range []string{".", "internal/settings", "internal/access", "internal/server", "internal/membership"} {
+		checkFileMap(t, filepath.Join("..", "broker", dir))
+	}
+}
+
+func checkFileMap(t *testing.T, dir string) {
+	t.Helper()
 	doc, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, "doc.go"), nil, parser.PackageClauseOnly|parser.ParseComments)
 	if err != nil {
 		t.Fatal(err)
@@ -57,7 +63,7 @@ func TestBrokerCommentNamesEveryFile(t *testing.T) {
 			continue
 		}
 		if !slices.Contains(named, name) {
-			t.Errorf("the package comment in broker/doc.go does not name %s: add it to the file map", name)
+			t.Errorf("the package comment of %s does not name %s: add it to the file map in doc.go", dir, name)
 		}
 	}
 }

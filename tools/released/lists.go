@@ -116,7 +116,8 @@ func (s *scan) setting(row *ast.CompositeLit) {
 		return
 	}
 	of := "brokers"
-	if strings.HasSuffix(named.TypeArgs().At(0).String(), ".topicSettings") {
+	switch path.Base(named.TypeArgs().At(0).String()) {
+	case "settings.Topic", "broker.topicSettings": // the latter in earlier releases
 		of = "topics"
 	}
 	var name string

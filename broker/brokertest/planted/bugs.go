@@ -479,21 +479,21 @@ var brokerBugs = []Bug{
 	{
 		Name: "end-unguarded", Does: "everybody may end a transaction",
 		Edits: []Edit{
-			{File: "broker/26_end_txn.go", Is: `	if err := b.permissionsOf(ctx).require(acl.Write, acl.TransactionalID, req.TransactionalID); err != nil {`,
-				Becomes: `	if err := b.permissionsOf(ctx).require(acl.Write, acl.TransactionalID, req.TransactionalID); err != nil && !BUG {`},
+			{File: "broker/26_end_txn.go", Is: `	if err := b.permissionsOf(ctx).Require(acl.Write, acl.TransactionalID, req.TransactionalID); err != nil {`,
+				Becomes: `	if err := b.permissionsOf(ctx).Require(acl.Write, acl.TransactionalID, req.TransactionalID); err != nil && !BUG {`},
 		},
 	},
 	{
 		Name: "user-switched", Does: "a client becomes another user when it logs in again",
 		Edits: []Edit{
-			{File: "broker/login.go", Is: `	if was := l.conn.Principal(); l.first != "" && was != principal {`,
+			{File: "broker/internal/server/sasl.go", Is: `	if was := l.conn.Principal(); l.first != "" && was != principal {`,
 				Becomes: `	if was := l.conn.Principal(); l.first != "" && was != principal && !BUG {`},
 		},
 	},
 	{
 		Name: "wait-unkept", Does: "a client that must wait is served at once",
 		Edits: []Edit{
-			{File: "broker/quotas.go", Is: `		sleep.For(c.ctx, rest)`,
+			{File: "broker/internal/server/quotas.go", Is: `		sleep.For(c.ctx, rest)`,
 				Becomes: `		if !BUG { sleep.For(c.ctx, rest) }`},
 		},
 	},

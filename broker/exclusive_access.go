@@ -1,0 +1,63 @@
+package broker
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/oncelog/oncelog/broker/internal/server"
+)
+
+// WhileClientsWait calls do with a new client id. Until do returns, but for at most 30 s, all running brokers serve
+// only clients with this id, and the requests of other clients wait. A broker that loses contact with this one serves
+// all clients again.
+//
+// Errors: that of do; or that of a broker that cannot hold its clients, such as one of an earlier release, in which
+// case do is not called.
+func (b *Broker) WhileClientsWait(ctx context.Context, do func(ctx context.Context, clientID string) error) error {
+	id := "oncelog-" + rand.Text()
+	defer func() {
+		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), peerWaitTime)
+		defer cancel()
+		if err := b.broadcastGate(ending, server.GateRequest{Client: id, Over: true}); err != nil {
+			b.logger.Warn("clients of other brokers may have to wait", "at_most", server.MaxExclusiveTime, "error", err)
+		}
+	}()
+	if err := b.broadcastGate(ctx, server.GateRequest{Client: id}); err != nil {
+		return err
+	}
+	return do(ctx, id)
+}
+
+// broadcastGate applies r, which starts or ends a client's exclusive access, on this broker and on all other running brokers.
+func (b *Broker) broadcastGate(ctx context.Context, r server.GateRequest) error {
+	b.clientGate.Apply(r, nil)
+	failed := gather(slices.Values(b.peers()), func(node int32) (error, bool) {
+		callCtx, cancel := context.WithTimeout(ctx, peerWaitTime)
+		defer cancel()
+		if !b.node.Hears(node) {
+			return nil, false
+		}
+		if _, err := askPeer[server.GateRequest, struct{}](callCtx, b, node, peerClientGate, r); err != nil && b.node.Hears(node) {
+			return fmt.Errorf("broker %d cannot let its clients wait; upgrade it if it runs an earlier release: %w", node, err), true
+		}
+		return nil, false
+	})
+	return errors.Join(slices.Collect(maps.Values(failed))...)
+}
+
+// isAccessAbandoned reports whether node, which granted exclusive access to client, is gone or no longer knows of the
+// grant. It asks that broker, because being in contact is not enough: the broker may have restarted and forgotten the
+// grant.
+func (b *Broker) isAccessAbandoned(ctx context.Context, node int32, client string) bool {
+	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
+	defer cancel()
+	first, err := askPeer[string, bool](ctx, b, node, peerIsExclusive, client)
+	if err != nil {
+		return !b.node.Hears(node)
+	}
+	return !first
+}

@@ -1,0 +1,68 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"time"
+
+	"github.com/oncelog/oncelog/replication"
+	"github.com/oncelog/oncelog/replication/cluster"
+)
+
+// The configuration of a cluster's first broker names no other broker, even after the cluster has grown. So with an
+// empty disk, its configuration does not show whether it must found a cluster or join one.
+
+// JoinsExisting reports whether this broker must copy the metadata from other brokers, rather than found a new cluster
+// if its log is empty. A first broker with an empty disk waits briefly for an existing cluster to connect.
+//
+// Errors: that of ctx; those of the file system.
+func (m *Member) JoinsExisting(ctx context.Context) (bool, error) {
+	s := m.cfg.Settings
+	switch {
+	case !m.cfg.Plan.Founds(s.NodeID):
+		return true, nil
+	case !m.cfg.Plan.Joins || len(m.cfg.Plan.Voters) > 1:
+		return false, nil
+	}
+	for node := range m.knownNodes() {
+		if node != s.NodeID { // the cluster has grown
+			return true, nil
+		}
+	}
+	_, err := m.cfg.FS.Stat(filepath.Join(m.dir, replication.PartitionID{TopicID: cluster.MetadataTopicID}.String()))
+	if !errors.Is(err, fs.ErrNotExist) || s.FoundingWait == 0 {
+		return false, ignoreNotExist(err)
+	}
+	return m.awaitExistingCluster(ctx, s.FoundingWait)
+}
+
+func ignoreNotExist(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// awaitExistingCluster reports whether a broker of an existing cluster dials this one within wait, and if so, stores
+// that broker's address. Brokers dial a member that is down about once a second.
+func (m *Member) awaitExistingCluster(ctx context.Context, wait time.Duration) (bool, error) {
+	m.cfg.Logger.Info("this broker has no metadata; it founds a new cluster unless an existing one connects to it first",
+		"oncelog.founding.wait.ms", wait.Milliseconds())
+	select {
+	case <-time.After(wait):
+		return false, nil
+	case <-ctx.Done():
+		return false, ctx.Err()
+	case caller := <-m.guard.callers:
+		m.cfg.Logger.Info("an existing cluster has this broker as a member; joining it", "peer", caller.ID, "address", caller.Address)
+		nodes := m.cfg.Plan.VoterAddresses()
+		nodes[caller.ID] = caller.Address
+		if err := rememberNodes(m.cfg.FS, m.dir, nodes); err != nil { // without them, the next start would found a cluster
+			return false, err
+		}
+		m.setKnownNodes(nodes)
+		return true, nil
+	}
+}

@@ -1,0 +1,240 @@
+package membership
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/oncelog/oncelog/broker/internal/settings"
+	"github.com/oncelog/oncelog/replication/cluster"
+	"github.com/oncelog/oncelog/replication/transport"
+)
+
+// errOtherFounding is the error for a broker whose cluster was founded separately.
+var errOtherFounding = errors.New("two clusters were founded with the same cluster.id, and their data cannot be merged. " +
+	"Stop the brokers of the cluster that you give up, and start them with empty data directories: they then join the other one")
+
+const (
+	// conflictLogInterval is the minimum time between two log lines about rejecting the same broker.
+	conflictLogInterval = time.Minute
+	// followFor is how long a broker without a founding rejects other foundings after it has accepted one. It continues to
+	// reject them while it is in contact with the broker of the accepted one.
+	followFor = 5 * time.Second
+)
+
+// An introduction is the information that a broker sends about itself when it connects to another one.
+type introduction struct {
+	Founding founding `json:"founding"`
+	// Claims reports whether the sender's cluster has a controller, and has a broker with the receiver's node id.
+	Claims bool `json:"claims,omitempty"`
+}
+
+// A foundingGuard prevents connections between brokers of different foundings. It implements transport.Introducer.
+type foundingGuard struct {
+	member    *Member
+	opened    chan struct{}            // closed when the metadata is open
+	callers   chan settings.Voter      // holds a broker of an existing cluster that dialed this one as its peer
+	displaced chan struct{}            // closed when another cluster has the better claim to this broker
+	committed atomic.Pointer[founding] // this broker's founding, once it is committed
+
+	mu       sync.Mutex // guards the fields below
+	conflict error      // the reason for closing displaced
+	logged   map[int32]time.Time
+	followed followedFounding
+}
+
+// A followedFounding is the founding that a broker without one is copying.
+type followedFounding struct {
+	id    cluster.UUID
+	node  int32
+	since time.Time
+}
+
+func newFoundingGuard(m *Member) *foundingGuard {
+	return &foundingGuard{
+		member: m, opened: make(chan struct{}), callers: make(chan settings.Voter, 1), displaced: make(chan struct{}),
+		logged: map[int32]time.Time{},
+	}
+}
+
+// own returns the introduction that this broker sends when it connects to the node to: the identity of its metadata
+// history, and whether its cluster has a controller and counts that node as a member. It blocks until the metadata is
+// open.
+func (g *foundingGuard) own(ctx context.Context, to int32) (introduction, error) {
+	select {
+	case <-g.opened:
+	case <-ctx.Done():
+		return introduction{}, fmt.Errorf("this broker is starting: %w", transport.ErrUnreachable)
+	}
+	group := g.member.metadata.Group()
+	_, member := g.member.addressesIn(g.member.image())[to]
+	leadership := group.Leadership()
+	claims := member && g.member.Served(leadership) && (!leadership.Ready || !group.Fenced())
+	if f := g.committed.Load(); f != nil {
+		return introduction{*f, claims}, nil
+	}
+	f, err := readFounding(group, g.member.nodeID(), g.member.image().ClusterID != "")
+	if f.Committed {
+		g.committed.Store(&f)
+	}
+	return introduction{f, claims && f.Committed}, err
+}
+
+// Introduce returns the JSON that this broker sends when it connects to the node to: the identity of its metadata
+// history, and whether it claims that node as a member. It implements transport.Introducer.
+func (g *foundingGuard) Introduce(ctx context.Context, to int32) ([]byte, error) {
+	own, err := g.own(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(own)
+}
+
+// Check validates another broker's introduction and returns an error if the two must not connect, because their
+// clusters were created separately and have different metadata histories. If the other cluster has the better claim to
+// this broker as its member, this one also stops serving clients. It implements transport.Introducer.
+//
+// Errors: errOtherFounding; others if the brokers may accept each other later.
+func (g *foundingGuard) Check(ctx context.Context, other transport.Introduction) error {
+	if other.Body == nil {
+		return g.checkEarlierRelease(other)
+	}
+	var theirs introduction
+	if err := json.Unmarshal(other.Body, &theirs); err != nil {
+		return fmt.Errorf("introduction of the broker at %s: %w", other.Address, err)
+	}
+	if other.Inbound && theirs.Founding.Committed {
+		g.noteCaller(other)
+	}
+	own, err := g.own(ctx, other.Node)
+	if err != nil {
+		return err
+	}
+	if !own.Founding.conflicts(theirs.Founding) {
+		if !own.Founding.Committed && theirs.Founding.Committed {
+			return g.follow(other.Node, theirs.Founding)
+		}
+		return nil
+	}
+	err = fmt.Errorf("the broker at %s has the founding %v, this broker has %v: %w", other.Address, theirs.Founding, own.Founding,
+		errOtherFounding)
+	g.logRefusal(other.Node, "refusing a broker of another cluster; it counts as down", err)
+	if other.Inbound && own.yieldsTo(theirs) {
+		g.displace(err)
+	}
+	return err
+}
+
+// yieldsTo reports whether the broker that own describes must stop serving clients because a broker of a separately
+// created cluster has dialed it and claims it as a member. If both clusters work and claim each other's broker, the
+// older one continues.
+func (own introduction) yieldsTo(dialer introduction) bool {
+	return dialer.Claims && (!own.Claims || dialer.Founding.Time < own.Founding.Time)
+}
+
+// checkEarlierRelease decides whether to accept a broker of an earlier release, which does not identify its metadata
+// history. The only voter of a cluster knows all of its brokers, so it returns an error for inbound connections from
+// unknown ones. All other cases are accepted.
+func (g *foundingGuard) checkEarlierRelease(other transport.Introduction) error {
+	if !other.Inbound {
+		return nil
+	}
+	g.noteCaller(other)
+	if !g.member.started.Load() || g.member.isKnownNode(other.Node) || !g.member.isOnlyVoter() {
+		return nil
+	}
+	err := fmt.Errorf("the broker at %s is not registered here. Unless it is about to join, %w", other.Address, errOtherFounding)
+	g.logRefusal(other.Node, "refusing an unknown broker of an earlier release", err)
+	return err
+}
+
+// isOnlyVoter reports whether this broker is the only voter of the metadata's Raft group.
+func (m *Member) isOnlyVoter() bool {
+	return slices.Equal(m.metadata.Group().Voters(), []int32{m.nodeID()})
+}
+
+// noteCaller records a broker that has dialed this one, which ends an empty broker's startup wait for an existing
+// cluster (awaitExistingCluster). It does not block.
+func (g *foundingGuard) noteCaller(other transport.Introduction) {
+	select {
+	case g.callers <- settings.Voter{ID: other.Node, Address: other.Address}:
+	default: // one is enough
+	}
+}
+
+// follow records that this broker, whose metadata log has no committed first batch, copies from node the metadata
+// history that f identifies. It returns an error while the broker is still copying a different one.
+func (g *foundingGuard) follow(node int32, f founding) error {
+	g.mu.Lock()
+	before := g.followed
+	g.mu.Unlock()
+	heard := before.id != cluster.UUID{} && g.member.node.Hears(before.node)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if now := g.followed; now.id != f.ID && (heard || time.Since(now.since) < followFor) {
+		return fmt.Errorf("this broker is copying the metadata of the founding %v, not %v", now.id, f)
+	}
+	g.followed = followedFounding{f.ID, node, time.Now()}
+	return nil
+}
+
+func (g *foundingGuard) logRefusal(node int32, message string, err error) {
+	g.mu.Lock()
+	due := time.Since(g.logged[node]) >= conflictLogInterval
+	if due {
+		g.logged[node] = time.Now()
+	}
+	g.mu.Unlock()
+	if due {
+		g.member.cfg.Logger.Error(message, "peer", node, "error", err)
+	}
+}
+
+func (g *foundingGuard) displace(conflict error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.conflict == nil {
+		g.conflict = conflict
+		close(g.displaced)
+	}
+}
+
+// checkDisplaced returns the conflict with another cluster that keeps this broker from serving clients, or nil if there
+// is none. g may be nil.
+func (g *foundingGuard) checkDisplaced() error {
+	if g == nil {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.conflict
+}
+
+// announce waits until the first batch of the metadata log, which identifies the cluster's history, is committed, and
+// then introduces the broker to its peers again. Peers that accepted it without a history may have a different one by
+// now.
+func (g *foundingGuard) announce(ctx context.Context) {
+	for {
+		changed := g.member.metadata.Changed()
+		var retry <-chan time.Time
+		if g.member.image().ClusterID != "" {
+			err := g.member.node.Mesh().Reintroduce(ctx)
+			if err == nil || ctx.Err() != nil {
+				return
+			}
+			g.member.cfg.Logger.Warn("could not tell the other brokers the founding of this one; trying again", "error", err)
+			retry = time.After(time.Second)
+		}
+		select {
+		case <-changed:
+		case <-retry:
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,156 @@
+package membership
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/replication/transport"
+)
+
+// Timeouts for joining the cluster at startup.
+const (
+	metadataLeaderWait   = time.Second     // wait for a metadata leader before the next join request
+	joinTimeout          = time.Second     // wait for one node's response to a join request
+	majorityWarnInterval = 5 * time.Second // between two warnings that the broker is still waiting
+)
+
+// AwaitMajority blocks until the Raft group of the cluster metadata has a leader, and meanwhile asks to join the
+// cluster as needed. A leader requires a majority of the voters and, if this node is not a voter, must know this node.
+//
+// Errors: transport.ErrRefused if other nodes reject this one; that of ctx.
+func (m *Member) AwaitMajority(ctx context.Context) error {
+	s := m.cfg.Settings
+	if !m.cfg.Plan.Joins {
+		return m.metadata.WaitLed(ctx)
+	}
+	lastWarning := time.Now()
+	// An empty replica must hear from the voters before it accepts the log, and only the response to requestJoin has their addresses.
+	lacksAddresses := len(m.metadata.Group().Voters()) == 0
+	for mustJoin := !m.cfg.Plan.Founds(s.NodeID) || lacksAddresses; ; mustJoin = true {
+		if mustJoin {
+			if err := m.requestJoin(ctx); errors.Is(err, transport.ErrRefused) {
+				return err
+			} else if err != nil {
+				m.cfg.Logger.Info("this broker is not yet part of the cluster, trying again", "error", err)
+			} else {
+				lacksAddresses = false
+			}
+		}
+		wait, cancel := context.WithTimeout(ctx, metadataLeaderWait)
+		err := m.metadata.WaitLed(wait)
+		// The leader may have learned of this node from a node that failed before it could respond. The next join request
+		// will get a response.
+		if err == nil && (lacksAddresses || !m.isKnownNode(m.metadata.Leader())) {
+			<-wait.Done()
+			err = wait.Err()
+		}
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+			return err
+		}
+		if time.Since(lastWarning) < majorityWarnInterval {
+			continue
+		}
+		lastWarning = time.Now()
+		heard := m.Heard(slices.Sorted(maps.Keys(m.knownNodes())))
+		m.cfg.Logger.Warn("no controller has accepted this broker yet; waiting for a majority of the voters",
+			"voters", m.cfg.Plan.VoterAddresses(), "bootstrap_servers", m.cfg.Plan.Bootstrap, "heard", heard)
+	}
+}
+
+// A JoinRequest holds the details with which a node asks to join the cluster.
+type JoinRequest struct {
+	ID      int32  `json:"id"`
+	Address string `json:"address"`
+	Rack    string `json:"rack,omitempty"`
+}
+
+// A JoinResponse has the addresses of the cluster's nodes, or the reason why the node was not added.
+type JoinResponse struct {
+	Error kafkaerr.Remote  `json:"error"`
+	Nodes map[int32]string `json:"nodes,omitempty"`
+}
+
+// requestJoin sends a join request to each bootstrap server and known node in turn, until one accepts it. The request
+// changes nothing if this node is already a member.
+//
+// Errors: transport.ErrRefused if no node accepts and at least one rejects this node. Brokers of a separately created
+// cluster with the same id count as down, unless all brokers asked are such, or this node is the only voter of its
+// cluster.
+func (m *Member) requestJoin(ctx context.Context) error {
+	s := m.cfg.Settings
+	request, err := json.Marshal(JoinRequest{s.NodeID, m.address, s.Rack})
+	if err != nil {
+		return err
+	}
+	addresses := slices.Clone(m.cfg.Plan.Bootstrap)
+	for id, address := range m.knownNodes() {
+		if id != s.NodeID && !slices.Contains(addresses, address) {
+			addresses = append(addresses, address)
+		}
+	}
+	slices.Sort(addresses)
+	var refused, foreign, failed []error
+	for _, address := range addresses {
+		err := m.requestJoinAt(ctx, address, request)
+		switch {
+		case err == nil:
+			return nil
+		case errors.Is(err, transport.ErrRefused):
+			refused = append(refused, err)
+		case errors.Is(err, errOtherFounding):
+			foreign = append(foreign, err)
+		default:
+			failed = append(failed, err)
+		}
+	}
+	switch {
+	case len(refused) > 0:
+		return errors.Join(refused...)
+	case len(foreign) > 0 && (len(failed) == 0 || m.isOnlyVoter()):
+		return fmt.Errorf("%w: %w", transport.ErrRefused, foreign[0])
+	}
+	return errors.Join(append(foreign, failed...)...)
+}
+
+func (m *Member) requestJoinAt(ctx context.Context, address string, request []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	defer cancel()
+	body, err := m.node.CallAddress(ctx, address, append([]byte{m.cfg.JoinCall}, request...))
+	if err != nil {
+		return err
+	}
+	var response JoinResponse
+	if err := json.Unmarshal(body, &response); err != nil {
+		return fmt.Errorf("answer of %s: %w", address, err)
+	}
+	if err := response.Error.Err(-1); err != nil {
+		return fmt.Errorf("%s: %w", address, err)
+	}
+	nodes := m.cfg.Plan.VoterAddresses()
+	for id, address := range response.Nodes {
+		if _, configured := nodes[id]; !configured {
+			nodes[id] = address
+		}
+	}
+	m.setKnownNodes(nodes)
+	return nil
+}
+
+// AcceptJoin handles the join request of the node from: it adds the node to the metadata and returns the addresses of
+// the cluster's nodes.
+func (m *Member) AcceptJoin(ctx context.Context, from int32, q JoinRequest) JoinResponse {
+	if q.ID != from || q.Address == "" {
+		return JoinResponse{Error: kafkaerr.ToRemote(fmt.Errorf("node %d asks to make node %d at %q known", from, q.ID, q.Address))}
+	}
+	if err := m.metadata.JoinBroker(ctx, q.ID, q.Address, q.Rack); err != nil {
+		return JoinResponse{Error: kafkaerr.ToRemote(err)}
+	}
+	return JoinResponse{Nodes: m.addressesIn(m.image())}
+}

@@ -1,0 +1,15 @@
+// Package server accepts the connections of clients, authenticates them, and passes their requests to a protocol.Table, in
+// order. It limits the connections, the memory and the rates of clients.
+//
+//	server.go          accepts connections, and stops them
+//	endpoint.go        holds the TLS and SASL configuration of each listener; token_keys.go fetches the keys for OAuth
+//	tls.go             performs the TLS handshake
+//	sasl.go            runs the SASL login; http_login.go checks the same credentials in an HTTP request
+//	conn.go            serves requests and writes responses, in one goroutine per connection
+//	conn_read.go       reads a request, within the limits of time and memory
+//	request_memory.go  limits the memory of large requests; buffers.go pools it
+//	gate.go            holds other clients while one has exclusive access
+//	tasks.go           runs the parts of a request concurrently, and passes their panics to the connection
+//	quotas.go          throttles clients
+//	api_keys.go        lists the requests that change state
+package server

@@ -1,0 +1,139 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// requestMemory limits the total size of the large requests in memory, while they arrive and while they are served
+// (queued.max.request.bytes).
+//
+// A request first waits until its announced size fits beside those of the others, so that many producers are slowed down, as by
+// Kafka. Clients that send slowly must not prolong this wait. Therefore it is bounded, and their requests soon stop counting.
+// If the bytes that have arrived exceed the limit, the request that has been arriving for the longest time loses its connection.
+type requestMemory struct {
+	announced *semaphore.Weighted // the announced sizes of the requests that are served or arrive promptly
+
+	mu       sync.Mutex // guards the fields below
+	bytes    int64
+	requests map[*conn]*requestShare
+}
+
+const (
+	// maxMemoryWait is how long a request waits for the memory of others.
+	maxMemoryWait = 5 * time.Second
+	// promptArrival is how long others wait for a request that is still arriving.
+	promptArrival = 2 * time.Second
+)
+
+// An admission counts the announced size of a request in requestMemory.announced.
+type admission struct {
+	release func()      // safe to call more than once
+	slow    *time.Timer // calls release; stopped when the request has arrived
+}
+
+// admit waits until a request of size bytes fits within limit. It returns nil if there is no limit, the request can never fit, or the
+// wait ended early. The request may then still be read, as far as reserve allows.
+func (h *requestMemory) admit(ctx context.Context, size, limit int64) *admission {
+	if size > limit {
+		return nil
+	}
+	if !h.announced.TryAcquire(size) {
+		ctx, cancel := context.WithTimeout(ctx, maxMemoryWait)
+		defer cancel()
+		if h.announced.Acquire(ctx, size) != nil {
+			return nil
+		}
+	}
+	release := sync.OnceFunc(func() { h.announced.Release(size) })
+	return &admission{release: release, slow: time.AfterFunc(promptArrival, release)}
+}
+
+// A requestShare is the memory of one connection's request. It is guarded by
+// requestMemory.
+type requestShare struct {
+	bytes    int64
+	began    time.Time
+	arriving bool
+	refused  error // why the connection was closed
+}
+
+// reserve sets the reservation of the request arriving on c to size bytes. If the total would exceed limit, it closes
+// the connections whose requests have been arriving longest. A negative limit means no limit.
+//
+// Errors: ErrClose if the request on c is itself dropped.
+func (h *requestMemory) reserve(c *conn, size int, limit int64) error {
+	victims, err := h.reserveOrEvict(c, int64(size), limit)
+	for _, victim := range victims {
+		_ = victim.Close() // its own goroutine logs the reason
+	}
+	return err
+}
+
+func (h *requestMemory) reserveOrEvict(c *conn, size, limit int64) (victims []net.Conn, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	own := h.requests[c]
+	if own == nil {
+		own = &requestShare{began: time.Now(), arriving: true}
+		h.requests[c] = own
+	}
+	for own.refused == nil && limit >= 0 && h.bytes-own.bytes+size > limit {
+		victim := h.slowestLocked()
+		gone := h.requests[victim]
+		gone.refused = fmt.Errorf("a request of %d bytes that has been arriving for %v was dropped: all requests together have "+
+			"%d bytes, and queued.max.request.bytes is %d: %w",
+			gone.bytes, time.Since(gone.began), h.bytes, limit, protocol.ErrClose)
+		h.bytes -= gone.bytes
+		gone.bytes, gone.arriving = 0, false
+		if victim != c {
+			victims = append(victims, victim.net)
+		}
+	}
+	if own.refused == nil {
+		h.bytes += size - own.bytes
+		own.bytes = size
+	}
+	return victims, own.refused
+}
+
+// slowestLocked returns the connection whose request has been arriving for the longest time. There always is one: the
+// caller's own request. The caller must hold h.mu.
+func (h *requestMemory) slowestLocked() (slowest *conn) {
+	for c, r := range h.requests {
+		if r.arriving && (slowest == nil || r.began.Before(h.requests[slowest].began)) {
+			slowest = c
+		}
+	}
+	return slowest
+}
+
+// markArrived records that the request on c has arrived completely, so that it can no longer be dropped. It returns an
+// error if it was dropped already.
+func (h *requestMemory) markArrived(c *conn) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	own := h.requests[c]
+	if own == nil {
+		return nil
+	}
+	own.arriving = false
+	return own.refused
+}
+
+// release releases the memory that is reserved for the request on c.
+func (h *requestMemory) release(c *conn) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if own := h.requests[c]; own != nil {
+		h.bytes -= own.bytes
+		delete(h.requests, c)
+	}
+}

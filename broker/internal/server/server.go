@@ -1,0 +1,281 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/oncelog/oncelog/broker/internal/hostport"
+	"github.com/oncelog/oncelog/broker/internal/settings"
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/budget"
+	"github.com/oncelog/oncelog/protocol/sleep"
+)
+
+// A Config configures a Server. Table, Settings, Logger and Gate are required.
+type Config struct {
+	Table      *protocol.Table         // the handlers
+	Settings   func() *settings.Broker // returns the settings that are in effect
+	Logger     *slog.Logger
+	Gate       *Gate
+	Quotas     *quotas // nil if nothing is limited
+	HasHistory bool    // the broker records what fetches are sent
+
+	Served func(key uint16, took time.Duration) // called after each request
+	Silent func(conn int64)                     // called, possibly twice, once the peer sends no more requests
+	Ended  func(conn int64)                     // called after the last request of a connection
+}
+
+// A Server accepts connections on its listeners and runs a conn for each.
+//
+// mu guards the fields below it. wg counts every goroutine, and Stop waits for it. ctx is canceled when Stop needs
+// waiting requests to return.
+type Server struct {
+	cfg     Config
+	buffers bufferPool
+
+	ctx       context.Context
+	cancel    context.CancelFunc
+	closing   atomic.Bool
+	wg        sync.WaitGroup
+	nextID    atomic.Int64
+	Writing   atomic.Int64 // bytes of responses that are being written; handlers only read it
+	held      requestMemory
+	responses *budget.Pool
+
+	mu        sync.Mutex // guards the fields below
+	conns     map[*conn]struct{}
+	perIP     map[string]int
+	listeners []net.Listener
+	second    time.Time // start of the second that lines counts
+	lines     int       // calls of LogLimited in that second
+}
+
+// New returns a server without listeners. The caller must call Stop.
+func New(cfg Config) *Server {
+	if cfg.Served == nil {
+		cfg.Served = func(uint16, time.Duration) {}
+	}
+	if cfg.Silent == nil {
+		cfg.Silent = func(int64) {}
+	}
+	if cfg.Ended == nil {
+		cfg.Ended = func(int64) {}
+	}
+	limits := cfg.Settings()
+	ctx, cancel := context.WithCancel(context.Background())
+	return &Server{
+		cfg: cfg, ctx: ctx, cancel: cancel, conns: map[*conn]struct{}{}, perIP: map[string]int{},
+		responses: budget.NewPool(limits.ResponseMaxBytes),
+		held:      requestMemory{announced: semaphore.NewWeighted(max(limits.QueuedMaxBytes, 0)), requests: map[*conn]*requestShare{}},
+	}
+}
+
+// Buffers returns the pool that holds the buffers of requests and responses.
+func (s *Server) Buffers() *bufferPool { return &s.buffers }
+
+// Quotas returns the quotas of the server's clients.
+func (s *Server) Quotas() *quotas { return s.cfg.Quotas }
+
+// Go runs a task that outlasts the request that starts it. Stop cancels the task's context and waits for it.
+func (s *Server) Go(task func(context.Context)) {
+	s.wg.Go(func() { task(s.ctx) })
+}
+
+// Serve starts a goroutine that accepts connections on l, with the security of e, until the server stops.
+func (s *Server) Serve(l net.Listener, e *Endpoint) {
+	s.mu.Lock()
+	s.listeners = append(s.listeners, l)
+	s.mu.Unlock()
+	s.wg.Go(func() { s.accept(l, e) })
+}
+
+// acceptPause is the wait before retrying after a failed accept, such as one with too many open files.
+const acceptPause = 50 * time.Millisecond
+
+func (s *Server) accept(l net.Listener, e *Endpoint) {
+	for {
+		c, err := l.Accept()
+		if s.closing.Load() || errors.Is(err, net.ErrClosed) {
+			if err == nil {
+				_ = c.Close() // never served
+			}
+			return
+		}
+		if err != nil {
+			s.cfg.Logger.Warn("accept failed", "listener", e.Name, "error", err)
+			if !sleep.For(s.ctx, acceptPause) {
+				return
+			}
+			continue
+		}
+		s.acceptConn(c, e)
+	}
+}
+
+// acceptConn starts a goroutine that serves c, or closes c if a limit on the number or rate of connections is exceeded.
+func (s *Server) acceptConn(c net.Conn, e *Endpoint) {
+	ip := hostport.Host(c.RemoteAddr())
+	info := &protocol.Conn{
+		ID: s.nextID.Add(1), Local: c.LocalAddr(), Remote: c.RemoteAddr(), Host: "/" + ip, Listener: e.Name, Protocol: e.Protocol,
+		Free: s.buffers.Put,
+	}
+	if rest := s.cfg.Quotas.connection(ip); rest > 0 {
+		s.LogLimited(slog.LevelWarn, "connection refused", "listener", e.Name, "peer", c.RemoteAddr().String(),
+			"error", "the address is over its connection_creation_rate")
+		s.wg.Go(func() { // delay the close, to slow down a client that connects too often
+			sleep.For(s.ctx, rest)
+			_ = c.Close() // no data was sent on it
+		})
+		return
+	}
+	k := newConn(s, c, info, e)
+	if err := s.countConn(k, ip); err != nil {
+		s.LogLimited(slog.LevelWarn, "connection refused", "listener", e.Name, "peer", c.RemoteAddr().String(), "error", err)
+		k.cancel(err)
+		_ = c.Close() // no data was sent on it
+		return
+	}
+	s.wg.Go(func() {
+		err := k.run()
+		s.cfg.Silent(k.info.ID)
+		s.cfg.Ended(k.info.ID)
+		s.uncountConn(k, ip)
+		if half, ok := k.net.(interface{ CloseWrite() error }); ok && err != nil {
+			_ = half.CloseWrite() // otherwise unread bytes may cause a TCP reset
+		}
+		_ = k.net.Close() // run has already returned the relevant error
+		s.logEnd(k, err)
+	})
+}
+
+// logEnd logs the error that ended a connection, unless the end was ordinary.
+func (s *Server) logEnd(k *conn, err error) {
+	peer := []any{"listener", k.info.Listener, "peer", k.info.Remote.String()}
+	var login *loginError
+	switch {
+	case errors.Is(err, errPanic):
+		s.cfg.Logger.Error("a bug ended a connection; please report it", append(peer, "error", err)...)
+	case err == nil || s.closing.Load():
+	case errors.As(err, &login):
+		s.LogLimited(slog.LevelWarn, "login failed", append(peer, "mechanism", login.mechanism, "user", login.user, "error", login)...)
+	default:
+		s.LogLimited(slog.LevelInfo, "connection closed", append(peer, "client_software", k.info.Software().Name, "error", err)...)
+	}
+}
+
+// linesPerSecond limits the log lines that hostile clients can cause.
+const linesPerSecond = 10
+
+// LogLimited logs a message that a client caused, unless linesPerSecond such messages have been logged in the current second.
+func (s *Server) LogLimited(level slog.Level, message string, attributes ...any) {
+	s.mu.Lock()
+	if now := time.Now(); now.Sub(s.second) >= time.Second {
+		s.second, s.lines = now, 0
+	}
+	s.lines++
+	lines := s.lines
+	s.mu.Unlock()
+	switch {
+	case lines < linesPerSecond:
+		s.cfg.Logger.Log(s.ctx, level, message, attributes...)
+	case lines == linesPerSecond:
+		s.cfg.Logger.Log(s.ctx, level, message+"; more such messages in this second are not logged", attributes...)
+	}
+}
+
+// countConn registers the connection k from ip, or returns an error if max.connections or the limit for that address is reached.
+func (s *Server) countConn(k *conn, ip string) error {
+	limits := s.cfg.Settings()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.conns) >= int(limits.MaxConnections) {
+		return fmt.Errorf("the limit is reached: max.connections=%d", limits.MaxConnections)
+	}
+	if maxPerIP := limits.ConnectionsFor(ip); s.perIP[ip] >= maxPerIP {
+		return fmt.Errorf("the limit is reached: max.connections.per.ip=%d", maxPerIP)
+	}
+	s.conns[k] = struct{}{}
+	s.perIP[ip]++
+	return nil
+}
+
+func (s *Server) uncountConn(k *conn, ip string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.conns, k)
+	if s.perIP[ip]--; s.perIP[ip] == 0 {
+		delete(s.perIP, ip)
+	}
+}
+
+// Connections returns the number of open connections.
+func (s *Server) Connections() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.conns)
+}
+
+// stopAccepting closes the listeners and cancels waiting requests. It is safe to call more than once.
+func (s *Server) stopAccepting() error {
+	s.closing.Store(true)
+	s.mu.Lock()
+	listeners := s.listeners
+	s.mu.Unlock()
+	var all []error
+	for _, l := range listeners {
+		if err := l.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
+			all = append(all, err)
+		}
+	}
+	s.cancel()
+	return errors.Join(all...)
+}
+
+// Disconnect closes the listeners and all connections without waiting. The caller must still call Stop.
+func (s *Server) Disconnect() error {
+	err := s.stopAccepting()
+	s.each(func(k *conn) { _ = k.socket.Close() }) // its goroutine reports how it ended
+	return err
+}
+
+// Stop shuts the server down: it stops accepting, lets requests in progress finish, and closes every connection. If ctx
+// is done first, it closes the remaining connections and calls abandon, which must fail the operations that their
+// requests wait for. It returns when all goroutines have exited.
+func (s *Server) Stop(ctx context.Context, abandon func()) error {
+	err := s.stopAccepting()
+	s.each(func(k *conn) { _ = k.net.SetReadDeadline(time.Unix(1, 0)) }) // a conn that is reading now is idle
+	s.each((*conn).limitLastWrite)
+	done := make(chan struct{})
+	go func() {
+		s.wg.Wait()
+		close(done)
+	}()
+	select {
+	case <-done:
+	case <-ctx.Done():
+		s.each(func(k *conn) { _ = k.socket.Close() })
+		abandon()
+		<-done
+	}
+	return err
+}
+
+func (s *Server) each(f func(*conn)) {
+	s.mu.Lock()
+	conns := make([]*conn, 0, len(s.conns))
+	for k := range s.conns {
+		conns = append(conns, k)
+	}
+	s.mu.Unlock()
+	for _, k := range conns {
+		f(k)
+	}
+}

@@ -1,0 +1,74 @@
+package settings
+
+import (
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/protocol/spelling"
+)
+
+// Warn logs the static settings that have no effect, or another one than their author probably expects.
+func (s *Broker) Warn(logger *slog.Logger, providers *Providers) {
+	if unknown := unknownNames(s.Static); len(unknown) > 0 {
+		logger.Warn("these settings have no effect", "names", withSuggestions(unknown))
+	}
+	s.WarnOfTextPlaceholders(logger, providers)
+	s.warnOfZooKeeper(logger)
+	s.warnOfSelector(logger)
+}
+
+// unknownNames returns the sorted names in static that are not known broker settings.
+func unknownNames(static map[string]string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(static)), func(name string) bool { return brokerKey(name) != nil })
+}
+
+// withSuggestions returns a copy of the unknown setting names, with "(did you mean ...?)" appended to each that
+// resembles a known name.
+func withSuggestions(unknown []string) []string {
+	explained, known := slices.Clone(unknown), slices.Sorted(maps.Keys(brokerKeys.byName))
+	for i, name := range explained {
+		if meant := spelling.Nearest(name, slices.Values(known)); meant != "" {
+			explained[i] = name + " (did you mean " + meant + "?)"
+		}
+	}
+	return explained
+}
+
+// warnOfZooKeeper warns that the broker is a cluster of its own if zookeeper.connect is set and no other brokers are
+// configured. It only warns, because one broker cannot tell whether others have the same setting, and a single broker
+// with it must start.
+func (s *Broker) warnOfZooKeeper(logger *slog.Logger) {
+	address := s.Static["zookeeper.connect"]
+	if address == "" || len(s.voters) > 1 || len(s.bootstrapServers) > 0 {
+		return
+	}
+	logger.Warn("this broker is a cluster of its own, because oncelog does not use ZooKeeper; other brokers with the same "+
+		"zookeeper.connect do not see its records. To form one cluster, give all brokers the same cluster.id (CLUSTER_ID) and "+
+		"controller.quorum.voters (KAFKA_CONTROLLER_QUORUM_VOTERS). If this is the only broker, remove zookeeper.connect",
+		"zookeeper.connect", address, "node.id", s.NodeID)
+}
+
+// WarnOfTextPlaceholders logs a warning that names the secret settings that contain ${...} while no provider is
+// configured. As in Kafka, the placeholder's text then is the password.
+func (s *Broker) WarnOfTextPlaceholders(logger *slog.Logger, providers *Providers) {
+	var names []string
+	for _, name := range slices.Sorted(maps.Keys(s.Values)) {
+		if k := brokerKey(name); k != nil && k.sensitive && strings.Contains(s.Values[name], "${") {
+			names = append(names, name)
+		}
+	}
+	if len(names) > 0 && providers == nil {
+		logger.Warn("secrets contain ${...} as text; to use placeholders, set config.providers", "names", names)
+	}
+}
+
+// warnOfSelector logs a warning if replica.selector.class has an unsupported value. Earlier releases ignored the
+// setting, so it is no error.
+func (s *Broker) warnOfSelector(logger *slog.Logger) {
+	if strings.TrimSpace(s.replicaSelector) != "" && !s.SelectsByRack() {
+		logger.Warn("replica.selector.class is not supported, so consumers read from leaders; oncelog cannot load Java classes",
+			"class", s.replicaSelector, "supported", rackAwareSelector)
+	}
+}
