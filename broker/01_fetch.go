@@ -21,6 +21,15 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
+// A fetchState holds what a broker remembers from one fetch to the next.
+type fetchState struct {
+	sessions       *sessionCache
+	fetchers       fetching.Tracker
+	history        *fetching.History // nil if events are off
+	pausedReplicas replicaPauses
+	readerEvents   readerEventLimit
+}
+
 // A fetchReply holds the state of a Fetch request until its response is encoded. The records are read during encoding,
 // directly into the send buffer.
 type fetchReply struct {
@@ -82,13 +91,13 @@ func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Re
 	r.maxBytes = b.server.Quotas().ConsumerWindow(r.request, r.maxBytes)
 	r.minBytes = min(int(req.MinBytes), r.maxBytes) // as in KafkaApis: the response never exceeds maxBytes
 	r.maxBytes = min(r.maxBytes, max(r.minBytes, replyLimit(b.server.Writing.Load())))
-	f, err := b.sessions.useSession(req, b.settings().FetchSessionSlots)
+	f, err := b.fetches.sessions.useSession(req, b.settings().FetchSessionSlots)
 	if err != nil {
 		r.failure = err
 		return r, nil
 	}
 	r.plan, r.rack = f, req.Rack
-	r.inspects = b.history != nil && fetching.IsInspection(req)
+	r.inspects = b.fetches.history != nil && fetching.IsInspection(req)
 	r.items = slices.Grow(r.items, len(f.parts))[:len(f.parts)]
 	if req.ReplicaID >= 0 || req.ReplicaState.ID >= 0 {
 		r.refuseAll(fmt.Errorf("clients cannot fetch as a replica: %w", kerr.NotLeaderForPartition))

@@ -18,9 +18,9 @@ func (b *Broker) leaveGroup(ctx context.Context, req *kmsg.LeaveGroupRequest, re
 		return err
 	}
 	b.noteMemberChange(ctx)
-	b.fetchers.NoteLeave(req.Group, req.MemberID) // before version 3
+	b.fetches.fetchers.NoteLeave(req.Group, req.MemberID) // before version 3
 	for _, m := range req.Members {
-		b.fetchers.NoteLeave(req.Group, m.MemberID)
+		b.fetches.fetchers.NoteLeave(req.Group, m.MemberID)
 	}
 	return b.groups.LeaveGroup(ctx, req, resp)
 }

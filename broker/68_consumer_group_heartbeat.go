@@ -46,7 +46,7 @@ func (b *Broker) consumerGroupHeartbeat(ctx context.Context, req *kmsg.ConsumerG
 	}
 	switch {
 	case req.MemberEpoch < 0:
-		b.fetchers.NoteLeave(req.Group, req.MemberID)
+		b.fetches.fetchers.NoteLeave(req.Group, req.MemberID)
 	case req.MemberEpoch > 0:
 		b.noteMember(ctx, req.Group, req.MemberID, fetching.Stamp{})
 	case err == nil && resp.ErrorCode == 0:

@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -54,55 +53,53 @@ const (
 // Requests run in the goroutines of their connections, and topics.run applies changes of the metadata. The components
 // have goroutines of their own, which Close stops.
 //
-// Open sets the fields, and most of them are not assigned again. The exceptions are clock, which its mutex
-// guards, and the atomic flags. Fields that hold a component by value (schemas, clientGate, fetchers, pausedReplicas,
-// readerEvents and fileCounter) also change, and synchronize their own state.
+// Open sets the fields, and they are not assigned again. Each component synchronizes its own state.
 type Broker struct {
-	cfg    Config
-	logger *slog.Logger
-	events event.Sink
-	plan   settings.Plan
-	lock   io.Closer
+	cfg     Config
+	plan    settings.Plan
+	logger  *slog.Logger
+	events  event.Sink
+	metrics *metrics
+	life    lifecycle
+	clock   appliedClock
 
-	member   *membership.Member
-	node     *replication.Node
-	metadata *cluster.Metadata
-	caughtUp bool // at startup, the metadata was as recent as the controller's
-	topics   *topics
-	txns     *txn.Coordinator
-	groups   *group.Coordinator
-	shares   *share.Leader
-	// shareStates is the share coordinator. It uses no resources until there is a share group.
-	shareStates *sharestore.Coordinator
-	schemas     registrystore.Leader
+	// Storage and the cluster.
+	dir         string
+	lock        io.Closer // of dir
+	fileCounter fileCounter
+	member      *membership.Member
+	node        *replication.Node
+	metadata    *cluster.Metadata
+	caughtUp    bool // at startup, the metadata was as recent as the controller's
+	topics      *topics
 
-	table         *protocol.Table
-	server        *server.Server
+	// Coordinators.
+	txns           *txn.Coordinator
+	markerSessions *txn.Sessions
+	groups         *group.Coordinator
+	shares         *share.Leader
+	shareStates    *sharestore.Coordinator // uses no resources until there is a share group
+	schemas        registrystore.Leader
+
+	// Clients.
+	listening     []net.Addr
+	endpoints     *server.Endpoints // those of plan.Listen, then those for other nodes, if any
 	clientGate    server.Gate
-	sessions      *sessionCache
-	fetchers      fetching.Tracker
-	history       *fetching.History  // nil if events are off
+	server        *server.Server // nil until the last step of the start
+	table         *protocol.Table
 	authorizer    *access.Authorizer // nil if every client may do everything
 	decompressing *record.Budget
-	metrics       *metrics
-	listening     []net.Addr
-	endpoints     *server.Endpoints // those of plan.listen, then the one for other nodes, if any
-	dir           string
+	fetches       fetchState
+}
 
-	pausedReplicas replicaPauses
-	readerEvents   readerEventLimit
-
-	openFiles      func() (open, limit int, err error)
-	fileCounter    fileCounter
-	markerSessions *txn.Sessions
-	serving        chan struct{}      // closed once the broker can serve calls of other nodes
-	following      atomic.Bool        // new topics are opened as they appear in the metadata
-	clockMu        iomutex.Mutex      // held while the broker applies a change of the clock; guards clock
-	clock          time.Duration      // how far ahead the clock was when this broker last applied it
-	cancel         context.CancelFunc // stops the background tasks
-	tasks          sync.WaitGroup
-	closed         chan struct{} // closed by the first Close
-	once           sync.Once
+// A lifecycle tracks how far a broker has started or stopped, and owns its background tasks.
+type lifecycle struct {
+	serving   chan struct{}      // closed once the broker can serve calls of other nodes
+	following atomic.Bool        // new topics are opened as they appear in the metadata
+	cancel    context.CancelFunc // stops tasks
+	tasks     sync.WaitGroup
+	closed    chan struct{} // closed by the first Close
+	once      sync.Once     // runs Close
 }
 
 // Open starts a broker and returns once it is listening. ctx limits only the startup.
@@ -111,10 +108,13 @@ type Broker struct {
 // or that a newer release wrote; a listener that cannot be opened.
 func Open(ctx context.Context, cfg Config) (*Broker, error) {
 	b := &Broker{
-		cfg: cfg.WithDefaults(), closed: make(chan struct{}), serving: make(chan struct{}), clockMu: iomutex.New(),
-		markerSessions: new(txn.Sessions), sessions: newSessionCache(),
+		cfg:            cfg.WithDefaults(),
+		life:           lifecycle{serving: make(chan struct{}), closed: make(chan struct{})},
+		clock:          appliedClock{mu: iomutex.New()},
+		fileCounter:    fileCounter{read: openFiles},
+		markerSessions: new(txn.Sessions),
+		fetches:        fetchState{sessions: newSessionCache()},
 	}
-	b.openFiles = b.fileCounter.count
 	b.logger = b.cfg.Logger
 	b.decompressing = record.NewBudget(decompressBudget)
 	if b.cfg.Providers == nil {
@@ -151,7 +151,7 @@ func Open(ctx context.Context, cfg Config) (*Broker, error) {
 	s.Warn(b.logger, b.cfg.providers())
 	b.checkInternal(s)
 	if b.events.On() {
-		b.history = fetching.NewHistory(s.NodeID)
+		b.fetches.history = fetching.NewHistory(s.NodeID)
 	}
 	b.metrics = newMetrics(b)
 	b.topics = newTopics(b, s)
@@ -189,27 +189,27 @@ func (b *Broker) start(ctx context.Context, s *settings.Broker) error {
 		return err
 	}
 	background, cancel := context.WithCancel(context.Background())
-	b.cancel = cancel
-	b.clock = b.ClockAhead() // a broker that has just started has no clock changes to apply
+	b.life.cancel = cancel
+	b.clock.ahead = b.ClockAhead() // a broker that has just started has no clock changes to apply
 	if err := b.removeStalePartitions(ctx, s.LogDirs[0]); err != nil {
 		return fmt.Errorf("log.dirs: %w", err)
 	}
-	close(b.serving)
+	close(b.life.serving)
 	b.topics.reconcile(ctx, b.metadata.Image())
-	b.following.Store(true)
+	b.life.following.Store(true)
 	b.member.MarkStarted()
-	b.tasks.Go(func() { b.topics.run(background) })
-	b.member.Run(background, &b.tasks)
-	b.tasks.Go(func() { (&controller{b: b}).run(background) })
-	b.tasks.Go(func() { b.keepSchemas(background) })
+	b.life.tasks.Go(func() { b.topics.run(background) })
+	b.member.Run(background, &b.life.tasks)
+	b.life.tasks.Go(func() { (&controller{b: b}).run(background) })
+	b.life.tasks.Go(func() { b.keepSchemas(background) })
 	if b.endpoints.AnyUsesTLS() {
-		b.tasks.Go(func() { b.endpoints.WatchCertificates(background, b.settings) })
+		b.life.tasks.Go(func() { b.endpoints.WatchCertificates(background, b.settings) })
 	}
 	if err := b.listen(ctx, s); err != nil {
 		return err
 	}
 	if b.plan.Joins {
-		b.tasks.Go(func() { b.disconnectWhenDisplaced(background) })
+		b.life.tasks.Go(func() { b.disconnectWhenDisplaced(background) })
 	}
 	return nil
 }
@@ -219,7 +219,7 @@ func (b *Broker) start(ctx context.Context, s *settings.Broker) error {
 func (b *Broker) listen(ctx context.Context, s *settings.Broker) error {
 	b.server = server.New(server.Config{
 		Table: b.table, Settings: b.settings, Logger: b.logger,
-		Quotas: server.NewQuotas(b.image, b.settings), Gate: &b.clientGate, HasHistory: b.history != nil,
+		Quotas: server.NewQuotas(b.image, b.settings), Gate: &b.clientGate, HasHistory: b.fetches.history != nil,
 		Served: b.metrics.request, Silent: b.forgetFetcher, Ended: b.shares.EndConnection,
 	})
 	if b.cfg.ClientsWait {
@@ -302,8 +302,8 @@ func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 // until ctx is done. Further calls do nothing.
 func (b *Broker) Close(ctx context.Context) error {
 	var all []error
-	b.once.Do(func() {
-		close(b.closed)
+	b.life.once.Do(func() {
+		close(b.life.closed)
 		if b.server != nil && ctx.Err() == nil { // a done context means that the broker is killed
 			b.emitBrokerState("stopped")
 		}
@@ -331,8 +331,8 @@ func (b *Broker) Close(ctx context.Context) error {
 // stopBackgroundWork stops the broker's background tasks and coordinators. Operations that wait for the metadata log or
 // a coordinator's log fail, because without a majority they could wait forever. It is safe to call more than once.
 func (b *Broker) stopBackgroundWork() {
-	if b.cancel != nil {
-		b.cancel()
+	if b.life.cancel != nil {
+		b.life.cancel()
 	}
 	// Only a coordinator's Close interrupts its appends, so close the coordinators before waiting for the tasks that call them.
 	if b.metadata != nil {
@@ -350,7 +350,7 @@ func (b *Broker) stopBackgroundWork() {
 	if b.txns != nil {
 		b.txns.Close()
 	}
-	b.tasks.Wait()
+	b.life.tasks.Wait()
 	b.schemas.Resign()
 }
 

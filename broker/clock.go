@@ -11,6 +11,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
@@ -42,7 +43,7 @@ func (b *Broker) warnOfMovedClock() {
 // Errors: ErrClosed; INVALID_REQUEST if d is too long; NOT_CONTROLLER if no majority of the brokers is running.
 func (b *Broker) PassTime(ctx context.Context, d time.Duration) error {
 	select {
-	case <-b.closed:
+	case <-b.life.closed:
 		return ErrClosed
 	default:
 	}
@@ -113,16 +114,22 @@ func (b *Broker) moveClock(ctx context.Context, d time.Duration) error {
 	return errors.Join(slices.Collect(maps.Values(failed))...)
 }
 
+// An appliedClock is the state of the cluster's clock that this broker has acted on.
+type appliedClock struct {
+	mu    iomutex.Mutex // held while the broker applies a change of the clock; guards ahead
+	ahead time.Duration
+}
+
 // followClock applies a move of the cluster's clock on this broker: it immediately runs the expirations and log
 // maintenance that have become due, and returns when they are done.
 func (b *Broker) followClock(ctx context.Context) error {
-	if err := b.clockMu.LockContext(ctx); err != nil {
+	if err := b.clock.mu.LockContext(ctx); err != nil {
 		return err
 	}
-	defer b.clockMu.Unlock()
+	defer b.clock.mu.Unlock()
 	ahead := b.topics.load().image.Ahead()
-	passed := ahead - b.clock
-	b.clock = ahead
+	passed := ahead - b.clock.ahead
+	b.clock.ahead = ahead
 	if passed <= 0 {
 		return nil
 	}

@@ -8,10 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/group"
 	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/broker/internal/server"
-	"github.com/oncelog/oncelog/broker/share"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -24,14 +22,6 @@ func (b *Broker) emitBrokerState(state string) {
 	e := event.Of(event.Broker)
 	e.State = state
 	b.events.Add(&e)
-}
-
-// emitShareStart emits an event that the start offset of share group id in a partition was changed.
-func (b *Broker) emitShareStart(id string, s group.ShareStart) {
-	if t, exists := b.image().TopicByID(s.Partition.Topic); exists {
-		e := share.StartEvent(id, t.Name, s.Partition.Index, s.Offset)
-		b.events.Add(&e)
-	}
 }
 
 // emitRequest emits an event for a request that changed state or failed.

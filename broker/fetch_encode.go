@@ -77,7 +77,7 @@ func (r *fetchReply) encodeThrottled(e encoder, rest time.Duration) ([]byte, err
 	}
 	session := r.plan.id
 	if !r.plan.incremental && session != 0 {
-		r.b.sessions.removeSession(session)
+		r.b.fetches.sessions.removeSession(session)
 		session = 0
 	}
 	e.int32(int32(min(rest.Milliseconds(), math.MaxInt32)))
@@ -92,7 +92,7 @@ func (r *fetchReply) encodeThrottled(e encoder, rest time.Duration) ([]byte, err
 
 // release returns the fetch session to its cache and the reply to its pool.
 func (r *fetchReply) release() {
-	r.b.sessions.returnSession(r.plan, func(i int) bool { return r.items[i].sent > 0 })
+	r.b.fetches.sessions.returnSession(r.plan, func(i int) bool { return r.items[i].sent > 0 })
 	if cap(r.items) > maxPooledPartitions {
 		return
 	}

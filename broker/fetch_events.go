@@ -54,7 +54,7 @@ func (r *fetchReply) emitReaders() {
 		}
 		state, replica, reason := r.readerState(item, selects)
 		// The end of reading is always emitted if its start was.
-		allow := func(old string) bool { return isReading(old) || state != event.Left && r.b.readerEvents.take() }
+		allow := func(old string) bool { return isReading(old) || state != event.Left && r.b.fetches.readerEvents.take() }
 		if !r.tracked.SetState(item.name(), state, allow) {
 			continue
 		}
@@ -75,7 +75,7 @@ func (r *fetchReply) emitReaders() {
 // forgetFetcher stops tracking the fetches of a connection that sends no more requests, and emits events for the
 // partitions that it was reading.
 func (b *Broker) forgetFetcher(connection int64) {
-	b.emitLeft(connection, b.fetchers.Forget(connection))
+	b.emitLeft(connection, b.fetches.fetchers.Forget(connection))
 }
 
 // emitLeft emits an event for each of the given partitions that a connection has stopped reading.

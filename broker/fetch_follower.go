@@ -68,7 +68,7 @@ func (r *fetchReply) renewLeases() {
 // consumer to the leader in all doubtful cases.
 func (b *Broker) checkAtFollower(ctx context.Context, item *fetchItem, committed bool, margin time.Duration) {
 	item.atFollower = true
-	if b.pausedReplicas.has(replicaKey{item.partition.ID(), b.nodeID()}) {
+	if b.fetches.pausedReplicas.has(replicaKey{item.partition.ID(), b.nodeID()}) {
 		item.err = followerRefusal{errUnreadableReplica}
 		return
 	}
@@ -92,7 +92,7 @@ func (b *Broker) checkAtFollower(ctx context.Context, item *fetchItem, committed
 // its own copy. After corruption or a storage error, it also pauses follower reads of this replica.
 func (b *Broker) followerReadError(item *fetchItem, err error) error {
 	if errors.Is(err, kerr.CorruptMessage) || errors.Is(err, kerr.KafkaStorageError) {
-		b.pausedReplicas.pause(replicaKey{item.partition.ID(), b.nodeID()}, unreadablePause, unreadablePause)
+		b.fetches.pausedReplicas.pause(replicaKey{item.partition.ID(), b.nodeID()}, unreadablePause, unreadablePause)
 		return followerRefusal{errUnreadableReplica}
 	}
 	return followerRefusal{fmt.Errorf("its log no longer has offset %d", item.part.requested.FetchOffset)}

@@ -15,11 +15,11 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// This file connects requests to the history of fetches (decision 0512). Broker.history is nil if events are off.
+// This file connects requests to the history of fetches (decision 0512). The history is nil if events are off.
 
 // isRecorded reports whether the fetch belongs in the history.
 func (r *fetchReply) isRecorded() bool {
-	return r.b.history != nil && !r.inspects && r.tracked != fetching.Fetch{}
+	return r.b.fetches.history != nil && !r.inspects && r.tracked != fetching.Fetch{}
 }
 
 // recordFetch adds each partition's position to the history, with the offsets that the response has so far.
@@ -34,7 +34,7 @@ func (r *fetchReply) recordFetch() {
 		if item.sent > 0 || !r.recorded && item.isValid() && item.limit >= 0 && !item.redirected {
 			s.Topic, s.Partition = item.topic.ID, item.part.key.partition
 			s.LogStart = item.start
-			r.b.history.Sent(&s, item.part.requested.FetchOffset, item.sentEnd)
+			r.b.fetches.history.Sent(&s, item.part.requested.FetchOffset, item.sentEnd)
 		}
 	}
 	r.recorded = true
@@ -53,7 +53,7 @@ func endOfBatches(batches []byte) (end int64) {
 
 // recordFetch adds the records that the member has acquired to the history.
 func (r *shareFetchReply) recordFetch(group string) {
-	if r.b.history == nil || r.request.Conn == nil {
+	if r.b.fetches.history == nil || r.request.Conn == nil {
 		return
 	}
 	s := fetching.Source{Conn: r.request.Conn.ID, Client: r.request.ClientName(), Group: group, Member: r.fetch.Member, At: fetching.Now()}
@@ -61,7 +61,7 @@ func (r *shareFetchReply) recordFetch(group string) {
 		item := &r.items[i]
 		s.Topic, s.Partition = item.part.Topic, item.part.Partition
 		for _, acquired := range item.acquired {
-			r.b.history.Sent(&s, acquired.First, acquired.Last+1)
+			r.b.fetches.history.Sent(&s, acquired.First, acquired.Last+1)
 		}
 	}
 }
@@ -76,12 +76,12 @@ type groupRecorder struct {
 // groupRecorder returns a recorder for the request in ctx. ok is false if the broker keeps no history.
 func (b *Broker) groupRecorder(ctx context.Context, group, member string) (g groupRecorder, ok bool) {
 	r := protocol.RequestFrom(ctx)
-	if b.history == nil || r.Conn == nil {
+	if b.fetches.history == nil || r.Conn == nil {
 		return g, false
 	}
-	source := b.fetchers.Source(r.Conn.ID, r.ClientName())
+	source := b.fetches.fetchers.Source(r.Conn.ID, r.ClientName())
 	source.Group, source.Member = group, member
-	return groupRecorder{b.history, b.image(), source}, true
+	return groupRecorder{b.fetches.history, b.image(), source}, true
 }
 
 // note adds an entry for a partition, if it exists. The topic is given by name or by id.
@@ -155,10 +155,10 @@ func (b *Broker) recordLookups(ctx context.Context, req *kmsg.OffsetFetchRequest
 // updateHistory drops deleted topics from the history, and marks those whose fetches an earlier run of this broker, or a
 // broker that has left, may have served. isFirst is true for the metadata with which the broker starts.
 func (b *Broker) updateHistory(old, image *cluster.Image, isFirst bool) {
-	if b.history == nil {
+	if b.fetches.history == nil {
 		return
 	}
-	b.history.Retain(func(id [16]byte) bool {
+	b.fetches.history.Retain(func(id [16]byte) bool {
 		_, exists := b.image().TopicByID(id) // the newest, in which a groupRecorder has found its topics
 		return exists
 	})
@@ -170,9 +170,9 @@ func (b *Broker) updateHistory(old, image *cluster.Image, isFirst bool) {
 	}
 	for _, t := range image.Topics() {
 		if _, known := old.TopicByID(t.ID); !known && (isFirst || !b.caughtUp) {
-			b.history.MarkIncomplete(t.ID, fmt.Sprintf("the history of broker %d begins at its last start", b.nodeID()))
+			b.fetches.history.MarkIncomplete(t.ID, fmt.Sprintf("the history of broker %d begins at its last start", b.nodeID()))
 		} else if left != "" {
-			b.history.MarkIncomplete(t.ID, left)
+			b.fetches.history.MarkIncomplete(t.ID, left)
 		}
 	}
 }
@@ -183,7 +183,7 @@ func (b *Broker) reportHistory(ctx context.Context, topics []kmsg.DescribeProduc
 	set, permissions := b.topics.load(), b.permissionsOf(ctx)
 	report := fetching.HistoryReport{Node: b.nodeID(), Topics: map[string]fetching.TopicHistory{}}
 	switch {
-	case b.history == nil:
+	case b.fetches.history == nil:
 		return fetching.HistoryReport{Error: "it keeps none without the setting oncelog.events"}
 	case !permissions.May(acl.Describe, acl.Cluster, acl.ClusterName):
 		return fetching.HistoryReport{Error: "you need the permission to describe the cluster"}
@@ -197,12 +197,12 @@ func (b *Broker) reportHistory(ctx context.Context, topics []kmsg.DescribeProduc
 		if _, repeated := report.Topics[requested.Topic]; repeated || t == nil || !permissions.May(acl.Read, acl.Topic, t.Name) {
 			continue
 		}
-		size += b.history.Size(t.ID)
+		size += b.fetches.history.Size(t.ID)
 		if err := budget.From(ctx).Reserve(2 * int64(size)); err != nil { // the entries, and their JSON
 			report.Topics[t.Name] = fetching.TopicHistory{Missing: err.Error(), Since: math.MaxInt64}
 			break
 		}
-		report.Topics[t.Name] = b.history.Topic(t.ID)
+		report.Topics[t.Name] = b.fetches.history.Topic(t.ID)
 	}
 	return report
 }

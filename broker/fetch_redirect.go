@@ -61,10 +61,10 @@ func (r *fetchReply) redirect(ctx context.Context) (redirected bool) {
 		for i, item := range items {
 			key := replicaKey{item.partition.ID(), node}
 			if !responses[node][i] {
-				r.b.pausedReplicas.pause(key, minOfferPause, maxOfferPause)
+				r.b.fetches.pausedReplicas.pause(key, minOfferPause, maxOfferPause)
 				continue
 			}
-			r.b.pausedReplicas.forget(key)
+			r.b.fetches.pausedReplicas.forget(key)
 			item.redirected = true
 			item.replica = node
 			item.limit = -1
@@ -83,7 +83,8 @@ func (r *fetchReply) chooseFollower(item *fetchItem) (node int32, found bool) {
 	}
 	placed := &item.topic.Partitions[item.part.key.partition]
 	eligible := func(node int32) bool {
-		return r.isInRack(node) && !slices.Contains(placed.Removing, node) && !r.b.pausedReplicas.has(replicaKey{item.partition.ID(), node})
+		return r.isInRack(node) && !slices.Contains(placed.Removing, node) &&
+			!r.b.fetches.pausedReplicas.has(replicaKey{item.partition.ID(), node})
 	}
 	if !slices.ContainsFunc(placed.Replicas, eligible) {
 		return -1, false

@@ -72,8 +72,8 @@ func TestFetchSessions(t *testing.T) {
 	}
 	closing := getting(12, topic, 0)
 	closing.SessionID = id
-	if resp := ask(t, b, closing, kmsg.NewPtrFetchResponse()); resp.SessionID != 0 || b.sessions.count() != 0 {
-		t.Errorf("after the close: session %d, %d held", resp.SessionID, b.sessions.count())
+	if resp := ask(t, b, closing, kmsg.NewPtrFetchResponse()); resp.SessionID != 0 || b.fetches.sessions.count() != 0 {
+		t.Errorf("after the close: session %d, %d held", resp.SessionID, b.fetches.sessions.count())
 	}
 }
 
@@ -89,8 +89,9 @@ func TestFetchSessionEndsWithItsLastPartition(t *testing.T) {
 	gone := kmsg.NewFetchRequestForgottenTopic()
 	gone.Topic, gone.Partitions = "t", []int32{0}
 	r.ForgottenTopics = append(r.ForgottenTopics, gone)
-	if resp := ask(t, b, r, kmsg.NewPtrFetchResponse()); resp.ErrorCode != 0 || resp.SessionID != 0 || len(resp.Topics) != 0 || b.sessions.count() != 0 {
-		t.Errorf("code %d, session %d, %d topics, %d sessions held", resp.ErrorCode, resp.SessionID, len(resp.Topics), b.sessions.count())
+	resp := ask(t, b, r, kmsg.NewPtrFetchResponse())
+	if resp.ErrorCode != 0 || resp.SessionID != 0 || len(resp.Topics) != 0 || b.fetches.sessions.count() != 0 {
+		t.Errorf("code %d, session %d, %d topics, %d sessions held", resp.ErrorCode, resp.SessionID, len(resp.Topics), b.fetches.sessions.count())
 	}
 }
 

@@ -28,7 +28,7 @@ func (r *fetchReply) track(ctx context.Context, maxWait time.Duration) (holds bo
 	if r.conn == nil {
 		return false
 	}
-	r.tracked = r.b.fetchers.Begin(r.conn.ID, r.request.ClientName(), maxWait)
+	r.tracked = r.b.fetches.fetchers.Begin(r.conn.ID, r.request.ClientName(), maxWait)
 	f := &r.tracked
 	defer f.End(len(r.items))
 	for i := range r.items {
@@ -75,7 +75,7 @@ func (r *shareFetchReply) track(group, member string) {
 	if r.request.Conn == nil {
 		return
 	}
-	f := r.b.fetchers.Begin(r.request.Conn.ID, r.request.ClientName(), 0)
+	f := r.b.fetches.fetchers.Begin(r.request.Conn.ID, r.request.ClientName(), 0)
 	f.Group, f.Member = group, member
 	set := r.b.topics.load()
 	for i := range r.items {
@@ -90,7 +90,7 @@ func (r *shareFetchReply) track(group, member string) {
 // noteMemberChange records in the broker's fetch tracker that the client of a request joins or leaves a group, or that
 // its partitions change.
 func (b *Broker) noteMemberChange(ctx context.Context) {
-	b.fetchers.NoteChange(protocol.RequestFrom(ctx).ClientName())
+	b.fetches.fetchers.NoteChange(protocol.RequestFrom(ctx).ClientName())
 }
 
 // noteMember records that the connection of the request in ctx acts as a member of a consumer group. If the request
@@ -98,7 +98,7 @@ func (b *Broker) noteMemberChange(ctx context.Context) {
 // (oncelog.reset.enable) are allowed.
 func (b *Broker) noteMember(ctx context.Context, group, member string, joined fetching.Stamp) {
 	if r := protocol.RequestFrom(ctx); r.Conn != nil && b.ResetAllowed() {
-		b.fetchers.NoteMember(r.Conn.ID, r.ClientName(), group, member, joined)
+		b.fetches.fetchers.NoteMember(r.Conn.ID, r.ClientName(), group, member, joined)
 	}
 }
 
@@ -109,7 +109,7 @@ func (b *Broker) noteMember(ctx context.Context, group, member string, joined fe
 func (b *Broker) checkCommitter(ctx context.Context, req *kmsg.OffsetCommitRequest) error {
 	if req.Generation >= 0 {
 		b.noteMember(ctx, req.Group, req.MemberID, fetching.Stamp{})
-	} else if conn := protocol.RequestFrom(ctx).Conn; conn != nil && b.fetchers.IsFormerMember(conn.ID, req.Group) {
+	} else if conn := protocol.RequestFrom(ctx).Conn; conn != nil && b.fetches.fetchers.IsFormerMember(conn.ID, req.Group) {
 		return kerr.UnknownMemberID
 	}
 	return nil
@@ -129,7 +129,7 @@ func (b *Broker) noteReset(old *topicSet, image *cluster.Image) {
 		deleted = slices.ContainsFunc(image.DeadTopics(), func(t cluster.DeadTopic) bool { return t.Name == offsetsTopic })
 	}
 	if deleted {
-		b.fetchers.NoteReset()
+		b.fetches.fetchers.NoteReset()
 	}
 }
 
@@ -256,11 +256,11 @@ func (b *Broker) fetchersOf(ctx context.Context, node int32, r fetchersRequest) 
 func (b *Broker) localFetchers(ctx context.Context, r fetchersRequest) (view fetching.View, err error) {
 	view.Now = fetching.Now()
 	if r.EndPolls {
-		b.fetchers.EndPolls(r.Clients)
+		b.fetches.fetchers.EndPolls(r.Clients)
 		return view, nil
 	}
 	if r.Streams {
-		view.Streams = slices.DeleteFunc(b.fetchers.Streams(r.Clients), b.awaitsShareStart)
+		view.Streams = slices.DeleteFunc(b.fetches.fetchers.Streams(r.Clients), b.awaitsShareStart)
 		for i, s := range view.Streams {
 			_, exists := b.image().TopicByID(s.TopicID)
 			view.Streams[i].Deleted = !exists
@@ -268,7 +268,7 @@ func (b *Broker) localFetchers(ctx context.Context, r fetchersRequest) (view fet
 		return view, nil
 	}
 	view.Claims, err = b.groups.ClaimsOfClients(ctx, r.Clients)
-	view.Changed, view.Survivors = b.fetchers.Changes(r.Clients), b.fetchers.Survivors(r.Clients)
+	view.Changed, view.Survivors = b.fetches.fetchers.Changes(r.Clients), b.fetches.fetchers.Survivors(r.Clients)
 	return view, err
 }
 

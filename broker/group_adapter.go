@@ -12,6 +12,7 @@ import (
 	"github.com/oncelog/oncelog/broker/share"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/protocol/acl"
+	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
@@ -22,10 +23,11 @@ func (b *Broker) newGroups(s *settings.Broker) (*group.Coordinator, error) {
 		Consumer: group.ConsumerConfig{
 			Topics: func() consumer.Topics { return topicImage{b.image()} }, TopicNames: b.topicNames, Settings: b.consumerSettings,
 		},
-		Share:      group.ShareConfig{Settings: b.shareMemberSettings, States: groupStates{b, shareStore{b}}},
-		Partitions: func() int32 { return b.partitionsOf(offsetsTopic, s.OffsetsPartitions) }, Topics: groupTopics{b}, Verify: b.verifyOffsets,
+		Share:      group.ShareConfig{Settings: b.shareMemberSettings, States: groupStates{b.metadata, b.events, shareStore{b}}},
+		Partitions: func() int32 { return b.partitionsOf(offsetsTopic, s.OffsetsPartitions) }, Topics: groupTopics{b.metadata},
+		Verify:            b.verifyOffsets,
 		Ahead:             b.ClockAhead,
-		WasReset:          b.fetchers.WasReset,
+		WasReset:          b.fetches.fetchers.WasReset,
 		SessionTimeoutMin: s.GroupMinSession, SessionTimeoutMax: s.GroupMaxSession, InitialRebalanceDelay: delay, MaxSize: int(s.GroupMaxSize),
 		OffsetMetadataMaxSize: int(s.OffsetMetadataMaxBytes), OffsetsRetention: time.Duration(s.OffsetsRetentionMinutes) * time.Minute,
 		OffsetsRetentionCheckInterval: s.OffsetsRetentionCheck, OffsetCommitTimeout: s.OffsetsTimeout, Logger: b.logger, Events: b.events,
@@ -33,20 +35,20 @@ func (b *Broker) newGroups(s *settings.Broker) (*group.Coordinator, error) {
 }
 
 // groupTopics adapts the cluster metadata to the group coordinator's topic lookups.
-type groupTopics struct{ b *Broker }
+type groupTopics struct{ metadata *cluster.Metadata }
 
 func (t groupTopics) ByName(name string) (id [16]byte, partitions int32, ok bool) {
-	one, ok := topicImage{t.b.image()}.ByName(name)
+	one, ok := topicImage{t.metadata.Image()}.ByName(name)
 	return one.ID, one.Partitions, ok
 }
 
 func (t groupTopics) ByID(id [16]byte) (name string, partitions int32, ok bool) {
-	one, ok := topicImage{t.b.image()}.ByID(id)
+	one, ok := topicImage{t.metadata.Image()}.ByID(id)
 	return one.Name, one.Partitions, ok
 }
 
 func (t groupTopics) Deleted(id [16]byte) bool {
-	_, dead := t.b.image().Dead(id)
+	_, dead := t.metadata.Image().Dead(id)
 	return dead
 }
 
@@ -64,8 +66,9 @@ func (b *Broker) topicNames(ctx context.Context) []string {
 
 // groupStates adapts the share coordinators to the interface that the group coordinator uses.
 type groupStates struct {
-	b     *Broker
-	store share.Store
+	metadata *cluster.Metadata
+	events   event.Sink
+	store    share.Store
 }
 
 func (g groupStates) Initialize(ctx context.Context, id string, epoch int32, starts []group.ShareStart) []error {
@@ -75,11 +78,19 @@ func (g groupStates) Initialize(ctx context.Context, id string, epoch int32, sta
 			begin = g.store.Reset
 		}
 		err := begin(ctx, shareKey(id, s.Partition), epoch, s.Offset)
-		if err == nil && s.Offset >= 0 && g.b.events.On() { // otherwise the partition's leader chooses the start offset
-			g.b.emitShareStart(id, s)
+		if err == nil && s.Offset >= 0 && g.events.On() { // otherwise the partition's leader chooses the start offset
+			g.emitShareStart(id, s)
 		}
 		return err
 	})
+}
+
+// emitShareStart emits an event that the start offset of share group id in a partition was changed.
+func (g groupStates) emitShareStart(id string, s group.ShareStart) {
+	if t, exists := g.metadata.Image().TopicByID(s.Partition.Topic); exists {
+		e := share.StartEvent(id, t.Name, s.Partition.Index, s.Offset)
+		g.events.Add(&e)
+	}
 }
 
 func (g groupStates) Delete(ctx context.Context, id string, partitions []consumer.Partition) []error {

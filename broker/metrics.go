@@ -144,7 +144,8 @@ var gauges = []gauge{
 	newGauge("kafka_server_replicamanager_underreplicatedpartitions", "Partitions led here with fewer replicas in sync than they have.", func(b *Broker) float64 { return float64(b.replicas().under) }),
 	newGauge("kafka_controller_kafkacontroller_globaltopiccount", "Topics of the cluster.", func(b *Broker) float64 { return float64(len(b.image().Topics())) }),
 	newGauge("oncelog_connections", "Open client connections.", func(b *Broker) float64 { return float64(b.server.Connections()) }),
-	newGauge("oncelog_fetch_sessions", "Incremental fetch sessions held.", func(b *Broker) float64 { return float64(b.sessions.count()) }),
+	newGauge("oncelog_fetch_sessions", "Incremental fetch sessions held.",
+		func(b *Broker) float64 { return float64(b.fetches.sessions.count()) }),
 	newGauge("oncelog_forgetful_votes", "Replicas here that voted although a power failure or a new disk may have cost them entries, because too few others were left.", func(b *Broker) float64 { return float64(b.node.UncleanVotes()) }),
 	newGauge("oncelog_ready", "1 when a produce would succeed.", func(b *Broker) float64 {
 		if b.Ready() {

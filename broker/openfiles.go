@@ -31,6 +31,8 @@ var thisProcess = rand.Text()
 // countAgain times as long as it took. The files that are opened meanwhile are few compared to those that are kept
 // free.
 type fileCounter struct {
+	read func() (open, limit int, err error) // openFiles, except in tests
+
 	mu          sync.Mutex // guards the fields below
 	until       time.Time
 	open, limit int
@@ -45,7 +47,7 @@ func (c *fileCounter) count() (open, limit int, err error) {
 	if began.Before(c.until) {
 		return c.open, c.limit, nil
 	}
-	if c.open, c.limit, err = openFiles(); err == nil {
+	if c.open, c.limit, err = c.read(); err == nil {
 		c.until = time.Now().Add(countAgain * time.Since(began))
 	}
 	return c.open, c.limit, err
@@ -74,7 +76,7 @@ func (b *Broker) localFileCapacity() fileCapacity {
 	if _, inMemory := b.cfg.FS.(*vfs.Mem); inMemory {
 		return capacity
 	}
-	open, limit, err := b.openFiles()
+	open, limit, err := b.fileCounter.count()
 	if err != nil {
 		b.logger.Debug("could not count open files", "error", err)
 		return capacity

@@ -15,7 +15,7 @@ import (
 // partitions that need more with POLICY_VIOLATION. A rejected topic is not created.
 func TestPartitionsNeedOpenFiles(t *testing.T) {
 	b, _ := openOn(t, vfs.OS, map[string]string{"log.dirs": t.TempDir()})
-	b.openFiles = func() (open, limit int, err error) { return 20, 256, nil }
+	pretendOpenFiles(b, 20, 256)
 	create := func(name string, partitions int32) kmsg.CreateTopicsResponseTopic {
 		req := kmsg.NewPtrCreateTopicsRequest()
 		req.Version, req.TimeoutMillis = 7, 5000
@@ -81,4 +81,10 @@ func TestOpenFilesAreCounted(t *testing.T) {
 	if after, _, err := openFiles(); err != nil || after < before+more/2 || after > limit { // other tests may have closed some
 		t.Errorf("%d files of %d, then %d with %d more, %v", before, limit, after, more, err)
 	}
+}
+
+// pretendOpenFiles makes b see these numbers as the open files of its process, and their limit.
+func pretendOpenFiles(b *Broker, open, limit int) {
+	b.fileCounter.read = func() (int, int, error) { return open, limit, nil }
+	b.fileCounter.forget()
 }

@@ -52,14 +52,14 @@ const (
 // servePeer handles a call from the broker from and returns the encoded response. The first byte of body selects the
 // type of call. It blocks until this broker has started far enough to serve calls.
 func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte, error) {
-	if len(body) > 0 && body[0] == peerOpened && !b.following.Load() {
+	if len(body) > 0 && body[0] == peerOpened && !b.life.following.Load() {
 		return nil, fmt.Errorf("node %d is starting", b.nodeID())
 	}
 	select {
-	case <-b.serving:
+	case <-b.life.serving:
 	case <-ctx.Done():
 		return nil, fmt.Errorf("node %d is starting: %w", b.nodeID(), ctx.Err())
-	case <-b.closed:
+	case <-b.life.closed:
 		return nil, fmt.Errorf("node %d is closing", b.nodeID())
 	}
 	if len(body) == 0 {

@@ -26,7 +26,7 @@ func (b *Broker) Reset(ctx context.Context) error {
 		return ErrResetDisabled
 	}
 	select {
-	case <-b.closed:
+	case <-b.life.closed:
 		return ErrClosed
 	default:
 	}

@@ -38,7 +38,7 @@ func TestFilesAreCountedAsAfterAReset(t *testing.T) {
 		one.Partition, one.Records = partition, builder.Build()
 	}
 	ask(t, b, write, kmsg.NewPtrProduceResponse())
-	b.openFiles = func() (open, limit int, err error) { return 26, 256, nil } // 190 are free for the load, and 10 will be
+	pretendOpenFiles(b, 26, 256) // 190 are free for the load, and 10 will be
 	topics := []NewTopic{{Name: "a", Partitions: 50}, {Name: "b", Partitions: 50}, {Name: offsetsTopic}}
 	if i, err := b.CheckAfterReset(t.Context(), rules, topics[:2]); i != -1 || err != nil {
 		t.Errorf("100 partitions: topic %d, %v", i, err)
@@ -47,7 +47,7 @@ func TestFilesAreCountedAsAfterAReset(t *testing.T) {
 	if i != 2 || err == nil || !strings.Contains(err.Error(), "110 partitions need 220 open files, but only 200 of 256") {
 		t.Errorf("110 partitions: topic %d, %v; want the last one to be refused", i, err)
 	}
-	b.openFiles = func() (open, limit int, err error) { return 230, 256, nil } // 6 of the reserved files are open
+	pretendOpenFiles(b, 230, 256) // 6 of the reserved files are open
 	if i, err := b.CheckAfterReset(t.Context(), rules, []NewTopic{{Name: "a", Partitions: 1}}); i != 0 || err == nil {
 		t.Errorf("without free files: topic %d, %v; want it to be refused", i, err)
 	}

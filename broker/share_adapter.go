@@ -24,7 +24,7 @@ import (
 func (b *Broker) newShareLeader() *share.Leader {
 	return share.NewLeader(share.Config{
 		Store: shareStore{b}, Settings: b.shareSettings, MaxSessions: func() int { return int(b.settings().ShareMaxSessions) },
-		Stopping: b.closed, Logger: b.logger, Events: b.events, DeadLetters: deadLetters{b},
+		Stopping: b.life.closed, Logger: b.logger, Events: b.events, DeadLetters: deadLetters{b},
 	})
 }
 

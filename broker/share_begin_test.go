@@ -79,7 +79,7 @@ func TestShareGroupKeepsItsStartInARestart(t *testing.T) {
 		want(t, "latest", anna.fetch(), "")
 		var meanwhile sync.WaitGroup
 		meanwhile.Go(func() {
-			<-b.closed
+			<-b.life.closed
 			b.shares.EndConnection(1)
 		})
 		if err := b.Close(t.Context()); err != nil {

@@ -164,7 +164,7 @@ func (t *topics) reconcile(ctx context.Context, image *cluster.Image) {
 	close(*t.changed.Swap(&signal))
 	t.deleteMissingTopics(ctx, old, next)
 	if image.Ahead() != old.image.Ahead() {
-		t.b.tasks.Go(func() {
+		t.b.life.tasks.Go(func() {
 			if err := t.b.followClock(ctx); err != nil && ctx.Err() == nil {
 				t.b.logger.Warn("could not do at once what is due since the clock was moved; it is done later", "error", err)
 			}

@@ -33,7 +33,7 @@ func (b *Broker) readDiskAge() diskAge {
 		origin.Offset = now
 	}
 	if !known && b.caughtUp {
-		b.tasks.Go(func() { // a crash before this write only makes the next start store a later offset, which is safe
+		b.life.tasks.Go(func() { // a crash before this write only makes the next start store a later offset, which is safe
 			if err := b.node.SaveDiskOrigin(origin); err != nil {
 				b.logger.Warn("could not store the age of the data directory; the next start tries again", "error", err)
 			}

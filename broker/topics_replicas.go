@@ -32,7 +32,7 @@ func (t *topics) openTopic(ctx context.Context, tasks *errgroup.Group, was *topi
 	next := &topic{Topic: one, partitions: make([]*replication.Partition, len(one.Partitions)), counters: t.b.metrics.topic(one.Name)}
 	if was != nil {
 		next.begin = was.begin
-	} else if t.b.following.Load() {
+	} else if t.b.life.following.Load() {
 		next.begin = &topicStart{since: time.Now()}
 	}
 	var err error
@@ -273,8 +273,8 @@ func (t *topics) deleteMissingTopics(ctx context.Context, old, next *topicSet) {
 	if len(gone) == 0 {
 		return
 	}
-	t.b.tasks.Go(func() { t.removeDeletedTopics(ctx, deleted) })
-	t.b.tasks.Go(func() {
+	t.b.life.tasks.Go(func() { t.removeDeletedTopics(ctx, deleted) })
+	t.b.life.tasks.Go(func() {
 		if err := t.b.groups.TopicsDeleted(ctx, gone); err != nil && ctx.Err() == nil {
 			t.b.logger.Warn("could not delete the committed offsets of deleted topics, trying again later", "error", err)
 		}
