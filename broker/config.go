@@ -99,12 +99,12 @@ func ResolveProperties(properties map[string]string, files vfs.FS, environ []str
 }
 
 // ReadProperties parses a server.properties file as java.util.Properties.load does, but in UTF-8. A setting in another
-// encoding is an error; a comment is not. Placeholders in values are left for settings.ResolveProperties.
+// encoding is an error; a comment is not. Placeholders in values are left for ResolveProperties.
 func ReadProperties(r io.Reader) (map[string]string, error) {
 	return settings.ReadProperties(r)
 }
 
-// FormatProperty returns a name=value line, without a line break, that settings.ReadProperties and Java parse as this setting.
+// FormatProperty returns a name=value line, without a line break, that ReadProperties and Java parse as this setting.
 // The line is ASCII, because Java reads such files as Latin-1.
 func FormatProperty(name, value string) string {
 	return settings.FormatProperty(name, value)

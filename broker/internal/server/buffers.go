@@ -16,7 +16,7 @@ import (
 // It is safe for concurrent use.
 type bufferPool struct {
 	classes [largeClass]sync.Pool // of *[]byte
-	holders sync.Pool             // of empty *[]byte, so that put does not allocate
+	holders sync.Pool             // of empty *[]byte, so that Put does not allocate
 	large   largeBuffers
 }
 
@@ -55,7 +55,7 @@ func (p *bufferPool) Take(size int) []byte {
 		return b
 	}
 	if class := classOf(size); class < bufferClasses {
-		size = 1 << (class + smallestClass) // so that put assigns it to the same class
+		size = 1 << (class + smallestClass) // so that Put assigns it to the same class
 	}
 	return protocol.NewBuffer(size)[:0]
 }

@@ -174,7 +174,7 @@ func (c *conn) setReadDeadline(at time.Time) error {
 	if err := c.net.SetReadDeadline(at); err != nil {
 		return err
 	}
-	if c.server.closing.Load() { // stop has set its own deadline, perhaps before ours
+	if c.server.closing.Load() { // Stop has set its own deadline, perhaps before ours
 		return net.ErrClosed
 	}
 	return nil

@@ -67,6 +67,7 @@ func (s *Broker) ConnectionsFor(ip string) int {
 	return int(s.maxConnectionsPerIP)
 }
 
+// CutLast is like strings.Cut, but cuts at the last instance of sep.
 func CutLast(s, sep string) (before, after string, found bool) {
 	if i := strings.LastIndex(s, sep); i >= 0 {
 		return s[:i], s[i+len(sep):], true
