@@ -15,7 +15,7 @@ import (
 func TestHandlersStartNoGoroutines(t *testing.T) {
 	// these start goroutines that belong to no request
 	owners := []string{
-		"broker.go", "topics.go", "topics_replicas.go",
+		"broker.go", "topics.go", "topics_disk.go", "topics_replicas.go",
 		"internal/server/tasks.go", "internal/server/server.go", "internal/membership/member.go",
 	}
 	var names []string
