@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
@@ -58,6 +59,9 @@ type ClusterStatus struct {
 	UnderReplicated []string `json:"under_replicated"`
 	// Silent lists the brokers that did not respond to this command. Their replicas count as not in sync.
 	Silent []int32 `json:"not_responding,omitempty"`
+	// WithoutMajority and TwoReplicas, which lists topics, are set only for a cluster of oncelog.
+	WithoutMajority []explain.Stopped `json:"without_majority,omitempty"`
+	TwoReplicas     []string          `json:"two_replicas,omitempty"`
 
 	replicas map[int32]int // number of replicas by broker
 }
@@ -166,12 +170,14 @@ func fetchStatus(ctx context.Context, client *kgo.Client) (ClusterStatus, error)
 	if err != nil {
 		return ClusterStatus{}, err
 	}
+	inSync := brokersInSync(meta) // before confirmPartitions removes the silent ones
 	silent := confirmPartitions(ctx, client, meta)
 	status, err := statusOf(meta)
 	if err != nil {
 		return status, err
 	}
 	status.Silent = silent
+	status.addMajorities(ctx, client, meta, inSync)
 	quorum, unknown := describeQuorum(ctx, client)
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers, req.EndpointType = true, 1
@@ -206,8 +212,8 @@ func printStatus(a *cli.App, s ClusterStatus) error {
 	if err := a.Print(s, []string{"BROKER", "ADDRESS", "LEADS", "REPLICAS", "ROLE", "LAG", "STATE"}, rows); err != nil || a.Format == "json" {
 		return err
 	}
-	_, err := fmt.Fprintf(a.Out, "\ncluster %s, %d partitions\nwithout leader: %s\nunder-replicated: %s\n",
-		s.ClusterID, s.Partitions, someOf(s.Leaderless), someOf(s.UnderReplicated))
+	_, err := fmt.Fprintf(a.Out, "\ncluster %s, %d partitions\nwithout leader: %s\nunder-replicated: %s\n%s",
+		s.ClusterID, s.Partitions, someOf(s.Leaderless), someOf(s.UnderReplicated), s.majorityLines())
 	if err == nil && len(s.Silent) > 0 {
 		_, err = fmt.Fprintf(a.Out, "brokers %v did not respond, so their partitions count as under-replicated\n", s.Silent)
 	}
@@ -217,7 +223,7 @@ func printStatus(a *cli.App, s ClusterStatus) error {
 	return err
 }
 
-// someOf formats a list of partition names as their count and the first ten names, or as "none".
+// someOf formats a list of names as their count and the first ten names, or as "none".
 func someOf(names []string) string {
 	const shown = 10
 	switch n := len(names); {

@@ -20,5 +20,6 @@
 //	cluster_add.go         cluster add
 //	cluster_remove.go      cluster remove
 //	cluster_fault.go       kills, pauses and isolates the brokers of oncelog dev
+//	majority.go            warns of two replicas, and names partitions without a majority
 //	why.go                 oncelog why
 package admin

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
@@ -79,11 +80,12 @@ func topicCreate(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.Admin(cmd.Context(), func(ctx context.Context, admin *kadm.Client) error {
-				results, err := admin.CreateTopics(ctx, partitions, replicas, configs, topics...)
+			return a.Connected(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+				results, err := a.AdminOf(client).CreateTopics(ctx, partitions, replicas, configs, topics...)
 				if err != nil {
 					return err
 				}
+				fmt.Fprint(a.Err, twoReplicasWarning(ctx, client, results))
 				found := cli.NewListing("TOPIC", "PARTITIONS", "REPLICAS", "TOPIC ID")
 				for _, t := range results.Sorted() {
 					if ifNotExists && errors.Is(t.Err, kerr.TopicAlreadyExists) {
