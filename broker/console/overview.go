@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/pages"
 )
 
 // An Overview lists the topics, groups and subjects of a cluster, each sorted by name. Numbers that are not known are -1.
@@ -41,6 +42,8 @@ type TopicOverview struct {
 	Groups    []GroupOverview `json:"groups,omitempty"`     // with offsets or assignments in this topic, and those whose offsets are unknown
 	AllGroups bool            `json:"all_groups,omitempty"` // false: some groups may be missing
 	Warnings  []string        `json:"warnings,omitempty"`
+	// TwoReplicas is true if a partition has two replicas and the brokers are oncelog's, which need both of them.
+	TwoReplicas bool `json:"two_replicas,omitempty"`
 }
 
 // A logOverview describes one partition.
@@ -167,11 +170,29 @@ func (s *Server) topicOverview(r *http.Request) (any, error) {
 	if t.Settings, err = s.settings(r.Context(), name); err != nil {
 		t.Warnings = append(t.Warnings, "settings: "+err.Error())
 	}
+	if slices.ContainsFunc(t.Logs, func(l logOverview) bool { return len(l.Replicas) == 2 }) {
+		if t.TwoReplicas, err = s.showsOncelog(r.Context()); err != nil {
+			t.Warnings = append(t.Warnings, "whether two replicas survive a failure: "+err.Error())
+		}
+	}
 	return t, nil
 }
 
-// settings returns the configuration of a topic, sorted by name, with the settings that the topic overrides first.
-func (s *Server) settings(ctx context.Context, topic string) (all []setting, err error) {
+// showsOncelog reports whether the brokers run in this process or list their pages, which only oncelog does.
+func (s *Server) showsOncelog(ctx context.Context) (bool, error) {
+	if s.cfg.Inside != nil {
+		return true, nil
+	}
+	response, err := s.askAnyNode(ctx, pages.Request())
+	if err != nil {
+		return false, err
+	}
+	_, listed, err := pages.OfBroker.Read(response.(*kmsg.ApiVersionsResponse))
+	return listed, err
+}
+
+// askAnyNode sends a request to a broker that is likely to respond.
+func (s *Server) askAnyNode(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
 	if err := s.lockView(ctx); err != nil {
 		return nil, err
 	}
@@ -181,15 +202,20 @@ func (s *Server) settings(ctx context.Context, topic string) (all []setting, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, surveyStepTime)
 	defer cancel()
+	return s.surveyor.anyNode().Request(ctx, request)
+}
+
+// settings returns the configuration of a topic, sorted by name, with the settings that the topic overrides first.
+func (s *Server) settings(ctx context.Context, topic string) (all []setting, err error) {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	resource := protocol.Append(&request.Resources)
 	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, topic
-	response, err := request.RequestWith(ctx, s.surveyor.anyNode())
+	response, err := s.askAnyNode(ctx, request)
 	if err != nil {
 		return nil, err
 	}
 	var defaults []setting
-	for _, r := range response.Resources {
+	for _, r := range response.(*kmsg.DescribeConfigsResponse).Resources {
 		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
 			return nil, err
 		}

@@ -18,8 +18,9 @@ export function effectOf(state, events, exchanges) {
   if (!began) return null
   const up = id => state.nodes.find(n => n.id === id)?.state === 'up'
   const partitions = state.topics.filter(t => !t.internal).flatMap(t => t.partitions.map(p => ({ ...p, topic: t.name, name: `${t.name}-${p.partition}` })))
-  const stopped = partitions.filter(p => p.replicas.filter(up).length * 2 <= p.replicas.length)
   const elections = Map.groupBy(events.filter(e => e.kind === 'leader' && e.leader >= 0), partitionName)
+  const recovered = p => up(p.leader) && successor(elections.get(p.name) ?? [], began).next // by an unclean election
+  const stopped = partitions.filter(p => p.replicas.filter(up).length * 2 <= p.replicas.length && !recovered(p))
   const led = partitions.map(p => ({ p, ...successor(elections.get(p.name) ?? [], began) })).filter(x => x.led && !stopped.includes(x.p))
   const moved = led.filter(x => x.next), waiting = led.filter(x => !x.next && !up(x.p.leader)).map(x => x.p)
   const acked = Map.groupBy(acknowledged(exchanges).filter(e => e.node === began.node), partitionName)
@@ -65,6 +66,9 @@ const names = partitions => partitions.length === 1 ? partitions[0].name : `${pa
 function missing(p, nodes) {
   const away = nodes.filter(n => p.replicas.includes(n.id) && n.state !== 'up')
   const how = away.every(n => n.state === 'down') ? 'down' : 'down or cut off'
+  if (p.replicas.length === 2 && away.length === 1) {
+    return `it needs both of its replicas, and broker ${away[0].id} is ${how}. Use three replicas to survive a failure`
+  }
   return p.replicas.length === 1 ? `its only replica is ${how}` : `${away.length} of its ${p.replicas.length} replicas are ${how}`
 }
 

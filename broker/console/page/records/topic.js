@@ -49,6 +49,7 @@ function describe(topic, subjects, error) {
     h('p', { class: 'soft', 'data-key': 'size' },
       size(topic.records, topic.bytes, counted(topic.partitions, 'partition')), compacted && ' · compacted',
       subjects.map(s => [' · schema ', h('a', { href: href({ subject: s.name }) }, s.name)])),
+    topic.two_replicas && twoReplicas(),
     h('p', { class: 'readers-of', 'data-key': 'groups' },
       groups.length > 0 && h('span', { class: 'soft' }, 'Groups: '),
       groups.slice(0, maxGroups).map(g => h('span', { 'data-key': `:${g.name}` }, link(g), ' ', progress(g, error), ' ')),
@@ -67,6 +68,11 @@ function describe(topic, subjects, error) {
           s.changed ? 'set for this topic' : h('span', { class: 'soft' }, 'default')]))),
   ]
 }
+
+const twoReplicas = () => h('p', { class: 'note', 'data-key': 'two-replicas' },
+  'Unlike in Kafka, a partition with two replicas stops when either of its brokers stops. Use three replicas. ',
+  'Or, with at least three brokers, set ', h('code', {}, 'unclean.leader.election.enable=true'), ' and ',
+  h('code', {}, 'min.insync.replicas=1'), ', which can lose records.')
 
 function changed(settings) {
   const n = settings.filter(s => s.changed).length
