@@ -124,9 +124,6 @@ func (f *consumeFlags) start() (kgo.Offset, error) {
 }
 
 func (f *consumeFlags) options(topics []string) ([]kgo.Opt, error) {
-	if f.share != "" {
-		return f.shareOptions(topics), nil
-	}
 	start, err := f.start()
 	if err != nil {
 		return nil, err
@@ -166,6 +163,9 @@ func (f *consumeFlags) reads(partition int32) bool {
 }
 
 func consume(ctx context.Context, a *cli.App, topics []string, f *consumeFlags) error {
+	if f.share != "" {
+		return consumeShared(ctx, a, topics, f)
+	}
 	opts, err := f.options(topics)
 	if err != nil {
 		return err
@@ -186,12 +186,6 @@ func consume(ctx context.Context, a *cli.App, topics []string, f *consumeFlags) 
 		}
 		opts = append(opts, ends.options()...)
 	}
-	if f.share != "" {
-		opts = append(opts, kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) { warnNotAccepted(a, results) }))
-		if err := placeShareGroup(ctx, a, f); err != nil {
-			return err
-		}
-	}
 	client, err := a.Dial(ctx, opts...)
 	if err != nil {
 		return err
@@ -204,7 +198,7 @@ func consume(ctx context.Context, a *cli.App, topics []string, f *consumeFlags) 
 	if err = f.poll(reading, client, out, ends); err == nil {
 		err = out.Flush()
 	}
-	if f.group != "" || f.share != "" {
+	if f.group != "" {
 		if err == nil { // do not commit records that were not printed
 			err = f.commitLast(client)
 		}
@@ -235,19 +229,13 @@ func warnMissing(ctx context.Context, a *cli.App, client *kgo.Client, topics []s
 	return err
 }
 
+// finishTime bounds each request that consume sends after an interrupt.
+const finishTime = 5 * time.Second
+
 // commitLast commits the records that were printed last. It uses its own timeout, so that it also works after an interrupt.
 func (f *consumeFlags) commitLast(client *kgo.Client) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), finishTime)
 	defer cancel()
-	return f.commit(ctx, client)
-}
-
-// commit commits the offsets of the polled records or, in a share group, accepts the records.
-func (f *consumeFlags) commit(ctx context.Context, client *kgo.Client) error {
-	if f.share != "" {
-		client.MarkAcks(kgo.AckAccept)
-		return client.FlushAcks(ctx)
-	}
 	return client.CommitUncommittedOffsets(ctx)
 }
 
@@ -278,8 +266,8 @@ func (f *consumeFlags) poll(ctx context.Context, client *kgo.Client, out *bufio.
 			}
 			return err
 		}
-		if f.group != "" || f.share != "" {
-			if err := f.commit(ctx, client); err != nil && ctx.Err() == nil {
+		if f.group != "" {
+			if err := client.CommitUncommittedOffsets(ctx); err != nil && ctx.Err() == nil {
 				return err
 			}
 			client.AllowRebalance()

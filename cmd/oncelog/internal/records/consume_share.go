@@ -1,6 +1,7 @@
 package records
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 
@@ -9,7 +10,9 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/shareconsumer"
 	"github.com/oncelog/oncelog/conformance/sharegroup"
+	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // checkShare rejects flags that cannot be used with --share, and normalizes --offset for a share group.
@@ -33,15 +36,58 @@ func (f *consumeFlags) checkShare(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// shareOptions returns the client options for consuming the topics in a share group. They fetch only during a poll,
-// and at most --count records at a time, because each delivery is counted. On a busy machine, franz-go can still start
-// one more fetch as a poll ends; it releases those records when it closes.
-func (f *consumeFlags) shareOptions(topics []string) []kgo.Opt {
-	options := []kgo.Opt{kgo.ShareGroup(f.share), kgo.ConsumeTopics(topics...), kgo.MaxConcurrentFetches(0)}
-	if f.count > 0 {
-		options = append(options, kgo.ShareMaxRecords(int32(f.count)), kgo.ShareMaxRecordsStrict())
+// consumeShared prints records as a worker of a share group, until --count is reached or ctx is done.
+func consumeShared(ctx context.Context, a *cli.App, topics []string, f *consumeFlags) (err error) {
+	if f.schemas, err = newDeserializer(a, &f.registry); err != nil {
+		return err
 	}
-	return options
+	if err := placeShareGroup(ctx, a, f); err != nil {
+		return err
+	}
+	client, err := a.Dial(ctx)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	if err := warnMissing(ctx, a, client, topics, nil); err != nil {
+		return err
+	}
+	worker := shareconsumer.New(client, f.share, topics)
+	err = f.pollShared(ctx, a, worker)
+	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTime)
+	defer cancel()
+	_ = worker.Close(leaving) // otherwise the locks end with the connections, and the membership with its timeout
+	return err
+}
+
+// pollShared prints records, and then accepts them. It asks for no more records than it will print, because the group
+// counts each delivery.
+func (f *consumeFlags) pollShared(ctx context.Context, a *cli.App, worker *shareconsumer.Consumer) error {
+	accepting, cancel := context.WithCancel(context.WithoutCancel(ctx)) // printed records are also accepted after an interrupt
+	defer cancel()
+	stop := context.AfterFunc(ctx, func() {
+		sleep.For(accepting, finishTime)
+		cancel()
+	})
+	defer stop()
+	out := bufio.NewWriter(a.Out)
+	for printed := 0; ctx.Err() == nil && (f.count <= 0 || printed < f.count); {
+		records, failure := worker.Poll(ctx, max(0, f.count-printed))
+		for _, record := range records {
+			if err := f.write(out, record, ""); err != nil {
+				return err
+			}
+		}
+		if err := out.Flush(); err != nil {
+			return err
+		}
+		printed += len(records)
+		warnNotAccepted(a, worker.Accept(accepting))
+		if failure != nil && ctx.Err() == nil {
+			return failure
+		}
+	}
+	return nil
 }
 
 // placeShareGroup sets the share group's offset reset policy, which applies to partitions that are new to the group,
