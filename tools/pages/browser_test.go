@@ -3,6 +3,8 @@ package pages
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"strings"
@@ -25,33 +27,64 @@ const patience = 4 * time.Minute
 // google-chrome may use its sandbox.
 var programs = []string{"chromium-headless-shell", "google-chrome", "chromium", "chromium-browser"}
 
-// browse starts a Chromium browser that runs until the test ends, and returns its chromedp context. If none is
-// installed, it skips the test, or fails it if CHROMIUM=must is set.
+// stopChromium ends the browser of sharedChromium, if a test has started it.
+var stopChromium = func() {}
+
+// sharedChromium returns the chromedp context of the browser that all tests use. The first call starts it.
+var sharedChromium = sync.OnceValues(func() (context.Context, error) {
+	for _, name := range programs {
+		path, err := exec.LookPath(name)
+		if err != nil {
+			continue
+		}
+		options := []chromedp.ExecAllocatorOption{chromedp.ExecPath(path)}
+		if os.Getuid() == 0 {
+			options = append(options, chromedp.NoSandbox) // the sandbox does not work for root
+		}
+		ctx, stop := chromedp.NewContext(context.Background(), chromedp.WithAllocatorOptions(options...))
+		stopChromium = stop
+		if err := chromedp.Do(ctx); err != nil {
+			return nil, fmt.Errorf("%s does not start: %w", path, err)
+		}
+		return ctx, nil
+	}
+	return nil, fmt.Errorf("none of %s is installed (apt-get install chromium-headless-shell)", strings.Join(programs, ", "))
+})
+
+// browse returns a new browser context, which lasts until the test ends. Like a private window, it has its own
+// storage, cookies, cache, connections and downloads.
 func browse(t *testing.T) context.Context {
 	t.Helper()
-	path := ""
-	for _, name := range programs {
-		if found, err := exec.LookPath(name); err == nil {
-			path = found
-			break
-		}
+	chromium, err := sharedChromium()
+	if err != nil {
+		t.Fatal(err)
 	}
-	if path == "" {
-		if os.Getenv("CHROMIUM") == "must" {
-			t.Fatalf("none of %s is installed", strings.Join(programs, ", "))
-		}
-		t.Skipf("no page is opened: none of %s is installed (apt-get install chromium-headless-shell)", strings.Join(programs, ", "))
-	}
-	options := []chromedp.ExecAllocatorOption{chromedp.ExecPath(path)}
-	if os.Getuid() == 0 {
-		options = append(options, chromedp.NoSandbox) // the sandbox does not work for root
-	}
-	ctx, end := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(options...))
+	ctx, cancel := chromedp.NewContext(chromium, chromedp.WithNewBrowserContext())
+	end := sync.OnceFunc(cancel)
+	context.AfterFunc(t.Context(), end) // the cleanup of a server may wait for the requests of open pages
 	t.Cleanup(end)
 	if err := chromedp.Do(ctx); err != nil {
-		t.Fatalf("%s does not start: %v", path, err)
+		t.Fatalf("create a browser context: %v", err)
 	}
 	return ctx
+}
+
+// The tabs of one browser context share storage and cookies. Those of another see neither, and do not take the focus.
+func TestBrowserContextsAreSeparate(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<p>page") }))
+	t.Cleanup(server.Close)
+	const stored = `(localStorage.note ?? '') + document.cookie`
+	browser := browse(t)
+	eval[string](t, open(t, browser, server.URL, looks[0]), `localStorage.note = 'a', document.cookie = 'b=c'`)
+	same := open(t, browser, server.URL, looks[0])
+	same.until(t, patience, "what the first tab has stored", stored+` === 'ab=c'`)
+	if got := eval[string](t, open(t, browse(t), server.URL, looks[0]), stored); got != "" {
+		t.Errorf("another context sees %q", got)
+	}
+	if !eval[bool](t, same, `document.hasFocus() && !document.hidden`) {
+		t.Error("a tab of another context has taken the focus")
+	}
 }
 
 // A look is a window width and a color scheme.

@@ -15,7 +15,12 @@ import (
 // save makes the console page download its session as an HTML file into dir, and returns the file's path.
 func (tb *tab) save(t *testing.T, dir string) string {
 	t.Helper()
-	if _, err := chromedp.Call(tb.ctx, browser.SetDownloadBehavior, browser.SetDownloadBehaviorParams{Behavior: browser.SetDownloadBehaviorBehaviorAllow, DownloadPath: dir}); err != nil {
+	allow := browser.SetDownloadBehaviorParams{
+		Behavior:         browser.SetDownloadBehaviorBehaviorAllow,
+		BrowserContextID: chromedp.FromContext(tb.ctx).BrowserContextID,
+		DownloadPath:     dir,
+	}
+	if _, err := chromedp.Call(tb.ctx, browser.SetDownloadBehavior, allow); err != nil {
 		t.Fatal(err)
 	}
 	tb.press(t, "Save")

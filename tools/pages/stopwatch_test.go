@@ -36,6 +36,7 @@ func mostLate(count int) int { return max(2, count/10) }
 
 func TestMain(m *testing.M) {
 	code := m.Run()
+	stopChromium()
 	if most := mostLate(waits.count); len(waits.late) > most {
 		fmt.Printf("the page is slow: %d of %d waits were too long, want at most %d:\n%s\n",
 			len(waits.late), waits.count, most, strings.Join(waits.late, "\n"))
