@@ -184,6 +184,7 @@ func listsFirstBatch(p *kmsg.FetchResponseTopicPartition) bool {
 }
 
 func TestListsFirstBatch(t *testing.T) {
+	t.Parallel()
 	b := record.NewBuilder(record.BuilderOptions{ProducerID: 7, Transactional: true})
 	b.Append(record.Record{})
 	batch := b.Build()

@@ -14,6 +14,7 @@ import (
 
 // If TLS or the login fails, oncelog topic list fails with a hint on how to connect, and the broker logs one line with the cause.
 func TestClientsLearnHowToConnect(t *testing.T) {
+	t.Parallel()
 	dir, open := t.TempDir(), start(t, "dev", "--port", "0", "--headless")
 	secure := start(t, "dev", "--port", "0", "--headless", "--log-dirs", dir, "--tls", "--user", "alice:secret")
 	password := filepath.Join(t.TempDir(), "password")

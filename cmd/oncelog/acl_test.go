@@ -12,6 +12,7 @@ import (
 
 // With dev --acl, a user is denied until oncelog why has named the missing permission and the suggested command has been run.
 func TestWhyNamesThePermissionToGrant(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	dev := start(t, "dev", "--port", "0", "--console-port", "0", "--log-dirs", dir, "--topic", "orders", "--acl", "--user", "alice:one", "--user", "bob:two")
 	alice, bob := filepath.Join(dir, login.ClientFile), filepath.Join(t.TempDir(), "bob.properties")

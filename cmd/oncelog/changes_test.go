@@ -27,7 +27,6 @@ type changer struct {
 }
 
 func newChanger(t *testing.T, args ...string) changer {
-	t.Parallel()
 	return changer{t, start(t, append([]string{"dev", "--port", "0", "--console-port", "0", "--set", serve.RebalanceDelaySetting + "=0"},
 		args...)...)}
 }
@@ -92,6 +91,7 @@ func (c changer) copy(topic string, offsets ...int64) (copied changes.Copied) {
 }
 
 func TestThePageSendsARecordAsGiven(t *testing.T) {
+	t.Parallel()
 	c := newChanger(t, "--topic", "orders:3")
 	c.call("POST /api/record", `{"topic": "orders", "partition": 2, "key": {"text": ""}, "headers": [
 		{"key": "b", "value": {"base64": "/wA="}}, {"key": "a"}, {"key": "b", "value": {"text": "{n}"}}]}`, 200, `"partition":2,"offset":0`)
@@ -129,6 +129,7 @@ func TestThePageSendsARecordAsGiven(t *testing.T) {
 // although both types of the schema have the same fields. The API also rejects an unknown field and the deletion of
 // _schemas, and a reset to a copy of the topic leaves the records decodable.
 func TestAnEditedRecordKeepsItsProtobufMessage(t *testing.T) {
+	t.Parallel()
 	c := newChanger(t, "--topic", "events:1", "--topic", "again:1", "--schema-registry=127.0.0.1:0")
 	file := filepath.Join(t.TempDir(), "events.proto")
 	const proto = `syntax = "proto3"; message Created { int64 id = 1; } message Deleted { int64 id = 1; }`
@@ -155,6 +156,7 @@ func TestAnEditedRecordKeepsItsProtobufMessage(t *testing.T) {
 }
 
 func TestThePageCopiesOnlyTheChosenCommittedRecords(t *testing.T) {
+	t.Parallel()
 	c := newChanger(t, "--topic", "orders:1")
 	var lines strings.Builder
 	for i := range 3000 {
@@ -178,6 +180,7 @@ func TestThePageCopiesOnlyTheChosenCommittedRecords(t *testing.T) {
 }
 
 func TestThePageMovesAGroupWithoutMembers(t *testing.T) {
+	t.Parallel()
 	c := newChanger(t, "--topic", "orders:1")
 	const records = `{"value": "a", "timestamp": 1700000001000}` + "\n" + `{"value": "b", "timestamp": 1700000002000}`
 	c.run(records, "produce", "orders", "--input", "json")
@@ -220,6 +223,7 @@ func TestThePageMovesAGroupWithoutMembers(t *testing.T) {
 }
 
 func TestThePageEmptiesAndDeletesTopics(t *testing.T) {
+	t.Parallel()
 	c := newChanger(t, "--topic", "orders:1", "--topic", "kept:1")
 	c.run("old\n", "produce", "orders")
 	c.run("kept\n", "produce", "kept")

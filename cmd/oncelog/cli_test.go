@@ -17,6 +17,7 @@ import (
 )
 
 func TestCommandLineMistakes(t *testing.T) {
+	t.Parallel()
 	for name, args := range map[string][]string{
 		"unknown command":          {"prodcue"},
 		"unknown command of topic": {"topic", "discribe", "orders"},
@@ -59,6 +60,7 @@ func TestCommandLineMistakes(t *testing.T) {
 }
 
 func TestMistakesAreAnsweredWithWhatWasMeant(t *testing.T) {
+	t.Parallel()
 	for line, want := range map[string]string{
 		"topic descibe orders":            `unknown command "descibe" for "oncelog topic"; did you mean describe?`,
 		"topic create":                    "oncelog topic create needs at least one TOPIC: see oncelog topic create --help",
@@ -80,6 +82,7 @@ func TestMistakesAreAnsweredWithWhatWasMeant(t *testing.T) {
 }
 
 func TestUnreachableBrokerIsNamed(t *testing.T) {
+	t.Parallel()
 	code, _, errOut := execute(t, "", "topic", "list", "-b", "127.0.0.1:1", "--timeout", "1s")
 	if code != cli.ExitUnreachable || !strings.Contains(errOut, "127.0.0.1:1") {
 		t.Errorf("exit %d, errors %q; want %d and the address", code, errOut, cli.ExitUnreachable)
@@ -266,6 +269,7 @@ func stopCleanly(t *testing.T, p *process) {
 // oncelog dev exits with code 0 after two SIGTERMs in a row. Wrappers such as npx forward a signal that the program has
 // already received from the terminal.
 func TestTheSameSignalTwiceEndsCleanly(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--headless", "--port", "0")
 	for range 2 {
 		p.cmd.Process.Signal(syscall.SIGTERM) // an error means that it has ended already
@@ -277,6 +281,7 @@ func TestTheSameSignalTwiceEndsCleanly(t *testing.T) {
 }
 
 func TestOneProcessForOneFolder(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	start(t, "dev", "--headless", "--port", "0", "--log-dirs", dir)
 	code, _, errOut := execute(t, "", "dev", "--headless", "--port", "0", "--log-dirs", dir)
@@ -329,6 +334,7 @@ func TestDumpOffline(t *testing.T) {
 }
 
 func TestPortInUseIsTheCallers(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--headless", "--port", "0")
 	code, _, errOut := execute(t, "", "dev", "--headless", "--port", p.port())
 	if code != cli.ExitUsage || !strings.Contains(errOut, "choose another port") || strings.Contains(errOut, "tried") {
@@ -385,6 +391,7 @@ func TestConsumeReadsToTheEndAsAMember(t *testing.T) {
 
 // If oncelog consume cannot write its output, it fails without committing, so the group gets the records again.
 func TestConsumeCommitsNothingThatItCouldNotPrint(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
 	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", p.Bootstrap); code != cli.ExitOK {
 		t.Fatal(errOut)

@@ -53,6 +53,7 @@ func TestClock(t *testing.T) {
 }
 
 func TestServeWarnsOfAMovedClock(t *testing.T) {
+	t.Parallel()
 	const warning = "the clock of this cluster was moved ahead"
 	dir := t.TempDir()
 	dev := start(t, "dev", "--port", "0", "--console-port", "0", "--log-dirs", dir)

@@ -23,6 +23,7 @@ import (
 // A fourth broker joins a cluster of three with the configuration from cluster add and takes over all replicas of the
 // third, which then leaves.
 func TestABrokerIsAddedAndAnotherRemoved(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--brokers", "3", "--headless", "--port", "0", "--log-dirs", filepath.Join(t.TempDir(), "data"), "--topic", "orders:3")
 	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", p.Bootstrap); code != cli.ExitOK {
 		t.Fatalf("produce: exit %d, %s", code, errOut)
@@ -59,6 +60,7 @@ func TestABrokerIsAddedAndAnotherRemoved(t *testing.T) {
 // Removal.Reassignments, on which a broker's drain relies, lists a reassignment in progress with its added and removed
 // replicas. The target broker is paused so that the move cannot finish.
 func TestDrainFindsWhatMoves(t *testing.T) {
+	t.Parallel()
 	r := newProcesses(t)
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(r.p.Bootstrap, ",")...))
 	if err != nil {

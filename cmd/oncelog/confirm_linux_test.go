@@ -37,6 +37,7 @@ func (c changer) onTerminal(typed string, args ...string) (int, string) {
 }
 
 func TestTrimAsksOnlyOnATerminal(t *testing.T) {
+	t.Parallel()
 	c := withOldAndNew(t)
 	for _, step := range []struct {
 		typed, flags string
@@ -62,6 +63,7 @@ func TestTrimAsksOnlyOnATerminal(t *testing.T) {
 }
 
 func TestGroupListHasTheLagOnATerminal(t *testing.T) {
+	t.Parallel()
 	c := withOldAndNew(t)
 	c.run("", "group", "seek", "billing", "orders")
 	if code, screen := c.onTerminal("", "group", "list"); code != cli.ExitOK || !strings.HasSuffix(screen, " 4\r\n") {

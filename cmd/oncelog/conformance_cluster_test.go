@@ -30,6 +30,7 @@ func runClusterSuite(t *testing.T, options brokertest.Options, filter ...string)
 // TestConformanceOfACluster checks that three brokers in racks pass the conformance rules that need several brokers,
 // and those about dead letters. tools/kafka/cluster.sh starts Apache Kafka in the same way.
 func TestConformanceOfACluster(t *testing.T) {
+	t.Parallel()
 	filter := []string{"deadletter", "share/added"}
 	for _, c := range conformance.Cases() {
 		if slices.ContainsFunc(c.Needs, func(n conformance.Need) bool { return n.Brokers > 1 }) {
@@ -46,6 +47,7 @@ func TestConformanceOfACluster(t *testing.T) {
 // A conformance rule whose requirements the brokers do not meet (racks, a replica selector, a feature level) is skipped
 // with the reason, and does not pass.
 func TestConformanceSkipsWhatAClusterLacks(t *testing.T) {
+	t.Parallel()
 	noSelector := map[string]string{"replica.selector.class": "org.apache.kafka.common.replica.ReplicaSelector$LeaderSelector"}
 	for _, tt := range []struct {
 		options        brokertest.Options

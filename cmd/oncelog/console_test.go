@@ -78,6 +78,7 @@ func recordsOf(s console.State, topic string) (records int64) {
 // Every broker of oncelog dev serves a console page that shows all brokers, replicas and events. The page of oncelog
 // console shows the brokers and records too, but is read-only and not live.
 func TestEachNodeServesThePageOfAll(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--brokers", "3", "--port", "0", "--console-port", "0", "--topic", "orders:3")
 	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", p.Bootstrap); code != cli.ExitOK {
 		t.Fatalf("produce: %s", errOut)
@@ -110,6 +111,7 @@ func TestEachNodeServesThePageOfAll(t *testing.T) {
 // With oncelog dev --processes, the parent's console page shows the events of each broker process, and whether it is
 // up, paused, isolated or down.
 func TestThePageOfProcesses(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	r := &driven{T: t, dir: dir, p: start(t, "dev", "--brokers", "3", "--processes", "--port", "0", "--console-port", "0", "--log-dirs", dir, "--topic", "orders:3")}
 	nodes := func(want string) func(console.State) bool {

@@ -21,6 +21,7 @@ import (
 // The console page lists all demos and marks those that it can run. A demo started from it reports its results and
 // stores its records on the brokers that the page shows.
 func TestThePagePlaysADemo(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0")
 	var all []web.Demo
 	getJSON(t, p.Console+"/api/demos", &all)

@@ -12,6 +12,7 @@ import (
 // oncelog dev --brokers 3 forms a replicated cluster in one process that keeps its id and data across a restart. Its
 // directory cannot be used by a second process, or with another number of brokers.
 func TestDevCluster(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	args := []string{"dev", "--brokers", "3", "--port", "0", "--console-port", "0", "--log-dirs", dir, "--topic", "orders:3"}
 	p := start(t, args...)

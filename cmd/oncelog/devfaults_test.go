@@ -54,6 +54,7 @@ func (f *faulty) produce(value string, args ...string) {
 
 // A broker with temporary data skips its syncs below the layer that injects faults.
 func TestDiskFaultsHitATemporaryBroker(t *testing.T) {
+	t.Parallel()
 	f := newFaulty(t)
 	f.produce("a")
 	f.fault(new(proxy.NewRule), "add", "fail-disk", "node=1")
@@ -67,6 +68,7 @@ func TestDiskFaultsHitATemporaryBroker(t *testing.T) {
 // In oncelog dev --faults with one broker and with three, no record is lost or duplicated after a lost response and
 // after the leader is killed and restarts.
 func TestDevFaults(t *testing.T) {
+	t.Parallel()
 	for _, brokers := range []string{"1", "3"} {
 		t.Run(brokers, func(t *testing.T) {
 			f := newFaulty(t, "--brokers", brokers)
@@ -102,6 +104,7 @@ func TestDevFaults(t *testing.T) {
 // With oncelog dev --processes, fault rules kill, pause and isolate broker processes as oncelog cluster does, and
 // events report it. A slow-disk rule is rejected.
 func TestDevFaultsOfProcesses(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	f := newFaulty(t, "--brokers", "3", "--processes", "--log-dirs", dir)
 	f.produce("a")
@@ -170,6 +173,7 @@ func (f *faulty) lasted(id string) {
 
 // oncelog fault add takes rules as command-line arguments or from a file. Neither, both, or a missing file is a usage error.
 func TestFaultsAreAdded(t *testing.T) {
+	t.Parallel()
 	f := newFaulty(t)
 	file := filepath.Join(t.TempDir(), "rules")
 	if err := os.WriteFile(file, []byte("# two\ndrop api=Produce\n\nerror code=NOT_COORDINATOR api=EndTxn\n"), 0o600); err != nil {
@@ -198,6 +202,7 @@ func TestFaultsAreAdded(t *testing.T) {
 }
 
 func TestDevFaultsThatCannotBe(t *testing.T) {
+	t.Parallel()
 	for name, args := range map[string][]string{
 		"without HTTP":  {"--headless"},
 		"own listeners": {"--set", "listeners=PLAINTEXT://localhost:0"},
@@ -214,6 +219,7 @@ func TestDevFaultsThatCannotBe(t *testing.T) {
 
 // oncelog dev --faults warns and still serves if the control file for oncelog cluster cannot be written, as on a full disk.
 func TestDevFaultsWithoutControlFile(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, local.ControlFile+".new"), 0o700); err != nil {
 		t.Fatal(err)

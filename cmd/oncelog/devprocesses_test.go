@@ -61,6 +61,7 @@ func states(now local.Now) string {
 // The oncelog cluster commands that kill, pause, restart and partition brokers have the same effect on brokers in one
 // process as on brokers in separate processes.
 func TestClusterCommandsOnEachKindOfCluster(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []string{"--faults", "--processes", "--processes --faults"} {
 		t.Run(kind, func(t *testing.T) {
 			r := newCluster(t, strings.Fields(kind)...)
@@ -93,6 +94,7 @@ func TestClusterCommandsOnEachKindOfCluster(t *testing.T) {
 // oncelog cluster and fault rules act on the same broker state: the command can restart or resume a broker that a rule
 // killed or paused.
 func TestCommandsAndRulesMeet(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []string{"--faults", "--processes --faults"} {
 		t.Run(kind, func(t *testing.T) {
 			r := newCluster(t, strings.Fields(kind)...)
@@ -122,6 +124,7 @@ func TestCommandsAndRulesMeet(t *testing.T) {
 }
 
 func TestProcessesAreKilledStoppedAndStarted(t *testing.T) {
+	t.Parallel()
 	r := newProcesses(t)
 	file, err := cli.ReadClusterFile(r.dir)
 	if err != nil || file.Bootstrap != r.p.Bootstrap || file.ClusterID != r.p.ClusterID || len(file.Nodes) != 3 || file.Nodes[0].PID == 0 {
@@ -165,6 +168,7 @@ func (r *driven) stop() {
 // After oncelog cluster isolate cuts a broker off from the others, they take over all its partition leaderships.
 // oncelog cluster heal restores all links.
 func TestAnIsolatedBrokerIsReplaced(t *testing.T) {
+	t.Parallel()
 	r := newProcesses(t)
 	if got := r.do("isolate", "1").Links; strings.Join(got, " ") != "1->2 cut 1->3 cut 2->1 cut 3->1 cut" {
 		t.Errorf("links %v", got)
@@ -190,6 +194,7 @@ func TestAnIsolatedBrokerIsReplaced(t *testing.T) {
 
 // The broker processes of oncelog dev --processes exit when their parent is killed.
 func TestProcessesEndWithTheirParent(t *testing.T) {
+	t.Parallel()
 	r := newProcesses(t)
 	now := r.do("heal")
 	r.p.kill()
@@ -212,6 +217,7 @@ func TestProcessesEndWithTheirParent(t *testing.T) {
 }
 
 func TestFaultsSayWhatIsWrong(t *testing.T) {
+	t.Parallel()
 	r := newProcesses(t)
 	empty := t.TempDir()
 	for _, test := range []struct {
@@ -252,6 +258,7 @@ func TestFaultsSayWhatIsWrong(t *testing.T) {
 
 // oncelog cluster add does not give the node id of a broker that is down to a new broker.
 func TestNodeIDOfABrokerThatIsDownIsNotGiven(t *testing.T) {
+	t.Parallel()
 	r := newProcesses(t)
 	r.do("kill", "3")
 	var status admin.ClusterStatus
@@ -266,6 +273,7 @@ func TestNodeIDOfABrokerThatIsDownIsNotGiven(t *testing.T) {
 // A restarted broker of oncelog dev --processes keeps its certificate and users. No broker's command line contains a
 // secret, and the files with passwords are removed at the end.
 func TestProcessesKeepTheirLogins(t *testing.T) {
+	t.Parallel()
 	r := newProcesses(t, "--tls", "--user", "alice:"+secret+"plain")
 	r.do("kill", "2")
 	for _, n := range r.do("restart", "2").Nodes {

@@ -17,6 +17,7 @@ import (
 // Once oncelog dev has printed its startup banner, a produce succeeds at the first attempt. Programs that start a
 // broker for their tests rely on that.
 func TestBannerMeansReady(t *testing.T) {
+	t.Parallel()
 	for name, args := range map[string][]string{
 		"one broker":              {},
 		"three brokers":           {"--brokers", "3"},

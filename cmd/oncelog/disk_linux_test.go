@@ -17,6 +17,7 @@ const mostTemporarySyncs = 20
 // TestSyncCalls counts the system calls, so it also covers libraries and child processes. Run it with -v for the counts.
 func TestSyncCalls(t *testing.T) {
 	long(t)
+	t.Parallel()
 	if out, err := exec.Command("strace", "-o", os.DevNull, "true").CombinedOutput(); err != nil {
 		skipForRights(t, "needs strace, and the right to trace: %v %s", err, out)
 	}

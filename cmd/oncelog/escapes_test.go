@@ -8,6 +8,7 @@ import (
 )
 
 func TestALineBreakInANameBeginsNoLineOfAnError(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0")
 	defer p.end()
 	const name = "a\nforged"

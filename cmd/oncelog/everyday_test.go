@@ -34,6 +34,7 @@ func withOldAndNew(t *testing.T) changer {
 }
 
 func TestCommandsTakeEverydayInput(t *testing.T) {
+	t.Parallel()
 	c := withOldAndNew(t)
 	hourAgo := time.Now().Add(-time.Hour).Format(time.RFC3339)
 	for from, want := range map[string]string{"start": "old1 new1 ", "1": "new1 ", "-1": "new1 ", "1h ago": "new1 ", hourAgo: "new1 "} {
@@ -57,6 +58,7 @@ func TestCommandsTakeEverydayInput(t *testing.T) {
 }
 
 func TestSeekShowsOldAndNewOffsets(t *testing.T) {
+	t.Parallel()
 	c := withOldAndNew(t)
 	seek := func(code int, want string, flags ...string) {
 		t.Helper()
@@ -78,6 +80,7 @@ func TestSeekShowsOldAndNewOffsets(t *testing.T) {
 }
 
 func TestGroupListHasTheLagOfThePage(t *testing.T) {
+	t.Parallel()
 	c := withOldAndNew(t)
 	c.run("aborted", "produce", "orders", "-p", "0", "--txn", "t", "--abort")
 	c.run("last", "produce", "orders", "-p", "0")
@@ -95,6 +98,7 @@ func TestGroupListHasTheLagOfThePage(t *testing.T) {
 }
 
 func TestThePageFindsThePartitionOfAKey(t *testing.T) {
+	t.Parallel()
 	c := newChanger(t, "--topic", "orders:6")
 	keys := []string{`"text": "4711"`, `"base64": "AAAAAAAAEmc="`, `"text": ""`, `"base64": "AAAAAAcC/w=="`, `"text": "a"`, `"text": "A"`}
 	find := func(key string) string { return `{"topic": "orders", "find_key": true, "key": {` + key + `}}` }
@@ -122,6 +126,7 @@ func withBrokers(t *testing.T, brokers string, args ...string) string {
 }
 
 func TestAVariableNamesTheBrokers(t *testing.T) {
+	t.Parallel()
 	c := newChanger(t, "--faults", "--topic", "orders:1")
 	for _, step := range [][2]string{{"topic list", "orders"}, {"__complete consume o", "orders"}, {"fault list", ""}, {"reset", "Deleted"}} {
 		if got := withBrokers(t, c.Bootstrap+", "+c.Bootstrap, strings.Fields(step[0])...); !strings.Contains(got, step[1]) {
@@ -134,6 +139,7 @@ func TestAVariableNamesTheBrokers(t *testing.T) {
 }
 
 func TestAnInheritedVariableRedirectsNothing(t *testing.T) {
+	t.Parallel()
 	c := newChanger(t)
 	other, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

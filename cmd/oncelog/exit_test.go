@@ -25,6 +25,7 @@ func TestThePageIsNoBroker(t *testing.T) {
 }
 
 func TestFolderThatCannotBeUsedIsNamed(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -39,6 +40,7 @@ func TestFolderThatCannotBeUsedIsNamed(t *testing.T) {
 }
 
 func TestFileWithoutRulesIsNamed(t *testing.T) {
+	t.Parallel()
 	for _, content := range []string{"", "# lose-answer api=Produce\n", "[]"} {
 		file := filepath.Join(t.TempDir(), "rules.txt")
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {

@@ -63,6 +63,7 @@ func wantFind(t *testing.T, line string, code int, out, said string, more ...str
 }
 
 func TestFind(t *testing.T) {
+	t.Parallel()
 	w := startWithSchemas(t)
 	w.run("", "topic create orders")
 	w.run("order-1\n", "produce orders -k a -H trace=7")
@@ -100,6 +101,7 @@ func TestFind(t *testing.T) {
 }
 
 func TestFindInDecodedValues(t *testing.T) {
+	t.Parallel()
 	w := startWithSchemas(t)
 	for _, c := range []struct{ topic, file, schema, value, yes, not string }{
 		{"pb", "o.proto", `syntax = "proto3"; message Order { string order_id = 1; double price = 2; bytes blob = 3; int64 n = 4; }`,

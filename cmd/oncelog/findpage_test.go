@@ -41,6 +41,7 @@ var pageCommands = []struct{ name, args string }{
 
 // Every oncelog command with the flag --token-file, except those that serve a console page themselves, is listed in pageCommands.
 func TestPageCommandsAreComplete(t *testing.T) {
+	t.Parallel()
 	serving := []string{"serve", "console", "proxy"} // their token is that of their own server
 	var check func(*cobra.Command)
 	check = func(cmd *cobra.Command) {

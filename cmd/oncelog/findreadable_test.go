@@ -17,7 +17,6 @@ import (
 // startWithHeaders starts a broker with records that the Avro, Protobuf and JSON serializers of confluent-kafka 2.16.2 for
 // Python wrote with header_schema_id_serializer.
 func startWithHeaders(t *testing.T) withSchemas {
-	t.Setenv(cli.RegistryVariable, "")
 	return withSchemas{t, start(t, "dev", "--port", "0", "--console-port", "0", "--schema-registry=localhost:0",
 		"--fixture", "testdata/schemas-in-headers.jsonl")}
 }
@@ -37,6 +36,7 @@ func (w withSchemas) wantOnTerminal(want string, args ...string) {
 }
 
 func TestSchemasInHeadersAreDecoded(t *testing.T) {
+	t.Parallel()
 	w := startWithHeaders(t)
 	const payment = `"ord-1044" {"cents":995,"due":20788,"paid":1796026823005}`
 	for topic, want := range map[string]string{
@@ -71,6 +71,7 @@ func TestSchemasInHeadersAreDecoded(t *testing.T) {
 }
 
 func TestUnusualSchemaHeaders(t *testing.T) {
+	t.Parallel()
 	w := startWithHeaders(t)
 	unknown := "\x01" + strings.Repeat("x", 16)
 	for i, c := range []struct{ header, value, out, said string }{
@@ -94,6 +95,7 @@ func TestUnusualSchemaHeaders(t *testing.T) {
 }
 
 func TestAnEditKeepsTheSchemaInTheHeader(t *testing.T) {
+	t.Parallel()
 	w := startWithHeaders(t)
 	records, _ := findOnPage(t, w.p.Console, nil)
 	if len(records) != 5 {
@@ -121,6 +123,7 @@ func TestAnEditKeepsTheSchemaInTheHeader(t *testing.T) {
 }
 
 func TestAnIntegerIsNotASchemaID(t *testing.T) {
+	t.Parallel()
 	w := startWithSchemas(t)
 	w.register("names-value", `"string"`)
 	w.register("users-key", `"int"`)

@@ -42,6 +42,7 @@ func beat(t *testing.T, brokers, name string, epoch int32) int32 {
 
 // The group commands show that a new member waits for partitions that another member still owns.
 func TestGroupShowsWhoWaitsForWhom(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:2", "--set", "group.consumer.assignment.interval.ms=0")
 	run := func(args ...string) string {
 		t.Helper()

@@ -23,6 +23,7 @@ import (
 // oncelog consume --share accepts exactly the records that it prints, and oncelog group describe, list, seek and delete
 // show and change the share group's state.
 func TestShareGroupOnTheTerminal(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1")
 	run := func(input string, args ...string) string {
 		t.Helper()
@@ -119,6 +120,7 @@ func mustMatch(t *testing.T, out string, patterns ...string) {
 }
 
 func TestDescribeShowsTheRecordsInFlight(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1")
 	worker, got := lockFour(t, p)
 	out, _ := describePackers(t, p, "--console", p.Console)
@@ -161,6 +163,7 @@ func TestDescribeAsksTheConsolesOfProcesses(t *testing.T) {
 }
 
 func TestDescribeSaysWhenRecordsInFlightAreUnknown(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:1")
 	lockFour(t, p)
 	for replicas, why := range map[string]string{
@@ -181,6 +184,7 @@ func TestDescribeSaysWhenRecordsInFlightAreUnknown(t *testing.T) {
 }
 
 func TestDescribeNeedsNoConsole(t *testing.T) {
+	t.Parallel()
 	answers := http.NewServeMux()
 	mock := httptest.NewServer(answers)
 	defer mock.Close()
@@ -217,6 +221,7 @@ func TestDescribeNeedsNoConsole(t *testing.T) {
 // oncelog consume --share rejects --group, --exit-at-end, --read-uncommitted and a numeric --offset with a usage error,
 // because a share group itself decides where it starts and which records it delivers.
 func TestConsumeRefusesWhatAShareGroupDecides(t *testing.T) {
+	t.Parallel()
 	for flag, want := range map[string]string{
 		"--group=billing":    "--group cannot be used with --share",
 		"--exit-at-end":      "--exit-at-end cannot be used with --share",
@@ -231,6 +236,7 @@ func TestConsumeRefusesWhatAShareGroupDecides(t *testing.T) {
 }
 
 func TestDescribeNamesTheDeadLetterTopic(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:1")
 	worker, _ := lockFour(t, p)
 	if err := sharegroup.Configure(t.Context(), worker, "packers", map[string]string{deadletters.TopicName: "dlq.orders"}); err != nil {

@@ -20,6 +20,7 @@ import (
 // The help of every command fits into 80 columns, except for examples. Only oncelog help connection describes the
 // security flags; the other commands refer to it.
 func TestHelpFitsATerminal(t *testing.T) {
+	t.Parallel()
 	var check func(*cobra.Command)
 	check = func(cmd *cobra.Command) {
 		for _, below := range cmd.Commands() {
@@ -48,6 +49,7 @@ func TestHelpFitsATerminal(t *testing.T) {
 // No command sets a cobra template for help, usage or the version. That would link text/template, which
 // makes the linker keep every method of every type.
 func TestHelpNeedsNoTemplates(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob("internal/*/*.go")
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
@@ -65,6 +67,7 @@ func TestHelpNeedsNoTemplates(t *testing.T) {
 }
 
 func TestCompletion(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:2")
 	for _, step := range []struct{ in, args string }{{"a\n", "produce orders --txn pay-1"}, {"", "consume orders -e -g readers"}} {
 		if code, _, errOut := execute(t, step.in, append(strings.Fields(step.args), "-b", p.Bootstrap)...); code != cli.ExitOK {
@@ -100,6 +103,7 @@ func TestCompletion(t *testing.T) {
 
 // serve behaves the same whether its command tree is built alone or with all other commands.
 func TestServeAloneIsTheSameCommand(t *testing.T) {
+	t.Parallel()
 	for _, args := range [][]string{{"serve", "--help"}, {"serve"}, {"serve", "--brokrs", "3"}, {"serve", "extra"}, {"serve", "--set", "x"}} {
 		var said [2]string
 		for i := range said {

@@ -13,6 +13,7 @@ import (
 // Whether a program resolves localhost to ::1 or 127.0.0.1, it reaches the HTTP port and every broker of oncelog dev
 // there, and the metadata names the brokers by the same address.
 func TestDevListensOnBothLoopbackAddresses(t *testing.T) {
+	t.Parallel()
 	hosts := []string{"127.0.0.1", "::1"}
 	if l, err := net.Listen("tcp", "[::1]:0"); err != nil {
 		hosts = hosts[:1]

@@ -13,6 +13,7 @@ import (
 // With oncelog dev --tls or --user, commands connect with the client settings that dev provides, under Java's or
 // librdkafka's names, and a client without TLS and credentials is rejected.
 func TestDevAcceptsOnlyLogins(t *testing.T) {
+	t.Parallel()
 	for name, flags := range map[string][]string{
 		"TLS and users": {"--tls", "--user", `alice:s"e\cret`, "--user", "bob:b"},
 		"TLS":           {"--tls"},

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/cookiejar"
@@ -25,12 +26,19 @@ import (
 // and kill real processes without building anything.
 const asProgram = "ONCELOG_TEST_AS_PROGRAM"
 
+// TestMain runs the tests without the user's brokers and registry, or acts as the program.
+//
+// A test calls t.Parallel, unless it
+//   - measures time, CPU or memory, or needs a minimum of progress under load;
+//   - changes the environment or the working directory, uses a default port, or relies on a port staying closed;
+//   - runs a file that it wrote, or locks or unmounts a directory that it had open: the child of another test holds
+//     all open files between fork and exec.
 func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
 		main()
 		return
 	}
-	if err := os.Unsetenv(cli.BrokersVariable); err != nil {
+	if err := errors.Join(os.Unsetenv(cli.BrokersVariable), os.Unsetenv(cli.RegistryVariable)); err != nil {
 		panic(err)
 	}
 	jar, err := cookiejar.New(nil) // stores the tokens of pages, as a browser does

@@ -33,6 +33,7 @@ func readmeLines(t *testing.T) []string {
 // TestReadme checks that the shell commands of the README succeed as written, against one broker on free ports instead
 // of 9092 and 10092, that consume and why show the duplicate record, and that the make targets exist.
 func TestReadme(t *testing.T) {
+	t.Parallel()
 	const program = "bin/oncelog"
 	p := start(t, "dev", "--faults", "--port", "0", "--console-port", "0")
 	where := map[string]string{ // the flags that select the broker; other commands use -b

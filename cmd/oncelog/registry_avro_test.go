@@ -11,6 +11,7 @@ import (
 )
 
 func TestAvroBranchesAndDecimalsSurviveTheCommands(t *testing.T) {
+	t.Parallel()
 	const fields = `"fields":[{"name":"amount","type":{"type":"bytes","logicalType":"decimal","precision":30,"scale":2}}]`
 	w := startWithSchemas(t)
 	w.register("events-value", `[/* money in */ {"type":"record","name":"Paid",`+fields+`},{"type":"record","name":"Refunded",`+fields+`}]`)
@@ -31,6 +32,7 @@ func TestAvroBranchesAndDecimalsSurviveTheCommands(t *testing.T) {
 // A registered Avro schema whose records have no bytes and 2^40 fields hangs nothing: the compatibility check responds,
 // consume names its JSON size limit, and the console page shows the bytes.
 func TestAHugeStoredAvroSchemaStopsNothing(t *testing.T) {
+	t.Parallel()
 	huge := oneField("R0", "x", "null")
 	for i := range 40 {
 		huge = fmt.Sprintf(`{"type":"record","name":"R%d","fields":[{"name":"a","type":%s},{"name":"b","type":"R%d"}]}`, i+1, huge, i)

@@ -24,7 +24,6 @@ type withSchemas struct {
 }
 
 func startWithSchemas(t *testing.T) withSchemas {
-	t.Setenv(cli.RegistryVariable, "")
 	return withSchemas{t, start(t, "dev", "--port", "0", "--console-port", "0", "--schema-registry=localhost:0")}
 }
 
@@ -117,6 +116,7 @@ func (w withSchemas) wantOnPage(topic string, want console.Record) {
 // produce, consume and the console page resolve a schema id in the schema registry context of the key's or value's
 // subject, because each context assigns its own ids.
 func TestRecordsWithSchemasOfContexts(t *testing.T) {
+	t.Parallel()
 	w := startWithSchemas(t)
 	w.register("Part", oneField("Part", "plain", "long"))
 	w.register("users-value", oneField("User", "user", "long"))
@@ -184,6 +184,7 @@ func TestConsumeSaysWhyRecordsAreNotDecoded(t *testing.T) {
 // After a reset loads a fixture with a different schema under the same id, the console page decodes records with the
 // new schema, not the cached one.
 func TestPageForgetsSchemasAtAReset(t *testing.T) {
+	t.Parallel()
 	w := startWithSchemas(t)
 	for _, field := range []string{"before", "after"} {
 		const key = `{"keytype":"SCHEMA","subject":"orders-value","version":1,"magic":1}`

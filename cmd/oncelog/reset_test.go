@@ -66,6 +66,7 @@ func TestResetBetweenTests(t *testing.T) {
 
 // oncelog reset removes all fault rules, restarts a broker that one of them killed, and leaves no partitions.
 func TestResetEndsFaults(t *testing.T) {
+	t.Parallel()
 	f := newFaulty(t, "--brokers", "3")
 	var rule proxy.NewRule
 	f.fault(&rule, "add", "kill", "node=1")
@@ -86,6 +87,7 @@ func TestResetEndsFaults(t *testing.T) {
 
 // oncelog reset also deletes the topics of a cluster whose brokers run as separate processes (--processes).
 func TestResetOfProcesses(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--brokers", "3", "--processes", "--port", "0", "--console-port", "0", "--topic", "orders:3")
 	if code, _, errOut := execute(t, "", "reset", "-b", strings.TrimPrefix(p.Console, "http://")); code != cli.ExitOK {
 		t.Fatalf("reset: exit %d, %s", code, errOut)
@@ -100,6 +102,7 @@ func TestResetOfProcesses(t *testing.T) {
 // clock, reset and why accept the console page's URL as users copy it from a terminal or a browser, with a token or a
 // fragment. wait rejects it, and a reset fails with a misspelled parameter or on another server.
 func TestCommandsTakeTheAddressThatABrowserShows(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0")
 	for _, address := range []string{p.Console + "/?token=x", p.Console + "/#topics", p.Console + "/?token=x#topics", p.Console + "/"} {
 		for _, step := range []struct{ args, want string }{

@@ -27,6 +27,7 @@ func TestSaveRetriesAndWritesEachLineOnce(t *testing.T) {
 }
 
 func TestSaveTakesAMissingLeaderAsTransient(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
 	client, err := kgo.NewClient(kgo.SeedBrokers(p.Bootstrap))
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 )
 
 func TestProduceWithProtoFiles(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"shop/orders/v1/order.proto": `package shop; import "shop/common/money.proto"; import "shop/common/cents.proto";

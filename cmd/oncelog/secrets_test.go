@@ -82,6 +82,7 @@ const unsecuredValidator = "org.apache.kafka.common.security.oauthbearer.OAuthBe
 // No password or token appears in the broker's log, its HTTP endpoints, the errors of clients, or the output of monitor
 // and other commands, however the secret was provided.
 func TestNoOutputHasASecret(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	p := start(t, "serve", "--config", secretConfig(t, dir), "--http", "localhost:0", "--verbose", "--add-scram", "SCRAM-SHA-512=[name=carol,password="+secret+"added]")
 	said := map[string]string{} // the text of each output
@@ -205,6 +206,7 @@ func (l *lines) awaits(t *testing.T, begin string, after int) string {
 // The command lines of the broker processes of dev --processes contain no secrets, because any user can read them. The
 // brokers still receive the secrets.
 func TestCommandLinesHaveNoSecrets(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "server.properties")
 	if err := os.WriteFile(file, []byte("ssl.keystore.password="+secret+"store\n"), 0o600); err != nil {
@@ -248,6 +250,7 @@ func commandLineHasNoSecret(t *testing.T, pid int) {
 
 // The reports of the conformance suite and the trace of a failed case show that clients logged in, but not their password.
 func TestReportsHaveNoSecret(t *testing.T) {
+	t.Parallel()
 	dir, broker := t.TempDir(), t.TempDir()
 	// With this setting, one rule fails.
 	p := start(t, "dev", "--port", "0", "--headless", "--log-dirs", broker, "--user", "alice:"+secret+"plain", "--set", "offset.metadata.max.bytes=1000000")

@@ -93,6 +93,7 @@ func TestProduceSaysWhatItStored(t *testing.T) {
 
 // Producing to a partition that the new topic would not have does not create the topic.
 func TestProduceCreatesNoTopicForAWrongPartition(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless", "--set", "num.partitions=3")
 	for _, c := range []struct {
 		args string
@@ -114,6 +115,7 @@ func TestProduceCreatesNoTopicForAWrongPartition(t *testing.T) {
 // TestProduceSaysHowItsTransactionEnded checks that produce reports a commit if one EndTxn response is lost, an error
 // if EndTxn is rejected, and an unknown outcome if all responses are lost.
 func TestProduceSaysHowItsTransactionEnded(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--faults")
 	for _, c := range []struct {
 		rule, args, want string
@@ -188,6 +190,7 @@ func (e endless) Read(b []byte) (n int, err error) {
 
 // TestConsumedObjectsAreProducedAgain checks that every field of a record survives a round trip through consume and produce.
 func TestConsumedObjectsAreProducedAgain(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless", "--topic", "a:3", "--topic", "b:3")
 	in := []string{
 		`{"partition":0,"timestamp":"2024-02-29T01:02:03.456Z","key":null,"value":null}`,
@@ -228,6 +231,7 @@ func TestConsumedObjectsAreProducedAgain(t *testing.T) {
 // The JSON form of a record gives a timestamp that is too extreme for a date as timestamp_ms, and a very old one in
 // UTC, so that no timestamp makes consume fail.
 func TestTimestampsWithoutADateAreNumbers(t *testing.T) {
+	t.Parallel()
 	old := time.FixedZone("local mean time", 3208)
 	for ms, want := range map[int64]string{
 		1 << 60:            `"timestamp_ms":1152921504606846976}`,

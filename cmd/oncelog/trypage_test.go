@@ -12,6 +12,7 @@ import (
 // example program has no delivery guarantee.
 func TestTryPage(t *testing.T) {
 	long(t)
+	t.Parallel()
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "try.md"))
 	if err != nil {
 		t.Fatal(err)

@@ -26,6 +26,7 @@ func explained(t *testing.T, p *process, id string) (s explain.History) {
 // txn explain describes a transaction that its producer left open, find-hanging does not count it as hanging, and txn
 // abort and txn expire each abort it by its transactional id.
 func TestAnOpenTransactionIsExplainedAndEnded(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1")
 	for _, end := range []string{"abort", "expire"} {
 		if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "--txn", "pay", "--hang", "-b", p.Bootstrap); code != cli.ExitOK {
@@ -68,6 +69,7 @@ func TestAnOpenTransactionIsExplainedAndEnded(t *testing.T) {
 
 // On a broker with --faults, txn expire makes the transaction time out.
 func TestExpireIsATimeoutWhereFaultsAreTaken(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--faults", "--topic", "orders:1")
 	if code, _, errOut := execute(t, "a\n", "produce", "orders", "--txn", "pay", "--hang", "-b", p.Bootstrap); code != cli.ExitOK {
 		t.Fatalf("produce: exit %d, %s", code, errOut)

@@ -106,6 +106,7 @@ func TestCompareAcks(t *testing.T) {
 }
 
 func TestCheckOfAHistory(t *testing.T) {
+	t.Parallel()
 	name := filepath.Join(t.TempDir(), "history.jsonl")
 	save := func(h verify.History) {
 		t.Helper()
@@ -189,6 +190,7 @@ func TestVerifyRun(t *testing.T) {
 }
 
 func TestVerifyRunRefuses(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		args []string
 		want string
@@ -208,6 +210,7 @@ func TestVerifyRunRefuses(t *testing.T) {
 
 // verify check gives each example history in docs/verify.md the verdict that the document states.
 func TestHistoriesOfTheManual(t *testing.T) {
+	t.Parallel()
 	manual, err := os.ReadFile(filepath.Join("..", "..", "docs", "verify.md"))
 	if err != nil {
 		t.Fatal(err)

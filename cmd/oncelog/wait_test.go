@@ -30,6 +30,7 @@ func writeFixture(t *testing.T, content string) (file string) {
 // missing, save prints the records, and reset --fixture restores them.
 func TestWaitAndSave(t *testing.T) {
 	long(t)
+	t.Parallel()
 	file, empty := writeFixture(t, shop), writeFixture(t, "")
 	for _, args := range []string{"--brokers 1", "--brokers 3", "--brokers 3 --processes"} {
 		t.Run(args, func(t *testing.T) {
@@ -85,6 +86,7 @@ func TestWaitAndSave(t *testing.T) {
 
 // An error in a fixture is reported with its file and line before a broker starts.
 func TestDevNamesTheMistakeInAFixture(t *testing.T) {
+	t.Parallel()
 	file := writeFixture(t, shop+"\n\n"+`{"topic": "orders", "valeu": "x"}`)
 	code, _, errOut := execute(t, "", "dev", "--port", "0", "--fixture", file)
 	if want := file + `: line 7: field "valeu" is not known`; code != cli.ExitUsage || !strings.Contains(errOut, want) {
