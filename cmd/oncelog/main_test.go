@@ -190,8 +190,8 @@ func (p *process) kill() {
 // port returns the port that clients use.
 func (p *process) port() string { return p.Bootstrap[strings.LastIndexByte(p.Bootstrap, ':')+1:] }
 
-// hangs is the timeout after which a test is considered hung. It is not a performance bound: verify chaos with three
-// faults takes most of a minute on a busy machine.
+// hangs is the timeout after which a test is considered hung. It is not a performance bound: verify chaos takes
+// more than a minute.
 const hangs = 4 * time.Minute
 
 // execute runs one oncelog command line in the test's process, and returns its exit code, standard output and standard error.

@@ -12,23 +12,26 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance/nemesis"
 	"github.com/oncelog/oncelog/conformance/verify"
+	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
-// A short verify chaos run with killed, isolated and paused brokers violates no guarantee, and its history passes
+// A run of verify chaos with all faults, as long as that of make chaos, violates no guarantee, and its history passes
 // verify check. The comparison of its replicas detects a flipped bit.
 func TestChaos(t *testing.T) {
 	long(t)
 	t.Setenv(asProgram, "1") // for the brokers, which are this program
 	var dir, out, errOut string
 	code, report := cli.ExitIncomplete, check.VerdictReport{}
-	for try := 1; code == cli.ExitIncomplete && try <= 5; try++ { // a busy machine may make too little progress
+	seed := max(testseed.Get(t), 1)                               // 0 would choose another
+	for try := 1; code == cli.ExitIncomplete && try <= 3; try++ { // a busy machine may make too little progress
 		dir, report = filepath.Join(t.TempDir(), fmt.Sprint("run", try)), check.VerdictReport{}
-		code, out, errOut = execute(t, "", "verify", "chaos", "--for", fmt.Sprintf("%ds", 1<<(try-1)), "--seed", "1", "--keep", "--dir", dir, "--fault", "kill-leader,isolate-leader,pause-coordinator", "-o", "json")
+		code, out, errOut = execute(t, "", "verify", "chaos", "--duration", "55s", "--seed", fmt.Sprint(seed),
+			"--keep", "--dir", dir, "-o", "json")
 		if err := json.Unmarshal([]byte(out), &report); err != nil {
 			t.Fatalf("exit %d, %v; said:\n%s", code, err, errOut)
 		}
 	}
-	if code != cli.ExitOK || report.Verdict != "passed" || report.Seed != 1 || report.Figures.Faults["isolate-leader"] == 0 {
+	if code != cli.ExitOK || report.Verdict != "passed" || report.Seed != seed || report.Figures.Faults["isolate-leader"] == 0 {
 		t.Errorf("exit %d, %+v\n%s", code, report, errOut)
 	}
 	if c := report.Replicas; c == nil || c.Partitions < 3*3+3*3+2*10 || c.Entries < nemesis.RoundAcked || c.Records == 0 {
