@@ -96,8 +96,7 @@ type floodResult struct {
 
 // judge sends c's request with all array elements and, if that was costly, with a tenth of them. It fails the test if
 // the broker's CPU time grows more than floodMaxGrowth times, and returns the cost of the large request. A case that
-// grows too much is measured again: other load adds CPU time, and only the mean of ten small requests contains their
-// share of the garbage collection.
+// seems to grow too much is measured again, more precisely.
 func (f *flood) judge(c floodCase) floodResult {
 	count := c.fit(f.world, f.count)
 	large := f.run(c, count)
@@ -105,26 +104,66 @@ func (f *flood) judge(c floodCase) floodResult {
 		return large
 	}
 	small := f.run(c, count/10)
-	grows := func() bool {
-		return !large.failed && large.cpu >= floodSmallCPU && large.cpu > floodMaxGrowth*small.cpu
+	if growsTooMuch(small.cpu, large.cpu) {
+		small.cpu, large.cpu = measureGrowth(count, func(elements int) time.Duration { return f.meanCPU(c, elements) })
 	}
-	for again := 0; again < 3 && grows(); again++ {
-		if again > 0 { // a large request first collects the garbage of the one before, which is not its own cost
-			f.world.kill()
-			f.world = startFloodWorld(f.t)
-		}
-		large.cpu = min(large.cpu, f.run(c, count).cpu)
-		small.cpu = 0
-		for range 10 {
-			small.cpu += f.run(c, count/10).cpu / 10
-		}
-	}
-	if grows() {
+	if growsTooMuch(small.cpu, large.cpu) {
 		f.t.Errorf("%v: %d elements take %v of CPU time, and %d take %v", c, count/10, small.cpu, count, large.cpu)
 	}
 	f.t.Logf("%-90v %6d: %5d ms %5d ms %4d MB, response %d", c, count, small.cpu.Milliseconds(), large.cpu.Milliseconds(),
 		max(small.peak, large.peak)/1e6, large.response)
 	return large
+}
+
+// growsTooMuch reports whether the CPU times of a request and of one with ten times the elements break the bounds.
+func growsTooMuch(small, large time.Duration) bool {
+	return large >= floodSmallCPU && large > floodMaxGrowth*small
+}
+
+// measureGrowth returns the CPU times for a tenth of count elements and for all. Other load only adds CPU time, so it
+// measures both up to three times while they grow too much, and returns the lowest time of each.
+func measureGrowth(count int, measure func(elements int) time.Duration) (small, large time.Duration) {
+	small, large = measure(count/10), measure(count)
+	for again := 0; again < 2 && growsTooMuch(small, large); again++ {
+		small, large = min(small, measure(count/10)), min(large, measure(count))
+	}
+	return small, large
+}
+
+func TestMeasureGrowth(t *testing.T) {
+	for name, c := range map[string]struct {
+		small, large []time.Duration // the measurements, in milliseconds
+		tooMuch      bool
+	}{
+		"linear":                       {[]time.Duration{20}, []time.Duration{200}, false},
+		"cheap":                        {[]time.Duration{1}, []time.Duration{99}, false},
+		"quadratic":                    {[]time.Duration{20, 20, 20}, []time.Duration{2000, 2000, 2000}, true},
+		"load slows the large request": {[]time.Duration{20, 20, 20}, []time.Duration{500, 450, 200}, false},
+		"load slows the small request": {[]time.Duration{20, 40, 40}, []time.Duration{500, 500, 500}, true},
+	} {
+		left := map[int][]time.Duration{1: c.small, 10: c.large}
+		small, large := measureGrowth(10, func(elements int) time.Duration {
+			next := left[elements][0]
+			left[elements] = left[elements][1:]
+			return next * time.Millisecond
+		})
+		if growsTooMuch(small, large) != c.tooMuch {
+			t.Errorf("%s: %v and %v; too much: want %t", name, small, large, c.tooMuch)
+		}
+	}
+}
+
+// meanCPU returns the mean CPU time of ten of c's requests with count elements, on a new broker. So it contains their
+// share of the garbage collection, and not that of earlier requests.
+func (f *flood) meanCPU(c floodCase, count int) time.Duration {
+	const requests = 10
+	f.world.kill()
+	f.world = startFloodWorld(f.t)
+	var total time.Duration
+	for range requests {
+		total += f.run(c, count).cpu
+	}
+	return total / requests
 }
 
 // run sends c's request with count array elements and returns what it cost the broker. It fails the test on a timeout,
