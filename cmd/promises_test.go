@@ -18,7 +18,7 @@ const promisesPage = "../docs/promises.md"
 // The page has this many numbered guarantees, and after them this many named rules.
 const (
 	numberedPromises = 41
-	namedPromises    = 48
+	namedPromises    = 49
 )
 
 // A promise is one entry of the page.
