@@ -103,7 +103,9 @@ golden: ## rewrite the files of expected output; read the diff before you commit
 	$(GO) test ./protocol/event ./log ./txn ./broker ./broker/internal/settings ./broker/group ./broker/group/consumer ./broker/share/delivery ./broker/share/store ./broker/proxy ./cmd/oncelog/bench ./cmd/oncelog/demo ./cmd/oncelog/explain ./cmd/oncelog/local -golden
 
 sim: ## break clusters of 1 to 5 brokers in virtual time, with faults drawn from seeds
-	$(GO) test -C broker/brokertest/sim -count=1 -tags synctests -timeout 60m -from $(FROM) -seeds $(SEEDS) $(if $(filter-out 0,$(SEED)),-v) -seed $(SEED)
+	overlay=$$($(GO) run ./broker/brokertest/internal/repeatable bin/repeatable) && \
+	$(GO) test -C broker/brokertest/sim -count=1 -overlay "$$overlay" -vet=off -tags synctests -timeout 12h $(if $(THREADS),-threads) \
+		$(if $(filter-out 0,$(SEED)),-run '^TestSimulation$$' -seed $(SEED) -twice $(or $(TWICE),0),-from $(FROM) -seeds $(SEEDS) -twice $(or $(TWICE),5))
 
 chaos: build ## kill, pause and partition three brokers under load for a minute
 	bin/oncelog verify chaos --seed $(SEED) $(if $(LONG),--duration 10m --transactors 32 --min-txns 20000 --min-faults 60 --min-client-kills 300 --min-zombies 100 --min-late-copies 2000,$(if $(MOVES),--moves --duration 3m,$(if $(GROUPS),--groups --every 10s --duration 3m,$(if $(SHARES),--shares --every 10s --duration 3m --transactors 0 --min-deliveries 100000,--duration 55s))))

@@ -23,7 +23,9 @@ const (
 	canceledPartitions = "partitions whose move was canceled"
 	servedByMajority   = "partitions served by a majority alone"
 	followerBytes      = "bytes served by followers to readers in racks"
-	probes             = "probes"
+	addedPartitions    = "partitions added during faults"
+	servedAfterReturn  = "partitions served promptly after a return"
+	longAbsences       = "returns after more than 80 s"
 )
 
 // logged maps the name of a count to the broker log message that it counts.
@@ -36,6 +38,8 @@ var logged = map[string]string{
 func longerThan(timer time.Duration) string {
 	return fmt.Sprintf("faults longer than %2.0f s", timer.Seconds())
 }
+
+func lostAllCopies(k kind) string { return fmt.Sprintf("partitions that lost all copies (%s)", k) }
 
 func worldsWith(what string, n int) string { return fmt.Sprintf("worlds with %d %s", n, what) }
 
@@ -99,6 +103,7 @@ func everything() counts {
 	all.addFigures(verify.Figures{})
 	names := slices.Concat(slices.Collect(maps.Keys(all)), slices.Collect(maps.Keys(logged)),
 		[]string{lostEntries, movedPartitions, canceledPartitions, servedByMajority, followerBytes, "worlds that grew from one broker"})
+	names = append(names, addedPartitions, servedAfterReturn, longAbsences, lostAllCopies(wiped), lostAllCopies(removed))
 	for _, k := range kinds {
 		names = append(names, string(k.kind))
 	}

@@ -36,6 +36,7 @@ const (
 	movedBack kind = "move back"         // a move, and a while later the same partitions get their former replicas
 	canceled  kind = "canceled move"     // a move begins, and all moves are canceled a moment later
 	elected   kind = "election"          // of the preferred leaders
+	created   kind = "topic created"     // or a partition is added to such a topic
 )
 
 // kinds lists all kinds of faults, with their weights in an average world.
@@ -46,16 +47,19 @@ var kinds = []struct {
 	{cutOff, 4}, {deaf, 1}, {mute, 1}, {parted, 1}, {split, 2}, {stalled, 1}, {slow, 1},
 	{restarted, 2}, {killed, 3}, {unplugged, 4}, {wiped, 3}, {removed, 2}, {killedAll, 1}, {cutAll, 3},
 	{faulty, 2}, {full, 1}, {slowReads, 2}, {slowSyncs, 1},
-	{moved, 6}, {movedBack, 3}, {canceled, 2}, {elected, 1},
+	{moved, 6}, {movedBack, 3}, {canceled, 2}, {elected, 1}, {created, 4},
 }
 
-// isRequest reports whether k is an operator's request (a reassignment, its cancellation or an election), rather than a
-// fault that lasts until it is ended.
-func (k kind) isRequest() bool { return k == moved || k == movedBack || k == canceled || k == elected }
+// isRequest reports whether k is an operator's request (a reassignment, its cancellation, an election or a new partition),
+// rather than a fault that lasts until it is ended.
+func (k kind) isRequest() bool {
+	return k == moved || k == movedBack || k == canceled || k == elected || k == created
+}
 
 // needsPeers reports whether a fault of kind k requires more than one broker.
 func (k kind) needsPeers() bool {
-	return k.isRequest() || k == cutOff || k == deaf || k == mute || k == parted || k == split || k == wiped || k == removed
+	return k.isRequest() && k != created ||
+		k == cutOff || k == deaf || k == mute || k == parted || k == split || k == wiped || k == removed
 }
 
 // A fault is one step of a plan. Faults may overlap, also on one node.
@@ -115,7 +119,7 @@ func faultOf(r *rand.Rand, k kind, brokers, longest int) fault {
 		f.rule.Short %= 16
 	}
 	switch k {
-	case moved, elected:
+	case moved, elected, created:
 		f.length = 0
 	case canceled:
 		f.length = between(r, 0, oneOf(r, 20, 200, longest))

@@ -30,13 +30,13 @@ func (n *nemesis) look(ctx context.Context, among []int32) (map[partition]state,
 		return nil, err
 	}
 	l := n.ledger
+	l.observe(states)
 	if l.unsure = l.unsure && !n.isCalm(); l.unsure || offset < l.offset {
 		return states, nil
 	}
 	for p, s := range states {
 		if !s.moving {
 			l.partitions[p] = l.partitions[p].atRest(s.replicas)
-			l.directories[p] = s.directory
 		}
 	}
 	return states, nil
@@ -57,6 +57,7 @@ func (n *nemesis) updateLedger(ctx context.Context) {
 		}
 		views = append(views, states)
 	}
+	n.ledger.damaged = nil
 	n.ledger.metadata.forgot = nil // a broker finishes its start only when it has copied the metadata
 	for p, g := range n.ledger.partitions {
 		g.forgot = slices.DeleteFunc(g.forgot, func(node int32) bool {
@@ -95,15 +96,17 @@ func (n *nemesis) isDown(node int32) bool { return n.machines[node].server() == 
 // lose records which replicas lose data through the fault f, and returns the partition directories that f is to remove.
 // ok is false, and nothing is recorded, if the loss would exceed what the durability guarantees allow.
 func (n *nemesis) lose(f fault) (directories []string, ok bool) {
-	all := sorted(n.ledger.partitions)
 	if n.wipesFounder(f) && (n.lasting > 0 || slices.ContainsFunc(n.nodes(), n.isDown)) {
 		return nil, false
 	}
 	if f.kind != removed {
-		return nil, n.ledger.lose(f.node, all, f.kind == wiped)
+		if ok = n.ledger.lose(f.node, sorted(n.ledger.partitions), f.kind == wiped); ok {
+			n.ledger.damaged = append(n.ledger.damaged, f.node)
+		}
+		return nil, ok
 	}
 	random := f.random()
-	for _, p := range all {
+	for _, p := range n.ledger.existing() {
 		if random.IntN(2) == 0 && slices.Contains(n.ledger.partitions[p].holders(), f.node) && n.ledger.lose(f.node, []partition{p}, false) {
 			n.logger.Info("remove", "node", f.node, "partition", p)
 			directories = append(directories, n.ledger.directories[p])

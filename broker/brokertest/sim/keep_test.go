@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -63,8 +62,7 @@ func (o *outcome) keep(parent string) (string, error) {
 	return directory, errors.Join(errs...)
 }
 
-// report fails the test if the simulation found anomalies, and then saves its plan, history and log to disk: the same
-// seed may not find them again.
+// report fails the test if the simulation found anomalies, and then saves its plan, history and log to disk.
 func (o *outcome) report(t *testing.T) {
 	t.Helper()
 	if len(o.anomalies) == 0 {
@@ -74,7 +72,11 @@ func (o *outcome) report(t *testing.T) {
 	if err != nil {
 		t.Errorf("keep the run: %v", err)
 	}
-	t.Errorf("seed %d found %s; the run is kept in %s; the same plan again: make sim SEED=%[1]d", o.plan.seed, namesOf(o.anomalies), directory)
+	again := fmt.Sprintf("the same plan again: make sim SEED=%d THREADS=1", o.plan.seed)
+	if o.repeatable {
+		again = fmt.Sprintf("the same run again: make sim SEED=%d", o.plan.seed)
+	}
+	t.Errorf("seed %d found %s; the run is kept in %s; %s", o.plan.seed, namesOf(o.anomalies), directory, again)
 	for _, a := range o.anomalies[:min(len(o.anomalies), 5)] {
 		t.Error(a)
 	}
@@ -83,13 +85,8 @@ func (o *outcome) report(t *testing.T) {
 // frozenTime is the real time after which a run counts as frozen. Most runs take a second, but .ci/run gives them a low priority.
 const frozenTime = 10 * time.Minute
 
-// reportFrozen saves the fault plan and the log of a simulation that hangs, and panics with the stacks of all goroutines.
-func (o *outcome) reportFrozen() {
-	directory, err := o.keep(*keepIn)
-	debug.SetTraceback("all")
-	panic(fmt.Sprintf("seed %d does not end; the run is kept in %s (error: %v). Virtual time stops while a goroutine spins, "+
-		"or waits for a mutex: look for one in a bubble that is not durably blocked", o.plan.seed, directory, err))
-}
+const frozenAdvice = "Virtual time stops while a goroutine spins, or waits for a mutex: " +
+	"look for one in a bubble that is not durably blocked"
 
 // namesOf returns the distinct names of the anomalies, sorted and separated by commas.
 func namesOf(anomalies []verify.Anomaly) string {

@@ -30,6 +30,7 @@ type group struct {
 	// voters are a mix of them.
 	sets   [][]int32
 	forgot []int32 // nodes that may have lost entries, and were not seen in sync since
+	moved  bool    // a move was ever requested
 }
 
 // holders returns the sorted ids of the nodes that may be voters of the Raft group: its last known replicas and the
@@ -57,6 +58,7 @@ func (g group) afterLoss(node int32) group {
 // afterMove returns a copy of g that adds to, the target of a requested reassignment, to its possible sets of voters.
 func (g group) afterMove(to []int32) group {
 	g.sets = append(slices.Clone(g.sets), to)
+	g.moved = true
 	return g
 }
 
@@ -90,9 +92,44 @@ func (g group) hasMajority(nodes []int32) bool {
 type ledger struct {
 	metadata    group
 	partitions  map[partition]group
-	directories map[partition]string
-	offset      int64 // of the metadata; a broker that has applied less may not know of the last move
-	unsure      bool  // a request for a move got no clear response, and may still take effect
+	directories map[partition]string // of the partitions that were seen; the others were only requested
+	epochs      map[partition]int32  // the lowest leader epoch that a settled cluster may report
+	damaged     []int32              // nodes that have lost their disk or unsynced data since the cluster was last calm
+	offset      int64                // of the metadata; a broker that has applied less may not know of the last move
+	unsure      bool                 // a request for a move got no clear response, and may still take effect
+}
+
+// existing returns the partitions that a broker has reported, in order.
+func (l *ledger) existing() []partition { return sorted(l.directories) }
+
+// observe records the directories and leader epochs that a broker reports.
+func (l *ledger) observe(states map[partition]state) {
+	for p, s := range states {
+		l.directories[p] = s.directory
+		l.epochs[p] = max(l.epochs[p], s.epoch)
+	}
+}
+
+// expect records that p is about to be created, and returns true. A damaged node cannot tell whether it had the partition
+// before, so it counts as having lost it. If a majority of replicas is damaged, expect records nothing and returns false.
+func (l *ledger) expect(p partition, replicas []int32) bool {
+	g := group{sets: [][]int32{replicas}}
+	for _, node := range l.damaged {
+		g = g.afterLoss(node)
+	}
+	if g.isSafe() {
+		l.partitions[p] = g
+	}
+	return g.isSafe()
+}
+
+// recovered records that all replicas were found to be complete.
+func (l *ledger) recovered() {
+	l.damaged, l.metadata.forgot = nil, nil
+	for p, g := range l.partitions {
+		g.forgot = nil
+		l.partitions[p] = g
+	}
 }
 
 // lose records that node loses log entries of the given partitions, and of the metadata if metadata is true, and

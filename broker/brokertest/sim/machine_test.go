@@ -96,14 +96,19 @@ func (m *machine) shutDown() error {
 	return err
 }
 
+// freeze makes the disk reject all changes, until its rules are applied again.
+func (m *machine) freeze() {
+	var frozen []vfs.Rule
+	for _, op := range []vfs.Op{vfs.OpOpen, vfs.OpWrite, vfs.OpTruncate, vfs.OpRename, vfs.OpRemove, vfs.OpMkdir} {
+		frozen = append(frozen, vfs.Rule{Op: op, Error: vfs.ErrCrashed})
+	}
+	m.cluster.Faults(m.node).SetRules(frozen...)
+}
+
 // crash kills the broker immediately, even during its start.
 func (m *machine) crash(mode vfs.CrashMode, seed uint64) {
 	if m.server() == nil { // an aborted start must not clean up
-		var frozen []vfs.Rule
-		for _, op := range []vfs.Op{vfs.OpOpen, vfs.OpWrite, vfs.OpTruncate, vfs.OpRename, vfs.OpRemove, vfs.OpMkdir} {
-			frozen = append(frozen, vfs.Rule{Op: op, Error: vfs.ErrCrashed})
-		}
-		m.cluster.Faults(m.node).SetRules(frozen...)
+		m.freeze()
 	}
 	m.abortStart()
 	disk := m.cluster.Faults(m.node)

@@ -10,6 +10,8 @@ import (
 
 // TestMain makes garbage collection less frequent, because there are many short runs.
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(400)
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400)
+	}
 	os.Exit(m.Run())
 }

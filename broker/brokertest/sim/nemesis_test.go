@@ -26,6 +26,10 @@ type nemesis struct {
 	operator *operator
 	ledger   *ledger
 
+	addresses []string // of the brokers
+	written   probeLog
+	judged    bool // the history is complete
+
 	now      time.Duration // the time in the plan; it does not advance while an action runs
 	actions  []action      // pending, earliest first
 	lasting  int           // faults, or parts of them, that have not ended
@@ -89,12 +93,12 @@ func (n *nemesis) sleepUntil(at time.Duration) {
 
 // hold counts a fault as active until the returned function is called.
 func (n *nemesis) hold() (release func()) {
-	if n.lasting++; n.lasting == 1 {
+	if n.lasting++; n.lasting == 1 && !n.judged {
 		n.recorder.Add(verify.Event{Kind: verify.Kill})
 	}
 	return func() {
 		n.lastEnd = time.Now()
-		if n.lasting--; n.lasting == 0 && n.shares { // from now on, locks last unless there is a new leader
+		if n.lasting--; n.lasting == 0 && n.shares && !n.judged { // from now on, locks last unless there is a new leader
 			n.recorder.Add(verify.Event{Kind: verify.Healed, Within: time.Hour, Each: time.Hour})
 		}
 	}

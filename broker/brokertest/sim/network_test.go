@@ -59,6 +59,13 @@ func (n *network) addDelay(d direction, delay time.Duration) {
 	n.net.Slow(d.from, d.to, n.delays[d])
 }
 
+// restoreDelays applies all delays again after HealAll.
+func (n *network) restoreDelays() {
+	for d := range n.delays {
+		n.addDelay(d, 0)
+	}
+}
+
 func (n *network) setClientLatency(to time.Duration) {
 	for _, node := range n.nodes {
 		n.addDelay(direction{brokertest.HostName(node), outside}, to-n.clientLatency)

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
 // The timeout that an operator puts into a request, and how long it waits for the response.
@@ -29,12 +29,12 @@ type operator struct {
 	background sync.WaitGroup
 }
 
-func newOperator(c *brokertest.Cluster) (*operator, error) {
+func newOperator(addresses []string, network *memnet.Network) (*operator, error) {
 	versions := kversion.Stable() // limited to versions with topic names and a single group
 	versions.SetMaxKeyVersion(kmsg.Produce.Int16(), 11)
 	versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), 8)
 	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 7)
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses()...), kgo.Dialer(c.Network.Host(operatorHost).Dial),
+	client, err := kgo.NewClient(kgo.SeedBrokers(addresses...), kgo.Dialer(network.Host(operatorHost).Dial),
 		kgo.MaxVersions(versions), kgo.ProduceRequestTimeout(requestTimeout))
 	return &operator{client: client}, err
 }
@@ -63,7 +63,7 @@ func ask[R kmsg.Response](ctx context.Context, o *operator, node int32, req kmsg
 // A state is a broker's report of a partition.
 type state struct {
 	directory        string
-	leader           int32
+	leader, epoch    int32
 	replicas, inSync []int32
 	moving           bool
 }
@@ -88,7 +88,7 @@ func (o *operator) describe(ctx context.Context, node int32) (map[partition]stat
 	for _, t := range metadata.Topics {
 		for _, p := range t.Partitions {
 			name := partition{*t.Topic, p.Partition}
-			all[name] = state{fmt.Sprintf("%x-%d", t.TopicID, p.Partition), p.Leader, p.Replicas, p.ISR, moving[name]}
+			all[name] = state{fmt.Sprintf("%x-%d", t.TopicID, p.Partition), p.Leader, p.LeaderEpoch, p.Replicas, p.ISR, moving[name]}
 		}
 	}
 	return all, nil

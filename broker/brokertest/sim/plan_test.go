@@ -41,12 +41,31 @@ type workload struct {
 	mishaps  verify.Mishaps
 }
 
-// A plan contains everything that a seed determines. The same seed gives the same plan, but not the same run: Go's
-// scheduler orders simultaneous events, and brokers and clients have their own random numbers.
+// An epilogue follows when the history has been judged and the replicas compared. It has no other faults and no load,
+// so its bounds can be tight, and it may destroy records.
+type epilogue struct {
+	absence time.Duration // how long a broker is down before its return restores a majority; 0 for no such step
+	loss    kind          // how partitions lose all their copies: wiped, removed, or empty for no such step
+}
+
+// backoffTime is how long a follower must fail until Raft's pauses between its attempts can reach their maximum.
+const backoffTime = 80 * time.Second
+
+func epilogueOf(seed uint64) epilogue {
+	r := rand.New(rand.NewPCG(seed, 14))
+	short, medium := between(r, 1, 2000), between(r, 2000, 15000)
+	return epilogue{
+		absence: oneOf(r, 0, 0, 0, 0, short, short, medium, backoffTime+between(r, 1, 30000)),
+		loss:    oneOf(r, "", "", "", "", "", wiped, wiped, removed),
+	}
+}
+
+// A plan contains the choices that are drawn from a seed before the run begins.
 type plan struct {
 	seed uint64
 	world
 	workload
+	epilogue
 	faults []fault
 	end    time.Duration // when the remaining faults end, and a healthy majority must make progress alone
 }
@@ -57,12 +76,16 @@ func (p plan) String() string {
 	for _, f := range p.faults {
 		fmt.Fprintf(&s, "\n  %v", f)
 	}
-	fmt.Fprintf(&s, "\n  at %v: a healthy majority is left alone", p.end)
+	fmt.Fprintf(&s, "\n  at %v: a healthy majority is left alone\nepilogue: absence %v, loss of all copies %q", p.end, p.absence, p.loss)
 	return s.String()
 }
 
 // planOf returns the simulation plan that seed determines: the cluster's configuration, the clients and the schedule of faults.
-func planOf(seed uint64) plan { return planIn(worldOf(seed), seed) }
+func planOf(seed uint64) plan {
+	p := planIn(worldOf(seed), seed)
+	p.epilogue = epilogueOf(seed)
+	return p
+}
 
 // planIn returns a simulation plan for the cluster configuration w, with the clients and the schedule of faults drawn from seed.
 func planIn(w world, seed uint64) plan {

@@ -5,6 +5,7 @@ package sim_test
 import (
 	"flag"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"testing"
 	"time"
@@ -46,6 +47,19 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	}
 }
 
+// simulate runs p in this process, and returns its outcome. If the run hangs, it keeps its files, and panics with the
+// stacks of all goroutines.
+func simulate(t *testing.T, p plan) *outcome {
+	o := &outcome{plan: p, counts: counts{}}
+	defer time.AfterFunc(frozenTime, func() {
+		directory, err := o.keep(*keepIn)
+		debug.SetTraceback("all")
+		panic(fmt.Sprintf("seed %d does not end; the run is kept in %s (error: %v). %s", p.seed, directory, err, frozenAdvice))
+	}).Stop()
+	o.run(t, &o.log)
+	return o
+}
+
 // TestHowOftenABugIsFound enables the deliberately planted bug named by -bug, and prints how many seeds of the ordinary
 // simulation find it. It fails if none does, and is skipped without the flag.
 func TestHowOftenABugIsFound(t *testing.T) {
@@ -55,10 +69,8 @@ func TestHowOftenABugIsFound(t *testing.T) {
 	if !slices.ContainsFunc(planted.Bugs, func(b planted.Bug) bool { return b.Name == *countedBug }) {
 		t.Fatalf("there is no planted bug %q", *countedBug)
 	}
-	defer planted.Choose("")
-	planted.Choose(*countedBug)
 	found := 0
-	n := eachSeed(t, func(_ *testing.T, o *outcome) {
+	n := eachSeed(t, []string{"ONCELOG_BUG=" + *countedBug}, func(_ *testing.T, o *outcome) {
 		if len(o.anomalies) > 0 {
 			found++
 			fmt.Printf("seed %d: %s\n", o.plan.seed, namesOf(o.anomalies))

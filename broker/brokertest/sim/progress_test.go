@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,9 +25,9 @@ const (
 	sharesTopic       = "__share_group_state"
 )
 
-// progressTime is how long a partition may be stuck while a healthy majority runs. Raft retries a follower that was
-// down for long only after ten seconds.
-const progressTime = 30 * time.Second
+// progressTime is how long a partition may be stuck while a healthy majority runs. It exceeds returnTime because
+// faults have just ended: requests may still have to time out, and replicas to catch up.
+const progressTime = 15 * time.Second
 
 // drawCore returns nodes that include a healthy majority of the metadata's voters, or all nodes if there is none.
 func (n *nemesis) drawCore(random *rand.Rand) []int32 {
@@ -86,7 +87,7 @@ func (n *nemesis) awaitProgress(ctx context.Context, nodes []int32, required fun
 		var stuck []verify.Anomaly
 		waiting := false
 		states, lookErr := n.look(ctx, nodes)
-		for _, p := range sorted(n.ledger.partitions) {
+		for _, p := range n.ledger.existing() {
 			g := n.ledger.partitions[p]
 			if served[p] || !required(g) {
 				continue
@@ -96,7 +97,7 @@ func (n *nemesis) awaitProgress(ctx context.Context, nodes []int32, required fun
 			}
 			err := lookErr
 			if err == nil {
-				err = n.probe(ctx, p, states[p].leader, nodes)
+				err = n.probe(ctx, n.operator, p, states[p].leader, nodes)
 			}
 			switch {
 			case err == nil:
@@ -117,7 +118,7 @@ func (n *nemesis) awaitProgress(ctx context.Context, nodes []int32, required fun
 
 // probe tests that p accepts a write at leader, which must be one of nodes. For the offsets and transaction topics it
 // sends a request that makes the coordinator write; for the share state topic, having a leader is enough.
-func (n *nemesis) probe(ctx context.Context, p partition, leader int32, nodes []int32) error {
+func (n *nemesis) probe(ctx context.Context, o *operator, p partition, leader int32, nodes []int32) error {
 	if !slices.Contains(nodes, leader) {
 		return fmt.Errorf("its leader is %d", leader)
 	}
@@ -126,7 +127,7 @@ func (n *nemesis) probe(ctx context.Context, p partition, leader int32, nodes []
 		req := kmsg.NewPtrOffsetCommitRequest()
 		req.Group = "probe"
 		req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "sim-plain", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{}}}}
-		resp, err := ask[*kmsg.OffsetCommitResponse](ctx, n.operator, leader, req)
+		resp, err := ask[*kmsg.OffsetCommitResponse](ctx, o, leader, req)
 		if err != nil {
 			return err
 		}
@@ -134,7 +135,7 @@ func (n *nemesis) probe(ctx context.Context, p partition, leader int32, nodes []
 	case transactionsTopic:
 		req := kmsg.NewPtrInitProducerIDRequest()
 		req.TransactionalID, req.TransactionTimeoutMillis = kmsg.StringPtr("probe"), 1000
-		resp, err := ask[*kmsg.InitProducerIDResponse](ctx, n.operator, leader, req)
+		resp, err := ask[*kmsg.InitProducerIDResponse](ctx, o, leader, req)
 		if err != nil {
 			return err
 		}
@@ -142,7 +143,7 @@ func (n *nemesis) probe(ctx context.Context, p partition, leader int32, nodes []
 	case sharesTopic:
 		return nil // it has a leader, which has committed an entry; a write would change a share group
 	}
-	return n.produce(ctx, p, leader)
+	return n.produce(ctx, o, p, leader)
 }
 
 // probePrefix is the prefix of the record values that probe writes.
@@ -150,13 +151,39 @@ const probePrefix = "probe/"
 
 func isProbe(value string) bool { return strings.HasPrefix(value, probePrefix) }
 
+// A position is the place of a record.
+type position struct {
+	partition partition
+	offset    int64
+}
+
+// A probeLog numbers the records that the nemesis writes, and remembers those that its own topics have acknowledged.
+type probeLog struct {
+	mu    sync.Mutex // guards the fields while probes run concurrently
+	count int
+	late  map[string]position // by value
+}
+
+func (l *probeLog) nextValue() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.count++
+	return fmt.Sprint(probePrefix, l.count)
+}
+
+func (l *probeLog) acknowledge(value string, at position) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.late[value] = at
+}
+
 // produce sends one record to p at broker leader with acks=all. If the topic belongs to the workload of package verify,
 // the send and its acknowledgement are added to the history that is checked later.
-func (n *nemesis) produce(ctx context.Context, p partition, leader int32) error {
-	n.counts[probes]++
-	value := fmt.Sprint(probePrefix, n.counts[probes])
+func (n *nemesis) produce(ctx context.Context, o *operator, p partition, leader int32) error {
+	value := n.written.nextValue()
 	e := verify.Event{Kind: verify.Send, Process: value, Topic: p.topic, Partition: p.index, Value: value}
-	recorded := p.topic != compacted && p.topic != trimmed && p.topic != abortedTopic && p.topic != letterTopic
+	recorded := !n.judged && !p.isLate() &&
+		p.topic != compacted && p.topic != trimmed && p.topic != abortedTopic && p.topic != letterTopic
 	if recorded {
 		n.recorder.Add(e)
 	}
@@ -170,11 +197,14 @@ func (n *nemesis) produce(ctx context.Context, p partition, leader int32) error 
 	req.Topics = []kmsg.ProduceRequestTopic{
 		{Topic: p.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p.index, Records: batch.Build()}}},
 	}
-	resp, err := ask[*kmsg.ProduceResponse](ctx, n.operator, leader, req)
+	resp, err := ask[*kmsg.ProduceResponse](ctx, o, leader, req)
 	if err != nil {
 		return err
 	}
 	result := resp.Topics[0].Partitions[0]
+	if result.ErrorCode == 0 && p.isLate() {
+		n.written.acknowledge(value, position{p, result.BaseOffset})
+	}
 	if result.ErrorCode == 0 && recorded {
 		e.Kind, e.Offset = verify.Ack, result.BaseOffset
 		n.recorder.Add(e)
@@ -182,11 +212,20 @@ func (n *nemesis) produce(ctx context.Context, p partition, leader int32) error 
 	return kerr.ErrorForCode(result.ErrorCode)
 }
 
+// awaitRecovery returns anomalies unless the cluster settles, and then each partition accepts a write.
+func (n *nemesis) awaitRecovery(ctx context.Context) []verify.Anomaly {
+	missing := n.settle(ctx)
+	if len(missing) == 0 {
+		_, missing = n.awaitProgress(ctx, n.nodes(), func(group) bool { return true })
+	}
+	return missing
+}
+
 // settleTime bounds the wait until all brokers run, all moves have ended and all replicas are in sync.
 const settleTime = time.Minute
 
 // settle waits for at most settleTime until all brokers run, all partitions have leaders, no reassignment is in
-// progress and all replicas are in sync. It returns an anomaly for each remaining problem.
+// progress, all replicas are in sync and no leader epoch is lower than before. It returns an anomaly for each remaining problem.
 func (n *nemesis) settle(ctx context.Context) (missing []verify.Anomaly) {
 	for began := time.Now(); ; time.Sleep(500 * time.Millisecond) {
 		if missing = n.unsettled(ctx); len(missing) == 0 || time.Since(began) > settleTime {
@@ -209,10 +248,12 @@ func (n *nemesis) unsettled(ctx context.Context) (missing []verify.Anomaly) {
 		if err != nil {
 			return []verify.Anomaly{anomaly("stuck", "%v", err)}
 		}
-		for _, p := range sorted(n.ledger.partitions) {
+		for _, p := range n.ledger.existing() {
 			switch s := states[p]; {
 			case s.leader <= 0:
 				missing = append(missing, anomaly("stuck", "%v has no leader, says node %d: %+v", p, node, s))
+			case s.epoch < n.ledger.epochs[p]:
+				missing = append(missing, anomaly("epoch-fell", "%v must have epoch %d or higher, but node %d says %+v", p, n.ledger.epochs[p], node, s))
 			case s.moving:
 				missing = append(missing, anomaly("stuck", "the move of %v does not end, says node %d: %+v", p, node, s))
 			case len(s.inSync) < len(s.replicas):

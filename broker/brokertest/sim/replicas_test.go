@@ -22,6 +22,7 @@ import (
 // replica-differs, replica-behind for a replica that does not reach the end of the log, and replica-misplaced if the
 // nodes that hold a partition differ from the metadata.
 func (n *nemesis) compareReplicas(ctx context.Context) (found []verify.Anomaly, err error) {
+	n.ledger.unsure = false // the cluster has settled
 	states, err := n.look(ctx, n.nodes())
 	if err != nil {
 		return nil, err
@@ -30,7 +31,10 @@ func (n *nemesis) compareReplicas(ctx context.Context) (found []verify.Anomaly, 
 	time.Sleep(2 * time.Second) // followers learn of the last commit within a second
 	synctest.Wait()
 	for _, node := range n.nodes() {
-		n.cluster.Crash(node, vfs.Killed, 0)
+		n.machines[node].freeze() // or the last brokers could elect a leader while the first are killed
+	}
+	for _, node := range n.nodes() {
+		n.machines[node].crash(vfs.Killed, 0)
 	}
 	holders := map[string][]int32{} // by directory
 	for _, node := range n.nodes() {

@@ -13,14 +13,18 @@ import (
 	"github.com/oncelog/oncelog/conformance/verify"
 )
 
-// request carries out the operator action that f names: a preferred leader election, or a random reassignment that may
-// be canceled or reversed later. A failure is ignored, because the cluster may have no controller.
+// request carries out the operator action that f names: a preferred leader election, a new partition, or a random
+// reassignment that may be canceled or reversed later. A failure is ignored, because the cluster may have no controller.
 func (n *nemesis) request(ctx context.Context, f fault) {
 	if f.kind == elected {
 		n.elect(ctx)
 		return
 	}
 	n.updateLedger(ctx)
+	if f.kind == created {
+		n.createRandom(ctx, f.random())
+		return
+	}
 	targets, former := n.drawTargets(f.random()), map[partition][]int32{}
 	for p := range targets {
 		former[p] = n.ledger.partitions[p].target()
@@ -58,7 +62,7 @@ func (n *nemesis) drawTargets(random *rand.Rand) map[partition][]int32 {
 	fewest := n.fewest + random.IntN(n.brokers-n.fewest+1)
 	most := fewest + random.IntN(n.brokers-fewest+1)
 	fewest = oneOf(random, fewest, fewest, n.fewest)
-	for _, p := range sorted(n.ledger.partitions) {
+	for _, p := range n.ledger.existing() {
 		present, nodes := n.ledger.partitions[p].target(), shuffled(random, n.nodes())
 		other := slices.IndexFunc(nodes, func(node int32) bool { return !slices.Contains(present, node) })
 		switch {

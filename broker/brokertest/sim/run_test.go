@@ -9,7 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"os"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -41,22 +40,16 @@ type outcome struct {
 	counts    counts
 	history   verify.History
 	log       logBuffer // of the brokers and the nemesis
+
+	repeatable bool // the seed gives this run again
 }
 
-// simulate runs the cluster, clients and faults of p in a synctest bubble, and returns the anomalies found, with the
-// history, event counts and log.
-func simulate(t *testing.T, p plan) *outcome {
-	t.Helper()
-	o := &outcome{plan: p, counts: counts{}}
-	var out io.Writer = &o.log
-	if *oneSeed != 0 { // print immediately, because a broker that panics ends the process
-		fmt.Println(p)
-		out = io.MultiWriter(out, os.Stdout)
-	}
-	defer time.AfterFunc(frozenTime, o.reportFrozen).Stop()
+// run runs the cluster, clients and faults of o.plan in a synctest bubble, and sets the anomalies, the history and the
+// counts. It writes the log to out.
+func (o *outcome) run(t *testing.T, out io.Writer) {
 	synctest.Test(t, func(t *testing.T) {
 		logger := slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: logLevel}))
-		n := newNemesis(t, p, logger, o.counts)
+		n := newNemesis(t, o.plan, logger, o.counts)
 		defer n.operator.close()
 		o.anomalies = n.play(t.Context())
 		o.anomalies = append(o.anomalies, n.problems...)
@@ -65,8 +58,6 @@ func simulate(t *testing.T, p plan) *outcome {
 			m.crash(vfs.Killed, 0)
 		}
 	})
-	o.countEvents()
-	return o
 }
 
 // newNemesis starts the cluster that p describes, and returns the fault injector for it, which counts events in counted.
@@ -76,17 +67,22 @@ func newNemesis(t *testing.T, p plan, logger *slog.Logger, counted counts) *neme
 		founders = 1
 	}
 	c := brokertest.StartCluster(t, founders, brokertest.Options{Properties: p.properties(), Racks: p.brokerRacks(), Logger: logger})
+	var problems []verify.Anomaly
 	for range p.brokers - founders {
-		c.Add(t)
+		began := time.Now()
+		if node := c.Add(t); time.Since(began) > returnTime {
+			problems = append(problems, anomaly("slow-join", "node %d joins only after %v", node, time.Since(began)))
+		}
 	}
-	operator, err := newOperator(c)
+	operator, err := newOperator(c.Addresses(), c.Network)
 	if err != nil {
 		t.Fatal(err)
 	}
 	n := &nemesis{
 		plan: p, cluster: c, recorder: verify.NewRecorder(), logger: logger.With("by", "nemesis"), counts: counted,
 		network: newNetwork(c.Network, p), machines: map[int32]*machine{}, operator: operator,
-		ledger: &ledger{partitions: map[partition]group{}, directories: map[partition]string{}},
+		ledger:    &ledger{partitions: map[partition]group{}, directories: map[partition]string{}, epochs: map[partition]int32{}},
+		addresses: c.Addresses(), problems: problems, written: probeLog{late: map[string]position{}},
 	}
 	for _, node := range p.nodes() {
 		n.machines[node] = newMachine(c, node, p.diskDelays(), n.logger)
@@ -111,22 +107,50 @@ func (n *nemesis) play(ctx context.Context) (found []verify.Anomaly) {
 		found = n.leaveMajorityAlone(ctx)
 	}
 	c.load.Calm()
-	missing := n.settle(ctx)
-	if len(missing) == 0 {
-		_, missing = n.awaitProgress(ctx, n.nodes(), func(group) bool { return true })
-	}
-	if len(missing) > 0 {
+	if missing := n.awaitRecovery(ctx); len(missing) > 0 {
 		abandon()
 		n.logger.Info("the clients are abandoned", "error", errors.Join(c.stopSides(), c.load.Finish(working)))
 		return append(found, missing...)
 	}
 	defer time.AfterFunc(finishTime, abandon).Stop()
 	found = append(found, n.judge(working, c)...)
-	found = append(found, n.settle(ctx)...)
+	n.judged = true
 	n.countFollowerReads()
+	found = append(found, n.checkReplicas(ctx)...)
+	if len(found) > 0 {
+		return found
+	}
+	return n.playEpilogue(ctx)
+}
+
+// checkReplicas waits for the cluster to settle, reads the nemesis' topics, kills all brokers and compares their replicas.
+func (n *nemesis) checkReplicas(ctx context.Context) []verify.Anomaly {
+	found := append(n.settle(ctx), n.readLateTopics(ctx)...)
 	different, err := n.compareReplicas(ctx)
 	n.check("compare the replicas", err)
 	return append(found, different...)
+}
+
+// playEpilogue runs the steps of the plan's epilogue, and returns the anomalies of the first one that fails.
+func (n *nemesis) playEpilogue(ctx context.Context) []verify.Anomaly {
+	if n.epilogue == (epilogue{}) {
+		return nil
+	}
+	n.logger.Info("the epilogue begins")
+	n.ledger.recovered()
+	steps := []func(context.Context) []verify.Anomaly{n.startAll, n.settle}
+	if n.absence > 0 {
+		steps = append(steps, n.returnToMajority, n.settle)
+	}
+	if n.loss != "" {
+		steps = append(steps, n.loseAllCopies)
+	}
+	for _, step := range steps {
+		if found := step(ctx); len(found) > 0 {
+			return found
+		}
+	}
+	return n.checkReplicas(ctx)
 }
 
 // finishTime bounds how long the clients may take to finish in a cluster without faults.
@@ -174,12 +198,15 @@ func (n *nemesis) dialOutside(ctx context.Context, network, address string) (net
 	return c, err
 }
 
-func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
-	dial := n.dialOutside
-	c = &clients{options: []kgo.Opt{
-		kgo.SeedBrokers(n.cluster.Addresses()...), kgo.Dialer(dial), kgo.MetadataMinAge(100 * time.Millisecond),
+func (n *nemesis) clientOptions() []kgo.Opt {
+	return []kgo.Opt{
+		kgo.SeedBrokers(n.addresses...), kgo.Dialer(n.dialOutside), kgo.MetadataMinAge(100 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond }), kgo.RequestRetries(1000), kgo.ProducerLinger(0),
-	}}
+	}
+}
+
+func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
+	c = &clients{options: n.clientOptions()}
 	if n.aborts {
 		a, err := newAborter(ctx, n.seed, c.options)
 		if err != nil {
@@ -206,7 +233,7 @@ func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
 	}
 	c.load, err = verify.Start(ctx, n.recorder, verify.Options{
 		Brokers: n.cluster.Addresses(), TransactionTimeout: transactionTimeout, Settle: 15 * time.Second, Seed: n.seed, Name: "sim",
-		Dial: dial, Pace: 80, Mishaps: n.mishaps, Shares: n.shares, Lock: recordLock, Upgrades: n.upgrades,
+		Dial: n.dialOutside, Pace: 80, Mishaps: n.mishaps, Shares: n.shares, Lock: recordLock, Upgrades: n.upgrades,
 		Racks: n.clientRacks(), NoDeadLetters: n.seed%5 == 0,
 		Only: func(process string) bool {
 			return slices.Contains(n.clients, process) || slices.Contains(groupMembers, process)

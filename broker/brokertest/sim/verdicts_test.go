@@ -69,3 +69,43 @@ func TestAMissingReplicaIsMisplaced(t *testing.T) {
 		}
 	})
 }
+
+func TestAMajorityThatReturnsLateIsSlow(t *testing.T) {
+	for delay, want := range map[time.Duration]string{0: "", returnTime: "slow-return", 2 * progressTime: "stuck"} {
+		withOnePartition(t, func(t *testing.T, n *nemesis) {
+			n.machines[3].crash(vfs.Killed, 0)
+			heal := n.network.cut(linksOf(fault{kind: cutOff, node: 1}, []int32{1, 2})[0])
+			defer time.AfterFunc(delay, heal).Stop()
+			if found := n.awaitPromptProgress(t.Context(), []int32{1, 2}); namesOf(found) != want {
+				t.Errorf("a majority after %v: found %v, want %q", delay, found, want)
+			}
+			n.cluster.Network.HealAll()
+		})
+	}
+}
+
+func TestAnEpochBelowAnEarlierOneFell(t *testing.T) {
+	withOnePartition(t, func(t *testing.T, n *nemesis) {
+		if found := n.settle(t.Context()); found != nil {
+			t.Errorf("with the same epoch: found %v", found)
+		}
+		n.ledger.epochs[partition{"t", 0}]++
+		if found := n.settle(t.Context()); namesOf(found) != "epoch-fell" {
+			t.Errorf("found %v, want epoch-fell", found)
+		}
+	})
+}
+
+func TestAMissingRecordOfANewTopicIsUnreadable(t *testing.T) {
+	withOnePartition(t, func(t *testing.T, n *nemesis) {
+		p := n.nextTopic()
+		n.create(t.Context(), p, n.nodes())
+		if found := n.requireNewWork(t.Context()); found != nil || len(n.written.late) < 2 {
+			t.Errorf("found %v after the writes %v", found, n.written.late)
+		}
+		n.written.acknowledge("never stored", position{p, 0})
+		if found := n.readLateTopics(t.Context()); len(found) != 1 || namesOf(found) != "unreadable" {
+			t.Errorf("found %v, want one unreadable record", found)
+		}
+	})
+}
