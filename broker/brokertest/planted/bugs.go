@@ -1,7 +1,9 @@
 package planted
 
+import "slices"
+
 // Bugs lists every bug.
-var Bugs = append(brokerBugs, replicationBugs...)
+var Bugs = slices.Concat(brokerBugs, replicationBugs, returnBugs)
 
 // brokerBugs starts with the bugs that the simulation finds. The others are left to rules of the conformance suite,
 // because no client of the simulation uses the features that they break.

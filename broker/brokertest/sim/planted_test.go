@@ -90,6 +90,9 @@ func planFor(name string, seed uint64) plan {
 	switch name {
 	case "none":
 		p.shares = seed%2 == 0
+		if seed == 3 {
+			p.onlyEpilogue(epilogue{absence: backoffTime, loss: wiped})
+		}
 		if seed == 5 {
 			p.deposeEach()
 		}
@@ -120,10 +123,22 @@ func planFor(name string, seed uint64) plan {
 		p.end = 4 * time.Second
 	case "follower-beyond-commit":
 		return minorityPlan(seed)
+	case "epoch-restarted":
+		p.onlyEpilogue(epilogue{loss: wiped})
+	case "creation-missed":
+		p.onlyEpilogue(epilogue{absence: time.Second})
+	case "return-unnoticed":
+		p.onlyEpilogue(epilogue{absence: backoffTime + time.Duration(seed%16)*3*time.Second})
 	case "fence-ignored":
 		p.deposeEach()
 	}
 	return p
+}
+
+// onlyEpilogue replaces p's faults with the epilogue e.
+func (p *plan) onlyEpilogue(e epilogue) {
+	p.faults, p.end = nil, time.Second
+	p.epilogue = e
 }
 
 // deposeEach replaces p's workload and faults with a schedule that cuts off each node in turn, long enough for groups
