@@ -188,10 +188,14 @@ const followerRecheck = 5 * time.Second
 
 func (t *groupTransport) appendOnce(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	response, err := awaitResponse(t, func(done func(*raft.AppendEntriesResponse, error)) { t.sendAppend(id, args, done) })
-	if err == nil {
-		*resp = *response
+	if err != nil {
+		return err
 	}
-	return err
+	*resp = *response
+	if len(args.Entries) == 0 && args.PrevLogEntry == 0 {
+		t.signalFollowerOpened() // a follower that learns of its leader from a heartbeat sends no query
+	}
+	return nil
 }
 
 // nextFollowerOpened returns a channel that is closed when a follower next opens the
