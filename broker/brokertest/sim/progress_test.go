@@ -253,7 +253,7 @@ func (n *nemesis) unsettled(ctx context.Context) (missing []verify.Anomaly) {
 			case s.leader <= 0:
 				missing = append(missing, anomaly("stuck", "%v has no leader, says node %d: %+v", p, node, s))
 			case s.epoch < n.ledger.epochs[p]:
-				missing = append(missing, anomaly("epoch-fell", "%v must have epoch %d or higher, but node %d says %+v", p, n.ledger.epochs[p], node, s))
+				missing = append(missing, anomaly("epoch-fell", "%v is below epoch %d, says node %d: %+v", p, n.ledger.epochs[p], node, s))
 			case s.moving:
 				missing = append(missing, anomaly("stuck", "the move of %v does not end, says node %d: %+v", p, node, s))
 			case len(s.inSync) < len(s.replicas):
