@@ -125,7 +125,7 @@ image: ## build the container image, for amd64 and arm64
 packages: ## build the packages for Python, JavaScript and Java into dist/packages, and print how to install them
 	tools/packages/build.sh $(or $(ONLY),pypi npm maven)
 
-test-packages: ## build these packages, and test them with the steps of docs/testing.md; ALL=1 adds the slow tests
+test-packages: ## build these packages, and test them with the steps of docs/guides/testing.md; ALL=1 adds the slow tests
 	tools/packages/test.sh $(or $(ONLY),pypi npm maven go)
 
 site: ## build the playground, a page with the broker inside, into dist/site
@@ -167,14 +167,14 @@ waits: build ## check with real clients that oncelog wait is never early, and th
 followers: build ## check that real clients go on when their follower fails, and that dead letters arrive
 	tools/followers/run.sh $(FOLLOWERS)
 
-frameworks: build ## have oncelog try judge the programs of examples/frameworks, and write docs/frameworks.md
+frameworks: build ## have oncelog try judge the programs of examples/frameworks, and write docs/results/frameworks.md
 	cd tools && $(GO) run ./frameworks -again "$(AGAIN)"
 
 test-patterns: build ## check the verdicts of oncelog try on ten programs of examples/patterns, and a few of make family
 	tools/patterns/run.sh test
 	cd tools && $(GO) test -count=1 -parallel 8 -timeout 30m -run '^TestVerdicts$$' -v ./try/family -oncelog $(CURDIR)/bin/oncelog
 
-patterns: build ## have oncelog try judge the programs of examples/patterns, and write docs/patterns.md
+patterns: build ## have oncelog try judge the programs of examples/patterns, and write docs/results/patterns.md
 	tools/patterns/run.sh -only "$(ONLY)" $(if $(JOBS),-jobs $(JOBS))
 
 soak: site ## run demos and faults in the playground for ten minutes, and measure the tab's memory
@@ -244,13 +244,13 @@ idle3: ## measure the CPU time of three brokers with 1,000 unused partitions
 conform: ## run the conformance suite against BROKERS
 	$(GO) test -count=1 ./conformance -args -brokers $(BROKERS)
 
-matrix: build ## run the conformance suite against oncelog, Kafka and two mocks; write docs/conformance-matrix.md
+matrix: build ## run the conformance suite against oncelog, Kafka and two mocks; write docs/results/conformance-matrix.md
 	tools/matrix.sh
 
-interop: build ## run client libraries in several languages, with the same steps each; write the table of docs/works-with.md
+interop: build ## run client libraries in several languages, with the same steps each; write the table of docs/results/works-with.md
 	tools/interop/run
 
-explanations: build ## check oncelog why and the page against what happened to those clients; write docs/explanations.md
+explanations: build ## check oncelog why and the page against what happened to those clients; write docs/results/explanations.md
 	cd tools && $(GO) run ./interop/explanations -only '$(value ONLY)' $(if $(JOBS),-jobs $(JOBS)) $(if $(V),-v) $(if $(PROGRAM),-program $(abspath $(PROGRAM)))
 
 registry: build ## write and read records with client libraries for schema registries

@@ -8,7 +8,7 @@ import (
 )
 
 // apis returns the table of all supported APIs with their lowest and highest versions. ApiVersions, the dispatcher,
-// docs/apis.md and the sweep test all derive from it.
+// docs/reference/apis.md and the sweep test all derive from it.
 func (b *Broker) apis() []protocol.API {
 	return []protocol.API{
 		protocol.OnReply(0, 13, resetProduceRequest, b.produce), // v0-2 are advertised but not served (KAFKA-18659)

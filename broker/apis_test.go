@@ -94,10 +94,10 @@ func TestEveryVersionIsAnswered(t *testing.T) {
 	}
 }
 
-// The table in docs/apis.md lists exactly the APIs and versions that the broker serves. -golden rewrites it.
+// The table in docs/reference/apis.md lists exactly the APIs and versions that the broker serves. -golden rewrites it.
 func TestAPIPage(t *testing.T) {
 	b, _ := open(t, nil)
-	const name = "../docs/apis.md"
+	const name = "../docs/reference/apis.md"
 	have, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/testutil"
 )
 
-// TestReferencePageOfMetrics checks that docs/metrics.md lists all metrics of a broker; -golden rewrites it.
+// TestReferencePageOfMetrics checks that docs/reference/metrics.md lists all metrics of a broker; -golden rewrites it.
 func TestReferencePageOfMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		families, err := registryWithAllSeries(t).Gather()
@@ -31,7 +31,7 @@ func TestReferencePageOfMetrics(t *testing.T) {
 			kind := strings.ToLower(family.GetType().String())
 			table += fmt.Sprintf("| `%s` | %s | %s | %s |\n", family.GetName(), kind, strings.Join(labels, ", "), family.GetHelp())
 		}
-		testutil.CheckPage(t, "../docs/metrics.md", table, *golden)
+		testutil.CheckPage(t, "../docs/reference/metrics.md", table, *golden)
 
 		// A metric with labels is gathered only after its first use, so the source shows whether one is missing.
 		names := regexp.MustCompile(`"((?:kafka|oncelog)_[a-z_]+)"|per(?:Topic|Group)\((?:kafka\+)?"([a-z_]+)"`)

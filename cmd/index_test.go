@@ -12,7 +12,7 @@ func TestTheIndexLinksEveryPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, pattern := range []string{"*.md", "*/README.md"} {
+	for _, pattern := range []string{"*.md", "*/*.md", "*/*/README.md"} {
 		pages, err := filepath.Glob(filepath.Join("../docs", pattern))
 		if err != nil || len(pages) == 0 {
 			t.Fatalf("no page matches docs/%s: %v", pattern, err)

@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-const promisesPage = "../docs/promises.md"
+const promisesPage = "../docs/concepts/promises.md"
 
 // The page has this many numbered guarantees, and after them this many named rules.
 const (
@@ -33,7 +33,7 @@ var (
 	promiseHead = regexp.MustCompile(`^([^*]+)\*\* \(([^)]+)\)\. `)
 )
 
-// promises parses docs/promises.md and returns the documented guarantees in order, each with its conditions and tests.
+// promises parses docs/concepts/promises.md and returns the documented guarantees in order, each with its conditions and tests.
 func promises(t *testing.T) (rows []promise) {
 	t.Helper()
 	page, err := os.ReadFile(promisesPage)

@@ -9,7 +9,7 @@ import (
 
 // The applied file records up to which entry the log was committed and applied, so that the next start need not replay
 // the earlier entries. It holds a Boundary and is written without a sync: a stale or missing file only makes the start
-// read more. docs/format/log.md describes the layout.
+// read more. docs/internals/format/log.md describes the layout.
 
 const (
 	appliedFile  = "applied"

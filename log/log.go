@@ -35,7 +35,7 @@
 //	files.go              file names and shared file handles
 //
 // File formats: index.go, sidecar.go, meta.go, snapshot.go, applied.go, seal.go, flush.go.
-// They are described in docs/format.
+// They are described in docs/internals/format.
 package log
 
 import (

@@ -19,7 +19,7 @@ const formatText = "oncelog partition log 1\n"
 
 // Open opens or creates the partition log in dir. It checks the entries of the segments that are not known to be
 // flushed, usually only the active one, and truncates the log at the first entry that is missing or damaged; see
-// docs/format/log.md.
+// docs/internals/format/log.md.
 //
 // Errors: ErrNewerFormat, ErrCorrupt if synced data is damaged, file system errors.
 func Open(dir string, cfg Config, opts Options) (*Log, error) {

@@ -25,7 +25,7 @@ import (
 // Rows of batches are truncated without a copy, because recovery rebuilds them. So there is usually nothing to copy,
 // and a start needs no free disk space.
 //
-// A crash between these steps leaves the mark or the copy, and Open resumes from there. See docs/format/log.md.
+// A crash between these steps leaves the mark or the copy, and Open resumes from there. See docs/internals/format/log.md.
 
 // Layout of the optional data after the flushed point in the flushed file.
 const (

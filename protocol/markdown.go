@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Markdown returns the keys and versions that t serves as a Markdown table, as in docs/apis.md.
+// Markdown returns the keys and versions that t serves as a Markdown table, as in docs/reference/apis.md.
 func Markdown(t *Table) string {
 	var b strings.Builder
 	b.WriteString("| key | API | versions | flexible from |\n|---:|---|---|---|\n")

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/budget"
 )
 
-// A Table is the set of APIs that one kind of listener serves. The ApiVersions response, the dispatcher, docs/apis.md
+// A Table is the set of APIs that one kind of listener serves. The ApiVersions response, the dispatcher, docs/reference/apis.md
 // and the sweep test are derived from it.
 //
 // It must be built and capped before the first call to Serve. After that it is read-only and safe for concurrent use.

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Sizes and timeout of the call with which followers renew their read leases; docs/format/peer.md describes its
+// Sizes and timeout of the call with which followers renew their read leases; docs/internals/format/peer.md describes its
 // encoding. An earlier release responds with an error, so its followers get no lease.
 
 const (

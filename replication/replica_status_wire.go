@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 )
 
-// Sizes and limits of the status call between nodes. docs/format/peer.md describes its encoding.
+// Sizes and limits of the status call between nodes. docs/internals/format/peer.md describes its encoding.
 //
 // A query names each group by its topic id and partition. To request the long form of the
 // response, it begins with a group that does not exist, longFormID. An earlier release

@@ -17,7 +17,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// Layout of the slot file; see docs/format/slots.md.
+// Layout of the slot file; see docs/internals/format/slots.md.
 const (
 	slotFileName        = "raft.slots"
 	slotMagic           = "OLSL"

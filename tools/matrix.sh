@@ -1,6 +1,6 @@
 #!/bin/bash
 # matrix.sh [FOLDER]: the conformance suite against oncelog (one node and three), Apache Kafka, kfake and librdkafka's mock cluster, one
-# after the other, and docs/conformance-matrix.md from what they answered. Needs bin/oncelog (make build), java, mvn, go and python3; the
+# after the other, and docs/results/conformance-matrix.md from what they answered. Needs bin/oncelog (make build), java, mvn, go and python3; the
 # reports stay in FOLDER. Environment: PORT (30400; Kafka takes the next five too), KAFKAS ("version transaction.version"; several with
 # commas between).
 set -eu
@@ -70,7 +70,7 @@ oncelog conformance run -b HOST:9092 --yes-this-cluster --md result.md   # a bro
 
 - **If the last line says `0 failed`, the broker keeps the rules of all cases that passed.** Skipped cases need something that it does not offer. Cases that were `not run` say nothing: the broker stopped before them.
 - Each line with `FAIL` is a rule that the broker breaks. `oncelog conformance explain txn/zombie/3` shows what this case sends, and what Apache Kafka answers.
-- If clients must log in, add `--command-config FILE`, with the same settings as for Kafka's own commands. [`oncelog verify run`](verify.md) also tests what the broker does when clients are killed or disconnected.
+- If clients must log in, add `--command-config FILE`, with the same settings as for Kafka's own commands. [`oncelog verify run`](../reference/verify.md) also tests what the broker does when clients are killed or disconnected.
 
 ## Results
 
@@ -80,4 +80,4 @@ The mock cluster supports only a few requests, and accepts any sequence number. 
 
 HEAD
   "$oncelog" conformance matrix "${columns[@]}"; } >"$scratch/matrix.md"
-cp "$scratch/matrix.md" "$root/docs/conformance-matrix.md"
+cp "$scratch/matrix.md" "$root/docs/results/conformance-matrix.md"

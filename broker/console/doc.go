@@ -16,7 +16,7 @@
 //	                            Oncelog-Gap: true means that older ones are missing.
 //	                            404 if State.Live is false
 //	GET  /api/find              server-sent events: the records of ?topic= that match ?q=, newest first, with progress and an end
-//	                            that reports how much was searched; ?follow=true continues with new records. docs/api.md has the details
+//	                            that reports how much was searched; ?follow=true continues with new records. docs/reference/api.md has the details
 //	GET  /api/record            the whole FoundRecord at ?topic=&partition=&offset=
 //	*    /api/faults, /api/hits the rules of package fault, where the broker was started with faults
 //	                            "hold api=Produce times=all" holds requests until they are released one by one, by

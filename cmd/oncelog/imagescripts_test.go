@@ -13,10 +13,10 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
-// For each call of Kafka's scripts that docs/containers.md lists, the image prints the replacement from that page, and
+// For each call of Kafka's scripts that docs/guides/containers.md lists, the image prints the replacement from that page, and
 // the replacement can be run twice.
 func TestImagePrintsWhatReplacesKafkasScripts(t *testing.T) {
-	page, err := os.ReadFile("../../docs/containers.md")
+	page, err := os.ReadFile("../../docs/guides/containers.md")
 	if err != nil {
 		t.Fatal(err)
 	}

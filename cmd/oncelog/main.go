@@ -2,7 +2,7 @@
 // a durable broker, and client commands that work with any Kafka-compatible broker.
 //
 // This package only assembles the program: main.go lists the commands, and version.go has the smallest one. The others
-// are in families below internal, around the package cli; docs/ARCHITECTURE.md lists them. The tests here start the
+// are in families below internal, around the package cli; docs/internals/ARCHITECTURE.md lists them. The tests here start the
 // whole program.
 package main
 

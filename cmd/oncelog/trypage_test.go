@@ -8,12 +8,12 @@ import (
 	"testing"
 )
 
-// TestTryPage checks that the shell commands of the tutorial in docs/try.md succeed and print the expected verdict: the
+// TestTryPage checks that the shell commands of the tutorial in docs/reference/try.md succeed and print the expected verdict: the
 // example program has no delivery guarantee.
 func TestTryPage(t *testing.T) {
 	long(t)
 	t.Parallel()
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "try.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "try.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

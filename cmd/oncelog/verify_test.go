@@ -211,10 +211,10 @@ func TestVerifyRunRefuses(t *testing.T) {
 	}
 }
 
-// verify check gives each example history in docs/verify.md the verdict that the document states.
+// verify check gives each example history in docs/reference/verify.md the verdict that the document states.
 func TestHistoriesOfTheManual(t *testing.T) {
 	t.Parallel()
-	manual, err := os.ReadFile(filepath.Join("..", "..", "docs", "verify.md"))
+	manual, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "verify.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -48,16 +48,16 @@ func TestBillsEachOrderOnce(t *testing.T) {
 	}
 }
 
-// docs/testing.md shows the current source of TestBillsEachOrder, the line that TestBillsEachOrderOnce adds, and
+// docs/guides/testing.md shows the current source of TestBillsEachOrder, the line that TestBillsEachOrderOnce adds, and
 // the content of shop.jsonl.
 func TestPageShowsTheFirstTest(t *testing.T) {
-	page, err := os.ReadFile("../../docs/testing.md")
+	page, err := os.ReadFile("../../docs/guides/testing.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	data, err := os.ReadFile("../testing/shop.jsonl")
 	if err != nil || !strings.Contains(string(page), "```json\n"+string(data)+"```\n") {
-		t.Errorf("docs/testing.md does not show examples/testing/shop.jsonl, %v", err)
+		t.Errorf("docs/guides/testing.md does not show examples/testing/shop.jsonl, %v", err)
 	}
 	source, err := os.ReadFile("first_test.go")
 	if err != nil {
@@ -66,11 +66,11 @@ func TestPageShowsTheFirstTest(t *testing.T) {
 	_, after, _ := strings.Cut(string(source), "func TestBillsEachOrder")
 	body, _, _ := strings.Cut(after, "\n}\n")
 	if !strings.Contains(string(page), "```go\nfunc TestBillsEachOrder"+body+"\n}\n```\n") {
-		t.Error("docs/testing.md shows another version of TestBillsEachOrder; copy it from first_test.go")
+		t.Error("docs/guides/testing.md shows another version of TestBillsEachOrder; copy it from first_test.go")
 	}
 	const fault = "server.Fault(t, \"lose-answer api=Produce topic=receipts\")\n"
 	withFault := "func TestBillsEachOrderOnce" + strings.Replace(body, "defer ", fault+"\tdefer ", 1)
 	if !strings.Contains(string(page), "```go\n"+fault+"```\n") || !strings.Contains(string(source), withFault) {
-		t.Error("docs/testing.md does not show how TestBillsEachOrderOnce differs from TestBillsEachOrder")
+		t.Error("docs/guides/testing.md does not show how TestBillsEachOrderOnce differs from TestBillsEachOrder")
 	}
 }

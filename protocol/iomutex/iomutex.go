@@ -1,4 +1,4 @@
-// Package iomutex provides the mutex that oncelog may hold during disk and network I/O. docs/ARCHITECTURE.md has the rules for locks.
+// Package iomutex provides the mutex that oncelog may hold during disk and network I/O. docs/internals/ARCHITECTURE.md has the rules for locks.
 //
 // The mutex is a channel for two reasons. A caller can stop waiting when its context ends. And in a testing/synctest bubble, a
 // goroutine that waits for a channel is durably blocked, so virtual time advances while the holder waits for a simulated disk; a

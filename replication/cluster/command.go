@@ -12,7 +12,7 @@ import (
 const commandVersion = 1
 
 // A command is one record of the metadata log; exactly one of its pointers is set. It holds everything that its effect
-// depends on, so that every node computes the same state. The format is described in docs/format/metadata.md.
+// depends on, so that every node computes the same state. The format is described in docs/internals/format/metadata.md.
 type command struct {
 	Version int `json:"v"`
 

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// examples returns a command of each kind, as shown in docs/format/metadata.md.
+// examples returns a command of each kind, as shown in docs/internals/format/metadata.md.
 func examples() []command {
 	value := "1000"
 	name := "c1"
@@ -170,9 +170,9 @@ func TestUUID(t *testing.T) {
 	}
 }
 
-// TestFormatPage checks that docs/format/metadata.md contains the encoding of every example command.
+// TestFormatPage checks that docs/internals/format/metadata.md contains the encoding of every example command.
 func TestFormatPage(t *testing.T) {
-	page, err := os.ReadFile("../../docs/format/metadata.md")
+	page, err := os.ReadFile("../../docs/internals/format/metadata.md")
 	if err != nil {
 		t.Fatal(err)
 	}

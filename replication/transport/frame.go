@@ -42,7 +42,7 @@ const (
 func (c class) String() string { return [...]string{"control", "data", "visit"}[c] }
 
 // A frame consists of the length of the rest (4 bytes), the kind (1), the request id (8), the group (24) and the body.
-// docs/format/peer.md describes the layout.
+// docs/internals/format/peer.md describes the layout.
 const (
 	headerSize = 4 + 1 + 8 + groupSize
 	groupSize  = 16 + 4 + 4

@@ -57,7 +57,7 @@ func TestAProgramThatStopsHasChanged(t *testing.T) {
 	}
 }
 
-// TestThePageIsOfTheseVerdicts checks that docs/frameworks.md and the README's table of frameworks match the stored
+// TestThePageIsOfTheseVerdicts checks that docs/results/frameworks.md and the README's table of frameworks match the stored
 // results of oncelog try.
 func TestThePageIsOfTheseVerdicts(t *testing.T) {
 	root := filepath.Join("..", "..")
@@ -69,9 +69,9 @@ func TestThePageIsOfTheseVerdicts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := os.ReadFile(filepath.Join(root, "docs", "frameworks.md"))
+	got, err := os.ReadFile(filepath.Join(root, "docs", "results", "frameworks.md"))
 	if err != nil || string(got) != want {
-		t.Errorf("docs/frameworks.md is not what make frameworks writes (%v)", err)
+		t.Errorf("docs/results/frameworks.md is not what make frameworks writes (%v)", err)
 	}
 	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
 	if err != nil {
@@ -84,7 +84,7 @@ func TestThePageIsOfTheseVerdicts(t *testing.T) {
 	}
 	for line := range strings.SplitSeq(table, "\n") {
 		if !slices.ContainsFunc(rowsOf(all), func(r row) bool { return r.short() == line }) {
-			t.Errorf("the README says %q, and docs/frameworks.md does not", line)
+			t.Errorf("the README says %q, and docs/results/frameworks.md does not", line)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-// Command frameworks runs oncelog try on the programs of examples/frameworks, and writes docs/frameworks.md.
+// Command frameworks runs oncelog try on the programs of examples/frameworks, and writes docs/results/frameworks.md.
 //
 // Each verdict is stored beside its program immediately, so an interrupted run continues where it stopped.
 //
@@ -30,7 +30,7 @@ func main() {
 }
 
 // run runs oncelog try on the example programs that have no verdict yet or, if again is not empty, on the frameworks
-// that it names. It then writes docs/frameworks.md. A framework that fails does not stop the others.
+// that it names. It then writes docs/results/frameworks.md. A framework that fails does not stop the others.
 func run(root string, again []string) error {
 	root, err := filepath.Abs(root)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"text/template"
 )
 
-// page is docs/frameworks.md without its table.
+// page is docs/results/frameworks.md without its table.
 //
 //go:embed page.md.tmpl
 var page string
@@ -49,13 +49,13 @@ func (j judged) Verdict() string {
 	return j.Guarantee + " so far"
 }
 
-// writePage writes docs/frameworks.md with the table of all frameworks that have verdicts.
+// writePage writes docs/results/frameworks.md with the table of all frameworks that have verdicts.
 func writePage(root string, all []*framework) error {
 	text, err := render(all)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(root, "docs", "frameworks.md"), []byte(text), 0o644)
+	return os.WriteFile(filepath.Join(root, "docs", "results", "frameworks.md"), []byte(text), 0o644)
 }
 
 // rowsOf returns a table row for each framework that has verdicts.

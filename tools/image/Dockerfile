@@ -15,7 +15,7 @@ ARG CREATED
 LABEL org.opencontainers.image.title="oncelog" \
       org.opencontainers.image.description="A Kafka-compatible broker that shows what its delivery guarantees do" \
       org.opencontainers.image.source="https://github.com/$REPOSITORY" \
-      org.opencontainers.image.documentation="https://github.com/$REPOSITORY/blob/main/docs/containers.md" \
+      org.opencontainers.image.documentation="https://github.com/$REPOSITORY/blob/main/docs/guides/containers.md" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="$VERSION" \
       org.opencontainers.image.revision="$REVISION" \

@@ -28,5 +28,5 @@ cd "$root/tools"
 if [ "$mode" = record ]; then
   go run ./kafka/golden "${replace[@]}" record "$scratch/raw.txt" "$golden/kafka.txt"
 else
-  go run ./kafka/golden "${replace[@]}" "$mode" "$scratch/raw.txt" "$golden/kafka.txt" "$golden/oncelog.txt" "$root/docs/differences.md"
+  go run ./kafka/golden "${replace[@]}" "$mode" "$scratch/raw.txt" "$golden/kafka.txt" "$golden/oncelog.txt" "$root/docs/reference/differences.md"
 fi

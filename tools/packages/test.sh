@@ -1,10 +1,10 @@
 #!/bin/bash
-# test.sh [pypi] [npm] [maven] [go]: builds the packages, and tests each one outside the checkout. It does what docs/testing.md says, with a
+# test.sh [pypi] [npm] [maven] [go]: builds the packages, and tests each one outside the checkout. It does what docs/guides/testing.md says, with a
 # correct service and with faulty ones, runs the command that the package brings, and checks that the broker ends with the test runner.
 # Environment: that of build.sh. ALL=1 adds the slow tests: more test runners and frameworks, and the installation from a git URL.
 set -euo pipefail
 . "$(dirname "$0")/settings.sh"
-export page=$root/docs/testing.md works=$root/tools/release/works.sh examples=$root/examples/testing
+export page=$root/docs/guides/testing.md works=$root/tools/release/works.sh examples=$root/examples/testing
 
 # snippet LANGUAGE TITLE [N]: the first or the Nth example in that language below that title of the page.
 snippet() {

@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// billing is the program in the pictures of docs/try.md. It loses some records and duplicates others.
+// billing is the program in the pictures of docs/reference/try.md. It loses some records and duplicates others.
 const billing = `oncelog consume orders --group billing --format '%k paid\n' -b "$KAFKA_BOOTSTRAP_SERVERS" |
   oncelog produce receipts -b "$KAFKA_BOOTSTRAP_SERVERS"
 `
@@ -39,7 +39,7 @@ func tried(t *testing.T) page {
 }
 
 // The HTML report of oncelog try is readable, fits the window and shows both a lost and a duplicated record, in each
-// width and color scheme and on a phone. The test keeps a picture of its beginning for docs/try.md.
+// width and color scheme and on a phone. The test keeps a picture of its beginning for docs/reference/try.md.
 func TestATryIsReadable(t *testing.T) {
 	t.Parallel()
 	browser := browse(t)

@@ -32,7 +32,7 @@ func writePage(root string, stored verdicts) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(root, "docs", "patterns.md"), []byte(text), 0o644)
+	return os.WriteFile(filepath.Join(root, "docs", "results", "patterns.md"), []byte(text), 0o644)
 }
 
 func render(stored verdicts) (string, error) {
@@ -53,7 +53,7 @@ func render(stored verdicts) (string, error) {
 	return text.String(), err
 }
 
-// newRow combines the results of oncelog try for the example program p, which all agree, into a row of docs/patterns.md.
+// newRow combines the results of oncelog try for the example program p, which all agree, into a row of docs/results/patterns.md.
 func newRow(p pattern, all []verdict) row {
 	r := row{pattern: p, Seeds: len(all)}
 	var failures []string

@@ -80,11 +80,11 @@ func TestThePageHasTheStoredVerdicts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := os.ReadFile("../../docs/patterns.md")
+	got, err := os.ReadFile("../../docs/results/patterns.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if string(got) != want {
-		t.Error("docs/patterns.md is outdated; make patterns writes it")
+		t.Error("docs/results/patterns.md is outdated; make patterns writes it")
 	}
 }

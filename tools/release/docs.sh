@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../../docs"
 # shellcheck source=tools/release/names
 . ../tools/release/names
-pages=(testing.md spring.md)
+pages=(guides/testing.md guides/spring.md)
 sed -i.old -e '/docs.sh removes this line/{N;d;}' -e '/# until the first release/d' -e '/^make -C ~\/oncelog packages/d' \
   -e "s|~/oncelog/tools/packages/pypi|$pypi|" -e "s|\"git+https:[^\"]*/pypi\"|$pypi|" -e "s|~/oncelog/dist/packages/npm/\*.tgz|$npm|" \
   -e "/<artifactId>oncelog-/{n;s|<version>.*<|<version>${1#v}<|;}" "${pages[@]}"

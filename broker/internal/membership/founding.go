@@ -17,7 +17,7 @@ import (
 // deleted.
 
 // A founding identifies the history that a broker's metadata log belongs to. Brokers exchange
-// it when they connect (docs/format/peer.md).
+// it when they connect (docs/internals/format/peer.md).
 type founding struct {
 	ID        cluster.UUID `json:"id,omitzero"`    // a hash of the first batch; zero if the log has none
 	Time      int64        `json:"time,omitempty"` // that batch's timestamp, in ms

@@ -25,7 +25,7 @@ const (
 var ErrNewerFormat = errors.New("broker: folder written by a newer version of oncelog")
 
 // A format is the content of the format file, which identifies the owner of a data directory. The file is described in
-// docs/format/folder.md.
+// docs/internals/format/folder.md.
 type format struct {
 	Version   int    `json:"version"`
 	NodeID    int32  `json:"node.id"`

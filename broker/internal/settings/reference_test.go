@@ -10,9 +10,9 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/testutil"
 )
 
-var golden = flag.Bool("golden", false, "rewrite the tables of docs/settings.md")
+var golden = flag.Bool("golden", false, "rewrite the tables of docs/reference/settings.md")
 
-// TestReferencePageOfSettings checks that the tables in docs/settings.md match the broker, topic and group settings
+// TestReferencePageOfSettings checks that the tables in docs/reference/settings.md match the broker, topic and group settings
 // defined in the code; -golden rewrites them.
 func TestReferencePageOfSettings(t *testing.T) {
 	var page strings.Builder
@@ -21,7 +21,7 @@ func TestReferencePageOfSettings(t *testing.T) {
 	}))
 	page.WriteString("\n## Topic\n\n" + settingsTable(topicKeys, hasEffect, "broker setting", synonymNames))
 	page.WriteString("\n## Group\n\n" + settingsTable(groupKeys, hasEffect, "broker setting", synonymNames))
-	testutil.CheckPage(t, "../../../docs/settings.md", page.String(), *golden)
+	testutil.CheckPage(t, "../../../docs/reference/settings.md", page.String(), *golden)
 }
 
 // TestReferenceStatesTheTrueEffect checks that a setting's description says "Has no effect" exactly if no code uses the

@@ -67,9 +67,9 @@ func TestCompare(t *testing.T) {
 	same(t, "compare.txt", text.String())
 }
 
-// TestEveryFieldIsDocumented checks that docs/bench.md mentions every JSON field of a report.
+// TestEveryFieldIsDocumented checks that docs/reference/bench.md mentions every JSON field of a report.
 func TestEveryFieldIsDocumented(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "bench.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "reference", "bench.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,13 +80,13 @@ func TestEveryFieldIsDocumented(t *testing.T) {
 		for i := range of.NumField() {
 			name, _, _ := strings.Cut(of.Field(i).Tag.Get("json"), ",")
 			if name != "-" && !strings.Contains(string(page), "`"+name+"`") {
-				t.Errorf("docs/bench.md does not say what `%s` of %s is", name, of)
+				t.Errorf("docs/reference/bench.md does not say what `%s` of %s is", name, of)
 			}
 		}
 	}
 	for _, n := range latencyNames {
 		if !strings.Contains(string(page), "`"+n.name+"`") {
-			t.Errorf("docs/bench.md does not say what latency `%s` is", n.name)
+			t.Errorf("docs/reference/bench.md does not say what latency `%s` is", n.name)
 		}
 	}
 }

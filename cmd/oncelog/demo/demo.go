@@ -33,7 +33,7 @@ type Demo struct {
 	Name       string   `json:"name"`
 	Title      string   `json:"title"`
 	Question   string   `json:"question"`
-	Scenarios  []int    `json:"scenarios"` // numbers in the list in docs/demos/README.md
+	Scenarios  []int    `json:"scenarios"` // numbers in the list in docs/guides/demos/README.md
 	Moral      []string `json:"moral"`     // three lines
 	Correction string   `json:"correction,omitempty"`
 	Needs      Needs    `json:"needs"`

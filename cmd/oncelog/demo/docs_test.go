@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-var golden = flag.Bool("golden", false, "rewrite the lists of docs/demos/README.md")
+var golden = flag.Bool("golden", false, "rewrite the lists of docs/guides/demos/README.md")
 
-// listed returns the Markdown tables of demos and scenarios that belong between the two marks of docs/demos/README.md.
+// listed returns the Markdown tables of demos and scenarios that belong between the two marks of docs/guides/demos/README.md.
 func listed() string {
 	var b strings.Builder
 	b.WriteString("| demo | the question it answers | runs on | scenarios |\n|---|---|---|---|\n")
@@ -52,7 +52,7 @@ var elsewhere = map[int][]string{
 
 func TestDocsListAllDemos(t *testing.T) {
 	const begin, end = "<!-- demos: make golden writes this -->\n", "<!-- end -->\n"
-	name := filepath.Join("..", "..", "..", "docs", "demos", "README.md")
+	name := filepath.Join("..", "..", "..", "docs", "guides", "demos", "README.md")
 	content, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)

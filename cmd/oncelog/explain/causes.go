@@ -206,7 +206,7 @@ var verdicts = map[*kerr.Error]verdict{
 	kerr.StaleMemberEpoch:        {"a commit with an older member epoch", "commit again with the newest epoch, as clients do automatically, if this member still has the partition. Otherwise another member reads the records since the last commit again"},
 	kerr.UnreleasedInstanceID:    {"another member still has its group.instance.id", "stop the older consumer, or wait until its session ends (group.consumer.session.timeout.ms). If both must run, give each its own group.instance.id"},
 	kerr.RebalanceInProgress:     {"the group rebalances", "join the group again, then commit if this member still has the partition. Otherwise another member reads its records again"},
-	kerr.UnsupportedVersion:      {"a version that is not served", "use a newer client; docs/apis.md lists the supported versions"},
+	kerr.UnsupportedVersion:      {"a version that is not served", "use a newer client; docs/reference/apis.md lists the supported versions"},
 	kerr.ThrottlingQuotaExceeded: {"too many changes of topics in a short time", "wait and retry, as most clients do. To allow more, raise controller_mutation_rate of the client's quota"},
 	kerr.InvalidRecordState:      {"the worker no longer has the record", workFaster},
 	kerr.ShareSessionNotFound:    {"the share session has ended", "begin another session, as clients do automatically"},

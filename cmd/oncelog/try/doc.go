@@ -1,6 +1,6 @@
 // Package try determines which delivery guarantee a program has. It runs the program against in-memory brokers, first
 // without failures and then with one failure per run, and compares what the program did with each input record.
-// docs/decisions/0605-try.md explains the rules.
+// docs/internals/decisions/0605-try.md explains the rules.
 //
 // A try is the whole series of runs. Run 0, the baseline run, has no failure and provides the expected results. Run 1,
 // the control run, has none either, and shows what varies anyway. An instance is one start of the program. An effect is

@@ -1,4 +1,4 @@
-// Command page writes the table of clients in docs/works-with.md. It reads each client's results from standard input,
+// Command page writes the table of clients in docs/results/works-with.md. It reads each client's results from standard input,
 // as tools/interop/run prints them: name, version, step and result, separated by tabs.
 package main
 
@@ -46,7 +46,7 @@ var columns = []struct{ step, title string }{
 type result struct{ name, version, step, outcome string }
 
 func main() {
-	if err := run(os.Stdin, filepath.Join("..", "docs", "works-with.md")); err != nil {
+	if err := run(os.Stdin, filepath.Join("..", "docs", "results", "works-with.md")); err != nil {
 		fmt.Fprintln(os.Stderr, "interop/page:", err)
 		os.Exit(1)
 	}

@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-// TestThePageHasTheClients checks that the table in docs/works-with.md lists exactly the clients and versions of
+// TestThePageHasTheClients checks that the table in docs/results/works-with.md lists exactly the clients and versions of
 // clients.txt. After adding or upgrading a client, run make interop.
 func TestThePageHasTheClients(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "works-with.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "results", "works-with.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +35,7 @@ func TestThePageHasTheClients(t *testing.T) {
 	}
 	got = firstColumns(got)
 	if want := firstColumns(table(clients)); got != want {
-		t.Errorf("docs/works-with.md has other clients than clients.txt: run make interop\ngot:\n%s\nwant:\n%s", got, want)
+		t.Errorf("docs/results/works-with.md has other clients than clients.txt: run make interop\ngot:\n%s\nwant:\n%s", got, want)
 	}
 	for _, c := range clients {
 		if !isKnown(c.name) {

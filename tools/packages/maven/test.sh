@@ -23,11 +23,11 @@ depend() {
   page=$(dirname "$page")/$2 snippet xml "$3" >lines.xml
   # The page names the last release. The packages of a release must be those that it names.
   test "$VERSION" = 0.0.0-dev || grep -q "<version>$VERSION</version>" lines.xml || {
-    echo "docs/$2 names another version than $VERSION: run make record-release" >&2
+    echo "docs/guides/$2 names another version than $VERSION: run make record-release" >&2
     return 1
   }
   sed -i.old "s|<version>.*</version>|<version>$VERSION</version>|" lines.xml
-  sed -i.old -e "/the lines of docs.$2/r lines.xml" "$1/pom.xml"
+  sed -i.old -e "/the lines of docs.guides.$2/r lines.xml" "$1/pom.xml"
 }
 
 # billing PACKAGE [EXPRESSION]: writes the documented tests and their service into a Java package. The sed expression changes the service.

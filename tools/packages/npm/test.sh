@@ -1,5 +1,5 @@
 #!/bin/bash
-# Called by ../test.sh: checks the source, installs the package into an empty folder as docs/testing.md says, and tests it there.
+# Called by ../test.sh: checks the source, installs the package into an empty folder as docs/guides/testing.md says, and tests it there.
 set -euo pipefail
 : "${scratch:?}" "${examples:?}" "${works:?}" "${npm:?}" # ../test.sh sets them
 cd "$(dirname "$0")"

@@ -2,7 +2,7 @@ package main
 
 import "slices"
 
-// guarantee returns the true delivery guarantee of the consumer under the failures that docs/try.md lists, in the
+// guarantee returns the true delivery guarantee of the consumer under the failures that docs/reference/try.md lists, in the
 // spelling of --expect. It follows from the switches alone, and shares no code with oncelog try.
 func (c combination) guarantee() string {
 	switch loses, duplicates := c.loses(), c.duplicates(); {

@@ -73,8 +73,8 @@ because a check was given up; in that case the history is kept.`,
 	flags.Float64Var(&f.Cut, "cut", 0.005, "share of these requests that are cut off in the middle")
 	flags.DurationVar(&f.settle, "settle", ChaosSettle,
 		"how long after its timeout an abandoned transaction may stay open; Apache Kafka looks every 10 s")
-	flags.StringSliceVar(&f.tolerate, "tolerate", []string{"lso-above-hw"}, "list these anomalies, but do not fail; why lso-above-hw: docs/verify.md")
-	flags.StringVar(&f.history, "history", "", "write the history to this file, one JSON object a line (docs/verify.md)")
+	flags.StringSliceVar(&f.tolerate, "tolerate", []string{"lso-above-hw"}, "list these anomalies, but do not fail; why lso-above-hw: docs/reference/verify.md")
+	flags.StringVar(&f.history, "history", "", "write the history to this file, one JSON object a line (docs/reference/verify.md)")
 	flags.StringVar(&f.view, "view", "", "also draw one committed offset, as an HTML page in this file")
 	flags.BoolVar(&f.keep, "keep", false, "do not delete the topics and groups of the run")
 	return cmd

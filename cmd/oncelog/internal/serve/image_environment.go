@@ -69,7 +69,7 @@ func environmentProperties(environ []string, asImage bool) (map[string]string, e
 		bitnami, isBitnami := strings.CutPrefix(name, "KAFKA_CFG_")
 		switch {
 		case instead != "" && value != "":
-			return nil, cli.Usage("%s is not supported; use %s (docs/security.md)", name, instead)
+			return nil, cli.Usage("%s is not supported; use %s (docs/reference/security.md)", name, instead)
 		case linked && ofLinks().MatchString(name):
 		case isBitnami:
 			others = append(others, "KAFKA_"+bitnami+"="+value)

@@ -35,7 +35,7 @@ func applyJavaOptions(properties map[string]string, options string) error {
 		name, _, _ := strings.Cut(option, "=")
 		_, trusts := properties["ssl.truststore.location"]
 		if strings.HasPrefix(name, tlsOption) && !trusts && slices.ContainsFunc(slices.Collect(maps.Values(protocols)), usesTLS) {
-			return cli.Usage("KAFKA_OPTS: %s is not supported; set ssl.truststore.location and ssl.keystore.location (docs/security.md)", name)
+			return cli.Usage("KAFKA_OPTS: %s is not supported; set ssl.truststore.location and ssl.keystore.location (docs/reference/security.md)", name)
 		}
 	}
 	return nil

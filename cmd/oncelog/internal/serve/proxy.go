@@ -42,7 +42,7 @@ func (f *ProxyFlags) On(cmd *cobra.Command) {
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "log connections and faults to standard error")
 }
 
-// RulesHelp describes the syntax of fault rules; docs/faults.md has the same content.
+// RulesHelp describes the syntax of fault rules; docs/reference/faults.md has the same content.
 const RulesHelp = `A rule is a fault, then key=value in any order. Faults of requests:
   drop          the request does not reach the broker       then=close|hang
   lose-answer   the broker executes the request; its answer is lost

@@ -43,7 +43,7 @@ type Kind struct {
 	act     Act
 	what    string // the description; %s is the request
 	outside string // the description for a step outside Kafka; if empty, what is used
-	// rule is a fault rule as in docs/faults.md, without the part that matches the request. Unless the failure has a row in
+	// rule is a fault rule as in docs/reference/faults.md, without the part that matches the request. Unless the failure has a row in
 	// performs of package try, the rule is the whole failure. Otherwise it stays in force until that function has done its
 	// part, and usually holds the request meanwhile. It is empty if the failure comes after the response.
 	rule string

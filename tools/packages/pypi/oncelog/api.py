@@ -1,4 +1,4 @@
-"""Requests to the broker's HTTP API, which docs/api.md describes."""
+"""Requests to the broker's HTTP API, which docs/reference/api.md describes."""
 
 import json
 import warnings

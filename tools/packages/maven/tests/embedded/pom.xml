@@ -51,7 +51,7 @@
       <artifactId>assertj-core</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- the lines of docs/spring.md -->
+    <!-- the lines of docs/guides/spring.md -->
   </dependencies>
   <build>
     <directory>target/${boot.version}</directory>

@@ -7,7 +7,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.opentest4j.AssertionFailedError;
 
-/** Runs the tests of docs/testing.md against faulty services. test.sh puts each service, with the tests, into a package of its own. */
+/** Runs the tests of docs/guides/testing.md against faulty services. test.sh puts each service, with the tests, into a package of its own. */
 class FaultyServicesTest {
     @Test
     void findsDuplicates() throws Exception {

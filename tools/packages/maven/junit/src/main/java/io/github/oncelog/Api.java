@@ -14,7 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Optional;
 
-/** Requests to the broker's HTTP API, which docs/api.md describes. */
+/** Requests to the broker's HTTP API, which docs/reference/api.md describes. */
 final class Api {
     private static final int CONFLICT = 409;
     private static final int GATEWAY_TIMEOUT = 504;
