@@ -106,7 +106,8 @@ func (h *history) fill() {
 
 // read returns the rows of each partition in the order of their offsets, as an ordinary consumer gets them.
 func (h *history) read() map[partitionName][]row {
-	consumer := h.newClient(kgo.ConsumeTopics(modelTopics...))
+	// A partition whose offset arrives late is fetched only after the pending fetch, which must end before the poll does.
+	consumer := h.newClient(kgo.ConsumeTopics(modelTopics...), kgo.FetchMaxWait(50*time.Millisecond))
 	defer consumer.Close()
 	logs := map[partitionName][]row{}
 	for {
