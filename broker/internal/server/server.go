@@ -110,7 +110,7 @@ func (s *Server) accept(l net.Listener, e *Endpoint) {
 			return
 		}
 		if err != nil {
-			s.cfg.Logger.Warn("accept failed", "listener", e.Name, "error", err)
+			s.LogLimited(slog.LevelWarn, "accept failed", "listener", e.Name, "error", err)
 			if !sleep.For(s.ctx, acceptPause) {
 				return
 			}
