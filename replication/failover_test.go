@@ -360,3 +360,27 @@ func TestRestarts(t *testing.T) {
 		}
 	})
 }
+
+// A successor that is left without a majority can serve reads only if it became ready before the old leader closed.
+func TestHandoverWaitsForASuccessorThatNeedsItsVote(t *testing.T) {
+	for name, voters := range map[string][]int32{"two replicas": {1, 2}, "two of three replicas": {1, 2, 3}} {
+		t.Run(name, func(t *testing.T) {
+			inFleetOf(t, []int32{1, 2, 3}, [][]int32{voters}, func(t *testing.T, f *fleet) {
+				f.write(0)
+				f.stop(3)
+				time.Sleep(5 * time.Second)
+				old := f.write(0)
+				from, end := old.node.cfg.NodeID, old.HighWatermark()
+				to := 3 - from
+				f.network.Slow(hostOf(from), hostOf(to), 20*time.Millisecond)
+				old.node.Handover(t.Context())
+				f.stop(from)
+				time.Sleep(2 * time.Minute)
+				next := f.nodes[to].Partition(old.id)
+				if l := next.Leadership(); !l.Stranded || next.HighWatermark() != end {
+					t.Errorf("the successor has %+v and high watermark %d, want it to serve reads up to %d", l, next.HighWatermark(), end)
+				}
+			})
+		})
+	}
+}

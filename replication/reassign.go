@@ -268,6 +268,7 @@ func (n *Node) Handover(ctx context.Context) {
 			defer func() { <-sem }()
 			if p.handOver(ctx) {
 				given.Add(1)
+				p.awaitSuccessor(ctx)
 			} else {
 				kept.Add(1)
 			}
@@ -276,6 +277,36 @@ func (n *Node) Handover(ctx context.Context) {
 	all.Wait()
 	if given.Load()+kept.Load() > 0 {
 		n.cfg.Logger.Info("leaderships handed over", "given", given.Load(), "kept", kept.Load())
+	}
+}
+
+// successorPoll is the interval at which a leaving replica asks whether its successor is ready.
+const successorPoll = 5 * time.Millisecond
+
+// awaitSuccessor waits, for at most transferMove, until another replica is the ready leader, unless the others are a
+// majority without this one. The successor needs this replica's vote and its acknowledgement of the term's first entry.
+// After that it serves reads even if it is left alone.
+func (p *Partition) awaitSuccessor(ctx context.Context) {
+	n := p.node
+	remains := func(node int32) bool { return node != n.cfg.NodeID && n.Hears(node) }
+	if isMajority(p.Voters(), remains) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, transferMove)
+	defer cancel()
+	isReady := func(node int32) bool {
+		if !remains(node) {
+			return false
+		}
+		statuses, err := n.queryReplicaStatus(ctx, node, []*groupStatus{{partition: p}})
+		return err == nil && statuses[0].ready
+	}
+	for !slices.ContainsFunc(p.Voters(), isReady) {
+		select {
+		case <-time.After(successorPoll):
+		case <-ctx.Done():
+			return
+		}
 	}
 }
 
