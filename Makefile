@@ -247,6 +247,11 @@ conform: ## run the conformance suite against BROKERS
 matrix: build ## run the conformance suite against oncelog, Kafka and two mocks; write docs/results/conformance-matrix.md
 	tools/matrix.sh
 
+outages: build ## compare with Apache Kafka what Java's client can do when a broker fails, and write docs/results/outages.md
+	$(if $(RECORD),tools/outages/run.sh kafka tools/outages/kafka.tsv)
+	tools/outages/run.sh bin/oncelog tools/outages/oncelog.tsv
+	$(GO) run -C tools/outages .
+
 interop: build ## run client libraries in several languages, with the same steps each; write the table of docs/results/works-with.md
 	tools/interop/run
 

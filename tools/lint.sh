@@ -1,6 +1,6 @@
 #!/bin/bash
-# lint.sh: checks all shell scripts, and the programs in examples/frameworks, examples/patterns, tools/waits, tools/followers and
-# tools/try/python, and the driven clients of tools/interop, each with the usual tools of its language.
+# lint.sh: checks all shell scripts, and the programs in examples/frameworks, examples/patterns, tools/waits, tools/followers,
+# tools/outages and tools/try/python, and the driven clients of tools/interop, each with the usual tools of its language.
 # make check does the same for Go. This script installs the tools into a cache outside of the repository.
 # Needs python3, npm, java and mvn, and for ShellCheck either that version of it, or micromamba, or apt-get.
 set -euo pipefail
@@ -89,6 +89,6 @@ files '*.js' | xargs "$cache/js/node_modules/.bin/eslint" --config "$cache/js/es
 )
 
 once java "google-java-format $format" install_java
-files '*.java' ../../tools/{waits,followers}/*.java ../../tools/interop/java/Driven*.java |
+files '*.java' ../../tools/{waits,followers,outages}/*.java ../../tools/interop/java/Driven*.java |
   xargs java -jar "$cache/java/google-java-format-$format-all-deps.jar" --dry-run --set-exit-if-changed
 echo "lint: no problems"
