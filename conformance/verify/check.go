@@ -70,6 +70,7 @@ type Verdict struct {
 	Allowed   []Anomaly // anomalies that Kafka does not promise to prevent, and losses that the history cannot rule out
 	Missed    []string  // floors that were not reached, with the required and actual counts, and abandoned checks
 	NotJudged []Anomaly // abandoned checks, which are also listed in Missed
+	Undecided []Anomaly // the losses that the history cannot rule out, which are also listed in Allowed
 	Figures   Figures
 }
 
@@ -101,6 +102,7 @@ func Judge(h History, f Floors) Verdict {
 	v := Verdict{Allowed: x.run(allowedCycles), Missed: missed(h, f, figures), Figures: figures}
 	found := x.check()
 	v.Allowed = append(v.Allowed, x.doubts...)
+	v.Undecided = x.doubts
 	for _, a := range found {
 		switch {
 		case a.Name == NotJudged:

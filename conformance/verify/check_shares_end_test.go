@@ -55,6 +55,9 @@ func TestALossAfterAnyDeliveryIsReported(t *testing.T) {
 				}
 				for topic, want := range map[string][2]string{"dlq.t": {with, ""}, "": {without, doubt}} {
 					h := lostAfter(last, limit, topic, giveBack)
+					if got := namesIn(Judge(h, Floors{}).Undecided); got != want[1] {
+						t.Errorf("%s, delivery %d of %d, dead-letter topic %q: undecided %q, want %q", name, last, limit, topic, got, want[1])
+					}
 					if got := [2]string{namesIn(sharedBadly(h)), namesIn(Judge(h, Floors{}).Allowed)}; got != want {
 						t.Errorf("%s, delivery %d of %d, dead-letter topic %q: got %q, want %q", name, last, limit, topic, got, want)
 					}

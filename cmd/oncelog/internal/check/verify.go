@@ -67,6 +67,7 @@ type VerdictReport struct {
 	Allowed    []verify.Anomaly `json:"allowed"` // findings that do not fail the run, the first of each name
 	Missed     []string         `json:"missed"`
 	NotJudged  []verify.Anomaly `json:"not_judged,omitempty"` // checks that were abandoned; Missed has them too
+	Undecided  []verify.Anomaly `json:"undecided,omitempty"`  // losses that cannot be ruled out; Allowed has them too
 	Skipped    []string         `json:"skipped"`              // faults that the brokers do not support
 	Figures    verify.Figures   `json:"figures"`
 	RecoveryMs int64            `json:"recovery_ms"`
@@ -91,7 +92,7 @@ const shownOfEach = 5
 
 func newVerdictReport(v verify.Verdict) VerdictReport {
 	r := VerdictReport{Verdict: v.Outcome(), Anomalies: map[string]int{}, Found: []verify.Anomaly{}, Allowed: []verify.Anomaly{},
-		Missed: v.Missed, NotJudged: v.NotJudged,
+		Missed: v.Missed, NotJudged: v.NotJudged, Undecided: v.Undecided,
 		Figures: v.Figures, RecoveryMs: v.Figures.Recovery.Milliseconds()}
 	for _, one := range v.Anomalies {
 		if r.Anomalies[one.Name]++; r.Anomalies[one.Name] <= shownOfEach {
@@ -121,6 +122,9 @@ func reportVerdict(a *cli.App, v verify.Verdict, more func(*VerdictReport)) erro
 		}
 	} else {
 		printVerdict(a, r)
+		for _, one := range r.Undecided {
+			fmt.Fprintf(a.Out, "verdict    %s, but verify could not decide whether records were lost (%s)\n", r.Verdict, one.Name)
+		}
 	}
 	switch {
 	case r.Verdict == verify.Failed:
