@@ -72,6 +72,7 @@ type banner struct {
 	PID       int                `json:"pid"`
 	Brokers   []serve.BannerNode `json:"brokers"`
 	Client    map[string]string  `json:"client"`
+	Warnings  []string           `json:"warnings"`
 
 	SchemaRegistry string `json:"schema_registry"`
 }

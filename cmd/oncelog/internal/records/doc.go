@@ -2,6 +2,7 @@
 //
 //	produce.go              oncelog produce
 //	produce_send.go         turns lines into records, sends them, and reports the results
+//	produce_timeout.go      finds out why records have timed out
 //	produce_partitioner.go  chooses and checks partitions
 //	produce_schema.go       reads and registers schema files, and encodes values
 //	csv.go                  reads records from CSV

@@ -147,7 +147,11 @@ func produce(ctx context.Context, a *cli.App, topic string, f *produceFlags) err
 	}
 	s := &sender{app: a, flags: f, client: client, out: bufio.NewWriter(a.Out)}
 	if err := s.sendAll(ctx, topic); err != nil {
-		return s.endedEarly(ctx, err)
+		err = s.endedEarly(ctx, err)
+		if errors.Is(err, kgo.ErrRecordTimeout) {
+			return s.explainTimeout(ctx, topic, err)
+		}
+		return err
 	}
 	return errors.Join(endTransaction(ctx, a, client, f, int(s.sent.Load())), s.flushOutput())
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -208,7 +209,7 @@ func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, topics []broker.Ne
 			return fmt.Errorf("create topic %s: %w", t.Name, err)
 		}
 	}
-	if err := r.WaitReady(ctx); err != nil {
+	if err := s.awaitLeaders(ctx, r); err != nil {
 		return err
 	}
 	kind := "development broker"
@@ -222,6 +223,25 @@ func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, topics []broker.Ne
 		return err
 	}
 	s.banner(fmt.Sprintf("%s · %s (data in %s)", cli.Title(), kind, s.cluster.Dir), security)
+	return nil
+}
+
+// maxLeaderWait is how long dev delays its banner for partitions without a leader.
+const maxLeaderWait = 15 * time.Second
+
+// awaitLeaders waits until the brokers are ready. After maxLeaderWait it only warns: a partition that has lost its data may
+// need an unclean election, and the user needs the addresses in the banner to request one.
+func (s *localBrokers) awaitLeaders(ctx context.Context, r *rig.Rig) error {
+	wait, cancel := context.WithTimeout(ctx, maxLeaderWait)
+	defer cancel()
+	err := r.WaitReady(wait)
+	if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+		return err
+	}
+	const warning = "some partitions have no leader yet; oncelog cluster status lists them. " +
+		"If their data was deleted, run kafka-leader-election --election-type unclean"
+	s.logger.Warn(warning, "first", err)
+	s.warnings = append(s.warnings, warning)
 	return nil
 }
 
