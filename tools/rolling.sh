@@ -2,7 +2,7 @@
 # rolling.sh OLD: three brokers of an earlier release's program OLD are replaced by today's one after another, and back, while clients work; all that those were told is judged.
 # Environment: PORT (27090); the six ports above it must be free. SECURITY (PLAINTEXT), SSL or SASL_SSL: how brokers connect to each other.
 # SECURITY is that of the controller listener, and BETWEEN (PLAINTEXT) that of inter.broker.listener.name. CLIENT_AUTH (none): the controller listener's
-# ssl.client.auth. ONLY_UP=1: the brokers do not go back, as they cannot if the listeners have different passwords (docs/guides/operating.md).
+# ssl.client.auth. ONLY_UP=1: the brokers do not go back, as they cannot if the listeners have different passwords (docs/reference/upgrades.md).
 # UNPERMITTED=1: the brokers are no super users, which only releases up to 2a4c054 allow. Needs bin/oncelog (make build), and openssl for SSL.
 set -euo pipefail
 old=$(realpath "${1:?name the program of an earlier release: make rolling OLD=/path/to/oncelog}"); cd "$(dirname "$0")/.."
