@@ -27,7 +27,7 @@ func TestOneBadSeedDecides(t *testing.T) {
 		{Program: "default", Runs: 21, Lost: "b", Doubled: "c"},
 		{Program: "safe", Runs: 22, Planned: 22},
 	}}
-	if got, want := f.together("default"), (judged{"none", verdict{Lost: "b", Doubled: "a"}, 2, 41, true}); got != want {
+	if got, want := f.together("default"), (judged{"no guarantee", verdict{Lost: "b", Doubled: "a"}, 2, 41, true}); got != want {
 		t.Errorf("by default: %+v, want %+v", got, want)
 	}
 	if got, want := f.together("safe"), (judged{"effectively once", verdict{}, 1, 22, true}); got != want {
@@ -41,7 +41,7 @@ func TestAnUnfinishedTrySaysSoFar(t *testing.T) {
 		"at least once so far":    {{Untried: 31, Doubled: "a"}},
 		"effectively once":        {{Untried: 36}, {Planned: 46}},
 		"at most once so far":     {{Runs: 46, Lost: "a"}},
-		"none":                    {{Untried: 42, Doubled: "a", Lost: "b"}},
+		"no guarantee":            {{Untried: 42, Doubled: "a", Lost: "b"}},
 	} {
 		if got := (&framework{Verdicts: verdicts}).together("").Verdict(); got != want {
 			t.Errorf("%+v: %s, want %s", verdicts, got, want)
@@ -90,7 +90,7 @@ func TestThePageIsOfTheseVerdicts(t *testing.T) {
 }
 
 func TestAChangeThatLosesRecordsDoesNotHelp(t *testing.T) {
-	for safe, want := range map[string]bool{"none": false, "at least once": false, "effectively once": true} {
+	for safe, want := range map[string]bool{"no guarantee": false, "at least once": false, "effectively once": true} {
 		r := row{Default: judged{Guarantee: "at least once"}, Safe: judged{Guarantee: safe}}
 		if r.Helps() != want {
 			t.Errorf("from at least once to %s: helps %t, want %t", safe, r.Helps(), want)

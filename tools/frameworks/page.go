@@ -24,7 +24,7 @@ type row struct {
 
 // Helps reports whether the framework's safe variant has a stronger delivery guarantee than its default variant.
 func (r row) Helps() bool {
-	worstFirst := []string{"none", "stops", "at most once", "at least once", "differs", "effectively once"}
+	worstFirst := []string{"no guarantee", "stops", "at most once", "at least once", "differs", "effectively once"}
 	return slices.Index(worstFirst, r.Safe.Guarantee) > slices.Index(worstFirst, r.Default.Guarantee)
 }
 
@@ -43,7 +43,7 @@ type judged struct {
 
 // Verdict returns the guarantee, with "so far" if failures that were not tried could make it worse.
 func (j judged) Verdict() string {
-	if j.finished || j.Guarantee == "none" {
+	if j.finished || j.Guarantee == "no guarantee" {
 		return j.Guarantee
 	}
 	return j.Guarantee + " so far"
@@ -104,7 +104,7 @@ func (f *framework) together(program string) (j judged) {
 func guaranteeOf(v verdict) string {
 	switch {
 	case v.Lost != "" && v.Doubled != "":
-		return "none"
+		return "no guarantee"
 	case v.Stops != "":
 		return "stops"
 	case v.Lost != "":

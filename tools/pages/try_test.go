@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// billing is the program in the pictures of docs/reference/try.md. It loses some records and duplicates others.
+// billing is the program in the pictures of oncelog try in docs. It loses some records and duplicates others.
 const billing = `oncelog consume orders --group billing --format '%k paid\n' -b "$KAFKA_BOOTSTRAP_SERVERS" |
   oncelog produce receipts -b "$KAFKA_BOOTSTRAP_SERVERS"
 `
