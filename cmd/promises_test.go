@@ -13,15 +13,18 @@ import (
 	"testing"
 )
 
-const promisesPage = "../docs/concepts/promises.md"
+const (
+	promisesPage     = "../docs/concepts/promises.md"
+	promiseTestsPage = "../docs/internals/guarantee-tests.md"
+)
 
-// The page has this many numbered guarantees, and after them this many named rules.
+// Each page has this many numbered guarantees, and after them this many named rules.
 const (
 	numberedPromises = 41
 	namedPromises    = 49
 )
 
-// A promise is one entry of the page.
+// A promise is one guarantee, with its entries on both pages.
 type promise struct {
 	rule       string // its number or name
 	conditions []string
@@ -33,20 +36,34 @@ var (
 	promiseHead = regexp.MustCompile(`^([^*]+)\*\* \(([^)]+)\)\. `)
 )
 
-// promises parses docs/concepts/promises.md and returns the documented guarantees in order, each with its conditions and tests.
-func promises(t *testing.T) (rows []promise) {
+// promiseEntries returns the list items of a page that begin with bold text, without the opening asterisks.
+func promiseEntries(t *testing.T, path string) []string {
 	t.Helper()
-	page, err := os.ReadFile(promisesPage)
+	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, entry := range strings.Split(string(page), "\n- **")[1:] {
+	return strings.Split(string(page), "\n- **")[1:]
+}
+
+// promises returns the documented guarantees in order, each with its conditions and tests.
+// It fails the test unless both pages list the same guarantees in the same order.
+func promises(t *testing.T) (rows []promise) {
+	t.Helper()
+	entries, testLists := promiseEntries(t, promisesPage), promiseEntries(t, promiseTestsPage)
+	if len(entries) != len(testLists) {
+		t.Fatalf("%s has %d entries, but %s has %d", promisesPage, len(entries), promiseTestsPage, len(testLists))
+	}
+	for i, entry := range entries {
 		head := promiseHead.FindStringSubmatch(entry)
 		if head == nil {
 			t.Fatalf("an entry must begin with its number or name, and its conditions: %s", entry)
 		}
 		row := promise{rule: head[1], conditions: strings.Split(head[2], ", ")}
-		_, tests, _ := strings.Cut(entry, "\n  - Tests: ")
+		tests, ok := strings.CutPrefix(testLists[i], row.rule+"**:")
+		if !ok {
+			t.Fatalf("entry %d of %s must be for %q: %s", i+1, promiseTestsPage, row.rule, testLists[i])
+		}
 		for _, m := range quoted.FindAllStringSubmatch(tests, -1) {
 			directory, names, _ := strings.Cut(m[1], " ")
 			for name := range strings.SplitSeq(names, " ") {
