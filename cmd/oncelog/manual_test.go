@@ -53,7 +53,7 @@ func runManualPage(ctx context.Context, t *testing.T, text string) error {
 		return err
 	}
 	shell := newManualShell(t)
-	defer shell.stopBroker()
+	defer func() { shell.stopBroker() }()
 	for _, c := range commands {
 		got, err := shell.run(ctx, c.script)
 		var exit *exec.ExitError
