@@ -48,8 +48,8 @@ func TestBillsEachOrderOnce(t *testing.T) {
 	}
 }
 
-// docs/guides/testing.md shows the current source of TestBillsEachOrder, the line that TestBillsEachOrderOnce adds, and
-// the content of shop.jsonl.
+// docs/guides/testing.md shows the current source of TestBillsEachOrder and the content of shop.jsonl.
+// docs/guides/faults.md shows the line that TestBillsEachOrderOnce adds.
 func TestPageShowsTheFirstTest(t *testing.T) {
 	page, err := os.ReadFile("../../docs/guides/testing.md")
 	if err != nil {
@@ -68,9 +68,13 @@ func TestPageShowsTheFirstTest(t *testing.T) {
 	if !strings.Contains(string(page), "```go\nfunc TestBillsEachOrder"+body+"\n}\n```\n") {
 		t.Error("docs/guides/testing.md shows another version of TestBillsEachOrder; copy it from first_test.go")
 	}
+	page, err = os.ReadFile("../../docs/guides/faults.md")
+	if err != nil {
+		t.Fatal(err)
+	}
 	const fault = "server.Fault(t, \"lose-answer api=Produce topic=receipts\")\n"
 	withFault := "func TestBillsEachOrderOnce" + strings.Replace(body, "defer ", fault+"\tdefer ", 1)
 	if !strings.Contains(string(page), "```go\n"+fault+"```\n") || !strings.Contains(string(source), withFault) {
-		t.Error("docs/guides/testing.md does not show how TestBillsEachOrderOnce differs from TestBillsEachOrder")
+		t.Error("docs/guides/faults.md does not show how TestBillsEachOrderOnce differs from TestBillsEachOrder")
 	}
 }

@@ -4,12 +4,12 @@
 # Environment: that of build.sh. ALL=1 adds the slow tests: more test runners and frameworks, and the installation from a git URL.
 set -euo pipefail
 . "$(dirname "$0")/settings.sh"
-export page=$root/docs/guides/testing.md works=$root/tools/release/works.sh examples=$root/examples/testing
+export guides=$root/docs/guides works=$root/tools/release/works.sh examples=$root/examples/testing
 
-# snippet LANGUAGE TITLE [N]: the first or the Nth example in that language below that title of the page.
+# snippet LANGUAGE TITLE [GUIDE]: the first example in that language below that title of a guide, by default testing.md.
 snippet() {
-  awk -v title="## $2" -v begin="\`\`\`$1" -v n="${3:-1}" \
-    '/^## / {below = $0 == title} /^```$/ {if (inside) exit} inside; below && $0 == begin && --n == 0 {inside = 1}' "$page"
+  awk -v title="## $2" -v begin="\`\`\`$1" \
+    '/^## / {below = $0 == title} /^```$/ {if (inside) exit} inside; below && $0 == begin {inside = 1}' "$guides/${3:-testing.md}"
 }
 
 # variant FILE EXPRESSION: changes the copy of an example in this directory by a sed expression, which must have an effect.

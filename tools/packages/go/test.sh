@@ -6,7 +6,7 @@ export CGO_ENABLED=0 GOFLAGS=-trimpath GOWORK=off # so that Go uses the packages
 cp -R "$root/examples/testing" "$root/examples/gotest" "$scratch"
 cd "$scratch/gotest"
 go mod init example.com/billing
-page=$root/docs/guides/go.md snippet sh 'Add it to your module' | sed "s|\$HOME/oncelog|$root|" | sh -eux
+snippet sh 'Add it to your module' go.md | sed "s|\$HOME/oncelog|$root|" | sh -eux
 
 export examples=$root/examples/gotest
 plain=(go test -vet=off -run '^TestBillsEachOrder$')
@@ -25,6 +25,6 @@ cp "$examples/billing_test.go" .
 variant first_test.go 's/topic=receipts/topic=reciepts/'
 fails 'never happened: no request matched' "${lost[@]}"
 
-page=$root/docs/guides/go.md snippet go 'Keep your versions' >main_test.go
+snippet go 'Keep your versions' go.md >main_test.go
 echo 'func TestAddress(t *testing.T) { if bootstrap == "" { t.Fail() } }' >>main_test.go
 PATH=$BINARIES/$(go env GOOS)-$(go env GOARCH):$PATH go test -vet=off main_test.go

@@ -2,7 +2,7 @@
 # Called by ../test.sh: installs the artifacts from dist/packages/maven, and runs the projects in tests/ with them, outside the checkout.
 # With ALL=1, it also runs Quarkus, and @EmbeddedKafka on the oldest and the newest Spring.
 set -euo pipefail
-: "${scratch:?}" "${examples:?}" "${page:?}" # ../test.sh sets them
+: "${scratch:?}" "${examples:?}" # ../test.sh sets them
 cd "$(dirname "$0")"
 . ./common.sh
 
@@ -20,7 +20,7 @@ install() {
 
 # depend PROJECT PAGE TITLE: adds the dependency that a page shows to a project.
 depend() {
-  page=$(dirname "$page")/$2 snippet xml "$3" >lines.xml
+  snippet xml "$3" "$2" >lines.xml
   # The page names the last release. The packages of a release must be those that it names.
   test "$VERSION" = 0.0.0-dev || grep -q "<version>$VERSION</version>" lines.xml || {
     echo "docs/guides/$2 names another version than $VERSION: run make record-release" >&2
@@ -36,7 +36,7 @@ billing() (
   cd "plain/src/test/java/$1"
   if test $# = 2; then variant Billing.java "$2"; else cp "$examples/Billing.java" .; fi
   snippet java Java >BillingTest.java
-  snippet java Java 2 >LostResponseTest.java
+  snippet java Java faults.md >LostResponseTest.java
   sed -i.old "1s/^/package $1; /" Billing.java BillingTest.java LostResponseTest.java
 )
 

@@ -22,7 +22,7 @@ snippet js JavaScript >billing.test.mjs
 snippet sh JavaScript | sed -e '/^make /d' -e "s|~/oncelog/[^ ]*|'$main' '$own'|" | sh -eux
 PATH=$PWD/node_modules/.bin:$PATH "$works"
 cp "$here"/tests/* "$examples/again.test.mjs" .
-{ grep '^import' billing.test.mjs; snippet js JavaScript 2; } >lost.test.mjs
+{ grep '^import' billing.test.mjs; snippet js JavaScript faults.md; } >lost.test.mjs
 node --test again.test.mjs lost.test.mjs package.test.js
 killed node waits.js
 
@@ -60,7 +60,7 @@ if test -n "${ALL-}"; then
   npx jest late.spec.js
   echo "import * as v from 'vitest'; import faults from './faults.js'; faults({ ...v, before: v.beforeAll, after: v.afterAll })" >vitest.spec.mjs
   runs_faults '3 failed \| 4 passed' npx vitest run vitest.spec.mjs
-  snippet js 'Switch an existing suite' >setup.mjs
+  snippet js JavaScript switch.md >setup.mjs
   echo "export default { test: { globalSetup: './setup.mjs' } }" >vitest.config.mjs
   echo "import { expect, it } from 'vitest'; it('has it', () => expect(process.env.KAFKA_BROKERS).toMatch(/:/))" >address.spec.mjs
   npx vitest run address.spec.mjs

@@ -33,8 +33,8 @@ fi
 "${wheel[@]}"
 "$works"
 cp "$here"/tests/*.py "$examples/test_again.py" .
-{ grep '^import' test_billing.py; snippet python Python 2; } >test_lost_response.py
-{ snippet python 'Switch an existing suite'; echo 'def test_has_an_address(bootstrap_servers): assert ":" in bootstrap_servers'; } >test_session.py
+{ grep '^import' test_billing.py; snippet python Python faults.md; } >test_lost_response.py
+{ snippet python Python switch.md; echo 'def test_has_an_address(bootstrap_servers): assert ":" in bootstrap_servers'; } >test_session.py
 pytest -q --disable-warnings test_*.py
 killed pytest waits.py
 
