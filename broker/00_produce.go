@@ -188,7 +188,10 @@ func (b *Broker) checkProduce(ctx context.Context, set *topicSet, req *kmsg.Prod
 	now := time.Now().UnixMilli()
 	limits := p.topic.settings.RecordLimits(now)
 	limits.NoZstd = req.Version < 7
-	limits.Budget = b.decompressing
+	if b.decompressing.acquire(p.batch) {
+		defer b.decompressing.release()
+	}
+	limits.Budget = b.decompressing.memory
 	batch, info, err := record.Validate(p.batch, limits)
 	if err != nil {
 		var invalid *record.Invalid
@@ -197,7 +200,7 @@ func (b *Broker) checkProduce(ctx context.Context, set *topicSet, req *kmsg.Prod
 		return
 	}
 	target := p.topic.settings.RecordTarget(now + set.image.Ahead().Milliseconds())
-	target.Budget = b.decompressing
+	target.Budget = b.decompressing.memory
 	p.batch, p.err = record.Rewrite(batch, info, target)
 	p.fromLog = p.err != nil
 }

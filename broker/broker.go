@@ -42,8 +42,6 @@ const (
 
 	// lockName is the lock file that prevents two processes from using one data directory.
 	lockName = ".lock"
-	// decompressBudget limits the total memory that all requests use for decompressed batches.
-	decompressBudget = 256 << 20
 	// decodeBudget limits the total memory of all decoded requests.
 	decodeBudget = 256 << 20
 )
@@ -88,7 +86,7 @@ type Broker struct {
 	server        *server.Server // nil until the last step of the start
 	table         *protocol.Table
 	authorizer    *access.Authorizer // nil if every client may do everything
-	decompressing *record.Budget
+	decompressing decompressions
 	fetches       fetchState
 }
 
@@ -116,7 +114,7 @@ func Open(ctx context.Context, cfg Config) (*Broker, error) {
 		fetches:        fetchState{sessions: newSessionCache()},
 	}
 	b.logger = b.cfg.Logger
-	b.decompressing = record.NewBudget(decompressBudget)
+	b.decompressing = newDecompressions()
 	if b.cfg.Providers == nil {
 		var err error
 		if b.cfg.Properties, b.cfg.Providers, err = ResolveProperties(b.cfg.Properties, b.cfg.FS, nil); err != nil {

@@ -12,6 +12,7 @@
 //
 //	apis.go                 lists all supported API keys
 //	NN_name.go              handles the requests of API key NN
+//	produce_decompress.go   bounds the compressed batches that are checked concurrently
 //	encoder.go              encodes protocol types; produce_encode.go encodes Produce responses
 //
 // Helpers for handlers:

@@ -56,6 +56,7 @@ type conn struct {
 	account *budget.Account // accounts for the response's memory
 
 	began    time.Time  // when the first byte of the current request arrived
+	due      time.Time  // when it must have arrived; zero for never
 	served   time.Time  // when the broker started to handle it
 	size     int        // its size in bytes
 	key      kmsg.Key   // its API key

@@ -47,6 +47,7 @@ func (c *conn) nextRequest() ([]byte, error) {
 		}
 	}
 	var buf []byte
+	c.due = end
 	if size > 0 && size <= limit {
 		c.size = int(size)
 		if buf, err = c.frameBuffer(int(size)); err != nil {
@@ -54,14 +55,14 @@ func (c *conn) nextRequest() ([]byte, error) {
 		}
 	}
 	if c.reader.Buffered() < int(size)+len(prefix) {
-		if err := c.setReadDeadline(end); err != nil {
+		if err := c.setReadDeadline(c.due); err != nil {
 			return nil, err
 		}
 	}
 	frame, err := protocol.ReadFrame(c.reader, limit, buf, c.grow)
 	c.largest = max(c.largest, len(frame))
-	if c.admitted != nil {
-		c.admitted.slow.Stop()
+	if c.admitted != nil && c.admitted.slow.Stop() && err == nil {
+		c.server.held.progress.Add(1)
 	}
 	if c.holds {
 		if refused := c.server.held.markArrived(c); refused != nil {
@@ -84,7 +85,14 @@ func (c *conn) maxFrame() int32 {
 func (c *conn) reserveMemory(size int) error {
 	limit := c.server.cfg.Settings().QueuedMaxBytes
 	if !c.holds {
+		began := time.Now()
 		c.admitted = c.server.held.admit(c.ctx, int64(c.size), limit)
+		if !c.due.IsZero() {
+			c.due = c.due.Add(time.Since(began)) // the wait was not the client's fault
+			if err := c.setReadDeadline(c.due); err != nil {
+				return err
+			}
+		}
 	}
 	c.holds = true
 	return c.server.held.reserve(c, size, limit)

@@ -5,21 +5,24 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // requestMemory limits the total size of the large requests in memory, while they arrive and while they are served
 // (queued.max.request.bytes).
 //
 // A request first waits until its announced size fits beside those of the others, so that many producers are slowed down, as by
-// Kafka. Clients that send slowly must not prolong this wait. Therefore it is bounded, and their requests soon stop counting.
+// Kafka. Clients that send slowly must not prolong this wait. So it ends without progress, and their requests soon stop counting.
 // If the bytes that have arrived exceed the limit, the request that has been arriving for the longest time loses its connection.
 type requestMemory struct {
 	announced *semaphore.Weighted // the announced sizes of the requests that are served or arrive promptly
+	progress  atomic.Int64        // counts the admitted requests that have arrived promptly
 
 	mu       sync.Mutex // guards the fields below
 	bytes    int64
@@ -27,7 +30,7 @@ type requestMemory struct {
 }
 
 const (
-	// maxMemoryWait is how long a request waits for the memory of others.
+	// maxMemoryWait is how long a request waits for memory while no other request arrives.
 	maxMemoryWait = 5 * time.Second
 	// promptArrival is how long others wait for a request that is still arriving.
 	promptArrival = 2 * time.Second
@@ -39,21 +42,37 @@ type admission struct {
 	slow    *time.Timer // calls release; stopped when the request has arrived
 }
 
-// admit waits until a request of size bytes fits within limit. It returns nil if there is no limit, the request can never fit, or the
-// wait ended early. The request may then still be read, as far as reserve allows.
+// admit waits until a request of size bytes fits within half of limit, which leaves the rest for slow ones, or until it is alone.
+// It returns nil if there is no limit, the request can never fit, or the wait ended early.
+// The request may then still be read, as far as reserve allows.
 func (h *requestMemory) admit(ctx context.Context, size, limit int64) *admission {
 	if size > limit {
 		return nil
 	}
-	if !h.announced.TryAcquire(size) {
-		ctx, cancel := context.WithTimeout(ctx, maxMemoryWait)
-		defer cancel()
-		if h.announced.Acquire(ctx, size) != nil {
-			return nil
-		}
+	weight := min(2*size, limit)
+	if !h.announced.TryAcquire(weight) && !h.awaitAdmission(ctx, weight) {
+		return nil
 	}
-	release := sync.OnceFunc(func() { h.announced.Release(size) })
+	release := sync.OnceFunc(func() { h.announced.Release(weight) })
 	return &admission{release: release, slow: time.AfterFunc(promptArrival, release)}
+}
+
+// awaitAdmission acquires weight of h.announced, and reports whether it did. It waits as long as the requests before it proceed.
+func (h *requestMemory) awaitAdmission(ctx context.Context, weight int64) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer cancel()
+	watcher.Go(func() {
+		defer cancel()
+		for {
+			before := h.progress.Load()
+			if !sleep.For(ctx, maxMemoryWait) || h.progress.Load() == before {
+				return
+			}
+		}
+	})
+	return h.announced.Acquire(ctx, weight) == nil
 }
 
 // A requestShare is the memory of one connection's request. It is guarded by

@@ -65,6 +65,7 @@ func TestSlowestRequestMakesRoom(t *testing.T) {
 		partly(t, first, largeHeartbeat(200_000))
 		time.Sleep(promptArrival)
 		partly(t, second, largeHeartbeat(200_000))
+		time.Sleep(promptArrival)
 		served := testutil.Dial(t, network)
 		testutil.Send(t, served, 7, largeHeartbeat(700_000))
 		synctest.Wait()
@@ -132,7 +133,7 @@ func TestRequestsWaitForMemory(t *testing.T) {
 			if n := serving.Add(1); n > 3 {
 				t.Errorf("%d requests of 300 kB are in memory", n)
 			}
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(2 * time.Second) // so the last waits longer than maxMemoryWait and oncelog.first.request.max.ms
 			serving.Add(-1)
 			return nil
 		}))

@@ -346,7 +346,7 @@ var brokerKeys = newKeyTable(slices.Concat(securityKeys, shareKeys, shareCoordin
 	{name: "producer.id.expiration.ms", typ: typeInt, def: "86400000", dynamic: true, check: atLeast(1),
 		bind: func(s *Broker) any { return &s.producerIDExpiration }, doc: "How long a partition remembers a producer that does not write."},
 	{name: "queued.max.request.bytes", typ: typeLong, def: "536870912", bind: func(s *Broker) any { return &s.QueuedMaxBytes },
-		doc: "The maximum size of all requests above 64 KiB together. Further ones wait up to 5 s. Then the broker closes " +
+		doc: "The maximum size of all requests above 64 KiB together. Further ones wait. If none proceeds for 5 s, the broker closes " +
 			"the connection whose request has been arriving for the longest time. -1 means unlimited, which is Kafka's default."},
 	{name: "quota.window.num", typ: typeInt, def: "11", check: atLeast(1), bind: func(s *Broker) any { return &s.quotaSamples },
 		doc: "Over how many samples the rates of client quotas are measured."},
