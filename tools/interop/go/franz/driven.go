@@ -75,9 +75,13 @@ func (d drivenClient) Commit() error {
 	return d.client.CommitUncommittedOffsets(context.Background())
 }
 
+// SeekTo pauses fetching until one poll after the seek. SetOffsets closes the connection of a waiting fetch in the background.
+// If the next fetch is written to that connection, the broker sends records that the client never reads, and so cannot print.
 func (d drivenClient) SeekTo(offset int64) error {
+	d.client.PauseFetchTopics(driven.Topic)
+	defer d.client.ResumeFetchTopics(driven.Topic)
 	d.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{driven.Topic: {0: {Epoch: -1, Offset: offset}}})
-	return nil
+	return d.Poll()
 }
 
 func (d drivenClient) Close() error {
