@@ -211,13 +211,18 @@ func terminal(a *cli.App) io.Writer {
 }
 
 // reportError returns the exit error for a report: cli.ExitFailed if the report is not OK, cli.ExitIncomplete if cases did not
-// run or, with strictSkip, were skipped, and nil otherwise.
+// run or, with strictSkip, were skipped, and nil otherwise. The error gives only the reason for the exit code, because
+// the report already ends with its summary.
 func reportError(r conformance.Report, strictSkip bool) error {
 	switch {
+	case r.Count(conformance.Fail) > 0:
+		return cli.Failed(cli.ExitFailed, "the run failed; see the cases marked FAIL")
 	case !r.OK():
-		return cli.Failed(cli.ExitFailed, "%s", r.Summary())
-	case r.NotRun() > 0, strictSkip && r.Count(conformance.Skip) > 0:
-		return cli.Failed(cli.ExitIncomplete, "%s", r.Summary())
+		return cli.Failed(cli.ExitFailed, "the cases marked XPASS no longer fail; remove them from the --expect file")
+	case r.NotRun() > 0:
+		return cli.Failed(cli.ExitIncomplete, "the run ended before all cases had a result (%d not run)", r.NotRun())
+	case strictSkip && r.Count(conformance.Skip) > 0:
+		return cli.Failed(cli.ExitIncomplete, "--strict-skip does not allow the cases marked SKIP")
 	}
 	return nil
 }

@@ -16,3 +16,29 @@ func TestARunThatEndsEarlyIsIncomplete(t *testing.T) {
 		t.Errorf("%v, want exit %d", err, cli.ExitIncomplete)
 	}
 }
+
+// The error for a report gives the reason for its exit code, and does not repeat the summary that the report ends with.
+func TestReportErrorDoesNotRepeatTheSummary(t *testing.T) {
+	for _, tt := range []struct {
+		result conformance.Result
+		exit   int
+		reason string
+	}{
+		{conformance.Result{Verdict: conformance.Fail}, cli.ExitFailed, "FAIL"},
+		{conformance.Result{Verdict: conformance.UnexpectedPass}, cli.ExitFailed, "--expect"},
+		{conformance.Result{Verdict: conformance.Skip, NotRun: true}, cli.ExitIncomplete, "not run"},
+		{conformance.Result{Verdict: conformance.Skip}, cli.ExitIncomplete, "--strict-skip"},
+	} {
+		r := conformance.Report{Results: []conformance.Result{tt.result}}
+		err := reportError(r, true)
+		if err == nil {
+			t.Fatalf("%s is no error", tt.result.Label())
+		}
+		if cli.ExitCode(t.Context(), err) != tt.exit || !strings.Contains(err.Error(), tt.reason) {
+			t.Errorf("%s: %v, want exit %d and %q", tt.result.Label(), err, tt.exit, tt.reason)
+		}
+		if strings.Contains(err.Error(), r.Summary()) {
+			t.Errorf("%s: the error repeats the summary: %v", tt.result.Label(), err)
+		}
+	}
+}
