@@ -8,7 +8,7 @@ import (
 
 var aclGroupCases = []Case{{
 	ID:          "acl/group/1",
-	Title:       "a user needs the permission to read a group before it can join it or commit its offsets",
+	Title:       "JoinGroup and OffsetCommit without the Read ACL on the group return GROUP_AUTHORIZATION_FAILED",
 	Requirement: "KafkaApis.handleJoinGroupRequest, handleOffsetCommitRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
@@ -29,7 +29,7 @@ var aclGroupCases = []Case{{
 	},
 }, {
 	ID:          "acl/group/2",
-	Title:       "a list of groups has only those that the user may describe, and offsets only for topics that it may describe",
+	Title:       "ListGroups and DescribeGroups require the Describe ACL on a group, and OffsetFetch also on the topic",
 	Requirement: "KafkaApis.handleListGroupsRequest, handleOffsetFetchRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
@@ -56,7 +56,7 @@ var aclGroupCases = []Case{{
 
 var aclShareCases = []Case{{
 	ID:          "acl/share/1",
-	Title:       "a user needs the permissions to read a share group and its topic before it gets records",
+	Title:       "ShareGroupHeartbeat requires the Read ACL on the group, and ShareFetch also on the topic",
 	Requirement: "KIP-932; KafkaApis.handleShareGroupHeartbeat, handleShareFetchRequest",
 	Needs:       append(guarded(), shareGroups()...),
 	Run: func(t *T) {

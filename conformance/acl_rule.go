@@ -12,7 +12,7 @@ func (t *T) expectProduce(what string, u *user, p partition, want int16) {
 
 var aclRuleCases = []Case{{
 	ID:          "acl/rule/1",
-	Title:       "what is denied stays denied, whatever else is allowed",
+	Title:       "a Deny ACL overrides an Allow ACL, also if it matches by prefix or by User:*",
 	Requirement: "KIP-11; StandardAuthorizerData.authorize",
 	Needs:       guarded(),
 	Run: func(t *T) {
@@ -31,7 +31,7 @@ var aclRuleCases = []Case{{
 	},
 }, {
 	ID:          "acl/rule/2",
-	Title:       "a permission for a prefix is for all topics whose names begin with it, later ones too, and for no others",
+	Title:       "a prefixed ACL applies to exactly the topics whose names begin with the prefix, including those created later",
 	Requirement: "KIP-290; PatternType.PREFIXED",
 	Needs:       guarded(),
 	Run: func(t *T) {
@@ -47,7 +47,7 @@ var aclRuleCases = []Case{{
 	},
 }, {
 	ID:          "acl/rule/3",
-	Title:       "a permission for User:* is for every user",
+	Title:       "an ACL for User:* applies to every user",
 	Requirement: "KIP-11; StandardAuthorizerData.WILDCARD_PRINCIPAL",
 	Needs:       guarded(),
 	Run: func(t *T) {
@@ -59,7 +59,7 @@ var aclRuleCases = []Case{{
 	},
 }, {
 	ID:          "acl/rule/4",
-	Title:       "who may read, write, delete or alter a topic may also describe it",
+	Title:       "a Read, Write, Delete or Alter ACL on a topic implies Describe; a Create or DescribeConfigs ACL does not",
 	Requirement: "KIP-11; StandardAuthorizerData.IMPLIES_DESCRIBE",
 	Needs:       guarded(),
 	Run: func(t *T) {
@@ -86,7 +86,7 @@ var aclRuleCases = []Case{{
 	},
 }, {
 	ID:          "acl/rule/5",
-	Title:       "users without permissions for the cluster can neither see permissions nor grant themselves some",
+	Title:       "DescribeAcls and CreateAcls without an ACL on the cluster return CLUSTER_AUTHORIZATION_FAILED",
 	Requirement: "AclApis.handleDescribeAcls, handleCreateAcls",
 	Needs:       guarded(),
 	Run: func(t *T) {

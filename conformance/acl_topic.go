@@ -8,7 +8,7 @@ import (
 
 var aclTopicCases = []Case{{
 	ID:          "acl/topic/1",
-	Title:       "a user without permissions sees no topics in the list, and learns of none whether it exists",
+	Title:       "without the Describe ACL, Metadata omits a topic, or returns TOPIC_AUTHORIZATION_FAILED whether or not it exists",
 	Requirement: "KafkaApis.handleTopicMetadataRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
@@ -28,7 +28,7 @@ var aclTopicCases = []Case{{
 	},
 }, {
 	ID:          "acl/topic/2",
-	Title:       "records for a topic that a user may not write to are refused, and nothing of them is stored",
+	Title:       "Produce without the Write ACL returns TOPIC_AUTHORIZATION_FAILED and appends nothing",
 	Requirement: "KafkaApis.handleProduceRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
@@ -46,7 +46,7 @@ var aclTopicCases = []Case{{
 	},
 }, {
 	ID:          "acl/topic/3",
-	Title:       "a user who may only write to a topic can see its offsets, but no records",
+	Title:       "with only the Write ACL on a topic, ListOffsets succeeds and Fetch returns TOPIC_AUTHORIZATION_FAILED",
 	Requirement: "KafkaApis.handleFetchRequest, handleListOffsetRequest; AclEntry.supportedOperations",
 	Needs:       guarded(),
 	Run: func(t *T) {
@@ -69,7 +69,7 @@ var aclTopicCases = []Case{{
 	},
 }, {
 	ID:          "acl/topic/4",
-	Title:       "a user can create and delete only topics for which it has the permission",
+	Title:       "CreateTopics and DeleteTopics without an ACL on the topic return TOPIC_AUTHORIZATION_FAILED",
 	Requirement: "KIP-277; ControllerApis.createTopics, deleteTopics",
 	Needs:       guarded(),
 	Run: func(t *T) {

@@ -8,7 +8,7 @@ import (
 
 var aclTransactionCases = []Case{{
 	ID:          "acl/transaction/1",
-	Title:       "a producer needs the permission to write to its transactional id",
+	Title:       "InitProducerId without the Write ACL on the transactional id returns TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
 	Requirement: "KafkaApis.handleInitProducerIdRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
@@ -25,7 +25,7 @@ var aclTransactionCases = []Case{{
 	},
 }, {
 	ID:          "acl/transaction/2",
-	Title:       "a producer that loses the permission for a topic during a transaction can write nothing more there, but can abort",
+	Title:       "a producer that loses a topic's Write ACL in a transaction gets TOPIC_AUTHORIZATION_FAILED, but can still abort",
 	Requirement: "KafkaApis.handleProduceRequest, handleEndTxnRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
@@ -46,7 +46,7 @@ var aclTransactionCases = []Case{{
 	},
 }, {
 	ID:          "acl/transaction/3",
-	Title:       "a producer that loses the permission for its transactional id can neither commit nor abort; a user who has it can",
+	Title:       "Produce and EndTxn return TRANSACTIONAL_ID_AUTHORIZATION_FAILED once the transactional id's Write ACL is deleted",
 	Requirement: "KafkaApis.handleEndTxnRequest, handleProduceRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
@@ -70,7 +70,7 @@ var aclTransactionCases = []Case{{
 	},
 }, {
 	ID:          "acl/transaction/4",
-	Title:       "a transaction can commit offsets only for groups that the user may read",
+	Title:       "AddOffsetsToTxn and TxnOffsetCommit without the Read ACL on the group return GROUP_AUTHORIZATION_FAILED",
 	Requirement: "KafkaApis.handleTxnOffsetCommitRequest, handleAddOffsetsToTxnRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {

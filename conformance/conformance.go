@@ -63,7 +63,7 @@ type Need struct {
 // A Case is one rule and the requests that test whether a broker follows it.
 type Case struct {
 	ID          string // area/section/n, stable, never reused
-	Title       string // the rule as a sentence
+	Title       string // the rule as a sentence, with the protocol's names of APIs, fields and errors
 	Requirement string // the source of the rule: a KIP or a Kafka class
 	Level       Level  // Cases sets Must if this is empty
 	Needs       []Need

@@ -8,7 +8,7 @@ import (
 
 var consumerDescribeCases = []Case{{
 	ID:          "consumer/describe/1",
-	Title:       "tools see the type of a group, its epochs, and what each consumer has and will have",
+	Title:       "ConsumerGroupDescribe returns epochs, assignments and target assignments; ListGroups filters by group type",
 	Requirement: "KIP-848, KIP-1043; ConsumerGroupDescribe, ListGroups 5",
 	Needs:       append(newGroups(), api(keyListGroups, 5), api(keyDescribeGroups, 6)),
 	Run: func(t *T) {
@@ -46,7 +46,7 @@ var consumerDescribeCases = []Case{{
 
 var consumerMixedCases = []Case{{
 	ID:          "consumer/mixed/1",
-	Title:       "consumers of both protocols share one group during an upgrade or a downgrade",
+	Title:       "members that use JoinGroup and members that use ConsumerGroupHeartbeat can share one group",
 	Requirement: "KIP-848; group.consumer.migration.policy=bidirectional",
 	Needs:       newGroups(),
 	Run: func(t *T) {

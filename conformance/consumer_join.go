@@ -13,7 +13,7 @@ func newGroups() []Need {
 
 var consumerJoinCases = []Case{{
 	ID:          "consumer/join/1",
-	Title:       "the first consumer of a group gets all partitions, and keeps its epoch while nothing changes",
+	Title:       "ConsumerGroupHeartbeat assigns all partitions to the first member, whose epoch stays while nothing changes",
 	Requirement: "KIP-848; GroupMetadataManager.consumerGroupHeartbeat",
 	Needs:       newGroups(),
 	Run: func(t *T) {
@@ -29,7 +29,7 @@ var consumerJoinCases = []Case{{
 	},
 }, {
 	ID:          "consumer/join/2",
-	Title:       "a consumer that joins must name its rebalance timeout and its topics, and cannot have partitions yet",
+	Title:       "a joining ConsumerGroupHeartbeat that lacks a required field or already owns partitions returns INVALID_REQUEST",
 	Requirement: "GroupCoordinatorService.throwIfConsumerGroupHeartbeatRequestIsInvalid",
 	Needs:       newGroups(),
 	Run: func(t *T) {
@@ -58,7 +58,7 @@ var consumerJoinCases = []Case{{
 
 var consumerAssignorCases = []Case{{
 	ID:          "consumer/assignor/1",
-	Title:       "the range assignor gives a consumer the same partitions of each topic",
+	Title:       "server_assignor=range gives a member the same partitions of each topic; an unknown one returns UNSUPPORTED_ASSIGNOR",
 	Requirement: "KIP-848; RangeAssignor, group.consumer.assignors",
 	Needs:       newGroups(),
 	Run: func(t *T) {
@@ -84,7 +84,7 @@ var consumerAssignorCases = []Case{{
 
 var consumerPatternCases = []Case{{
 	ID:          "consumer/pattern/1",
-	Title:       "the broker finds the topics of a regular expression, and refuses an invalid one",
+	Title:       "subscribed_topic_regex subscribes to the matching topics; a malformed one returns INVALID_REGULAR_EXPRESSION",
 	Requirement: "KIP-848; GroupMetadataManager.refreshRegularExpressions, RE2",
 	Needs:       newGroups(),
 	Run: func(t *T) {

@@ -2,7 +2,7 @@ package conformance
 
 var consumerOffsetCases = []Case{{
 	ID:          "consumer/offset/1",
-	Title:       "a commit with an older epoch counts only for partitions that the consumer has had since then",
+	Title:       "OffsetCommit with an old member epoch returns STALE_MEMBER_EPOCH unless the member has owned the partition since then",
 	Requirement: "KIP-1251; ConsumerGroup.validateOffsetCommit",
 	Needs:       newGroups(),
 	Run: func(t *T) {
@@ -28,7 +28,7 @@ var consumerOffsetCases = []Case{{
 	},
 }, {
 	ID:          "consumer/offset/2",
-	Title:       "a transaction cannot commit offsets of a consumer whose epoch is too old or that is unknown",
+	Title:       "TxnOffsetCommit v5 returns ILLEGAL_GENERATION for a stale member epoch, and UNKNOWN_MEMBER_ID for an unknown member",
 	Requirement: "KIP-848, KIP-447; ConsumerGroup.validateOffsetCommit",
 	Needs:       append(newGroups(), tv2()...),
 	Run: func(t *T) {

@@ -7,7 +7,7 @@ import (
 
 var consumerRebalanceCases = []Case{{
 	ID:          "consumer/rebalance/1",
-	Title:       "a consumer that joins gets a partition only when the one that has it has given it up",
+	Title:       "ConsumerGroupHeartbeat assigns a partition to a new member only after its previous owner has revoked it",
 	Requirement: "KIP-848; CurrentAssignmentBuilder",
 	Needs:       newGroups(),
 	Run: func(t *T) {
@@ -41,7 +41,7 @@ var consumerRebalanceCases = []Case{{
 
 var consumerFenceCases = []Case{{
 	ID:          "consumer/fence/1",
-	Title:       "a heartbeat with a wrong epoch is FENCED_MEMBER_EPOCH, one of an unknown member UNKNOWN_MEMBER_ID",
+	Title:       "ConsumerGroupHeartbeat returns FENCED_MEMBER_EPOCH for a wrong epoch, and UNKNOWN_MEMBER_ID for an unknown member",
 	Requirement: "KIP-848; GroupMetadataManager.throwIfConsumerGroupMemberEpochIsInvalid",
 	Needs:       newGroups(),
 	Run: func(t *T) {
@@ -66,7 +66,7 @@ var consumerFenceCases = []Case{{
 
 var consumerStaticCases = []Case{{
 	ID:          "consumer/static/1",
-	Title:       "a static consumer that restarts gets its partitions back, and no other can take its place before it stops",
+	Title:       "a static member keeps its partitions across a restart; joining before it has left returns UNRELEASED_INSTANCE_ID",
 	Requirement: "KIP-848; GroupMetadataManager.getOrMaybeSubscribeStaticConsumerGroupMember",
 	Needs:       newGroups(),
 	Run: func(t *T) {

@@ -8,9 +8,8 @@ import (
 )
 
 var deadLetterRecordCases = []Case{{
-	ID: "deadletter/record/1",
-	Title: "a dead letter's headers name the topic, partition, offset, group and delivery count as text; " +
-		"by default it has no key or value",
+	ID:          "deadletter/record/1",
+	Title:       "the __dlq.errors.* headers hold topic, partition, offset, group and delivery count; key and value are null by default",
 	Requirement: "KIP-1191; ShareGroupDLQStateManager",
 	Needs:       shareGroups2(),
 	Run: func(t *T) {
@@ -88,7 +87,7 @@ var deadLetterRecordCases = []Case{{
 	},
 }, {
 	ID:          "deadletter/record/5",
-	Title:       "a record is also copied out of a compressed batch",
+	Title:       "errors.deadletterqueue.copy.record.enable also copies the key and value of a record in a compressed batch",
 	Requirement: "KIP-1191; ShareGroupDLQRecordFetcher",
 	Needs:       shareGroups2(),
 	Run: func(t *T) {
@@ -102,7 +101,7 @@ var deadLetterRecordCases = []Case{{
 	},
 }, {
 	ID:          "deadletter/record/6",
-	Title:       "a record that is too large for the dead-letter topic gets a dead letter without a copy",
+	Title:       "a record above the dead-letter topic's max.message.bytes gets a dead letter without key or value",
 	Requirement: "KIP-1191; ShareGroupDLQRecordFetcher; max.message.bytes",
 	Needs:       shareGroups2(),
 	Run: func(t *T) {
@@ -116,7 +115,7 @@ var deadLetterRecordCases = []Case{{
 	},
 }, {
 	ID:          "deadletter/record/7",
-	Title:       "a record that was deleted while its member worked on it gets a dead letter without a copy",
+	Title:       "an acquired record that is rejected after DeleteRecords removed it gets a dead letter without key or value",
 	Requirement: "ShareGroupDLQRecordFetcher",
 	Level:       Observed,
 	Needs:       shareGroups2(api(keyDeleteRecords, 0)),

@@ -10,7 +10,7 @@ import (
 
 var deadLetterTopicCases = []Case{{
 	ID:          "deadletter/topic/1",
-	Title:       "a dead letter goes to the partition whose number is that of its record, modulo the number of partitions",
+	Title:       "a dead letter's partition is the source partition modulo the dead-letter topic's partition count",
 	Requirement: "KIP-1191; ShareGroupDLQStateManager.populateDLQTopicData",
 	Needs:       shareGroups2(),
 	Run: func(t *T) {
@@ -68,7 +68,7 @@ var deadLetterTopicCases = []Case{{
 	},
 }, {
 	ID:          "deadletter/topic/5",
-	Title:       "a topic whose name lacks the broker's prefix for dead-letter topics gets no dead letters, and the rejection still succeeds",
+	Title:       "a topic whose name lacks errors.deadletterqueue.topic.name.prefix gets no dead letters; the rejection succeeds",
 	Requirement: "KIP-1191; errors.deadletterqueue.topic.name.prefix",
 	Needs:       shareGroups2(),
 	Run: func(t *T) {
@@ -137,7 +137,7 @@ var deadLetterConfigCases = []Case{{
 	},
 }, {
 	ID:          "deadletter/config/2",
-	Title:       "by default a group has no dead-letter topic, and does not copy records",
+	Title:       "by default, errors.deadletterqueue.topic.name is empty and errors.deadletterqueue.copy.record.enable is false",
 	Requirement: "KIP-1191; GroupConfig",
 	Needs:       shareGroups2(),
 	Run: func(t *T) {
@@ -152,7 +152,7 @@ var deadLetterConfigCases = []Case{{
 	},
 }, {
 	ID:          "deadletter/config/3",
-	Title:       "a group's dead-letter topic must not begin with two underscores; that it exists and has the prefix is not checked yet",
+	Title:       "setting errors.deadletterqueue.topic.name returns INVALID_CONFIG for a leading __, but not for a missing topic",
 	Requirement: "KIP-1191; GroupConfig.validate",
 	Needs:       shareGroups2(),
 	Run: func(t *T) {
@@ -164,7 +164,7 @@ var deadLetterConfigCases = []Case{{
 	},
 }, {
 	ID:          "deadletter/config/4",
-	Title:       "a dead-letter topic can be set and removed while the group runs, and counts for records that are given up from then on",
+	Title:       "changing errors.deadletterqueue.topic.name of an active group applies to the records that are rejected afterwards",
 	Requirement: "KIP-1191; ShareGroupConfigProvider",
 	Needs:       shareGroups2(api(keyDescribeShareOffsets, 1)),
 	Run: func(t *T) {
@@ -181,7 +181,7 @@ var deadLetterConfigCases = []Case{{
 	},
 }, {
 	ID:          "deadletter/config/5",
-	Title:       "each broker supports the finalized share.version, and a level that no broker supports is INVALID_UPDATE_VERSION",
+	Title:       "each broker supports the finalized share.version; UpdateFeatures to an unknown level returns INVALID_UPDATE_VERSION",
 	Requirement: "KIP-1191, KIP-584; ShareVersion.SV_2",
 	Needs:       shareGroups2(api(keyUpdateFeatures, 1)),
 	Run: func(t *T) {

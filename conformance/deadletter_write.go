@@ -8,7 +8,7 @@ import (
 
 var deadLetterWriteCases = []Case{{
 	ID:          "deadletter/write/1",
-	Title:       "each rejected record gets one dead letter, and the group has then finished with it",
+	Title:       "each rejected record gets one dead letter and is not delivered again",
 	Requirement: "KIP-1191; AcknowledgeType.REJECT",
 	Needs:       shareGroups2(api(keyDescribeShareOffsets, 1)),
 	Run: func(t *T) {
@@ -22,7 +22,7 @@ var deadLetterWriteCases = []Case{{
 	},
 }, {
 	ID:          "deadletter/write/2",
-	Title:       "a record that is released at its last delivery gets a dead letter, and one that is released earlier does not",
+	Title:       "a record that is released at share.delivery.count.limit gets a dead letter; one released earlier does not",
 	Requirement: "KIP-1191; share.delivery.count.limit",
 	Needs:       shareGroups2(),
 	Run: func(t *T) {
@@ -36,7 +36,7 @@ var deadLetterWriteCases = []Case{{
 	},
 }, {
 	ID:          "deadletter/write/3",
-	Title:       "a record whose lock expires at its last delivery gets a dead letter",
+	Title:       "a record whose acquisition lock expires at share.delivery.count.limit gets a dead letter",
 	Requirement: "KIP-1191; SharePartition.releaseAcquisitionLockOnTimeout",
 	Needs:       shareGroups2(),
 	Run: func(t *T) {
@@ -49,7 +49,7 @@ var deadLetterWriteCases = []Case{{
 	},
 }, {
 	ID:          "deadletter/write/4",
-	Title:       "a record whose member closes its share session at the last delivery gets a dead letter",
+	Title:       "a record at share.delivery.count.limit gets a dead letter when its member closes the share session",
 	Requirement: "KIP-1191; SharePartition.releaseAcquiredRecords",
 	Needs:       shareGroups2(),
 	Run: func(t *T) {
@@ -61,7 +61,7 @@ var deadLetterWriteCases = []Case{{
 	},
 }, {
 	ID:          "deadletter/write/5",
-	Title:       "of a batch whose records are acknowledged in different ways, only the rejected ones get dead letters, also by ShareFetch",
+	Title:       "if ShareFetch acknowledges a batch with mixed acknowledge_types, only the rejected records get dead letters",
 	Requirement: "KIP-1191; SharePartition.acknowledgePerOffsetBatchRecords",
 	Needs:       shareGroups2(api(keyDescribeShareOffsets, 1)),
 	Run: func(t *T) {
@@ -76,7 +76,7 @@ var deadLetterWriteCases = []Case{{
 	},
 }, {
 	ID:          "deadletter/write/6",
-	Title:       "a rejection that the broker refuses writes no dead letter: a repeated one, or one by another member",
+	Title:       "a repeated Reject acknowledgement, or one by another member, returns INVALID_RECORD_STATE and writes no dead letter",
 	Requirement: "KIP-1191; SharePartition.acknowledge",
 	Needs:       shareGroups2(api(keyDescribeShareOffsets, 1)),
 	Run: func(t *T) {

@@ -51,7 +51,8 @@ func TestIDsAreNeverReused(t *testing.T) {
 		case !ok:
 			t.Errorf("%s is not in ids.txt: go test ./conformance -args -update", c.ID)
 		case title != c.Title:
-			t.Errorf("%s has the title %q, ids.txt has %q: a rule that changes takes a new id", c.ID, c.Title, title)
+			t.Errorf("%s has the title %q, ids.txt has %q: give a changed rule a new id; if only the wording changed, edit ids.txt",
+				c.ID, c.Title, title)
 		}
 	}
 	if *updateFlag {

@@ -17,6 +17,6 @@ func ExampleSelect() {
 	}
 	// Output:
 	// idempotence/wrap/1 MUST sequences wrap from 2147483647 to 0
-	// idempotence/wrap/2 MUST a batch may lie across the wrap of its sequence
-	// txn/empty/1 MUST EndTxn v5 commit of an empty transaction is INVALID_TXN_STATE
+	// idempotence/wrap/2 MUST sequences can wrap from 2147483647 to 0 within one batch
+	// txn/empty/1 MUST EndTxn v5 commit of an empty transaction returns INVALID_TXN_STATE
 }

@@ -7,7 +7,7 @@ import (
 
 var fetchBatchCases = []Case{{
 	ID:          "fetch/batch/1",
-	Title:       "the first batch comes whole, above the size limit and from inside of it",
+	Title:       "Fetch returns the whole first batch, even if it exceeds partition_max_bytes or fetch_offset is inside it",
 	Requirement: "KIP-74; minOneMessage",
 	Run: func(t *T) {
 		log := t.oneLog()
@@ -25,7 +25,7 @@ var fetchBatchCases = []Case{{
 	},
 }, {
 	ID:          "fetch/batch/2",
-	Title:       "a stored batch keeps its bytes but for base offset and leader epoch",
+	Title:       "Fetch returns a batch byte for byte as produced, except for its base offset and partition leader epoch",
 	Requirement: "KIP-98; the CRC begins behind the leader epoch",
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.idempotent()

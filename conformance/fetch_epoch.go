@@ -8,7 +8,7 @@ import (
 
 var fetchEpochCases = []Case{{
 	ID:          "fetch/epoch/1",
-	Title:       "a fetch with another leader epoch is UNKNOWN_LEADER_EPOCH or FENCED_LEADER_EPOCH",
+	Title:       "Fetch returns UNKNOWN_LEADER_EPOCH for a current_leader_epoch above the partition's leader epoch",
 	Requirement: "KIP-320; Partition.getPartitionOrError",
 	Needs:       []Need{api(keyFetch, 9)},
 	Run: func(t *T) {
@@ -23,7 +23,7 @@ var fetchEpochCases = []Case{{
 	},
 }, {
 	ID:          "fetch/epoch/2",
-	Title:       "a fetch behind the end of the epoch that its reader read last is told where that epoch ends",
+	Title:       "Fetch returns diverging_epoch if fetch_offset is beyond the end of last_fetched_epoch",
 	Requirement: "KIP-595; Partition.readRecords, Fetch 12",
 	Needs:       []Need{api(keyFetch, 12)},
 	Run: func(t *T) {

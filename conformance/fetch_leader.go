@@ -9,7 +9,7 @@ import (
 // A follower may serve reads itself (KIP-392), so these cases use only a broker without a replica.
 var fetchLeaderCases = []Case{{
 	ID:          "fetch/leader/1",
-	Title:       "a fetch from a broker without a replica names the leader and where it is, from v16 on",
+	Title:       "Fetch v16+ to a broker without a replica returns NOT_LEADER_OR_FOLLOWER with current_leader and node_endpoints",
 	Requirement: "KIP-951; KafkaApis.handleFetchRequest; Fetch 16",
 	Needs:       []Need{api(keyFetch, 16), {Brokers: 3}},
 	Run: func(t *T) {

@@ -8,7 +8,7 @@ import (
 
 var fetchLimitCases = []Case{{
 	ID:          "fetch/limit/1",
-	Title:       "the size limit of a fetch holds over its partitions but for the first batch",
+	Title:       "max_bytes of Fetch limits all partitions together, but the first batch is always returned",
 	Requirement: "KIP-74; fetch.max.bytes",
 	Run: func(t *T) {
 		tp := t.together(3)

@@ -2,7 +2,7 @@ package conformance
 
 var fetchRangeCases = []Case{{
 	ID:          "fetch/range/1",
-	Title:       "OFFSET_OUT_OF_RANGE is below the log start and above the log end only",
+	Title:       "Fetch returns OFFSET_OUT_OF_RANGE below the log start offset and above the log end offset, but not at the log end",
 	Requirement: "LocalLog.read",
 	Run: func(t *T) {
 		log := t.oneLog()

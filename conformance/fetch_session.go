@@ -8,7 +8,7 @@ import (
 
 var fetchSessionCases = []Case{{
 	ID:          "fetch/session/1",
-	Title:       "in a fetch session only partitions with news are answered",
+	Title:       "an incremental Fetch returns only the partitions that have changed",
 	Requirement: "KIP-227; FetchSession",
 	Needs:       []Need{api(keyFetch, 7)},
 	Run: func(t *T) {
@@ -30,7 +30,7 @@ var fetchSessionCases = []Case{{
 	},
 }, {
 	ID:          "fetch/session/2",
-	Title:       "an unknown session is FETCH_SESSION_ID_NOT_FOUND, a wrong epoch INVALID_FETCH_SESSION_EPOCH",
+	Title:       "Fetch returns FETCH_SESSION_ID_NOT_FOUND for an unknown session, and INVALID_FETCH_SESSION_EPOCH for a wrong epoch",
 	Requirement: "KIP-227; FetchManager.newContext",
 	Needs:       []Need{api(keyFetch, 7)},
 	Run: func(t *T) {
@@ -45,7 +45,7 @@ var fetchSessionCases = []Case{{
 	},
 }, {
 	ID:          "fetch/session/3",
-	Title:       "a forgotten partition is answered no more; closing ends the session",
+	Title:       "forgotten_topics_data removes a partition from a fetch session, and session_epoch=-1 closes the session",
 	Requirement: "KIP-227; FetchSession.update",
 	Needs:       []Need{api(keyFetch, 7)},
 	Run: func(t *T) {
@@ -63,7 +63,7 @@ var fetchSessionCases = []Case{{
 	},
 }, {
 	ID:          "fetch/session/4",
-	Title:       "a fetch that forgets the last partition of its session ends it",
+	Title:       "a Fetch whose forgotten_topics_data removes the last partition closes the fetch session",
 	Requirement: "KIP-227; FetchManager.newContext",
 	Needs:       []Need{api(keyFetch, 7)},
 	Run: func(t *T) {
@@ -78,7 +78,7 @@ var fetchSessionCases = []Case{{
 	},
 }, {
 	ID:          "fetch/session/5",
-	Title:       "in a session a topic made again is INCONSISTENT_TOPIC_ID under its old id",
+	Title:       "an incremental Fetch returns INCONSISTENT_TOPIC_ID for a topic that was deleted and created again",
 	Requirement: "KIP-516; ReplicaManager.readFromLog",
 	Needs:       []Need{api(keyFetch, 13)},
 	Run: func(t *T) {

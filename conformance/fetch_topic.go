@@ -2,7 +2,7 @@ package conformance
 
 var fetchTopicCases = []Case{{
 	ID:          "fetch/topic/1",
-	Title:       "a fetch of an unknown name is error 3, of an unknown topic id error 100",
+	Title:       "Fetch returns UNKNOWN_TOPIC_OR_PARTITION for an unknown topic name, and UNKNOWN_TOPIC_ID for an unknown id",
 	Requirement: "KIP-516; Fetch 13",
 	Needs:       []Need{api(keyFetch, 13)},
 	Run: func(t *T) {

@@ -8,7 +8,7 @@ import (
 
 var fetchWaitCases = []Case{{
 	ID:          "fetch/wait/1",
-	Title:       "a parked fetch wakes on a produce, or answers empty after its wait",
+	Title:       "a waiting Fetch returns as soon as a record is produced, or without records after max_wait_ms",
 	Requirement: "DelayedFetch; fetch.min.bytes, fetch.max.wait.ms",
 	Run: func(t *T) {
 		log := t.oneLog()
@@ -25,7 +25,7 @@ var fetchWaitCases = []Case{{
 	},
 }, {
 	ID:          "fetch/wait/2",
-	Title:       "a fetch waits until there are as many bytes as it wants, and takes what there is after its wait",
+	Title:       "Fetch waits for min_bytes, and returns the available records after max_wait_ms",
 	Requirement: "DelayedFetch; fetch.min.bytes",
 	Run: func(t *T) {
 		log := t.oneLog()
@@ -48,7 +48,7 @@ var fetchWaitCases = []Case{{
 	},
 }, {
 	ID:          "fetch/wait/3",
-	Title:       "a parked fetch of two topics is answered as soon as one of them is deleted",
+	Title:       "a waiting Fetch of two topics returns as soon as one of them is deleted",
 	Requirement: "DelayedFetch.tryComplete",
 	Run: func(t *T) {
 		stays := t.together(1).at(0)
@@ -70,7 +70,7 @@ var fetchWaitCases = []Case{{
 	},
 }, {
 	ID:          "fetch/wait/4",
-	Title:       "a fetch that names a partition of another broker is answered at once",
+	Title:       "Fetch does not wait for max_wait_ms if one of its partitions returns NOT_LEADER_OR_FOLLOWER",
 	Requirement: "ReplicaManager.fetchMessages; a consumer learns of a leader that moved",
 	Needs:       []Need{{Brokers: 3}},
 	Run: func(t *T) {

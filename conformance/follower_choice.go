@@ -9,7 +9,7 @@ import (
 
 var followerChoiceCases = []Case{{
 	ID:          "follower/choice/1",
-	Title:       "the leader gives a consumer in a follower's rack no records, but that follower as its preferred read replica",
+	Title:       "for a Fetch with a follower's rack_id, the leader returns that follower as preferred_read_replica, and no records",
 	Requirement: "KIP-392; RackAwareReplicaSelector; Fetch 11",
 	Needs:       inRacks(),
 	Run: func(t *T) {
@@ -28,7 +28,7 @@ var followerChoiceCases = []Case{{
 	},
 }, {
 	ID:          "follower/choice/2",
-	Title:       "the leader itself serves a consumer in its own rack, in a rack without a replica, in an unknown rack or in none",
+	Title:       "the leader serves a Fetch itself if rack_id is its own rack, a rack without a replica, unknown or empty",
 	Requirement: "KIP-392; RackAwareReplicaSelector",
 	Needs:       inRacks(),
 	Run: func(t *T) {
@@ -78,7 +78,7 @@ var followerChoiceCases = []Case{{
 	},
 }, {
 	ID:          "follower/choice/5",
-	Title:       "the leader chooses for each partition, so one response can have records for one and a preferred read replica for another",
+	Title:       "one Fetch response can have records for one partition and a preferred_read_replica for another",
 	Requirement: "KIP-392; ReplicaManager.readFromLog",
 	Needs:       inRacks(),
 	Run: func(t *T) {
@@ -105,7 +105,7 @@ var followerChoiceCases = []Case{{
 	},
 }, {
 	ID:          "follower/choice/6",
-	Title:       "the leader itself rejects a wrong offset or leader epoch, and does not send the consumer to a follower with it",
+	Title:       "the leader returns OFFSET_OUT_OF_RANGE and UNKNOWN_LEADER_EPOCH also for a Fetch with a follower's rack_id",
 	Requirement: "KIP-392; ReplicaManager.findPreferredReadReplica",
 	Needs:       inRacks(api(keyDeleteRecords, 0)),
 	Run: func(t *T) {
@@ -136,7 +136,7 @@ var followerChoiceCases = []Case{{
 	},
 }, {
 	ID:          "follower/choice/8",
-	Title:       "when a replica moves to another rack, the leader's choice follows it, and the former follower refuses fetches",
+	Title:       "after a reassignment, preferred_read_replica names the new follower, and the old one returns NOT_LEADER_OR_FOLLOWER",
 	Requirement: "KIP-392, KIP-455; ReplicaManager.findPreferredReadReplica",
 	Needs:       inRacks(api(keyAlterReassignments, 0), api(keyListReassignments, 0)),
 	Run: func(t *T) {

@@ -10,7 +10,7 @@ import (
 
 var followerReadCases = []Case{{
 	ID:          "follower/read/1",
-	Title:       "a follower serves the same bytes as the leader to any consumer, also without a rack, from Fetch 11 on",
+	Title:       "a follower returns the same batches as the leader for Fetch v11+, even without a rack_id",
 	Requirement: "KIP-392; FetchParams.fetchOnlyLeader",
 	Needs:       followers(),
 	Run: func(t *T) {
@@ -27,7 +27,7 @@ var followerReadCases = []Case{{
 	},
 }, {
 	ID:          "follower/read/2",
-	Title:       "a follower refuses Fetch 10 and older with NOT_LEADER_OR_FOLLOWER",
+	Title:       "a follower returns NOT_LEADER_OR_FOLLOWER for Fetch v10 or older",
 	Requirement: "KIP-392; KafkaApis.handleFetchRequest",
 	Needs:       followers(),
 	Run: func(t *T) {
@@ -42,7 +42,7 @@ var followerReadCases = []Case{{
 	},
 }, {
 	ID:          "follower/read/3",
-	Title:       "a fetch that waits on a follower gets a new record when it is committed, without a further write",
+	Title:       "a Fetch that waits on a follower returns when the high watermark advances, without a further Produce",
 	Requirement: "KIP-392: high watermark propagation; DelayedFetch",
 	Needs:       followers(),
 	Run: func(t *T) {
@@ -55,7 +55,7 @@ var followerReadCases = []Case{{
 	},
 }, {
 	ID:          "follower/read/4",
-	Title:       "a follower checks the leader epoch of a fetch, as the leader does",
+	Title:       "a follower returns UNKNOWN_LEADER_EPOCH for a Fetch with a newer epoch, and FENCED_LEADER_EPOCH for an older one",
 	Requirement: "KIP-392, KIP-320; Partition.localLogWithEpochOrThrow",
 	Needs:       followers(api(keyElectLeaders, 1), api(keyAlterReassignments, 0), api(keyListReassignments, 0)),
 	Run: func(t *T) {
@@ -80,7 +80,7 @@ var followerReadCases = []Case{{
 	},
 }, {
 	ID:          "follower/read/5",
-	Title:       "a follower keeps fetch sessions, and leaves out partitions without news",
+	Title:       "an incremental Fetch from a follower returns only the partitions that have changed",
 	Requirement: "KIP-392, KIP-227; FetchSession",
 	Needs:       followers(),
 	Run: func(t *T) {
@@ -95,7 +95,7 @@ var followerReadCases = []Case{{
 	},
 }, {
 	ID:          "follower/read/6",
-	Title:       "a consumer that reads from a follower must still send ListOffsets and OffsetForLeaderEpoch to the leader",
+	Title:       "a follower returns NOT_LEADER_OR_FOLLOWER for a consumer's ListOffsets and OffsetForLeaderEpoch",
 	Requirement: "KIP-392; ReplicaManager.fetchOffset, ReplicaManager.lastOffsetForLeaderEpoch",
 	Needs:       followers(api(keyOffsetForLeaderEpoch, 3)),
 	Run: func(t *T) {
@@ -111,7 +111,7 @@ var followerReadCases = []Case{{
 
 var followerCommittedCases = []Case{{
 	ID:          "follower/committed/1",
-	Title:       "with read_committed, a follower stops at an open transaction, and wakes a waiting fetch when that commits",
+	Title:       "a read_committed Fetch from a follower stops at the last stable offset, and a waiting one returns on the commit",
 	Requirement: "KIP-392, KIP-98; UnifiedLog.lastStableOffset",
 	Needs:       followers(),
 	Run: eachProtocol(func(t *T, tv int) {
@@ -155,7 +155,7 @@ var followerCommittedCases = []Case{{
 // safe.
 var followerRangeCases = []Case{{
 	ID:          "follower/range/1",
-	Title:       "a follower sends no records for an offset above its log end; only the leader's OFFSET_OUT_OF_RANGE is a reason to reset",
+	Title:       "for a Fetch above the log end offset, a follower returns no records and the leader returns OFFSET_OUT_OF_RANGE",
 	Requirement: "KIP-392: out of range handling; FetchCollector.handleInitializeErrors",
 	Needs:       followers(),
 	Run: func(t *T) {

@@ -4,7 +4,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 
 var groupCoordinatorCases = []Case{{
 	ID:          "group/coordinator/1",
-	Title:       "FindCoordinator answers one key by the old shape, several by the new, and no unknown kind",
+	Title:       "FindCoordinator takes one key up to v3 and several in v4; an unknown key_type returns INVALID_REQUEST",
 	Requirement: "KIP-699; FindCoordinator 4",
 	Needs:       []Need{api(keyFindCoordinator, 4)},
 	Run: func(t *T) {

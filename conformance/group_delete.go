@@ -4,7 +4,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 
 var groupDeleteCases = []Case{{
 	ID:          "group/delete/1",
-	Title:       "a group with members is not deleted, an empty one is with its offsets",
+	Title:       "DeleteGroups deletes an empty group with its offsets, and returns NON_EMPTY_GROUP for a group with members",
 	Requirement: "KIP-229; GroupMetadataManager.validateDeleteGroup",
 	Run: func(t *T) {
 		log, group := t.oneLog(), t.name("group")
@@ -20,7 +20,7 @@ var groupDeleteCases = []Case{{
 	},
 }, {
 	ID:          "group/delete/2",
-	Title:       "OffsetDelete takes away one partition's offset of a group",
+	Title:       "OffsetDelete deletes the committed offset of the requested partition only",
 	Requirement: "KIP-496",
 	Needs:       []Need{api(keyOffsetDelete, 0)},
 	Run: func(t *T) {
@@ -34,7 +34,7 @@ var groupDeleteCases = []Case{{
 	},
 }, {
 	ID:          "group/delete/3",
-	Title:       "OffsetDelete leaves the offsets of topics that members subscribe to",
+	Title:       "OffsetDelete returns GROUP_SUBSCRIBED_TO_TOPIC for a topic that a member subscribes to",
 	Requirement: "KIP-496; GROUP_SUBSCRIBED_TO_TOPIC",
 	Needs:       []Need{api(keyOffsetDelete, 0)},
 	Run: func(t *T) {
@@ -55,7 +55,7 @@ var groupDeleteCases = []Case{{
 	},
 }, {
 	ID:          "group/delete/4",
-	Title:       "a group that only holds offsets outlives their topic, and is then deleted like any other",
+	Title:       "DeleteTopics deletes the topic's committed offsets; their group stays in the state Empty until DeleteGroups",
 	Requirement: "OffsetMetadataManager.onPartitionsDeleted removes offsets, not groups",
 	Needs:       []Need{kafka4()}, // Kafka 3.9 deletes the group as well
 	Run: func(t *T) {

@@ -2,7 +2,7 @@ package conformance
 
 var groupDescribeCases = []Case{{
 	ID:          "group/describe/1",
-	Title:       "DescribeGroups and ListGroups follow a group from nothing to stable to empty",
+	Title:       "DescribeGroups and ListGroups report Stable, then Empty; describing an unknown group in v6 returns GROUP_ID_NOT_FOUND",
 	Requirement: "DescribeGroups 6 tells GROUP_ID_NOT_FOUND, below it the state Dead (KIP-1043)",
 	Needs:       []Need{api(keyDescribeGroups, 6), api(keyListGroups, 4)},
 	Run: func(t *T) {

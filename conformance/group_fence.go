@@ -2,7 +2,7 @@ package conformance
 
 var groupFenceCases = []Case{{
 	ID:          "group/fence/1",
-	Title:       "an old generation is ILLEGAL_GENERATION, an unknown member UNKNOWN_MEMBER_ID",
+	Title:       "group requests return ILLEGAL_GENERATION for an old generation_id, and UNKNOWN_MEMBER_ID for an unknown member_id",
 	Requirement: "ClassicGroup.validateMember, validateOffsetCommit",
 	Run: func(t *T) {
 		log, group := t.oneLog(), t.newGroup()
@@ -24,7 +24,7 @@ var groupFenceCases = []Case{{
 	},
 }, {
 	ID:          "group/fence/2",
-	Title:       "TxnOffsetCommit of an old generation or an unknown member is refused",
+	Title:       "TxnOffsetCommit returns ILLEGAL_GENERATION for an old generation, and UNKNOWN_MEMBER_ID for an unknown member",
 	Requirement: "KIP-447; ClassicGroup.validateOffsetCommit",
 	Needs:       []Need{api(keyTxnOffsetCommit, 3)},
 	Run: func(t *T) {

@@ -4,7 +4,7 @@ import "strings"
 
 var groupJoinCases = []Case{{
 	ID:          "group/join/1",
-	Title:       "JoinGroup 4 without a member id is MEMBER_ID_REQUIRED with an id to join with",
+	Title:       "JoinGroup v4+ with an empty member_id returns MEMBER_ID_REQUIRED and the member_id to join with",
 	Requirement: "KIP-394; GroupMetadataManager.classicGroupJoin",
 	Needs:       []Need{api(keyJoinGroup, 4)},
 	Run: func(t *T) {
@@ -31,7 +31,7 @@ var groupJoinCases = []Case{{
 	},
 }, {
 	ID:          "group/join/2",
-	Title:       "JoinGroup below 4 joins without asking for a member id",
+	Title:       "JoinGroup v3 or older with an empty member_id succeeds on the first request",
 	Requirement: "KIP-394; kafka-go sends JoinGroup 2",
 	Run: func(t *T) {
 		for _, version := range []int16{2, 3} {
@@ -46,7 +46,7 @@ var groupJoinCases = []Case{{
 	},
 }, {
 	ID:          "group/join/3",
-	Title:       "JoinGroup refuses an empty group, a session out of range and protocols that do not fit",
+	Title:       "JoinGroup rejects an empty group_id, a session_timeout_ms out of range, and protocols that the group does not share",
 	Requirement: "GroupMetadataManager.classicGroupJoin",
 	Run: func(t *T) {
 		m := t.newMember(t.newGroup(), "").alone()
@@ -75,7 +75,7 @@ var groupJoinCases = []Case{{
 	},
 }, {
 	ID:          "group/join/4",
-	Title:       "the group takes the protocol that all of its members know",
+	Title:       "JoinGroup selects a protocol that all members of the group support",
 	Requirement: "ClassicGroup.selectProtocol",
 	Run: func(t *T) {
 		group := t.newGroup()

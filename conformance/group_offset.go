@@ -9,7 +9,7 @@ import (
 
 var groupOffsetCases = []Case{{
 	ID:          "group/offset/1",
-	Title:       "a committed offset is read back with its metadata and leader epoch",
+	Title:       "OffsetFetch returns the offset, metadata and leader epoch of the last OffsetCommit",
 	Requirement: "OffsetMetadataManager; KIP-320 leader epoch",
 	Run: func(t *T) {
 		tp, group := t.newTopic(2), t.newGroup()
@@ -30,7 +30,7 @@ var groupOffsetCases = []Case{{
 	},
 }, {
 	ID:          "group/offset/2",
-	Title:       "metadata above its limit is refused, a generation without a group is too",
+	Title:       "OffsetCommit rejects oversized metadata, and in v8 returns ILLEGAL_GENERATION for a generation of an unknown group",
 	Requirement: "offset.metadata.max.bytes; GroupMetadataManager",
 	Needs:       []Need{api(keyOffsetCommit, 8)},
 	Run: func(t *T) {
@@ -45,7 +45,7 @@ var groupOffsetCases = []Case{{
 	},
 }, {
 	ID:          "group/offset/3",
-	Title:       "offsets of a transaction show after its commit only; RequireStable is told to wait",
+	Title:       "OffsetFetch hides the offsets of an open transaction; with require_stable it returns UNSTABLE_OFFSET_COMMIT",
 	Requirement: "KIP-447; UNSTABLE_OFFSET_COMMIT",
 	Needs:       []Need{api(keyOffsetFetch, 7)},
 	Run: func(t *T) {
@@ -72,7 +72,7 @@ var groupOffsetCases = []Case{{
 	},
 }, {
 	ID:          "group/offset/4",
-	Title:       "a plain commit made after the transaction's offset is not undone by the transaction's commit",
+	Title:       "an OffsetCommit that follows a TxnOffsetCommit is not overwritten when the transaction commits",
 	Requirement: "OffsetMetadataManager.replayEndTransactionMarker compares the offsets of the records",
 	Run: func(t *T) {
 		log := t.oneLog()
@@ -86,7 +86,7 @@ var groupOffsetCases = []Case{{
 	},
 }, {
 	ID:          "group/offset/5",
-	Title:       "OffsetCommit of an unknown topic name is error 3, of an unknown id error 100",
+	Title:       "OffsetCommit returns UNKNOWN_TOPIC_OR_PARTITION for an unknown topic name, and UNKNOWN_TOPIC_ID for an unknown id",
 	Requirement: "KIP-848; KafkaApis.handleOffsetCommitRequest",
 	Needs:       []Need{api(keyOffsetCommit, 10), api(keyOffsetFetch, 10)},
 	Run: func(t *T) {
@@ -99,7 +99,7 @@ var groupOffsetCases = []Case{{
 	},
 }, {
 	ID:          "group/offset/6",
-	Title:       "OffsetFetch for all topics tells what was committed, for several groups at once",
+	Title:       "OffsetFetch v8+ with null topics returns all committed offsets of each requested group",
 	Requirement: "KIP-709; OffsetFetch 8",
 	Needs:       []Need{api(keyOffsetFetch, 8)},
 	Run: func(t *T) {
@@ -132,7 +132,7 @@ var groupOffsetCases = []Case{{
 	},
 }, {
 	ID:          "group/offset/7",
-	Title:       "without a member OffsetCommit is UNKNOWN_MEMBER_ID while the group has members, and accepted once it has none",
+	Title:       "OffsetCommit without a member_id returns UNKNOWN_MEMBER_ID while the group has members, and succeeds otherwise",
 	Requirement: "ClassicGroup.validateOffsetCommit",
 	Run: func(t *T) {
 		log, group := t.oneLog(), t.newGroup()
@@ -149,7 +149,7 @@ var groupOffsetCases = []Case{{
 	},
 }, {
 	ID:          "group/offset/8",
-	Title:       "OffsetCommit from 9 with a generation of a group that does not exist is GROUP_ID_NOT_FOUND",
+	Title:       "OffsetCommit v9+ with a generation of an unknown group returns GROUP_ID_NOT_FOUND",
 	Requirement: "KIP-848; GroupMetadataManager.validateOffsetCommit",
 	Needs:       []Need{kafka4(), api(keyOffsetCommit, 9)},
 	Run: func(t *T) {

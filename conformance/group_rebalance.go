@@ -4,7 +4,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 
 var groupRebalanceCases = []Case{{
 	ID:          "group/rebalance/1",
-	Title:       "a second member makes the first one rejoin, both meet in the next generation",
+	Title:       "when a member joins or leaves, Heartbeat returns REBALANCE_IN_PROGRESS, and rejoining starts the next generation",
 	Requirement: "ClassicGroup states PreparingRebalance, CompletingRebalance, Stable",
 	Run: func(t *T) {
 		leader, follower := t.pair(t.newGroup())
@@ -19,7 +19,7 @@ var groupRebalanceCases = []Case{{
 	},
 }, {
 	ID:          "group/rebalance/2",
-	Title:       "only the leader is told the members, a sync waits for the leader's assignment",
+	Title:       "JoinGroup returns the members only to the group leader; a follower's SyncGroup waits for the leader's assignment",
 	Requirement: "ClassicGroup; SyncGroup of a follower waits in CompletingRebalance",
 	Run: func(t *T) {
 		group := t.newGroup()
@@ -48,7 +48,7 @@ var groupRebalanceCases = []Case{{
 	},
 }, {
 	ID:          "group/rebalance/3",
-	Title:       "SyncGroup 5 tells protocol type and name, and refuses a member that means others",
+	Title:       "SyncGroup v5 returns protocol_type and protocol_name, or INCONSISTENT_GROUP_PROTOCOL if the request has others",
 	Requirement: "KIP-559; ClassicGroup, GroupMetadataManager.classicGroupSyncToClassicGroup",
 	Needs:       []Need{api(keySyncGroup, 5), api(keyJoinGroup, 7)},
 	Run: func(t *T) {

@@ -4,7 +4,7 @@ import "time"
 
 var groupSessionCases = []Case{{
 	ID:          "group/session/1",
-	Title:       "a member that sends no heartbeat leaves after its session, one that does stays",
+	Title:       "a member that sends no Heartbeat is removed after session_timeout_ms; a member that does is kept",
 	Requirement: "ClassicGroup.completeAndScheduleNextHeartbeatExpiration; session.timeout.ms",
 	Run: func(t *T) {
 		quiet, lively := t.newGroup(), t.newGroup()

@@ -8,7 +8,7 @@ import (
 
 var groupStaticCases = []Case{{
 	ID:          "group/static/1",
-	Title:       "a static member returns under a new id without a rebalance, its old id is fenced",
+	Title:       "a static member rejoins with a new member_id and no rebalance; its old member_id gets FENCED_INSTANCE_ID",
 	Requirement: "KIP-345; GroupMetadataManager.updateStaticMemberThenRebalanceOrCompleteJoin",
 	Needs:       []Need{api(keyJoinGroup, 5), api(keyHeartbeat, 3), api(keySyncGroup, 3)},
 	Run: func(t *T) {
@@ -26,7 +26,7 @@ var groupStaticCases = []Case{{
 	},
 }, {
 	ID:          "group/static/2",
-	Title:       "a static member is put out by its instance id alone",
+	Title:       "LeaveGroup removes a static member by its group_instance_id, without a member_id",
 	Requirement: "KIP-345; LeaveGroup 3",
 	Needs:       []Need{api(keyLeaveGroup, 3), api(keyJoinGroup, 5)},
 	Run: func(t *T) {
@@ -48,7 +48,7 @@ var groupStaticCases = []Case{{
 	},
 }, {
 	ID:          "group/static/3",
-	Title:       "a static leader that returns is told all members and to skip the assignment",
+	Title:       "JoinGroup v9+ returns the members and skip_assignment=true to a static group leader that rejoins",
 	Requirement: "KIP-814; GroupMetadataManager.updateStaticMemberThenRebalanceOrCompleteJoin, JoinGroup 9",
 	Needs:       []Need{api(keyJoinGroup, 9), api(keySyncGroup, 3)},
 	Run: func(t *T) {

@@ -2,7 +2,7 @@ package conformance
 
 var idempotenceEpochCases = []Case{{
 	ID:          "idempotence/epoch/1",
-	Title:       "the first sequence of a new epoch is 0",
+	Title:       "a new producer epoch must start at sequence 0, or Produce returns OUT_OF_ORDER_SEQUENCE_NUMBER",
 	Requirement: "KIP-98, KIP-360; ProducerAppendInfo.checkSequence",
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.idempotent()
@@ -13,7 +13,7 @@ var idempotenceEpochCases = []Case{{
 	},
 }, {
 	ID:          "idempotence/epoch/2",
-	Title:       "a produce with an old epoch is INVALID_PRODUCER_EPOCH, never PRODUCER_FENCED",
+	Title:       "Produce with an old producer epoch returns INVALID_PRODUCER_EPOCH, never PRODUCER_FENCED",
 	Requirement: "KIP-360, KIP-588; ProducerAppendInfo.checkProducerEpoch",
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.idempotent()

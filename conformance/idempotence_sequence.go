@@ -2,7 +2,7 @@ package conformance
 
 var idempotenceSequenceCases = []Case{{
 	ID:          "idempotence/sequence/1",
-	Title:       "a gap in the sequence and an overlap of it are out of order",
+	Title:       "Produce returns OUT_OF_ORDER_SEQUENCE_NUMBER for a gap or an overlap in the sequence numbers",
 	Requirement: "KIP-98; ProducerAppendInfo.checkSequence",
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.idempotent()
@@ -14,7 +14,7 @@ var idempotenceSequenceCases = []Case{{
 	},
 }, {
 	ID:          "idempotence/sequence/2",
-	Title:       "every partition counts the sequences of a producer for itself",
+	Title:       "a producer's sequence numbers are counted separately for each partition",
 	Requirement: "KIP-98; ProducerStateManager per partition",
 	Run: func(t *T) {
 		tp, p := t.newTopic(2), t.idempotent()
@@ -25,7 +25,7 @@ var idempotenceSequenceCases = []Case{{
 	},
 }, {
 	ID:          "idempotence/sequence/3",
-	Title:       "a producer id without a sequence is INVALID_RECORD",
+	Title:       "Produce returns INVALID_RECORD for a batch with a producer id and base sequence -1",
 	Requirement: "LogValidator.validateBatch",
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.idempotent()
@@ -34,7 +34,7 @@ var idempotenceSequenceCases = []Case{{
 	},
 }, {
 	ID:          "idempotence/sequence/4",
-	Title:       "a refused batch leaves the sequence where it was",
+	Title:       "a rejected batch does not change the producer's next expected sequence number",
 	Requirement: "KIP-98; producer state changes at append only",
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.idempotent()

@@ -2,7 +2,7 @@ package conformance
 
 var idempotenceWindowCases = []Case{{
 	ID:          "idempotence/window/1",
-	Title:       "a retry of the newest batch is answered with its first offset",
+	Title:       "a retry of the newest batch returns its original base_offset",
 	Requirement: "KIP-98; ProducerStateEntry.findDuplicateBatch",
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.idempotent()
@@ -12,7 +12,7 @@ var idempotenceWindowCases = []Case{{
 	},
 }, {
 	ID:          "idempotence/window/2",
-	Title:       "a retry of the fifth-newest batch is answered with its first offset",
+	Title:       "a retry of the fifth-newest batch returns its original base_offset",
 	Requirement: "KIP-98; ProducerStateEntry.NUM_BATCHES_TO_RETAIN = 5",
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.idempotent()
@@ -22,7 +22,7 @@ var idempotenceWindowCases = []Case{{
 	},
 }, {
 	ID:          "idempotence/window/3",
-	Title:       "a retry of the sixth-newest batch is out of order, not appended again",
+	Title:       "a retry of the sixth-newest batch returns OUT_OF_ORDER_SEQUENCE_NUMBER",
 	Requirement: "KIP-98; ProducerStateEntry.NUM_BATCHES_TO_RETAIN = 5",
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.idempotent()
@@ -47,7 +47,7 @@ var idempotenceWindowCases = []Case{{
 	},
 }, {
 	ID:          "idempotence/window/5",
-	Title:       "a duplicate is known on another connection and at another version of Produce",
+	Title:       "a retry is deduplicated across connections and versions of Produce",
 	Requirement: "KIP-98; the window belongs to the partition",
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.idempotent()
@@ -61,7 +61,7 @@ var idempotenceWindowCases = []Case{{
 	},
 }, {
 	ID:          "idempotence/window/6",
-	Title:       "a retry is known though the records of the batch were deleted meanwhile",
+	Title:       "a retry is deduplicated even after DeleteRecords removed the batch",
 	Requirement: "KIP-360; producer state outlives the records until producer.id.expiration.ms",
 	Needs:       []Need{api(keyDeleteRecords, 0)},
 	Run: func(t *T) {

@@ -16,7 +16,7 @@ var idempotenceWrapCases = []Case{{
 	},
 }, {
 	ID:          "idempotence/wrap/2",
-	Title:       "a batch may lie across the wrap of its sequence",
+	Title:       "sequences can wrap from 2147483647 to 0 within one batch",
 	Requirement: "KIP-98; DefaultRecordBatch.incrementSequence",
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.idempotent()

@@ -2,7 +2,7 @@ package conformance
 
 var loginAgainCases = []Case{{
 	ID:          "login/again/1",
-	Title:       "a client can log in again on an open connection, and goes on there",
+	Title:       "a client can re-authenticate with SASL on an open connection and keep using it",
 	Requirement: "KIP-368; KafkaChannel.maybeBeginServerReauthentication",
 	Needs:       []Need{{Access: ownUsers}, api(keyAlterScram, 0)},
 	Run: func(t *T) {
@@ -13,7 +13,7 @@ var loginAgainCases = []Case{{
 	},
 }, {
 	ID:          "login/again/2",
-	Title:       "a client cannot log in as another user on an open connection",
+	Title:       "re-authenticating as another user returns SASL_AUTHENTICATION_FAILED and closes the connection",
 	Requirement: "KIP-368; SaslServerAuthenticator.ReauthInfo.ensurePrincipalUnchanged",
 	Needs:       []Need{{Access: ownUsers}, api(keyAlterScram, 0)},
 	Run: func(t *T) {
@@ -24,7 +24,7 @@ var loginAgainCases = []Case{{
 	},
 }, {
 	ID:          "login/again/3",
-	Title:       "a user that was deleted cannot log in, but stays logged in on open connections",
+	Title:       "a deleted SCRAM user gets SASL_AUTHENTICATION_FAILED, but its open connections stay authenticated",
 	Requirement: "KIP-554; ScramServerCallbackHandler",
 	Needs:       []Need{{Access: ownUsers}, api(keyAlterScram, 0)},
 	Run: func(t *T) {

@@ -9,7 +9,7 @@ import (
 
 var loginOrderCases = []Case{{
 	ID:          "login/order/1",
-	Title:       "before a client has logged in, the broker answers ApiVersions, and closes the connection at any other request",
+	Title:       "before SaslHandshake, ApiVersions succeeds, and Metadata or SaslAuthenticate closes the connection",
 	Requirement: "KIP-152; SaslServerAuthenticator.handleKafkaRequest",
 	Needs:       []Need{{Access: anyLogin}},
 	Run: func(t *T) {
@@ -28,7 +28,7 @@ var loginOrderCases = []Case{{
 
 var loginMechanismCases = []Case{{
 	ID:          "login/mechanism/1",
-	Title:       "a client that asks for an unknown mechanism is told which ones the broker offers",
+	Title:       "SaslHandshake with an unknown mechanism returns UNSUPPORTED_SASL_MECHANISM and the enabled mechanisms",
 	Requirement: "KIP-43; SaslServerAuthenticator.handleHandshakeRequest",
 	Needs:       []Need{{Access: anyLogin}},
 	Run: func(t *T) {

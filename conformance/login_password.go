@@ -2,7 +2,7 @@ package conformance
 
 var loginPasswordCases = []Case{{
 	ID:          "login/password/1",
-	Title:       "a wrong password and an unknown user get the same answer",
+	Title:       "a wrong password and an unknown user both get SASL_AUTHENTICATION_FAILED, with the same error_message",
 	Requirement: "KIP-152; SaslServerAuthenticator, ScramSaslServer",
 	Needs:       []Need{{Access: ownUsers}, api(keyAlterScram, 0)},
 	Run: func(t *T) {

@@ -8,7 +8,7 @@ import (
 
 var offsetsEpochCases = []Case{{
 	ID:          "offsets/epoch/1",
-	Title:       "OffsetForLeaderEpoch answers the log end for the current epoch, -1 for one to come",
+	Title:       "OffsetForLeaderEpoch returns the log end offset for the current epoch, and -1 for a future epoch",
 	Requirement: "KIP-279, KIP-320; UnifiedLog.endOffsetForEpoch",
 	Needs:       []Need{api(keyOffsetForLeaderEpoch, 2)},
 	Run: func(t *T) {

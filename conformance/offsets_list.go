@@ -8,7 +8,7 @@ import (
 
 var offsetsListCases = []Case{{
 	ID:          "offsets/list/1",
-	Title:       "ListOffsets knows latest, earliest, the newest timestamp and the tiers",
+	Title:       "ListOffsets supports the special timestamps latest, earliest, max timestamp, earliest local and latest tiered",
 	Requirement: "KIP-734, KIP-405, KIP-1005; without tiers local earliest is earliest, tiered is -1",
 	Needs:       []Need{api(keyListOffsets, 9)},
 	Run: func(t *T) {
@@ -30,7 +30,7 @@ var offsetsListCases = []Case{{
 	},
 }, {
 	ID:          "offsets/list/2",
-	Title:       "ListOffsets by time finds the first record at or after it, -1 behind all",
+	Title:       "ListOffsets returns the first record at or after a timestamp, or offset -1 if there is no such record",
 	Requirement: "KIP-79; LogSegment.findOffsetByTimestamp",
 	Run: func(t *T) {
 		log := t.oneLog()
@@ -48,7 +48,7 @@ var offsetsListCases = []Case{{
 	},
 }, {
 	ID:          "offsets/list/3",
-	Title:       "ListOffsets by time finds a record inside of a batch",
+	Title:       "ListOffsets by timestamp finds a record in the middle of a batch",
 	Requirement: "KIP-79; the offset of the record, not of its batch",
 	Run: func(t *T) {
 		log := t.oneLog()
@@ -60,7 +60,7 @@ var offsetsListCases = []Case{{
 	},
 }, {
 	ID:          "offsets/list/4",
-	Title:       "a special timestamp newer than the version is UNSUPPORTED_VERSION for the partition",
+	Title:       "ListOffsets returns UNSUPPORTED_VERSION for a negative timestamp that the request's version does not define",
 	Requirement: "ReplicaManager.fetchOffset, ListOffsetsRequest",
 	Level:       Should,
 	Needs:       []Need{api(keyListOffsets, 7)},
@@ -73,7 +73,7 @@ var offsetsListCases = []Case{{
 	},
 }, {
 	ID:          "offsets/list/5",
-	Title:       "ListOffsets tells the leader epoch of what it found",
+	Title:       "ListOffsets returns the leader_epoch of the offset that it finds",
 	Requirement: "KIP-320; ListOffsets 4",
 	Needs:       []Need{api(keyListOffsets, 4)},
 	Run: func(t *T) {
@@ -87,7 +87,7 @@ var offsetsListCases = []Case{{
 	},
 }, {
 	ID:          "offsets/list/6",
-	Title:       "a partition that ListOffsets names twice is INVALID_REQUEST, others are answered",
+	Title:       "ListOffsets returns INVALID_REQUEST for a partition that is listed twice, and serves the other partitions",
 	Requirement: "ListOffsetsRequest.duplicatePartitions",
 	Level:       Should,
 	Run: func(t *T) {

@@ -4,7 +4,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 
 var offsetsRecordsCases = []Case{{
 	ID:          "offsets/records/1",
-	Title:       "DeleteRecords moves the log start, to the high watermark with -1, never beyond",
+	Title:       "DeleteRecords advances the log start offset, at most to the high watermark, which offset -1 selects",
 	Requirement: "KIP-107; Partition.deleteRecordsOnLeader",
 	Needs:       []Need{api(keyDeleteRecords, 0)},
 	Run: func(t *T) {

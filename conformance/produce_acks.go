@@ -8,7 +8,7 @@ import (
 
 var produceAcksCases = []Case{{
 	ID:          "produce/acks/1",
-	Title:       "acks other than -1, 0 and 1 is INVALID_REQUIRED_ACKS",
+	Title:       "Produce with acks other than -1, 0 or 1 returns INVALID_REQUIRED_ACKS",
 	Requirement: "ReplicaManager.isValidRequiredAcks",
 	Run: func(t *T) {
 		log := t.oneLog()
@@ -18,7 +18,7 @@ var produceAcksCases = []Case{{
 	},
 }, {
 	ID:          "produce/acks/2",
-	Title:       "acks=0 appends and answers nothing; an error closes the connection",
+	Title:       "Produce with acks=0 appends without a response; an error closes the connection",
 	Requirement: "KafkaApis.handleProduceRequest, acks == 0",
 	Run: func(t *T) {
 		log := t.oneLog()
@@ -35,7 +35,7 @@ var produceAcksCases = []Case{{
 	},
 }, {
 	ID:          "produce/acks/3",
-	Title:       "an unknown topic counts before unknown acks",
+	Title:       "Produce with invalid acks to an unknown topic returns UNKNOWN_TOPIC_OR_PARTITION, not INVALID_REQUIRED_ACKS",
 	Requirement: "KafkaApis.handleProduceRequest",
 	Level:       Observed,
 	Run: func(t *T) {
@@ -46,7 +46,7 @@ var produceAcksCases = []Case{{
 	},
 }, {
 	ID:          "produce/acks/4",
-	Title:       "acks=all without any time to wait stores the first batch of a partition with one replica",
+	Title:       "Produce with acks=all and timeout_ms of -1, 0 or 1 succeeds on a new partition with one replica",
 	Requirement: "ReplicaManager.appendRecords; timeout_ms is for other replicas",
 	Run: func(t *T) {
 		for _, timeout := range []int32{-1, 0, 1} {

@@ -9,7 +9,7 @@ import (
 
 var produceBatchCases = []Case{{
 	ID:          "produce/batch/1",
-	Title:       "a batch with a wrong checksum, magic or length is CORRUPT_MESSAGE or INVALID_RECORD",
+	Title:       "Produce returns CORRUPT_MESSAGE or INVALID_RECORD for a batch with a wrong CRC, magic or length",
 	Requirement: "LogValidator, UnifiedLog.analyzeAndValidateRecords",
 	Run: func(t *T) {
 		log := t.oneLog()
@@ -28,7 +28,7 @@ var produceBatchCases = []Case{{
 	},
 }, {
 	ID:          "produce/batch/2",
-	Title:       "a batch whose counts and offsets do not fit its records is INVALID_RECORD",
+	Title:       "Produce returns INVALID_RECORD for a wrong record count, last offset delta, base offset or number of batches",
 	Requirement: "LogValidator.validateBatch",
 	Run: func(t *T) {
 		log := t.oneLog()
@@ -52,7 +52,7 @@ var produceBatchCases = []Case{{
 	},
 }, {
 	ID:          "produce/batch/3",
-	Title:       "a client may not write control batches",
+	Title:       "Produce returns INVALID_RECORD for a control batch",
 	Requirement: "LogValidator.validateBatch, AppendOrigin.CLIENT",
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.idempotent()
@@ -66,7 +66,7 @@ var produceBatchCases = []Case{{
 	},
 }, {
 	ID:          "produce/batch/4",
-	Title:       "a batch above max.message.bytes is MESSAGE_TOO_LARGE",
+	Title:       "Produce returns MESSAGE_TOO_LARGE for a batch above max.message.bytes",
 	Requirement: "max.message.bytes; UnifiedLog.append",
 	Run: func(t *T) {
 		log := t.oneLog("max.message.bytes", "2000")
@@ -76,7 +76,7 @@ var produceBatchCases = []Case{{
 	},
 }, {
 	ID:          "produce/batch/5",
-	Title:       "a batch that was fetched elsewhere is stored with its LogAppendTime and delete horizon, under the topic's own timestamp type",
+	Title:       "a CreateTime topic accepts a batch with the LogAppendTime or delete horizon attribute, and stores it as CreateTime",
 	Requirement: "LogValidator, DefaultRecordBatch.setMaxTimestamp; KIP-32, KIP-534",
 	Level:       Should,
 	Run: func(t *T) {
@@ -102,7 +102,7 @@ var produceBatchCases = []Case{{
 	},
 }, {
 	ID:          "produce/batch/6",
-	Title:       "bytes after a batch, offset deltas that do not count up and half a producer are stored",
+	Title:       "Produce accepts trailing bytes, repeated offset deltas, producer epoch -1, and a transactional batch of producer id -1",
 	Requirement: "ByteBufferLogInputStream, LogValidator, ProducerAppendInfo",
 	Level:       Should,
 	Run: func(t *T) {
@@ -132,7 +132,7 @@ var produceBatchCases = []Case{{
 	},
 }, {
 	ID:          "produce/batch/7",
-	Title:       "what the log refuses is answered with the log start offset, what is seen before with -1",
+	Title:       "Produce returns log_start_offset with a base offset or sequence error, but -1 with a CRC error",
 	Requirement: "ReplicaManager.appendToLocalLog; KIP-360",
 	Level:       Observed,
 	Needs:       []Need{api(keyProduce, 5), api(keyDeleteRecords, 0)},

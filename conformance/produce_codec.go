@@ -11,7 +11,7 @@ import (
 
 var produceCodecCases = []Case{{
 	ID:          "produce/codec/1",
-	Title:       "zstd below Produce 7 is UNSUPPORTED_COMPRESSION_TYPE",
+	Title:       "Produce v6 or older returns UNSUPPORTED_COMPRESSION_TYPE for a zstd batch",
 	Requirement: "KIP-110; ProduceRequest.validateRecords",
 	Run: func(t *T) {
 		log := t.oneLog()
@@ -48,7 +48,7 @@ var produceCodecCases = []Case{{
 	},
 }, {
 	ID:          "produce/codec/3",
-	Title:       "a topic's own codec is what batches are stored in; producer, epoch and sequence stay",
+	Title:       "a batch is recompressed with the topic's compression.type, and keeps its producer id, epoch and sequence",
 	Requirement: "compression.type, KIP-390; LogValidator, KIP-98",
 	Run: func(t *T) {
 		for codec, name := range []string{"uncompressed", "gzip", "snappy", "lz4", "zstd"} {
@@ -77,7 +77,7 @@ var produceCodecCases = []Case{{
 	},
 }, {
 	ID:          "produce/codec/4",
-	Title:       "compressed records that Kafka's Java client cannot read are refused",
+	Title:       "Produce rejects a compressed batch that Kafka's Java client cannot decompress",
 	Requirement: "LogValidator decompresses each batch; Lz4BlockInputStream, SnappyInputStream",
 	Run: func(t *T) {
 		log := t.oneLog()
@@ -103,7 +103,7 @@ var produceCodecCases = []Case{{
 	},
 }, {
 	ID:          "produce/codec/5",
-	Title:       "compressed records that Kafka's Java client reads are stored, however odd",
+	Title:       "Produce accepts unusual gzip, snappy and lz4 framing that Kafka's Java client can decompress",
 	Requirement: "Lz4BlockInputStream, GZIPInputStream, SnappyInputStream",
 	Level:       Should,
 	Run: func(t *T) {
@@ -131,7 +131,7 @@ var produceCodecCases = []Case{{
 	},
 }, {
 	ID:          "produce/codec/6",
-	Title:       "offsets of compressed records that do not count up are numbered anew if the topic has another codec, and refused otherwise",
+	Title:       "a compressed batch with repeated offset deltas is renumbered if compression.type changes its codec, or else rejected",
 	Requirement: "LogValidator.validateMessagesAndAssignOffsetsCompressed",
 	Level:       Should,
 	Run: func(t *T) {

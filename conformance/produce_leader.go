@@ -8,7 +8,7 @@ import (
 
 var produceLeaderCases = []Case{{
 	ID:          "produce/leader/1",
-	Title:       "a produce to a broker that does not lead names the leader and where it is",
+	Title:       "Produce v10+ to a non-leader returns NOT_LEADER_OR_FOLLOWER with current_leader and node_endpoints",
 	Requirement: "KIP-951; KafkaApis.handleProduceRequest; Produce 10",
 	Needs:       []Need{api(keyProduce, 10), {Brokers: 3}},
 	Run: func(t *T) {

@@ -2,7 +2,7 @@ package conformance
 
 var produceMinISRCases = []Case{{
 	ID:          "produce/minisr/1",
-	Title:       "min.insync.replicas above the replication factor does not refuse acks=all",
+	Title:       "Produce with acks=all succeeds if min.insync.replicas exceeds the replication factor",
 	Requirement: "Partition.effectiveMinIsr = min(min.insync.replicas, replicas)",
 	Run: func(t *T) {
 		log := t.oneLog("min.insync.replicas", "3")

@@ -4,7 +4,7 @@ import "fmt"
 
 var produceRecordCases = []Case{{
 	ID:          "produce/record/1",
-	Title:       "a record without a key in a compacted topic is INVALID_RECORD, and the answer names it",
+	Title:       "Produce to a compacted topic returns INVALID_RECORD for records without a key, and lists them in record_errors",
 	Requirement: "KIP-467; LogValidator.validateKey",
 	Needs:       []Need{api(keyProduce, 8)},
 	Run: func(t *T) {

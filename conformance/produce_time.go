@@ -7,7 +7,7 @@ import (
 
 var produceTimeCases = []Case{{
 	ID:          "produce/time/1",
-	Title:       "a timestamp far in the future is INVALID_TIMESTAMP",
+	Title:       "Produce returns INVALID_TIMESTAMP for a timestamp far in the future",
 	Requirement: "message.timestamp.after.max.ms (KIP-937), an hour unless it is set (KIP-1030)",
 	Needs:       []Need{kafka4()},
 	Run: func(t *T) {
@@ -23,7 +23,7 @@ var produceTimeCases = []Case{{
 	},
 }, {
 	ID:          "produce/time/2",
-	Title:       "LogAppendTime answers and stores the broker's time, CreateTime answers -1",
+	Title:       "log_append_time_ms of Produce is the stored broker time for a LogAppendTime topic, and -1 for a CreateTime topic",
 	Requirement: "KIP-32; message.timestamp.type",
 	Run: func(t *T) {
 		create, stamp := t.oneLog(), t.oneLog("message.timestamp.type", "LogAppendTime")
@@ -44,7 +44,7 @@ var produceTimeCases = []Case{{
 	},
 }, {
 	ID:          "produce/time/3",
-	Title:       "records dated before 1970 are stored and read back, and no time finds them",
+	Title:       "records with negative timestamps can be produced and fetched, but ListOffsets by timestamp does not find them",
 	Requirement: "message.timestamp.before.max.ms has no limit unless it is set (KIP-937); LogValidator, LogSegment.findOffsetByTimestamp",
 	Run: func(t *T) {
 		log := t.oneLog()

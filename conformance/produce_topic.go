@@ -2,7 +2,7 @@ package conformance
 
 var produceTopicCases = []Case{{
 	ID:          "produce/topic/1",
-	Title:       "an unknown name or partition is error 3, an unknown topic id error 100",
+	Title:       "Produce returns UNKNOWN_TOPIC_OR_PARTITION for an unknown name or partition, and UNKNOWN_TOPIC_ID for an unknown id",
 	Requirement: "KIP-516; Produce 13",
 	Needs:       []Need{api(keyProduce, 13)},
 	Run: func(t *T) {

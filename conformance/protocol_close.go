@@ -4,7 +4,7 @@ import "encoding/binary"
 
 var protocolCloseCases = []Case{{
 	ID:          "protocol/close/2",
-	Title:       "a frame that cannot be closes the connection and harms no other",
+	Title:       "a malformed request frame closes its connection, and the broker still accepts new ones",
 	Requirement: "NetworkReceive; socket.request.max.bytes",
 	Destructive: true,
 	Run: func(t *T) {
@@ -29,7 +29,7 @@ var protocolCloseCases = []Case{{
 	},
 }, {
 	ID:          "protocol/close/1",
-	Title:       "an unknown key or version closes the connection",
+	Title:       "a request with an unknown API key or version closes the connection",
 	Requirement: "SocketServer, RequestContext.parseRequest",
 	Destructive: true,
 	Run: func(t *T) {

@@ -8,7 +8,7 @@ import (
 
 var protocolOrderCases = []Case{{
 	ID:          "protocol/order/1",
-	Title:       "requests sent without waiting are answered in their order",
+	Title:       "pipelined requests are processed, and their responses sent, in request order",
 	Requirement: "SocketServer processes one request of a connection at a time",
 	Run: func(t *T) {
 		log := t.oneLog()
@@ -25,7 +25,7 @@ var protocolOrderCases = []Case{{
 	},
 }, {
 	ID:          "protocol/order/2",
-	Title:       "a parked request holds the answers behind it on its connection, not on others",
+	Title:       "a waiting Fetch delays later responses on its own connection, but not on other connections",
 	Requirement: "SocketServer mutes a connection until its request is answered",
 	Run: func(t *T) {
 		log := t.oneLog()

@@ -4,7 +4,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 
 var protocolSaslCases = []Case{{
 	ID:          "protocol/sasl/1",
-	Title:       "SaslHandshake where nobody logs in is ILLEGAL_SASL_STATE, at both versions, and the connection goes on",
+	Title:       "SaslHandshake v0 and v1 on a listener without SASL return ILLEGAL_SASL_STATE, and the connection stays open",
 	Requirement: "KIP-43, KIP-152; KafkaApis.handleSaslHandshakeRequest",
 	Level:       Should,
 	Needs:       []Need{{Access: noLogin}, api(int16(kmsg.SASLHandshake), 0)},

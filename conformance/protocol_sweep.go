@@ -8,7 +8,7 @@ import (
 
 var protocolSweepCases = []Case{{
 	ID:          "protocol/sweep/1",
-	Title:       "every offered version of every client request is answered in its own shape",
+	Title:       "an empty request in each advertised version of the common client APIs gets a response that decodes in that version",
 	Requirement: "the schemas of Apache Kafka's message definitions",
 	Run: func(t *T) {
 		for _, kind := range []int8{groupCoordinator, transactionCoordinator} { // a new broker has to create their topics first
@@ -43,7 +43,7 @@ var protocolSweepCases = []Case{{
 	},
 }, {
 	ID:          "protocol/sweep/2",
-	Title:       "a version above the offered one closes the connection, whatever the request",
+	Title:       "a request version above the advertised max_version closes the connection, except for ApiVersions",
 	Requirement: "RequestContext.parseRequest; ApiVersions alone is answered",
 	Run: func(t *T) {
 		for _, key := range clientKeys() {

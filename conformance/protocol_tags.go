@@ -4,7 +4,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 
 var protocolTagsCases = []Case{{
 	ID:          "protocol/tags/1",
-	Title:       "tagged fields nobody knows are skipped",
+	Title:       "unknown tagged fields in a request are ignored",
 	Requirement: "KIP-482",
 	Needs:       []Need{api(keyMetadata, 9)},
 	Run: func(t *T) {

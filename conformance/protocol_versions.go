@@ -9,7 +9,7 @@ import (
 
 var protocolVersionsCases = []Case{{
 	ID:          "protocol/versions/1",
-	Title:       "ApiVersions at an unknown version is UNSUPPORTED_VERSION in the shape of version 0",
+	Title:       "ApiVersions with an unknown version returns UNSUPPORTED_VERSION in a v0 response",
 	Requirement: "KIP-511; ApiVersionsRequest.getErrorResponse",
 	Run: func(t *T) {
 		c := t.dialNode(t.any())
@@ -35,7 +35,7 @@ var protocolVersionsCases = []Case{{
 	},
 }, {
 	ID:          "protocol/versions/2",
-	Title:       "every version of ApiVersions from 0 tells the same keys",
+	Title:       "ApiVersions is supported from v0, and each version returns the same number of api_keys",
 	Requirement: "KIP-35, KIP-511; clients begin at 0, 2, 3, 4 and 5",
 	Run: func(t *T) {
 		own := t.cluster.apis[keyApiVersions]
@@ -48,7 +48,7 @@ var protocolVersionsCases = []Case{{
 	},
 }, {
 	ID:          "protocol/versions/3",
-	Title:       "ApiVersions 3 with a client name that is no name is INVALID_REQUEST",
+	Title:       "ApiVersions v3 with an empty or malformed client_software_name returns INVALID_REQUEST",
 	Requirement: "KIP-511; ApiVersionsRequest.isValid",
 	Needs:       []Need{api(keyApiVersions, 3)},
 	Run: func(t *T) {
@@ -61,7 +61,7 @@ var protocolVersionsCases = []Case{{
 	},
 }, {
 	ID:          "protocol/versions/4",
-	Title:       "finalized features lie within the supported ones and have an epoch; version 3 hides minimum 0",
+	Title:       "ApiVersions returns finalized_features with an epoch, within supported_features; v3 omits those with min_version=0",
 	Requirement: "KIP-584; KAFKA-17011",
 	Needs:       []Need{api(keyApiVersions, 4)},
 	Run: func(t *T) {

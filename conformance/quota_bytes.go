@@ -39,7 +39,7 @@ func throttleTime(resp kmsg.Response) time.Duration {
 
 var quotaBytesCases = []Case{{
 	ID:          "quota/bytes/1",
-	Title:       "a producer that sends more than its quota is told to wait, and its records are stored all the same",
+	Title:       "Produce above producer_byte_rate returns throttle_time_ms, and its records are still appended",
 	Requirement: "KIP-13; ClientQuotaManager.recordAndGetThrottleTimeMs",
 	Needs:       quotas(),
 	Run: func(t *T) {
@@ -55,7 +55,7 @@ var quotaBytesCases = []Case{{
 	},
 }, {
 	ID:          "quota/bytes/2",
-	Title:       "while a client must wait, the broker answers nothing more on its connection; other clients do not wait",
+	Title:       "a throttled connection gets no further response during throttle_time_ms; other clients are not throttled",
 	Requirement: "KIP-219; ThrottledChannel",
 	Needs:       quotas(),
 	Run: func(t *T) {
@@ -73,7 +73,7 @@ var quotaBytesCases = []Case{{
 	},
 }, {
 	ID:          "quota/bytes/3",
-	Title:       "a consumer that reads more than its quota gets an empty answer and must wait, and then gets the records",
+	Title:       "Fetch above consumer_byte_rate returns throttle_time_ms and no records; a Fetch after that time returns records",
 	Requirement: "KIP-13, KIP-219; KafkaApis.handleFetchRequest",
 	Needs:       quotas(),
 	Run: func(t *T) {

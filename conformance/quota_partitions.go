@@ -2,7 +2,7 @@ package conformance
 
 var quotaPartitionsCases = []Case{{
 	ID:          "quota/partitions/1",
-	Title:       "a client that creates more partitions than its quota is refused, and nothing is created",
+	Title:       "CreateTopics above controller_mutation_rate returns THROTTLING_QUOTA_EXCEEDED and creates nothing",
 	Requirement: "KIP-599; ControllerMutationQuotaManager",
 	Needs:       append(quotas(), api(keyCreateTopics, 6)),
 	Run: func(t *T) {

@@ -7,7 +7,7 @@ import (
 
 var readAbortedCases = []Case{{
 	ID:          "read/aborted/1",
-	Title:       "aborted records are returned with a list of aborted transactions, null for read_uncommitted",
+	Title:       "a read_committed Fetch returns aborted records with aborted_transactions; that list is null for read_uncommitted",
 	Requirement: "KIP-98; LocalLog.addAbortedTransactions",
 	Run: eachProtocol(func(t *T, tv int) {
 		log := t.oneLog()
@@ -30,7 +30,7 @@ var readAbortedCases = []Case{{
 	}),
 }, {
 	ID:          "read/aborted/2",
-	Title:       "of two interleaved producers only the one that aborts is hidden",
+	Title:       "of two interleaved transactions, read_committed hides only the one that aborts",
 	Requirement: "KIP-98; consumer side filtering by producer id",
 	Run: eachProtocol(func(t *T, tv int) {
 		log := t.oneLog()
@@ -59,7 +59,7 @@ var readAbortedCases = []Case{{
 	}),
 }, {
 	ID:          "read/aborted/3",
-	Title:       "the aborted list covers the offsets fetched, not the whole log",
+	Title:       "aborted_transactions of Fetch omits the transactions that ended before fetch_offset",
 	Requirement: "KIP-98; TransactionIndex.collectAbortedTxns",
 	Level:       Should,
 	Run: eachProtocol(func(t *T, tv int) {
@@ -78,7 +78,7 @@ var readAbortedCases = []Case{{
 	}),
 }, {
 	ID:          "read/aborted/4",
-	Title:       "a fetch that begins or ends inside of an aborted transaction is told of it",
+	Title:       "a Fetch that begins or ends inside an aborted transaction lists it in aborted_transactions",
 	Requirement: "KIP-98; TransactionIndex.collectAbortedTxns",
 	Run: eachProtocol(func(t *T, tv int) {
 		log := t.oneLog()

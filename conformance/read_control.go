@@ -33,7 +33,7 @@ var readControlCases = []Case{{
 	}),
 }, {
 	ID:          "read/control/2",
-	Title:       "every partition of a transaction gets one marker for it",
+	Title:       "each partition of a transaction gets exactly one commit or abort marker",
 	Requirement: "KIP-98; TransactionMarkerChannelManager (Kafka may repeat a marker after a lost answer)",
 	Level:       Should,
 	Run: eachProtocol(func(t *T, tv int) {
@@ -58,7 +58,7 @@ var readControlCases = []Case{{
 	}),
 }, {
 	ID:          "read/control/3",
-	Title:       "a partition that was added and never written gets its marker as well",
+	Title:       "a partition added by AddPartitionsToTxn gets a commit marker even if nothing was produced to it",
 	Requirement: "KIP-98; markers go to every added partition",
 	Level:       Observed,
 	Needs:       tv1(),

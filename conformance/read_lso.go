@@ -7,7 +7,7 @@ import (
 
 var readLSOCases = []Case{{
 	ID:          "read/lso/1",
-	Title:       "an open transaction holds the last stable offset while the high watermark goes on",
+	Title:       "an open transaction holds back the last stable offset while the high watermark advances",
 	Requirement: "KIP-98; UnifiedLog.lastStableOffset, ListOffsets per isolation level",
 	Run: eachProtocol(func(t *T, tv int) {
 		log := t.oneLog()
@@ -24,7 +24,7 @@ var readLSOCases = []Case{{
 	}),
 }, {
 	ID:          "read/lso/2",
-	Title:       "of several open transactions the first one holds the last stable offset",
+	Title:       "the last stable offset is the first offset of the earliest open transaction",
 	Requirement: "KIP-98; ProducerStateManager.firstUnstableOffset",
 	Run: eachProtocol(func(t *T, tv int) {
 		log := t.oneLog()
@@ -41,7 +41,7 @@ var readLSOCases = []Case{{
 	}),
 }, {
 	ID:          "read/lso/3",
-	Title:       "read_committed shows nothing behind an open transaction, plain records included",
+	Title:       "a read_committed Fetch returns nothing at or after the last stable offset, not even non-transactional records",
 	Requirement: "KIP-98; fetch isolation TXN_COMMITTED stops at the last stable offset",
 	Run: eachProtocol(func(t *T, tv int) {
 		log := t.oneLog()
@@ -59,7 +59,7 @@ var readLSOCases = []Case{{
 	}),
 }, {
 	ID:          "read/lso/4",
-	Title:       "ListOffsets by time with read_committed finds nothing at or behind the last stable offset",
+	Title:       "ListOffsets by timestamp with read_committed finds nothing at or after the last stable offset",
 	Requirement: "KIP-98; Partition.fetchOffsetForTimestamp",
 	Run: eachProtocol(func(t *T, tv int) {
 		log := t.oneLog()

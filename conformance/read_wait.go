@@ -8,7 +8,7 @@ import (
 
 var readWaitCases = []Case{{
 	ID:          "read/wait/1",
-	Title:       "a parked read_committed fetch wakes when the transaction commits",
+	Title:       "a waiting read_committed Fetch returns when the transaction commits",
 	Requirement: "DelayedFetch completes when the last stable offset moves",
 	Run: eachProtocol(func(t *T, tv int) {
 		log, p := t.openTransaction(tv, 1)
@@ -21,7 +21,7 @@ var readWaitCases = []Case{{
 	}),
 }, {
 	ID:          "read/wait/2",
-	Title:       "a parked read_committed fetch sleeps through the records of an open transaction, and wakes when it is aborted",
+	Title:       "a read_committed Fetch keeps waiting while an open transaction appends records, and returns when it aborts",
 	Requirement: "DelayedFetch completes when the last stable offset moves",
 	Run: eachProtocol(func(t *T, tv int) {
 		log, p := t.openTransaction(tv, 1)

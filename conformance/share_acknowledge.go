@@ -16,7 +16,7 @@ var shareAcknowledgeCases = []Case{{
 	},
 }, {
 	ID:          "share/acknowledge/2",
-	Title:       "a member cannot acknowledge what another one has, and an acknowledgement that is refused in part changes nothing",
+	Title:       "ShareAcknowledge that includes records acquired by another member returns INVALID_RECORD_STATE and changes nothing",
 	Requirement: "KIP-932; SharePartition.acknowledge, rollbackOrProcessStateUpdates",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -33,7 +33,7 @@ var shareAcknowledgeCases = []Case{{
 	},
 }, {
 	ID:          "share/acknowledge/3",
-	Title:       "an acknowledgement that is sent again succeeds only when all earlier records are finished, too",
+	Title:       "a repeated ShareAcknowledge returns INVALID_RECORD_STATE until all earlier records are acknowledged too",
 	Requirement: "SharePartition.acknowledge ignores what lies before its start offset",
 	Level:       Observed,
 	Needs:       shareGroups(),
@@ -46,7 +46,7 @@ var shareAcknowledgeCases = []Case{{
 	},
 }, {
 	ID:          "share/acknowledge/4",
-	Title:       "records that no member has fetched cannot be acknowledged",
+	Title:       "ShareAcknowledge returns INVALID_REQUEST or INVALID_RECORD_STATE for records that were never acquired",
 	Requirement: "SharePartition.fetchSubMapForAcknowledgementBatch",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -62,7 +62,7 @@ var shareAcknowledgeCases = []Case{{
 	},
 }, {
 	ID:          "share/acknowledge/5",
-	Title:       "an acknowledgement must have ordered ranges, and one type for all records or one for each",
+	Title:       "ShareAcknowledge returns INVALID_REQUEST for reversed or overlapping ranges, and for malformed acknowledge_types",
 	Requirement: "KafkaApis.validateAcknowledgementBatches",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -84,7 +84,7 @@ var shareAcknowledgeCases = []Case{{
 	},
 }, {
 	ID:          "share/acknowledge/6",
-	Title:       "a fetch can acknowledge the records before, and gets new ones even if that is refused",
+	Title:       "ShareFetch can carry acknowledgements, and acquires new records even if they fail",
 	Requirement: "KIP-932; KafkaApis.handleShareFetchRequest",
 	Needs:       shareGroups(),
 	Run: func(t *T) {

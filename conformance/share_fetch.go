@@ -9,7 +9,7 @@ import (
 
 var shareFetchCases = []Case{{
 	ID:          "share/fetch/1",
-	Title:       "a record that one member has is not given to another, and a fetch takes whole batches even if it wants fewer records",
+	Title:       "ShareFetch acquires whole batches, even above max_records, and never records that another member has acquired",
 	Requirement: "KIP-932; SharePartition.acquire, share.acquire.mode=batch_optimized",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -26,7 +26,7 @@ var shareFetchCases = []Case{{
 	},
 }, {
 	ID:          "share/fetch/2",
-	Title:       "a fetch that limits its records gets no more than it wants, and the next one begins within the batch",
+	Title:       "ShareFetch in record-limit mode acquires at most max_records, and the next one continues inside the batch",
 	Requirement: "KIP-1206; SharePartition.acquire, share.acquire.mode=record_limit",
 	Needs:       shareGroups(api(keyShareFetch, 2)),
 	Run: func(t *T) {
@@ -42,7 +42,7 @@ var shareFetchCases = []Case{{
 	},
 }, {
 	ID:          "share/fetch/3",
-	Title:       "a share fetch waits for records, and gets one as soon as it is written",
+	Title:       "ShareFetch waits up to max_wait_ms, and returns as soon as a record is produced",
 	Requirement: "KIP-932; DelayedShareFetch",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -61,7 +61,7 @@ var shareFetchCases = []Case{{
 	},
 }, {
 	ID:          "share/fetch/4",
-	Title:       "requests of a share group tell an unknown topic from an unknown partition",
+	Title:       "ShareAcknowledge returns UNKNOWN_TOPIC_ID for an unknown topic, and UNKNOWN_TOPIC_OR_PARTITION for an unknown partition",
 	Requirement: "KafkaApis.handleFetchFromShareFetchRequest, handleAcknowledgements",
 	// Kafka's authorizer fails with UNKNOWN_SERVER_ERROR for a topic id without a name.
 	Needs: shareGroups(Need{Access: noLogin}),
@@ -75,7 +75,7 @@ var shareFetchCases = []Case{{
 	},
 }, {
 	ID:          "share/fetch/5",
-	Title:       "a fetch that limits its records gets as many as it wants, also if they are in two batches",
+	Title:       "ShareFetch in record-limit mode acquires max_records even if they span two batches",
 	Requirement: "KIP-1206; SharePartition.acquire, share.acquire.mode=record_limit",
 	Needs:       shareGroups(api(keyShareFetch, 2)),
 	Run: func(t *T) {
@@ -91,7 +91,7 @@ var shareFetchCases = []Case{{
 
 var shareLeaderCases = []Case{{
 	ID:          "share/leader/1",
-	Title:       "a share fetch from a broker that does not lead the partition names the leader and where it is",
+	Title:       "ShareFetch to a non-leader returns NOT_LEADER_OR_FOLLOWER with current_leader and node_endpoints",
 	Requirement: "KIP-932, KIP-951; KafkaApis.processShareFetchResponse",
 	Needs:       shareGroups(Need{Brokers: 3}),
 	Run: func(t *T) {

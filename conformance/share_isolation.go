@@ -17,7 +17,7 @@ var shareIsolationCases = []Case{{
 	}),
 }, {
 	ID:          "share/isolation/2",
-	Title:       "with read_committed a share group waits for the end of a transaction, and gets none of its records if it is aborted",
+	Title:       "with share.isolation.level=read_committed, ShareFetch stops at an open transaction and skips aborted records",
 	Requirement: "KIP-932; share.isolation.level=read_committed; SharePartition.maybeFilterAbortedTransactionalAcquiredRecords",
 	Needs:       shareGroups(),
 	Run: eachProtocol(func(t *T, tv int) {

@@ -9,7 +9,7 @@ import (
 
 var shareJoinCases = []Case{{
 	ID:          "share/join/1",
-	Title:       "all members of a share group get partitions, and several get the same one if there are too few",
+	Title:       "ShareGroupHeartbeat assigns partitions to every member; members share a partition if there are too few",
 	Requirement: "KIP-932; SimpleAssignor",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -33,7 +33,7 @@ var shareJoinCases = []Case{{
 	},
 }, {
 	ID:          "share/join/2",
-	Title:       "a member of a share group must name an id and, to join, its topics",
+	Title:       "a joining ShareGroupHeartbeat without a valid member_id or subscribed_topic_names returns INVALID_REQUEST",
 	Requirement: "GroupCoordinatorService.throwIfShareGroupHeartbeatRequestIsInvalid; KafkaApis.isMemberIdValid",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -58,7 +58,7 @@ var shareJoinCases = []Case{{
 
 var shareFenceCases = []Case{{
 	ID:          "share/fence/1",
-	Title:       "a share group accepts heartbeats with the newest epoch of a member and the one before, in case its answer was lost",
+	Title:       "ShareGroupHeartbeat accepts the current and the previous member_epoch; older or newer ones get FENCED_MEMBER_EPOCH",
 	Requirement: "KIP-932; GroupMetadataManager.throwIfShareGroupMemberEpochIsInvalid",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -89,7 +89,7 @@ var shareFenceCases = []Case{{
 
 var shareDescribeCases = []Case{{
 	ID:          "share/describe/1",
-	Title:       "tools see the type of a share group and what its members have, and can delete it once it is empty",
+	Title:       "ShareGroupDescribe and ListGroups report a share group, and DeleteGroups deletes it once it is empty",
 	Requirement: "KIP-932, KIP-1043; ShareGroupDescribe, ListGroups 5",
 	Needs:       shareGroups(api(keyShareGroupDescribe, 1), api(keyListGroups, 5), api(keyDescribeGroups, 6), api(keyDeleteGroups, 0)),
 	Run: func(t *T) {
@@ -122,7 +122,7 @@ var shareDescribeCases = []Case{{
 
 var shareMixedCases = []Case{{
 	ID:          "share/mixed/1",
-	Title:       "a share group accepts no other consumers and no committed offsets, and other groups accept no share consumers",
+	Title:       "a share group rejects JoinGroup, ConsumerGroupHeartbeat and OffsetCommit; a classic group rejects ShareGroupHeartbeat",
 	Requirement: "KIP-932; GroupMetadataManager.getOrMaybeCreateShareGroup, classicGroupJoin; ShareGroup.validateOffsetCommit",
 	Needs:       shareGroups(newGroups()...),
 	Run: func(t *T) {

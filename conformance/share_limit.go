@@ -2,7 +2,7 @@ package conformance
 
 var shareLimitCases = []Case{{
 	ID:          "share/limit/1",
-	Title:       "a record that was delivered as often as the group allows is given up",
+	Title:       "a record that has reached share.delivery.count.limit is not delivered again",
 	Requirement: "KIP-932; share.delivery.count.limit",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -19,7 +19,7 @@ var shareLimitCases = []Case{{
 	},
 }, {
 	ID:          "share/limit/2",
-	Title:       "records that fail again and again come with fewer others each time, and the last time alone",
+	Title:       "ShareFetch acquires fewer records as they near share.delivery.count.limit, and only one for the last delivery",
 	Requirement: "SharePartition.acquireSubsetBatchRecords: one bad record shall not use up the deliveries of its batch",
 	Level:       Observed,
 	Needs:       shareGroups(),
@@ -41,7 +41,7 @@ var shareLimitCases = []Case{{
 	},
 }, {
 	ID:          "share/limit/3",
-	Title:       "a group gets no new records of a partition while too many lie between its first unfinished one and its last",
+	Title:       "ShareFetch acquires no new records while the range of in-flight offsets is at share.partition.max.record.locks",
 	Requirement: "KIP-932; share.partition.max.record.locks; SharePartition.numInFlightRecords",
 	Needs:       shareGroups(),
 	Run: func(t *T) {

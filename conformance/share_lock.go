@@ -8,7 +8,7 @@ import (
 
 var shareLockCases = []Case{{
 	ID:          "share/lock/1",
-	Title:       "records whose lock has expired go to another member, and the first one cannot acknowledge them any more",
+	Title:       "after an acquisition lock expires, another member gets the records; a late acknowledgement gets INVALID_RECORD_STATE",
 	Requirement: "KIP-932; share.record.lock.duration.ms; SharePartition.releaseAcquisitionLockOnTimeout",
 	Needs:       shareGroups(api(keyDescribeConfigs, 1)),
 	Run: func(t *T) {
@@ -28,7 +28,7 @@ var shareLockCases = []Case{{
 
 var shareRenewCases = []Case{{
 	ID:          "share/renew/1",
-	Title:       "a member that needs more time can renew the lock of its records",
+	Title:       "a Renew acknowledgement extends the acquisition lock of its records",
 	Requirement: "KIP-1222; AcknowledgeType.RENEW",
 	Needs:       shareGroups(api(keyShareAcknowledge, 2), api(keyDescribeConfigs, 1)),
 	Run: func(t *T) {
@@ -46,7 +46,7 @@ var shareRenewCases = []Case{{
 	},
 }, {
 	ID:          "share/renew/2",
-	Title:       "a request that renews locks must say so, and a fetch that does must want no records",
+	Title:       "a Renew acknowledgement returns INVALID_REQUEST without is_renew_ack, or in a ShareFetch that requests records",
 	Requirement: "KIP-1222; KafkaApis.validateAcknowledgementBatches, handleShareFetchRequest",
 	Needs:       shareGroups(api(keyShareFetch, 2), api(keyShareAcknowledge, 2)),
 	Run: func(t *T) {
@@ -76,7 +76,7 @@ var shareRenewCases = []Case{{
 	},
 }, {
 	ID:          "share/renew/3",
-	Title:       "a group can forbid to renew locks",
+	Title:       "with share.renew.acknowledge.enable=false, a Renew acknowledgement returns INVALID_RECORD_STATE",
 	Requirement: "KIP-1222; share.renew.acknowledge.enable",
 	Needs:       shareGroups(api(keyShareAcknowledge, 2)),
 	Run: func(t *T) {

@@ -8,7 +8,7 @@ import (
 
 var shareOffsetCases = []Case{{
 	ID:          "share/offset/1",
-	Title:       "the lag of a share group counts the records that it has not finished, in any order",
+	Title:       "the lag in DescribeShareGroupOffsets excludes accepted records, even those accepted out of order",
 	Requirement: "KIP-1226; GroupCoordinatorService.computeShareGroupLagAndBuildResponse",
 	Needs:       shareGroups(api(keyDescribeShareOffsets, 1)),
 	Run: func(t *T) {
@@ -28,7 +28,7 @@ var shareOffsetCases = []Case{{
 	},
 }, {
 	ID:          "share/offset/2",
-	Title:       "tools can move a share group, also one that does not exist yet, but only while it has no members",
+	Title:       "AlterShareGroupOffsets sets the start offset, even of a new group, but returns NON_EMPTY_GROUP if it has members",
 	Requirement: "KIP-932; GroupMetadataManager.alterShareGroupOffsets",
 	Needs:       shareGroups(api(keyDescribeShareOffsets, 0), api(keyAlterShareOffsets, 0)),
 	Run: func(t *T) {
@@ -43,7 +43,7 @@ var shareOffsetCases = []Case{{
 	},
 }, {
 	ID:          "share/offset/3",
-	Title:       "a share group whose offsets were deleted, or that was deleted itself, begins anew",
+	Title:       "after DeleteShareGroupOffsets or DeleteGroups, a share group starts again at share.auto.offset.reset",
 	Requirement: "KIP-932; GroupCoordinatorService.deleteShareGroupOffsets, deleteShareGroups",
 	Needs: shareGroups(api(keyDescribeShareOffsets, 0), api(keyAlterShareOffsets, 0), api(keyDeleteShareOffsets, 0),
 		api(keyDeleteGroups, 0)),

@@ -4,7 +4,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 
 var shareSessionCases = []Case{{
 	ID:          "share/session/1",
-	Title:       "a fetch opens a share session with epoch 0, and each later request must have the next epoch",
+	Title:       "ShareFetch opens a session with share_session_epoch=0; a skipped or repeated epoch gets INVALID_SHARE_SESSION_EPOCH",
 	Requirement: "KIP-932; SharePartitionManager.newContext, acknowledgeSessionUpdate",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -30,7 +30,7 @@ var shareSessionCases = []Case{{
 	},
 }, {
 	ID:          "share/session/2",
-	Title:       "a member that closes its share session gives its records back",
+	Title:       "closing a share session releases the member's acquired records",
 	Requirement: "KIP-932; SharePartitionManager.releaseSession",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -43,7 +43,7 @@ var shareSessionCases = []Case{{
 	},
 }, {
 	ID:          "share/session/3",
-	Title:       "a share session ends with the connection that opened it, and its records go to another member at once",
+	Title:       "closing the connection of a share session releases the member's acquired records",
 	Requirement: "KIP-932; ShareSessionCache.ClientConnectionDisconnectListener",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -54,7 +54,7 @@ var shareSessionCases = []Case{{
 	},
 }, {
 	ID:          "share/session/4",
-	Title:       "a member that opens its share session anew keeps its records, and can still acknowledge them",
+	Title:       "a member that reopens its session with share_session_epoch=0 keeps its acquired records and can acknowledge them",
 	Requirement: "KIP-932; SharePartitionManager.newContext releases nothing for epoch 0",
 	Level:       Observed,
 	Needs:       shareGroups(),
@@ -67,7 +67,7 @@ var shareSessionCases = []Case{{
 	},
 }, {
 	ID:          "share/session/5",
-	Title:       "a share session remembers its partitions: a fetch names only new ones, and those to forget",
+	Title:       "a share session keeps its partitions until a ShareFetch lists them in forgotten_topics_data",
 	Requirement: "KIP-932; ShareSession.update",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -96,7 +96,7 @@ var shareSessionCases = []Case{{
 	},
 }, {
 	ID:          "share/session/6",
-	Title:       "how often a record was delivered is still known when all members are gone",
+	Title:       "a record's delivery_count is kept after all members have left the share group",
 	Requirement: "KIP-932; SharePartition.maybeInitialize, __share_group_state",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -113,7 +113,7 @@ var shareSessionCases = []Case{{
 	},
 }, {
 	ID:          "share/session/7",
-	Title:       "a member that only leaves the group keeps its records until its share session ends",
+	Title:       "a member that leaves the share group keeps its acquired records until its share session closes",
 	Requirement: "KIP-932; GroupMetadataManager.shareGroupLeave tells no leader of a partition",
 	Level:       Observed,
 	Needs:       shareGroups(),

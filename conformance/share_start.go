@@ -9,7 +9,7 @@ import (
 
 var shareStartCases = []Case{{
 	ID:          "share/start/1",
-	Title:       "a new share group gets only records that are written after its first fetch, unless it asks for earlier ones",
+	Title:       "a new share group starts at share.auto.offset.reset: latest (the default), earliest or by_duration",
 	Requirement: "KIP-932; share.auto.offset.reset",
 	Needs:       shareGroups(),
 	Run: func(t *T) {
@@ -33,7 +33,7 @@ var shareStartCases = []Case{{
 
 var shareLogCases = []Case{{
 	ID:          "share/log/1",
-	Title:       "a share group goes on behind records that were deleted before it got them",
+	Title:       "ShareFetch continues at the log start offset after DeleteRecords removed undelivered records",
 	Requirement: "KIP-932; SharePartition.updateCacheAndOffsets",
 	Needs:       shareGroups(api(keyDeleteRecords, 0)),
 	Run: func(t *T) {
@@ -48,7 +48,7 @@ var shareLogCases = []Case{{
 	},
 }, {
 	ID:          "share/log/2",
-	Title:       "a share group goes on behind records that it gave back and that compaction has removed since",
+	Title:       "ShareFetch skips released records that compaction has since removed",
 	Requirement: "KIP-932; SharePartition.maybeArchiveStaleBatches",
 	Needs:       shareGroups(),
 	Run: func(t *T) {

@@ -8,7 +8,7 @@ import (
 
 var topicAutoCases = []Case{{
 	ID:          "topic/auto/1",
-	Title:       "Metadata makes a topic it is asked for only if the client allows it, below version 4 always",
+	Title:       "Metadata v4+ creates a missing topic only with allow_auto_topic_creation; older versions always create it",
 	Requirement: "KIP-204, auto.create.topics.enable; MetadataRequest.allowAutoTopicCreation",
 	Level:       Observed,
 	Run: func(t *T) {
@@ -27,7 +27,7 @@ var topicAutoCases = []Case{{
 	},
 }, {
 	ID:          "topic/auto/2",
-	Title:       "the Metadata request that makes a topic is answered with UNKNOWN_TOPIC_OR_PARTITION, also for one that was just deleted",
+	Title:       "the Metadata request that auto-creates a topic returns UNKNOWN_TOPIC_OR_PARTITION, also for a topic just deleted",
 	Requirement: "auto.create.topics.enable; AutoTopicCreationManager.createTopics",
 	Level:       Should,
 	Needs:       []Need{api(keyDeleteTopics, 6)},

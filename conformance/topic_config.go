@@ -10,7 +10,7 @@ import (
 
 var topicConfigCases = []Case{{
 	ID:          "topic/config/1",
-	Title:       "a topic config is described with its source, changed, and reset",
+	Title:       "IncrementalAlterConfigs sets and deletes a topic config, and DescribeConfigs returns its value and config_source",
 	Requirement: "KIP-226, KIP-339; DescribeConfigs, IncrementalAlterConfigs",
 	Needs:       []Need{api(keyDescribeConfigs, 1), {Key: int16(kmsg.IncrementalAlterConfigs)}},
 	Run: func(t *T) {
@@ -32,7 +32,7 @@ var topicConfigCases = []Case{{
 	},
 }, {
 	ID:          "topic/config/2",
-	Title:       "ListConfigResources names topics and brokers by type, and refuses a type that nobody knows",
+	Title:       "ListConfigResources filters by resource_types, and returns UNSUPPORTED_VERSION for an unknown type",
 	Requirement: "KIP-1142; ListConfigResources 1",
 	Needs:       []Need{{Key: int16(kmsg.ListConfigResources), Version: 1}},
 	Run: func(t *T) {
@@ -67,7 +67,7 @@ var topicConfigCases = []Case{{
 	},
 }, {
 	ID:          "topic/config/6",
-	Title:       "elements are appended to and subtracted from configs that are lists, and from no others",
+	Title:       "IncrementalAlterConfigs appends to and subtracts from list configs, and returns INVALID_CONFIG for other configs",
 	Requirement: "KIP-339; ConfigurationControlManager.incrementalAlterConfigResource",
 	Needs:       []Need{api(keyDescribeConfigs, 1), {Key: int16(kmsg.IncrementalAlterConfigs)}},
 	Run: func(t *T) {
@@ -88,7 +88,7 @@ var topicConfigCases = []Case{{
 	},
 }, {
 	ID:          "topic/config/3",
-	Title:       "a change of configs that is refused or only to be judged changes nothing, others of the request do",
+	Title:       "IncrementalAlterConfigs changes nothing with validate_only or for a rejected resource, but applies the others",
 	Requirement: "KIP-339; ConfigAdminManager, LogConfig.validate",
 	Needs:       []Need{api(keyDescribeConfigs, 1), {Key: int16(kmsg.IncrementalAlterConfigs)}},
 	Run: func(t *T) {
@@ -113,7 +113,7 @@ var topicConfigCases = []Case{{
 	},
 }, {
 	ID:          "topic/config/4",
-	Title:       "AlterConfigs leaves a topic with the configs it names and no others",
+	Title:       "AlterConfigs replaces all dynamic configs of a topic with those in the request",
 	Requirement: "KIP-133; ConfigurationControlManager.legacyAlterConfigs",
 	Needs:       []Need{api(keyDescribeConfigs, 1), {Key: int16(kmsg.AlterConfigs)}},
 	Run: func(t *T) {
@@ -139,7 +139,7 @@ var topicConfigCases = []Case{{
 	},
 }, {
 	ID:          "topic/config/5",
-	Title:       "a changed config holds for the batches that follow: timestamp type and bounds, largest batch, codec",
+	Title:       "changes to a topic's message.timestamp.*, max.message.bytes and compression.type apply to later Produce requests",
 	Requirement: "KIP-32, KIP-937; message.timestamp.type, message.timestamp.before.max.ms, max.message.bytes, compression.type",
 	Needs:       []Need{{Key: int16(kmsg.IncrementalAlterConfigs)}},
 	Run: func(t *T) {
@@ -176,7 +176,7 @@ var topicConfigCases = []Case{{
 	},
 }, {
 	ID:          "topic/config/7",
-	Title:       "the configs of a broker are described by that broker, all of them for null; another name is INVALID_REQUEST",
+	Title:       "DescribeConfigs returns all of a broker's configs for null configuration_keys, and INVALID_REQUEST for another broker",
 	Requirement: "KIP-133, KIP-226; ConfigHelper.describeConfigs",
 	Needs:       []Need{api(keyDescribeConfigs, 1)},
 	Run: func(t *T) {

@@ -9,7 +9,7 @@ import (
 
 var topicCreateCases = []Case{{
 	ID:          "topic/create/1",
-	Title:       "CreateTopics answers id, partitions, replicas and configs; again it is TOPIC_ALREADY_EXISTS",
+	Title:       "CreateTopics returns topic_id, num_partitions, replication_factor and configs; a repeat returns TOPIC_ALREADY_EXISTS",
 	Requirement: "KIP-525, KIP-516; CreateTopics 7",
 	Needs:       []Need{api(keyCreateTopics, 7)},
 	Run: func(t *T) {
@@ -32,7 +32,7 @@ var topicCreateCases = []Case{{
 	},
 }, {
 	ID:          "topic/create/2",
-	Title:       "CreateTopics refuses names, partition counts and replication factors that cannot be",
+	Title:       "CreateTopics rejects an invalid name, num_partitions, replication_factor or config",
 	Requirement: "Topic.validate, ReplicationControlManager.createTopic",
 	Run: func(t *T) {
 		for _, name := range []string{"", ".", "..", "../../etc/x", "a b", "nul\x00", strings.Repeat("n", 250)} {
@@ -46,7 +46,7 @@ var topicCreateCases = []Case{{
 	},
 }, {
 	ID:          "topic/create/3",
-	Title:       "CreatePartitions adds partitions and refuses to take any away",
+	Title:       "CreatePartitions adds partitions, and returns INVALID_PARTITIONS unless the count increases",
 	Requirement: "KIP-195",
 	Needs:       []Need{api(keyCreatePartitions, 0)},
 	Run: func(t *T) {
@@ -63,7 +63,7 @@ var topicCreateCases = []Case{{
 	},
 }, {
 	ID:          "topic/create/4",
-	Title:       "CreateTopics that is only to be judged makes nothing; a name that comes twice is refused, others are made",
+	Title:       "CreateTopics creates nothing with validate_only; a name listed twice gets INVALID_REQUEST, and the others are created",
 	Requirement: "KIP-4, KIP-464; ReplicationControlManager.createTopics, ControllerApis.createTopics",
 	Needs:       []Need{api(keyCreateTopics, 5)},
 	Run: func(t *T) {
@@ -93,7 +93,7 @@ var topicCreateCases = []Case{{
 	},
 }, {
 	ID:          "topic/create/5",
-	Title:       "names that differ only by '.' and '_' can be created by one request, but not by a later one",
+	Title:       "one CreateTopics can create names that differ only in '.' and '_'; a later one returns INVALID_TOPIC_EXCEPTION",
 	Requirement: "Topic.hasCollision; ReplicationControlManager.validateNewTopicNames",
 	Level:       Should,
 	Run: func(t *T) {

@@ -2,7 +2,7 @@ package conformance
 
 var topicDeleteCases = []Case{{
 	ID:          "topic/delete/1",
-	Title:       "a deleted topic is unknown to metadata, produce and fetch, and to a second delete",
+	Title:       "Metadata, Produce, Fetch and DeleteTopics return UNKNOWN_TOPIC_OR_PARTITION for the name of a deleted topic",
 	Requirement: "ReplicationControlManager.deleteTopics",
 	Run: func(t *T) {
 		log := t.oneLog()
@@ -19,7 +19,7 @@ var topicDeleteCases = []Case{{
 	},
 }, {
 	ID:          "topic/delete/2",
-	Title:       "a topic made again has a new id and shows nothing of the old one",
+	Title:       "a topic that is deleted and created again has a new topic id, and none of the old records or producer state",
 	Requirement: "KIP-516; topic ids",
 	Needs:       []Need{api(keyProduce, 13), api(keyFetch, 13)},
 	Run: func(t *T) {
@@ -42,7 +42,7 @@ var topicDeleteCases = []Case{{
 	},
 }, {
 	ID:          "topic/delete/3",
-	Title:       "a transaction whose topic was deleted still ends, and its id goes on",
+	Title:       "EndTxn commits after one of the transaction's topics was deleted, and the transactional id stays usable",
 	Requirement: "TransactionMarkerChannelManager drops partitions that are gone",
 	Run: eachProtocol(func(t *T, tv int) {
 		gone, kept := t.oneLog(), t.oneLog()

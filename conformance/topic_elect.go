@@ -8,7 +8,7 @@ import (
 
 var topicElectCases = []Case{{
 	ID:          "topic/elect/1",
-	Title:       "an election that is not needed is ELECTION_NOT_NEEDED, of either type; one of what does not exist is refused",
+	Title:       "ElectLeaders returns ELECTION_NOT_NEEDED if the preferred replica leads, and rejects an unknown partition",
 	Requirement: "KIP-183, KIP-460; ReplicationControlManager.electLeader",
 	Needs:       []Need{api(keyElectLeaders, 1)},
 	Run: func(t *T) {
@@ -22,7 +22,7 @@ var topicElectCases = []Case{{
 	},
 }, {
 	ID:          "topic/elect/2",
-	Title:       "replicas in another order change no leader; a preferred election has the first of them lead, in a newer epoch",
+	Title:       "reordering the replicas keeps the leader; ElectLeaders then elects the first replica, with a higher leader epoch",
 	Requirement: "KIP-183, KIP-455; ReplicationControlManager.electLeader",
 	Needs:       []Need{api(keyElectLeaders, 1), api(keyAlterReassignments, 0), {Brokers: 3}},
 	Run: func(t *T) {

@@ -9,7 +9,7 @@ import (
 
 var topicMetadataCases = []Case{{
 	ID:          "topic/metadata/1",
-	Title:       "Metadata finds topics by name and by id, none for an empty list, all for null",
+	Title:       "Metadata finds a topic by topic_id, and returns no topics for an empty list and all topics for null",
 	Requirement: "KIP-516; Metadata 12",
 	Needs:       []Need{api(keyMetadata, 12)},
 	Run: func(t *T) {
@@ -35,7 +35,7 @@ var topicMetadataCases = []Case{{
 	},
 }, {
 	ID:          "topic/metadata/5",
-	Title:       "Metadata that gives an id looks at no names, be they beside the id or alone",
+	Title:       "Metadata ignores all topic names in a request that contains a topic_id",
 	Requirement: "KIP-516; Metadata 12; KafkaApis.handleTopicMetadataRequest",
 	Needs:       []Need{api(keyMetadata, 12)},
 	Run: func(t *T) {
@@ -79,7 +79,7 @@ var topicMetadataCases = []Case{{
 	},
 }, {
 	ID:          "topic/metadata/3",
-	Title:       "DescribeTopicPartitions answers in pages that a cursor joins, and no list in them is null",
+	Title:       "DescribeTopicPartitions pages with next_cursor; eligible_leader_replicas and last_known_elr are never null",
 	Requirement: "KIP-966; DescribeTopicPartitions 0",
 	Needs:       []Need{{Key: int16(kmsg.DescribeTopicPartitions)}},
 	Run: func(t *T) {
@@ -110,7 +110,7 @@ var topicMetadataCases = []Case{{
 	},
 }, {
 	ID:          "topic/metadata/4",
-	Title:       "DescribeLogDirs tells the size of the partitions asked for, and of all if none is",
+	Title:       "DescribeLogDirs returns the sizes of the requested partitions, or of all partitions if topics is null",
 	Requirement: "KIP-113, KIP-827",
 	Needs:       []Need{{Key: int16(kmsg.DescribeLogDirs), Version: 1}},
 	Run: func(t *T) {

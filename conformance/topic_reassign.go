@@ -9,7 +9,7 @@ import (
 
 var topicReassignCases = []Case{{
 	ID:          "topic/reassign/1",
-	Title:       "each partition of AlterPartitionReassignments is judged for itself; where nothing moves nothing is listed and nothing canceled",
+	Title:       "AlterPartitionReassignments validates each partition separately; a needless cancel gets NO_REASSIGNMENT_IN_PROGRESS",
 	Requirement: "KIP-455; ReplicationControlManager.alterPartitionReassignments",
 	Needs:       []Need{api(keyAlterReassignments, 0), api(keyListReassignments, 0)},
 	Run: func(t *T) {
@@ -34,7 +34,7 @@ var topicReassignCases = []Case{{
 	},
 }, {
 	ID:          "topic/reassign/2",
-	Title:       "a partition moves to other brokers with all its records and goes on there; its replication factor changes only if it may",
+	Title:       "AlterPartitionReassignments moves a partition with all its records, and obeys allow_replication_factor_change",
 	Requirement: "KIP-455, KIP-860; ReplicationControlManager.alterPartitionReassignments",
 	Needs:       []Need{api(keyAlterReassignments, 1), api(keyListReassignments, 0), {Brokers: 3}},
 	Run: func(t *T) {

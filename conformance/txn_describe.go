@@ -8,7 +8,7 @@ import (
 
 var txnDescribeCases = []Case{{
 	ID:          "txn/describe/1",
-	Title:       "DescribeTransactions and ListTransactions follow a transaction",
+	Title:       "DescribeTransactions and ListTransactions return the current state of a transaction",
 	Requirement: "KIP-664; TransactionCoordinator.handleDescribeTransactions",
 	Needs:       []Need{api(keyDescribeTransactions, 0), api(keyListTransactions, 0)},
 	Run: func(t *T) {
@@ -34,7 +34,7 @@ var txnDescribeCases = []Case{{
 	},
 }, {
 	ID:          "txn/describe/2",
-	Title:       "DescribeProducers shows epoch, last sequence and where the open transaction begins",
+	Title:       "DescribeProducers returns producer_epoch, last_sequence and current_txn_start_offset",
 	Requirement: "KIP-664; ProducerStateManager.activeProducers",
 	Needs:       []Need{api(keyDescribeProducers, 0)},
 	Run: eachProtocol(func(t *T, tv int) {

@@ -2,7 +2,7 @@ package conformance
 
 var txnEmptyCases = []Case{{
 	ID:          "txn/empty/1",
-	Title:       "EndTxn v5 commit of an empty transaction is INVALID_TXN_STATE",
+	Title:       "EndTxn v5 commit of an empty transaction returns INVALID_TXN_STATE",
 	Requirement: "KIP-890; TransactionCoordinator.endTransaction",
 	Needs:       tv2(),
 	Run: func(t *T) {

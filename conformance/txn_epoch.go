@@ -4,7 +4,7 @@ import "fmt"
 
 var txnEpochCases = []Case{{
 	ID:          "txn/epoch/1",
-	Title:       "second protocol: late copies of a transaction change nothing in the next one",
+	Title:       "with transaction.version=2, a delayed Produce or EndTxn of the previous transaction is fenced",
 	Requirement: "KIP-890; the epoch of every transaction is its own",
 	Needs:       tv2(),
 	Run: func(t *T) {
@@ -28,7 +28,7 @@ var txnEpochCases = []Case{{
 	},
 }, {
 	ID:          "txn/epoch/2",
-	Title:       "InitProducerId with the own id and epoch bumps the epoch, and answers a retry the same",
+	Title:       "InitProducerId with the current producer id and epoch bumps the epoch; a retry returns the same epoch",
 	Requirement: "KIP-360; TransactionMetadata.prepareIncrementProducerEpoch",
 	Needs:       []Need{api(keyInitProducerID, 4)},
 	Run: func(t *T) {
@@ -62,7 +62,7 @@ var txnEpochCases = []Case{{
 	},
 }, {
 	ID:          "txn/epoch/4",
-	Title:       "first protocol: a late copy of EndTxn ends the next transaction (the hole KIP-890 closes)",
+	Title:       "a delayed duplicate of EndTxn v4 commits the next transaction (the flaw that KIP-890 fixes)",
 	Requirement: "KIP-890, motivation; transactions of one session share their epoch",
 	Level:       Observed,
 	Needs:       tv1(),
@@ -78,7 +78,7 @@ var txnEpochCases = []Case{{
 	},
 }, {
 	ID:          "txn/epoch/5",
-	Title:       "second protocol: a late TxnOffsetCommit of a transaction changes nothing in the next one",
+	Title:       "with transaction.version=2, a delayed TxnOffsetCommit of the previous transaction returns INVALID_PRODUCER_EPOCH",
 	Requirement: "KIP-890; the epoch of every transaction is its own",
 	Needs:       tv2(),
 	Run: func(t *T) {

@@ -4,7 +4,7 @@ import "fmt"
 
 var txnFencingCases = []Case{{
 	ID:          "txn/fencing/1",
-	Title:       "a fenced InitProducerId is INVALID_PRODUCER_EPOCH at version 3, PRODUCER_FENCED from 4",
+	Title:       "InitProducerId with an old epoch returns INVALID_PRODUCER_EPOCH in v3, and PRODUCER_FENCED in v4",
 	Requirement: "KIP-588; KafkaApis.handleInitProducerIdRequest",
 	Needs:       []Need{api(keyInitProducerID, 4)},
 	Run: func(t *T) {
@@ -18,7 +18,7 @@ var txnFencingCases = []Case{{
 	},
 }, {
 	ID:          "txn/fencing/2",
-	Title:       "a fenced AddPartitionsToTxn is INVALID_PRODUCER_EPOCH below version 2, PRODUCER_FENCED from it",
+	Title:       "AddPartitionsToTxn with an old epoch returns INVALID_PRODUCER_EPOCH up to v1, and PRODUCER_FENCED in v2+",
 	Requirement: "KIP-588; KafkaApis.handleAddPartitionsToTxnRequest",
 	Needs:       []Need{api(keyAddPartitionsToTxn, 3)},
 	Run: func(t *T) {
@@ -30,7 +30,7 @@ var txnFencingCases = []Case{{
 	},
 }, {
 	ID:          "txn/fencing/3",
-	Title:       "a fenced AddOffsetsToTxn is INVALID_PRODUCER_EPOCH below version 2, PRODUCER_FENCED from it",
+	Title:       "AddOffsetsToTxn with an old epoch returns INVALID_PRODUCER_EPOCH up to v1, and PRODUCER_FENCED in v2+",
 	Requirement: "KIP-588; KafkaApis.handleAddOffsetsToTxnRequest",
 	Needs:       []Need{api(keyAddOffsetsToTxn, 3)},
 	Run: func(t *T) {
@@ -42,7 +42,7 @@ var txnFencingCases = []Case{{
 	},
 }, {
 	ID:          "txn/fencing/4",
-	Title:       "a fenced EndTxn is INVALID_PRODUCER_EPOCH below version 2, PRODUCER_FENCED from it",
+	Title:       "EndTxn of a fenced producer returns INVALID_PRODUCER_EPOCH up to v1, and PRODUCER_FENCED in v2+",
 	Requirement: "KIP-588; KafkaApis.handleEndTxnRequest",
 	Needs:       []Need{api(keyEndTxn, 3)},
 	Run: func(t *T) {
@@ -59,7 +59,7 @@ var txnFencingCases = []Case{{
 	},
 }, {
 	ID:          "txn/fencing/5",
-	Title:       "a fenced TxnOffsetCommit is INVALID_PRODUCER_EPOCH and commits nothing",
+	Title:       "TxnOffsetCommit with an old epoch returns INVALID_PRODUCER_EPOCH and commits nothing",
 	Requirement: "KIP-98, KIP-890; verification by the transaction coordinator",
 	Run: func(t *T) {
 		log := t.oneLog()

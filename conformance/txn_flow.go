@@ -9,7 +9,7 @@ import (
 
 var txnFlowCases = []Case{{
 	ID:          "txn/flow/1",
-	Title:       "first protocol: records and group offsets commit together, the epoch stays",
+	Title:       "EndTxn v4 or older commits records and group offsets together, and keeps the producer epoch",
 	Requirement: "KIP-98; AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit, EndTxn 4",
 	Needs:       tv1(),
 	Run: func(t *T) {
@@ -28,7 +28,7 @@ var txnFlowCases = []Case{{
 	},
 }, {
 	ID:          "txn/flow/2",
-	Title:       "second protocol: produce and offset commit add themselves, every end bumps the epoch",
+	Title:       "with transaction.version=2, AddPartitionsToTxn and AddOffsetsToTxn are not needed, and each EndTxn bumps the epoch",
 	Requirement: "KIP-890; Produce 12, TxnOffsetCommit 5, EndTxn 5",
 	Needs:       tv2(),
 	Run: func(t *T) {
@@ -46,7 +46,7 @@ var txnFlowCases = []Case{{
 	},
 }, {
 	ID:          "txn/flow/3",
-	Title:       "the oldest versions clients still speak make a whole transaction",
+	Title:       "a transaction commits and aborts with Produce v7 and v0 of all transaction APIs",
 	Requirement: "KIP-98; Produce 7, InitProducerId 0, AddPartitionsToTxn 0, AddOffsetsToTxn 0, TxnOffsetCommit 0, EndTxn 0",
 	Needs:       tv1(),
 	Run: func(t *T) {
@@ -69,7 +69,7 @@ var txnFlowCases = []Case{{
 	},
 }, {
 	ID:          "txn/flow/4",
-	Title:       "clients of both protocols take turns on one transactional id",
+	Title:       "producers that use transaction.version=2 and older producers can take turns on one transactional id",
 	Requirement: "KIP-890; the protocol follows the request version",
 	Needs:       append(tv1(), tv2()...),
 	Run: func(t *T) {
@@ -84,7 +84,7 @@ var txnFlowCases = []Case{{
 	},
 }, {
 	ID:          "txn/flow/5",
-	Title:       "records on several topics stay hidden until the commit and then all show",
+	Title:       "read_committed hides a transaction's records in all its topics until the commit, and then returns them all",
 	Requirement: "KIP-98; atomicity across partitions",
 	Run: eachProtocol(func(t *T, tv int) {
 		a, b := t.newTopic(2), t.newTopic(1)
@@ -101,7 +101,7 @@ var txnFlowCases = []Case{{
 	}),
 }, {
 	ID:          "txn/flow/6",
-	Title:       "a whole client commits, aborts and reads committed records",
+	Title:       "the franz-go client commits and aborts transactions, and reads only the committed records with read_committed",
 	Requirement: "KIP-98, KIP-890; as the client library chooses",
 	Run: func(t *T) {
 		tp := t.newTopic(2)

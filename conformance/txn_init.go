@@ -4,7 +4,7 @@ import "fmt"
 
 var txnInitCases = []Case{{
 	ID:          "txn/init/1",
-	Title:       "InitProducerId while a transaction is open ends with a bumped epoch",
+	Title:       "InitProducerId during an open transaction returns CONCURRENT_TRANSACTIONS, and a later retry returns a higher epoch",
 	Requirement: "KIP-98, KIP-890; TransactionCoordinator.handleInitProducerId",
 	Run: eachProtocol(func(t *T, tv int) {
 		_, p := t.openTransaction(tv, 1)
@@ -17,7 +17,7 @@ var txnInitCases = []Case{{
 	}),
 }, {
 	ID:          "txn/init/2",
-	Title:       "InitProducerId aborts the open transaction and frees the last stable offset",
+	Title:       "InitProducerId aborts the open transaction, and the last stable offset advances",
 	Requirement: "KIP-98; TransactionCoordinator.handleInitProducerId",
 	Run: eachProtocol(func(t *T, tv int) {
 		log, p := t.openTransaction(tv, 2)
@@ -33,7 +33,7 @@ var txnInitCases = []Case{{
 	}),
 }, {
 	ID:          "txn/init/3",
-	Title:       "InitProducerId over an open transaction uses up two epochs, however often it is asked meanwhile",
+	Title:       "InitProducerId during an open transaction raises the epoch by exactly 2, however often it is retried",
 	Requirement: "KAFKA-19367; TransactionMetadata.prepareFenceProducerEpoch, prepareIncrementProducerEpoch",
 	Level:       Should,
 	Run: eachProtocol(func(t *T, tv int) {

@@ -4,7 +4,7 @@ import "fmt"
 
 var txnMappingCases = []Case{{
 	ID:          "txn/mapping/1",
-	Title:       "EndTxn with the producer id of another transactional id changes nothing",
+	Title:       "EndTxn with the producer id of another transactional id returns INVALID_PRODUCER_ID_MAPPING and changes nothing",
 	Requirement: "KIP-98; TransactionCoordinator.endTransaction",
 	Run: eachProtocol(func(t *T, tv int) {
 		log := t.oneLog()
@@ -21,7 +21,7 @@ var txnMappingCases = []Case{{
 	}),
 }, {
 	ID:          "txn/mapping/2",
-	Title:       "InitProducerId with the producer id of another transactional id is fenced",
+	Title:       "InitProducerId with the producer id of another transactional id returns PRODUCER_FENCED",
 	Requirement: "KIP-360; TransactionCoordinator.prepareInitProducerIdTransit",
 	Needs:       []Need{api(keyInitProducerID, 4)},
 	Run: func(t *T) {
@@ -35,7 +35,7 @@ var txnMappingCases = []Case{{
 	},
 }, {
 	ID:          "txn/mapping/3",
-	Title:       "InitProducerId with producer id 0 and epoch 0 allocates on an unknown id, is fenced on a known one",
+	Title:       "InitProducerId with producer id 0 and epoch 0 succeeds for a new transactional id; a known one gets PRODUCER_FENCED",
 	Requirement: "KIP-360; TransactionCoordinator.handleInitProducerId (kafka-go sends 0/0)",
 	Needs:       []Need{api(keyInitProducerID, 4)},
 	Run: func(t *T) {

@@ -8,7 +8,7 @@ import (
 
 var txnOffsetCases = []Case{{
 	ID:          "txn/offset/1",
-	Title:       "TxnOffsetCommit 6 names topics by id, and tells an unknown id, group and epoch apart",
+	Title:       "TxnOffsetCommit v6 takes topic ids, and distinguishes UNKNOWN_TOPIC_ID, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH",
 	Requirement: "KIP-1319; GroupMetadataManager, ConsumerGroup.validateOffsetCommit",
 	Alone:       true,
 	Needs:       append(append(newGroups(), tv2()...), api(keyTxnOffsetCommit, 6)),

@@ -2,7 +2,7 @@ package conformance
 
 var txnRetryCases = []Case{{
 	ID:          "txn/retry/1",
-	Title:       "EndTxn v5 asked again with the old epoch answers as before; the other result is refused",
+	Title:       "a retry of EndTxn v5 with the previous epoch gets the same response, or INVALID_TXN_STATE if it swaps commit and abort",
 	Requirement: "KIP-890; TransactionCoordinator.endTransaction, isRetry",
 	Needs:       tv2(),
 	Run: func(t *T) {

@@ -2,7 +2,7 @@ package conformance
 
 var txnSequenceCases = []Case{{
 	ID:          "txn/sequence/1",
-	Title:       "second protocol: the first batch of a producer in a partition has sequence 0",
+	Title:       "with transaction.version=2, a producer's first batch in a partition must have sequence 0",
 	Requirement: "KIP-890; ProducerAppendInfo.checkSequence with a verification that supports epoch bumps",
 	Needs:       tv2(),
 	Run: func(t *T) {
@@ -14,7 +14,7 @@ var txnSequenceCases = []Case{{
 	},
 }, {
 	ID:          "txn/sequence/2",
-	Title:       "first protocol: sequences and the window of duplicates go on across transactions",
+	Title:       "with EndTxn v4 or older, sequence numbers and deduplication continue across transactions",
 	Requirement: "KIP-98; a marker of the same epoch leaves the sequence",
 	Needs:       tv1(),
 	Run: func(t *T) {
@@ -28,7 +28,7 @@ var txnSequenceCases = []Case{{
 	},
 }, {
 	ID:          "txn/sequence/3",
-	Title:       "a retry inside a transaction is answered with its first offset",
+	Title:       "a Produce retry inside a transaction returns its original base_offset",
 	Requirement: "KIP-98; ProducerStateEntry.findDuplicateBatch",
 	Run: eachProtocol(func(t *T, tv int) {
 		log, p := t.oneLog(), t.transactional(tv)
@@ -42,7 +42,7 @@ var txnSequenceCases = []Case{{
 	}),
 }, {
 	ID:          "txn/sequence/4",
-	Title:       "first protocol: no batch overtakes the lowest refused one while a transaction is unwritten",
+	Title:       "up to Produce v11, if a transaction's first batch gets OUT_OF_ORDER_SEQUENCE_NUMBER, so does any higher sequence",
 	Requirement: "KIP-890 part 1; VerificationStateEntry.maybeUpdateLowestSequence",
 	Level:       Observed,
 	Needs:       tv1(),
@@ -57,7 +57,7 @@ var txnSequenceCases = []Case{{
 	},
 }, {
 	ID:          "txn/sequence/5",
-	Title:       "a plain batch of a producer whose transaction is open is INVALID_TXN_STATE",
+	Title:       "Produce returns INVALID_TXN_STATE for a non-transactional batch of a producer with an open transaction",
 	Requirement: "KIP-98; ProducerAppendInfo.appendDataBatch",
 	Run: eachProtocol(func(t *T, tv int) {
 		log, p := t.openTransaction(tv, 1)

@@ -7,7 +7,7 @@ import (
 
 var txnTimeoutCases = []Case{{
 	ID:          "txn/timeout/1",
-	Title:       "a transaction past its timeout is aborted and its producer fenced",
+	Title:       "a transaction that exceeds transaction_timeout_ms is aborted, and its producer is fenced",
 	Requirement: "KIP-98; TransactionCoordinator.abortTimedOutTransactions (Kafka looks every 10 s)",
 	Run: func(t *T) {
 		tp := t.newTopic(2)

@@ -4,7 +4,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 
 var txnUnknownCases = []Case{{
 	ID:          "txn/unknown/1",
-	Title:       "requests for an unknown transactional id are INVALID_PRODUCER_ID_MAPPING",
+	Title:       "requests with an unknown transactional id return INVALID_PRODUCER_ID_MAPPING",
 	Requirement: "KIP-98; TransactionCoordinator",
 	Needs:       tv1(),
 	Run: func(t *T) {
@@ -19,7 +19,7 @@ var txnUnknownCases = []Case{{
 	},
 }, {
 	ID:          "txn/unknown/2",
-	Title:       "InitProducerId refuses timeouts out of range and an empty transactional id",
+	Title:       "InitProducerId rejects a transaction_timeout_ms out of range and an empty transactional_id",
 	Requirement: "KIP-98; TransactionCoordinator.handleInitProducerId, transaction.max.timeout.ms",
 	Run: func(t *T) {
 		long := t.initProducerID(initCall{txid: t.name("txid"), timeout: 1<<31 - 1})
@@ -32,7 +32,7 @@ var txnUnknownCases = []Case{{
 	},
 }, {
 	ID:          "txn/unknown/3",
-	Title:       "a transactional batch without a transactional id is refused",
+	Title:       "Produce of a transactional batch with a null transactional_id returns TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
 	Requirement: "KIP-98; KafkaApis.handleProduceRequest",
 	Needs:       tv1(),
 	Run: func(t *T) {

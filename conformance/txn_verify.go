@@ -8,7 +8,7 @@ import (
 
 var txnVerifyCases = []Case{{
 	ID:          "txn/verify/1",
-	Title:       "Produce up to 10 into a partition that was not added is INVALID_TXN_STATE",
+	Title:       "a transactional Produce v10 or older without AddPartitionsToTxn returns INVALID_TXN_STATE",
 	Requirement: "KIP-890 part 1; ReplicaManager.maybeSendPartitionToTransactionCoordinator",
 	Alone:       true,
 	Needs:       tv1(),
@@ -25,7 +25,7 @@ var txnVerifyCases = []Case{{
 	},
 }, {
 	ID:          "txn/verify/2",
-	Title:       "Produce 11 into a partition that was not added is TRANSACTION_ABORTABLE",
+	Title:       "a transactional Produce v11 without AddPartitionsToTxn returns TRANSACTION_ABORTABLE",
 	Requirement: "KIP-890 part 1; ReplicaManager, AddPartitionsToTxnManager",
 	Alone:       true,
 	Needs:       append(tv1(), api(keyProduce, 11)),
@@ -41,7 +41,7 @@ var txnVerifyCases = []Case{{
 	},
 }, {
 	ID:          "txn/verify/3",
-	Title:       "Produce 12 adds its partitions to the transaction",
+	Title:       "with transaction.version=2, Produce v12 adds its partitions to the transaction",
 	Requirement: "KIP-890 part 2; AddPartitionsToTxnManager.addOrVerifyTransaction",
 	Alone:       true,
 	Needs:       tv2(),
@@ -55,7 +55,7 @@ var txnVerifyCases = []Case{{
 	},
 }, {
 	ID:          "txn/verify/4",
-	Title:       "TxnOffsetCommit of a group not added is INVALID_TXN_STATE to 3, TRANSACTION_ABORTABLE at 4",
+	Title:       "TxnOffsetCommit without AddOffsetsToTxn returns INVALID_TXN_STATE up to v3, and TRANSACTION_ABORTABLE in v4",
 	Requirement: "KIP-890 part 1; GroupCoordinator.commitTransactionalOffsets",
 	Alone:       true,
 	Needs:       append(tv1(), api(keyTxnOffsetCommit, 4)),
@@ -69,7 +69,7 @@ var txnVerifyCases = []Case{{
 	},
 }, {
 	ID:          "txn/verify/5",
-	Title:       "TxnOffsetCommit 5 adds its group to the transaction",
+	Title:       "with transaction.version=2, TxnOffsetCommit v5 adds its group to the transaction",
 	Requirement: "KIP-890 part 2",
 	Alone:       true,
 	Needs:       tv2(),
@@ -81,7 +81,7 @@ var txnVerifyCases = []Case{{
 	},
 }, {
 	ID:          "txn/verify/6",
-	Title:       "of one Produce only the partition that was not added is refused",
+	Title:       "Produce v10 to two partitions returns INVALID_TXN_STATE only for the one that was not added to the transaction",
 	Requirement: "KIP-890 part 1; ReplicaManager.appendRecords verifies by partition",
 	Alone:       true,
 	Needs:       tv1(),
@@ -106,7 +106,7 @@ var txnVerifyCases = []Case{{
 	},
 }, {
 	ID:          "txn/verify/7",
-	Title:       "AddPartitionsToTxn with an unknown topic adds nothing: the others are OPERATION_NOT_ATTEMPTED",
+	Title:       "AddPartitionsToTxn with an unknown topic adds nothing, and returns OPERATION_NOT_ATTEMPTED for the other topics",
 	Requirement: "KIP-98; KafkaApis.handleAddPartitionsToTxnRequest",
 	Alone:       true,
 	Needs:       tv1(),
@@ -135,7 +135,7 @@ var txnVerifyCases = []Case{{
 	},
 }, {
 	ID:          "txn/verify/8",
-	Title:       "first protocol: a late produce of a transaction that has ended opens no other that would hang",
+	Title:       "a Produce v11 or older that arrives after EndTxn is rejected, and leaves no hanging transaction",
 	Requirement: "KIP-890 part 1, KAFKA-14884",
 	Alone:       true,
 	Needs:       append(tv1(), api(keyProduce, 11)),

@@ -2,7 +2,7 @@ package conformance
 
 var txnZombieCases = []Case{{
 	ID:          "txn/zombie/1",
-	Title:       "a zombie's commit during the fencing abort does not commit",
+	Title:       "while InitProducerId aborts a transaction, the fenced producer's EndTxn cannot commit it",
 	Requirement: "KIP-98; TransactionCoordinator.endTransaction in PrepareAbort",
 	Run: eachProtocol(func(t *T, tv int) {
 		log, zombie := t.openTransaction(tv, 2)
@@ -19,7 +19,7 @@ var txnZombieCases = []Case{{
 	}),
 }, {
 	ID:          "txn/zombie/2",
-	Title:       "a zombie's produce during the fencing abort is refused or aborted with the rest",
+	Title:       "while InitProducerId aborts a transaction, the fenced producer's Produce is rejected or aborted with it",
 	Requirement: "KIP-98, KIP-890; ProducerAppendInfo.checkProducerEpoch",
 	Run: eachProtocol(func(t *T, tv int) {
 		log, zombie := t.openTransaction(tv, 2)
@@ -34,7 +34,7 @@ var txnZombieCases = []Case{{
 	}),
 }, {
 	ID:          "txn/zombie/3",
-	Title:       "after the abort a zombie's produce is INVALID_PRODUCER_EPOCH, its EndTxn PRODUCER_FENCED",
+	Title:       "after InitProducerId has fenced a producer, its Produce gets INVALID_PRODUCER_EPOCH and its EndTxn PRODUCER_FENCED",
 	Requirement: "KIP-588; ProducerAppendInfo.checkProducerEpoch, TransactionCoordinator.endTransaction",
 	Run: eachProtocol(func(t *T, tv int) {
 		log, zombie := t.openTransaction(tv, 2)

@@ -303,3 +303,25 @@ func TestMatrixHasARowACase(t *testing.T) {
 		}
 	}
 }
+
+// Each rule in the published conformance matrix has the title that its case has today.
+func TestPublishedMatrixHasTheCurrentTitles(t *testing.T) {
+	raw, err := os.ReadFile("../../docs/results/conformance-matrix.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := 0
+	for _, c := range conformance.Cases() {
+		_, row, listed := strings.Cut(string(raw), "\n| "+c.ID+" | ")
+		if !listed { // the case is newer than the matrix
+			continue
+		}
+		rows++
+		if title, _, _ := strings.Cut(row, " | "); title != escapeMarkdown(c.Title) {
+			t.Errorf("the matrix has %s as %q, want %q", c.ID, title, escapeMarkdown(c.Title))
+		}
+	}
+	if rows == 0 {
+		t.Error("the matrix lists no case")
+	}
+}

@@ -56,7 +56,7 @@ func levelRules() (all []rule) {
 		for _, level := range []string{"BACKWARD", "FORWARD", "FULL"} {
 			all = append(all, rule{
 				id:     fmt.Sprintf("level/%s/%s", l.id, level),
-				title:  fmt.Sprintf("%s accepts the right changes of %s schemas", level, l.kind),
+				title:  fmt.Sprintf("compatibility=%s accepts compatible changes to %s schemas, and rejects the others", level, l.kind),
 				source: l.source,
 				check:  func(s *session) { s.checkLevel(l, level) },
 			})

@@ -34,12 +34,12 @@ var rules = []rule{
 			s.expect("in another subject", s.register("-2", avro(user)), id)
 			s.expect("versions", s.do(http.MethodGet, s.versions(""), nil).text, "[1]")
 		}},
-	{"register/2", "a schema that breaks the level of its subject is refused with status 409",
+	{"register/2", "registering a schema that violates the subject's compatibility level returns HTTP 409",
 		"API reference, POST /subjects/(subject)/versions; RestIncompatibleSchemaException", "", func(s *session) {
 			s.register("", avro(user))
 			s.refused("a new field without a default", s.do(http.MethodPost, s.versions(""), avro(userAge)), 40901)
 		}},
-	{"register/3", "a schema that cannot be parsed, or of an unknown type, is refused with code 42201",
+	{"register/3", "registering a malformed schema or an unknown schemaType returns error_code 42201 (invalid schema)",
 		"API reference, POST /subjects/(subject)/versions; RestInvalidSchemaException", "", func(s *session) {
 			s.refused("half a schema", s.do(http.MethodPost, s.versions(""), avro(`{"type":"record"`)), 42201)
 			s.refused("type YAML", s.do(http.MethodPost, s.versions(""), requestBody{"schema": "a: 1", "schemaType": "YAML"}), 42201)
@@ -64,7 +64,7 @@ var rules = []rule{
 			slices.Sort(ids)
 			s.expect("different ids", len(slices.Compact(ids)), writers)
 		}},
-	{"lookup/1", "POST to a subject finds a schema, and says whether the subject or only the schema is missing",
+	{"lookup/1", "POST /subjects/{subject} finds a schema, and distinguishes an unknown subject from an unknown schema",
 		"API reference, POST /subjects/(subject)", "", func(s *session) {
 			id := s.register("", avro(user))
 			found := s.do(http.MethodPost, "/subjects/"+s.subject, avro(spacedUser))
@@ -72,7 +72,7 @@ var rules = []rule{
 			s.refused("another schema", s.do(http.MethodPost, "/subjects/"+s.subject, avro(userNote)), 40403)
 			s.refused("another subject", s.do(http.MethodPost, "/subjects/"+s.subject+"-none", avro(user)), 40401)
 		}},
-	{"read/1", "latest and -1 are the newest version; 0 and words are no versions",
+	{"read/1", "the versions latest and -1 return the newest schema; 0 and other words are invalid versions",
 		"API reference, GET /subjects/(subject)/versions/(versionId)", "", func(s *session) {
 			s.register("", avro(user))
 			s.register("", avro(userNote))
@@ -83,21 +83,21 @@ var rules = []rule{
 			s.refused("version first", s.do(http.MethodGet, s.versions("")+"/first", nil), 42202)
 			s.refused("version 9", s.do(http.MethodGet, s.versions("")+"/9", nil), 40402)
 		}},
-	{"read/2", "a schema can be read by its id, and an unknown id is answered with code 40403",
+	{"read/2", "GET /schemas/ids/{id} returns the schema, or error_code 40403 (schema not found)",
 		"API reference, GET /schemas/ids/(id)", "", func(s *session) {
 			id := s.register("", avro(spacedUser))
 			s.expect("schema", s.do(http.MethodGet, fmt.Sprint("/schemas/ids/", id), nil).field("schema"), user)
 			s.expect("only the text", s.do(http.MethodGet, s.versions("")+"/1/schema", nil).text, user)
 			s.refused("id 2147483647", s.do(http.MethodGet, "/schemas/ids/2147483647", nil), 40403)
 		}},
-	{"read/3", "the registry tells which subjects and versions have an id",
+	{"read/3", "GET /schemas/ids/{id}/subjects lists the subjects that use the schema",
 		"API reference, GET /schemas/ids/(id)/versions", "", func(s *session) {
 			id := s.register("", s.enum("A"))
 			s.register("-2", s.enum("A"))
 			s.expect("subjects", s.do(http.MethodGet, fmt.Sprintf("/schemas/ids/%v/subjects", id), nil).text,
 				fmt.Sprintf(`["%s","%[1]s-2"]`, s.subject))
 		}},
-	{"reference/1", "a schema can use one of another subject, which then cannot be deleted",
+	{"reference/1", "a schema can reference a version of another subject, which then cannot be deleted",
 		"API reference, GET /subjects/(subject)/versions/(versionId)/referencedby; RestReferenceExistsException", "", func(s *session) {
 			s.register("", avro(address))
 			uses := avro(userAddress)
@@ -107,13 +107,13 @@ var rules = []rule{
 			s.refused("delete the version", s.do(http.MethodDelete, s.versions("")+"/1", nil), 42206)
 			s.refused("delete the subject", s.do(http.MethodDelete, "/subjects/"+s.subject, nil), 42206)
 		}},
-	{"reference/2", "a reference to a missing version is refused with code 42201",
+	{"reference/2", "registering a schema with an unresolved reference returns error_code 42201 (invalid schema)",
 		"AbstractSchemaProvider.resolveReferences", "", func(s *session) {
 			uses := avro(userAddress)
 			uses["references"] = []requestBody{{"name": "com.shop.Address", "subject": s.subject + "-none", "version": 1}}
 			s.refused("register", s.do(http.MethodPost, s.versions(""), uses), 42201)
 		}},
-	{"delete/1", "a deleted version is not listed, but can be read by its id",
+	{"delete/1", "a soft-deleted version is listed only with deleted=true, and can still be read by its id",
 		"API reference, DELETE /subjects/(subject)/versions/(version)", "", func(s *session) {
 			id := s.register("", avro(user))
 			s.register("", avro(userNote))
@@ -123,7 +123,7 @@ var rules = []rule{
 			s.expect("schema by its id", s.do(http.MethodGet, fmt.Sprint("/schemas/ids/", id), nil).field("schema"), user)
 			s.refused("delete it again", s.do(http.MethodDelete, s.versions("")+"/1", nil), 40406)
 		}},
-	{"delete/2", "only what was deleted can be deleted permanently",
+	{"delete/2", "DELETE with permanent=true requires a soft delete first",
 		"API reference, DELETE /subjects/(subject)", "", func(s *session) {
 			id := s.register("", s.enum("A"))
 			s.refused("subject", s.do(http.MethodDelete, "/subjects/"+s.subject+"?permanent=true", nil), 40405)
@@ -140,7 +140,7 @@ var rules = []rule{
 			s.expect("id", s.register("", avro(user)), id)
 			s.expect("versions", s.do(http.MethodGet, s.versions(""), nil).text, "[2]")
 		}},
-	{"config/1", "a subject has no level of its own until one is set, and its schemas are then checked with it",
+	{"config/1", "a subject has no compatibility level of its own until PUT /config/{subject} sets one, which then applies",
 		"API reference, PUT /config/(subject)", "", func(s *session) {
 			path := "/config/" + s.subject
 			s.register("", avro(user))
@@ -156,13 +156,13 @@ var rules = []rule{
 			s.expect("set", s.do(http.MethodPut, "/mode/"+s.subject, requestBody{"mode": "READONLY"}).field("mode"), "READONLY")
 			s.refused("register", s.do(http.MethodPost, s.versions(""), avro(user)), 42205)
 		}},
-	{"context/1", "each context gives its own ids, beginning with 1",
+	{"context/1", "the schema ids of a new context begin at 1",
 		"Documentation, Schema contexts; IncrementalIdGenerator", conformance.Should, func(s *session) {
 			name := ":." + s.subject + ":a"
 			s.used = append(s.used, name)
 			s.expect("the first id", s.do(http.MethodPost, "/subjects/"+name+"/versions", avro(user)).field("id"), 1)
 		}},
-	{"http/1", "answers have the media type of schema registries",
+	{"http/1", "responses have the Content-Type application/vnd.schemaregistry.v1+json",
 		"API reference, Content types", "", func(s *session) {
 			kind := s.do(http.MethodGet, "/subjects", nil).kind
 			s.expect("type", kind, "application/vnd.schemaregistry.v1+json")
