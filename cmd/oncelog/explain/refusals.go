@@ -36,9 +36,15 @@ func refusals(all []event.Event, wanted func(at int) bool, limit int) []Explanat
 	return found
 }
 
+// probeTopic is the missing topic that a search asks for, to learn whether permissions hide topics.
+const probeTopic = "any-topic.oncelog-find"
+
 // routine reports whether the error response all[at] is part of normal operation, such as NOT_COORDINATOR, so that
 // clients simply retry.
 func routine(all []event.Event, at int) bool {
+	if all[at].Topic == probeTopic {
+		return true
+	}
 	switch all[at].Code {
 	case kerr.MemberIDRequired.Code, kerr.RebalanceInProgress.Code, kerr.CoordinatorNotAvailable.Code, kerr.CoordinatorLoadInProgress.Code,
 		kerr.NotCoordinator.Code, kerr.FetchSessionIDNotFound.Code, kerr.InvalidFetchSessionEpoch.Code:
