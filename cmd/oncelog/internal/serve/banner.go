@@ -79,8 +79,7 @@ func (s *localBrokers) faultControl() string {
 func (s *localBrokers) writeBanner(title string, took time.Duration, security *devSecurity) {
 	out, bootstrap := s.app.Out, strings.Join(s.cluster.Bootstrap(), ",")
 	fmt.Fprintln(out, title)
-	fmt.Fprintf(out, "  Kafka      %-24s (%s, speaking Kafka %s)\n",
-		bootstrap, protocol.Count(len(s.cluster.Nodes), "broker"), cli.KafkaRelease)
+	fmt.Fprintf(out, "  Kafka      %-24s (%s, speaking Kafka %s)\n", bootstrap, describeNodes(s.cluster.Nodes), cli.KafkaRelease)
 	if page := s.pageURL(); page != "" {
 		fmt.Fprintf(out, "  Console    %s\n", page)
 	}
@@ -101,6 +100,16 @@ func (s *localBrokers) writeBanner(title string, took time.Duration, security *d
 	}
 	security.write(out, bootstrap)
 	fmt.Fprintf(out, "Ready in %v.  (Ctrl-C to stop)\n", took)
+}
+
+// describeNodes returns the number of the started brokers, or says that the only one belongs to a larger cluster.
+func describeNodes(nodes []*local.Node) string {
+	properties := nodes[0].Properties
+	hasPeers := strings.Contains(properties["controller.quorum.voters"], ",") || properties["controller.quorum.bootstrap.servers"] != ""
+	if len(nodes) == 1 && hasPeers {
+		return "member of a cluster"
+	}
+	return protocol.Count(len(nodes), "broker")
 }
 
 // commandName returns the command that the user types to run this program, given os.Args[0]: a relative path such as

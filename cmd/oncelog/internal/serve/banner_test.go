@@ -3,6 +3,8 @@ package serve
 import (
 	"path/filepath"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
 // commandName keeps a bare or relative program name and turns an absolute path into "oncelog", so that people can paste
@@ -16,6 +18,19 @@ func TestCommandsAreNamedAsTheyWereTyped(t *testing.T) {
 	} {
 		if got := commandName(started); got != want {
 			t.Errorf("commandName(%q) = %q, want %q", started, got, want)
+		}
+	}
+}
+
+func TestBannerDoesNotCallAClusterOneBroker(t *testing.T) {
+	for _, c := range []struct{ setting, value, want string }{
+		{"controller.quorum.voters", "", "1 broker"},
+		{"controller.quorum.voters", "1@a:1", "1 broker"},
+		{"controller.quorum.voters", "1@a:1,2@b:1,3@c:1", "member of a cluster"},
+		{"controller.quorum.bootstrap.servers", "a:1", "member of a cluster"},
+	} {
+		if got := describeNodes([]*local.Node{{Properties: map[string]string{c.setting: c.value}}}); got != c.want {
+			t.Errorf("%s=%s: %q, want %q", c.setting, c.value, got, c.want)
 		}
 	}
 }
