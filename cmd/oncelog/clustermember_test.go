@@ -30,6 +30,9 @@ func TestABrokerIsAddedAndAnotherRemoved(t *testing.T) {
 	}
 	var properties map[string]string
 	runJSON(t, p, &properties, "cluster", "add", "--log-dirs", t.TempDir())
+	if listeners := properties["listeners"]; strings.Count(listeners, "://localhost:") != 2 {
+		t.Errorf("listeners=%s, want both on localhost", listeners)
+	}
 	ports := freePorts(t, 2) // the suggested ports may be in use on this machine
 	properties["listeners"] = fmt.Sprintf("PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", ports[0], ports[1])
 	properties["advertised.listeners"] = properties["listeners"]

@@ -72,7 +72,7 @@ func (j JoinConfig) Properties(ctx context.Context, client *kgo.Client) (map[str
 		return nil, fmt.Errorf("ask for the quorum: %w", err)
 	}
 	var ids []int32
-	var servers []string
+	var hosts, servers []string
 	port := 0 // above the ports of all brokers
 	for _, b := range meta.Brokers {
 		ids = append(ids, b.NodeID)
@@ -81,6 +81,7 @@ func (j JoinConfig) Properties(ctx context.Context, client *kgo.Client) (map[str
 	for _, node := range quorum.Nodes { // includes the brokers that are down
 		ids = append(ids, node.NodeID)
 		for _, l := range node.Listeners {
+			hosts = append(hosts, l.Host)
 			servers = append(servers, net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port))))
 			port = max(port, int(l.Port)+1)
 		}
@@ -99,11 +100,25 @@ func (j JoinConfig) Properties(ctx context.Context, client *kgo.Client) (map[str
 	port = cmp.Or(j.Port, port)
 	return map[string]string{
 		"node.id": strconv.Itoa(int(id)), "cluster.id": meta.Cluster, "log.dirs": j.dir, "controller.listener.names": "CONTROLLER",
-		"listeners": fmt.Sprintf("PLAINTEXT://:%d,CONTROLLER://:%d", port, port+1),
-		"advertised.listeners": fmt.Sprintf("PLAINTEXT://%s,CONTROLLER://%s",
-			net.JoinHostPort(j.Host, strconv.Itoa(port)), net.JoinHostPort(j.Host, strconv.Itoa(port+1))),
+		"listeners": listenersAt(listenHost(j.Host, hosts), port), "advertised.listeners": listenersAt(j.Host, port),
 		"controller.quorum.bootstrap.servers": strings.Join(servers, ","),
 	}, nil
+}
+
+// listenersAt returns a client listener at port, and a controller listener at the next port.
+func listenersAt(host string, port int) string {
+	return fmt.Sprintf("PLAINTEXT://%s,CONTROLLER://%s",
+		net.JoinHostPort(host, strconv.Itoa(port)), net.JoinHostPort(host, strconv.Itoa(port+1)))
+}
+
+// listenHost returns the host on which a new broker listens. If it and the other brokers all have loopback addresses, that
+// is its own, so that it does not open a local cluster to the network. Otherwise it is "", for all interfaces.
+func listenHost(own string, others []string) string {
+	remote := func(host string) bool { return host != "localhost" && !net.ParseIP(host).IsLoopback() }
+	if remote(own) || slices.ContainsFunc(others, remote) {
+		return ""
+	}
+	return own
 }
 
 // describeQuorum sends DescribeQuorum for the metadata partition. Without an error, the response has exactly one topic

@@ -68,7 +68,7 @@ func (r removal) run(ctx context.Context, drain bool) error {
 		ID    int32 `json:"node_id"`
 		Moved int   `json:"moved"`
 	}{r.id, held}
-	return r.app.Print(row, []string{"BROKER", "MOVED", ""}, [][]string{cli.Cells(r.id, held, "taken off; its process can be ended")})
+	return r.app.Print(row, []string{"BROKER", "MOVED", ""}, [][]string{cli.Cells(r.id, held, "removed; you can stop its process")})
 }
 
 // Unregister removes the broker from the cluster and returns the number of replicas that it held. If it holds any,
