@@ -282,3 +282,23 @@ func TestSettingsAreChecked(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestTransactionBackoff(t *testing.T) {
+	addr := target(t)
+	r := &run{Options: Options{Kind: Txn}, s: small(Txn)}
+	for set, want := range map[time.Duration]time.Duration{0: 20 * time.Millisecond, time.Millisecond: time.Millisecond} {
+		r.s.TransactionBackoff = Seconds(set)
+		client, err := kgo.NewClient(append(r.producerOptions(0), kgo.SeedBrokers(addr))...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := client.OptValue(kgo.ConcurrentTransactionsBackoff); got != want {
+			t.Errorf("with the setting %v, the producer waits %v, want %v", set, got, want)
+		}
+		client.Close()
+	}
+	r.s.TransactionBackoff = -1
+	if err := r.s.Check(Txn); !errors.Is(err, ErrSettings) {
+		t.Errorf("a negative back-off: %v, want %v", err, ErrSettings)
+	}
+}

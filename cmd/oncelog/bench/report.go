@@ -166,6 +166,9 @@ func (s Settings) summary(kind Kind) string {
 	if kind == Txn {
 		line += fmt.Sprintf(", %d record(s) a transaction, %s of them aborted", s.TransactionSize, figure(s.AbortRatio))
 	}
+	if s.TransactionBackoff > 0 {
+		line += fmt.Sprintf(", back-off %v", time.Duration(s.TransactionBackoff))
+	}
 	return line
 }
 

@@ -58,6 +58,9 @@ func (r *run) producerOptions(number int) []kgo.Opt {
 	}
 	if r.Kind == Txn {
 		opts = append(opts, kgo.TransactionalID(fmt.Sprintf("oncelog-bench-%08x-%d", uint32(r.id), number)))
+		if r.s.TransactionBackoff > 0 {
+			opts = append(opts, kgo.ConcurrentTransactionsBackoff(time.Duration(r.s.TransactionBackoff)))
+		}
 	} else { // a record that fails ends the run, so no copy of it is sent later
 		opts = append(opts, kgo.AllowIdempotentProduceCancellation())
 	}

@@ -62,6 +62,9 @@ type Settings struct {
 	ReadBack        bool    `json:"read_back"`      // for Produce: read the records back and check them
 	Rack            string  `json:"rack,omitempty"` // client.rack of the consumers
 
+	// for Txn: how long a producer waits after CONCURRENT_TRANSACTIONS; 0 for the default of franz-go
+	TransactionBackoff Seconds `json:"transaction_backoff_seconds,omitempty"`
+
 	AllowRemote bool `json:"-"` // put load on a cluster that is not on this machine
 }
 
@@ -103,7 +106,7 @@ func (s Settings) Check(kind Kind) error {
 		return bad("producers and consumers must be at least 1, not %d and %d", s.Producers, s.Consumers)
 	case s.Rate < 0 || s.Rate > 1e9:
 		return bad("rate must be 0 (as fast as possible) to 1e9 a second, not %g", s.Rate)
-	case s.Duration < 0 || s.Warmup < 0 || s.Linger < 0:
+	case s.Duration < 0 || s.Warmup < 0 || s.Linger < 0 || s.TransactionBackoff < 0:
 		return bad("a duration cannot be negative")
 	case kind == Consume && s.Records == 0 && s.Topic == "":
 		return bad("records cannot be 0 without a topic: consume writes that many records first")

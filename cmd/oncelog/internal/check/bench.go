@@ -76,6 +76,8 @@ func benchRun(a *cli.App, kind bench.Kind, short, example string) *cobra.Command
 		records, rate = "transactions to make; 0 ends with --duration", "transactions a second of all producers; 0 is as fast as possible"
 		f.IntVar(&s.TransactionSize, "transaction-size", s.TransactionSize, "records of a transaction")
 		f.Float64Var(&s.AbortRatio, "abort-ratio", s.AbortRatio, "share of the transactions that are aborted, 0 to 1")
+		f.DurationVar((*time.Duration)(&s.TransactionBackoff), "backoff", 0,
+			"how long a producer waits after CONCURRENT_TRANSACTIONS; 0 is the client's default, 20ms")
 	case bench.Produce:
 		f.BoolVar(&s.ReadBack, "read-back", false, "read what was written and check it record by record")
 	}
