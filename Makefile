@@ -222,6 +222,9 @@ verify: build ## kill and disconnect clients of BROKERS for MINUTE
 bench: ## run the micro-benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./protocol/... ./log/... ./replication/... ./txn/... ./broker/...
 
+figures: build ## measure oncelog beside Apache Kafka and kfake; write the figures of README.md and docs/results/performance.md
+	$(GO) run -C tools ./figures $(if $(QUICK),-quick) $(if $(WARMUPS),-warmups $(WARMUPS))
+
 failover: ## kill the leader KILLS times, and measure how long writes fail
 	$(GO) test -count=1 -run '^TestFailover$$' -v -timeout 15m ./cmd/oncelog -kills $(KILLS) -beside $(BESIDE)
 

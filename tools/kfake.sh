@@ -1,5 +1,6 @@
 #!/bin/bash
-# kfake.sh FOLDER: build a broker of franz-go's kfake in FOLDER and print the program's path; it takes the address to listen on.
+# kfake.sh FOLDER: build a broker of franz-go's kfake in FOLDER and print the program's path; it takes the address to listen on,
+# and optionally a directory for its data, which is otherwise in memory.
 # It has a module of its own there, so that nothing else depends on it. Environment: KFAKE (version; the newest).
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
@@ -21,7 +22,11 @@ func main() {
 	if err == nil {
 		var n int
 		if n, err = strconv.Atoi(port); err == nil {
-			_, err = kfake.NewCluster(kfake.NumBrokers(1), kfake.Ports(n))
+			opts := []kfake.Opt{kfake.NumBrokers(1), kfake.Ports(n)}
+			if len(os.Args) > 2 {
+				opts = append(opts, kfake.DataDir(os.Args[2]))
+			}
+			_, err = kfake.NewCluster(opts...)
 		}
 	}
 	if err != nil {

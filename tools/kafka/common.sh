@@ -68,8 +68,12 @@ log.retention.check.interval.ms=300000
 $(printf '%b' "${KAFKA_EXTRA:-}")
 P
 }
+server_command() { # DIR, which has server.properties; sets SERVER
+  SERVER=(java "${HEAP[@]}" "${PERF[@]}" "$SRVLOG" -Dkafka.logs.dir="$1" -cp "$CP" kafka.Kafka "$1/server.properties")
+}
 launch() { # DIR, which has server.properties; sets PID
-  setsid nohup java "${HEAP[@]}" "${PERF[@]}" "$SRVLOG" -Dkafka.logs.dir="$1" -cp "$CP" kafka.Kafka "$1/server.properties" >"$1/out.log" 2>&1 </dev/null &
+  server_command "$1"
+  setsid nohup "${SERVER[@]}" >"$1/out.log" 2>&1 </dev/null &
   PID=$!
   echo $PID > "$1/pid"
 }
