@@ -49,7 +49,7 @@ func (x *index) writesWrites(g *graph) {
 				continue
 			}
 			name := x.history[sent].Txn
-			g.add(before, name, fmt.Sprintf("wrote %s behind it", e.place()))
+			g.add(before, name, fmt.Sprintf("wrote %s after it", e.place()))
 			before = name
 		}
 	}
@@ -86,7 +86,7 @@ func allowedCycles(x *index) {
 func (x *index) cycles(g *graph, name string) {
 	for _, set := range g.components() {
 		steps := g.shortest(set)
-		x.report(x.txns[set[0]].first(), name, "%d transactions lie behind each other, such as %s", len(set), strings.Join(steps, ", "))
+		x.report(x.txns[set[0]].first(), name, "%d transactions form a cycle, such as %s", len(set), strings.Join(steps, ", "))
 	}
 }
 

@@ -265,7 +265,8 @@ func startError(err error) error {
 	case errors.Is(err, kerr.InvalidUpdateVersion): // of --feature
 		return cli.Usage("start the broker: %w", err)
 	case errors.As(err, &listening):
-		return cli.Usage("start the broker: %w; choose another port (--port or listeners), or 0 for a free one", err)
+		return cli.Usage("start the broker: %w; if another broker runs there, stop it, "+
+			"or choose another port (--port or listeners; 0 takes a free one)", err)
 	}
 	return fmt.Errorf("start the broker: %w", err)
 }
