@@ -15,6 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // Mishaps configures the faults that are injected into a load's clients and their requests. A zero field disables that fault.
@@ -45,7 +47,8 @@ type clientSession struct {
 	killed    context.CancelFunc
 	timer     *time.Timer
 	ending    sync.WaitGroup // waits for the timer's callback
-	once      sync.Once      // closes the client
+	closing   iomutex.Mutex  // held while the client closes; guards closed
+	closed    bool           // the client is closed
 	kept      bool           // a zombie continues to use the session
 	copies    bool           // its requests may be sent a second time
 	shares    bool           // it is a share group worker, whose locks end with its connections
@@ -62,7 +65,7 @@ type clientSession struct {
 // newSession returns the state for one lifetime, named session, of a client of the given process. If such clients are
 // to be killed, it schedules the kill at a random time.
 func (l *Load) newSession(ctx context.Context, process, session string) *clientSession {
-	sess := &clientSession{load: l, name: session, random: l.random(session), conns: map[net.Conn]struct{}{}}
+	sess := &clientSession{load: l, name: session, random: l.random(session), conns: map[net.Conn]struct{}{}, closing: iomutex.New()}
 	sess.ctx, sess.leave = context.WithCancel(ctx)
 	sess.body, sess.killed = context.WithCancel(context.WithoutCancel(ctx))
 	if mean := l.lifetime(process); mean > 0 {
@@ -102,13 +105,16 @@ func (sess *clientSession) setClient(client *kgo.Client) {
 	sess.client = client
 }
 
-// close closes the session's Kafka client, if it has one. Repeated calls have no effect.
+// close closes the session's Kafka client, if it has one. Further calls only wait for the first.
 func (sess *clientSession) close() {
 	sess.mu.Lock()
 	client := sess.client
 	sess.mu.Unlock()
-	if client != nil {
-		sess.once.Do(client.Close)
+	sess.closing.Lock()
+	defer sess.closing.Unlock()
+	if client != nil && !sess.closed {
+		sess.closed = true
+		client.Close()
 	}
 }
 

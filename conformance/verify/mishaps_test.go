@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -207,6 +209,31 @@ func TestNothingHappensToClientsOfACalmLoad(t *testing.T) {
 		time.Sleep(time.Hour)
 		if sess.ctx.Err() != nil || sess.shouldInject(1) {
 			t.Errorf("context: %v; want a client that nothing happens to", sess.ctx.Err())
+		}
+	})
+}
+
+// slowClose is a hook with which closing a client takes a second.
+type slowClose struct{}
+
+func (slowClose) OnClientClosed(*kgo.Client) { time.Sleep(time.Second) }
+
+// The session must wait for the kill without stopping virtual time, and must not close the client again.
+func TestASessionEndsWhileItsClientIsKilled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sess := (&Load{recorder: NewRecorder()}).newSession(t.Context(), "p", "p/0")
+		noBroker := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
+		client, err := kgo.NewClient(kgo.Dialer(noBroker), kgo.DisableClientMetrics(), kgo.WithHooks(slowClose{}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		sess.setClient(client)
+		began := time.Now()
+		go sess.kill()
+		synctest.Wait()
+		sess.end()
+		if took := time.Since(began); took != time.Second {
+			t.Errorf("the session ended after %v, want 1s", took)
 		}
 	})
 }
