@@ -97,6 +97,8 @@ type ledger struct {
 	damaged     []int32              // nodes that have lost their disk or unsynced data since the cluster was last calm
 	offset      int64                // of the metadata; a broker that has applied less may not know of the last move
 	unsure      bool                 // a request for a move got no clear response, and may still take effect
+
+	emptied []partition // all their copies were destroyed
 }
 
 // existing returns the partitions that a broker has reported, in order.

@@ -37,6 +37,7 @@ func (n *nemesis) loseAllCopies(ctx context.Context) []verify.Anomaly {
 	time.Sleep(time.Second) // the copies that survive get the last records
 	n.logger.Info("all copies are lost", "how", k, "nodes", victims, "partitions", lost)
 	n.counts[lostAllCopies(k)] += len(lost)
+	n.ledger.emptied = append(n.ledger.emptied, lost...)
 	for _, p := range lost {
 		n.ledger.epochs[p]++
 	}

@@ -94,6 +94,20 @@ func (o *operator) describe(ctx context.Context, node int32) (map[partition]stat
 	return all, nil
 }
 
+// endOffset requests the high watermark of p from its leader.
+func (o *operator) endOffset(ctx context.Context, leader int32, p partition) (int64, error) {
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.Topics = []kmsg.ListOffsetsRequestTopic{{
+		Topic: p.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: p.index, CurrentLeaderEpoch: -1, Timestamp: -1}},
+	}}
+	resp, err := ask[*kmsg.ListOffsetsResponse](ctx, o, leader, req)
+	if err != nil {
+		return 0, err
+	}
+	result := resp.Topics[0].Partitions[0]
+	return result.Offset, kerr.ErrorForCode(result.ErrorCode)
+}
+
 // metadataVoters requests the voters of the metadata from a node.
 func (o *operator) metadataVoters(ctx context.Context, node int32) (voters []int32, err error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()

@@ -27,6 +27,10 @@ func (n *nemesis) compareReplicas(ctx context.Context) (found []verify.Anomaly, 
 	if err != nil {
 		return nil, err
 	}
+	unused, err := n.unusedSinceLoss(ctx, states)
+	if err != nil {
+		return nil, err
+	}
 	n.cluster.Network.HealAll() // without delays, no entry is in flight at the end
 	time.Sleep(2 * time.Second) // followers learn of the last commit within a second
 	synctest.Wait()
@@ -48,6 +52,9 @@ func (n *nemesis) compareReplicas(ctx context.Context) (found []verify.Anomaly, 
 	}
 	for _, p := range sorted(states) {
 		s := states[p]
+		if unused[p] && len(holders[s.directory]) == 0 {
+			continue
+		}
 		if !slices.Equal(holders[s.directory], slices.Sorted(slices.Values(s.replicas))) {
 			found = append(found, anomaly("replica-misplaced", "%v is on the nodes %v, want %v", p, holders[s.directory], s.replicas))
 			continue
@@ -64,6 +71,22 @@ func (n *nemesis) compareReplicas(ctx context.Context) (found []verify.Anomaly, 
 		}
 	}
 	return found, nil
+}
+
+// unusedSinceLoss returns the partitions that have lost their only replica, and have had no record since. Like new
+// ones, they need no directory before their first record (docs/internals/decisions/0207-first-use.md).
+func (n *nemesis) unusedSinceLoss(ctx context.Context, states map[partition]state) (map[partition]bool, error) {
+	unused := map[partition]bool{}
+	for _, p := range n.ledger.emptied {
+		if replicas := states[p].replicas; len(replicas) == 1 {
+			end, err := n.operator.endOffset(ctx, replicas[0], p)
+			if err != nil {
+				return nil, fmt.Errorf("%v: %w", p, err)
+			}
+			unused[p] = end == 0
+		}
+	}
+	return unused, nil
 }
 
 func compareDirectories(c *brokertest.Cluster, name string, nodes []int32) (report compare.Report, err error) {

@@ -8,8 +8,10 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"testing"
 	"time"
 
+	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/conformance/verify"
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
@@ -17,6 +19,16 @@ import (
 // returnTime bounds the time from the start of a broker that restores a majority to the next acknowledged write. It also
 // bounds the start of a broker that joins.
 const returnTime = 3 * time.Second
+
+// join adds a broker to c, and returns "slow-join" if its start takes longer than returnTime.
+func join(t *testing.T, c *brokertest.Cluster) []verify.Anomaly {
+	began := time.Now()
+	node := c.Add(t)
+	if took := time.Since(began); took > returnTime {
+		return []verify.Anomaly{anomaly("slow-join", "node %d joins only after %v", node, took)}
+	}
+	return nil
+}
 
 // returnToMajority stops a broker for n.absence, and creates a topic meanwhile. It then stops others, so that the
 // broker's return restores a majority, and requires prompt progress. Finally it starts the others.
@@ -68,6 +80,7 @@ func (n *nemesis) awaitPromptProgress(ctx context.Context, nodes []int32) (found
 		})
 	}
 	all.Wait()
+	n.logger.Info("the writes after a return have ended", "nodes", nodes, "took", time.Since(began))
 	for i, p := range required {
 		switch {
 		case errs[i] != nil:

@@ -69,10 +69,7 @@ func newNemesis(t *testing.T, p plan, logger *slog.Logger, counted counts) *neme
 	c := brokertest.StartCluster(t, founders, brokertest.Options{Properties: p.properties(), Racks: p.brokerRacks(), Logger: logger})
 	var problems []verify.Anomaly
 	for range p.brokers - founders {
-		began := time.Now()
-		if node := c.Add(t); time.Since(began) > returnTime {
-			problems = append(problems, anomaly("slow-join", "node %d joins only after %v", node, time.Since(began)))
-		}
+		problems = append(problems, join(t, c)...)
 	}
 	operator, err := newOperator(c.Addresses(), c.Network)
 	if err != nil {

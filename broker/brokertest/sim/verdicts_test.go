@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -68,6 +69,49 @@ func TestAMissingReplicaIsMisplaced(t *testing.T) {
 			t.Errorf("found %v, %v; want replica-misplaced", found, err)
 		}
 	})
+}
+
+func TestOnlyAnUnusedPartitionNeedsNoDirectoryAfterItsLoss(t *testing.T) {
+	for _, c := range []struct {
+		planned, written bool
+		want             string
+	}{{true, false, ""}, {true, true, "replica-misplaced"}, {false, false, "replica-misplaced"}} {
+		withOnePartition(t, func(t *testing.T, n *nemesis) {
+			p := n.nextTopic()
+			n.create(t.Context(), p, []int32{3})
+			n.restart(t.Context(), wiped, []int32{3}, nil)
+			if found := n.settle(t.Context()); found != nil {
+				t.Fatal(found)
+			}
+			if c.planned {
+				n.ledger.emptied = []partition{p}
+			}
+			if c.written {
+				if err := n.produce(t.Context(), n.operator, p, 3); err != nil {
+					t.Fatal(err)
+				}
+				if err := n.machines[3].remove(n.ledger.directories[p]); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if found, err := n.compareReplicas(t.Context()); err != nil || namesOf(found) != c.want {
+				t.Errorf("%+v: found %v, %v", c, found, err)
+			}
+		})
+	}
+}
+
+func TestABrokerThatJoinsLateIsSlow(t *testing.T) {
+	for delay, want := range map[time.Duration]string{0: "", returnTime + time.Millisecond: "slow-join"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := brokertest.StartCluster(t, 1, brokertest.Options{})
+			c.Network.Cut(brokertest.HostName(2), brokertest.HostName(1))
+			time.AfterFunc(delay, c.Network.HealAll)
+			if found := join(t, c); namesOf(found) != want {
+				t.Errorf("a connection after %v: found %v, want %q", delay, found, want)
+			}
+		})
+	}
 }
 
 func TestAMajorityThatReturnsLateIsSlow(t *testing.T) {
