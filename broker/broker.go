@@ -97,7 +97,7 @@ type lifecycle struct {
 	cancel    context.CancelFunc // stops tasks
 	tasks     sync.WaitGroup
 	closed    chan struct{} // closed by the first Close
-	once      sync.Once     // runs Close
+	closing   iomutex.Mutex // held during Close
 }
 
 // Open starts a broker and returns once it is listening. ctx limits only the startup.
@@ -107,7 +107,7 @@ type lifecycle struct {
 func Open(ctx context.Context, cfg Config) (*Broker, error) {
 	b := &Broker{
 		cfg:            cfg.WithDefaults(),
-		life:           lifecycle{serving: make(chan struct{}), closed: make(chan struct{})},
+		life:           lifecycle{serving: make(chan struct{}), closed: make(chan struct{}), closing: iomutex.New()},
 		clock:          appliedClock{mu: iomutex.New()},
 		fileCounter:    fileCounter{read: openFiles},
 		markerSessions: new(txn.Sessions),
@@ -208,6 +208,7 @@ func (b *Broker) start(ctx context.Context, s *settings.Broker) error {
 	}
 	if b.plan.Joins {
 		b.life.tasks.Go(func() { b.disconnectWhenDisplaced(background) })
+		b.life.tasks.Go(func() { b.warnOfMissingLeaders(background) })
 	}
 	return nil
 }
@@ -299,30 +300,35 @@ func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 // Close stops the broker. It stops accepting connections, ends waiting requests, and lets requests in progress finish
 // until ctx is done. Further calls do nothing.
 func (b *Broker) Close(ctx context.Context) error {
-	var all []error
-	b.life.once.Do(func() {
+	b.life.closing.Lock()
+	defer b.life.closing.Unlock()
+	select {
+	case <-b.life.closed:
+		return nil
+	default:
 		close(b.life.closed)
-		if b.server != nil && ctx.Err() == nil { // a done context means that the broker is killed
-			b.emitBrokerState("stopped")
-		}
-		b.handOver(ctx)
-		if b.server != nil {
-			all = append(all, b.server.Stop(ctx, b.stopBackgroundWork))
-		}
-		b.stopBackgroundWork()
-		if b.metadata != nil {
-			all = append(all, b.metadata.Close())
-		}
-		if b.node != nil {
-			all = append(all, b.node.Close(ctx))
-		}
-		if b.lock != nil {
-			all = append(all, b.lock.Close())
-		}
-		if b.server != nil {
-			b.server.Buffers().Close()
-		}
-	})
+	}
+	var all []error
+	if b.server != nil && ctx.Err() == nil { // a done context means that the broker is killed
+		b.emitBrokerState("stopped")
+	}
+	b.handOver(ctx)
+	if b.server != nil {
+		all = append(all, b.server.Stop(ctx, b.stopBackgroundWork))
+	}
+	b.stopBackgroundWork()
+	if b.metadata != nil {
+		all = append(all, b.metadata.Close())
+	}
+	if b.node != nil {
+		all = append(all, b.node.Close(ctx))
+	}
+	if b.lock != nil {
+		all = append(all, b.lock.Close())
+	}
+	if b.server != nil {
+		b.server.Buffers().Close()
+	}
 	return errors.Join(all...)
 }
 

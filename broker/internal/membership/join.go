@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -19,6 +20,10 @@ const (
 	joinTimeout          = time.Second     // wait for one node's response to a join request
 	majorityWarnInterval = 5 * time.Second // between two warnings that the broker is still waiting
 )
+
+// joinSpread is the time within which a join request goes to all nodes if none responds. A node that is starting does
+// not respond, so waiting for each in turn would cost one joinTimeout per node.
+const joinSpread = 250 * time.Millisecond
 
 // AwaitMajority blocks until the Raft group of the cluster metadata has a leader, and meanwhile asks to join the
 // cluster as needed. A leader requires a majority of the voters and, if this node is not a voter, must know this node.
@@ -97,10 +102,10 @@ func (m *Member) requestJoin(ctx context.Context) error {
 	}
 	slices.Sort(addresses)
 	var refused, foreign, failed []error
-	for _, address := range addresses {
-		err := m.requestJoinAt(ctx, address, request)
+	for nodes, err := range m.joinResults(ctx, addresses, request) {
 		switch {
 		case err == nil:
+			m.setKnownNodes(nodes)
 			return nil
 		case errors.Is(err, transport.ErrRefused):
 			refused = append(refused, err)
@@ -119,19 +124,55 @@ func (m *Member) requestJoin(ctx context.Context) error {
 	return errors.Join(append(foreign, failed...)...)
 }
 
-func (m *Member) requestJoinAt(ctx context.Context, address string, request []byte) error {
+// joinResults yields the result of requestJoinAt for each address, in the order of arrival. It asks the next address
+// after each result, or after a share of joinSpread without one.
+//
+// Requests that are in flight when the loop ends are not canceled, because a node warns of a handshake that breaks off.
+// They end within joinTimeout, or when this node closes.
+func (m *Member) joinResults(ctx context.Context, addresses []string, request []byte) iter.Seq2[map[int32]string, error] {
+	type result struct {
+		nodes map[int32]string
+		err   error
+	}
+	return func(yield func(map[int32]string, error) bool) {
+		results := make(chan result, len(addresses))
+		for sent, received := 0, 0; received < len(addresses); {
+			var next <-chan time.Time
+			if sent < len(addresses) {
+				address := addresses[sent]
+				sent++
+				go func() {
+					nodes, err := m.requestJoinAt(ctx, address, request)
+					results <- result{nodes, err}
+				}()
+				next = time.After(joinSpread / time.Duration(len(addresses)))
+			}
+			select {
+			case <-next:
+			case r := <-results:
+				received++
+				if !yield(r.nodes, r.err) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// requestJoinAt sends a join request to one address, and returns the addresses of the cluster's nodes.
+func (m *Member) requestJoinAt(ctx context.Context, address string, request []byte) (map[int32]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	body, err := m.node.CallAddress(ctx, address, append([]byte{m.cfg.JoinCall}, request...))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var response JoinResponse
 	if err := json.Unmarshal(body, &response); err != nil {
-		return fmt.Errorf("answer of %s: %w", address, err)
+		return nil, fmt.Errorf("answer of %s: %w", address, err)
 	}
 	if err := response.Error.Err(-1); err != nil {
-		return fmt.Errorf("%s: %w", address, err)
+		return nil, fmt.Errorf("%s: %w", address, err)
 	}
 	nodes := m.cfg.Plan.VoterAddresses()
 	for id, address := range response.Nodes {
@@ -139,8 +180,7 @@ func (m *Member) requestJoinAt(ctx context.Context, address string, request []by
 			nodes[id] = address
 		}
 	}
-	m.setKnownNodes(nodes)
-	return nil
+	return nodes, nil
 }
 
 // AcceptJoin handles the join request of the node from: it adds the node to the metadata and returns the addresses of
