@@ -1,10 +1,13 @@
 package replication
 
 import (
+	"context"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/oncelog/oncelog/replication/transport"
 )
 
 // sendTimeoutNow hands the local Raft instance a TimeoutNow request, which makes this replica start an election
@@ -28,6 +31,24 @@ func (t *groupTransport) tryEnqueue(command any) bool {
 	default:
 		return false
 	}
+}
+
+// recordVote wraps the wait for Raft's response to a vote request, and records a granted vote for awaitsCandidate.
+func (t *groupTransport) recordVote(wait transport.Wait) transport.Wait {
+	return func(ctx context.Context) (any, error) {
+		response, err := wait(ctx)
+		if vote, ok := response.(*raft.RequestVoteResponse); ok && vote.Granted {
+			t.votedAt.mark()
+			raise(&t.votedTerm, vote.Term)
+		}
+		return response, err
+	}
+}
+
+// awaitsCandidate reports whether this replica has just voted in an election whose winner it does not know yet. Its own
+// campaign would end that election. Raft resets its election timer after a vote for the same reason.
+func (t *groupTransport) awaitsCandidate() bool {
+	return t.votedTerm.Load() > t.newestLeaderTerm.Load() && t.votedAt.within(rankDelay)
 }
 
 // A campaign tracks the responses to this replica's vote requests.

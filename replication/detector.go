@@ -178,13 +178,13 @@ const handoverPause = 2 * time.Second
 // the longest log, and would win each election only to fail again.
 const diskFailurePause = 5 * time.Second
 
-// pausesElections reports whether this replica must not campaign for now, because it has just transferred the
-// leadership, its disk has just failed, or its node is about to stop.
+// pausesElections reports whether this replica must not campaign for now, because it has just voted for another
+// or transferred the leadership, its disk has just failed, or its node is about to stop.
 func (p *Partition) pausesElections(now time.Time) bool {
 	p.mu.Lock()
 	failed := now.Sub(p.failed) < diskFailurePause
 	p.mu.Unlock()
-	return failed || p.node.leaving.Load() || p.handedOverAt.within(handoverPause)
+	return failed || p.node.leaving.Load() || p.handedOverAt.within(handoverPause) || p.group.Load().transport.awaitsCandidate()
 }
 
 // isLostByMajority reports whether a majority of p's voters has lost contact with the leader's node. This node is

@@ -40,7 +40,7 @@ func (t *groupTransport) receive(req any) transport.Wait {
 		// the change that made the candidate a voter.
 		anonymous := *r
 		anonymous.ID = nil
-		req = &anonymous
+		return t.recordVote(t.enqueueRequest(&anonymous))
 	case *raft.RequestPreVoteRequest: // its term may never begin
 		if err := t.checkVote(r.Term, logPosition{r.LastLogTerm, r.LastLogIndex}); err != nil {
 			return failedWait(err)

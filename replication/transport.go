@@ -72,6 +72,8 @@ type groupTransport struct {
 	newestLeaderTerm   atomic.Uint64               // newest term in which a leader has sent a request
 	prompt             bool                        // commits are sent to followers immediately
 	newestTerm         atomic.Uint64               // newest term of another replica
+	votedTerm          atomic.Uint64               // newest term in which this replica voted for another
+	votedAt            instant                     // when it last granted or confirmed such a vote
 	verifying          atomic.Bool                 // the followers are being asked to confirm this leader
 	hasReaders         atomic.Bool                 // readers is not empty
 
