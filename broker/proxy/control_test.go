@@ -208,8 +208,8 @@ func TestVersionsAreCapped(t *testing.T) {
 	if produce := response.ApiKeys[0]; produce.ApiKey != 0 || produce.MaxVersion != new(kmsg.ProduceRequest).MaxVersion() {
 		t.Errorf("Produce %+v, want at most version %d", produce, new(kmsg.ProduceRequest).MaxVersion())
 	}
-	if sasl := response.ApiKeys[1]; sasl.ApiKey != 17 || sasl.MinVersion != 1 {
-		t.Errorf("SaslHandshake %+v, want from version 1 on", sasl)
+	if sasl := response.ApiKeys[1]; sasl.ApiKey != 17 || sasl.MinVersion != 0 {
+		t.Errorf("SaslHandshake %+v, want from version 0 on, as the broker lists it", sasl)
 	}
 	if response := ask(t, p, 99, "app"); response.ErrorCode != 35 || len(response.ApiKeys) != 1 {
 		t.Errorf("ApiVersions v99: %+v, want UNSUPPORTED_VERSION and its own versions", response)

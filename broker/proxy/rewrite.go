@@ -124,8 +124,9 @@ func (s *session) rewriteAddress(id int32, host *string, port *int32) error {
 	return nil
 }
 
-// capVersions limits an ApiVersions response to the APIs and versions that the proxy can parse. It excludes
-// SaslHandshake v0, which is followed by bytes that are not requests.
+// capVersions limits an ApiVersions response to the APIs and versions that the proxy can parse. It keeps SaslHandshake v0,
+// which the proxy rejects because the bytes that follow it are not requests: librdkafka 2.6.0 and older send v1, but only
+// to a broker that lists v0.
 func capVersions(r *kmsg.ApiVersionsResponse) {
 	kept := r.ApiKeys[:0]
 	for _, k := range r.ApiKeys {
@@ -134,9 +135,6 @@ func capVersions(r *kmsg.ApiVersionsResponse) {
 			continue
 		}
 		k.MaxVersion = min(k.MaxVersion, request.MaxVersion())
-		if k.ApiKey == keySASLHandshake {
-			k.MinVersion = max(k.MinVersion, 1)
-		}
 		if k.MinVersion <= k.MaxVersion {
 			kept = append(kept, k)
 		}
