@@ -541,3 +541,27 @@ func TestNothingIsInstalledOnAFailedDisk(t *testing.T) {
 		g.store.failed.Store(false)
 	})
 }
+
+// An append waits for a stopped follower while the leader deletes the entries after it. When the follower returns, the
+// snapshot follows that append without a pause.
+func TestReturningFollowerGetsItsSnapshotAtOnce(t *testing.T) {
+	inFleet(t, 1, func(t *testing.T, f *fleet) {
+		lead := f.write(0)
+		time.Sleep(5 * time.Second)
+		f.stop(3)
+		if err := lead.Transfer(t.Context(), 2); err != nil { // the new leader's first append waits
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		lead = f.write(0)
+		fill(t, lead, 0, 20, -1)
+		if _, err := lead.DeleteRecords(t.Context(), -1); err != nil {
+			t.Fatal(err)
+		}
+		f.start(3)
+		time.Sleep(900 * time.Millisecond)
+		if got := f.nodes[3].Partition(lead.ID()).EndOffset(); got != lead.EndOffset() || f.logged.counting() != 1 {
+			t.Errorf("the follower ends at %d after %d snapshots, want %d after 1", got, f.logged.counting(), lead.EndOffset())
+		}
+	})
+}

@@ -57,9 +57,15 @@ func (f *inflightAppend) Response() *raft.AppendEntriesResponse { return f.respo
 
 // AppendEntriesPipeline implements raft.Transport. It returns a pipeline that sends appends to the follower id without
 // waiting for each response.
+//
+// A follower that needs a snapshot gets no pipeline. Raft would leave it at the first deleted entry, and then pause for
+// one or two seconds.
 func (t *groupTransport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
 	if t.links == nil {
 		return nil, errNoLink
+	}
+	if node, ok := nodeOf(id); ok && t.reportedProgress(node).match < t.store.log.Boundary().Index {
+		return nil, raft.ErrPipelineReplicationNotSupported
 	}
 	return &pipeline{
 		t: t, id: id, semaphore: make(chan struct{}, pipelineDepth),
