@@ -3,6 +3,7 @@ package shard
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"time"
 )
@@ -175,7 +176,7 @@ func (s *Shard[V]) startTerm(last *term[V], epoch int32) *term[V] {
 	s.failure.Store(nil)
 	s.term.Store(t)
 	s.signalChanged()
-	s.logger.Info("shard loaded", "leader_epoch", epoch, "next_offset", r.next.Load(), "took", time.Since(began))
+	s.logger.Log(s.ctx, t.logLevel(), "shard loaded", "leader_epoch", epoch, "next_offset", r.next.Load(), "took", time.Since(began))
 	return t
 }
 
@@ -214,7 +215,7 @@ func (s *Shard[V]) endTerm(t *term[V]) {
 	}
 	t.replay.mu.Unlock()
 	s.signalChanged()
-	s.logger.Info("shard unloaded", "leader_epoch", t.epoch)
+	s.logger.Log(s.ctx, t.logLevel(), "shard unloaded", "leader_epoch", t.epoch)
 }
 
 // recordFailure records and logs that replaying the log failed with err. If the log cannot be interpreted, the shard
@@ -237,4 +238,13 @@ func (s *Shard[V]) recordFailure(epoch int32, err error) {
 		s.logger.Warn("shard cannot read its partition; it tries again", "leader_epoch", epoch, "err", err)
 	}
 	s.signalChanged()
+}
+
+// logLevel returns the level at which the start and the end of t are logged. Most shards of a broker in a test stay empty,
+// and their lines would hide the test's failure.
+func (t *term[V]) logLevel() slog.Level {
+	if t.replay.next.Load() == 0 {
+		return slog.LevelDebug
+	}
+	return slog.LevelInfo
 }
