@@ -565,3 +565,26 @@ func TestReturningFollowerGetsItsSnapshotAtOnce(t *testing.T) {
 		}
 	})
 }
+
+// The leader has a snapshot for a follower during all of its absence. Failed attempts would raise Raft's backoff to 10 s.
+func TestSnapshotWaitsForAnAbsentFollower(t *testing.T) {
+	for _, absence := range []time.Duration{60 * time.Second, 63 * time.Second, 66 * time.Second} {
+		inFleet(t, 1, func(t *testing.T, f *fleet) {
+			lead := f.write(0)
+			time.Sleep(5 * time.Second)
+			f.isolate(3, true, true) // the appends in flight fail only after their entries are deleted
+			fill(t, lead, 0, 20, -1)
+			if _, err := lead.DeleteRecords(t.Context(), -1); err != nil {
+				t.Fatal(err)
+			}
+			f.stop(3)
+			f.heal(3)
+			time.Sleep(absence)
+			f.start(3)
+			time.Sleep(900 * time.Millisecond)
+			if got := f.nodes[3].Partition(lead.ID()).EndOffset(); got != lead.EndOffset() {
+				t.Errorf("after an absence of %v, the follower ends at %d, want %d", absence, got, lead.EndOffset())
+			}
+		})
+	}
+}

@@ -151,12 +151,17 @@ func (t *groupTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 // AppendEntries implements raft.Transport. It sends entries with their record bytes to the follower id, and waits for
 // the response. It may send fewer entries than requested, and then shortens args, from which Raft computes its
 // progress.
-//
-// If the follower's node is unreachable or has not opened the group, it waits for as long as this replica leads that
-// follower. Each error would double Raft's backoff, up to 10 s, and the follower's return does not end a backoff.
 func (t *groupTransport) AppendEntries(
 	id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
+	return t.whenReachable(id, args.Term, func() error { return t.appendOnce(id, args, resp) })
+}
+
+// whenReachable calls send, which sends a request of the leader of term to the follower id.
+//
+// If the follower's node is unreachable or has not opened the group, it waits for as long as this replica leads that
+// follower. Each error would double Raft's backoff, up to 10 s, and the follower's return does not end a backoff.
+func (t *groupTransport) whenReachable(id raft.ServerID, term uint64, send func() error) error {
 	node, ok := nodeOf(id)
 	if !ok || t.links == nil {
 		return errNoLink
@@ -166,7 +171,7 @@ func (t *groupTransport) AppendEntries(
 		up := t.links.up(node)
 		select {
 		case <-up:
-			if err := t.appendOnce(id, args, resp); !errors.Is(err, transport.ErrNotOpen) {
+			if err := send(); !errors.Is(err, transport.ErrNotOpen) {
 				return err
 			}
 			up = nil
@@ -179,13 +184,13 @@ func (t *groupTransport) AppendEntries(
 		case <-t.stop:
 			return errOffline
 		}
-		if !t.leads(node, args.Term) {
+		if !t.leads(node, term) {
 			return fmt.Errorf("node %d: %w", node, errNoLink)
 		}
 	}
 }
 
-// followerRecheck is how often an append that waits for a follower checks whether it is still needed, and tries again.
+// followerRecheck is how often a request that waits for a follower checks whether it is still needed, and tries again.
 const followerRecheck = 5 * time.Second
 
 func (t *groupTransport) appendOnce(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
@@ -208,7 +213,7 @@ func (t *groupTransport) nextFollowerOpened() <-chan struct{} {
 	return t.followerOpened.next()
 }
 
-// signalFollowerOpened wakes the appends that are waiting for a follower, so that they are retried.
+// signalFollowerOpened wakes the requests that are waiting for a follower, so that they are retried.
 func (t *groupTransport) signalFollowerOpened() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -301,11 +306,13 @@ func (t *groupTransport) InstallSnapshot(
 	if err != nil {
 		return fmt.Errorf("read the boundary: %w", err)
 	}
-	response, err := request[raft.InstallSnapshotResponse](t, id, &transport.Install{InstallSnapshotRequest: *args, State: state})
-	if err == nil {
-		t.observeTerm(response.Term)
-	}
-	return copyTo(resp)(response, err)
+	return t.whenReachable(id, args.Term, func() error {
+		response, err := request[raft.InstallSnapshotResponse](t, id, &transport.Install{InstallSnapshotRequest: *args, State: state})
+		if err == nil {
+			t.observeTerm(response.Term)
+		}
+		return copyTo(resp)(response, err)
+	})
 }
 
 // TimeoutNow implements raft.Transport. It asks the follower id to start an election immediately, and waits for the response.
