@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // Three of five voters are left, so a candidate needs every vote, and asks for it twice. That takes longer than the delay
@@ -36,4 +38,31 @@ func TestVotersLetASlowElectionFinish(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Raft keeps the loser of an election a candidate while it follows the winner of the same term, and a candidate ignores
+// TimeoutNow.
+func TestLeadershipMovesToTheLoserOfAnElection(t *testing.T) {
+	ledBy1(t, false, []int32{1, 2, 3}, func(t *testing.T, c *cluster) {
+		c.letPass(func(from, to int32, _ any) bool { return from != 3 && to != 3 })
+		c.campaign(3)
+		c.campaign(2)
+		time.Sleep(time.Second)
+		c.letPass(nil)
+		winner, loser := c.partition(2), c.partition(3)
+		if _, err := winner.Append(within(3*time.Second), Append{Batch: plainBatch(1), Acks: -1}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(15 * time.Second)
+		if state := loser.group.Load().raft.State(); state != raft.Candidate || loser.EndOffset() != winner.EndOffset() {
+			t.Fatalf("the loser is a %v and ends at %d, want a candidate with the whole log", state, loser.EndOffset())
+		}
+		if err := winner.Transfer(t.Context(), 3); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		if l := loser.Leadership(); !l.Ready {
+			t.Errorf("node 3 has %+v, want it to lead", l)
+		}
+	})
 }

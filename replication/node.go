@@ -318,7 +318,7 @@ func (n *Node) receiveRequest(id PartitionID, generation uint32, request any) tr
 	if g == nil { // it has no other members
 		return failedWait(fmt.Errorf("%v: %w", id, transport.ErrNotOpen))
 	}
-	return g.transport.receive(request)
+	return g.receive(request)
 }
 
 // Partition returns the open partition with the given id, or nil if there is none.

@@ -10,6 +10,19 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
+// receive passes another node's Raft request to the transport. The exception is TimeoutNow for a candidate, which Raft
+// would ignore: the loser of an election stays a candidate for minutes, and must still be able to take over.
+func (g *group) receive(req any) transport.Wait {
+	_, transfer := req.(*raft.TimeoutNowRequest)
+	if !transfer || g.raft.State() != raft.Candidate || g.transport.forgetful.Load() != nil {
+		return g.transport.receive(req)
+	}
+	if !g.campaign() {
+		return failedWait(errors.New("the replica cannot campaign now"))
+	}
+	return func(context.Context) (any, error) { return &raft.TimeoutNowResponse{}, nil }
+}
+
 // receive validates another node's Raft request and queues it for Raft, unless this replica must reject it because it
 // may have lost entries. The returned function waits for the response.
 func (t *groupTransport) receive(req any) transport.Wait {
