@@ -19,8 +19,8 @@ var returnBugs = []Bug{
 	{
 		Name: "return-unnoticed", Does: "a leader backs off from a follower that is down, and sleeps through its return", Simulated: true,
 		Edits: []Edit{
-			{File: "replication/transport.go", Is: `		if !t.leads(node, args.Term) {`,
-				Becomes: `		if BUG || !t.leads(node, args.Term) {`},
+			{File: "replication/transport.go", Is: `		if !t.leads(node, term) {`,
+				Becomes: `		if BUG || !t.leads(node, term) {`},
 		},
 	},
 }
