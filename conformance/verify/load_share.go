@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -140,7 +141,7 @@ func (l *Load) share(slow bool) func(ctx context.Context, process string) error 
 			if err != nil {
 				return err
 			}
-			for sess.ctx.Err() == nil {
+			for sess.ctx.Err() == nil && !w.needsNewClient() {
 				w.work(sess.ctx, client)
 			}
 			if sess.body.Err() != nil && ctx.Err() == nil {
@@ -160,6 +161,8 @@ type worker struct {
 	slow   bool
 	random *rand.Rand
 
+	fetchedFromSeed atomic.Bool // see needsNewClient
+
 	mu      sync.Mutex // guards results, which the client's callback writes while the worker waits
 	results map[partition]*ackResult
 }
@@ -178,6 +181,20 @@ func (w *worker) OnFetchRecordBuffered(r *kgo.Record) {
 	e.Since, e.Within = int(w.sess.fetchedAt.Load()), time.Until(r.AcquisitionDeadline())
 	w.sess.record(e)
 }
+
+// OnBrokerWrite is a franz-go hook that notes a ShareFetch to a seed broker, which has a negative node id.
+func (w *worker) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == kmsg.ShareFetch.Int16() && broker.NodeID < 0 {
+		w.fetchedFromSeed.Store(true)
+	}
+}
+
+// needsNewClient reports whether the faults are over, and the client may have stopped fetching some of its partitions.
+//
+// franz-go 1.22.4 fetches partitions without a known leader from a seed broker, in a second share session. That replaces
+// the member's first session on the same broker. If their epochs happen to be equal, the client does not notice, and
+// the records that it never requests would be reported as lost.
+func (w *worker) needsNewClient() bool { return w.calm.Load() && w.fetchedFromSeed.Load() }
 
 // onAckResults is the franz-go callback for the responses to acknowledgements. It stores each partition's result in w.results.
 func (w *worker) onAckResults(_ *kgo.Client, results kgo.ShareAckResults) {
