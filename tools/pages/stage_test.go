@@ -217,3 +217,23 @@ func TestALinkOffersFaults(t *testing.T) {
 	tb.until(t, soon, "the fault", `document.querySelector('[data-rule^="lose-answer api=Produce"]')`)
 	tb.quiet(t)
 }
+
+// The diagram of a demo fills its column in the first frame, although the column has no width before it is drawn.
+func TestTheFirstFrameOfADemoHasItsWidth(t *testing.T) {
+	t.Parallel()
+	tb := open(t, browse(t), dev(t, "--faults").Console+"/#view=logs", look{1280, false})
+	tb.run(t, "lost-answer", true)
+	tb.until(t, patience, "diagram", `document.querySelector('#requests svg')`)
+	share := await[float64](t, tb, `new Promise(resolve => {
+		const stage = document.getElementById('stage')
+		stage.replaceChildren()
+		new MutationObserver(() => {
+			const column = document.getElementById('requests')
+			resolve(column.querySelector('svg').getAttribute('width') / column.clientWidth)
+		}).observe(stage, { childList: true })
+		dispatchEvent(new Event('resize'))
+	})`)
+	if share < 0.9 {
+		t.Errorf("the diagram takes %.0f%% of its column", 100*share)
+	}
+}

@@ -126,7 +126,10 @@ function drawStage(run) {
   const width = id => (byId(id) ?? byId('stage')).clientWidth
   const begins = run && !byId('scenes')
   show(byId('stage'), run && stage(new View(store, '', page.chosen, run), { logs: width('scenes'), wire: width('requests'), height: byId('requests')?.clientHeight ?? 0 }))
-  if (begins) store.changed() // redraw now that its columns have a width
+  if (begins) {
+    drawStage(run) // again in the same frame, now that its columns have a width
+    store.changed() // the rest of the page can still change their height
+  }
   if (!run || run.seen === run.shown) return
   run.seen = run.shown
   for (const id of ['told', 'scenes']) byId(id).scrollTop = byId(id).scrollHeight
