@@ -28,7 +28,7 @@ type plan struct {
 
 var (
 	fullPlan = plan{
-		starts: 3, rounds: 5, warmUps: 3, warmUpLoad: 30 * time.Second, commitTime: 2500 * time.Millisecond,
+		starts: 3, rounds: 5, warmUps: 8, warmUpLoad: 30 * time.Second, commitTime: 2500 * time.Millisecond,
 		rateRecords: 500_000, workRecords: 100_000,
 	}
 	quickPlan = plan{
