@@ -218,3 +218,23 @@ func TestAConsoleBesideABrokerChangesNothing(t *testing.T) {
 		}
 	}
 }
+
+// The page polls the list of topics, so a topic can be shown before it is listed.
+func TestARecordCanBeSentToATopicThatIsNotListedYet(t *testing.T) {
+	t.Parallel()
+	tb := open(t, browse(t), dev(t).Console+"/#view=records", looks[2])
+	tb.press(t, "New topic")
+	tb.dialogSays(t, "Partitions")
+	eval[int](t, tb, `{
+		const real = window.fetch
+		const clicked = new Promise(resolve => addEventListener('click', event => event.target.innerText === 'Send a record' && resolve()))
+		window.fetch = (url, options) => String(url).includes('api/overview') ? clicked.then(() => real(url, options)) : real(url, options)
+	} 0`)
+	tb.fillIn(t, "Name", "orders")
+	tb.pressInDialog(t, "Create")
+	tb.press(t, "Send a record")
+	tb.dialogSays(t, "Send a record")
+	if text := eval[string](t, tb, `document.querySelector('dialog[open]').innerText`); !strings.Contains(text, "Headers") {
+		t.Errorf("the dialog says %q, want the form for a record", text)
+	}
+}

@@ -5,19 +5,22 @@ import { href } from './address.js'
 import { describesFailure, originalOf, originOf, sourceOf } from './deadletters.js'
 import { checkbox, choice, labeled, openDialog, paragraph, row } from './dialog.js'
 import { headersEditor, partEditor } from './editors.js'
-import { overview, refresh } from './nav.js'
+import { refresh } from './nav.js'
 import { partitionField } from './partition.js'
 
 const maxHeaders = 1000 // the server's limit
 
+// loadOverview asks the server, because the polled overview can lack a topic that has just been created.
+const loadOverview = () => ask('GET', 'api/overview')
+
 // sendNew opens the dialog for a new record.
 export async function sendNew(topic) {
-  compose('Send a record', await overview(), topic, undefined, [])
+  compose('Send a record', await loadOverview(), topic, undefined, [])
 }
 
 // sendAgain opens the dialog with a stored record. A dead letter goes back to the topic that it came from.
 export async function sendAgain(record) {
-  const cluster = await overview(), source = sourceOf(record)
+  const cluster = await loadOverview(), source = sourceOf(record)
   const origin = originOf(record, cluster.topics.map(topic => topic.name)), notes = []
   if (origin) notes.push(`This looks like a dead letter from ${origin.topic}, by ${origin.evidence}. It will be sent there.`)
   notes.push('Its consumers will get it as a new record, even if they have processed it before.')
