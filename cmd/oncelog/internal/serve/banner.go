@@ -105,7 +105,7 @@ func (s *localBrokers) writeBanner(title string, took time.Duration, security *d
 // describeNodes returns the number of the started brokers, or says that the only one belongs to a larger cluster.
 func describeNodes(nodes []*local.Node) string {
 	properties := nodes[0].Properties
-	hasPeers := strings.Contains(properties["controller.quorum.voters"], ",") || properties["controller.quorum.bootstrap.servers"] != ""
+	hasPeers := hasSeveralVoters(properties) || properties["controller.quorum.bootstrap.servers"] != ""
 	if len(nodes) == 1 && hasPeers {
 		return "member of a cluster"
 	}

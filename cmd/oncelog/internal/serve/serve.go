@@ -205,7 +205,7 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 		ctx = cancelAtEOF(ctx, a)
 	}
 	obeyMemoryLimit(memoryLimit(os.DirFS("/")), properties)
-	several := strings.Contains(properties["controller.quorum.voters"], ",")
+	several := hasSeveralVoters(properties)
 	var files []string
 	if f.inImage && !several {
 		files = fixturesIn(os.Getenv("ONCELOG_FIXTURES"))
@@ -269,4 +269,8 @@ func startError(err error) error {
 			"or choose another port (--port or listeners; 0 takes a free one)", err)
 	}
 	return fmt.Errorf("start the broker: %w", err)
+}
+
+func hasSeveralVoters(properties map[string]string) bool {
+	return strings.Contains(properties["controller.quorum.voters"], ",")
 }
