@@ -28,6 +28,7 @@ func TestChaos(t *testing.T) {
 		code, out, errOut = execute(t, "", "verify", "chaos", "--duration", "55s", "--seed", fmt.Sprint(seed),
 			"--keep", "--dir", dir, "-o", "json")
 		if err := json.Unmarshal([]byte(out), &report); err != nil {
+			logBrokerExits(t, dir)
 			t.Fatalf("exit %d, %v; said:\n%s", code, err, errOut)
 		}
 	}
@@ -47,6 +48,22 @@ func TestChaos(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(dir, "1.log")); err != nil {
 		t.Error(err)
+	}
+}
+
+// logBrokerExits logs the lines of the brokers' logs that are not JSON: a panic, or the error that ended a start.
+func logBrokerExits(t *testing.T, dir string) {
+	t.Helper()
+	for _, name := range []string{"1.log", "2.log", "3.log"} {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			t.Error(err)
+		}
+		for line := range strings.Lines(string(text)) {
+			if !strings.HasPrefix(line, "{") {
+				t.Logf("%s: %s", name, line)
+			}
+		}
 	}
 }
 
