@@ -26,6 +26,7 @@ type Check struct {
 	Got   string
 	OK    bool
 	Kafka string
+	Known bool
 	_     struct{}
 }
 type Config struct {
@@ -46,6 +47,7 @@ type Config struct {
 	Traces      string
 	Progress    io.Writer
 	Status      io.Writer
+	Baseline    *Report
 	Dial        func(ctx context.Context, network string, address string) (net.Conn, error)
 }
 
@@ -146,6 +148,7 @@ type Report struct {
 	Results []Result
 }
 
+func (Report) Causes() string              { panic(0) }
 func (Report) Count(v Verdict) int         { panic(0) }
 func (Report) NotRun() int                 { panic(0) }
 func (Report) OK() bool                    { panic(0) }
@@ -171,6 +174,7 @@ type Result struct {
 	_           [0]func()
 }
 
+func (Result) OnlyErrorCodesDiffer() bool                    { panic(0) }
 func (Result) OracleLine() string                            { panic(0) }
 func (Result) Label() string                                 { panic(0) }
 func (Result) Text(brokers []string) string                  { panic(0) }

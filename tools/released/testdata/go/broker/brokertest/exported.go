@@ -17,14 +17,22 @@ type Cluster struct {
 	_       [0]func()
 }
 
-func (*Cluster) Add(t testing.TB) int32                            { panic(0) }
-func (*Cluster) Remove(ctx context.Context, node int32) error      { panic(0) }
-func (*Cluster) StartAll(ctx context.Context) error                { panic(0) }
-func (*Cluster) Start(ctx context.Context, node int32) error       { panic(0) }
-func (*Cluster) Stop(node int32) error                             { panic(0) }
-func (*Cluster) Kill(node int32) error                             { panic(0) }
-func (*Cluster) Addresses() []string                               { panic(0) }
-func (*Cluster) Reset(ctx context.Context) error                   { panic(0) }
+func (*Cluster) Add(t testing.TB) int32                                              { panic(0) }
+func (*Cluster) Remove(ctx context.Context, node int32) error                        { panic(0) }
+func (*Cluster) StartAll(ctx context.Context) error                                  { panic(0) }
+func (*Cluster) Start(ctx context.Context, node int32) error                         { panic(0) }
+func (*Cluster) Stop(node int32) error                                               { panic(0) }
+func (*Cluster) Kill(node int32) error                                               { panic(0) }
+func (*Cluster) Addresses() []string                                                 { panic(0) }
+func (*Cluster) Reset(ctx context.Context) error                                     { panic(0) }
+func (*Cluster) WaitFor(ctx context.Context, group string, topics ...string) error   { panic(0) }
+func (*Cluster) WaitForMembers(ctx context.Context, group string, members int) error { panic(0) }
+func (*Cluster) WaitForTransaction(ctx context.Context, id string) (committed bool, err error) {
+	panic(0)
+}
+func (*Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.Record, error) {
+	panic(0)
+}
 func (*Cluster) Faults(node int32) *vfs.Err                        { panic(0) }
 func (*Cluster) Crash(node int32, mode vfs.CrashMode, seed uint64) { panic(0) }
 func (*Cluster) Wipe(node int32)                                   { panic(0) }
@@ -57,6 +65,7 @@ func (*Server) Dial(ctx context.Context, network string, address string) (net.Co
 func (*Server) Stop() error                                                                { panic(0) }
 func (*Server) Reset(ctx context.Context) error                                            { panic(0) }
 func (*Server) Fault(t testing.TB, rule string)                                            { panic(0) }
+func (*Server) Close(ctx context.Context) error                                            { panic(0) }
 func (*Server) WaitFor(ctx context.Context, group string, topics ...string) error          { panic(0) }
 func (*Server) WaitForMembers(ctx context.Context, group string, members int) error        { panic(0) }
 func (*Server) WaitForTransaction(ctx context.Context, id string) (committed bool, err error) {

@@ -235,6 +235,7 @@ func ShareMembers(described *kmsg.ShareGroupDescribeResponseGroup) []Member { pa
 
 type State struct {
 	Event        uint64
+	LastEvent    uint64
 	At           string
 	ClusterID    string
 	Software     string

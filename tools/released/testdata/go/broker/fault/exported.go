@@ -1,5 +1,6 @@
 package fault
 
+import commits "github.com/oncelog/oncelog/broker/internal/commits"
 import context "context"
 import event "github.com/oncelog/oncelog/protocol/event"
 import kmsg "github.com/twmb/franz-go/pkg/kmsg"
@@ -141,6 +142,7 @@ func (Rule) String() string    { panic(0) }
 const SchemaRegistry int16 = 10000
 
 type Set struct {
+	commitsHolder
 	_ [0]func()
 }
 
@@ -172,3 +174,5 @@ type Standing struct {
 }
 
 const UnknownID Act = "unknown-id"
+
+type commitsHolder = commits.Holder

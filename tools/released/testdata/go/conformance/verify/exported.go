@@ -28,6 +28,7 @@ const Churn = "churn"
 const ClientKill = "client-kill"
 const Commit Kind = "commit"
 const Committed Kind = "committed"
+const Complete Kind = "complete"
 const Cut = "cut"
 const DeadLetter Kind = "dead-letter"
 const Disconnect Kind = "disconnect"
@@ -107,6 +108,7 @@ type Figures struct {
 	DeadLetters     int
 	Recovery        time.Duration
 	RecoveryOfEach  time.Duration
+	Compared        map[string]int
 }
 type Floors struct {
 	Acked           int
@@ -201,6 +203,8 @@ type Options struct {
 	Shrinking     bool
 	Only          func(process string) bool
 	NoDeadLetters bool
+	TV1           bool
+	LateTV1       bool
 }
 type Outcome string
 

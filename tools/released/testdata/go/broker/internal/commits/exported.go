@@ -1,0 +1,5 @@
+package commits
+
+type Holder struct {
+	_ [0]func()
+}
