@@ -114,7 +114,7 @@ func (c *Coordinator) OffsetCommit(ctx context.Context, req *kmsg.OffsetCommitRe
 			return shard.Write{}, g.refusal(err, req.MemberID, req.Generation)
 		}
 		if m := g.members[req.MemberID]; m != nil && (g.state == Stable || g.state == PreparingRebalance) {
-			transition{g, &c.config, now}.renewSession(m)
+			transition{group: g, config: &c.config, now: now}.renewSession(m)
 		}
 		return b.encode(req.Group, now)
 	})

@@ -73,6 +73,7 @@ func (c *Coordinator) emitConsumerChange(id string, report consumerReport, out c
 			e.Assigned = n.Gets
 			if why, removed := out.Removed[n.Member]; removed {
 				e.Action = removalAction(why)
+				addClientReason(&e, out.ClientReasons[n.Member])
 			}
 			c.config.Events.Add(&e)
 		}

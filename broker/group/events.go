@@ -30,6 +30,9 @@ func (t transition) emitGroupEvent(from State, m *member, reason string, args ..
 		return
 	}
 	e := groupEvent(t.id, from.String(), t.state.String(), t.generation, fmt.Sprintf(reason, args...))
+	if t.state == PreparingRebalance {
+		e.ClientReason = t.clientReason
+	}
 	if m != nil {
 		e.Client = m.clientID
 	}
@@ -46,6 +49,9 @@ func (t transition) emitMemberEvent(m *member, id, replaces, action, reason stri
 	e.Member = id
 	e.Replaces = replaces
 	e.Action = action
+	if action == event.Leave {
+		addClientReason(&e, t.clientReason)
+	}
 	if m != nil {
 		e.Client = m.clientID
 	}
@@ -55,6 +61,20 @@ func (t transition) emitMemberEvent(m *member, id, replaces, action, reason stri
 // emitMemberRemoved emits an event that a member is removed from the group, with the reason why.
 func (t transition) emitMemberRemoved(id, why string) {
 	t.emitMemberEvent(t.members[id], id, "", removalAction(why), fmt.Sprintf("member %s is removed: %s", id, why))
+}
+
+// emitMemberLeft emits an event that a member has left. clientReason is nil if it gave no reason.
+func (t transition) emitMemberLeft(id string, clientReason *string) {
+	t.clientReason = protocol.ValueOr(clientReason, "")
+	t.emitMemberRemoved(id, "it left")
+}
+
+// addClientReason adds the reason that a client gave, if any, to the fields and the sentence of e.
+func addClientReason(e *event.Event, reason string) {
+	if reason != "" {
+		e.ClientReason = reason
+		e.Reason += "; client reason: " + reason
+	}
 }
 
 // removalAction returns the Action of the event for a member that is removed for the reason why. All reasons but one are timeouts.

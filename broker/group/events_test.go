@@ -71,6 +71,26 @@ func TestTheStoryOfAGroupOfTheNewProtocolIsTold(t *testing.T) {
 	})
 }
 
+func TestEventsKeepTheReasonsOfAClient(t *testing.T) {
+	ring := event.NewRing(0)
+	bubble(t, Config{Events: ring.Sink(1), InitialRebalanceDelay: -1}, func(w *world) {
+		c := w.client()
+		c.reason = new("started")
+		w.stable(c)
+		c.reason = new("poll timeout")
+		want(t, "leave", c.leave(), nil)
+		var got []string
+		for _, e := range ring.Kept() {
+			if e.ClientReason != "" {
+				got = append(got, e.Action+":"+e.ClientReason)
+			}
+		}
+		if want := ":started, leave:poll timeout"; strings.Join(got, ", ") != want {
+			t.Errorf("reasons %q, want %q", got, want)
+		}
+	})
+}
+
 func stories(ring *event.Ring) (report []string) {
 	all := make([]event.Event, 100)
 	n, _ := ring.Read(0, all)

@@ -123,6 +123,7 @@ func (t *topics) forgetDeletions() {
 
 // A client is one consumer as the broker sees it.
 type client struct {
+	reason     *string // for joining and leaving
 	w          *world
 	connection context.Context
 	version    int16 // of JoinGroup
@@ -196,6 +197,7 @@ func (c *client) joinOnce() *kerr.Error {
 	req.MemberID = c.id
 	req.InstanceID = c.instance
 	req.ProtocolType = "consumer"
+	req.Reason = c.reason
 	req.SessionTimeoutMillis = int32(c.session.Milliseconds())
 	req.RebalanceTimeoutMillis = int32(c.rebalance.Milliseconds())
 	for _, name := range c.protocols {
@@ -281,6 +283,7 @@ func (c *client) leave() *kerr.Error {
 	req.Version, req.Group = 5, c.group
 	m := kmsg.NewLeaveGroupRequestMember()
 	m.MemberID, m.InstanceID = c.id, c.instance
+	m.Reason = c.reason
 	req.Members = append(req.Members, m)
 	if err := c.w.c.LeaveGroup(context.Background(), req, resp); err != nil {
 		c.w.t.Error(err)

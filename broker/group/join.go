@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // maxPendingJoin limits the member ids that a group has issued and whose clients have not yet rejoined.
@@ -16,6 +17,7 @@ const maxPendingJoin = 10_000
 // join handles a JoinGroup. The response is sent on wait, immediately or at the end of the join phase. It returns the
 // record to append, if any.
 func (t transition) join(req *kmsg.JoinGroupRequest, client ClientInfo, wait chan<- kmsg.JoinGroupResponse) *pendingRecord {
+	t.clientReason = protocol.ValueOr(req.Reason, "")
 	switch {
 	case !t.accepts(req):
 		t.remove(req.MemberID)

@@ -63,7 +63,7 @@ func classicRecord(next *consumer.ClassicGroup, now time.Time) (record.Record, e
 // needs one. It returns the record to append, if any.
 func (s *servedPartition) startClassicLocked(v *view, g *group, out consumer.Outcome) (next *pendingRecord) {
 	now := v.now()
-	t := transition{g, &s.c.config, now}
+	t := transition{group: g, config: &s.c.config, now: now}
 	t.each(t.renewSession)
 	if out.Classic.Rebalance && g.state == Stable {
 		next = t.prepareRebalance(out.Reason)

@@ -41,7 +41,9 @@ type syncing struct {
 	generation int32
 }
 
-func (m *modelled) transition() transition { return transition{m.g, &m.config, m.now} }
+func (m *modelled) transition() transition {
+	return transition{group: m.g, config: &m.config, now: m.now}
+}
 
 // did queues s, the record that a change of the group's state wants appended, for a later simulated append. It ignores nil.
 func (m *modelled) did(s *pendingRecord) {

@@ -29,7 +29,7 @@ func (s *servedPartition) startCoordinatingLocked(v *view, epoch int32) {
 		if v.forgetVacant(g) {
 			continue
 		}
-		t := transition{g, &s.c.config, now}
+		t := transition{group: g, config: &s.c.config, now: now}
 		t.each(t.renewSession)
 		members += len(g.members)
 		if len(g.members) > s.c.config.MaxSize {
@@ -85,7 +85,7 @@ func (s *servedPartition) runTransition(
 			g = newGroup(id, now.UnixMilli())
 			v.groups[id] = g
 		}
-		at, next = v, step(transition{g, &s.c.config, now})
+		at, next = v, step(transition{group: g, config: &s.c.config, now: now})
 		s.setTimerLocked(v, g, now)
 		if !known {
 			v.forgetVacant(g) // the join was rejected
@@ -116,17 +116,17 @@ func (s *servedPartition) appendOnce(at *view, id string, st *pendingRecord) (ne
 	_, failed := s.shard.Update(ctx, id, func(v *view, _ int32) (shard.Write, error) {
 		now := v.now()
 		g := v.groups[id]
-		if v != at || g == nil || (transition{g, &s.c.config, now}).isOutdated(st) {
+		if v != at || g == nil || (transition{group: g, config: &s.c.config, now: now}).isOutdated(st) {
 			return shard.Write{}, nil
 		}
-		value := transition{g, &s.c.config, now}.groupMetadata(st)
+		value := transition{group: g, config: &s.c.config, now: now}.groupMetadata(st)
 		r, err := metadataRecord(id, value, now)
 		return shard.Write{Records: []record.Record{r}}, err
 	})
 	served := s.whileServed(at, func(v *view) {
 		now := v.now()
 		if g := v.groups[id]; g != nil {
-			next = transition{g, &s.c.config, now}.recordAppended(st, failed)
+			next = transition{group: g, config: &s.c.config, now: now}.recordAppended(st, failed)
 			s.setTimerLocked(v, g, now)
 		}
 	})
@@ -150,7 +150,7 @@ func (s *servedPartition) handleDeadlines(at *view, g *group) {
 		}
 		now := v.now()
 		g.timerAt = time.Time{}
-		next = transition{g, &s.c.config, now}.handleDeadlines()
+		next = transition{group: g, config: &s.c.config, now: now}.handleDeadlines()
 		s.setTimerLocked(v, g, now)
 	})
 	s.appendPending(at, g.id, next)

@@ -196,7 +196,7 @@ func (t transition) leave(members []kmsg.LeaveGroupRequestMember) ([]kmsg.LeaveG
 			result.ErrorCode = err.Code
 		} else {
 			logLeave(t.config.Logger, t.id, id, requested.Reason)
-			t.emitMemberRemoved(id, "it left")
+			t.emitMemberLeft(id, requested.Reason)
 			t.remove(id)
 			t.noteSessionEnd(t.now)
 			left = true

@@ -19,6 +19,8 @@ type transition struct {
 	*group
 	config *Config
 	now    time.Time
+
+	clientReason string // the reason in the JoinGroup or LeaveGroup that causes the step (KIP-800)
 }
 
 func (t transition) nowMs() int64 { return t.now.UnixMilli() }

@@ -56,7 +56,8 @@ const (
 	// Group: the state of a consumer group changed: Group, From, State, Generation, Reason. From equals State if only
 	// Member has changed. Assigned is set if the member receives partitions. Replaces is the member that it replaces. If
 	// Topic, Partition and Offset are set, a share group delivers records starting at that offset. Action is Leave if
-	// Member has left, and Expire if it is removed after a timeout.
+	// Member has left, and Expire if it is removed after a timeout. ClientReason is set if the client gave a reason for
+	// leaving, or for a join that starts a rebalance.
 	Group
 	// Commit: offsets of a group were stored: Group, Topic, Partition, Offset, and within a transaction also producer and
 	// TransactionalID. Generation is the member's, if a member sent the offsets.
@@ -191,6 +192,8 @@ type Event struct {
 	From   string `json:"from"` // previous state, by Kafka's name
 	State  string `json:"state"`
 	Reason string `json:"reason"`
+
+	ClientReason string `json:"client_reason"` // the client's own words on why it leaves or joins a group (KIP-800)
 }
 
 // A RequestID identifies a client's request. All events that a request causes have the same RequestID, including those

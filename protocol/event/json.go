@@ -64,6 +64,7 @@ func (e *Event) AppendJSON(dst []byte) []byte {
 	w.text("from", e.From)
 	w.text("state", e.State)
 	w.text("reason", e.Reason)
+	w.text("client_reason", e.ClientReason)
 	w.text("text", e.String())
 	return append(w.b, '}')
 }

@@ -68,7 +68,10 @@ func (s Sink) Add(e *Event) {
 	if s.ring == nil {
 		return
 	}
-	for _, text := range []*string{&e.Client, &e.Topic, &e.Group, &e.TransactionalID, &e.Principal, &e.Resource, &e.Member, &e.Replaces, &e.Outcome, &e.Reason, &e.Rack} {
+	for _, text := range []*string{
+		&e.Client, &e.Topic, &e.Group, &e.TransactionalID, &e.Principal, &e.Resource, &e.Member, &e.Replaces, &e.Outcome, &e.Reason,
+		&e.Rack, &e.ClientReason,
+	} {
 		if len(*text) > maxText {
 			*text = strings.ToValidUTF8(strings.Clone((*text)[:maxText]), "") + "..."
 		}

@@ -204,7 +204,7 @@ func (g *Group) ClassicHeartbeat(req *kmsg.HeartbeatRequest) error {
 // GroupMetadataManager.classicGroupLeaveToConsumerGroup.
 func (g *Group) Leave(members []kmsg.LeaveGroupRequestMember, env Env) (Outcome, []kmsg.LeaveGroupResponseMember) {
 	results := make([]kmsg.LeaveGroupResponseMember, 0, len(members))
-	gone := map[string]string{}
+	gone, reasons := map[string]string{}, map[string]string{}
 	for _, requested := range members {
 		result := kmsg.NewLeaveGroupResponseMember()
 		result.MemberID, result.InstanceID = requested.MemberID, requested.InstanceID
@@ -219,8 +219,13 @@ func (g *Group) Leave(members []kmsg.LeaveGroupRequestMember, env Env) (Outcome,
 			result.ErrorCode = kerr.FencedInstanceID.Code
 		default:
 			gone[m.ID] = "it left"
+			if requested.Reason != nil {
+				reasons[m.ID] = *requested.Reason
+			}
 		}
 		results = append(results, result)
 	}
-	return g.Remove(gone, env), results
+	out := g.Remove(gone, env)
+	out.ClientReasons = reasons
+	return out, results
 }

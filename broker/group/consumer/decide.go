@@ -68,6 +68,8 @@ type Outcome struct {
 	Removed map[string]string
 	// TopicsCompared is true if Env.Topics was found to match MetadataHash.
 	TopicsCompared bool
+	// ClientReasons maps the id of a classic member that has left to the reason that it gave (KIP-800).
+	ClientReasons map[string]string
 }
 
 // A change is a decision in progress: the group as it will be, and the records that produce it.
