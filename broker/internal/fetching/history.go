@@ -47,6 +47,9 @@ type topicEntries struct {
 	since   int64
 }
 
+// anyConnection is in the key of an assignment, because a client may look up its offset on another connection.
+const anyConnection = -1
+
 type entryKey struct {
 	conn      int64
 	partition int32
@@ -104,15 +107,23 @@ func (h *History) Sent(s *Source, first, end int64) {
 	}
 }
 
-// Note records an assignment, or the offset of a lookup or a commit.
+// Note records an assignment, or the offset of a lookup or a commit. The first lookup after each assignment gets its own
+// entry, because it shows where the consumer resumes. Further lookups and commits need no memory.
 func (h *History) Note(s *Source, kind Kind, offset int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	e := h.latestLocked(s, kind)
-	if e == nil || kind == Assigned {
+	followsAssignment := kind == LookedUp && e != nil && h.isAssignedSinceLocked(s, e.Last)
+	if e == nil || kind == Assigned || followsAssignment {
 		e = h.addLocked(s, kind, offset)
 	}
 	e.Last, e.End = s.At, offset
+}
+
+// isAssignedSinceLocked reports whether the partition of s was assigned to its client after since.
+func (h *History) isAssignedSinceLocked(s *Source, since Stamp) bool {
+	assignment := h.topicLocked(s.Topic).latest[entryKey{anyConnection, s.Partition, Assigned, s.Group}]
+	return assignment != nil && assignment.Client == s.Client && assignment.Began.After(since)
 }
 
 func (h *History) topicLocked(id [16]byte) *topicEntries {
@@ -138,6 +149,9 @@ func (h *History) addLocked(s *Source, kind Kind, offset int64) *entry {
 		Began: s.At, First: offset, End: offset, LogStart: s.LogStart, Committed: s.Committed,
 	}}
 	e.key = entryKey{s.Conn, s.Partition, kind, e.Group}
+	if kind == Assigned {
+		e.key.conn = anyConnection
+	}
 	t := h.topicLocked(s.Topic)
 	if e.size() > MaxHistoryBytes/4 {
 		h.overflowLocked(t)

@@ -64,3 +64,22 @@ func TestSizeBoundsTheJSON(t *testing.T) {
 		t.Errorf("%d bytes (%v), want at most %d", len(encoded), err, e.size())
 	}
 }
+
+// A consumer that rejoins in a loop keeps its connection. Without a lookup for each round, its repeats look like seeks.
+func TestEachAssignmentKeepsItsLookup(t *testing.T) {
+	h := NewHistory(1)
+	for range 4 {
+		h.Note(&Source{Conn: 1, Client: "worker", Group: "billing", Member: "m", At: Now()}, Assigned, -1)
+		for range 10 {
+			h.Note(&Source{Conn: 2, Client: "worker", Group: "billing", At: Now()}, LookedUp, 7)
+			h.Note(&Source{Conn: 3, Client: "monitor", Group: "billing", At: Now()}, LookedUp, 7)
+		}
+	}
+	counts := map[string]int{}
+	for _, e := range h.Topic([16]byte{}).Partitions[0].Lookups {
+		counts[e.Client]++
+	}
+	if counts["worker"] != 4 || counts["monitor"] != 1 {
+		t.Errorf("lookups: %v, want 4 of the worker and 1 of the monitor", counts)
+	}
+}
