@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // OwnClient is the client ID with which oncelog writes the input and reads the output.
@@ -60,9 +61,9 @@ func Written(story []Line, inputs []string) (topics []string) {
 	return topics
 }
 
-// IsState reports whether topic is a changelog or repartition topic of Kafka Streams.
+// IsState reports whether topic is a changelog or repartition topic of a stream processor.
 func IsState(topic string) bool {
-	return strings.HasSuffix(topic, "-changelog") || strings.HasSuffix(topic, "-repartition")
+	return protocol.IsChangelog(topic) || protocol.IsRepartition(topic)
 }
 
 // Mentions reports whether text equals key or contains it as a whole word, so that order-1 is not found in order-12.
