@@ -95,8 +95,8 @@ func TestGroupsAddUpToTheWholeRun(t *testing.T) {
 		parts = append(parts, c.made(group)...)
 	}
 	whole := c.made()
-	if i := slices.Index(whole, "race"); i >= 0 {
-		whole = slices.Replace(whole, i, i+1, "race HALF=1", "race HALF=2")
+	if i := slices.Index(whole, "race SEED=1"); i >= 0 {
+		whole = slices.Replace(whole, i, i+1, "race SEED=1 HALF=1", "race SEED=1 HALF=2")
 	}
 	slices.Sort(parts)
 	slices.Sort(whole)
@@ -106,6 +106,23 @@ func TestGroupsAddUpToTheWholeRun(t *testing.T) {
 	if !slices.Contains(whole, "test") || len(slices.Compact(slices.Clone(whole))) != len(whole) {
 		t.Errorf("the whole run makes %q, want test among them and nothing twice", whole)
 	}
+}
+
+// Without SEED, some targets take their seed from the clock. With it, make sim would run only one seed.
+func TestTheRunHasFixedSeedsAndAFixedOrder(t *testing.T) {
+	c := newCheckout(t)
+	rule := regexp.MustCompile(`(?m)^(.*): export ONCELOG_SEED = `).FindStringSubmatch(readFile(t, "Makefile"))
+	if rule == nil {
+		t.Fatal("no target of the Makefile sets ONCELOG_SEED")
+	}
+	for _, call := range c.made() {
+		words := strings.Fields(call)
+		if got, want := slices.Contains(words, "SEED=1"), slices.Contains(strings.Fields(rule[1]), words[0]); got != want {
+			t.Errorf("make %s has a fixed seed: %v, want %v", call, got, want)
+		}
+	}
+	c.standIn("make", `echo "$1 with$GOFLAGS."`)
+	c.run(0, "test with -shuffle=1.", ".ci/run", "test")
 }
 
 func TestEveryStepCanFailTheRun(t *testing.T) {

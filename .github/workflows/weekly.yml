@@ -46,6 +46,7 @@ jobs:
           - {run: make flood, minutes: 135}
           - {run: make listeners, minutes: 45}
           - {run: make test-all, apt: strace, minutes: 45}
+          - {run: make race, minutes: 45} # like test-all, with new seeds; .ci/run has fixed ones
           - {run: make race RACE=./cmd/... && make race RACE=./protocol/..., minutes: 60}
           # The disk tests skip themselves unless they may mount file systems.
           - {run: 'sudo env "PATH=$PATH" GOFLAGS=-buildvcs=false make fulldisk baddisk', minutes: 90}
