@@ -68,8 +68,8 @@ func TestWorkflowsCallTargetsThatExist(t *testing.T) {
 		}
 	}
 	build := readFile(t, ".github/workflows/build.yml")
-	if !strings.Contains(build, "- run: .ci/run ${{ matrix.group }}\n") || len(calledTargets(build)) > 0 {
-		t.Error("build.yml must run .ci/run, and no targets of its own")
+	if !strings.Contains(build, "- run: .ci/run ${{ matrix.group }}\n") || !slices.Equal(calledTargets(build), []string{"test"}) {
+		t.Error("build.yml must run .ci/run, and no target of its own but test, for macOS")
 	}
 }
 

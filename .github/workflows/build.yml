@@ -1,5 +1,5 @@
 # Every push and pull request runs the groups of .ci/run side by side on Linux, and an end-to-end test on macOS and Windows.
-# For a tag, release.yml runs them before it publishes.
+# macOS also runs the short tests. For a tag, release.yml runs them before it publishes.
 name: build
 on:
   pull_request:
@@ -32,9 +32,11 @@ jobs:
       matrix:
         os: [macos-latest, windows-latest]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 30
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with: {go-version: "1.26"}
       - run: go test -count=1 -timeout 20m ./protocol/procgroup ./protocol/oserr ./cmd/oncelog/platformtest
+      - if: ${{ !cancelled() && runner.os == 'macOS' }} # contributors work there too
+        run: make test

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
+	"net/netip"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -28,6 +29,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/freeport"
 	"github.com/oncelog/oncelog/protocol/pages"
 )
 
@@ -313,11 +315,11 @@ func TestCommandsFindThePageAtItsDefaultPort(t *testing.T) {
 			defer page.Close()
 			var handler http.Handler = page
 			if list != nil {
-				closed, err := net.ResolveTCPAddr("tcp", silentAddress(t))
+				unused, err := freeport.Address()
 				if err != nil {
 					t.Fatal(err)
 				}
-				list.Set(pages.At("inside", closed))
+				list.Set(pages.At("inside", net.TCPAddrFromAddrPort(netip.MustParseAddrPort(unused))))
 				handler = pages.Identify("inside", page)
 			}
 			server := &httptest.Server{Listener: above, Config: &http.Server{Handler: handler}}

@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,6 +20,7 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/protocol/freeport"
 )
 
 // POST /api/reset on the console page deletes all topics, repeatedly, with one broker and with three. The speed of a
@@ -139,24 +139,6 @@ func TestCommandsTakeTheAddressThatABrowserShows(t *testing.T) {
 	}
 }
 
-// silentAddress returns the address of a port that the test has bound and that accepts no connections.
-func silentAddress(t *testing.T) string {
-	t.Helper()
-	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = syscall.Close(socket) }) // nothing was sent on it
-	if err := syscall.Bind(socket, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}); err != nil {
-		t.Fatal(err)
-	}
-	at, err := syscall.Getsockname(socket)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return fmt.Sprint("127.0.0.1:", at.(*syscall.SockaddrInet4).Port)
-}
-
 // oncelog reset succeeds only where oncelog.reset.enable allows it. Otherwise, or if the address is unreachable or
 // invalid, its error says what to do.
 func TestResetSaysWhyNot(t *testing.T) {
@@ -165,6 +147,10 @@ func TestResetSaysWhyNot(t *testing.T) {
 		return strings.TrimPrefix(p.HTTP, "http://")
 	}
 	off := start(t, "dev", "--port", "0", "--console-port", "0", "--set", "oncelog.reset.enable=false")
+	unused, err := freeport.Address()
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, test := range []struct {
 		what, address string
 		code          int
@@ -177,7 +163,7 @@ func TestResetSaysWhyNot(t *testing.T) {
 		{"the image that does not", serve("--container", "--set", "oncelog.reset.enable=false"), cli.ExitFailed,
 			"--set oncelog.reset.enable=true"},
 		{"dev that does not", strings.TrimPrefix(off.Console, "http://"), cli.ExitFailed, "--set oncelog.reset.enable=true"},
-		{"nobody", silentAddress(t), cli.ExitUnreachable, "start oncelog dev"},
+		{"nobody", unused, cli.ExitUnreachable, "start oncelog dev"},
 		{"no address", "local host", cli.ExitUsage, "host:port"},
 	} {
 		if code, _, errOut := execute(t, "", "reset", "-b", test.address); code != test.code || !strings.Contains(errOut, test.want) {
