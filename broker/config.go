@@ -10,6 +10,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/freeport"
 	"github.com/oncelog/oncelog/protocol/pages"
 )
 
@@ -73,7 +74,7 @@ func (c Config) WithDefaults() Config {
 	c.FS = cmp.Or(c.FS, vfs.OS)
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Listen == nil {
-		c.Listen = net.Listen
+		c.Listen = freeport.ListenAt
 	}
 	if c.Dial == nil {
 		c.Dial = new(net.Dialer).DialContext

@@ -31,6 +31,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/freeport"
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
@@ -140,7 +141,7 @@ func open(ctx context.Context, options Options, faults *faults) (*Server, error)
 		return nil, errors.New("the options TCP and Network cannot be used together")
 	case options.TCP:
 		s.properties["listeners"] = "PLAINTEXT://127.0.0.1:0"
-		config.Listen = s.tapped(net.Listen)
+		config.Listen = s.tapped(freeport.ListenAt)
 	default:
 		s.Network = cmp.Or(options.Network, memnet.New())
 		host := s.Network.Host(options.Host)

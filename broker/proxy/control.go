@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/freeport"
 	"github.com/oncelog/oncelog/protocol/httpaccess"
 	"github.com/oncelog/oncelog/protocol/pages"
 )
@@ -39,7 +40,7 @@ func Serve(p *Proxy, address, token string) (*Control, error) {
 // ServeBehind starts an HTTP server for p's control API at address, like Serve, but wraps the handler with the caller's
 // guard for access control.
 func ServeBehind(p *Proxy, address string, guard func(next http.Handler) http.Handler) (*Control, error) {
-	l, err := protocol.Listen(net.Listen, address)
+	l, err := protocol.Listen(freeport.ListenAt, address)
 	if err != nil {
 		return nil, err
 	}

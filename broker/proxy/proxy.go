@@ -18,6 +18,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/freeport"
 	"github.com/oncelog/oncelog/protocol/pages"
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
@@ -105,7 +106,7 @@ func Open(config Config) (*Proxy, error) {
 		return nil, errors.New("no upstream broker is set")
 	}
 	if config.Listener == nil {
-		config.Listener = net.Listen
+		config.Listener = freeport.ListenAt
 	}
 	if config.Dial == nil {
 		config.Dial = new(net.Dialer).DialContext

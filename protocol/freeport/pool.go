@@ -79,7 +79,7 @@ func (p *pool) take() (int, error) {
 func (p *pool) reserveNextLocked() error {
 	index := p.order[p.tried]
 	p.tried = (p.tried + 1) % len(p.order)
-	guard, err := net.Listen("tcp", loopback(guardPort(index)))
+	guard, err := ListenAt("tcp", loopback(guardPort(index)))
 	if err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func probe(port int) error {
 }
 
 func listenAndClose(address string) error {
-	l, err := net.Listen("tcp", address)
+	l, err := ListenAt("tcp", address)
 	if err != nil {
 		return err
 	}

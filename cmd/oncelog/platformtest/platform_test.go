@@ -1,12 +1,17 @@
 package platformtest
 
 import (
+	"context"
 	"errors"
+	"net"
 	"os"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/protocol/procgroup"
 )
 
 func TestProgram(t *testing.T) {
@@ -19,6 +24,7 @@ func TestProgram(t *testing.T) {
 	t.Run("kill two of three processes", func(t *testing.T) { killTwoOfThree(newUser(t, program), "--processes") })
 	t.Run("kill two of three in one process", func(t *testing.T) { killTwoOfThree(newUser(t, program), "--faults") })
 	t.Run("directory of an earlier run", func(t *testing.T) { startBesideHeldFile(newUser(t, program)) })
+	t.Run("port in use", func(t *testing.T) { startOnUsedPort(newUser(t, program)) })
 	t.Run("try", func(t *testing.T) { try(newUser(t, program)) })
 }
 
@@ -77,6 +83,36 @@ func startBesideHeldFile(u *user) {
 	d.stop()
 	if warned := strings.Contains(d.log.String(), "an earlier run"); warned != (runtime.GOOS == "windows") {
 		u.Errorf("dev has warned: %v", warned)
+	}
+}
+
+// startOnUsedPort checks that dev does not take over the port of another server, with any of its listeners.
+func startOnUsedPort(u *user) {
+	address := ":0" // as Kafka does by default
+	if runtime.GOOS == "linux" {
+		address = "127.0.0.1:0" // Linux treats both alike, so no port need be open to the network
+	}
+	other, err := net.Listen("tcp", address)
+	if err != nil {
+		u.Fatal(err)
+	}
+	defer other.Close()
+	port := strconv.Itoa(other.Addr().(*net.TCPAddr).Port)
+	for _, args := range [][]string{
+		{"dev", "--port", port, "--headless"},
+		{"dev", "--port", port, "--console-port", "0", "--faults"},
+		{"dev", "--port", "0", "--console-port", port},
+		{"dev", "--port", "0", "--schema-registry=localhost:" + port},
+	} {
+		var log strings.Builder
+		cmd := u.command(args...)
+		cmd.Stderr = &log
+		ctx, cancel := context.WithTimeout(u.Context(), hangs)
+		err := procgroup.Run(ctx, cmd)
+		cancel()
+		if err == nil || !strings.Contains(log.String(), "stop the program that listens there") {
+			u.Fatalf("%s: %v, want a refusal; it logged:\n%s", args, err, &log)
+		}
 	}
 }
 

@@ -8,7 +8,9 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"time"
+
+	"github.com/oncelog/oncelog/protocol/freeport"
+	"github.com/oncelog/oncelog/protocol/oserr"
 )
 
 // A forwarder serves a program that has a fixed broker address. It passes each new connection to the proxy of the
@@ -28,13 +30,12 @@ func listen(port int) (*forwarder, error) {
 	f := new(forwarder)
 	for _, host := range []string{"127.0.0.1", "::1"} { // localhost may mean either
 		address := net.JoinHostPort(host, strconv.Itoa(port))
-		// On some systems, a loopback port can be opened although another process listens on it for all addresses.
-		if conn, err := net.DialTimeout("tcp", address, time.Second); err == nil {
-			taken := fmt.Errorf("--listen %d: another process listens on %s, and the program would connect to it. Stop it first", port, address)
-			return nil, errors.Join(taken, conn.Close(), f.close())
-		}
-		l, err := net.Listen("tcp", address)
+		l, err := freeport.ListenAt("tcp", address)
 		switch {
+		case oserr.IsAddressInUse(err):
+			taken := fmt.Errorf("--listen %d: another process listens on %s, and the program would connect to it. Stop it first",
+				port, address)
+			return nil, errors.Join(taken, f.close())
 		case err == nil:
 			f.listeners = append(f.listeners, l)
 			f.all.Go(func() { f.accept(l) })

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/freeport"
 )
 
 // consoleFlags holds the flags of the console command.
@@ -71,7 +71,7 @@ func runConsole(ctx context.Context, a *cli.App, f *consoleFlags) (err error) {
 	if err != nil {
 		return err
 	}
-	l, err := protocol.Listen(net.Listen, f.listen)
+	l, err := protocol.Listen(freeport.ListenAt, f.listen)
 	if err != nil {
 		return listenError("serve the page", err, "--listen")
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/freeport"
 	"github.com/oncelog/oncelog/protocol/httpaccess"
 	"github.com/oncelog/oncelog/protocol/pages"
 )
@@ -155,7 +156,7 @@ func (s *localBrokers) configs(f *brokerFlags) (all []broker.Config, err error) 
 // listen opens the listener of an HTTP server and returns its actual address. own handles one broker's own routes, and
 // may be nil. listen also chooses the console page's id and, if the page requires one, its token.
 func (s *localBrokers) listen(address string, own http.Handler, flag *cli.TokenFlag, page httpaccess.Server) (string, error) {
-	l, err := protocol.Listen(net.Listen, address)
+	l, err := protocol.Listen(freeport.ListenAt, address)
 	if err != nil {
 		return "", listenError("serve the page", err, "--console-port or --http")
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/freeport"
 	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
 
@@ -25,10 +26,10 @@ func (s *localBrokers) serveRegistry(f *brokerFlags, secure *tls.Config, login b
 	case "on":
 		address = cli.DefaultRegistry
 	}
-	l, err := protocol.Listen(net.Listen, address)
+	l, err := protocol.Listen(freeport.ListenAt, address)
 	if err != nil && f.registry == "on" && f.registryFree {
 		address = "localhost:0"
-		l, err = protocol.Listen(net.Listen, address)
+		l, err = protocol.Listen(freeport.ListenAt, address)
 	}
 	if err != nil {
 		return listenError("run the schema registry", err, "--schema-registry=localhost:PORT")
