@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -114,7 +113,7 @@ func printNow(a *cli.App, now local.Now) error {
 // dirOfBrokers returns the temporary directory of the running dev cluster that has a broker or its console page at one
 // of the addresses.
 func dirOfBrokers(addresses []string) (dir string, err error) {
-	found, err := filepath.Glob(filepath.Join(os.TempDir(), tempdir.DevPrefix+"*", local.ControlFile))
+	found, err := tempdir.Glob(tempdir.DevPrefix + "*/" + local.ControlFile)
 	if err != nil {
 		return "", err
 	}

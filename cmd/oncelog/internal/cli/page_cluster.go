@@ -54,7 +54,7 @@ func SendAct(ctx context.Context, file local.Control, act local.Act) (now local.
 func ReadClusterFile(dir string) (f local.Control, err error) {
 	found := []string{filepath.Join(dir, local.ControlFile)}
 	if dir == "" {
-		if found, err = filepath.Glob(filepath.Join(os.TempDir(), tempdir.DevPrefix+"*", local.ControlFile)); err != nil {
+		if found, err = tempdir.Glob(tempdir.DevPrefix + "*/" + local.ControlFile); err != nil {
 			return f, err
 		}
 	}

@@ -33,15 +33,15 @@ type PageRecord struct {
 // directory, where other commands of the same system user find them until remove is called. It holds a lock there to
 // show that the server still runs, because another program may get its port later.
 func RecordPage(page PageRecord) (remove func() error, err error) {
-	dir, err := os.MkdirTemp("", pagePrefix+"*")
+	dir, removeDir, err := tempdir.Create(pagePrefix)
 	if err != nil {
 		return nil, fmt.Errorf("keep the token of the page for other commands: %w", err)
 	}
-	unlock, err := tempdir.Lock(dir)
+	held, err := tempdir.Lock(dir)
 	if err != nil {
-		return nil, errors.Join(err, os.RemoveAll(dir))
+		return nil, errors.Join(err, removeDir())
 	}
-	remove = func() error { return errors.Join(unlock(), tempdir.RemoveUnlocked(dir)) }
+	remove = func() error { return errors.Join(held.Close(), removeDir()) }
 	text, err := json.Marshal(page)
 	if err == nil {
 		err = os.WriteFile(filepath.Join(dir, pageFile), text, 0o600)
@@ -111,9 +111,9 @@ func BrokerNames(address string) []string {
 // recordedAt returns the first record that lists address and satisfies wanted, among those that this system user's
 // running servers keep in the temporary directory, or the zero record. It removes stale records on the way.
 func recordedAt(address string, wanted func(PageRecord) bool) PageRecord {
-	dirs, err := filepath.Glob(filepath.Join(os.TempDir(), pagePrefix+"*"))
+	dirs, err := tempdir.Glob(pagePrefix + "*")
 	if err != nil {
-		return PageRecord{} // the temporary directory's name is a malformed pattern
+		panic(err) // the pattern is valid
 	}
 	for _, dir := range dirs {
 		if !tempdir.IsPrivateDir(dir) || tempdir.RemoveIfStale(dir) != nil {

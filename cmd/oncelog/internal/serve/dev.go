@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -21,7 +19,6 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/tempdir"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
-	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/freeport"
 )
@@ -162,12 +159,12 @@ func dev(ctx context.Context, a *cli.App, f *devFlags, portGiven bool) error {
 	dir := cmp.Or(properties["log.dirs"], properties["log.dir"])
 	if dir == "" {
 		f.disk.temporary = true
-		var held io.Closer
-		if dir, held, err = temporaryDir(a); err != nil {
+		var remove func() error
+		if dir, remove, err = temporaryDir(a); err != nil {
 			return err
 		}
 		defer func() {
-			if err := errors.Join(held.Close(), tempdir.RemoveUnlocked(dir)); err != nil {
+			if err := remove(); err != nil {
 				fmt.Fprintf(a.Err, "oncelog: remove the temporary folder: %v\n", err)
 			}
 		}()
@@ -298,10 +295,10 @@ func (f *devFlags) devProperties(portGiven bool) (map[string]string, error) {
 	return properties, nil
 }
 
-// temporaryDir creates and locks the temporary directory of this run; closing held releases the lock. It first removes
+// temporaryDir creates the temporary directory of this run, and watches it until remove is called. It first removes
 // the directories that killed runs left behind, which are those that no process has locked.
-func temporaryDir(a *cli.App) (dir string, held io.Closer, err error) {
-	left, err := filepath.Glob(filepath.Join(os.TempDir(), tempdir.DevPrefix+"*"))
+func temporaryDir(a *cli.App) (dir string, remove func() error, err error) {
+	left, err := tempdir.Glob(tempdir.DevPrefix + "*")
 	if err != nil {
 		return "", nil, err
 	}
@@ -310,9 +307,19 @@ func temporaryDir(a *cli.App) (dir string, held io.Closer, err error) {
 			fmt.Fprintf(a.Err, "oncelog: warning: %v\n", err)
 		}
 	}
-	if dir, err = os.MkdirTemp("", tempdir.DevPrefix+"*"); err != nil {
+	dir, removeDir, err := tempdir.Create(tempdir.DevPrefix)
+	if err != nil {
 		return "", nil, err
 	}
-	held, err = vfs.OS.Lock(filepath.Join(dir, tempdir.DevLock))
-	return dir, held, err
+	stop, err := tempdir.Watch(dir, func() {
+		fmt.Fprintf(a.Err, "oncelog: warning: another program has deleted files in %s, so topics and records may be lost. "+
+			"Restart oncelog dev; --log-dirs keeps its data away from cleaners of temporary files\n", dir)
+	})
+	if err != nil {
+		return "", nil, errors.Join(err, removeDir())
+	}
+	return dir, func() error {
+		stop()
+		return removeDir()
+	}, nil
 }

@@ -3,9 +3,11 @@ package tempdir
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 
 	"github.com/oncelog/oncelog/log/vfs"
 )
@@ -17,19 +19,25 @@ const DevPrefix = "oncelog-dev-"
 // releases it when a fault kills it.
 const DevLock = ".dev.lock"
 
-// Lock marks a new temporary directory without a broker as in use, until unlock is called. It takes DevLock first:
-// RemoveIfStale acts as soon as the other lock file exists, and that is created a moment before it is locked.
-func Lock(dir string) (unlock func() error, err error) {
-	first, err := vfs.OS.Lock(filepath.Join(dir, DevLock))
-	if err != nil {
-		return nil, err
+// Create creates a private temporary directory whose name begins with prefix. It stays until remove is called or the
+// process ends. RemoveIfStale removes it later only if a broker or Lock has created the second lock file.
+func Create(prefix string) (dir string, remove func() error, err error) {
+	if dir, err = mkdirIn(roots(runtime.GOOS), prefix); err != nil {
+		return "", nil, err
 	}
-	second, err := vfs.OS.Lock(filepath.Join(dir, ".lock"))
+	release, err := keep(dir)
 	if err != nil {
-		return nil, errors.Join(err, first.Close())
+		return "", nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	return func() error { return errors.Join(second.Close(), first.Close()) }, nil
+	held, err := vfs.OS.Lock(filepath.Join(dir, DevLock))
+	if err != nil {
+		return "", nil, errors.Join(err, release(), os.RemoveAll(dir))
+	}
+	return dir, func() error { return errors.Join(held.Close(), release(), removeUnlocked(dir)) }, nil
 }
+
+// Lock takes the lock of a broker in a directory of Create that has no broker. Close the result before removing dir.
+func Lock(dir string) (io.Closer, error) { return vfs.OS.Lock(filepath.Join(dir, ".lock")) }
 
 // RemoveIfStale removes a temporary directory of this user if no process holds its locks. A directory without a lock
 // file stays, because it may be in the middle of being set up.
@@ -55,9 +63,9 @@ func RemoveIfStale(dir string) error {
 	return nil
 }
 
-// RemoveUnlocked removes a temporary directory whose lock this process has released. Another process may be in
+// removeUnlocked removes a temporary directory whose lock this process has released. Another process may be in
 // RemoveIfStale and create the lock files again, so it retries while the directory is not empty.
-func RemoveUnlocked(dir string) (err error) {
+func removeUnlocked(dir string) (err error) {
 	for range 10 {
 		if err = os.RemoveAll(dir); !errors.Is(err, fs.ErrExist) {
 			break

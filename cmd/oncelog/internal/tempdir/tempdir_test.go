@@ -20,7 +20,7 @@ func TestRemovalBesideACheckForStaleness(t *testing.T) {
 		}
 		var other sync.WaitGroup
 		other.Go(func() { _ = RemoveIfStale(dir) }) // its callers go on after an error
-		err = RemoveUnlocked(dir)
+		err = removeUnlocked(dir)
 		other.Wait()
 		if err != nil {
 			t.Fatal(err)
