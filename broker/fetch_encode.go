@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"slices"
 	"time"
@@ -255,13 +256,18 @@ func (b *Broker) readError(item *fetchItem, err error) error {
 }
 
 // withErrorCode wraps an error from reading the log with Kafka's error code: OFFSET_OUT_OF_RANGE,
-// NOT_LEADER_OR_FOLLOWER for a closed log, CORRUPT_MESSAGE, or else KAFKA_STORAGE_ERROR. It logs the last two.
+// NOT_LEADER_OR_FOLLOWER for a closed log, UNKNOWN_SERVER_ERROR for a deleted file, CORRUPT_MESSAGE, or else
+// KAFKA_STORAGE_ERROR. It logs the last three.
 func (b *Broker) withErrorCode(item *fetchItem, err error) error {
 	switch {
 	case errors.Is(err, log.ErrOutOfRange):
 		return fmt.Errorf("%w: %w", err, kerr.OffsetOutOfRange)
 	case errors.Is(err, log.ErrClosed):
 		return fmt.Errorf("%w: %w", err, kerr.NotLeaderForPartition)
+	case errors.Is(err, log.ErrCorrupt) && errors.Is(err, fs.ErrNotExist):
+		b.logger.Error("records cannot be read, because another program has deleted their file",
+			"topic", item.topic.Name, "partition", item.part.key.partition, "offset", item.part.requested.FetchOffset, "error", err)
+		return fmt.Errorf("%w: %w", err, kerr.UnknownServerError) // the codes below are retriable, so a client may wait forever
 	case errors.Is(err, log.ErrCorrupt), errors.Is(err, record.ErrCorrupt):
 		b.logger.Error("stored records are corrupt", "topic", item.topic.Name, "partition", item.part.key.partition, "offset", item.part.requested.FetchOffset, "error", err)
 		return fmt.Errorf("%w: %w", err, kerr.CorruptMessage)

@@ -91,7 +91,7 @@ func (b *Broker) checkAtFollower(ctx context.Context, item *fetchItem, committed
 // followerReadError converts a read error on a follower to an error that sends the consumer to the leader, which has
 // its own copy. After corruption or a storage error, it also pauses follower reads of this replica.
 func (b *Broker) followerReadError(item *fetchItem, err error) error {
-	if errors.Is(err, kerr.CorruptMessage) || errors.Is(err, kerr.KafkaStorageError) {
+	if errors.Is(err, kerr.CorruptMessage) || errors.Is(err, kerr.KafkaStorageError) || errors.Is(err, kerr.UnknownServerError) {
 		b.fetches.pausedReplicas.pause(replicaKey{item.partition.ID(), b.nodeID()}, unreadablePause, unreadablePause)
 		return followerRefusal{errUnreadableReplica}
 	}

@@ -21,6 +21,7 @@ func (l *Log) Close() error {
 		return nil
 	}
 	if err == nil {
+		l.reportMissingSegments()
 		err = l.flushAtClose()
 	} else {
 		err = nil // already reported when it occurred

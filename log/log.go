@@ -19,6 +19,7 @@
 //
 //	view.go               a consistent view of offsets, records and aborted transactions
 //	read.go               reads batches by offset
+//	missing.go            reports files that another program has deleted
 //	times.go              looks up offsets by timestamp
 //	aborted.go            the aborted transactions that a consumer must skip
 //	segment.go            segments, and the immutable view that readers load

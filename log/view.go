@@ -139,7 +139,7 @@ func (l *Log) retryRead(read func() error) error {
 			continue
 		}
 		if failures++; failures == readTries {
-			return err
+			return l.missingIsCorrupt(err)
 		}
 	}
 }

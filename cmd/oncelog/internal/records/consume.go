@@ -264,6 +264,9 @@ func (f *consumeFlags) poll(ctx context.Context, client *kgo.Client, out *bufio.
 			if ctx.Err() != nil {
 				return nil
 			}
+			if errors.Is(err, kerr.UnknownServerError) {
+				return fmt.Errorf("%w\n  the broker's log has the cause, such as a deleted file", err)
+			}
 			return err
 		}
 		if f.group != "" {
