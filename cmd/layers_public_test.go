@@ -19,7 +19,7 @@ var publicPackages = strings.Fields(`
 	broker/logread broker/proxy broker/quota broker/registry broker/registry/schema broker/registry/schema/avro
 	broker/registry/schema/difference broker/registry/schema/jsonschema broker/registry/schema/ordered
 	broker/registry/schema/protobuf broker/registry/serde broker/registry/store broker/rig broker/share broker/share/delivery
-	broker/share/store
+	broker/share/store broker/why
 	conformance conformance/junit conformance/nemesis conformance/page conformance/report conformance/schemas
 	conformance/sharegroup conformance/sharegroup/sharetest conformance/verify conformance/wire
 	log log/compare log/vfs

@@ -64,16 +64,20 @@ var layers = map[string][]string{
 	},
 
 	// The parts of oncelog try that start nothing. None imports the package that performs the runs.
-	"cmd/oncelog/try/story": {"protocol", "broker/fault", "cmd/oncelog/explain"},
+	"cmd/oncelog/try/story": {"protocol", "broker/fault"},
 	"cmd/oncelog/try/match": {"protocol/lazy", "cmd/oncelog/try/story"},
 	"cmd/oncelog/try/judge": {
 		"protocol", "broker/fault", "cmd/oncelog/try/story", "cmd/oncelog/try/match", "cmd/oncelog/try/internal/values",
 	},
 	"cmd/oncelog/try/config":  {"protocol/lazy", "cmd/oncelog/login", "cmd/oncelog/try/match", "cmd/oncelog/try/internal/address"},
 	"cmd/oncelog/try/plan":    {"cmd/oncelog/try/story", "cmd/oncelog/try/match", "cmd/oncelog/try/judge", "cmd/oncelog/try/config"},
-	"cmd/oncelog/try/verdict": slices.Concat(belowVerdict, []string{"protocol", "broker/console", "cmd/oncelog/explain"}),
+	"cmd/oncelog/try/verdict": slices.Concat(belowVerdict, []string{"protocol", "broker/console", "broker/why"}),
 	"cmd/oncelog/try/report": slices.Concat(belowVerdict,
-		[]string{"protocol", "broker/console", "broker/fault", "conformance", "cmd/oncelog/explain", "cmd/oncelog/try/verdict"}),
+		[]string{"protocol", "broker/console", "broker/fault", "conformance", "broker/why", "cmd/oncelog/try/verdict"}),
+
+	// The analysis behind oncelog why.
+	"broker/internal/readers": {"protocol", "broker/logread"},
+	"broker/internal/explain": {"protocol", "replication", "txn", "broker/await", "broker/console", "broker/fault", "broker/logread", "broker/internal"},
 
 	"broker/internal/deadletter": {"protocol/record", "log"},
 
@@ -113,6 +117,7 @@ var belowVerdict = []string{"cmd/oncelog/try/story", "cmd/oncelog/try/judge", "c
 var forTests = map[string][]string{
 	"broker/internal/settings": {"broker/internal/testutil"},
 	"broker/internal/server":   {"broker/internal/testutil"},
+	"broker/internal/explain":  {"broker", "conformance/sharegroup"},
 
 	"log":                    {"protocol/scenario"},
 	"replication":            {"broker/brokertest/planted"}, // it imports nothing of the project
@@ -127,7 +132,7 @@ var forTests = map[string][]string{
 // clients lists the parts that connect to brokers as Kafka clients.
 var clients = []string{
 	"conformance", "cmd", "broker/console", "broker/logread", "broker/internal/search", "broker/fixture", "broker/await", "broker/brokertest",
-	"broker/internal/logfetch",
+	"broker/internal/logfetch", "broker/internal/explain", "broker/why",
 }
 
 // banned lists imports that only the named parts may have.

@@ -152,12 +152,13 @@ func TestThePageParsesAsTheCommandsDo(t *testing.T) {
 		t.Fatal(err)
 	}
 	for file, mismatches := range map[string]string{
-		"internal/times/testdata/times.json": `import('./records/text.js').then(({ parseTime }) => table.cases
+		"cmd/oncelog/internal/times/testdata/times.json": `import('./records/text.js').then(({ parseTime }) => table.cases
 			.filter(c => parseTime(c.text, Date.parse(table.now)) !== (c.first ? Date.parse(c.first) + c.span_ms - 1 : null)).map(c => c.text))`,
-		"explain/testdata/record-names.json": `import('./records/address.js').then(({ parseRecord, recordName }) => Object.keys(table)
+		"broker/internal/explain/testdata/record-names.json": `import('./records/address.js')
+			.then(({ parseRecord, recordName }) => Object.keys(table)
 			.filter(name => (parseRecord(name) ? recordName(parseRecord(name)) : '') !== table[name]))`,
 	} {
-		table, err := os.ReadFile(filepath.Join(root(t), "cmd", "oncelog", file))
+		table, err := os.ReadFile(filepath.Join(root(t), file))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -20,10 +20,10 @@ import (
 	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/demo"
 	"github.com/oncelog/oncelog/cmd/oncelog/demo/web"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 )
 
 // Console creates the server of the cluster's web console; it does not connect yet. config supplies the software name
@@ -37,9 +37,7 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	}
 	config.Client = c.clientOptions()
 	config.Events, config.Inside = c.Events, inside{c.Brokers, c.proxy}
-	config.Why = explain.Handler(config.Client, config.Events)
-	config.History = explain.RecordHistories(config.Client, config.Events)
-	config.Copies = explain.MarkCopies(config.Events)
+	why.Attach(&config)
 	config.Wait = await.HandlerWithFaults(config.Client, config.Events, &c.rules)
 	config.Fixture = changes.FixtureHandler(config.Client)
 	var breaks proxy.Inside

@@ -22,9 +22,9 @@ import (
 	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/broker/rig"
+	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/demo/web"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -88,10 +88,10 @@ var operations = []operation{
 	{"GET /api/group", "Returns a group with its members, and its lag in each partition.", "name*", nil, console.GroupOverview{}, "", ""},
 	{"GET /api/subject", "Returns the versions of a subject, and the schema of one.", "name* version", nil, console.SubjectOverview{}, "", ""},
 	{"GET /api/history", "Returns who wrote a record, its copies, its transaction, and which groups have committed past it.",
-		"topic* partition* offset* copies", nil, explain.RecordHistory{}, "/api/history?topic=orders&partition=0&offset=0", ""},
+		"topic* partition* offset* copies", nil, why.RecordHistory{}, "/api/history?topic=orders&partition=0&offset=0", ""},
 	{"GET /api/events", "Returns what happens, as a stream or, with follow=false, as a JSON array.",
 		"after kind txid topic client group pid node follow", nil, stream, "", ""},
-	{"GET /api/why", "Explains a record, an event or a request in words.", "about*", nil, []explain.Answer{},
+	{"GET /api/why", "Explains a record, an event or a request in words.", "about*", nil, []why.Answer{},
 		"/api/why?about=orders:0@0", ""},
 	{"GET /api/faults", "Lists the fault rules.", "", nil, proxy.Rules{}, "/api/faults", ""},
 	{"POST /api/faults", "Adds a fault rule.", "", proxy.NewRule{}, proxy.NewRule{}, "/api/faults", `{"rule": "lose-answer api=Produce"}`},

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
@@ -51,20 +51,22 @@ func (t *trial) saveSnapshot(ctx context.Context, r *verdict.Run, yields []judge
 // collect fills the snapshot with the cluster's console state, and with the explanations of its newest batches.
 func collect(s *verdict.Snapshot, ctx context.Context, c *cluster) (err error) {
 	client := append(asBroker(c.login), kgo.SeedBrokers(c.seeds...))
-	server := console.New(console.Config{Client: client, Software: "oncelog", Events: c.events, Copies: explain.MarkCopies(c.events)})
+	explained := console.Config{Client: client, Events: c.events}
+	why.Attach(&explained)
+	server := console.New(console.Config{Client: client, Software: "oncelog", Events: c.events, Copies: explained.Copies})
 	defer server.Close()
 	if s.State, err = fullState(ctx, server); err != nil {
 		return err
 	}
-	var questions []explain.Question
+	var questions []why.Question
 	for b := range s.Batches {
-		q, err := explain.ParseQuestion(b.Question())
+		q, err := why.ParseQuestion(b.Question())
 		if err != nil {
 			return err
 		}
 		questions = append(questions, q)
 	}
-	s.Why = explain.Ask(ctx, c.plain, c.allEvents(), questions[max(len(questions)-maxExplained, 0):])
+	s.Why = why.Ask(ctx, c.plain, c.allEvents(), questions[max(len(questions)-maxExplained, 0):])
 	return nil
 }
 

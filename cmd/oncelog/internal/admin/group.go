@@ -3,6 +3,8 @@ package admin
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -74,7 +76,7 @@ The list needs the console of an oncelog broker.`,
 			if err := printLags(a, all); err != nil || a.Format == "json" {
 				return err
 			}
-			lines, unknown := groupStatuses(ctx, a, groups, "")
+			lines, unknown := groupStatuses(ctx, a, slices.Sorted(maps.Keys(lags)))
 			printNotes(a, append(lines, unknown...))
 			return nil
 		}),

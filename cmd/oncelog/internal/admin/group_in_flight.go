@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // inFlight is the state of a share-group partition on its leader. Kafka's protocol has no request for this.
@@ -66,7 +66,7 @@ func addInFlight(ctx context.Context, a *cli.App, client *kgo.Client, f *cli.Eve
 		failure = errors.Join(failure, copyInFlight(&states[i], rows))
 	}
 	if failure != nil && len(f.Consoles) > 0 {
-		fmt.Fprintln(a.Err, "records in flight may be missing: "+explain.PrintableLines(failure.Error()))
+		fmt.Fprintln(a.Err, "records in flight may be missing: "+protocol.PrintableLines(failure.Error()))
 	}
 	if len(states) > 0 {
 		reportUnknown(a, states, rows)

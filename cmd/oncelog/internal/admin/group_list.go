@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // A groupRow is one group as group list shows it.
@@ -47,7 +47,7 @@ no commits, and ? that its lag is not known.`,
 		}
 		lags := map[string]console.GroupOverview{}
 		if err := surveyGroups(ctx, a, lags); err != nil {
-			fmt.Fprintf(a.Err, "the lag is not known: %s\n", explain.Printable(err.Error()))
+			fmt.Fprintf(a.Err, "the lag is not known: %s\n", protocol.Printable(err.Error()))
 		}
 		return printGroups(a, groups, lags)
 	})

@@ -5,12 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/protocol"
 )
@@ -19,13 +17,11 @@ import (
 const statusTime = 5 * time.Second
 
 // groupStatuses returns a printable line for each group that is not at the end, and for those that could not be checked.
-// It checks all groups if groups is nil, and all their topics if topic is empty. With all groups, it also names the oldest
-// open transaction, which stops consumers without a group too.
-func groupStatuses(ctx context.Context, a *cli.App, groups []string, topic string) (lines, unknown []string) {
+func groupStatuses(ctx context.Context, a *cli.App, groups []string) (lines, unknown []string) {
 	ctx, cancel := context.WithTimeout(ctx, statusTime)
 	defer cancel()
 	failed := func(what string, err error) {
-		unknown = append(unknown, explain.Printable(fmt.Sprintf("The progress of %s is not known: %v.", what, err)))
+		unknown = append(unknown, protocol.Printable(fmt.Sprintf("The progress of %s is not known: %v.", what, err)))
 	}
 	client, err := a.Dial(ctx, append(logread.ClientOptions(), kgo.ClientID(await.ClientID))...)
 	if err != nil {
@@ -33,29 +29,14 @@ func groupStatuses(ctx context.Context, a *cli.App, groups []string, topic strin
 		return nil, unknown
 	}
 	defer client.Close()
-	all := groups == nil
-	if all {
-		listed, err := kadm.NewClient(client).ListGroups(ctx)
-		if err != nil {
-			failed("some groups", err)
-		}
-		groups = listed.Groups()
-	}
 	for i, group := range groups {
 		if ctx.Err() != nil {
 			failed(protocol.Count(len(groups)-i, "other group"), fmt.Errorf("the limit of %v was reached", statusTime))
 			break
 		}
-		if text, lags, err := (&await.Cluster{Client: client}).GroupStatus(ctx, group, topic); err != nil {
+		if text, lags, err := (&await.Cluster{Client: client}).GroupStatus(ctx, group, ""); err != nil {
 			failed("group "+group, err)
 		} else if lags {
-			lines = append(lines, text)
-		}
-	}
-	if all {
-		if text, err := explain.OldestOpen(ctx, kadm.NewClient(client), topic); err != nil {
-			failed("open transactions", err)
-		} else if text != "" {
 			lines = append(lines, text)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/proxy"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/protocol/sleep"
 	"github.com/oncelog/oncelog/txn"
@@ -57,7 +57,7 @@ func abortHanging(ctx context.Context, a *cli.App, admin *kadm.Client, where str
 	}
 	var on kadm.TopicsSet
 	on.Add(topic, partition)
-	open, err := explain.OpenTransactions(ctx, admin, on)
+	open, err := why.OpenTransactions(ctx, admin, on)
 	if err != nil {
 		return err
 	}

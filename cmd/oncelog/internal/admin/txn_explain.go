@@ -8,8 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 func txnExplain(a *cli.App) *cobra.Command {
@@ -45,20 +46,18 @@ output lists what it could not find out.`,
 
 // txnHistory collects the state of a transactional id from the brokers and its events from their consoles, and returns
 // the explained history.
-func txnHistory(ctx context.Context, client *kgo.Client, events *cli.EventFlags, id string) (*explain.History, error) {
-	known, err := explain.Gather(ctx, client, id)
-	if err != nil {
-		return nil, err
+func txnHistory(ctx context.Context, client *kgo.Client, events *cli.EventFlags, id string) (*why.TransactionHistory, error) {
+	expiration, expirationErr := brokerDuration(ctx, kadm.NewClient(client), "transactional.id.expiration.ms")
+	read := func(ctx context.Context) (all []event.Event, missing []string, err error) {
+		collected, err := events.Read(ctx, client, url.Values{"txid": {id}})
+		if collected.Brokers > 0 {
+			all = append([]event.Event{}, collected.Events...)
+		}
+		return all, collected.Silent, err
 	}
-	collected, err := events.Read(ctx, client, url.Values{"txid": {id}})
-	if err != nil {
-		return nil, err
+	history, err := why.Transaction(ctx, client, why.Query{TransactionalID: id, Events: read}, expiration)
+	if err == nil && expirationErr != nil {
+		history.Unknown = append(history.Unknown, expirationErr.Error())
 	}
-	known.Events, known.Told = collected.Events, collected.Brokers > 0
-	known.Unknown = append(known.Unknown, collected.Silent...)
-	if known.Expires, err = brokerDuration(ctx, kadm.NewClient(client), "transactional.id.expiration.ms"); err != nil {
-		known.Unknown = append(known.Unknown, err.Error())
-	}
-	s := explain.Tell(known)
-	return &s, nil
+	return history, err
 }

@@ -9,13 +9,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // A hangingRow is a transaction that will not end by itself.
 type hangingRow struct {
-	explain.OpenTransaction
+	why.OpenTransaction
 	Why string `json:"why"`
 }
 
@@ -46,7 +46,7 @@ func findHanging(ctx context.Context, a *cli.App, admin *kadm.Client, args []str
 			return fmt.Errorf("%w; set --max-transaction-timeout", err)
 		}
 	}
-	open, err := explain.OpenTransactions(ctx, admin, on)
+	open, err := why.OpenTransactions(ctx, admin, on)
 	if err != nil {
 		return err
 	}

@@ -3,9 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,9 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/await"
-	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -26,15 +25,6 @@ type whyFlags struct {
 	topic, client, group, txid string
 	pid                        int64
 	limit                      int
-}
-
-// wants reports whether an event matches the filter flags. Events of the console page's own client match only if --client names it.
-func (f *whyFlags) wants(e *event.Event) bool {
-	named := func(want, is string) bool { return want == "" || want == is }
-	if e.Client == console.ClientID && f.client == "" {
-		return false // the page's own requests are of no interest
-	}
-	return named(f.topic, e.Topic) && named(f.client, e.Client) && named(f.group, e.Group) && named(f.txid, e.TransactionalID) && (f.pid < 0 || f.pid == e.ProducerID)
 }
 
 // WhyCommand returns the command "oncelog why".
@@ -62,7 +52,12 @@ by what the log shows.`,
 			if len(args) == 1 {
 				return whyOne(a, cmd, args[0], &f.events)
 			}
-			return a.Connected(cmd.Context(), func(ctx context.Context, client *kgo.Client) error { return why(ctx, a, client, &f) })
+			return a.Connected(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+				if a.Format == "json" {
+					return f.printJSON(ctx, a, client)
+				}
+				return f.printText(ctx, a, client)
+			}, append(logread.ClientOptions(), kgo.ClientID(await.ClientID))...) // errors of its requests are not listed as problems
 		},
 	})
 	a.FormatFlag(cmd)
@@ -77,44 +72,34 @@ by what the log shows.`,
 	return cmd
 }
 
-// contextKinds lists the kinds of events that are needed to explain rejected requests.
-var contextKinds = []event.Kind{
-	event.Request, event.Append, event.Duplicate, event.Refused, event.Transaction, event.Fence, event.Group, event.Leader, event.Broker, event.Fault, event.Truncate,
-	event.Delivery, event.Commit, event.Advance, event.Marker,
-}
-
-func why(ctx context.Context, a *cli.App, client *kgo.Client, f *whyFlags) error {
-	var kinds []string
-	for _, k := range contextKinds {
-		kinds = append(kinds, k.String())
+// query returns the query for the problems that the flags select.
+func (f *whyFlags) query(a *cli.App, client *kgo.Client) why.Query {
+	q := why.Query{Topic: f.topic, Client: f.client, Group: f.group, TransactionalID: f.txid}
+	if f.pid >= 0 {
+		q.ProducerID = &f.pid
 	}
-	collected, err := f.events.Read(ctx, client, url.Values{"kind": {strings.Join(kinds, ",")}})
-	if err != nil {
-		return err
+	q.Events = func(ctx context.Context) ([]event.Event, []string, error) {
+		collected, err := f.events.Read(ctx, client, url.Values{})
+		if err != nil {
+			return nil, nil, err
+		}
+		if collected.Brokers == 0 {
+			return nil, nil, cli.Failed(cli.ExitUnreachable, "what happened is not known: no broker has sent its events. oncelog dev keeps them, "+
+				"and oncelog serve does with the setting oncelog.events: %s", strings.Join(collected.Silent, "; "))
+		}
+		warnSilent(a, &f.events, &collected)
+		return collected.Events, collected.Silent, nil
 	}
-	if collected.Brokers == 0 {
-		return cli.Failed(cli.ExitUnreachable, "what happened is not known: no broker has sent its events. oncelog dev keeps them, "+
-			"and oncelog serve does with the setting oncelog.events: %s", strings.Join(collected.Silent, "; "))
-	}
-	warnSilent(a, &f.events, &collected)
-	audit, err := explain.Check(ctx, client, collected.Events, f.topic)
-	if err != nil {
-		return fmt.Errorf("compare the events with the logs: %w", err)
-	}
-	if a.Format == "json" {
-		return f.printJSON(ctx, a, client, &collected, audit)
-	}
-	return f.printText(ctx, a, client, &collected, audit)
+	return q
 }
 
 // printJSON prints the newest problems, and on standard error what could not be checked.
-func (f *whyFlags) printJSON(
-	ctx context.Context, a *cli.App, client *kgo.Client, collected *cli.ConsoleEvents, audit *explain.Audit,
-) error {
-	found := explain.Newest(collected.Events, audit, f.wants, f.limit)
-	reading, unknown := explain.ReadingProblems(ctx, client, f.topic, collected.Events, f.wants, f.limit)
-	found = explain.WithReadingProblems(found, reading, f.limit)
-	printNotes(a, append(unknown, gapsOf(collected, audit)...))
+func (f *whyFlags) printJSON(ctx context.Context, a *cli.App, client *kgo.Client) error {
+	found, unknown, err := why.Problems(ctx, client, f.query(a, client), f.limit)
+	if err != nil {
+		return err
+	}
+	printNotes(a, unknown)
 	if len(found) == 0 {
 		if missing, err := f.missing(ctx, a.AdminOf(client)); err != nil {
 			return err
@@ -126,10 +111,12 @@ func (f *whyFlags) printJSON(
 }
 
 // printText prints the worst problems and what groups are waiting for, and on standard error what was checked.
-func (f *whyFlags) printText(
-	ctx context.Context, a *cli.App, client *kgo.Client, collected *cli.ConsoleEvents, audit *explain.Audit,
-) error {
-	summary := explain.Summarize(ctx, client, f.topic, audit, f.wants)
+func (f *whyFlags) printText(ctx context.Context, a *cli.App, client *kgo.Client) error {
+	summary, err := why.Summarize(ctx, client, f.query(a, client))
+	if err != nil {
+		return err
+	}
+	notes := summary.Unknown
 	if len(summary.Entries) == 0 {
 		if missing, err := f.missing(ctx, a.AdminOf(client)); err != nil {
 			return err
@@ -137,36 +124,16 @@ func (f *whyFlags) printText(
 			fmt.Fprintln(a.Err, missing)
 			return nil
 		}
-	}
-	var present, unknown []string
-	if f.group != "" {
-		present, unknown = groupStatuses(ctx, a, []string{f.group}, f.topic)
-	} else if f.client == "" && f.txid == "" && f.pid < 0 {
-		present, unknown = groupStatuses(ctx, a, nil, f.topic)
-	}
-	notes := slices.Concat(summary.Unknown, gapsOf(collected, audit), unknown)
-	if len(summary.Entries) == 0 {
-		notes = f.nothingFound(collected.Events, len(summary.Recovered) > 0, notes)
+		notes = f.nothingFound(summary)
 	}
 	printNotes(a, notes)
-	return summary.Write(a.Out, f.limit, present)
-}
-
-// gapsOf returns sentences on the writes that were not compared with the logs.
-func gapsOf(collected *cli.ConsoleEvents, audit *explain.Audit) (notes []string) {
-	if gaps := slices.Concat(audit.Gaps, collected.Silent); len(gaps) > 0 {
-		notes = append(notes, "Duplicated or lost records may have been missed: "+strings.Join(gaps, "; ")+".")
-	}
-	for _, topic := range slices.Sorted(maps.Keys(audit.Unchecked)) {
-		notes = append(notes, "Not all records of "+topic+" were compared: "+audit.Unchecked[topic]+".")
-	}
-	return notes
+	return summary.Write(a.Out, f.limit)
 }
 
 // printNotes prints each note as one line on standard error.
 func printNotes(a *cli.App, notes []string) {
 	for _, note := range notes {
-		fmt.Fprintln(a.Err, explain.Printable(note))
+		fmt.Fprintln(a.Err, protocol.Printable(note))
 	}
 }
 
@@ -197,14 +164,14 @@ func (f *whyFlags) missing(ctx context.Context, admin *kadm.Client) (string, err
 // warnSilent prints a warning if brokers' HTTP consoles that the user named with --console did not return their events.
 func warnSilent(a *cli.App, f *cli.EventFlags, collected *cli.ConsoleEvents) {
 	if len(f.Consoles) > 0 && len(collected.Silent) > 0 {
-		fmt.Fprintln(a.Err, "the events of some brokers are missing: "+explain.PrintableLines(strings.Join(collected.Silent, "; ")))
+		fmt.Fprintln(a.Err, "the events of some brokers are missing: "+protocol.PrintableLines(strings.Join(collected.Silent, "; ")))
 	}
 }
 
 // whyOne prints the explanation of one item: a record given as TOPIC:PARTITION@OFFSET, or another question that
-// explain.ParseQuestion accepts, such as an event number from the console page.
+// why.ParseQuestion accepts, such as an event number from the console page.
 func whyOne(a *cli.App, cmd *cobra.Command, about string, events *cli.EventFlags) error {
-	question, err := explain.ParseQuestion(about)
+	question, err := why.ParseQuestion(about)
 	if err != nil {
 		return cli.Usage("%w", err)
 	}
@@ -223,7 +190,7 @@ func whyOne(a *cli.App, cmd *cobra.Command, about string, events *cli.EventFlags
 			return err
 		}
 		warnSilent(a, events, &collected)
-		answer := explain.Ask(ctx, client, collected.Events, []explain.Question{question})[0]
+		answer := why.Ask(ctx, client, collected.Events, []why.Question{question})[0]
 		if answer.Error != "" {
 			return cli.Failed(cli.ExitFailed, "%s", answer.Error)
 		}
@@ -238,12 +205,11 @@ func whyOne(a *cli.App, cmd *cobra.Command, about string, events *cli.EventFlags
 }
 
 // nothingFound returns the lines that say that no problem was found, what was compared, and what a broker cannot see.
-// recovered reports whether clients have recovered from rejections, and unknown lists what could not be checked.
-func (f *whyFlags) nothingFound(all []event.Event, recovered bool, unknown []string) []string {
+func (f *whyFlags) nothingFound(s *why.Summary) []string {
 	lines := []string{"Found no lost, duplicated or rejected record."}
-	if len(unknown) > 0 {
+	if len(s.Unknown) > 0 {
 		lines[0] = "Found no problem, but not everything could be checked."
-	} else if recovered {
+	} else if len(s.Recovered) > 0 {
 		lines[0] = "Found no lost or duplicated record."
 	}
 	add := func(label string, texts ...string) {
@@ -251,13 +217,13 @@ func (f *whyFlags) nothingFound(all []event.Event, recovered bool, unknown []str
 			lines, label = append(lines, fmt.Sprintf("  %-9s %s", label, text)), ""
 		}
 	}
-	add("unknown", unknown...)
+	add("unknown", s.Unknown...)
 	add("compared", "acknowledged writes with the logs, and fetches with the outcomes of transactions and with committed offsets")
 	if f.topic+f.client+f.group+f.txid != "" || f.pid >= 0 {
 		add("", "only what the flags select; run oncelog why without them to check the rest")
 	}
-	if e := explain.WritesSince(all); e != nil {
-		add("period", "from "+time.Unix(0, e.At).UTC().Format(time.DateTime)+" UTC until now")
+	if !s.Since.IsZero() {
+		add("period", "from "+s.Since.UTC().Format(time.DateTime)+" UTC until now")
 	} else {
 		add("period", "none: the brokers have no events of writes")
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/registry/serde"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/processes"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // Exit codes, the same for every command.
@@ -61,7 +61,7 @@ func (a *App) Report(ctx context.Context, err error) int {
 		return code
 	}
 	// The error may quote names that clients have chosen.
-	fmt.Fprintf(a.Err, "oncelog: %s\n", explain.PrintableLines(withPlainArguments(err.Error(), a.Args)))
+	fmt.Fprintf(a.Err, "oncelog: %s\n", protocol.PrintableLines(withPlainArguments(err.Error(), a.Args)))
 	var exit *exitError // an error that is not about the brokers of -b contains its own advice
 	hint := accessHint(err)
 	switch {

@@ -15,9 +15,9 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // monitorFlags holds the filters that select which requests the monitor shows.
@@ -121,7 +121,7 @@ func printExchange(a *cli.App, t *proxy.Told) error {
 	if a.Format == "json" {
 		return a.PrintJSON(t)
 	}
-	_, err := fmt.Fprintln(a.Out, explain.Printable(t.Text))
+	_, err := fmt.Fprintln(a.Out, protocol.Printable(t.Text))
 	return err
 }
 
@@ -152,7 +152,7 @@ func monitorRunning(ctx context.Context, a *cli.App, f *cli.ControlFlags, line s
 		if err := json.Unmarshal(one, &exchange); err != nil {
 			return err
 		}
-		if _, err := fmt.Fprintln(a.Out, explain.Printable(exchange.Text)); err != nil {
+		if _, err := fmt.Fprintln(a.Out, protocol.Printable(exchange.Text)); err != nil {
 			return err
 		}
 	}

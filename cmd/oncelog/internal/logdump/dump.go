@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -331,7 +331,7 @@ func shown(v any) string {
 	if v == nil {
 		return "null"
 	}
-	return explain.Printable(fmt.Sprint(v))
+	return protocol.Printable(fmt.Sprint(v))
 }
 
 // textOf returns b as a string, or nil if b is nil.

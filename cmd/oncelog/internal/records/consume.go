@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/times"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // consumeFlags are the flags of the consume command.
@@ -206,7 +206,7 @@ func consume(ctx context.Context, a *cli.App, topics []string, f *consumeFlags) 
 	}
 	if err == nil && f.exit && !f.uncommitted && ctx.Err() == nil {
 		if err := reportWaiting(ctx, a, client, topics, f.reads); err != nil { // all requested records have been printed
-			fmt.Fprintf(a.Err, "cannot tell whether records wait for a transaction: %s\n", explain.PrintableLines(err.Error()))
+			fmt.Fprintf(a.Err, "cannot tell whether records wait for a transaction: %s\n", protocol.PrintableLines(err.Error()))
 		}
 	}
 	return err

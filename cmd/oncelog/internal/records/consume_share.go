@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/shareconsumer"
 	"github.com/oncelog/oncelog/conformance/sharegroup"
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
@@ -107,7 +107,7 @@ func placeShareGroup(ctx context.Context, a *cli.App, f *consumeFlags) error {
 func warnNotAccepted(a *cli.App, results kgo.ShareAckResults) {
 	for _, r := range results {
 		if r.Err != nil {
-			why := explain.PrintableLines(r.Err.Error())
+			why := protocol.PrintableLines(r.Err.Error())
 			fmt.Fprintf(a.Err, "some printed records of %s-%d may be delivered again: %s\n", r.Topic, r.Partition, why)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -42,7 +42,7 @@ func reportWaiting(ctx context.Context, a *cli.App, client *kgo.Client, topics [
 	if len(held) == 0 {
 		return nil
 	}
-	open, err := explain.OpenTransactions(ctx, admin, held)
+	open, err := why.OpenTransactions(ctx, admin, held)
 	if err != nil {
 		return err
 	}

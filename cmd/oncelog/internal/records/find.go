@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // findFlags are the flags of the find command.
@@ -117,10 +117,10 @@ func find(ctx context.Context, a *cli.App, text string, f *findFlags) (err error
 		return notSearched(ctx, err)
 	}
 	for _, warning := range searched.Warnings {
-		fmt.Fprintln(a.Err, explain.Printable(warning))
+		fmt.Fprintln(a.Err, protocol.Printable(warning))
 	}
 	if searched.ReadAs != "" {
-		fmt.Fprintln(a.Err, explain.Printable(searched.ReadAs))
+		fmt.Fprintln(a.Err, protocol.Printable(searched.ReadAs))
 	}
 	summary := o.summary(searched)
 	switch {

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oncelog/oncelog/broker/fixture"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/times"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // SaveCommand returns the command "oncelog save".
@@ -98,7 +98,7 @@ func saveWithRetries(ctx context.Context, a *cli.App, save func(out io.Writer, n
 		return err
 	})
 	for _, note := range notes {
-		fmt.Fprintln(a.Err, explain.PrintableLines(note))
+		fmt.Fprintln(a.Err, protocol.PrintableLines(note))
 	}
 	return err
 }

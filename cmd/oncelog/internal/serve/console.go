@@ -12,8 +12,8 @@ import (
 
 	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/changes"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 	"github.com/oncelog/oncelog/protocol"
@@ -83,9 +83,9 @@ func runConsole(ctx context.Context, a *cli.App, f *consoleFlags) (err error) {
 	forget := shareToken(newLogger(a, false), f.listen, l.Addr().String(), token)
 	defer func() { err = errors.Join(err, forget()) }()
 	config := console.Config{
-		Client: options, Command: commandName(os.Args[0]), Why: explain.Handler(options, nil), Wait: await.Handler(options, nil), Token: token,
+		Client: options, Command: commandName(os.Args[0]), Wait: await.Handler(options, nil), Token: token,
 	}
-	config.History = explain.RecordHistories(options, nil)
+	why.Attach(&config)
 	config.Fixture = changes.FixtureHandler(options)
 	if schemas != nil {
 		config.Registry, config.Text = schemas.Get, local.TextOf(schemas)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,7 +12,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/console/page"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
@@ -28,11 +29,11 @@ func (e *NoPageError) Error() string { return "this run has no page: " + e.Why }
 
 // Shown is the data of a run's page, which saved/feed.js reads.
 type Shown struct {
-	Saved   string                    `json:"saved"`
-	Finding finding                   `json:"finding"`
-	State   *console.State            `json:"state"`
-	Events  []event.Event             `json:"events"`
-	Why     map[string]explain.Answer `json:"why"` // by question
+	Saved   string                `json:"saved"`
+	Finding finding               `json:"finding"`
+	State   *console.State        `json:"state"`
+	Events  []event.Event         `json:"events"`
+	Why     map[string]why.Answer `json:"why"` // by question
 }
 
 // WritePage writes the HTML page of run n of r into the run's directory, and returns the file's path. If again, the
@@ -90,18 +91,18 @@ func show(r *verdict.Result, run *verdict.Run, snap *verdict.Snapshot, lines []s
 	if slices.ContainsFunc(lines, func(l story.Line) bool { return l.Program > 1 }) {
 		NameStarts(events, starts)
 	}
-	s := &Shown{Saved: snap.Began.Format("2006-01-02 15:04"), State: snap.State, Events: events, Why: map[string]explain.Answer{}}
+	s := &Shown{Saved: snap.Began.Format("2006-01-02 15:04"), State: snap.State, Events: events, Why: map[string]why.Answer{}}
 	for _, a := range snap.Why {
 		s.Why[a.About] = a
 	}
-	s.explain(events)
+	maps.Copy(s.Why, why.AboutEvents(events))
 	wrong := marks(r, run, snap, lines, events)
 	s.Finding = find(run, snap, lines, events, wrong)
 	for _, start := range starts {
 		s.Finding.Starts = max(s.Finding.Starts, start)
 	}
 	for _, m := range wrong {
-		a := explain.Answer{About: m.batch.Question(), Text: m.String() + "." + m.note}
+		a := why.Answer{About: m.batch.Question(), Text: m.String() + "." + m.note}
 		harm := judge.Doubled
 		if m.Lost {
 			harm = judge.Lost
@@ -116,21 +117,6 @@ func show(r *verdict.Result, run *verdict.Run, snap *verdict.Snapshot, lines []s
 		s.Why[a.About] = a
 	}
 	return s
-}
-
-// explain stores in s.Why the explanations that the page shows when an event or a request is clicked. A request is
-// identified by the number of its first event.
-func (s *Shown) explain(events []event.Event) {
-	requests := map[event.RequestID][]int{}
-	for i := range events {
-		s.Why[fmt.Sprintf("event:%d", events[i].N)] = explain.TellEvent(events, i)
-		if id, ok := events[i].RequestID(); ok {
-			requests[id] = append(requests[id], i)
-		}
-	}
-	for _, of := range requests {
-		s.Why[fmt.Sprintf("request:%d", events[of[0]].N)] = explain.TellRequest(events, of)
-	}
 }
 
 // StartsOf maps the client port of each connection in story, a run's recorded traffic, to the number of the program

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
@@ -56,7 +55,7 @@ func Write(r *verdict.Result, w io.Writer) {
 		fmt.Fprintln(w)
 	}
 	for _, text := range r.Unchecked {
-		fmt.Fprintf(w, "  Not checked: %s\n", explain.Printable(text))
+		fmt.Fprintf(w, "  Not checked: %s\n", protocol.Printable(text))
 	}
 	for _, note := range r.Notes {
 		fmt.Fprintf(w, "\n  Note: %s\n", note)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
@@ -22,7 +22,7 @@ import (
 type Snapshot struct {
 	Began   time.Time                              `json:"began"` // Line.Ms counts from here
 	State   *console.State                         `json:"state,omitempty"`
-	Why     []explain.Answer                       `json:"why,omitempty"`     // about batches
+	Why     []why.Answer                           `json:"why,omitempty"`     // about batches
 	Doubled map[string]map[string][]story.Location `json:"doubled,omitempty"` // by output topic and key: where the results of a record are
 	Problem string                                 `json:"problem,omitempty"` // why the snapshot is incomplete
 }

@@ -1,0 +1,281 @@
+package explain
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// The limits of an audit, for each topic. The newest records and attempts are checked.
+const (
+	maxAudited  = 200_000 // records
+	maxAttempts = 500
+)
+
+// An Audit is the result of comparing the brokers' events with the records in their logs.
+type Audit struct {
+	Copies    []Copy
+	Unchecked map[string]string // why records that may be copies were not compared, by topic
+	Gaps      []string          // why the audit of Check may have missed problems
+
+	all      []event.Event
+	requests *requestIndex
+	attempts []*attempt
+	outages  []outage
+}
+
+// A fingerprint is what the rule for copies needs of a record.
+type fingerprint struct {
+	offset, timestamp int64 // the timestamp is -1 unless the client has set it
+	digest            uint64
+	keyed             bool
+}
+
+// fingerprintsOf returns the fingerprints of the records of b, and their size in bytes.
+func fingerprintsOf(b record.Batch, buffers *record.Buffers) (all []fingerprint, size int, err error) {
+	const overhead = 64 // so that a limit on bytes also limits the number of empty records
+	all = []fingerprint{}
+	for r, err := range b.Records(buffers) {
+		if err != nil {
+			return nil, buffers.MaxBytes, fmt.Errorf("the batch at offset %d cannot be read: %w", b.BaseOffset(), err)
+		}
+		if b.LogAppendTime() {
+			r.Timestamp = -1
+		}
+		size += len(r.Key) + len(r.Value) + overhead
+		all = append(all, fingerprint{r.Offset, r.Timestamp, r.Digest(), r.Key != nil})
+	}
+	return all, size, nil
+}
+
+// isRead reports whether all records of w are known.
+func (w *write) isRead() bool { return int64(len(w.records)) > w.LastOffset-w.Offset }
+
+// A loader sets the records of writes to one partition, which are in the order of their offsets.
+type loader func(writes []*write) error
+
+// Check finds the copies, the lost records and the partitions without a majority in q.Topic, or in all topics. It reads records
+// only where the events give a reason.
+func Check(ctx context.Context, client *kgo.Client, q Query) (*Audit, error) {
+	cluster, err := metadataOf(ctx, client)
+	if err != nil {
+		return nil, fmt.Errorf("compare the events with the logs: %w", err)
+	}
+	wanted := func(name string) bool { return (q.Topic == "" || name == q.Topic) && cluster.Topics.Has(name) }
+	// The ends come before the events, so that the events cover them while a producer is still writing.
+	ends, endsErr := endsOf(ctx, client, slices.DeleteFunc(cluster.Topics.Names(), func(name string) bool {
+		return !wanted(name) || cluster.Topics[name].IsInternal
+	}))
+	all, missing, err := q.Events(ctx)
+	if err != nil {
+		return nil, err
+	}
+	outages := findOutages(ctx, client, cluster, all)
+	ctx, cancel := context.WithTimeout(ctx, compareTime)
+	defer cancel()
+	a := audit(all, wanted, func(writes []*write) error { return readWrites(ctx, client, cluster.Topics[writes[0].Topic], writes) })
+	a.outages = outages
+	a.findGaps(ends, endsErr)
+	a.Gaps = append(a.Gaps, missing...)
+	return a, nil
+}
+
+func endsOf(ctx context.Context, client *kgo.Client, topics []string) (kadm.ListedOffsets, error) {
+	if len(topics) == 0 {
+		return nil, nil // kadm would list all topics
+	}
+	ctx, cancel := context.WithTimeout(ctx, compareTime)
+	defer cancel()
+	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topics...)
+	return ends, cmp.Or(err, ends.Error())
+}
+
+// notes returns sentences on the writes that were not compared with the logs.
+func (a *Audit) notes() (notes []string) {
+	if len(a.Gaps) > 0 {
+		notes = append(notes, "Duplicated or lost records may have been missed: "+strings.Join(a.Gaps, "; ")+".")
+	}
+	for _, topic := range slices.Sorted(maps.Keys(a.Unchecked)) {
+		notes = append(notes, "Not all records of "+topic+" were compared: "+a.Unchecked[topic]+".")
+	}
+	return notes
+}
+
+// findGaps sets a.Gaps. A log with records whose writes are not among the events shows a restart, or that events were discarded.
+func (a *Audit) findGaps(ends kadm.ListedOffsets, err error) {
+	if len(a.Unchecked) > 0 {
+		a.Gaps = append(a.Gaps, "not all records were compared")
+	}
+	covered := map[string]int64{} // the offset before which each write has its event, by partition
+	for i := range a.all {
+		if e := &a.all[i]; (e.Kind == event.Append || e.Kind == event.Marker) && e.Offset >= 0 && e.Offset <= covered[e.Place()] {
+			covered[e.Place()] = e.LastOffset + 1
+		}
+	}
+	if err != nil {
+		a.Gaps = append(a.Gaps, "some logs cannot be read: "+err.Error())
+	}
+	var names []string
+	ends.Each(func(end kadm.ListedOffset) {
+		if name := fmt.Sprintf("%s-%d", end.Topic, end.Partition); end.Offset > covered[name] {
+			names = append(names, fmt.Sprintf("%s@%d", name, covered[name]))
+		}
+	})
+	if slices.Sort(names); len(names) > 0 {
+		a.Gaps = append(a.Gaps, "the events do not cover all writes, for example not "+names[0])
+	}
+}
+
+// check sets s.audit to the audit of its topic.
+func (s *Stretch) check(ctx context.Context, client *kgo.Client, all []event.Event) {
+	ctx, cancel := context.WithTimeout(ctx, answerTime/2)
+	defer cancel()
+	s.audit = audit(all, func(name string) bool { return name == s.topic }, func(writes []*write) error {
+		if s.silent {
+			return kerr.LeaderNotAvailable
+		}
+		return readWrites(ctx, client, s.detail, writes)
+	})
+}
+
+// audit checks the topics that satisfy wanted.
+func audit(all []event.Event, wanted func(topic string) bool, load loader) *Audit {
+	a := &Audit{all: all, requests: indexRequests(all), Unchecked: map[string]string{}}
+	writes := a.requests.writes(wanted)
+	attempts := map[string][]*attempt{}
+	for i := len(all) - 1; i >= 0; i-- {
+		for _, one := range attemptsOf(all, i) {
+			if len(attempts[one.Topic]) == maxAttempts {
+				a.Unchecked[one.Topic] = fmt.Sprintf("the limit of %d failed or repeated batches was reached", maxAttempts)
+			} else if wanted(one.Topic) {
+				attempts[one.Topic] = append(attempts[one.Topic], one)
+			}
+		}
+	}
+	topics := slices.AppendSeq(slices.Collect(maps.Keys(writes)), maps.Keys(attempts))
+	slices.Sort(topics)
+	for _, topic := range slices.Compact(topics) {
+		if err := loadSuspects(writes[topic], attempts[topic], load); err != nil {
+			a.Unchecked[topic] = err.Error()
+		}
+		a.settle(writes[topic], attempts[topic])
+		a.Copies = append(a.Copies, findCopies(all, writes[topic], attempts[topic])...)
+	}
+	return a
+}
+
+// settle finds the fates of the attempts of one topic, and adds them to a.
+func (a *Audit) settle(writes []*write, attempts []*attempt) {
+	places := map[uint64][]*write{}
+	for _, one := range attempts {
+		for _, digest := range one.digests {
+			places[digest] = nil
+		}
+	}
+	for _, w := range writes {
+		for _, r := range w.records {
+			if list, sought := places[r.digest]; sought {
+				places[r.digest] = append(list, w)
+			}
+		}
+	}
+	for _, one := range attempts {
+		if one.Kind == event.Duplicate {
+			one.compare(writes, places, a.requests.writeAt(one.at).doubt == "")
+		} else {
+			one.trace(a.all, writes, places)
+		}
+	}
+	a.attempts = append(a.attempts, attempts...)
+}
+
+// suspects returns the writes of a topic that can be an original or a copy, or contain the records of an attempt.
+func suspects(writes []*write, attempts []*attempt) (found []*write) {
+	reconnected, held := map[string]bool{}, map[string]int{} // by client id
+	until := map[string]int64{}
+	for _, w := range writes {
+		reconnected[w.Client] = reconnected[w.Client] || w.opens
+		if w.held >= 0 && w.ProducerID < 0 {
+			held[w.Client] = w.at + 1
+		}
+	}
+	repeats := map[int]bool{}
+	for _, w := range writes {
+		if w.doubt != "" || w.evidence >= 0 && w.ProducerID < 0 {
+			until[w.Client] = w.At + int64(retryTime)
+			repeats[w.evidence] = true
+		}
+		suspect := w.At < until[w.Client] || w.at < held[w.Client] || w.opens || w.closes && reconnected[w.Client] || repeats[w.at]
+		if !w.replaced && (suspect || slices.ContainsFunc(attempts, func(a *attempt) bool { return a.mayBeIn(w) })) {
+			found = append(found, w)
+		}
+	}
+	return found
+}
+
+// loadSuspects reads the newest suspects among the writes of a topic. It returns the first reason why some were not read.
+func loadSuspects(writes []*write, attempts []*attempt, load loader) (err error) {
+	partitions, records := map[int32][]*write{}, int64(0)
+	for _, w := range slices.Backward(suspects(writes, attempts)) {
+		if records += w.LastOffset - w.Offset + 1; records > maxAudited {
+			err = fmt.Errorf("the limit of %d records was reached", maxAudited)
+			break
+		}
+		partitions[w.Partition] = append(partitions[w.Partition], w)
+	}
+	for _, p := range slices.Sorted(maps.Keys(partitions)) {
+		slices.Reverse(partitions[p])
+		err = cmp.Or(err, load(partitions[p]))
+		if slices.ContainsFunc(partitions[p], func(w *write) bool { return w.doubt != "" && !w.isRead() }) {
+			err = cmp.Or(err, errors.New("records without a successful response were removed, or cannot be read yet"))
+		}
+	}
+	return err
+}
+
+// readWrites fetches the records of writes to one partition. It skips long ranges between them.
+func readWrites(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail, writes []*write) error {
+	buffers, size := &record.Buffers{MaxBytes: maxComparedBatch}, 0
+	take := func(b record.Batch) error {
+		size += b.Size()
+		for ; len(writes) > 0 && writes[0].Offset <= b.LastOffset(); writes = writes[1:] {
+			if w := writes[0]; w.Offset == b.BaseOffset() && w.LeaderEpoch == b.LeaderEpoch() && w.ProducerID == b.ProducerID() {
+				records, n, err := fingerprintsOf(b, buffers)
+				if err != nil {
+					return err
+				}
+				w.records = records
+				size += max(n-b.Size(), 0)
+			}
+		}
+		switch {
+		case size > maxComparedBytes:
+			return errTooMuch
+		case len(writes) == 0 || writes[0].Offset > b.LastOffset()+searchOffsets:
+			return errEnough
+		}
+		return ctx.Err()
+	}
+	for len(writes) > 0 {
+		_, err := logread.Batches(ctx, client, topic, writes[0].Partition, writes[0].Offset, take)
+		if errors.Is(err, kerr.OffsetOutOfRange) {
+			return nil // the log no longer has them
+		}
+		if !errors.Is(err, errEnough) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,41 @@
+// Package explain finds out why records are missing, duplicated, rejected or not visible.
+//
+// For oncelog why, Newest explains the newest problems from the events of oncelog brokers:
+//
+//	causes.go          has a row for each cause: its text and its advice
+//	refusal_causes.go  finds the cause of a rejected request; transactional_causes.go that of one in a transaction, and of a fence
+//	sent_problems.go   finds records that consumers were sent again or have skipped; sent_causes.go the reasons
+//	losses.go          finds records that a new leader does not have; majority.go partitions that cannot take records
+//	ledger.go          collects the writes, offsets and outcome of each transaction
+//	coverage.go        compares them with what readers were sent; partial.go finds transactions that lack records
+//	facts.go           finds the events that led to a problem
+//	summary.go         ranks and groups the problems for the text; recovered.go finds the errors that it only counts
+//
+// All views take copies and lost requests from an Audit, which compares the events with the logs:
+//
+//	audit.go           reads the records that the events give a reason to compare; audit_problems.go lists the results
+//	writes.go          finds what became of the response to each append
+//	copies.go          has the rule for "this is a copy"
+//	attempts.go        finds what became of batches that were dropped, rejected or taken for retries
+//	record_stored.go   says how often one record is stored; logs_view.go marks the batches in the page's view of logs
+//
+// For oncelog why orders:0@6 and for clicks on the page, Ask explains one record, event or request:
+//
+//	record_answer.go   a record, by its partition's log (stretch.go) and by events; deliveries.go its deliveries in share groups
+//	sent.go            to whom the record was sent
+//	event_answer.go    an event, or a request
+//	handler.go         serves the page
+//
+// For the page's view of records, RecordHistories returns the history of one record:
+//
+//	record_history.go  its writer and its transaction
+//	record_copies.go   finds the records with the same key and value; record_repeat.go explains why there are several
+//	record_groups.go   which groups have committed past it
+//
+// For oncelog txn explain, Tell returns the history of a transactional id:
+//
+//	evidence.go        queries any broker; state_records.go reads __transaction_state
+//	steps.go           converts the events to steps; next.go predicts what happens next
+//
+// open_transactions.go finds transactions that block readers.
+package explain

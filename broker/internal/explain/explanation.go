@@ -1,0 +1,170 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// A Problem is the kind of failure that an Explanation is about.
+type Problem string
+
+// The problems.
+const (
+	Refused    Problem = "refused"
+	Fenced     Problem = "fenced"
+	Duplicated Problem = "duplicated"
+	Lost       Problem = "lost"
+
+	Unavailable Problem = "unavailable" // partitions have no majority
+	Equal       Problem = "equal"       // records may be copies, but the events do not prove it
+	Unknown     Problem = "unknown"     // records may be lost
+)
+
+// An Explanation gives the reason why a request was rejected, a producer fenced, or a batch duplicated or lost.
+type Explanation struct {
+	Problem Problem      `json:"problem"`
+	Refused *event.Event `json:"refused,omitempty"` // the rejection
+	Fence   *event.Event `json:"fence,omitempty"`   // or the fencing event
+	Batch   *event.Event `json:"batch,omitempty"`   // or the event of the duplicated or lost batch
+	Range   *Range       `json:"range,omitempty"`   // or the offsets that were sent again or skipped
+	Stopped *Stopped     `json:"stopped,omitempty"` // or the partitions without a majority
+	Records string       `json:"records,omitempty"` // what became of the records of a rejected batch, in words
+	Error   string       `json:"error"`             // name of the error code; empty without a rejection
+	Cause   Cause        `json:"cause"`
+	Because []Fact       `json:"because"` // the events that led to it, oldest first
+	Do      string       `json:"do"`
+}
+
+// A Fact is an event that led to a problem.
+type Fact struct {
+	At    time.Time   `json:"at"`
+	Text  string      `json:"text"` // the event in words
+	Event event.Event `json:"event"`
+}
+
+// Newest returns explanations of the newest problems, at most limit, newest first. all holds the brokers' events,
+// oldest first; a is the result of Check for them, or nil; wanted filters by the problem's event. Rejections that
+// clients retry automatically are included only if there is no other problem.
+func Newest(all []event.Event, a *Audit, wanted func(*event.Event) bool, limit int) []Explanation {
+	if a == nil {
+		a = audit(all, func(string) bool { return true }, func([]*write) error { return nil })
+	}
+	serious := func(at int) bool { return !retried(all, at) && wanted(&all[at]) }
+	found := slices.Concat(refusals(all, serious, limit), Fences(all, wanted), a.duplicates(wanted, limit), Losses(all, wanted))
+	found = append(found, a.losses(wanted)...)
+	found = append(found, lostLetters(all, wanted, limit)...)
+	if len(found) == 0 {
+		found = Refusals(all, wanted, limit)
+	}
+	found = mostUrgent(append(found, a.unavailable(wanted)...), limit)
+	for i := range found {
+		if found[i].Refused != nil {
+			a.amend(&found[i])
+		}
+	}
+	return found
+}
+
+// mostUrgent sorts found and returns at most limit of it: partitions without a majority first, records that are only equal last,
+// and otherwise the newest first.
+func mostUrgent(found []Explanation, limit int) []Explanation {
+	rank := map[Problem]int{Unavailable: -1, Equal: 1}
+	slices.SortStableFunc(found, func(a, b Explanation) int {
+		if order := rank[a.Problem] - rank[b.Problem]; order != 0 || a.Stopped != nil {
+			return order
+		}
+		return cmp.Compare(b.event().At, a.event().At)
+	})
+	return found[:min(max(limit, 0), len(found))]
+}
+
+// event returns the event that x explains: the rejected request, the fencing, or the duplicated or lost batch.
+func (x *Explanation) event() *event.Event {
+	if x.Range != nil {
+		return &x.Range.subject
+	}
+	return cmp.Or(x.Refused, x.Fence, x.Batch)
+}
+
+// explanation returns the Explanation for the duplicated or lost batch p.e, with the cause's advice, and with the
+// events collected in p.shown as its evidence.
+func (p *past) explanation(problem Problem, cause Cause) Explanation {
+	batch := *p.e
+	return Explanation{Problem: problem, Batch: &batch, Cause: cause, Because: p.because(), Do: cause.Do()}
+}
+
+// Write writes the explanation to w as text. It escapes unprintable characters, because names and reasons come from clients.
+func (x *Explanation) Write(w io.Writer) error {
+	_, err := io.WriteString(w, x.text())
+	return err
+}
+
+func (x *Explanation) text() string {
+	var b strings.Builder
+	fmt.Fprintln(&b, protocol.Printable(x.title()))
+	writeLines(&b, "cause", string(x.Cause))
+	var because []string
+	if x.Range != nil {
+		because = append(because, x.Range.Text)
+	}
+	for _, f := range x.Because {
+		because = append(because, f.At.Format(clock)+" "+f.Text)
+	}
+	writeLines(&b, "because", because...)
+	writeLines(&b, "records", x.Records)
+	writeLines(&b, "do", x.Do)
+	return b.String()
+}
+
+// writeLines writes indented lines to b, the first with name as its label. It skips empty lines.
+func writeLines(b *strings.Builder, name string, lines ...string) {
+	for _, line := range lines {
+		if line != "" {
+			fmt.Fprintf(b, "  %-8s %s\n", name, protocol.Printable(line))
+			name = ""
+		}
+	}
+}
+
+// title returns the first line of the explanation: the time and what went wrong.
+func (x *Explanation) title() string {
+	if x.Stopped != nil {
+		return x.Stopped.title()
+	}
+	e := x.event()
+	text := time.Unix(0, e.At).UTC().Format(time.DateOnly+" "+clock) + "  "
+	switch {
+	case x.Range != nil:
+		return text + x.Range.title
+	case x.Problem == Refused, x.Problem == Fenced:
+		return text + e.String()
+	case x.Cause == NoDeadLetter:
+		return text + e.Place() + ": " + recordsAt(e, "has no dead letter", "have no dead letters")
+	case x.Problem == Unknown:
+		return text + fmt.Sprintf("%s: it is not known whether records of %s are stored", e.Place(), e.Who())
+	case x.Problem == Equal:
+		return text + e.Place() + ": " + recordsAt(e, "is equal to an earlier one", "are equal to earlier ones")
+	case x.Cause == ReusedID:
+		return text + fmt.Sprintf("%s: records of %s are lost: the broker took them for a retry, and acknowledged them", e.Place(), e.Who())
+	case e.Offset < 0:
+		return text + fmt.Sprintf("%s: records of %s are lost", e.Place(), e.Who())
+	case x.Problem == Duplicated:
+		return text + e.Place() + ": " + recordsAt(e, "is a duplicate", "are duplicates")
+	}
+	return text + e.Place() + ": " + recordsAt(e, "is lost", "are lost")
+}
+
+// recordsAt returns a phrase that names the offsets of an event, followed by is for one record or are for several.
+func recordsAt(e *event.Event, is, are string) string {
+	if e.LastOffset <= e.Offset {
+		return fmt.Sprintf("the record at offset %d %s", e.Offset, is)
+	}
+	return fmt.Sprintf("the records at %s %s", event.Offsets(e.Offset, e.LastOffset), are)
+}

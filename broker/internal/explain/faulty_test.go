@@ -1,0 +1,126 @@
+package explain_test
+
+import (
+	"context"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/explain"
+	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/memnet"
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// A rawProducer writes Produce requests without a producer id, and does not wait for their responses.
+type rawProducer struct {
+	*stage
+	dial        func(ctx context.Context, network, address string) (net.Conn, error)
+	address     string
+	conn        net.Conn
+	name        string
+	correlation int32
+	partition   int32
+	acks        int16
+	restamps    bool // as KafkaJS and kafka-go do
+	headers     []record.Header
+}
+
+// behindFaults returns a producer whose requests pass a proxy with the given rules, by default for Produce.
+func (s *stage) behindFaults(rules ...string) *rawProducer {
+	set, network := new(fault.Set), memnet.New()
+	set.Tell(s.ring)
+	p, err := proxy.Open(proxy.Config{
+		Upstream: []string{s.servers[0].Address()}, Dial: s.servers[0].Dial, Listen: "127.0.0.1:0", Listener: network.Listen, Faults: set,
+	})
+	s.must(err)
+	s.t.Cleanup(func() { s.must(p.Close()) })
+	client, err := kgo.NewClient(kgo.SeedBrokers(p.Address()), kgo.Dialer(network.Dial))
+	s.must(err)
+	defer client.Close()
+	_, err = kmsg.NewPtrMetadataRequest().RequestWith(s.t.Context(), client) // the proxy learns the brokers from it
+	s.must(err)
+	for _, text := range rules {
+		if !strings.Contains(text, "api=") {
+			text += " api=Produce"
+		}
+		rule, err := fault.Parse(text)
+		s.must(err)
+		_, err = set.Add(rule)
+		s.must(err)
+	}
+	return &rawProducer{stage: s, dial: network.Dial, address: p.AddressOf(1), name: "shop", acks: -1}
+}
+
+// play runs a script of words. "ab" sends a batch with the values a and b, "/" closes the connection, and "." waits five seconds.
+// The other signs change the following batches: ">" their partition, "@" their client id, "#" their headers, and "0" their acks.
+func (p *rawProducer) play(script string) {
+	for word := range strings.FieldsSeq(script + " . /") {
+		switch word {
+		case "/":
+			if p.conn != nil {
+				p.must(p.conn.Close())
+			}
+			p.conn = nil
+		case ".":
+			time.Sleep(5 * time.Second)
+		case ">":
+			p.partition++
+		case "@":
+			p.name += "-2"
+		case "#":
+			p.headers = append(p.headers, record.Header{Key: "id"})
+		case "0":
+			p.acks = 0
+		default:
+			p.write(word)
+		}
+		time.Sleep(150 * time.Millisecond)
+	}
+}
+
+func (p *rawProducer) write(values string) {
+	var err error
+	if p.conn == nil {
+		p.conn, err = p.dial(p.t.Context(), "tcp", p.address)
+		p.must(err)
+	}
+	builder := record.NewBuilder(record.BuilderOptions{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1})
+	for _, value := range []byte(values) {
+		r := record.Record{Timestamp: 1, Value: []byte{value}, Headers: p.headers}
+		if p.restamps {
+			r.Timestamp = time.Now().UnixMilli()
+		}
+		builder.Append(r)
+	}
+	r := &kmsg.ProduceRequest{Version: 9, Acks: p.acks, TimeoutMillis: 30_000, Topics: []kmsg.ProduceRequestTopic{
+		{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p.partition, Records: builder.Build()}}},
+	}}
+	p.correlation++
+	_, err = p.conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID(p.name)).AppendRequest(nil, r, p.correlation))
+	p.must(err)
+}
+
+// problems returns what oncelog why finds in the given events.
+func (s *stage) problems(all []event.Event) ([]explain.Explanation, *explain.Audit) {
+	s.t.Helper()
+	audit, err := explain.Check(s.t.Context(), s.client("asks"), queryOf(all))
+	s.must(err)
+	return explain.Newest(all, audit, func(e *event.Event) bool { return e.Client != "asks" }, 100), audit
+}
+
+// logs returns the partitions of the test topic as the view of logs gets them.
+func (s *stage) logs() []console.Partition {
+	options := []kgo.Opt{kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial)}
+	page := console.New(console.Config{Client: options, Events: s.ring, Copies: explain.MarkCopies(s.ring)})
+	defer page.Close()
+	state, err := page.State(s.t.Context())
+	s.must(err)
+	return state.Topics[len(state.Topics)-1].Partitions
+}

@@ -1,0 +1,179 @@
+package explain
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// An OpenTransaction is a transaction that is open on one partition. It hangs if no coordinator will end it (KIP-664).
+type OpenTransaction struct {
+	Topic            string    `json:"topic"`
+	Partition        int32     `json:"partition"`
+	ProducerID       int64     `json:"producer_id"`
+	ProducerEpoch    int16     `json:"producer_epoch"`
+	CoordinatorEpoch int32     `json:"coordinator_epoch"`
+	FirstOffset      int64     `json:"first_offset"`
+	LastWrite        time.Time `json:"last_write"`
+	// ID is its transactional id, or "" if no coordinator knows it, which means that it hangs.
+	ID string `json:"transactional_id,omitempty"`
+	// Began is its start time according to its coordinator, or zero if there is none.
+	Began time.Time `json:"began,omitzero"`
+}
+
+// OpenTransactions returns the transactions that are open on the given partitions, or on all partitions if on is empty,
+// each with its transactional id if a coordinator knows it.
+//
+// A transaction that no coordinator knows may have ended between the two requests, so its partition is queried again:
+// the coordinator forgets a partition only after its marker.
+func OpenTransactions(ctx context.Context, admin *kadm.Client, on kadm.TopicsSet) ([]OpenTransaction, error) {
+	open, err := listOpen(ctx, admin, on)
+	if err != nil || len(open) == 0 {
+		return open, err
+	}
+	if err := addCoordinatorInfo(ctx, admin, open); err != nil {
+		return nil, err
+	}
+	var unknown kadm.TopicsSet
+	for _, t := range open {
+		if t.ID == "" {
+			unknown.Add(t.Topic, t.Partition)
+		}
+	}
+	if len(unknown) == 0 {
+		return open, nil
+	}
+	still, err := listOpen(ctx, admin, unknown)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(open, func(t OpenTransaction) bool { return t.ID == "" && !slices.ContainsFunc(still, t.same) }), nil
+}
+
+func (t OpenTransaction) same(o OpenTransaction) bool {
+	return t.Topic == o.Topic && t.Partition == o.Partition && t.ProducerID == o.ProducerID && t.FirstOffset == o.FirstOffset
+}
+
+// listOpen returns the open transactions on the given partitions, from DescribeProducers. It does not set ID and Began.
+func listOpen(ctx context.Context, admin *kadm.Client, on kadm.TopicsSet) ([]OpenTransaction, error) {
+	described, err := admin.DescribeProducers(ctx, on)
+	if err != nil {
+		return nil, err
+	}
+	open := []OpenTransaction{}
+	for _, p := range described.SortedPartitions() {
+		if p.Err != nil {
+			return nil, fmt.Errorf("%s-%d: %w", p.Topic, p.Partition, p.Err)
+		}
+		for _, producer := range p.ActiveProducers.Sorted() {
+			if producer.CurrentTxnStartOffset >= 0 {
+				open = append(open, OpenTransaction{
+					Topic: p.Topic, Partition: p.Partition, ProducerID: producer.ProducerID, ProducerEpoch: producer.ProducerEpoch,
+					CoordinatorEpoch: producer.CoordinatorEpoch, FirstOffset: producer.CurrentTxnStartOffset, LastWrite: time.UnixMilli(producer.LastTimestamp).UTC(),
+				})
+			}
+		}
+	}
+	return open, nil
+}
+
+// addCoordinatorInfo sets ID and Began in each of the open transactions that a coordinator knows.
+func addCoordinatorInfo(ctx context.Context, admin *kadm.Client, open []OpenTransaction) error {
+	producers := map[int64]bool{}
+	for _, t := range open {
+		producers[t.ProducerID] = true
+	}
+	listed, err := admin.ListTransactions(ctx, slices.Sorted(maps.Keys(producers)), nil)
+	if err != nil || len(listed) == 0 {
+		return err // with no ids, kadm would describe all transactions
+	}
+	known, err := admin.DescribeTransactions(ctx, listed.TransactionalIDs()...)
+	if err != nil {
+		return err
+	}
+	for i := range open {
+		t := &open[i]
+		for _, k := range known {
+			if k.Err == nil && k.ProducerID == t.ProducerID && k.Topics.Lookup(t.Topic, t.Partition) {
+				t.ID, t.Began = k.TxnID, time.UnixMilli(k.StartTimestamp).UTC()
+			}
+		}
+	}
+	return nil
+}
+
+// Hangs returns the reason why the transaction will not end by itself, or "" if it will. longest is the maximum timeout
+// that a producer may have.
+func (t OpenTransaction) Hangs(now time.Time, longest time.Duration) string {
+	switch {
+	case t.ID == "":
+		return "no coordinator has it"
+	case now.Sub(t.Began) > longest:
+		return fmt.Sprintf("%s has kept it open longer than any timeout", t.ID)
+	}
+	return ""
+}
+
+// Abort writes an abort marker for the transaction to its partition only, as its coordinator would.
+func (t OpenTransaction) Abort(ctx context.Context, admin *kadm.Client) error {
+	var at kadm.TopicsSet
+	at.Add(t.Topic, t.Partition)
+	results, err := admin.WriteTxnMarkers(ctx, kadm.TxnMarkers{
+		ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, Topics: at,
+		CoordinatorEpoch: max(0, t.CoordinatorEpoch), // -1 means that no marker was ever written there
+	})
+	if err != nil {
+		return err
+	}
+	result, ok := results[t.ProducerID].Topics[t.Topic].Partitions[t.Partition]
+	if !ok {
+		return fmt.Errorf("%s-%d: the broker's answer does not include it", t.Topic, t.Partition)
+	}
+	return result.Err
+}
+
+// blocker returns a clause, which begins with article, on the open transaction at the last stable offset. It adds advice if an
+// event has its transactional id.
+func (n *recordNarrator) blocker(article string) string {
+	at := lastBefore(n.all, len(n.all), func(e *event.Event) bool {
+		return e.Kind == event.Append && e.Offset == n.LastStable && e.Topic == n.topic && e.Partition == n.partition
+	})
+	if at < 0 || n.all[at].TransactionalID == "" {
+		return fmt.Sprintf("%s transaction is open at offset %d", article, n.LastStable)
+	}
+	id := n.all[at].TransactionalID
+	n.advise(howToEnd(id))
+	return fmt.Sprintf("%s transaction of %s is open at offset %d", article, id, n.LastStable)
+}
+
+func howToEnd(id string) string {
+	return fmt.Sprintf("oncelog txn explain %[1]s shows when the transaction times out, and oncelog txn abort %[1]s ends it now", quote(id))
+}
+
+// OldestOpen returns a printable line on the oldest open transaction in a topic, or in all topics if topic is empty.
+// It returns "" if there is none.
+func OldestOpen(ctx context.Context, admin *kadm.Client, topic string) (string, error) {
+	topics, err := admin.ListTopics(ctx)
+	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool { return topic != "" && name != topic })
+	if err != nil || len(topics) == 0 {
+		return "", err
+	}
+	open, err := OpenTransactions(ctx, admin, topics.TopicsSet())
+	if err != nil || len(open) == 0 {
+		return "", err
+	}
+	t := slices.MinFunc(open, func(a, b OpenTransaction) int { return a.Began.Compare(b.Began) })
+	which, do := fmt.Sprintf("that of %s, since %s", t.ID, timeAt(t.Began)), howToEnd(t.ID)
+	if t.ID == "" {
+		which, do = "one that no coordinator knows", "run oncelog txn find-hanging"
+	}
+	return protocol.Printable(fmt.Sprintf("The oldest open transaction is %s. In %s-%d, read_committed consumers get no record "+
+		"from offset %d on, even if it is committed; %s.", which, t.Topic, t.Partition, t.FirstOffset, do)), nil
+}

@@ -1,0 +1,240 @@
+package explain
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// The problems of consumers.
+const (
+	Redelivered Problem = "sent-again"
+	Skipped     Problem = "skipped"
+)
+
+// maxEmptyRanges limits how many ranges are read from the log only to find that they hold no record.
+const maxEmptyRanges = 1000
+
+// A Range holds offsets that a reader was sent again or has skipped, or that do not match their transactions.
+type Range struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	First     int64  `json:"first"`
+	Last      int64  `json:"last"`
+	Group     string `json:"group,omitempty"`
+	Client    string `json:"client,omitempty"`
+	Text      string `json:"text"` // what has happened
+
+	TransactionalID string `json:"txid,omitempty"`
+
+	title   string
+	subject event.Event // its time and names, for sorting and filters
+}
+
+// A candidate is a finding whose offsets may turn out to hold no record, as those of a transaction's marker.
+type candidate struct {
+	readers.Finding
+	problem Problem
+	reader  *readers.Reader
+	in      *readership
+	subject event.Event
+	why     reason // of a mismatch; others are explained only if they are listed
+}
+
+// ReadingProblems explains the newest ranges, at most limit, that readers were sent again or have skipped. topic
+// selects one topic, unless it is empty. unknown has a sentence for each part that could not be checked.
+func ReadingProblems(
+	ctx context.Context, client *kgo.Client, topic string, all []event.Event, wanted func(*event.Event) bool, limit int,
+) (found []Explanation, unknown []string) {
+	const notKnown = "Which records consumers were sent again or have skipped is not known: %v."
+	topics, err := kadm.NewClient(client).ListTopics(ctx)
+	if err != nil {
+		return nil, []string{fmt.Sprintf(notKnown, err)}
+	}
+	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool { return topic != "" && name != topic })
+	histories := readFetchHistories(ctx, client, topics.Names()...)
+	if histories.err != nil {
+		return nil, []string{fmt.Sprintf(notKnown, histories.err)}
+	}
+	candidates, unknown := histories.candidates(all, wanted)
+	slices.SortStableFunc(candidates, func(a, b *candidate) int { return cmp.Compare(b.subject.At, a.subject.At) })
+	checking, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	for i, c := range candidates {
+		if len(found) >= limit {
+			break
+		}
+		if i-len(found) == maxEmptyRanges {
+			return found, append(unknown, "Older ranges that consumers were sent again or have skipped were not checked.")
+		}
+		if err := c.trim(checking, client, topics[c.in.topic]); err != nil {
+			unknown = append(unknown, fmt.Sprintf("The offsets of %s may hold only markers: %v.", c.subject.Place(), err))
+		}
+		if c.First < c.End {
+			found = append(found, c.explain())
+		}
+	}
+	return found, unknown
+}
+
+// candidates returns the findings of all partitions that satisfy wanted, and sentences about those that may be missing.
+func (h fetchHistories) candidates(all []event.Event, wanted func(*event.Event) bool) (found []*candidate, unknown []string) {
+	gaps := map[string][]string{} // topics, by the reason
+	ledgers := map[int]*ledger{}  // by the number of events, which is lower for a topic that was created again
+	var coverages []*coverage
+	for _, topic := range slices.Sorted(maps.Keys(h.topics)) {
+		missing := h.topics[topic].Missing
+		for _, partition := range slices.Sorted(maps.Keys(h.topics[topic].Partitions)) {
+			p := h.of(topic, partition, sinceCreated(all, topic, partition))
+			for _, reader := range p.readers {
+				p.cached = ledgers[len(p.all)]
+				ledgers[len(p.all)] = p.loadLedger()
+				found = append(found, p.candidates(reader)...)
+				coverages = append(coverages, &coverage{readership: p, ledger: p.cached, reader: reader, input: p.inputFor(reader.Group)})
+				if len(reader.Possible) > 0 {
+					client := reader.Possible[0].Client
+					missing = cmp.Or(missing, "the fetches of the client id "+client+" do not show their group. Give each consumer its own client.id")
+				}
+			}
+		}
+		if missing != "" {
+			gaps[missing] = append(gaps[missing], topic)
+		}
+	}
+	rewinds := map[string][]*readers.Range{} // by group
+	for _, c := range found {
+		if c.problem == Redelivered {
+			rewinds[c.reader.Group] = append(rewinds[c.reader.Group], c.After)
+		}
+	}
+	for _, c := range coverages {
+		c.rewinds = rewinds[c.reader.Group]
+		found = append(found, c.mismatches()...)
+	}
+	return slices.DeleteFunc(found, func(c *candidate) bool { return !wanted(&c.subject) }), describeGaps(gaps)
+}
+
+// describeGaps returns a sentence for each reason why the history of some topics is not complete.
+func describeGaps(gaps map[string][]string) (unknown []string) {
+	for _, why := range slices.Sorted(maps.Keys(gaps)) {
+		names := strings.Join(gaps[why][:min(len(gaps[why]), 3)], ", ")
+		if more := len(gaps[why]) - 3; more > 0 {
+			names += fmt.Sprintf(" and %d more", more)
+		}
+		unknown = append(unknown, fmt.Sprintf("For some records of %s, it is not known whether they were sent again or skipped: %s.", names, why))
+	}
+	return unknown
+}
+
+// loadLedger returns the ledger of p.all, and builds it on first use.
+func (p *readership) loadLedger() *ledger {
+	if p.cached == nil {
+		p.cached = newLedger(p.all)
+	}
+	return p.cached
+}
+
+func (p *readership) inputFor(group string) input {
+	return input{group, partitionID{p.topic, p.partition}}
+}
+
+func (p *readership) candidate(problem Problem, f readers.Finding, reader *readers.Reader, at int64) *candidate {
+	e := event.Of(event.Reader)
+	e.Topic, e.Partition = p.topic, p.partition
+	e.Group, e.Client = reader.Group, f.After.Client
+	e.At = at
+	return &candidate{Finding: f, problem: problem, reader: reader, in: p, subject: e}
+}
+
+func (p *readership) candidates(reader *readers.Reader) (found []*candidate) {
+	add := func(problem Problem, f readers.Finding, at int64) {
+		found = append(found, p.candidate(problem, f, reader, at))
+	}
+	for _, f := range reader.Repeats() {
+		add(Redelivered, f, max(f.Before.SentAt(f.First).From, f.After.SentAt(f.First).From))
+	}
+	if p.missing == "" {
+		for _, f := range reader.Skips() {
+			add(Skipped, f, f.After.Began.At)
+		}
+	}
+	return found
+}
+
+// trim advances c.First to the first record that the consumer would have got. Offsets that were deleted stay, unless a
+// share group began after them.
+func (c *candidate) trim(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail) error {
+	if c.problem == AbortedSent {
+		return nil // its offsets are those of batches
+	}
+	first := c.End
+	ends, err := logread.Batches(ctx, client, topic, c.in.partition, c.First, func(b record.Batch) error {
+		if b.BaseOffset() < c.End && (b.IsControl() || b.Count() == 0) {
+			return nil
+		}
+		first = max(c.First, b.BaseOffset())
+		return errEnough
+	})
+	if err != nil && !errors.Is(err, errEnough) {
+		return err
+	}
+	if c.First < ends.LogStart && (c.Before != nil || !c.After.Share) {
+		return nil
+	}
+	c.First = max(first, ends.LogStart)
+	if hidesAborted := c.After.Committed || c.After.Share && c.problem == Skipped; !hidesAborted || c.First >= c.End {
+		return nil
+	}
+	ends, err = logread.Records(ctx, client, topic, c.in.partition, c.First, func(r *kgo.Record) error {
+		c.First = r.Offset
+		return errEnough
+	})
+	if err == nil {
+		c.First = max(c.First, ends.LastStable)
+	} else if !errors.Is(err, errEnough) {
+		return err
+	}
+	return nil
+}
+
+func (c *candidate) explain() Explanation {
+	e := c.subject
+	e.Offset, e.LastOffset = c.First, c.End-1
+	r := &Range{Topic: e.Topic, Partition: e.Partition, First: e.Offset, Last: e.LastOffset, Group: e.Group, Client: e.Client, subject: e}
+	why := c.why
+	r.TransactionalID, r.Text = e.TransactionalID, why.text
+	switch subject := e.Place() + ": " + recordsAt(&e, "was", "were"); c.problem {
+	case AbortedSent:
+		r.title = fmt.Sprintf("%s aborted, but sent to %s", subject, nameOf(c.reader))
+	case InputPassed:
+		r.title = fmt.Sprintf("%s not fetched again after an abort, and %s has moved on", subject, nameOf(c.reader))
+	case InputRepeated:
+		r.title = fmt.Sprintf("%s covered by two committed transactions of %s", subject, nameOf(c.reader))
+	case Skipped:
+		why = c.in.whySkipped(c.Finding)
+		r.title = fmt.Sprintf("%s never sent to %s", subject, nameOf(c.reader))
+		r.Text = why.text
+	default:
+		why = c.in.whyRepeated(c.Finding)
+		r.title = fmt.Sprintf("%s sent to %s again", subject, nameOf(c.reader))
+		r.Text = fmt.Sprintf("offset %d was sent to %s %s, and to %s %s",
+			c.First, clientOf(c.Before), sentTime(c.Before, c.First), clientOf(c.After), sentTime(c.After, c.First))
+		if why.text != "" {
+			r.Text += ": " + why.text
+		}
+	}
+	evidence := past{all: c.in.all, shown: why.events}
+	return Explanation{Problem: c.problem, Range: r, Cause: why.cause, Because: evidence.because(), Do: why.do}
+}

@@ -1,0 +1,182 @@
+package explain
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// A Summary explains at most maxRejections requests with one error code, and maxRanges problems of consumers.
+const maxRejections, maxRanges = 500, 5000
+
+// A Summary holds all problems for a person to read.
+type Summary struct {
+	Entries   [][]Explanation // the worst first; each holds the problems with one cause, the newest first
+	Recovered map[string]int  // the number of errors from which clients recovered, by name
+	Unknown   []string        // a sentence for each part that could not be checked
+	Present   []string        // printable lines on what groups and readers are waiting for now
+	Since     time.Time       // from when on the writes are known; zero if no event shows one
+}
+
+// summarize ranks and groups the results of Newest and ReadingProblems, whose arguments it takes.
+func summarize(ctx context.Context, client *kgo.Client, topic string, a *Audit, wanted func(*event.Event) bool) *Summary {
+	reading, unknown := ReadingProblems(ctx, client, topic, a.all, wanted, maxRanges)
+	if len(reading) >= maxRanges {
+		unknown = append(unknown, fmt.Sprintf("Only %d problems of consumers were checked.", maxRanges))
+	}
+	s := &Summary{Recovered: map[string]int{}, Unknown: slices.Compact(slices.Sorted(slices.Values(unknown)))}
+	omitted := s.omitRejections(a, wanted)
+	found := Newest(a.all, a, func(e *event.Event) bool { return wanted(e) && (e.Code == 0 || !omitted[*e]) }, math.MaxInt)
+	found = mostUrgent(append(found, reading...), math.MaxInt)
+	slices.SortStableFunc(found, func(x, y Explanation) int { return x.severity() - y.severity() })
+	entries := map[string]int{}
+	for _, x := range found {
+		key := fmt.Sprintln(x.severity(), x.Problem, x.Cause)
+		switch {
+		case x.Stopped != nil:
+			key = x.title()
+		case x.Cause == MissingPermission:
+			key = x.Do
+		case x.severity() == redelivery:
+			key = ""
+		}
+		if _, exists := entries[key]; !exists {
+			entries[key], s.Entries = len(s.Entries), append(s.Entries, nil)
+		}
+		s.Entries[entries[key]] = append(s.Entries[entries[key]], x)
+	}
+	return s
+}
+
+// omitRejections returns the rejections that get no entry, and accounts for them in s.Recovered or s.Unknown.
+func (s *Summary) omitRejections(a *Audit, wanted func(*event.Event) bool) map[event.Event]bool {
+	omitted, explained, later := map[event.Event]bool{}, map[int16]int{}, successesOf(a)
+	for _, at := range rejections(a.all) {
+		switch e := &a.all[at]; {
+		case !wanted(e):
+		case later.recovered(at):
+			omitted[*e] = true
+			s.Recovered[e.CodeName()]++
+		default:
+			explained[e.Code]++
+			omitted[*e] = explained[e.Code] > maxRejections
+			if explained[e.Code] == maxRejections+1 {
+				s.Unknown = append(s.Unknown, fmt.Sprintf("Only the newest %d errors with %s were checked.", maxRejections, e.CodeName()))
+			}
+		}
+	}
+	return omitted
+}
+
+// The severities of problems, the worst first.
+const (
+	certainLoss = iota
+	certainHarm
+	noProgress
+	possibleHarm
+	reportedError
+	redelivery
+	oftenIntended
+)
+
+func (x *Explanation) severity() int {
+	switch {
+	case x.Problem == Lost, x.Cause == DeletedUnread:
+		return certainLoss
+	case x.Problem == Unavailable:
+		return noProgress
+	case x.Problem == Equal, x.Cause == BeganLater:
+		return oftenIntended
+	case x.Problem == Unknown, x.Problem == Skipped, x.Problem == Refused && strings.HasPrefix(x.Records, "not stored"):
+		return possibleHarm
+	case x.Problem == InputPassed, x.Problem == InputRepeated, x.Cause == ResultsWithoutOffsets:
+		return possibleHarm
+	case x.Problem == Refused, x.Problem == Fenced, x.Cause == LastNotNext, x.Cause == MaybeLowOffset, x.Cause == CommitFailed:
+		return reportedError
+	case x.Problem == Redelivered:
+		return redelivery
+	}
+	return certainHarm
+}
+
+// Write writes the first limit entries to w, then the lines in s.Present, and last what it has left out.
+func (s *Summary) Write(w io.Writer, limit int) error {
+	var blocks []string
+	for _, entry := range s.Entries[:min(max(limit, 0), len(s.Entries))] {
+		blocks = append(blocks, entryText(entry))
+	}
+	lines := slices.Clone(s.Present)
+	if all := len(s.Entries); all > len(blocks) {
+		lines = append(lines, fmt.Sprintf("Not shown: %s. Use -n %d to see all.", protocol.Count(all-len(blocks), "more problem"), all))
+	}
+	total, names := 0, []string{}
+	for _, name := range slices.Sorted(maps.Keys(s.Recovered)) {
+		total, names = total+s.Recovered[name], append(names, fmt.Sprintf("%s (%d)", name, s.Recovered[name]))
+	}
+	if total > 0 {
+		lines = append(lines, fmt.Sprintf("Clients recovered from %s: %s.", protocol.Count(total, "error"), strings.Join(names, ", ")))
+	}
+	if len(lines) > 0 {
+		blocks = append(blocks, strings.Join(lines, "\n")+"\n")
+	}
+	_, err := io.WriteString(w, strings.Join(blocks, "\n"))
+	return err
+}
+
+// entryText explains the first problem of an entry, and counts all by whom they concern.
+func entryText(entry []Explanation) string {
+	const maxLines = 8
+	var b strings.Builder
+	first, advice := entry[0], []string{entry[0].Do}
+	first.Do = "" // it follows the count
+	b.WriteString(first.text())
+	if len(entry) > 1 {
+		counts := map[string]int{}
+		for _, x := range entry {
+			counts[x.concerns()]++
+			if len(advice) < maxLines && !slices.Contains(advice, x.Do) {
+				advice = append(advice, x.Do)
+			}
+		}
+		lines := []string{fmt.Sprintf("%d times since %s; the newest is shown above", len(entry), timeOf(entry[len(entry)-1].event()))}
+		for _, who := range slices.Sorted(maps.Keys(counts)) {
+			lines = append(lines, timesInWords(counts[who])+" for "+who)
+		}
+		if more := len(counts) - maxLines; more > 0 {
+			lines = append(lines[:1+maxLines], fmt.Sprintf("and %d more; select some with --topic, --group or --client", more))
+		}
+		writeLines(&b, "count", lines...)
+	}
+	writeLines(&b, "do", advice...)
+	if first.Problem == Redelivered {
+		writeLines(&b, "note", "sent does not mean processed: consumers fetch ahead, so the program may have got each record only once")
+	}
+	return b.String()
+}
+
+// concerns returns what distinguishes x from the other problems of its entry.
+func (x *Explanation) concerns() string {
+	e := x.event()
+	text := cmp.Or(e.TransactionalID, e.Who())
+	if e.Group != "" {
+		text = "group " + e.Group
+	}
+	if e.Topic != "" {
+		text += " in " + e.Topic
+	}
+	if x.severity() == redelivery {
+		text += ": " + string(x.Cause)
+	}
+	return text
+}
