@@ -125,7 +125,13 @@ func (h *Hit) emitEvent(outcome string, lasting bool) {
 	e.Lasting = lasting
 	e.Took = time.Since(h.At)
 	e.Action = h.Action
-	e.Digests = h.Digests
+	e.Forwarded = h.Forwarded
+	if h.Action != event.NoResponse {
+		e.Delivered = h.Delivered
+	}
+	if h.Forwarded != event.Delayed { // the broker gets a delayed request, and reports its records itself
+		e.Digests = h.Digests
+	}
 	e.Reason = fmt.Sprintf("rule %s: %s: %s", h.RuleID, h.Rule, outcome)
 	sink.Add(&e)
 }
@@ -134,5 +140,6 @@ func (h *Hit) emitEvent(outcome string, lasting bool) {
 // count as a hit. digests is as in a Hit.
 func (s *Set) Discarded(id string, request Event, digests string) {
 	h := Hit{At: time.Now(), RuleID: id, Rule: Rule{Act: Drop}, Act: Drop, Event: request, Digests: digests, set: s}
+	h.Forwarded, h.Delivered = event.Dropped, event.Dropped
 	h.emitEvent("dropped, because the fault had ended its connection", false)
 }

@@ -99,6 +99,8 @@ type Hit struct {
 	Digests string    `json:"-"`                // for the field of this name in its event
 	Action  string    `json:"-"`                // likewise
 
+	Forwarded, Delivered event.Transit `json:"-"` // for the fields of these names in its event
+
 	set  *Set
 	rule *activeRule
 	next chan struct{} // closed by Set.Next; nil until it lasts

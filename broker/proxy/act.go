@@ -21,6 +21,7 @@ import (
 // applied to the response. answered reports whether the request expects a response.
 func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Request, frame []byte, answered bool) error {
 	rule := e.hit.Rule
+	e.hit.Forwarded = event.Passed
 	if !answered {
 		e.hit.Action = event.NoResponse
 	}
@@ -32,7 +33,7 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 		return s.forward(ctx, e, frame, answered)
 	}
 	if rule.Act == fault.Drop || rule.Act == fault.Error && rule.At != "answer" {
-		e.hit.Digests = s.p.digestsOf(request)
+		e.hit.Forwarded, e.hit.Digests = event.Dropped, s.p.digestsOf(request)
 	}
 	switch rule.Act {
 	case fault.Drop:
@@ -54,6 +55,7 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 		if rule.Act == fault.Delay && rule.At == "answer" && answered {
 			return s.forward(ctx, e, frame, true)
 		}
+		e.hit.Forwarded, e.hit.Digests = event.Delayed, s.p.digestsOf(request)
 		return s.holdBack(ctx, e, frame, answered)
 	case fault.Duplicate:
 		return s.duplicate(ctx, e, frame, answered)
@@ -140,6 +142,10 @@ func delay(ctx context.Context, hit *fault.Hit) (outcome string, err error) {
 // disconnected notes that the connection of hit has ended before its fault, and returns that outcome.
 func disconnected(hit *fault.Hit) string {
 	hit.Action = cmp.Or(hit.Action, event.Disconnect)
+	hit.Delivered = event.Dropped
+	if hit.Forwarded == event.Delayed {
+		hit.Forwarded = event.Dropped
+	}
 	return "the connection ended first"
 }
 
@@ -220,6 +226,7 @@ func (s *session) sendDuplicate(e *exchange, answered bool) {
 				return
 			}
 		}
+		hit.Forwarded = event.Repeated
 		outcome, err := p.resend(e.request, frame, node, answered)
 		if err != nil {
 			hit.Miss(fmt.Sprint("not sent again: ", err))
@@ -278,6 +285,7 @@ func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Req
 		e.local, err = protocol.AppendResponse(nil, e.request.CorrelationID, response)
 	}
 	if err != nil {
+		e.hit.Forwarded, e.hit.Digests = event.Passed, ""
 		e.takeHit().Fail(err)
 		return s.forward(ctx, e, frame, true)
 	}
@@ -294,6 +302,7 @@ func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 		e.commit.End(commits.Failed)
 		s.notifyWatchers(e, e.local)
 		if e.hit != nil {
+			e.hit.Delivered = event.Replaced
 			e.hit.Done("answered " + wire.CodeName(e.hit.Rule.Code))
 		}
 		s.p.countResponse(e.event)
@@ -310,6 +319,7 @@ func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 // connection. If the rule has then=hang, it first blocks until ctx or the test ends, so that the client waits without a response.
 func (s *session) closeClient(ctx context.Context, e *exchange, outcome string) error {
 	hit := e.takeHit()
+	hit.Delivered = event.Dropped
 	if e.silent && hit.Act == fault.LoseAnswer {
 		hit.Miss(outcome + ": a request with acks=0 gets no response that could be lost")
 	} else {
@@ -369,6 +379,7 @@ func (s *session) forwardResponse(ctx context.Context, e *exchange) error {
 // applyResponseFault carries out the fault of e.hit on the broker's response frame, and sends the client whatever the
 // fault lets through.
 func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []byte) error {
+	e.hit.Delivered = event.Passed
 	if e.hit.Rule.Act.Apart() {
 		s.p.applyBrokerFault(ctx, e.takeHit())
 		_, err := s.client.Write(frame)
@@ -391,6 +402,7 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 			e.takeHit().Done(delayed) // the client has given up, which is an effect of the delay
 			return err
 		}
+		e.hit.Delivered = event.Delayed
 		outcome += ", which was " + delayed
 	case fault.Error:
 		outcome += ", which was made " + wire.CodeName(rule.Code)
@@ -399,6 +411,7 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 			_, err := s.client.Write(frame)
 			return err
 		}
+		e.hit.Delivered = event.Replaced
 		if frame, err = protocol.AppendResponse(nil, e.request.CorrelationID, response); err != nil {
 			return err
 		}

@@ -70,7 +70,8 @@ const (
 	// Fault: a fault rule fired: Rule, API, State (the rule's action), Outcome, Reason (the rule's text and the outcome),
 	// Code if it responds with an error, and the names from the request. Lasting is set if the fault continues until the
 	// rule ends or a user releases it; another event reports its end. Took is the time since the rule fired. Action is
-	// NoResponse, or Disconnect if the connection has ended before the fault.
+	// NoResponse, or Disconnect if the connection has ended before the fault. Forwarded and Delivered have the effect
+	// on the request and its response, whatever the rule's action is.
 	Fault
 	// Delivery: records of a share group changed state: Group, Topic, Partition, Offset to LastOffset, State ("acquired",
 	// "available", "acknowledged" or "archived"), Deliveries. Member holds or held the records, and Client is its client
@@ -117,6 +118,18 @@ const (
 
 // NoResponse is the action of a Fault event whose request is due no response: a Produce with acks=0.
 const NoResponse = "no-response"
+
+// A Transit is what became of a request or a response in a proxy. It is empty if there is no such message yet.
+type Transit string
+
+// The values of Forwarded and Delivered.
+const (
+	Passed   Transit = "yes"
+	Dropped  Transit = "no"       // it did not arrive whole
+	Delayed  Transit = "late"     // it was held back
+	Repeated Transit = "twice"    // the request was also sent on another connection
+	Replaced Transit = "replaced" // the client got the proxy's error as its response
+)
 
 // The states of a Reader event.
 const (
@@ -184,6 +197,9 @@ type Event struct {
 	Rule    string `json:"rule"`    // the id of a fault rule
 	Outcome string `json:"outcome"` // the effect of the fault
 	Lasting bool   `json:"lasting"`
+
+	Forwarded Transit `json:"forwarded"` // whether the proxy has forwarded the request that a fault hit
+	Delivered Transit `json:"delivered"` // whether it has delivered the response
 
 	// Digests identifies records that were not appended, in Duplicate, Refused and Fault events: see record.Batch.Digests. A Fault
 	// has TOPIC:PARTITION:DIGESTS for each batch of the request, with spaces between them.

@@ -60,6 +60,8 @@ func (e *Event) AppendJSON(dst []byte) []byte {
 	w.text("rule", e.Rule)
 	w.text("outcome", e.Outcome)
 	w.flag("lasting", e.Lasting)
+	w.text("forwarded", string(e.Forwarded))
+	w.text("delivered", string(e.Delivered))
 	w.text("digests", e.Digests)
 	w.text("from", e.From)
 	w.text("state", e.State)

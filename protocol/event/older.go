@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Upgrade fills in, in place, the fields that releases up to 2a4c054 reported only in the text of Reason. all must be
+// Upgrade fills in, in place, the fields that earlier releases reported only in texts. all must be
 // the events of one broker or cluster, oldest first. No other code may parse these texts.
 func Upgrade(all []Event) {
 	var members []string
@@ -18,6 +18,7 @@ func Upgrade(all []Event) {
 		switch e.Kind {
 		case Fault:
 			upgradeFault(e)
+			upgradeTransit(e)
 		case Group:
 			upgradeMember(e)
 			members = append(members, e.Member, e.Replaces)
@@ -80,6 +81,40 @@ func upgradeFault(e *Event) {
 	_, e.Outcome, _ = strings.Cut(rest, ": ")
 	e.Outcome = strings.Replace(e.Outcome, "answered NONE", "answered ok", 1)
 	e.Lasting = e.Outcome == "held"
+}
+
+// upgradeTransit sets Forwarded and Delivered of a Fault event of the releases up to 0feceaf4, from the rule's action and text.
+func upgradeTransit(e *Event) {
+	if e.Forwarded != "" || e.API < 0 {
+		return
+	}
+	atResponse := strings.Contains(e.Reason, " at=answer")
+	e.Forwarded = Passed
+	switch e.State {
+	case "drop":
+		e.Forwarded, e.Delivered = Dropped, Dropped
+	case "lose-answer", "close":
+		e.Delivered = Dropped
+	case "duplicate":
+		e.Forwarded, e.Delivered = Repeated, Passed
+	case "delay", "hold", "reorder":
+		if atResponse {
+			e.Delivered = Delayed
+		} else {
+			e.Forwarded = Delayed
+		}
+	case "error":
+		e.Delivered = Replaced
+		if !atResponse {
+			e.Forwarded = Dropped
+		}
+	}
+	switch e.Action {
+	case NoResponse:
+		e.Delivered = ""
+	case Disconnect:
+		e.Delivered = Dropped
+	}
 }
 
 // upgradeMember sets Member, Replaces and Assigned of an old Group event by parsing a Reason such as "member A takes

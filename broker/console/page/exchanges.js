@@ -4,7 +4,6 @@ import { partitionName } from './words.js'
 export const newest = 2000 // number of events examined
 const fetches = [1, 78] // Fetch, ShareFetch
 const memberIdRequired = 79 // part of every group join, not a failure
-const onTheWay = ['hold', 'delay', 'reorder'] // faults that hit a request before it reaches the broker
 const cutTime = 1000 // milliseconds after which the port of a cut connection may belong to a new one
 
 // exchangesOf returns the exchanges in events, oldest first.
@@ -34,7 +33,7 @@ const requestOf = Symbol('request')
 // begins reports whether an event warrants an exchange. Successful fetches do not, since consumers fetch constantly.
 const begins = e => e.kind === 'request' ? (!fetches.includes(e.api) || e.code) && e.code !== memberIdRequired : ['append', 'duplicate', 'refused', 'fault'].includes(e.kind)
 
-const cutsConnection = e => e.kind === 'fault' && ['lose-answer', 'close'].includes(e.state)
+const cutsConnection = e => e.delivered === 'no'
 const connectionOf = e => `${e.node}/${e.client_port}/${e.client}`
 
 // isBehind reports whether a request followed one whose response a fault has cut off. Responses are sent in order, so it gets none.
@@ -46,7 +45,7 @@ export const stores = x => x.events.filter(e => e.kind === 'append' || e.kind ==
 
 // acknowledgedBy returns those events of stores(x) whose success was reported to the client.
 function acknowledgedBy(x) {
-  const fails = (error, e) => error.code && error.kind === 'fault' || error.kind === 'refused' && partitionName(error) === partitionName(e)
+  const fails = (error, e) => error.delivered === 'replaced' || error.kind === 'refused' && partitionName(error) === partitionName(e)
   return x.responded && !x.answerLost ? stores(x).filter(e => !x.events.some(error => fails(error, e))) : []
 }
 
@@ -57,8 +56,8 @@ function finish(x, cuts) {
   x.at = x.events[0].at
   x.fault = fault?.reason
   x.principal = x.events.find(e => e.principal)?.principal // the event of a fault in transit has none
-  x.requestLost = fault?.state === 'drop'
-  x.held = fault && onTheWay.includes(fault.state) && x.events.every(e => e.kind === 'fault')
+  x.requestLost = x.events.some(e => e.forwarded === 'no' && !e.code)
+  x.held = fault?.forwarded === 'late' && x.events.every(e => e.forwarded === 'late')
   x.oneWay = x.events.some(e => e.action === 'no-response') // acks=0
   x.responded = !x.oneWay && x.events.some(e => e.kind === 'request' || e.code)
   const gone = x.events.some(e => cutsConnection(e) || e.kind !== 'delivery' && e.action === 'disconnect') || isBehind(x.events[0], cuts)
