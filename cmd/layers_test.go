@@ -76,7 +76,8 @@ var layers = map[string][]string{
 		[]string{"protocol", "broker/console", "broker/fault", "conformance", "broker/why", "cmd/oncelog/try/verdict"}),
 
 	// The analysis behind oncelog why.
-	"broker/internal/readers": {"protocol", "broker/logread"},
+	"broker/internal/history": {"protocol", "txn", "broker/fault", "broker/internal/history"},
+	"broker/internal/readers": {"protocol", "broker/logread", "broker/internal/history"},
 	"broker/internal/explain": {"protocol", "replication", "txn", "broker/await", "broker/console", "broker/fault", "broker/logread", "broker/internal"},
 
 	"broker/internal/deadletter": {"protocol/record", "log"},

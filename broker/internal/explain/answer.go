@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -29,11 +30,11 @@ func (a *Answer) Write(w io.Writer) error {
 	return err
 }
 
-// A narrator builds an Answer sentence by sentence. all holds the brokers' events, oldest first; it may be empty.
+// A narrator builds an Answer sentence by sentence. Its history may be empty.
 type narrator struct {
-	all  []event.Event
-	text []string
-	do   string
+	history *history.History
+	text    []string
+	do      string
 }
 
 // addf appends a formatted sentence to the answer.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/await"
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -71,6 +72,7 @@ func cutLast(s, sep string) (before, after string, found bool) {
 // Ask returns one answer for each question, in order, from the brokers' logs and their events. all holds the events,
 // oldest first, and may be empty. An answer that could not be found has its Error set.
 func Ask(ctx context.Context, client *kgo.Client, all []event.Event, questions []Question) []Answer {
+	h := history.New(all)
 	answers := make([]Answer, len(questions))
 	note := func(i int, a Answer, err error) {
 		a.About = questions[i].text
@@ -88,7 +90,7 @@ func Ask(ctx context.Context, client *kgo.Client, all []event.Event, questions [
 			text, _, err := (&await.Cluster{Client: client}).GroupStatus(ctx, q.group, "")
 			note(i, Answer{Text: text}, err)
 		default:
-			a, err := q.answerFromEvents(all)
+			a, err := q.answerFromEvents(h)
 			note(i, a, err)
 		}
 	}
@@ -109,15 +111,15 @@ func Ask(ctx context.Context, client *kgo.Client, all []event.Event, questions [
 			n++
 		}
 		first, last := &questions[records[0]], &questions[records[n-1]]
-		since := sinceCreated(all, first.topic, first.partition)
+		since := h.SinceCreated(partitionID(first.topic, first.partition))
 		stretch, err := ReadStretch(ctx, client, first.topic, first.partition, first.offset, last.offset)
-		if err != nil && len(since) > 0 && !errors.As(err, new(noSuchError)) {
+		if err != nil && !since.IsEmpty() && !errors.As(err, new(noSuchError)) {
 			stretch, err = stretchOfEvents(since, first.topic, first.partition), nil
 		}
 		readers := histories.of(first.topic, first.partition, since)
 		if err == nil {
 			if stretch.audit = audits[first.topic]; stretch.audit == nil {
-				stretch.check(ctx, client, all)
+				stretch.check(ctx, client, h)
 				audits[first.topic] = stretch.audit
 			}
 		}
@@ -152,39 +154,21 @@ func (q *Question) near(before *Question) bool {
 	return q.topic == before.topic && q.partition == before.partition && q.offset-before.offset <= searchOffsets
 }
 
-// sinceCreated returns the suffix of all that starts at the partition's latest re-creation, which drops the events of a
-// deleted topic with the same name. It detects a re-creation by an empty log whose leader epoch is no newer than that
-// of an earlier append.
-func sinceCreated(all []event.Event, topic string, partition int32) []event.Event {
-	created, wrote := 0, int32(-1)
-	for i := range all {
-		e := &all[i]
-		switch {
-		case e.Topic != topic || e.Partition != partition:
-		case e.Kind == event.Append:
-			wrote = max(wrote, e.LeaderEpoch)
-		case e.Kind == event.Advance && e.LogEndOffset == 0 && e.LeaderEpoch <= wrote:
-			created, wrote = i, -1
-		}
-	}
-	return all[created:]
-}
-
-// answerFromEvents answers a question about an event or a request from the events alone. It fails if all has none of
+// answerFromEvents answers a question about an event or a request from the events alone. It fails if h has none of
 // the question's events.
-func (q *Question) answerFromEvents(all []event.Event) (Answer, error) {
-	var at []int
+func (q *Question) answerFromEvents(h *history.History) (Answer, error) {
+	var events []*history.Event
 	for _, n := range q.events {
-		if i := slices.IndexFunc(all, func(e event.Event) bool { return e.N == n }); i >= 0 {
-			at = append(at, i)
+		if e := h.Numbered(n); e != nil {
+			events = append(events, e)
 		}
 	}
-	slices.Sort(at)
+	slices.SortFunc(events, (*history.Event).Compare)
 	switch {
-	case len(at) == 0:
+	case len(events) == 0:
 		return Answer{}, fmt.Errorf("the brokers do not have event %d", q.events[0])
 	case q.request:
-		return TellRequest(all, at), nil
+		return explainRequest(h, events), nil
 	}
-	return TellEvent(all, at[0]), nil
+	return explainEvent(h, events[0]), nil
 }

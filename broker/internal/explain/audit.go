@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -30,10 +30,11 @@ type Audit struct {
 	Unchecked map[string]string // why records that may be copies were not compared, by topic
 	Gaps      []string          // why the audit of Check may have missed problems
 
-	all      []event.Event
-	requests *requestIndex
+	history  *history.History
+	writes   map[string][]*write // by topic
 	attempts []*attempt
 	outages  []outage
+	repeated map[*history.Transaction]fate // of the records of transactions that a rejection has aborted
 }
 
 // A fingerprint is what the rule for copies needs of a record.
@@ -60,9 +61,6 @@ func fingerprintsOf(b record.Batch, buffers *record.Buffers) (all []fingerprint,
 	return all, size, nil
 }
 
-// isRead reports whether all records of w are known.
-func (w *write) isRead() bool { return int64(len(w.records)) > w.LastOffset-w.Offset }
-
 // A loader sets the records of writes to one partition, which are in the order of their offsets.
 type loader func(writes []*write) error
 
@@ -82,10 +80,13 @@ func Check(ctx context.Context, client *kgo.Client, q Query) (*Audit, error) {
 	if err != nil {
 		return nil, err
 	}
-	outages := findOutages(ctx, client, cluster, all)
+	h := history.New(all)
+	outages := findOutages(ctx, client, cluster, h)
 	ctx, cancel := context.WithTimeout(ctx, compareTime)
 	defer cancel()
-	a := audit(all, wanted, func(writes []*write) error { return readWrites(ctx, client, cluster.Topics[writes[0].Topic], writes) })
+	load := func(writes []*write) error { return readWrites(ctx, client, cluster.Topics[writes[0].Topic], writes) }
+	a := audit(h, wanted, load)
+	a.compareAborted(load)
 	a.outages = outages
 	a.findGaps(ends, endsErr)
 	a.Gaps = append(a.Gaps, missing...)
@@ -118,19 +119,13 @@ func (a *Audit) findGaps(ends kadm.ListedOffsets, err error) {
 	if len(a.Unchecked) > 0 {
 		a.Gaps = append(a.Gaps, "not all records were compared")
 	}
-	covered := map[string]int64{} // the offset before which each write has its event, by partition
-	for i := range a.all {
-		if e := &a.all[i]; (e.Kind == event.Append || e.Kind == event.Marker) && e.Offset >= 0 && e.Offset <= covered[e.Place()] {
-			covered[e.Place()] = e.LastOffset + 1
-		}
-	}
 	if err != nil {
 		a.Gaps = append(a.Gaps, "some logs cannot be read: "+err.Error())
 	}
 	var names []string
 	ends.Each(func(end kadm.ListedOffset) {
-		if name := fmt.Sprintf("%s-%d", end.Topic, end.Partition); end.Offset > covered[name] {
-			names = append(names, fmt.Sprintf("%s@%d", name, covered[name]))
+		if covered := a.history.Partition(partitionID(end.Topic, end.Partition)).CoveredEnd(); end.Offset > covered {
+			names = append(names, fmt.Sprintf("%s-%d@%d", end.Topic, end.Partition, covered))
 		}
 	})
 	if slices.Sort(names); len(names) > 0 {
@@ -139,10 +134,10 @@ func (a *Audit) findGaps(ends kadm.ListedOffsets, err error) {
 }
 
 // check sets s.audit to the audit of its topic.
-func (s *Stretch) check(ctx context.Context, client *kgo.Client, all []event.Event) {
+func (s *Stretch) check(ctx context.Context, client *kgo.Client, h *history.History) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime/2)
 	defer cancel()
-	s.audit = audit(all, func(name string) bool { return name == s.topic }, func(writes []*write) error {
+	s.audit = audit(h, func(name string) bool { return name == s.topic }, func(writes []*write) error {
 		if s.silent {
 			return kerr.LeaderNotAvailable
 		}
@@ -151,27 +146,24 @@ func (s *Stretch) check(ctx context.Context, client *kgo.Client, all []event.Eve
 }
 
 // audit checks the topics that satisfy wanted.
-func audit(all []event.Event, wanted func(topic string) bool, load loader) *Audit {
-	a := &Audit{all: all, requests: indexRequests(all), Unchecked: map[string]string{}}
-	writes := a.requests.writes(wanted)
+func audit(h *history.History, wanted func(topic string) bool, load loader) *Audit {
+	a := &Audit{history: h, writes: writesOf(h, wanted), Unchecked: map[string]string{}}
 	attempts := map[string][]*attempt{}
-	for i := len(all) - 1; i >= 0; i-- {
-		for _, one := range attemptsOf(all, i) {
-			if len(attempts[one.Topic]) == maxAttempts {
-				a.Unchecked[one.Topic] = fmt.Sprintf("the limit of %d failed or repeated batches was reached", maxAttempts)
-			} else if wanted(one.Topic) {
-				attempts[one.Topic] = append(attempts[one.Topic], one)
-			}
+	for _, one := range slices.Backward(h.Attempts) {
+		if len(attempts[one.Topic]) == maxAttempts {
+			a.Unchecked[one.Topic] = fmt.Sprintf("the limit of %d failed or repeated batches was reached", maxAttempts)
+		} else if wanted(one.Topic) {
+			attempts[one.Topic] = append(attempts[one.Topic], &attempt{Attempt: one})
 		}
 	}
-	topics := slices.AppendSeq(slices.Collect(maps.Keys(writes)), maps.Keys(attempts))
+	topics := slices.AppendSeq(slices.Collect(maps.Keys(a.writes)), maps.Keys(attempts))
 	slices.Sort(topics)
 	for _, topic := range slices.Compact(topics) {
-		if err := loadSuspects(writes[topic], attempts[topic], load); err != nil {
+		if err := loadSuspects(suspects(a.writes[topic], attempts[topic]), load); err != nil {
 			a.Unchecked[topic] = err.Error()
 		}
-		a.settle(writes[topic], attempts[topic])
-		a.Copies = append(a.Copies, findCopies(all, writes[topic], attempts[topic])...)
+		a.settle(a.writes[topic], attempts[topic])
+		a.Copies = append(a.Copies, findCopies(a.writes[topic], attempts[topic])...)
 	}
 	return a
 }
@@ -180,7 +172,7 @@ func audit(all []event.Event, wanted func(topic string) bool, load loader) *Audi
 func (a *Audit) settle(writes []*write, attempts []*attempt) {
 	places := map[uint64][]*write{}
 	for _, one := range attempts {
-		for _, digest := range one.digests {
+		for _, digest := range one.Records {
 			places[digest] = nil
 		}
 	}
@@ -192,10 +184,10 @@ func (a *Audit) settle(writes []*write, attempts []*attempt) {
 		}
 	}
 	for _, one := range attempts {
-		if one.Kind == event.Duplicate {
-			one.compare(writes, places, a.requests.writeAt(one.at).doubt == "")
+		if one.Result == history.TakenForRetry {
+			one.compare(writes, places)
 		} else {
-			one.trace(a.all, writes, places)
+			one.trace(a.history, writes, places)
 		}
 	}
 	a.attempts = append(a.attempts, attempts...)
@@ -203,32 +195,35 @@ func (a *Audit) settle(writes []*write, attempts []*attempt) {
 
 // suspects returns the writes of a topic that can be an original or a copy, or contain the records of an attempt.
 func suspects(writes []*write, attempts []*attempt) (found []*write) {
-	reconnected, held := map[string]bool{}, map[string]int{} // by client id
-	until := map[string]int64{}
+	reconnected, held := map[string]bool{}, map[string]*history.Event{} // by client id
 	for _, w := range writes {
-		reconnected[w.Client] = reconnected[w.Client] || w.opens
-		if w.held >= 0 && w.ProducerID < 0 {
-			held[w.Client] = w.at + 1
+		reconnected[w.Client] = reconnected[w.Client] || w.firstOnConnection
+		if w.Outcome().HeldBy != nil && !w.isIdempotent() {
+			held[w.Client] = w.Event
 		}
 	}
-	repeats := map[int]bool{}
+	retriesUntil, storedAgain := map[string]int64{}, map[*history.Batch]bool{}
 	for _, w := range writes {
-		if w.doubt != "" || w.evidence >= 0 && w.ProducerID < 0 {
-			until[w.Client] = w.At + int64(retryTime)
-			repeats[w.evidence] = true
+		if w.retryReason != "" || w.evidence != nil && !w.isIdempotent() {
+			retriesUntil[w.Client] = w.At + history.RetryTime
+			storedAgain[w.StoredAgain] = true
 		}
-		suspect := w.At < until[w.Client] || w.at < held[w.Client] || w.opens || w.closes && reconnected[w.Client] || repeats[w.at]
-		if !w.replaced && (suspect || slices.ContainsFunc(attempts, func(a *attempt) bool { return a.mayBeIn(w) })) {
+		mayBeRetry := w.At < retriesUntil[w.Client] || storedAgain[w.Batch] || !w.After(held[w.Client])
+		nearReconnect := w.firstOnConnection || w.lastOnConnection && reconnected[w.Client]
+		if w.replaced {
+			continue
+		}
+		if mayBeRetry || nearReconnect || slices.ContainsFunc(attempts, func(a *attempt) bool { return a.mayBeIn(w) }) {
 			found = append(found, w)
 		}
 	}
 	return found
 }
 
-// loadSuspects reads the newest suspects among the writes of a topic. It returns the first reason why some were not read.
-func loadSuspects(writes []*write, attempts []*attempt, load loader) (err error) {
+// loadSuspects reads the newest suspects of a topic. It returns the first reason why some were not read.
+func loadSuspects(suspects []*write, load loader) (err error) {
 	partitions, records := map[int32][]*write{}, int64(0)
-	for _, w := range slices.Backward(suspects(writes, attempts)) {
+	for _, w := range slices.Backward(suspects) {
 		if records += w.LastOffset - w.Offset + 1; records > maxAudited {
 			err = fmt.Errorf("the limit of %d records was reached", maxAudited)
 			break
@@ -238,7 +233,7 @@ func loadSuspects(writes []*write, attempts []*attempt, load loader) (err error)
 	for _, p := range slices.Sorted(maps.Keys(partitions)) {
 		slices.Reverse(partitions[p])
 		err = cmp.Or(err, load(partitions[p]))
-		if slices.ContainsFunc(partitions[p], func(w *write) bool { return w.doubt != "" && !w.isRead() }) {
+		if slices.ContainsFunc(partitions[p], func(w *write) bool { return w.retryReason != "" && !w.isRead() }) {
 			err = cmp.Or(err, errors.New("records without a successful response were removed, or cannot be read yet"))
 		}
 	}

@@ -4,37 +4,34 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // duplicates returns an explanation for each range of copies or of suspicious equal records whose write satisfies wanted.
 func (a *Audit) duplicates(wanted func(*event.Event) bool, limit int) (found []Explanation) {
-	newest := slices.SortedStableFunc(slices.Values(a.Copies), func(c, d Copy) int { return d.later - c.later })
+	newest := slices.SortedStableFunc(slices.Values(a.Copies), func(c, d Copy) int { return d.later.Compare(c.later) })
 	count := map[Problem]int{}
 	for _, c := range newest {
 		problem := Duplicated
 		if !c.proven() {
 			problem = Equal
 		}
-		if count[problem] == limit || !wanted(&a.all[c.later]) {
+		if count[problem] == limit || !wanted(c.later.Event) {
 			continue
 		}
 		count[problem]++
-		p := past{all: a.all, at: c.later, e: &a.all[c.later], shown: []int{c.earlier, c.later}}
-		if c.evidence >= 0 {
-			p.show(c.evidence)
-		}
-		x := p.explanation(problem, c.Cause)
+		x := aboutBatch(problem, c.Cause, c.later, c.earlier, c.later, c.evidence)
 		x.Batch.Offset, x.Batch.LastOffset = c.Second, c.Second+c.Count-1
-		x.Do = a.adviceFor(&c)
+		x.Do = c.advice()
 		found = append(found, x)
 	}
 	return found
 }
 
-// adviceFor returns the advice for a copy that the audit has found.
-func (a *Audit) adviceFor(c *Copy) string {
-	switch first, second := &a.all[c.earlier], &a.all[c.later]; {
+// advice returns the advice for a copy that the audit has found.
+func (c *Copy) advice() string {
+	switch first, second := c.earlier, c.later; {
 	case second.ProducerID < 0 || c.Cause == Forgotten:
 		return c.Cause.Do()
 	case first.TransactionalID != "":
@@ -52,18 +49,17 @@ func (a *Audit) adviceFor(c *Copy) string {
 func (a *Audit) losses(wanted func(*event.Event) bool) (found []Explanation) {
 	listed := map[string]bool{} // a client can send the same records many times in vain
 	for _, one := range a.attempts {
-		records, before := fmt.Sprintf("%q %q %x", one.Client, one.Topic, one.digests), len(found)
-		p := past{all: a.all, at: one.at, e: &one.Event, shown: []int{one.at}}
+		records, before := fmt.Sprintf("%q %q %x", one.Client, one.Topic, one.Records), len(found)
 		switch {
-		case one.fate == fateStored || !wanted(p.e):
-		case neverPassedOn(p.e) && one.digests != nil && listed[records]:
-		case one.isMistaken():
-			p.shown = []int{one.write} // the sentence of the event itself repeats the broker's mistake
-			found = append(found, p.explanation(Lost, ReusedID))
-		case neverPassedOn(p.e) && one.fate == fateMissing:
-			found = append(found, p.explanation(Lost, NeverArrived))
-		case neverPassedOn(p.e):
-			x := p.explanation(Unknown, NeverArrived)
+		case one.fate == fateStored || !wanted(one.Event.Event):
+		case one.isMistaken(): // the sentence of its own event repeats the broker's mistake
+			found = append(found, aboutBatch(Lost, ReusedID, one.Event, one.write))
+		case one.Result != history.Dropped: // the client got an error, which is explained as a rejection
+		case one.Records != nil && listed[records]:
+		case one.fate == fateMissing:
+			found = append(found, aboutBatch(Lost, NeverArrived, one.Event, one.Event))
+		default:
+			x := aboutBatch(Unknown, NeverArrived, one.Event, one.Event)
 			x.Do = "look for the records with oncelog find: the events and the log no longer show whether the client sent them again"
 			found = append(found, x)
 		}
@@ -73,43 +69,63 @@ func (a *Audit) losses(wanted func(*event.Event) bool) (found []Explanation) {
 }
 
 // isMistaken reports whether the broker took the batch for a retry, although it was none.
-func (a *attempt) isMistaken() bool { return a.Kind == event.Duplicate && a.fate == fateMissing }
+func (a *attempt) isMistaken() bool {
+	return a.Result == history.TakenForRetry && a.fate == fateMissing
+}
 
 // amend adds to the explanation of a rejected request what the logs and the cluster show: whether its records were stored by
 // another request, and whether a retry can succeed.
 func (a *Audit) amend(x *Explanation) {
+	r := x.rejection
 	if x.Cause == NotAdded || x.Cause == NothingOpen {
-		for _, t := range a.requests.transactions {
-			if cause, evidence := a.lateEnd(t); slices.ContainsFunc(evidence, func(i int) bool { return a.all[i] == *x.Refused }) {
+		for _, t := range a.history.Transactions {
+			if cause, evidence := lateEnd(t); slices.Contains(evidence, r.Event) {
 				x.Cause, x.Do = cause, cause.Do()
 			}
 		}
 	}
-	fates, write := map[fate]bool{}, -1
-	for _, one := range a.attempts {
-		if a.all[one.at] == *x.Refused {
-			fates[one.fate] = true
-			write = max(write, one.write)
+	stored := a.nameFate(x)
+	if r.Aborted != nil {
+		a.nameAborted(x, r.Aborted)
+	}
+	for _, o := range a.outages {
+		if !stored && o.explains(r) {
+			x.Cause, x.Do = NoMajority, o.advice()
 		}
 	}
-	switch {
+}
+
+// fatesOf returns the fates of the batches of a rejection, and the newest write that has stored any of them.
+func (a *Audit) fatesOf(r *history.Rejection) (fates map[fate]bool, write *history.Event) {
+	fates = map[fate]bool{}
+	for _, one := range a.attempts {
+		if !one.Is(r.Event) {
+			continue
+		}
+		fates[one.fate] = true
+		if one.write.After(write) {
+			write = one.write
+		}
+	}
+	return fates, write
+}
+
+// nameFate sets x.Records if the rejected request had records, and reports whether another request has stored them.
+func (a *Audit) nameFate(x *Explanation) (stored bool) {
+	switch fates, write := a.fatesOf(x.rejection); {
 	case fates[fateMissing]:
-		x.Records = "not stored: no other request of this client has stored all of them so far"
+		x.Records, x.mayBeLoss = "not stored: no other request of this client has stored all of them so far", true
 		if x.Cause == RepeatedLate {
 			x.Cause, x.Do = ReusedID, ReusedID.Do()
 		}
 	case fates[fateUnknown]:
 		x.Records = "it is not known whether another request has stored them"
 	case fates[fateStored]:
-		x.Records = "stored by another request, at " + timeOf(&a.all[write])
+		x.Records = "stored by another request, at " + timeOf(write.Event)
 		if x.Cause == Overtaken {
 			x.Do = "check whether the order of the records matters: later ones were stored first"
 		}
-		return
+		return true
 	}
-	for _, o := range a.outages {
-		if o.explains(x.Refused) {
-			x.Cause, x.Do = NoMajority, o.advice()
-		}
-	}
+	return false
 }

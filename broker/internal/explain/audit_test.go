@@ -116,7 +116,7 @@ func TestATruncationWithoutItsWrites(t *testing.T) {
 	e := event.Of(event.Truncate)
 	e.Topic, e.Partition = topic, 0
 	e.Offset, e.LastOffset = 4, 5
-	if got := explain.TellEvent([]event.Event{e}, 0).Text; !strings.Contains(got, "not known") {
+	if got := explain.AboutEvents([]event.Event{e})["event:0"].Text; !strings.Contains(got, "not known") {
 		t.Error(got)
 	}
 }
@@ -177,7 +177,7 @@ func TestARetryWithANewSequenceNumber(t *testing.T) {
 			p := s.init("shop", "")
 			s.must(s.send(p))
 			lost := s.events()[slices.IndexFunc(s.events(), func(e event.Event) bool { return e.Kind == event.Append })]
-			lost.Kind, lost.State = event.Fault, "lose-answer"
+			lost.Kind, lost.Forwarded, lost.Delivered = event.Fault, event.Passed, event.Dropped
 			s.ring.Relay(&lost)
 			delete(s.clients, "shop") // for a new connection
 			next := p

@@ -2,9 +2,8 @@ package explain
 
 import (
 	"slices"
-	"time"
 
-	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/broker/internal/history"
 )
 
 // This file has the rule for "this is a copy". A record is a copy of an earlier one if
@@ -15,12 +14,8 @@ import (
 // Each record without a response accounts for one copy at most. Batches, timestamps and partitions can differ: librdkafka builds
 // new batches for a retry, KafkaJS and kafka-go set new timestamps, and KafkaJS assigns records without a key to partitions again.
 
-const (
-	// retryTime is how long after a write its retry can come: librdkafka's message.timeout.ms, the longest default of the clients.
-	retryTime = 5 * time.Minute
-	// maxCandidates limits the equal records that are tried as the original of one record.
-	maxCandidates = 256
-)
+// maxCandidates limits the equal records that are tried as the original of one record.
+const maxCandidates = 256
 
 // A Copy is a range of records in one batch that repeats an earlier range of the topic.
 type Copy struct {
@@ -30,11 +25,11 @@ type Copy struct {
 	Count                     int64
 	Cause                     Cause
 
-	earlier, later, evidence int // indexes of the events of both writes and of the cause, or -1
+	earlier, later, evidence *history.Event // of both writes and of the cause; nil if they are not known
 }
 
-// A precedent is a record that a later one may repeat.
-type precedent struct {
+// An earlierRecord is a record that a later one may repeat.
+type earlierRecord struct {
 	*write
 	fingerprint
 	original recordPlace // its own place, unless it is a copy itself
@@ -47,34 +42,33 @@ type content struct {
 
 // A matcher applies the rule to the writes of one topic.
 type matcher struct {
-	all      []event.Event
-	doubted  map[content][]precedent // the records of writes with a doubt
-	others   map[content][]precedent
-	expected map[content]bool // the client had a known reason to send such a record again
-	found    []Copy
+	unconfirmed map[content][]earlierRecord // the records of writes with a reason for a retry
+	others      map[content][]earlierRecord
+	expected    map[content]bool // the client had a known reason to send such a record again
+	found       []Copy
 }
 
 // findCopies returns the copies among the writes of a topic. Those that are not proven are only known to be equal.
-func findCopies(all []event.Event, writes []*write, attempts []*attempt) []Copy {
-	m := matcher{all: all, doubted: map[content][]precedent{}, others: map[content][]precedent{}, expected: map[content]bool{}}
+func findCopies(writes []*write, attempts []*attempt) []Copy {
+	m := matcher{unconfirmed: map[content][]earlierRecord{}, others: map[content][]earlierRecord{}, expected: map[content]bool{}}
 	for _, a := range attempts {
-		for _, digest := range a.digests {
+		for _, digest := range a.Records {
 			m.expected[content{a.Client, digest}] = true
 		}
 	}
-	anyHeld := slices.ContainsFunc(writes, func(w *write) bool { return w.held >= 0 })
+	anyHeld := slices.ContainsFunc(writes, func(w *write) bool { return w.Outcome().HeldBy != nil })
 	for _, w := range writes {
-		var own []precedent
+		var own []earlierRecord
 		for _, r := range w.records {
-			own = append(own, precedent{w, r, m.match(w, r)})
+			own = append(own, earlierRecord{w, r, m.match(w, r)})
 		}
 		for _, c := range own {
 			switch key := (content{w.Client, c.digest}); {
-			case w.recognized && w.doubt != Forgotten:
-			case w.doubt != "":
-				m.doubted[key] = append(m.doubted[key], c)
+			case w.recognized && w.retryReason != Forgotten:
+			case w.retryReason != "":
+				m.unconfirmed[key] = append(m.unconfirmed[key], c)
 				m.expected[key] = true
-			case w.closes, w.ProducerID < 0 && (anyHeld || w.evidence >= 0):
+			case w.lastOnConnection, !w.isIdempotent() && (anyHeld || w.evidence != nil):
 				m.others[key] = append(m.others[key], c)
 			}
 		}
@@ -82,12 +76,12 @@ func findCopies(all []event.Event, writes []*write, attempts []*attempt) []Copy 
 	return m.found
 }
 
-// match notes the record r of w if it repeats a precedent, and returns the place of its original, or else its own.
+// match notes the record r of w if it repeats an earlier one, and returns the place of its original, or else its own.
 func (m *matcher) match(w *write, r fingerprint) recordPlace {
 	key, own := content{w.Client, r.digest}, recordPlace{w.Partition, r.offset}
-	for _, candidates := range []map[content][]precedent{m.doubted, m.others} {
+	for _, candidates := range []map[content][]earlierRecord{m.unconfirmed, m.others} {
 		list := candidates[key]
-		for len(list) > 0 && w.At-list[0].At > int64(retryTime) && list[0].doubt != Forgotten {
+		for len(list) > 0 && w.At-list[0].At > history.RetryTime && list[0].retryReason != Forgotten {
 			list = list[1:]
 			candidates[key] = list
 		}
@@ -98,7 +92,7 @@ func (m *matcher) match(w *write, r fingerprint) recordPlace {
 			}
 			copy(list[1:], list[:i])
 			candidates[key] = list[1:]
-			m.note(Copy{w.Topic, c.original.Partition, w.Partition, c.original.Offset, r.offset, 1, cause, c.at, w.at, evidence})
+			m.note(Copy{w.Topic, c.original.Partition, w.Partition, c.original.Offset, r.offset, 1, cause, c.Event, w.Event, evidence})
 			if cause == Reconnected || cause == Delayed {
 				return own
 			}
@@ -108,52 +102,53 @@ func (m *matcher) match(w *write, r fingerprint) recordPlace {
 	return own
 }
 
-// judge returns why the record r of w repeats the equal record c, and the index of the event that shows it. The cause is "" if
+// judge returns why the record r of w repeats the equal record c, and the event that shows it. The cause is "" if
 // nothing suggests a retry.
-func (m *matcher) judge(c precedent, w *write, r fingerprint) (cause Cause, evidence int) {
-	moved := connectionOf(c.Event) != connectionOf(w.Event)
+func (m *matcher) judge(c earlierRecord, w *write, r fingerprint) (cause Cause, evidence *history.Event) {
+	moved := c.Connection() != w.Connection()
 	switch {
-	case c.Principal != w.Principal && c.doubt != DeliveredTwice: // the proxy repeats a request with its own login
-	case c.Partition != w.Partition && r.keyed, sameRequest(c.Event, w.Event):
-	case c.doubt != "":
+	case c.Principal != w.Principal && c.retryReason != DeliveredTwice: // the proxy repeats a request with its own login
+	case c.Partition != w.Partition && r.keyed, c.SameRequest(w.Event): // a retry is another request, and a key keeps its partition
+	case c.retryReason != "":
 		if c.isRepeatedBy(w) {
-			return c.doubt, c.evidence
+			return c.retryReason, c.evidence
 		}
-	case w.ProducerID >= 0:
-	case moved && w.held >= 0 && m.overtook(c.write, w):
-		return GaveUp, w.held
-	case m.expected[content{w.Client, r.digest}]:
-	case !moved && c.evidence >= 0 && w.evidence >= 0 && holdsBack(&m.all[c.evidence]):
+	case w.isIdempotent():
+	case moved && c.overtook(w):
+		return GaveUp, w.Outcome().HeldBy
+	case m.expected[content{w.Client, r.digest}]: // it is the retry of another request
+	case !moved && w.evidence != nil && c.evidence.EndsDelay():
 		return Delayed, c.evidence
-	case !moved || c.until > w.at, c.Partition != w.Partition && c.evidence < 0:
-	case c.evidence >= 0 && c.timestamp == r.timestamp && r.timestamp >= 0: // the failure may have destroyed a response on its way
+	case !moved || c.until.After(w.Event): // the first connection went on working
+	case c.Partition != w.Partition && c.evidence == nil:
+	case c.evidence != nil && c.timestamp == r.timestamp && r.timestamp >= 0: // the failure may have destroyed a response on its way
 		return SentAgain, c.evidence
-	case c.closes && w.opens:
+	case c.lastOnConnection && w.firstOnConnection:
 		return Reconnected, c.evidence
 	}
-	return "", -1
+	return "", nil
 }
 
-// isRepeatedBy reports whether the doubt of w explains equal records in the write later.
+// isRepeatedBy reports whether the retry reason of w explains equal records in the write later.
 func (w *write) isRepeatedBy(later *write) bool {
-	moved := connectionOf(w.Event) != connectionOf(later.Event)
-	switch w.doubt {
+	moved := w.Connection() != later.Connection()
+	switch w.retryReason {
 	case Forgotten:
-		return sequenceOf(w.Event) == sequenceOf(later.Event)
+		return w.SameSequence(later.Event)
 	case CommitRepeated, Delayed:
-		return later.transaction != nil && later.transaction != w.transaction && later.transaction.committed
+		return later.Transaction != nil && later.Transaction != w.Transaction && later.Transaction.Committed
 	case DeliveredTwice:
 		return moved && w.Correlation == later.Correlation
 	case ErrorAfterAppend:
-		return later.at > w.evidence
+		return later.After(w.evidence)
 	}
 	return moved
 }
 
 // overtook reports whether w was stored while a fault held the write late back, whose connection was not used afterwards.
-func (m *matcher) overtook(w, late *write) bool {
-	fault := &m.all[late.held]
-	return w.At > fault.At-int64(fault.Took) && m.all[late.until].At-late.At <= moment
+func (w *write) overtook(late *write) bool {
+	fault := late.Outcome().HeldBy
+	return fault != nil && w.At > fault.Began() && late.until.At-late.At <= history.ResponseWindow
 }
 
 // note adds a copy of one record to the result, as a part of the newest range if it continues that.

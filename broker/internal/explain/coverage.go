@@ -1,19 +1,19 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 )
 
 // A coverage compares the offsets that one reader was sent with the transactions that wrote them, and with those that took them as input.
 type coverage struct {
 	*readership
-	*ledger
 	reader  *readers.Reader
-	input   input
 	rewinds []*readers.Range // the ranges of all partitions in which the group was sent records again
 	found   []*candidate
 }
@@ -21,27 +21,29 @@ type coverage struct {
 // mismatches returns the results of all comparisons.
 func (c *coverage) mismatches() []*candidate {
 	c.compareOutcomes()
-	if len(c.commits[c.input]) > 0 {
-		c.compareAborted()
-		c.compareCommitted()
+	commits := slices.DeleteFunc(slices.Clone(c.commits(c.reader.Group)), func(one *history.Commit) bool { return !one.TookEffect() })
+	if len(commits) > 0 {
+		c.compareAborted(commits)
+		c.compareCommitted(commits)
 	}
 	return c.found
 }
 
 // add notes that the offsets from first up to end, which the range r has sent, do not match the transaction t.
-func (c *coverage) add(problem Problem, first, end int64, r *readers.Range, t *transaction, why reason) {
-	at := max(c.all[slices.Max(why.events)].At, r.SentAt(max(first, r.First)).From)
+func (c *coverage) add(problem Problem, first, end int64, r *readers.Range, t *history.Transaction, why reason) {
+	at := max(slices.MaxFunc(why.events, (*history.Event).Compare).At, r.SentAt(max(first, r.First)).From)
 	one := c.candidate(problem, readers.Finding{First: first, End: end, Before: r, After: r}, c.reader, at)
-	one.subject.TransactionalID, one.subject.ProducerID, one.why = t.id, c.all[t.began].ProducerID, why
+	one.subject.TransactionalID, one.subject.ProducerID, one.why = t.ID, t.Begin.ProducerID, why
 	c.found = append(c.found, one)
 }
 
-// sentBy returns the reader's ranges that had sent offset before the event with the index at, oldest first.
-func (c *coverage) sentBy(offset int64, at int) []*readers.Range {
-	return slices.DeleteFunc(readers.Containing(c.reader.Ranges, offset), func(r *readers.Range) bool {
-		return r.SentAt(offset).From > c.all[at].At
-	})
+// sentBy returns the reader's ranges that had sent offset before e, oldest first.
+func (c *coverage) sentBy(offset int64, e *history.Event) []*readers.Range {
+	return slices.DeleteFunc(readers.Containing(c.reader.Ranges, offset), func(r *readers.Range) bool { return r.SentAt(offset).From > e.At })
 }
+
+// lacksFetchesAt reports whether fetches of the given time may be missing.
+func (c *coverage) lacksFetchesAt(at int64) bool { return c.missing != "" && at <= c.fetches.Since }
 
 // compareOutcomes finds the aborted records that were sent in response to read_uncommitted fetches.
 func (c *coverage) compareOutcomes() {
@@ -49,209 +51,206 @@ func (c *coverage) compareOutcomes() {
 	if c.reader.IsShare() {
 		do = "set the group's share.isolation.level=read_committed. That does not undo what workers have done with these records"
 	}
-	for _, t := range c.transactions {
-		if !t.aborted {
+	newest := map[*history.Transaction]*candidate{}
+	for _, b := range c.history.Partition(c.id()).Batches {
+		t := b.Transaction
+		if t == nil || !t.Aborted || b.TruncatedBy != nil {
 			continue
 		}
-		var last *candidate
-		for _, i := range t.writes {
-			e := &c.all[i]
-			for _, r := range c.reader.Ranges {
-				first, end := max(e.Offset, r.First), min(e.LastOffset+1, r.End)
-				switch {
-				case r.Committed || first >= end || !c.isHere(e) || c.replaced[i]:
-				case last != nil && last.First <= first && first <= last.End:
-					last.End = max(last.End, end)
-				default:
-					text := fmt.Sprintf("offset %d was sent to %s %s, and its transaction was aborted", first, clientOf(r), sentTime(r, first))
-					c.add(AbortedSent, first, end, r, t, reason{ReadUncommitted, text, do, []int{i, t.ended}})
-					last = c.found[len(c.found)-1]
-				}
+		for _, r := range c.reader.Ranges {
+			first, end := max(b.Offset, r.First), min(b.LastOffset+1, r.End)
+			switch last := newest[t]; {
+			case r.Committed || first >= end:
+			case last != nil && last.First <= first && first <= last.End:
+				last.End = max(last.End, end)
+			default:
+				text := fmt.Sprintf("offset %d was sent to %s %s, and its transaction was aborted", first, clientOf(r), sentTime(r, first))
+				c.add(AbortedSent, first, end, r, t, reason{ReadUncommitted, text, do, evidence{b.Event, t.End}})
+				newest[t] = history.Newest(c.found)
 			}
 		}
 	}
 }
 
 // compareAborted finds input that an aborted transaction covered, and that the group has passed without fetching it again.
-func (c *coverage) compareAborted() {
-	commits := slices.DeleteFunc(slices.Clone(c.commits[c.input]), func(i int) bool { return !c.tookEffect(i) })
-	settled := int64(-1) // earlier offsets have committed results, or are reported already
-	unsent := -1         // index of the newest commit of results without offsets, after which the input begins at an unknown offset
-	reported := -1       // index of the commit that passed the input of the newest finding
-	for _, t := range c.workOn(c.all, c.input) {
-		if t.committed {
-			if settled = max(settled, c.offsetIn(t)); len(t.offsets) == 0 {
-				unsent = t.ended
+// commits holds the group's commits that took effect.
+func (c *coverage) compareAborted(commits []*history.Commit) {
+	settled := int64(-1)        // earlier offsets have committed results, or are reported already
+	var unsent *history.Event   // the newest commit of results without offsets, after which the input begins at an unknown offset
+	var reported *history.Event // the commit that passed the input of the newest finding
+	for _, t := range c.workOf(c.reader.Group) {
+		if t.Committed {
+			if settled = max(settled, c.endOfInput(t)); len(t.Offsets) == 0 {
+				unsent = t.End
 			}
 		}
-		if !t.aborted || c.missing != "" && c.all[t.began].At <= c.history.Since {
+		if !t.Aborted || c.lacksFetchesAt(t.Begin.At) {
 			continue
 		}
-		next, _ := slices.BinarySearch(commits, t.began)
-		first, exact := settled, unsent < 0
-		if next > 0 {
-			first, exact = max(first, c.all[commits[next-1]].Offset), unsent < commits[next-1]
+		first, exact := settled, unsent == nil
+		if previous := history.Newest(history.Before(commits, t.Begin)); previous != nil {
+			first, exact = max(first, previous.Offset), unsent.Before(previous.Event)
 		}
-		end, passed := c.inputOf(t, first, commits[next:])
-		sends := c.sentBy(end-1, t.ended)
-		if passed < 0 || len(sends) == 0 {
+		end, passed := c.inputOf(t, first, history.After(commits, t.Begin))
+		source := history.Newest(c.sentBy(end-1, t.End))
+		if passed == nil || source == nil {
 			continue
 		}
-		source, by := sends[len(sends)-1], c.of[passed]
 		if first < 0 {
 			first = source.Origin().First
 		}
-		again := min(end, c.refetchedFrom(first, source, t, by))
-		rewound := len(t.offsets) == 0 && c.hasRewound(source.Member, t.began, passed)
-		included := len(t.offsets) == 0 && t.ended < reported && passed != reported // in the newest finding
-		if first >= again || !exact && again != end || rewound || included {
+		again := min(end, c.refetchedFrom(first, source, t, passed.Transaction))
+		if first >= again || !exact && again != end {
 			continue
 		}
-		if len(t.offsets) == 0 && passed == reported { // nothing shows where the input of one transaction ends and the next begins
+		switch {
+		case len(t.Offsets) > 0:
+		case c.hasRewound(source.Member, t.Begin, passed.Event): // its input was in another partition
+			continue
+		case passed.Is(reported): // nothing shows where the input of one transaction ends and the next begins
 			previous := len(c.found) - 1
 			first, c.found = c.found[previous].First, c.found[:previous]
+		case t.End.Before(reported): // the newest finding includes it
+			continue
 		}
 		c.add(InputPassed, first, again, source, t, c.whyPassed(t, passed))
-		settled, reported = again, passed
+		settled, reported = again, passed.Event
 	}
 }
 
 // refetchedFrom returns the lowest offset at which the group began to fetch records from first on, other than for the aborted
 // transaction t, whose input came from source. by is the transaction that has passed them, or nil.
-func (c *coverage) refetchedFrom(first int64, source *readers.Range, t, by *transaction) int64 {
+func (c *coverage) refetchedFrom(first int64, source *readers.Range, t, by *history.Transaction) int64 {
 	lowest := int64(math.MaxInt64)
 	for _, r := range slices.Concat(c.reader.Ranges, c.reader.Possible) {
-		byOther := by != nil && by.id != t.id && r.Member != source.Member
-		if r.End > first && (r.Began.At >= c.all[t.began].At || byOther) {
+		byOther := by != nil && by.ID != t.ID && r.Member != source.Member
+		if r.End > first && (r.Began.At >= t.Begin.At || byOther) {
 			lowest = min(lowest, r.First)
 		}
 	}
 	return lowest
 }
 
-// offsetIn returns the reader's offset in the transaction t, or -1.
-func (c *coverage) offsetIn(t *transaction) int64 {
-	for _, i := range slices.Backward(t.offsets) {
-		if e := &c.all[i]; e.Group == c.input.group && c.isHere(e) {
-			return e.Offset
-		}
+// endOfInput returns the reader's offset in the transaction t, or -1.
+func (c *coverage) endOfInput(t *history.Transaction) int64 {
+	if own := c.offsetIn(t, c.reader.Group); own != nil {
+		return own.Offset
 	}
 	return -1
 }
 
 // inputOf returns the end of the input of the aborted transaction t, which begins at first, and the first of the later commits that
-// passes it. passed is -1 if there is none, or if a transaction has made up for t by covering exactly the same input.
-func (c *coverage) inputOf(t *transaction, first int64, later []int) (end int64, passed int) {
-	end = c.offsetIn(t)
-	n := slices.IndexFunc(later, func(i int) bool { return c.all[i].Offset > first && c.all[i].Offset >= end })
-	if n < 0 {
-		return end, -1
+// passes it. passed is nil if there is none, or if a transaction has made up for t by covering exactly the same input.
+func (c *coverage) inputOf(t *history.Transaction, first int64, later []*history.Commit) (end int64, passed *history.Commit) {
+	end = c.endOfInput(t)
+	if passed = history.First(later, func(one *history.Commit) bool { return one.Offset > first && one.Offset >= end }); passed == nil {
+		return end, nil
 	}
-	by, offset := c.of[later[n]], c.all[later[n]].Offset
-	if by != nil && offset == end && (len(by.outputs) > 0 || len(t.outputs) == 0) {
-		return end, -1
+	by := passed.Transaction
+	if sameInput := by != nil && passed.Offset == end; sameInput && (len(by.Outputs) > 0 || len(t.Outputs) == 0) {
+		return end, nil
 	}
-	if len(t.offsets) == 0 && (by == nil || by.id == t.id) { // its input can be anything that had been sent
+	if len(t.Offsets) == 0 && (by == nil || by.ID == t.ID) { // its input can be anything that had been sent
 		for _, r := range c.reader.Ranges {
 			sent := r.End
 			for _, span := range r.Spans {
-				if span.From > c.all[t.ended].At {
+				if span.From > t.End.At {
 					sent = min(sent, span.First)
 				}
 			}
 			if sent > r.First {
-				end = max(end, min(sent, offset))
+				end = max(end, min(sent, passed.Offset))
 			}
 		}
 	}
-	return end, later[n]
+	return end, passed
 }
 
-// hasRewound reports whether a member went back in another partition between the events with the given indexes.
-func (c *coverage) hasRewound(member string, from, to int) bool {
+// hasRewound reports whether a member went back in another partition between two events.
+func (c *coverage) hasRewound(member string, from, to *history.Event) bool {
 	return slices.ContainsFunc(c.rewinds, func(r *readers.Range) bool {
-		return r.Member == member && c.all[from].At <= r.Began.At && r.Began.At <= c.all[to].At && !slices.Contains(c.reader.Ranges, r)
+		inTime := from.At <= r.Began.At && r.Began.At <= to.At
+		return r.Member == member && inTime && !slices.Contains(c.reader.Ranges, r)
 	})
 }
 
-func (c *coverage) whyPassed(t *transaction, passed int) reason {
-	why := reason{cause: NoSeekBack, events: []int{t.ended, passed}}
+func (c *coverage) whyPassed(t *history.Transaction, passed *history.Commit) reason {
+	why := reason{cause: NoSeekBack, events: evidence{t.End, passed.Event}}
 	why.do = "after an abort, seek back to the group's committed offsets. To process these records, use oncelog group seek"
-	why.text = fmt.Sprintf("the transaction of %s with their offset was aborted", t.id)
-	if len(t.offsets) == 0 {
-		why.text = fmt.Sprintf("a transaction of %s was aborted without offsets, so its input may be among them", c.nameOf(t))
+	why.text = fmt.Sprintf("the transaction of %s with their offset was aborted", t.ID)
+	if len(t.Offsets) == 0 {
+		why.text = fmt.Sprintf("a transaction of %s was aborted without offsets, so its input may be among them", c.producerOf(t))
 	}
 	why.text += fmt.Sprintf(". The group committed offset %d without fetching them again. "+
-		"The aborted results are missing, unless the program repeated the work from memory", c.all[passed].Offset)
-	if c.of[passed] == nil {
+		"The aborted results are missing, unless the program repeated the work from memory", passed.Offset)
+	if passed.Transaction == nil {
 		why.cause, why.do = CommittedOutside, offsetsInside+". Also, "+why.do
 	}
 	return why
 }
 
 // compareCommitted finds input that two committed transactions with results have covered.
-func (c *coverage) compareCommitted() {
-	var covered []int // the commits of such transactions that have reached a new offset
+func (c *coverage) compareCommitted(commits []*history.Commit) {
+	var covered []*history.Commit // of such transactions that have reached a new offset
 	position := int64(-1)
-	for _, i := range c.commits[c.input] {
-		if !c.tookEffect(i) {
-			continue
-		}
-		if t, n := c.of[i], len(covered); t != nil && len(t.outputs) > 0 {
-			if n > 0 && c.of[covered[n-1]] != t {
-				c.compareWith(covered, i, position)
+	for _, one := range commits {
+		if t, highest := one.Transaction, history.Newest(covered); t != nil && len(t.Outputs) > 0 {
+			if highest != nil && highest.Transaction != t {
+				c.compareWith(covered, one, position)
 			}
-			if n == 0 || c.all[i].Offset > c.all[covered[n-1]].Offset {
-				covered = append(covered, i)
+			if highest == nil || one.Offset > highest.Offset {
+				covered = append(covered, one)
 			}
 		}
-		position = c.all[i].Offset
+		position = one.Offset
 	}
 }
 
-// compareWith compares the commit with the index at, which found the group at position, with the earlier ones in covered.
+// compareWith compares the commit later, which found the group at position, with the earlier ones in covered.
 // A commit names only the end of its input, so the beginning is taken from the fetches and from the earlier commits.
-func (c *coverage) compareWith(covered []int, at int, position int64) {
-	e, t := &c.all[at], c.of[at]
-	n, _ := slices.BinarySearchFunc(covered, e.Offset, func(i int, offset int64) int { return int(c.all[i].Offset - offset) })
+func (c *coverage) compareWith(covered []*history.Commit, later *history.Commit, position int64) {
+	n, _ := slices.BinarySearchFunc(covered, later.Offset, func(o *history.Commit, offset int64) int { return cmp.Compare(o.Offset, offset) })
 	n = min(n, len(covered)-1)
-	earlier, other := &c.all[covered[n]], c.of[covered[n]]
-	end := min(e.Offset, earlier.Offset)
-	sends := c.sentBy(end-1, at)
+	earlier := covered[n]
+	t, other := later.Transaction, earlier.Transaction
+	end := min(later.Offset, earlier.Offset)
+	sends := c.sentBy(end-1, later.Event)
 	if len(sends) == 0 {
 		return
 	}
-	source := sends[len(sends)-1]
-	unfenced := other.id != t.id && min(e.Generation, earlier.Generation) < 0 && source.Member != sends[0].Member
+	source := history.Newest(sends)
+	unfenced := other.ID != t.ID && min(later.Generation, earlier.Generation) < 0 && source.Member != sends[0].Member
+	wentBack := unfenced || source.Began.At > earlier.At
 	continues := func(r *readers.Range) bool { return r.Origin() == source.Origin() }
-	resumed := slices.ContainsFunc(c.sentBy(end, at), func(r *readers.Range) bool {
+	resumed := slices.ContainsFunc(c.sentBy(end, later.Event), func(r *readers.Range) bool {
 		return r.First == end && r.Began.At >= earlier.At && !continues(r)
 	})
 	first, repeats := source.Origin().First, len(sends) > 1
 	switch {
-	case e.Offset == position: // programs also send the offsets of partitions without new records
-		repeats = !t.advances
-	case e.Offset > earlier.Offset && c.missing != "" && source.Began.At <= c.history.Since:
-		repeats = false // the fetch with which the group resumed may be among the missing events
-	case e.Offset > earlier.Offset:
-		wentOn := slices.ContainsFunc(readers.Containing(c.reader.Ranges, e.Offset-1), continues)
-		repeats = repeats && !resumed && wentOn && (unfenced || source.Began.At > earlier.At)
+	case later.Offset == position: // programs also send the offsets of partitions without new records
+		repeats = !t.Advances
+	case later.Offset <= earlier.Offset:
+	case resumed, c.lacksFetchesAt(source.Began.At): // the fetch with which the group resumed may be among the missing ones
+		repeats = false
+	default:
+		repeats = repeats && wentBack && slices.ContainsFunc(readers.Containing(c.reader.Ranges, later.Offset-1), continues)
 	}
 	if !repeats {
 		return
 	}
 	if n > 0 {
-		first = max(first, c.all[covered[n-1]].Offset)
+		first = max(first, covered[n-1].Offset)
 	}
-	why := reason{cause: Unexplained, events: []int{covered[n], other.ended, at, t.ended}}
+	why := reason{cause: Unexplained, events: evidence{earlier.Event, other.End, later.Event, t.End}}
 	why.do = "look for duplicates among the results. Resume at the group's committed offset, and " + repeatCommit
 	why.text = fmt.Sprintf("%s committed results with offset %d, and then %s with offset %d. The results were not compared",
-		other.id, earlier.Offset, t.id, e.Offset)
-	if resumed && e.Offset == position && !unfenced && source.Began.At <= earlier.At { // otherwise it went back before that offset
+		other.ID, earlier.Offset, t.ID, later.Offset)
+	switch reassigned := len(sends) > 1 && source.Reassigned && source.Member == sends[len(sends)-2].Member; {
+	case resumed && later.Offset == position && !wentBack:
 		first, end, why.cause, why.do = end, end+1, LastNotNext, LastNotNext.Do()
-	} else if unfenced {
+	case unfenced:
 		why.cause, why.do = NoGeneration, NoGeneration.Do()
-	} else if len(sends) > 1 && source.Reassigned && source.Member == sends[len(sends)-2].Member && source.Began.At < earlier.At {
+	case reassigned && source.Began.At < earlier.At:
 		why.cause, why.do = MaybeInFlight, MaybeInFlight.Do()+". Also "+why.do
 	}
 	c.add(InputRepeated, first, end, source, t, why)

@@ -3,6 +3,7 @@ package explain
 import (
 	"slices"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -14,23 +15,20 @@ const (
 
 // isLostLetter reports whether e shows that a share group archived records without writing them to its dead-letter topic.
 func isLostLetter(e *event.Event) bool {
-	return e.Kind == event.Delivery && e.Action == event.DeadLetter && e.State == "archived" && e.DeadLetterOffset < 0
+	return e.Action == event.DeadLetter && e.State == "archived" && e.DeadLetterOffset < 0
 }
 
 // lostLetters returns explanations, newest first, for up to limit wanted events in which a share group archived records
 // without writing their dead letters.
-func lostLetters(all []event.Event, wanted func(*event.Event) bool, limit int) (found []Explanation) {
-	for i := len(all) - 1; i >= 0 && len(found) < limit; i-- {
-		e := &all[i]
-		if !isLostLetter(e) || !wanted(e) {
+func lostLetters(h *history.History, wanted func(*event.Event) bool, limit int) (found []Explanation) {
+	for _, e := range slices.Backward(h.DeadLetters) {
+		if len(found) >= limit || !isLostLetter(e.Event) || !wanted(e.Event) {
 			continue
 		}
-		p := past{all: all, at: i, e: e, shown: []int{i}}
-		p.newest(func(o *event.Event) bool {
-			same := o.Kind == event.Delivery && o.Group == e.Group && o.Topic == e.Topic && o.Partition == e.Partition
-			return same && o.Action != event.DeadLetter && o.Offset <= e.Offset && e.Offset <= o.LastOffset
+		delivery := history.Last(history.Before(h.Partition(e.PartitionID()).Deliveries, e), func(o *history.Event) bool {
+			return o.Group == e.Group && o.Action != event.DeadLetter && o.Overlaps(e.Offset, e.Offset)
 		})
-		found = append(found, p.explanation(Lost, NoDeadLetter))
+		found = append(found, aboutBatch(Lost, NoDeadLetter, e, e, delivery))
 	}
 	return found
 }
@@ -57,14 +55,9 @@ func (n *recordNarrator) deadLetters(s *sharing) {
 // isReplaced reports whether a client's later append has taken the offset of a dead letter, which means that its topic
 // was re-created.
 func (n *narrator) isReplaced(letter *event.Event) bool {
-	for i := range slices.Backward(n.all) {
-		e := &n.all[i]
-		if e.Kind == event.Append && e.Topic == letter.DeadLetterTopic && e.Partition == letter.DeadLetterPartition &&
-			e.Offset <= letter.DeadLetterOffset && letter.DeadLetterOffset <= e.LastOffset {
-			return e.At > letter.At && e.Client != ""
-		}
-	}
-	return false
+	p := n.history.Partition(partitionID(letter.DeadLetterTopic, letter.DeadLetterPartition))
+	b := history.Last(p.Batches, func(b *history.Batch) bool { return b.Overlaps(letter.DeadLetterOffset, letter.DeadLetterOffset) })
+	return b != nil && b.At > letter.At && b.Client != ""
 }
 
 func (n *narrator) adviseOnLetters(e *event.Event) {
@@ -78,11 +71,10 @@ func (n *narrator) adviseOnLetters(e *event.Event) {
 
 // origin adds a sentence that names the original record, if the events show that the record at offset is a dead letter.
 func (n *recordNarrator) origin(offset int64) {
-	for i := range slices.Backward(n.all) {
-		e := &n.all[i]
+	for _, e := range slices.Backward(n.history.DeadLetters) {
 		original := e.Offset + offset - e.DeadLetterOffset
-		here := e.Action == event.DeadLetter && e.DeadLetterTopic == n.topic && e.DeadLetterPartition == n.partition
-		if here && e.Offset <= original && original <= e.LastOffset && !n.isReplaced(e) {
+		here := e.DeadLetterTopic == n.topic && e.DeadLetterPartition == n.partition
+		if here && e.Overlaps(original, original) && !n.isReplaced(e.Event) {
 			n.addf("It is the dead letter of %s:%d@%d, which share group %s gave up.", e.Topic, e.Partition, original, e.Group)
 			return
 		}

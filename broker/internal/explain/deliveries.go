@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -77,14 +78,13 @@ func (n *recordNarrator) sharings(offset int64) []*sharing {
 		}
 		return found[group]
 	}
-	for i := range n.all {
-		e := &n.all[i]
-		switch {
-		case e.Topic != n.topic || e.Partition != n.partition:
-		case e.Kind == event.Group:
-			*of(e.Group) = sharing{group: e.Group, began: e.Offset}
-		case e.Kind == event.Delivery && e.Offset <= offset && offset <= e.LastOffset:
-			one := *e
+	p, starts := n.history.Partition(n.id()), map[string]*history.Event{}
+	for _, e := range p.ShareStarts {
+		of(e.Group).began, starts[e.Group] = e.Offset, e
+	}
+	for _, e := range p.Deliveries {
+		if e.After(starts[e.Group]) && e.Overlaps(offset, offset) {
+			one := *e.Event
 			one.Offset, one.LastOffset = offset, offset
 			if e.DeadLetterOffset >= 0 {
 				one.DeadLetterOffset += offset - e.Offset

@@ -1,12 +1,13 @@
 // Package explain finds out why records are missing, duplicated, rejected or not visible.
 //
-// For oncelog why, Newest explains the newest problems from the events of oncelog brokers:
+// For oncelog why, Problems and Summarize (report.go) apply rules to the types of package history:
 //
 //	causes.go          has a row for each cause: its text and its advice
 //	refusal_causes.go  finds the cause of a rejected request; transactional_causes.go that of one in a transaction, and of a fence
 //	sent_problems.go   finds records that consumers were sent again or have skipped; sent_causes.go the reasons
 //	losses.go          finds records that a new leader does not have; majority.go partitions that cannot take records
-//	ledger.go          collects the writes, offsets and outcome of each transaction
+//	aborted.go         finds what became of the records of a rejected commit
+//	pipelines.go       finds the transactions whose input a group reads
 //	coverage.go        compares them with what readers were sent; partial.go finds transactions that lack records
 //	facts.go           finds the events that led to a problem
 //	summary.go         ranks and groups the problems for the text; recovered.go finds the errors that it only counts
@@ -14,7 +15,7 @@
 // All views take copies and lost requests from an Audit, which compares the events with the logs:
 //
 //	audit.go           reads the records that the events give a reason to compare; audit_problems.go lists the results
-//	writes.go          finds what became of the response to each append
+//	writes.go          finds why the records of a batch may come again
 //	copies.go          has the rule for "this is a copy"
 //	attempts.go        finds what became of batches that were dropped, rejected or taken for retries
 //	record_stored.go   says how often one record is stored; logs_view.go marks the batches in the page's view of logs

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -40,6 +41,9 @@ type Explanation struct {
 	Cause   Cause        `json:"cause"`
 	Because []Fact       `json:"because"` // the events that led to it, oldest first
 	Do      string       `json:"do"`
+
+	rejection *history.Rejection // of Refused
+	mayBeLoss bool               // its records are not known to be stored and committed
 }
 
 // A Fact is an event that led to a problem.
@@ -49,23 +53,24 @@ type Fact struct {
 	Event event.Event `json:"event"`
 }
 
-// Newest returns explanations of the newest problems, at most limit, newest first. all holds the brokers' events,
-// oldest first; a is the result of Check for them, or nil; wanted filters by the problem's event. Rejections that
-// clients retry automatically are included only if there is no other problem.
-func Newest(all []event.Event, a *Audit, wanted func(*event.Event) bool, limit int) []Explanation {
-	if a == nil {
-		a = audit(all, func(string) bool { return true }, func([]*write) error { return nil })
-	}
-	serious := func(at int) bool { return !retried(all, at) && wanted(&all[at]) }
-	found := slices.Concat(refusals(all, serious, limit), Fences(all, wanted), a.duplicates(wanted, limit), Losses(all, wanted))
-	found = append(found, a.losses(wanted)...)
-	found = append(found, lostLetters(all, wanted, limit)...)
+// newest returns explanations of the newest problems that satisfy wanted, at most limit, newest first. Of the rejections, it
+// explains those in listed. Those that clients retry automatically are included only if there is no other problem.
+func (a *Audit) newest(wanted func(*event.Event) bool, listed []*history.Rejection, limit int) []Explanation {
+	h := a.history
+	found := slices.Concat(
+		explainRefusals(h, slices.DeleteFunc(slices.Clone(listed), retried), limit),
+		fences(h, wanted, listed),
+		a.duplicates(wanted, limit),
+		Losses(h, wanted),
+		a.losses(wanted),
+		lostLetters(h, wanted, limit),
+	)
 	if len(found) == 0 {
-		found = Refusals(all, wanted, limit)
+		found = explainRefusals(h, listed, limit)
 	}
 	found = mostUrgent(append(found, a.unavailable(wanted)...), limit)
 	for i := range found {
-		if found[i].Refused != nil {
+		if found[i].rejection != nil {
 			a.amend(&found[i])
 		}
 	}
@@ -93,11 +98,9 @@ func (x *Explanation) event() *event.Event {
 	return cmp.Or(x.Refused, x.Fence, x.Batch)
 }
 
-// explanation returns the Explanation for the duplicated or lost batch p.e, with the cause's advice, and with the
-// events collected in p.shown as its evidence.
-func (p *past) explanation(problem Problem, cause Cause) Explanation {
-	batch := *p.e
-	return Explanation{Problem: problem, Batch: &batch, Cause: cause, Because: p.because(), Do: cause.Do()}
+// aboutBatch returns the Explanation for a duplicated or lost batch, with the cause's advice.
+func aboutBatch(problem Problem, cause Cause, batch *history.Event, evidence ...*history.Event) Explanation {
+	return Explanation{Problem: problem, Batch: new(*batch.Event), Cause: cause, Because: factsOf(evidence...), Do: cause.Do()}
 }
 
 // Write writes the explanation to w as text. It escapes unprintable characters, because names and reasons come from clients.

@@ -5,151 +5,104 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/broker/internal/history"
 )
 
-// A past is the context of the event e, which is all[at]. Its methods find the events that led to e, and add them to shown.
-type past struct {
-	all   []event.Event
-	at    int
-	e     *event.Event
-	shown []int // indexes in all
-}
-
-func (p *past) show(at ...int) { p.shown = append(p.shown, at...) }
-
-// because returns the events collected in p.shown, which led to the problem p.e, as facts: oldest first and without duplicates.
-func (p *past) because() []Fact {
-	slices.Sort(p.shown)
+// factsOf returns events as facts: oldest first, without duplicates and without nil.
+func factsOf(events ...*history.Event) []Fact {
 	facts := []Fact{}
-	for _, at := range slices.Compact(p.shown) {
-		e := &p.all[at]
-		facts = append(facts, Fact{At: time.Unix(0, e.At).UTC(), Text: e.String(), Event: *e})
+	for _, e := range slices.CompactFunc(slices.SortedFunc(slices.Values(events), (*history.Event).Compare), (*history.Event).Is) {
+		if e != nil {
+			facts = append(facts, Fact{At: time.Unix(0, e.At).UTC(), Text: e.String(), Event: *e.Event})
+		}
 	}
 	return facts
 }
 
-// newest finds the last event before p.e that satisfies like, adds it to the evidence in p.shown, and returns its index
-// in p.all. It returns -1 if there is none.
-func (p *past) newest(like func(o *event.Event) bool) int {
-	at := lastBefore(p.all, p.at, like)
-	if at >= 0 {
-		p.show(at)
-	}
-	return at
+func partitionID(topic string, partition int32) history.PartitionID {
+	return history.PartitionID{Topic: topic, Partition: partition}
 }
 
-// lastBefore returns the index of the last event before all[at] that satisfies is, or -1 if there is none.
-func lastBefore(all []event.Event, at int, is func(o *event.Event) bool) int {
-	for at--; at >= 0; at-- {
-		if is(&all[at]) {
-			return at
+// A past is the context of the rejection e. Its methods find the events that led to e, and add them to shown.
+type past struct {
+	h     *history.History
+	e     *history.Rejection
+	shown []*history.Event
+}
+
+func (p *past) show(events ...*history.Event) { p.shown = append(p.shown, events...) }
+
+// showBatch shows b unless it is nil, and reports whether it has.
+func (p *past) showBatch(b *history.Batch) bool {
+	if b != nil {
+		p.show(b.Event)
+	}
+	return b != nil
+}
+
+func (p *past) partition() *history.Partition { return p.h.Partition(p.e.PartitionID()) }
+
+// ownBatches returns the batches that the producer of p.e has stored in its partition, in the same epoch.
+func (p *past) ownBatches() []*history.Batch {
+	return slices.DeleteFunc(slices.Clone(p.partition().Batches), func(b *history.Batch) bool { return !b.SameEpoch(p.e.Event) })
+}
+
+// ownFailures returns the faults and rejections that have hit batches of that producer there.
+func (p *past) ownFailures() []*history.Event {
+	found := slices.Clone(p.partition().Faults)
+	for _, r := range p.h.Rejections {
+		if !r.Injected && r.PartitionID() == p.e.PartitionID() {
+			found = append(found, r.Event)
 		}
 	}
-	return -1
+	slices.SortFunc(found, (*history.Event).Compare)
+	return slices.DeleteFunc(found, func(e *history.Event) bool { return !e.SameEpoch(p.e.Event) || e.Sequence < 0 })
 }
 
-// sameProducer reports whether o has the same producer id, epoch and partition as p.e.
-func (p *past) sameProducer(o *event.Event) bool {
-	return o.ProducerID == p.e.ProducerID && o.ProducerEpoch == p.e.ProducerEpoch && samePartition(o, p.e)
-}
-
-func samePartition(a, b *event.Event) bool { return a.Topic == b.Topic && a.Partition == b.Partition }
-
-// missing adds the events about the batches in the sequence gap of the rejected batch p.e (faults, rejections and late
-// appends) to the evidence in p.shown, and reports whether it found any.
-func (p *past) missing() (found bool) {
-	gap := (p.e.Sequence - p.e.WantSequence) & math.MaxInt32
-	for i := range p.all {
-		o := &p.all[i]
-		if i == p.at || !p.sameProducer(o) || o.Sequence < 0 || (o.Sequence-p.e.WantSequence)&math.MaxInt32 >= gap {
-			continue
-		}
-		sameGap := o.Kind == event.Refused && o.Code == kerr.OutOfOrderSequenceNumber.Code
-		late := o.Kind == event.Append && i > p.at
-		if o.Kind == event.Fault || o.Kind == event.Refused && !sameGap || late {
-			p.show(i)
-			found = true
+// missing shows the faults, rejections and late appends of the batches in the sequence gap before p.e, and reports whether it found any.
+func (p *past) missing() bool {
+	distance := func(e *history.Event) int32 { return (e.Sequence - p.e.WantSequence) & math.MaxInt32 }
+	gap, before := distance(p.e.Event), len(p.shown)
+	for _, e := range p.ownFailures() {
+		if sameGap := e.WantSequence >= 0; distance(e) < gap && !sameGap {
+			p.show(e)
 		}
 	}
-	return found
+	for _, b := range history.After(p.ownBatches(), p.e.Event) {
+		if distance(b.Event) < gap {
+			p.show(b.Event)
+		}
+	}
+	return len(p.shown) > before
 }
 
-// newerEpoch adds to the evidence in p.shown the first append before the event p.e by the same producer with a newer epoch.
+// newerEpoch shows the first batch before p.e of the same producer with a newer epoch.
 func (p *past) newerEpoch() {
-	for i := range p.all[:p.at] {
-		if o := &p.all[i]; o.ProducerID == p.e.ProducerID && o.ProducerEpoch > p.e.ProducerEpoch && o.Kind == event.Append {
-			p.show(i)
-			return
-		}
-	}
+	p.showBatch(history.First(history.Before(p.h.Batches, p.e.Event), func(b *history.Batch) bool {
+		return b.ProducerID == p.e.ProducerID && b.ProducerEpoch > p.e.ProducerEpoch
+	}))
 }
 
-// leader adds to the evidence in p.shown the partition's last leader change before the event p.e.
-func (p *past) leader() {
-	p.newest(func(o *event.Event) bool { return o.Kind == event.Leader && samePartition(o, p.e) })
-}
+// leader shows the partition's last change of leader before p.e.
+func (p *past) leader() { p.show(history.Newest(history.Before(p.partition().Leaders, p.e.Event))) }
 
-// downBrokers adds to the evidence in p.shown the last state change of each broker that was down at the time of the event p.e.
-func (p *past) downBrokers() {
-	seen := map[int32]bool{}
-	for i := p.at - 1; i >= 0; i-- {
-		o := &p.all[i]
-		if o.Kind == event.Broker && !isClock(o) && !seen[o.Node] {
-			seen[o.Node] = true
-			if isDown(o) {
-				p.show(i)
-			}
-		}
-	}
-}
+// downBrokers shows the last change of each broker that was down at the time of p.e.
+func (p *past) downBrokers() { p.show(p.h.DownAt(p.e.Event)...) }
 
-// isDown reports whether a broker event has the state killed, stopped, paused or isolated.
-func isDown(e *event.Event) bool {
-	return slices.Contains([]string{"killed", "stopped", "paused", "isolated"}, e.State)
-}
-
-// group adds to the evidence in p.shown the last event about the group member of the event p.e, the next assignment
-// after it, and the last state change of the group.
+// group shows the last change of the member of p.e, the next assignment after it, and the last change of the group's state.
 func (p *past) group() {
-	next := -1
-	for i := p.at - 1; i >= 0; i-- {
-		o := &p.all[i]
-		if o.Kind != event.Group || o.Group != p.e.Group || o.From != o.State {
-			continue
-		}
-		if p.concerns(o) {
-			p.show(i)
-			if next >= 0 {
-				p.show(next)
-			}
-			break
-		}
-		if o.Assigned {
-			next = i
-		}
+	changes := history.Before(p.h.Group(p.e.Group).Changes, p.e.Event)
+	if own := history.Last(changes, func(e *history.Event) bool { return e.From == e.State && p.concerns(e) }); own != nil {
+		p.show(own, history.First(history.After(changes, own), func(e *history.Event) bool { return e.From == e.State && e.Assigned }))
 	}
-	p.newest(func(o *event.Event) bool { return o.Kind == event.Group && o.Group == p.e.Group && o.From != o.State })
+	p.show(history.Last(changes, func(e *history.Event) bool { return e.From != e.State }))
 }
 
 // concerns reports whether the event o is about the same group member as p.e, or about its replacement. It compares
 // client ids only if one of them has no member id, because several members may share a client id.
-func (p *past) concerns(o *event.Event) bool {
+func (p *past) concerns(o *history.Event) bool {
 	if o.Member == "" || p.e.Member == "" {
 		return o.Client == p.e.Client
 	}
 	return o.Member == p.e.Member || o.Replaces == p.e.Member
-}
-
-// faultsOf returns the indexes of the fault events that belong to the same request as all[at].
-func faultsOf(all []event.Event, at int) (found []int) {
-	id, ok := all[at].RequestID()
-	for i := range all {
-		if of, _ := all[i].RequestID(); ok && all[i].Kind == event.Fault && of == id {
-			found = append(found, i)
-		}
-	}
-	return found
 }

@@ -45,8 +45,8 @@ func moves(s *explain.History) string {
 	return strings.Join(slices.Compact(all), " ")
 }
 
-// history formats a history with one line for each step.
-func history(s *explain.History) string {
+// historyText formats a history with one line for each step.
+func historyText(s *explain.History) string {
 	var b strings.Builder
 	for _, step := range s.History {
 		b.WriteString(step.What + ": " + step.Text + "\n")
@@ -82,7 +82,7 @@ func TestRecordsTellWhatHappened(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := explain.Tell(explain.Evidence{ID: "pay", Records: slices.Concat(begun, c.then)})
-			told.add(c.name, history(&s))
+			told.add(c.name, historyText(&s))
 			if got, want := moves(&s), "InitProducerID Produce "+c.want; got != want {
 				t.Errorf("moved by %s, want %s", got, want)
 			}
@@ -107,7 +107,7 @@ func TestRecordsFillInWhatEventsDoNotTell(t *testing.T) {
 	if got, want := moves(&s), "InitProducerID EndTxn"; got != want {
 		t.Errorf("moved by %s, want %s", got, want)
 	}
-	newGoldenFile(t, "records-and-events.txt").add("a commit", history(&s))
+	newGoldenFile(t, "records-and-events.txt").add("a commit", historyText(&s))
 }
 
 // The text of a transactional id's history matches the golden file: without the brokers' events it states what is

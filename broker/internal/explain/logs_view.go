@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -51,7 +52,7 @@ func (v *logsView) mark(ctx context.Context, client *kgo.Client, s *console.Stat
 		}
 	}
 	kept := map[uint64][]fingerprint{}
-	a := audit(v.eventsOf(logs), func(topic string) bool { return topics[topic] }, func(writes []*write) error {
+	a := audit(history.New(v.eventsOf(logs)), func(topic string) bool { return topics[topic] }, func(writes []*write) error {
 		err := v.load(ctx, client, s, logs.of(writes[0].Topic, writes[0].Partition), writes)
 		for _, w := range writes {
 			kept[w.N] = w.records
@@ -78,7 +79,7 @@ func (v *logsView) eventsOf(logs shownLogs) (all []event.Event) {
 					requests[id] = true
 				}
 			}
-			if needed || e.API == kmsg.Produce.Int16() && e.Kind == event.Request && requests[id] {
+			if isResponse := e.Kind == event.Request && requests[id]; needed || isResponse {
 				all = append(all, *e)
 			}
 			after = e.N
@@ -117,13 +118,13 @@ func (v *logsView) load(ctx context.Context, client *kgo.Client, s *console.Stat
 
 // mark notes the results of an audit in the batches.
 func (l shownLogs) mark(a *Audit) {
-	for i := range a.all {
-		if b := l.batchOf(&a.all[i]); b != nil {
-			b.Checked = a.Unchecked[a.all[i].Topic] == ""
+	for _, batch := range a.history.Batches {
+		if b := l.batchOf(batch.Event); b != nil {
+			b.Checked = a.Unchecked[batch.Topic] == ""
 		}
 	}
 	for _, c := range a.Copies {
-		switch b := l.batchOf(&a.all[c.later]); {
+		switch b := l.batchOf(c.later); {
 		case b == nil:
 		case c.proven():
 			b.Copies = append(b.Copies, console.Repeat{Offset: c.Second, Count: c.Count, OfPartition: c.FirstPartition, OfOffset: c.First})
@@ -135,17 +136,14 @@ func (l shownLogs) mark(a *Audit) {
 		if !one.isMistaken() {
 			continue
 		}
-		if b := l.batchOf(&a.all[one.write]); b != nil {
+		if b := l.batchOf(one.write); b != nil {
 			b.Mistaken++
 		}
 	}
 }
 
 // batchOf returns the shown batch that the event e has appended, or nil.
-func (l shownLogs) batchOf(e *event.Event) *console.Batch {
-	if e.Kind != event.Append {
-		return nil
-	}
+func (l shownLogs) batchOf(e *history.Event) *console.Batch {
 	batches := l.of(e.Topic, e.Partition).Batches
 	if i := slices.IndexFunc(batches, func(b console.Batch) bool { return b.Base == e.Offset && b.LeaderEpoch == e.LeaderEpoch }); i >= 0 {
 		return &batches[i]

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/explain"
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -55,7 +56,7 @@ func TestLosses(t *testing.T) {
 		{"in a topic that was created again", []event.Event{old, answer(old, 0), again, newer}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			found := explain.Losses(c.events, every)
+			found := explain.Losses(history.New(c.events), every)
 			if c.want == "" && len(found) == 0 {
 				return
 			}

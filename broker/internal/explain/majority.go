@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -39,12 +40,10 @@ func metadataOf(ctx context.Context, client *kgo.Client) (cluster kadm.Metadata,
 }
 
 // outagesOf returns the partitions without a majority, those of users first. The events show a failure before the metadata does.
-func outagesOf(cluster kadm.Metadata, all []event.Event) (found []outage) {
+func outagesOf(cluster kadm.Metadata, h *history.History) (found []outage) {
 	failed := map[int32]int64{}
-	p := past{all: all, at: len(all)}
-	p.downBrokers()
-	for _, at := range p.shown {
-		failed[all[at].Node] = all[at].At
+	for _, e := range h.Down() {
+		failed[e.Node] = e.At
 	}
 	var internal []outage
 	listed := cluster.Brokers.NodeIDs()
@@ -71,8 +70,8 @@ func outagesOf(cluster kadm.Metadata, all []event.Event) (found []outage) {
 
 // findOutages is like outagesOf, but does not count replicas that are being added, which have no vote yet. After an unclean
 // election, these are all but the survivor. If no broker lists the reassignments, all replicas count.
-func findOutages(ctx context.Context, client *kgo.Client, cluster kadm.Metadata, all []event.Event) (found []outage) {
-	suspected := outagesOf(cluster, all)
+func findOutages(ctx context.Context, client *kgo.Client, cluster kadm.Metadata, h *history.History) (found []outage) {
+	suspected := outagesOf(cluster, h)
 	if len(suspected) == 0 {
 		return nil
 	}
@@ -113,7 +112,8 @@ func addingReplicas(ctx context.Context, client *kgo.Client, brokers []int32) ma
 
 // WithoutMajority returns the partitions of an oncelog cluster that have no majority among the brokers that cluster lists.
 func WithoutMajority(ctx context.Context, client *kgo.Client, cluster kadm.Metadata) (stopped []Stopped) {
-	a := Audit{outages: findOutages(ctx, client, cluster, nil)}
+	h := history.New(nil)
+	a := Audit{history: h, outages: findOutages(ctx, client, cluster, h)}
 	for _, x := range a.unavailable(func(*event.Event) bool { return true }) {
 		stopped = append(stopped, *x.Stopped)
 	}
@@ -144,16 +144,18 @@ func (o *outage) advice() string {
 }
 
 // explains reports whether the outage is the reason for the rejection e.
-func (o *outage) explains(e *event.Event) bool {
+func (o *outage) explains(e *history.Rejection) bool {
 	codes := []*kerr.Error{kerr.LeaderNotAvailable, kerr.NotLeaderForPartition, kerr.NotEnoughReplicas, kerr.RequestTimedOut}
 	here := e.Topic == o.topic && (e.Partition == o.partition || e.Partition < 0)
-	return here && e.Kind != event.Fault && e.Offset < 0 && e.At >= o.since && slices.Contains(codes, kerr.TypedErrorForCode(e.Code))
+	if stored := e.Offset >= 0; stored || e.Injected {
+		return false
+	}
+	return here && e.At >= o.since && slices.Contains(codes, kerr.TypedErrorForCode(e.Code))
 }
 
 // unavailable returns one explanation for each set of partitions of a topic that satisfy wanted and need the same brokers.
 func (a *Audit) unavailable(wanted func(*event.Event) bool) (found []Explanation) {
-	p := past{all: a.all, at: len(a.all)}
-	p.downBrokers()
+	down := factsOf(a.history.Down()...)
 	seen := map[[2]string]int{}
 	for _, o := range a.outages {
 		e := event.Of(event.Leader)
@@ -165,7 +167,7 @@ func (a *Audit) unavailable(wanted func(*event.Event) bool) (found []Explanation
 		if _, ok := seen[key]; !ok {
 			seen[key] = len(found)
 			stopped := &Stopped{At: time.Now().UTC(), Topic: o.topic, Down: o.down, Needs: o.needed()}
-			found = append(found, Explanation{Problem: Unavailable, Stopped: stopped, Cause: NoMajority, Because: p.because(), Do: o.advice()})
+			found = append(found, Explanation{Problem: Unavailable, Stopped: stopped, Cause: NoMajority, Because: down, Do: o.advice()})
 		}
 		stopped := found[seen[key]].Stopped
 		stopped.Partitions = append(stopped.Partitions, o.partition)

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // An OpenTransaction is a transaction that is open on one partition. It hangs if no coordinator will end it (KIP-664).
@@ -142,13 +142,11 @@ func (t OpenTransaction) Abort(ctx context.Context, admin *kadm.Client) error {
 // blocker returns a clause, which begins with article, on the open transaction at the last stable offset. It adds advice if an
 // event has its transactional id.
 func (n *recordNarrator) blocker(article string) string {
-	at := lastBefore(n.all, len(n.all), func(e *event.Event) bool {
-		return e.Kind == event.Append && e.Offset == n.LastStable && e.Topic == n.topic && e.Partition == n.partition
-	})
-	if at < 0 || n.all[at].TransactionalID == "" {
+	b := history.Last(n.history.Partition(n.id()).Batches, func(b *history.Batch) bool { return b.Offset == n.LastStable })
+	if b == nil || b.TransactionalID == "" {
 		return fmt.Sprintf("%s transaction is open at offset %d", article, n.LastStable)
 	}
-	id := n.all[at].TransactionalID
+	id := b.TransactionalID
 	n.advise(howToEnd(id))
 	return fmt.Sprintf("%s transaction of %s is open at offset %d", article, id, n.LastStable)
 }

@@ -5,32 +5,32 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // partials returns an explanation for each transaction that has ended without a part of its records, and satisfies wanted.
 func (a *Audit) partials(wanted func(*event.Event) bool) (found []Explanation) {
-	for _, t := range a.requests.transactions {
-		if t.ended < 0 {
+	for _, t := range a.history.Transactions {
+		if t.End == nil {
 			continue
 		}
-		p, outcome := past{all: a.all}, map[bool]string{true: "committed", false: "aborted"}[t.committed]
-		x := Explanation{Problem: Partial}
-		x.Cause, p.shown = a.lateEnd(t)
-		if i := slices.IndexFunc(a.attempts, func(one *attempt) bool { return a.lacks(t, one) }); i >= 0 && x.Cause == "" && t.committed {
-			x.Cause, x.Batch, p.shown = SendFailed, &a.attempts[i].Event, []int{a.attempts[i].at}
-			outcome += " without records that were sent to " + x.Batch.Place()
-		} else if x.Cause == "" {
-			continue
-		} else {
+		cause, evidence := lateEnd(t)
+		x, outcome := Explanation{Problem: Partial, Cause: cause}, map[bool]string{true: "committed", false: "aborted"}[t.Committed]
+		if cause != "" {
 			outcome += ", and may be incomplete"
+		} else if failed := history.First(a.attempts, func(one *attempt) bool { return a.lacks(t, one) }); failed != nil {
+			x.Cause, x.Batch, evidence = SendFailed, failed.Event.Event, []*history.Event{failed.Event}
+			outcome += " without records that were sent to " + failed.Place()
+		} else {
+			continue
 		}
-		p.show(t.ended)
-		if slices.ContainsFunc(slices.Concat(p.shown, t.writes, t.offsets), func(i int) bool { return wanted(&a.all[i]) }) {
-			x.Range, x.Because, x.Do = a.contentsOf(t), p.because(), x.Cause.Do()
-			x.Range.title = fmt.Sprintf("a transaction of %s was %s", t.id, outcome)
+		evidence = append(evidence, t.End)
+		wantsEvidence := slices.ContainsFunc(evidence, func(e *history.Event) bool { return wantsWith(wanted, e, t) })
+		if wantsEvidence || slices.ContainsFunc(t.Offsets, func(c *history.Commit) bool { return wanted(c.Event.Event) }) {
+			x.Range, x.Because, x.Do = contentsOf(t), factsOf(evidence...), x.Cause.Do()
+			x.Range.title = fmt.Sprintf("a transaction of %s was %s", t.ID, outcome)
 			found = append(found, x)
 		}
 	}
@@ -38,81 +38,55 @@ func (a *Audit) partials(wanted func(*event.Event) bool) (found []Explanation) {
 }
 
 // contentsOf returns the range of the first batch of t, with a text that also names the others.
-func (a *Audit) contentsOf(t *transaction) *Range {
-	r := &Range{Partition: -1, First: -1, Last: -1, TransactionalID: t.id, Client: a.all[t.began].Client, subject: a.all[t.ended]}
-	var names []string
-	for _, i := range t.writes {
-		names = append(names, event.Offsets(a.all[i].Offset, a.all[i].LastOffset)+" of "+a.all[i].Place())
-	}
-	if len(names) > 0 {
-		e := &a.all[t.writes[0]]
-		r.Topic, r.Partition, r.First, r.Last = e.Topic, e.Partition, e.Offset, e.LastOffset
-		r.Text = "its end " + map[bool]string{true: "commits ", false: "aborts "}[t.committed] + someOf(names)
+func contentsOf(t *history.Transaction) *Range {
+	r := &Range{Partition: -1, First: -1, Last: -1, TransactionalID: t.ID, Client: t.Begin.Client, subject: *t.End.Event}
+	if len(t.Batches) > 0 {
+		b := t.Batches[0]
+		r.Topic, r.Partition, r.First, r.Last = b.Topic, b.Partition, b.Offset, b.LastOffset
+		r.Text = "its end " + map[bool]string{true: "commits ", false: "aborts "}[t.Committed] + someOf(batchNames(t))
 	}
 	return r
 }
 
-// lacks reports whether a batch was sent for the ended transaction t, and is not stored in it. Under TV2, the coordinator
-// does not know a transaction before its first valid batch, but each transaction has its own epoch.
-func (a *Audit) lacks(t *transaction, one *attempt) bool {
-	first, last := &a.all[t.began], &a.all[t.ended]
-	belongs := one.ProducerID == first.ProducerID && one.ProducerEpoch == first.ProducerEpoch && one.at < t.ended &&
-		(one.at > t.began || last.ProducerEpoch != first.ProducerEpoch)
-	if !belongs || one.Kind == event.Duplicate {
+// lacks reports whether t is committed without a batch that was sent for it.
+func (a *Audit) lacks(t *history.Transaction, one *attempt) bool {
+	if !t.Committed || one.Result == history.TakenForRetry || !one.SameEpoch(t.Begin) {
 		return false
 	}
-	retried := slices.ContainsFunc(t.writes, func(i int) bool { return one.hasSequence(&write{Event: &a.all[i]}) })
-	untraced := one.Sequence >= 0 && (one.fate == fateUnknown || one.write > t.ended)
-	return one.fate == fateMissing || untraced && !retried && seesWritesSince(a.all, t.began)
+	// Under TV2, the coordinator does not know a transaction before its first valid batch, but each transaction has its own epoch.
+	hasOwnEpoch := t.End.ProducerEpoch != t.Begin.ProducerEpoch
+	if !one.Before(t.End) || one.Before(t.Begin) && !hasOwnEpoch {
+		return false
+	}
+	if one.fate == fateMissing {
+		return true
+	}
+	untraced := one.Sequence >= 0 && (one.fate == fateUnknown || one.write.After(t.End))
+	return untraced && !slices.ContainsFunc(t.Batches, one.BeginsIn) && a.history.CoversWritesSince(t.Begin)
 }
 
 // lateEnd returns a cause and its evidence if the EndTxn that ended t seems to be that of an earlier transaction. Under TV1,
 // both have the same epoch, so the coordinator cannot tell them apart.
-func (a *Audit) lateEnd(t *transaction) (cause Cause, evidence []int) {
-	if t.ended < 0 || t.previous == nil {
+func lateEnd(t *history.Transaction) (cause Cause, evidence []*history.Event) {
+	if !t.EndedByClient() || t.Previous == nil || !t.End.SameEpoch(t.Previous.Begin) {
 		return "", nil
 	}
-	end := &a.all[t.ended]
-	sameEpoch := func(e *event.Event) bool {
-		return e.ProducerID == end.ProducerID && e.ProducerEpoch == end.ProducerEpoch
-	}
-	if end.API != kmsg.EndTxn.Int16() || !sameEpoch(&a.all[t.previous.began]) {
-		return "", nil
-	}
-	for _, i := range t.rejected { // the producer goes on as if t were open
-		e := &a.all[i]
-		goesOn := e.API == end.API || connectionOf(end) != connectionOf(&a.all[t.began])
-		notOpen := realCode(e) == kerr.InvalidTxnState.Code || realCode(e) == kerr.TransactionAbortable.Code
-		if i > t.ended && goesOn && sameEpoch(e) && notOpen && a.requests.delayedSince(e, end.At) < 0 {
-			cause, evidence = MaybeLateEnd, append(evidence, i)
+	for _, r := range history.After(t.Rejections, t.End) {
+		if takesForOpen(r, t) {
+			cause, evidence = MaybeLateEnd, append(evidence, r.Event)
 		}
 	}
-	if fault := a.requests.delayedSince(end, a.all[t.began].At); fault >= 0 {
+	if fault := t.End.InTransitAt(t.Begin.At); fault != nil {
 		return LateEnd, append(evidence, fault)
 	}
 	return cause, evidence
 }
 
-// delayedSince returns the index of a fault event that shows that the request of e was sent before the time at, or -1.
-func (x *requestIndex) delayedSince(e *event.Event, at int64) int {
-	for _, i := range x.injected[e.TransactionalID] {
-		o := &x.all[i]
-		same := o.API == e.API && o.Correlation == e.Correlation // a copy comes on another connection
-		if same && o.At-int64(o.Took) < at && at <= o.At && max(o.At-e.At, e.At-o.At) <= moment {
-			return i
-		}
+// takesForOpen reports whether the rejection r shows that the producer went on as if the ended transaction t were open.
+func takesForOpen(r *history.Rejection, t *history.Transaction) bool {
+	notOpen := r.Err() == kerr.InvalidTxnState || r.Err() == kerr.TransactionAbortable
+	if !notOpen || !r.SameEpoch(t.End) || r.InTransitAt(t.End.At) != nil {
+		return false
 	}
-	return -1
-}
-
-// endedBy returns the transaction that the event e has ended, or nil. a may be nil.
-func (a *Audit) endedBy(e *event.Event) *transaction {
-	if a != nil {
-		for _, t := range a.requests.transactions {
-			if t.ended >= 0 && a.all[t.ended] == *e {
-				return t
-			}
-		}
-	}
-	return nil
+	return r.API == t.End.API || t.End.Connection() != t.Begin.Connection() // a late request comes on an abandoned connection
 }

@@ -3,39 +3,38 @@ package explain
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/txn"
 )
 
 // A recordNarrator builds the answer about one stored batch.
 type recordNarrator struct {
 	narrator
 	*Stretch
-	b  *stored
-	at int // index of its append event; -1 if unknown
+	b     *stored
+	write *history.Event // of b; nil if it is not known
 }
 
-// Record explains the record at an offset (its origin, duplicates and visibility) from the log and from all, the
-// brokers' events, oldest first. Without events, it uses the log alone.
-func (s *Stretch) Record(all []event.Event, offset int64) (Answer, error) {
-	answer, err := s.explainRecord(all, offset)
+// Record explains the record at an offset (its origin, duplicates and visibility) from the log and from the history.
+// Without events, it uses the log alone.
+func (s *Stretch) Record(h *history.History, offset int64) (Answer, error) {
+	answer, err := s.explainRecord(h, offset)
 	if err == nil && s.silent {
 		answer.Text += fmt.Sprintf(" The leader of %s-%d does not answer: this is what the brokers' events show.", s.topic, s.partition)
 	}
 	return answer, err
 }
 
-func (s *Stretch) explainRecord(all []event.Event, offset int64) (Answer, error) {
+func (s *Stretch) explainRecord(h *history.History, offset int64) (Answer, error) {
 	b := s.holding(offset)
-	if b == nil || offset < s.LogStart || b.left != nil && !slices.Contains(b.left, offset) {
-		return s.missing(all, offset)
+	if !s.has(b, offset) {
+		return s.missing(h, offset)
 	}
-	n := &recordNarrator{narrator{all: all}, s, b, s.appendEvent(all, b)}
+	n := &recordNarrator{narrator{history: h}, s, b, s.appendEvent(h, b)}
 	if b.control != "" {
 		n.marker()
 	} else {
@@ -48,15 +47,11 @@ func (s *Stretch) explainRecord(all []event.Event, offset int64) (Answer, error)
 	return n.answer(), nil
 }
 
-// appendEvent returns the index in all of the event in which a leader stored the batch b, or -1 if there is none.
-func (s *Stretch) appendEvent(all []event.Event, b *stored) int {
-	at := lastBefore(all, len(all), func(e *event.Event) bool {
-		return (e.Kind == event.Append || e.Kind == event.Marker) && e.Offset == b.first && e.Topic == s.topic && e.Partition == s.partition
+// appendEvent returns the event in which a leader stored the batch b, or nil if there is none.
+func (s *Stretch) appendEvent(h *history.History, b *stored) *history.Event {
+	return history.Last(h.Partition(s.id()).Writes, func(e *history.Event) bool {
+		return e.Offset == b.first && e.LeaderEpoch == b.leaderEpoch && e.ProducerID == b.producer
 	})
-	if at >= 0 && (all[at].LeaderEpoch != b.leaderEpoch || all[at].ProducerID != b.producer) {
-		return -1 // from a newer topic of this name, or from another leader
-	}
-	return at
 }
 
 // readers adds a sentence on which consumers can read the batch, given the state of its transaction and the last stable offset.
@@ -99,30 +94,21 @@ func (n *recordNarrator) transaction() string {
 }
 
 // transactionalID returns the transactional id of the batch's producer, or "" if no event has it.
-func (n *recordNarrator) transactionalID() string {
-	for i := len(n.all) - 1; i >= 0; i-- {
-		if e := &n.all[i]; e.ProducerID == n.b.producer && e.TransactionalID != "" {
-			return e.TransactionalID
-		}
-	}
-	return ""
-}
+func (n *recordNarrator) transactionalID() string { return n.history.TransactionalID(n.b.producer) }
 
 // ending returns a clause, such as " by app", on which client ended the transaction of a marker or why it was aborted,
 // or "" if no event shows it. If a newer instance or the coordinator aborted it, ending also sets the explanation's
 // advice.
 func (n *recordNarrator) ending(marker *stored) string {
-	at := lastBefore(n.all, n.appendEvent(n.all, marker)+1, func(e *event.Event) bool {
-		decided := e.State == txn.PrepareCommit.String() || e.State == txn.PrepareAbort.String()
-		return e.Kind == event.Transaction && e.ProducerID == marker.producer && decided
-	})
-	if at < 0 {
+	written := n.appendEvent(n.history, marker)
+	if written == nil {
 		return ""
 	}
-	switch e := &n.all[at]; {
+	switch e := n.history.DecisionFor(written); {
+	case e == nil:
 	case e.API == kmsg.EndTxn.Int16():
-		if t := n.audit.endedBy(e); t != nil {
-			if cause, _ := n.audit.lateEnd(t); cause != "" {
+		if t := history.Last(n.history.Transactions, func(t *history.Transaction) bool { return t.End == e }); t != nil {
+			if cause, _ := lateEnd(t); cause != "" {
 				n.advise(cause.Do())
 				return " (" + string(cause) + ")"
 			}
@@ -131,15 +117,22 @@ func (n *recordNarrator) ending(marker *stored) string {
 	case e.API == kmsg.InitProducerID.Int16():
 		n.advise(ownID)
 		return fmt.Sprintf(", because %s started with the same transactional id", e.Who())
-	case e.API < 0 && e.State == txn.PrepareAbort.String():
-		cause, _ := fencedBy(e, n.all)
-		n.advise(cause.Do())
-		if cause == EndedByRule {
-			return ", because a fault rule ended it"
-		}
-		return ", because it was open for longer than its timeout"
+	default:
+		return n.timeout(history.Last(n.history.Fences, func(f *history.Fence) bool { return f.Transition == e }))
 	}
 	return ""
+}
+
+// timeout is like ending for a transaction that the coordinator has aborted. f is nil if a new coordinator has only resumed the abort.
+func (n *recordNarrator) timeout(f *history.Fence) string {
+	if f == nil {
+		return ""
+	}
+	n.advise(fenceCause(f).Do())
+	if f.ForcedBy != nil {
+		return ", because a fault rule ended it"
+	}
+	return ", because it was open for longer than its timeout"
 }
 
 // ownID is the advice for two instances that fence each other.
@@ -190,19 +183,17 @@ func (n *recordNarrator) decided() string {
 
 // overwritten adds a sentence if a former leader had stored another record at the batch's offsets, which is now lost.
 func (n *recordNarrator) overwritten() {
-	for _, x := range Losses(n.all, func(e *event.Event) bool {
-		return e.Kind == event.Append && e.Topic == n.topic && e.Partition == n.partition && e.Offset <= n.b.last && e.LastOffset >= n.b.first && e.LeaderEpoch < n.b.leaderEpoch
-	}) {
-		n.addf("Another record from %s had this offset before. It is lost: %s.", x.Batch.Who(), x.Cause)
+	if lost := lostAt(n.history.Partition(n.id()), n.b.first, n.b.last, n.b.leaderEpoch); lost != nil {
+		x := explainLoss(n.history, lost)
+		n.addf("Another record from %s had this offset before. It is lost: %s.", lost.Who(), x.Cause)
 		n.advise(x.Do)
-		return
 	}
 }
 
 // missing explains why no record can be read at an offset: retention, compaction, truncation or incomplete replication.
 // It returns an error if the offset does not exist yet or nothing is known about it.
-func (s *Stretch) missing(all []event.Event, offset int64) (Answer, error) {
-	n := &narrator{all: all}
+func (s *Stretch) missing(h *history.History, offset int64) (Answer, error) {
+	n := &narrator{history: h}
 	name := fmt.Sprintf("%s-%d", s.topic, s.partition)
 	switch {
 	case offset < s.LogStart:
@@ -214,34 +205,37 @@ func (s *Stretch) missing(all []event.Event, offset int64) (Answer, error) {
 		n.addf("No longer stored: compaction has removed the record. It keeps only the newest record of each key.")
 		return n.answer(), nil
 	}
-	at := lastBefore(all, len(all), func(e *event.Event) bool {
-		within := e.Topic == s.topic && e.Partition == s.partition && e.Offset <= offset && offset <= e.LastOffset
-		return within && (e.Kind == event.Append || e.Kind == event.Truncate)
-	})
-	switch {
-	case at < 0 && offset == 0 && s.HighWatermark == 0:
+	p := h.Partition(s.id())
+	b := history.Last(p.Batches, func(b *history.Batch) bool { return b.Overlaps(offset, offset) })
+	switch e := history.Last(p.Truncations, func(e *history.Event) bool { return e.Overlaps(offset, offset) }); {
+	case b != nil && b.After(e):
+		n.unreplicated(b)
+	case e != nil:
+		records, it := event.Offsets(e.Offset, e.LastOffset), event.Pronoun(e.Offset, e.LastOffset)
+		n.addf("No longer stored: broker %d removed %s at %s, because the new leader does not have %s.", e.Node, records, timeOf(e.Event), it)
+		n.lostBy(e)
+	case offset == 0 && s.HighWatermark == 0:
 		return Answer{}, fmt.Errorf("%s is empty", name)
-	case at < 0:
+	default:
 		return Answer{}, fmt.Errorf("%s has no offset %d yet: the next record gets offset %d", name, offset, s.HighWatermark)
 	}
-	e := &all[at]
-	records, it := event.Offsets(e.Offset, e.LastOffset), event.Pronoun(e.Offset, e.LastOffset)
-	if e.Kind == event.Truncate {
-		n.addf("No longer stored: broker %d removed %s at %s, because the new leader does not have %s.", e.Node, records, timeOf(e), it)
-		n.lostBy(e)
-		return n.answer(), nil
-	}
-	if lost := Losses(all, func(o *event.Event) bool { return o == e }); len(lost) > 0 {
-		n.addf("%s from %s, which broker %d had accepted.", capital(event.Records(e.Offset, e.LastOffset)), e.Who(), e.Node)
-		n.addf("%s lost: %s.", capital(isOrAre(e.Offset, e.LastOffset)), lost[0].Cause)
-		n.advise(lost[0].Do)
-		return n.answer(), nil
-	}
-	if newLedger(all).replaced[at] {
-		n.addf("No longer stored: the new leader does not have %s. The events show no acknowledgment of %s.", records, it)
-		return n.answer(), nil
-	}
-	n.addf("%s from %s, which only the leader, broker %d, has stored so far.", capital(event.Records(e.Offset, e.LastOffset)), e.Who(), e.Node)
-	n.addf("No consumer can read %s before a majority of the replicas has stored %s.", it, it)
 	return n.answer(), nil
+}
+
+// unreplicated adds sentences on a batch beyond the high watermark.
+func (n *narrator) unreplicated(b *history.Batch) {
+	records, it := capital(event.Records(b.Offset, b.LastOffset)), event.Pronoun(b.Offset, b.LastOffset)
+	switch {
+	case isLost(b):
+		x := explainLoss(n.history, b)
+		n.addf("%s from %s, which broker %d had accepted.", records, b.Who(), b.Node)
+		n.addf("%s lost: %s.", capital(isOrAre(b.Offset, b.LastOffset)), x.Cause)
+		n.advise(x.Do)
+	case b.TruncatedBy != nil:
+		offsets := event.Offsets(b.Offset, b.LastOffset)
+		n.addf("No longer stored: the new leader does not have %s. The events show no acknowledgment of %s.", offsets, it)
+	default:
+		n.addf("%s from %s, which only the leader, broker %d, has stored so far.", records, b.Who(), b.Node)
+		n.addf("No consumer can read %s before a majority of the replicas has stored %s.", it, it)
+	}
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/broker/internal/history"
 )
 
 // A groupReading describes a group's progress relative to a record.
@@ -34,12 +34,6 @@ type position struct {
 }
 
 func (h *historian) groups() []groupReading {
-	commits := map[string][]int{} // indexes of events, by group
-	for i := range h.all {
-		if e := &h.all[i]; e.Kind == event.Commit && e.Topic == h.topic && e.Partition == h.partition {
-			commits[e.Group] = append(commits[e.Group], i)
-		}
-	}
 	sharings := map[string]*sharing{}
 	for _, s := range h.sharings(h.offset) {
 		sharings[s.group] = s
@@ -62,9 +56,9 @@ func (h *historian) groups() []groupReading {
 		case g.Type == "share":
 			state = h.shareState(n, p, cmp.Or(sharings[g.Name], &sharing{group: g.Name, began: -1}))
 		case p.Committed > h.offset:
-			state = h.past(n, p, commits[g.Name])
+			state = h.past(n, p, h.history.Group(g.Name).Commits[h.id()])
 		default:
-			state = h.notPast(n, p, commits[g.Name])
+			state = h.notPast(n, p, h.history.Group(g.Name).Commits[h.id()])
 		}
 		answer := n.answer()
 		all = append(all, groupReading{g.Name, g.Type, state, p.Committed, g.Members, answer.Text, answer.Do})
@@ -74,39 +68,38 @@ func (h *historian) groups() []groupReading {
 
 // past adds sentences to n about a consumer group whose committed offset is after the record, and returns how it got
 // there: "passed" (by consuming), "set" (from outside), "began_past", "unknown", or "past" if the events show no more.
-// commits holds the indexes of the group's commit events.
-func (h *historian) past(n *recordNarrator, p position, commits []int) (state string) {
+func (h *historian) past(n *recordNarrator, p position, commits []*history.Commit) (state string) {
 	n.addf("Its committed offset is %d.", p.Committed)
 	passed := len(commits) // the first of the newest commits that are all past the record
-	for passed > 0 && h.all[commits[passed-1]].Offset > h.offset {
+	for passed > 0 && commits[passed-1].Offset > h.offset {
 		passed--
 	}
 	if passed == len(commits) {
 		return "past"
 	}
-	switch e := &h.all[commits[passed]]; {
-	case commits[passed] < h.at:
+	switch e := commits[passed]; {
+	case e.Before(h.write):
 		n.addf("It committed an offset after this one before the record was written, so it may have skipped it.")
 		return "unknown"
 	case e.Generation < 0 && e.TransactionalID == "":
 		n.addf("The commit came from the client %s, which is no member of the group: a tool that moves offsets, "+
 			"or a consumer that assigns its own partitions.", e.Who())
 		return "set"
-	case passed == 0 && !h.ranSinceStoring(p.group.Name, commits[0]):
+	case passed == 0 && !h.ranSinceStoring(p.group.Name, e.Event):
 		if h.isSentKnown(p) {
 			return "began_past"
 		}
 		n.addf("Its first known commit here, by %s, was already past the record. "+
 			"If it began with auto.offset.reset=latest, it has skipped the record.", e.Who())
 		return "began_past"
-	case (passed == 0 || h.all[commits[passed-1]].Offset < h.LogStart) && h.isSentKnown(p):
+	case (passed == 0 || commits[passed-1].Offset < h.LogStart) && h.isSentKnown(p):
 	case passed == 0:
 		n.addf("It was running when the record was written, but its first known commit here, by %s, was already past the record.", e.Who())
-	case h.all[commits[passed-1]].Offset < h.LogStart:
+	case commits[passed-1].Offset < h.LogStart:
 		n.addf("The records at its earlier offset %d have been deleted. If that came first, auto.offset.reset may have skipped this record.",
-			h.all[commits[passed-1]].Offset)
+			commits[passed-1].Offset)
 	case e.TransactionalID == "": // otherwise the event does not show whether the transaction was committed
-		n.addf("Its member %s committed past the record at %s.", e.Who(), timeOf(e))
+		n.addf("Its member %s committed past the record at %s.", e.Who(), timeOf(e.Event.Event))
 		return "passed"
 	}
 	return "past"
@@ -120,15 +113,18 @@ func (h *historian) isSentKnown(p position) bool {
 }
 
 // ranSinceStoring reports whether a group had its partitions before the record was written, and had no group event from
-// then up to the event at index until.
-func (h *historian) ranSinceStoring(group string, until int) bool {
-	last := lastBefore(h.all, until, func(e *event.Event) bool { return e.Kind == event.Group && e.Group == group })
-	return last >= 0 && last < h.at && (h.all[last].State == "Stable" || h.all[last].Assigned)
+// then up to until.
+func (h *historian) ranSinceStoring(group string, until *history.Event) bool {
+	last := history.Newest(history.Before(h.history.Group(group).Changes, until))
+	if last == nil || !last.Before(h.write) {
+		return false
+	}
+	return last.State == "Stable" || last.Assigned
 }
 
 // notPast adds sentences to n about a consumer group that has no committed offset after the record, and returns the
 // groupReading state: "none", "before" or "rewound".
-func (h *historian) notPast(n *recordNarrator, p position, commits []int) (state string) {
+func (h *historian) notPast(n *recordNarrator, p position, commits []*history.Commit) (state string) {
 	state = "before"
 	switch {
 	case p.Committed < 0:
@@ -139,8 +135,9 @@ func (h *historian) notPast(n *recordNarrator, p position, commits []int) (state
 	default:
 		n.addf("Its committed offset is %d, and the record has offset %d.", p.Committed, h.offset)
 	}
-	if last := len(commits) - 1; last > 0 && h.at >= 0 && h.all[commits[last]].Offset == p.Committed {
-		if slices.ContainsFunc(commits, func(i int) bool { return i > h.at && h.all[i].Offset > h.offset && h.all[i].TransactionalID == "" }) {
+	if last := len(commits) - 1; last > 0 && h.write != nil && commits[last].Offset == p.Committed {
+		passed := func(c *history.Commit) bool { return c.Offset > h.offset && c.Transaction == nil }
+		if slices.ContainsFunc(history.After(commits, h.write), passed) {
 			n.addf("It was past the record earlier, and has been moved back.")
 			state = "rewound"
 		}
@@ -164,6 +161,7 @@ func (h *historian) shareState(n *recordNarrator, p position, s *sharing) (state
 		last = s.moves[len(s.moves)-1].State
 	}
 	final := last == "acknowledged" || last == "archived" || last == "archiving"
+	atEnd, listsAll := p.Committed >= 0 && p.Lag == 0, p.Records != nil && p.More == 0
 	switch {
 	case final, held >= 0 && p.Records[held].State == last, last != "" && p.Records == nil && p.Committed <= h.offset:
 		n.delivered(s)
@@ -179,13 +177,13 @@ func (h *historian) shareState(n *recordNarrator, p position, s *sharing) (state
 	case s.began > h.offset:
 		n.undelivered(s, h.offset)
 		return "skipped"
-	case p.Committed > h.offset || p.Committed >= 0 && p.Lag == 0 && h.offset < p.end:
+	case p.Committed > h.offset || atEnd && h.offset < p.end:
 		n.addf("It is done with the record, or began after it. The broker does not keep whether it was accepted or rejected.")
 		return "past"
 	case p.Committed < 0:
 		n.addf("It has not begun to read partition %d.", h.partition)
 		return "none"
-	case p.Records != nil && p.More == 0 && n.sent.Complete && n.sent.to(s.group).Times == 0:
+	case listsAll && n.sent.Complete && n.sent.to(s.group).Times == 0:
 		n.addf("It has not delivered the record yet. Its start offset is %d.", p.Committed)
 		return "before"
 	}

@@ -3,13 +3,13 @@ package explain
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -71,19 +71,19 @@ func RecordHistories(options []kgo.Opt, events *event.Ring) func(context.Context
 			return nil, err
 		}
 		b := stretch.holding(offset)
-		if b == nil || b.control != "" || offset < stretch.LogStart || b.left != nil && !slices.Contains(b.left, offset) {
+		if !stretch.has(b, offset) || b.control != "" {
 			return nil, nil
 		}
-		all := sinceCreated(events.Kept(), topic.Name, partition)
+		all := history.New(events.Kept()).SinceCreated(stretch.id())
 		stretch.sent = readFetchHistories(ctx, client, topic.Name).of(topic.Name, partition, all).sent(stretch, offset)
-		h := historian{recordNarrator{narrator{all: all}, stretch, b, stretch.appendEvent(all, b)}, client, topic, offset}
-		history := &RecordHistory{Writer: h.writer(ctx, events != nil), Transaction: h.outcome(), Groups: h.groups(), AllGroups: topic.AllGroups}
-		history.Sent = stretch.sent
+		h := historian{recordNarrator{narrator{history: all}, stretch, b, stretch.appendEvent(all, b)}, client, topic, offset}
+		found := &RecordHistory{Writer: h.writer(ctx, events != nil), Transaction: h.outcome(), Groups: h.groups(), AllGroups: topic.AllGroups}
+		found.Sent = stretch.sent
 		if copies {
 			stretch.check(ctx, client, all)
-			history.Copies = h.copies(ctx)
+			found.Copies = h.copies(ctx)
 		}
-		return history, nil
+		return found, nil
 	}
 }
 
@@ -100,7 +100,7 @@ type historian struct {
 func (h *historian) part() *recordNarrator {
 	one := *h.b
 	one.first, one.last = h.offset, h.offset
-	return &recordNarrator{narrator{all: h.all}, h.Stretch, &one, h.at}
+	return &recordNarrator{narrator{history: h.history}, h.Stretch, &one, h.write}
 }
 
 func (h *historian) writer(ctx context.Context, hasEvents bool) recordWriter {
@@ -108,8 +108,8 @@ func (h *historian) writer(ctx context.Context, hasEvents bool) recordWriter {
 	n.origin(h.offset)
 	w := recordWriter{ProducerID: h.b.producer, Origin: n.answer().Text}
 	switch {
-	case h.at >= 0:
-		e := &h.all[h.at]
+	case h.write != nil:
+		e := h.write
 		w.Client, w.User = e.Client, e.Principal
 		w.TransactionalID = e.TransactionalID
 		w.StoredMs = time.Unix(0, e.At).UnixMilli()

@@ -3,6 +3,8 @@ package explain
 import (
 	"fmt"
 	"slices"
+
+	"github.com/oncelog/oncelog/broker/internal/history"
 )
 
 // ownKeys is the advice for records that an application sends again.
@@ -92,9 +94,9 @@ func (c *comparison) name(t twin) string {
 	return fmt.Sprintf("offset %d in partition %d", t.Offset, t.Partition)
 }
 
-// appendEventOf returns the index in c.all of the event in which a leader stored the batch of the record t, or -1 if there is none.
-func (c *comparison) appendEventOf(t twin) int {
-	return (&Stretch{topic: c.topic, partition: t.Partition}).appendEvent(c.all, t.batch)
+// appendEventOf returns the event in which a leader stored the batch of the record t, or nil if there is none.
+func (c *comparison) appendEventOf(t twin) *history.Event {
+	return (&Stretch{topic: c.topic, partition: t.Partition}).appendEvent(c.history, t.batch)
 }
 
 // byProducers adds sentences to n about two equal records of which at least one has a producer id, and returns the
@@ -106,7 +108,7 @@ func (c *comparison) byProducers(n *recordNarrator, first, second twin) (cause s
 		n.sayEqual()
 		n.addf("One idempotent producer wrote both as new records, with different sequence numbers.")
 		unknown := n.whyUnknown(c.offset)
-		if a < 0 || b < 0 {
+		if a == nil || b == nil {
 			unknown = notBothWrites
 		}
 		if n.noRetry(unknown); unknown != "" { // KafkaJS can retry with new sequence numbers
@@ -119,8 +121,8 @@ func (c *comparison) byProducers(n *recordNarrator, first, second twin) (cause s
 			first.batch.producer, first.batch.epoch, second.batch.epoch)
 		n.advise(ownKeys)
 		return "producers"
-	case a >= 0 && b >= 0 && c.all[a].Client != c.all[b].Client:
-		n.addf("Two clients sent it: first %s, then %s.", c.all[a].Who(), c.all[b].Who())
+	case a != nil && b != nil && a.Client != b.Client:
+		n.addf("Two clients sent it: first %s, then %s.", a.Who(), b.Who())
 	default:
 		n.addf("Two producers sent it, such as two instances of an application, or one before and after a restart.")
 	}
@@ -135,10 +137,10 @@ func (c *comparison) withoutProducers(n *recordNarrator, first, second twin) (ca
 	a, b := c.appendEventOf(first), c.appendEventOf(second)
 	n.sayEqual()
 	switch {
-	case a < 0 || b < 0:
+	case a == nil || b == nil:
 		n.noRetry(notBothWrites)
-	case c.all[a].Client != c.all[b].Client:
-		n.addf("Two clients sent them: first %s, then %s.", c.all[a].Who(), c.all[b].Who())
+	case a.Client != b.Client:
+		n.addf("Two clients sent them: first %s, then %s.", a.Who(), b.Who())
 		return "producers"
 	default:
 		n.noRetry(n.whyUnknown(c.offset))

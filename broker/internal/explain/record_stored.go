@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -41,11 +42,15 @@ func (s *Stretch) links(offset int64) (found []link) {
 // again with the same sequence numbers, which its checksum covers.
 func (s *Stretch) linksBySequence(offset int64) (found []link) {
 	b := s.holding(offset)
+	if s.silent || b.producer < 0 {
+		return nil
+	}
 	for _, o := range s.batches {
-		if s.silent || b.producer < 0 || o.producer != b.producer || o.crc != b.crc || o.first == b.first {
+		if o.producer != b.producer || o.crc != b.crc || o.first == b.first {
 			continue
 		}
-		c := &Copy{s.topic, s.partition, s.partition, min(o.first, b.first), max(o.first, b.first), b.last - b.first + 1, Forgotten, -1, -1, -1}
+		c := &Copy{Topic: s.topic, FirstPartition: s.partition, Partition: s.partition, Count: b.last - b.first + 1, Cause: Forgotten}
+		c.First, c.Second = min(o.first, b.first), max(o.first, b.first)
 		found = append(found, link{c, recordPlace{s.partition, o.first + offset - b.first}, o.first < b.first})
 		if o.first < b.first {
 			break
@@ -60,7 +65,8 @@ func (n *recordNarrator) record(offset int64) {
 	links := n.links(offset)
 	equal, anyEqual := n.equalTo(n.b, offset)
 	batch := n.b
-	if len(links) == 0 && (anyEqual || n.touchesCopy()) || slices.ContainsFunc(links, func(l link) bool { return !l.covers(batch) }) {
+	othersDiffer := len(links) == 0 && (anyEqual || n.touchesCopy())
+	if othersDiffer || slices.ContainsFunc(links, func(l link) bool { return !l.covers(batch) }) {
 		one := *batch
 		one.first, one.last = offset, offset
 		n.b = &one
@@ -70,8 +76,8 @@ func (n *recordNarrator) record(offset int64) {
 		where = append(where, n.offsets(l.other.Partition, l.other.Offset-(offset-n.b.first), l.other.Offset+(n.b.last-offset)))
 	}
 	text := capital(event.Records(n.b.first, n.b.last))
-	if n.at >= 0 {
-		text += " from " + n.all[n.at].Who()
+	if n.write != nil {
+		text += " from " + n.write.Who()
 	}
 	switch {
 	case len(links) == 0:
@@ -166,18 +172,18 @@ func (n *recordNarrator) explainEqual(offset int64, equal []twin) {
 // their write, and the log has no equal record.
 func (n *recordNarrator) withoutCopy(subject string, offset int64, equal []twin) {
 	when := ""
-	if n.at >= 0 {
-		when = ", stored at " + timeOf(&n.all[n.at])
+	if n.write != nil {
+		when = ", stored at " + timeOf(n.write.Event)
 	}
 	compared := !slices.ContainsFunc(n.batches, func(b stored) bool { return b.control == "" && b.records == nil })
 	unknown := n.whyUnknown(offset)
-	switch {
+	switch noRetry := unknown == "" && compared; {
 	case len(equal) > 0:
 		n.addf("%s%s.", subject, when)
 		n.explainEqual(offset, equal)
 		return
-	case unknown == "" && compared && (n.whole || n.b.producer >= 0):
-		n.addf("%s, stored once at %s.", subject, timeOf(&n.all[n.at]))
+	case noRetry && (n.whole || n.b.producer >= 0):
+		n.addf("%s, stored once at %s.", subject, timeOf(n.write.Event))
 		return
 	case compared && n.whole:
 		n.addf("%s%s. The partition has no equal record.", subject, when)
@@ -201,7 +207,7 @@ func (n *narrator) noRetry(unknown string) {
 
 // whyUnknown returns why the audit may have missed a retry of the record at offset, or "" if there is no such reason.
 func (n *recordNarrator) whyUnknown(offset int64) string {
-	if n.at < 0 {
+	if n.write == nil {
 		return "the brokers have no events of this write"
 	}
 	for _, c := range n.audit.Copies {
@@ -217,7 +223,7 @@ func (n *recordNarrator) whyUnknown(offset int64) string {
 // explainCopy adds advice and a sentence on why the copy c was stored.
 func (n *recordNarrator) explainCopy(c *Copy) {
 	it := event.Pronoun(n.b.first, n.b.last)
-	why := whyAgain(n.audit.all, c.Cause, c.evidence, it)
+	why := whyAgain(c.Cause, c.evidence, it)
 	switch {
 	case c.Cause == Forgotten:
 		n.addf("%s, but the partition no longer knew the producer, so it did not recognize the retry.", why)
@@ -227,23 +233,22 @@ func (n *recordNarrator) explainCopy(c *Copy) {
 		n.advise(c.Cause.Do())
 	case n.b.producer >= 0:
 		n.addf("%s, and with another producer id, epoch or sequence number the broker cannot recognize %s.", why, it)
-		n.advise(n.audit.adviceFor(c))
+		n.advise(c.advice())
 	default:
 		n.addf("%s, and without a producer id the broker cannot recognize %s.", why, it)
 		n.advise(noID)
 	}
 }
 
-// whyAgain returns a clause on why records arrived again. all[evidence] shows the cause, and it is the pronoun for the records.
-func whyAgain(all []event.Event, cause Cause, evidence int, it string) string {
+// whyAgain returns a clause on why records arrived again. e shows the cause, and it is the pronoun for the records.
+func whyAgain(cause Cause, e *history.Event, it string) string {
 	again := fmt.Sprintf("the client sent %s again", it)
-	if evidence < 0 {
+	if e == nil {
 		return capital(again)
 	}
-	e := &all[evidence]
-	when := "(" + timeOf(e) + ")"
-	if e.Kind == event.Fault {
-		when = fmt.Sprintf("(injected fault %s, %s)", e.Rule, timeOf(e))
+	when := "(" + timeOf(e.Event) + ")"
+	if e.Rule != "" {
+		when = fmt.Sprintf("(injected fault %s, %s)", e.Rule, timeOf(e.Event))
 	}
 	return cmp.Or(map[Cause]string{
 		AnswerLost:       fmt.Sprintf("The broker's answer was lost %s, %s", when, again),
@@ -257,21 +262,20 @@ func whyAgain(all []event.Event, cause Cause, evidence int, it string) string {
 
 // recognized adds sentences on the batches that the broker took for retries of n.b, and did not store.
 func (n *recordNarrator) recognized() {
-	retries, write := 0, -1
+	retries := 0
 	var mistaken *attempt
 	for _, a := range n.audit.attempts {
 		switch {
-		case a.Kind != event.Duplicate || a.write < 0 || n.at < 0 || n.audit.all[a.write] != n.all[n.at]:
+		case a.Result != history.TakenForRetry || a.write == nil || !a.write.Is(n.write):
 		case a.isMistaken():
 			mistaken = a
 		default:
 			retries++
-			write = a.write
 		}
 	}
 	if retries > 0 {
-		w := indexRequests(n.audit.all).writeAt(write)
-		why := whyAgain(n.audit.all, w.doubt, w.evidence, event.Pronoun(n.b.first, n.b.last))
+		outcome := n.write.Outcome()
+		why := whyAgain(retryReasons[outcome.Failure], outcome.Evidence, event.Pronoun(n.b.first, n.b.last))
 		if retries > 1 {
 			why += fmt.Sprintf(" %d times", retries)
 		}

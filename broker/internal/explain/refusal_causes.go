@@ -3,28 +3,27 @@ package explain
 import (
 	"cmp"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/replication/cluster"
-	"github.com/oncelog/oncelog/txn"
 )
 
 // findCause returns the cause of the rejected request p.e, and marks the events that led to it for display in the
 // explanation. do is specific advice, or "" if the cause's standard advice applies.
 func (p *past) findCause() (cause Cause, do string) {
 	e := p.e
-	if e.Kind == event.Fault {
+	if e.Injected {
 		return Injected, ""
 	}
-	if cause, do := permission(e); cause != "" {
+	if cause, do := permission(e.Event.Event); cause != "" {
 		return cause, do
 	}
-	code := kerr.TypedErrorForCode(realCode(e))
+	code := e.Err()
 	switch code {
 	case kerr.OutOfOrderSequenceNumber:
 		cause := p.sequence()
@@ -39,21 +38,19 @@ func (p *past) findCause() (cause Cause, do string) {
 		kerr.FencedMemberEpoch, kerr.StaleMemberEpoch, kerr.UnreleasedInstanceID:
 		p.group()
 	case kerr.InvalidRecordState:
-		p.newest(func(o *event.Event) bool {
-			return o.Kind == event.Delivery && o.Client == e.Client && o.Action == event.Expire
-		})
+		p.show(p.h.ExpiredLockBefore(e.Event))
 	case kerr.UnknownTopicOrPartition:
-		if created := createdSince(p.all, p.at); created >= 0 {
-			p.show(created)
+		if e.TopicCreated != nil {
+			p.show(e.TopicCreated)
 			return NotYetCreated, ""
 		}
 	case kerr.UnstableOffsetCommit:
 		p.pendingOffsets()
 		return OffsetsPending, ""
 	case kerr.InvalidTopicException:
-		return invalidTopic(e), ""
+		return invalidTopic(e.Event.Event), ""
 	case kerr.UnknownServerError:
-		if e.Kind == event.Request {
+		if !e.Detailed {
 			return Closed, ""
 		}
 		if e.API == int16(kmsg.Produce) {
@@ -61,7 +58,8 @@ func (p *past) findCause() (cause Cause, do string) {
 		}
 	}
 	if e.TransactionalID != "" {
-		if cause := p.transactional(); cause != "" {
+		if cause, evidence := transactionalCause(p.h, e.Event); cause != "" {
+			p.show(evidence...)
 			return cause, ""
 		}
 	}
@@ -82,14 +80,13 @@ func (p *past) findCause() (cause Cause, do string) {
 // pendingOffsets marks the newest offset in the topic of p.e of each transaction that was not complete.
 // The event names no group, and no topic if the request has only topic ids.
 func (p *past) pendingOffsets() {
-	seen := map[string]bool{"": true}
-	for i := p.at - 1; i >= 0; i-- {
-		o := &p.all[i]
-		if o.Kind == event.Commit && (p.e.Topic == "" || o.Topic == p.e.Topic) && !seen[o.TransactionalID] {
-			p.show(i)
-			seen[o.TransactionalID] = true
-		} else if o.State == txn.CompleteCommit.String() || o.State == txn.CompleteAbort.String() {
-			seen[o.TransactionalID] = true
+	inTopic := func(c *history.Commit) bool { return p.e.Topic == "" || c.Topic == p.e.Topic }
+	for _, t := range p.h.Transactions {
+		if t.Completion != nil && t.Completion.Before(p.e.Event) {
+			continue
+		}
+		if c := history.Last(history.Before(t.Offsets, p.e.Event), inTopic); c != nil {
+			p.show(c.Event)
 		}
 	}
 }
@@ -109,56 +106,48 @@ func invalidTopic(e *event.Event) Cause {
 // sequence returns the cause of an out-of-order sequence number in p.e (a missing batch, an unknown producer, a late
 // retry or an overlap), and marks the relevant events for display in the explanation.
 func (p *past) sequence() Cause {
-	e := p.e
-	newest := p.newest(func(o *event.Event) bool { return o.Kind == event.Append && p.sameProducer(o) })
+	e, stored := p.e, history.Before(p.ownBatches(), p.e.Event)
+	newest := history.Newest(stored)
+	p.showBatch(newest)
 	switch {
 	case e.WantSequence < 0 || e.Sequence < 0:
 		return Cause(kerr.OutOfOrderSequenceNumber.Description)
 	case (e.Sequence-e.WantSequence)&math.MaxInt32 < 1<<30: // it is ahead
-		if found := p.missing(); !found && newest < 0 && e.WantSequence == 0 {
+		if found := p.missing(); !found && newest == nil && e.WantSequence == 0 {
 			return UnknownProducer
 		}
 		return MissingBatch
 	}
-	original := p.newest(func(o *event.Event) bool {
-		return o.Kind == event.Append && p.sameProducer(o) && o.Sequence == e.Sequence && o.LastSequence == e.LastSequence
-	})
-	overlapping := lastBefore(p.all, p.at, func(o *event.Event) bool {
-		return o.Kind == event.Append && p.sameProducer(o) && o.Sequence <= e.LastSequence && o.LastSequence >= e.Sequence
-	})
-	switch {
-	case newest >= 0 && p.all[newest].Client != e.Client:
+	isOriginal := func(b *history.Batch) bool { return b.Sequence == e.Sequence && b.LastSequence == e.LastSequence }
+	overlaps := func(b *history.Batch) bool { return b.Sequence <= e.LastSequence && b.LastSequence >= e.Sequence }
+	switch hasOriginal := p.showBatch(history.Last(stored, isOriginal)); {
+	case newest == nil:
+	case newest.Client != e.Client:
 		return ReusedID
-	case original >= 0:
+	case hasOriginal:
 		return RepeatedLate
-	case overlapping >= 0:
-		p.show(overlapping)
+	case p.showBatch(history.Last(stored, overlaps)):
 		return Overlaps
-	case p.overtaken():
+	case p.overtakenBy(stored[0]):
 		return Overtaken
 	}
 	return SequenceBehind
 }
 
-// overtaken reports whether the events cover all writes of the producer of p.e to its partition: they reach back to the partition's
-// first record, or to the request that gave the client its producer id. If so, it marks the first write and the first failure.
-func (p *past) overtaken() bool {
-	first := slices.IndexFunc(p.all[:p.at], func(o event.Event) bool { return o.Kind == event.Append && p.sameProducer(&o) })
-	if first < 0 || p.all[first].Sequence <= p.e.LastSequence {
+// overtakenBy reports whether first has later sequence numbers than p.e, and is certainly its producer's first batch in the partition.
+// For that, the events must reach back to the partition's first record, or to the request that gave the client its producer id.
+// If so, it shows that batch and the first failure.
+func (p *past) overtakenBy(first *history.Batch) bool {
+	if first.Sequence <= p.e.LastSequence {
 		return false
 	}
-	begin := lastBefore(p.all, first+1, func(o *event.Event) bool {
-		started := o.Kind == event.Request && o.API == kmsg.InitProducerID.Int16() && o.Client == p.e.Client
-		return started || o.Kind == event.Append && samePartition(o, p.e) && o.Offset == 0
-	})
-	if begin < 0 || p.all[first].Offset > 0 && !seesWritesSince(p.all, first) {
+	start := p.h.ProducerStart(p.e.Client)
+	reachesBack := start != nil && start.Before(first.Event) || p.partition().Batches[0].Offset == 0
+	if first.Offset > 0 && (!reachesBack || !p.h.CoversWritesSince(first.Event)) {
 		return false
 	}
-	p.show(first)
-	failed := slices.IndexFunc(p.all[:p.at], func(o event.Event) bool { return p.sameProducer(&o) && o.Sequence == p.e.Sequence })
-	if failed >= 0 {
-		p.show(failed)
-	}
+	failures := history.Before(p.ownFailures(), p.e.Event)
+	p.show(first.Event, history.First(failures, func(e *history.Event) bool { return e.Sequence == p.e.Sequence }))
 	return true
 }
 

@@ -43,8 +43,9 @@ func Problems(ctx context.Context, client *kgo.Client, q Query, limit int) (foun
 	if err != nil {
 		return nil, nil, err
 	}
-	reading, unknown := ReadingProblems(ctx, client, q.Topic, a.all, q.selects, limit)
-	return mostUrgent(append(Newest(a.all, a, q.selects, limit), reading...), limit), append(unknown, a.notes()...), nil
+	reading, unknown := ReadingProblems(ctx, client, q.Topic, a.history, q.selects, limit)
+	found = a.newest(q.selects, rejections(a.history, q.selects), limit)
+	return mostUrgent(append(found, reading...), limit), append(unknown, a.notes()...), nil
 }
 
 // Summarize returns all problems that q selects, ranked and grouped for a person to read.
@@ -55,7 +56,7 @@ func Summarize(ctx context.Context, client *kgo.Client, q Query) (*Summary, erro
 	}
 	s := summarize(ctx, client, q.Topic, a, q.selects)
 	s.Unknown = slices.Concat(s.Unknown, a.notes())
-	if e := WritesSince(a.all); e != nil {
+	if e := a.history.WritesSince(); e != nil {
 		s.Since = time.Unix(0, e.At)
 	}
 	if aboutClient := q.Client != "" || q.TransactionalID != "" || q.ProducerID != nil; q.Group != "" || !aboutClient {

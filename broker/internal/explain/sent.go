@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 const (
@@ -96,16 +96,15 @@ func readFetchHistories(ctx context.Context, client *kgo.Client, topics ...strin
 type readership struct {
 	topic     string
 	partition int32
-	history   *logread.FetchHistory // nil if there is none
+	fetches   *logread.FetchHistory // nil if there is none
 	missing   string                // why it is not complete
 	readers   []*readers.Reader
-	all       []event.Event
-	cached    *ledger             // see loadLedger
+	history   *history.History
 	findings  func() []*candidate // of this partition; computed on first use
 }
 
-func (h fetchHistories) of(topic string, partition int32, all []event.Event) *readership {
-	p := &readership{topic: topic, partition: partition, history: h.topics[topic], all: all}
+func (h fetchHistories) of(topic string, partition int32, all *history.History) *readership {
+	p := &readership{topic: topic, partition: partition, fetches: h.topics[topic], history: all}
 	p.findings = sync.OnceValue(func() []*candidate {
 		found, _ := h.candidates(all, p.isHere) // p.missing describes the gaps
 		return found
@@ -113,15 +112,17 @@ func (h fetchHistories) of(topic string, partition int32, all []event.Event) *re
 	if h.err != nil {
 		p.missing = h.err.Error()
 	} else {
-		p.missing, p.readers = p.history.Missing, readers.Of(p.history, topic, partition, all)
+		p.missing, p.readers = p.fetches.Missing, readers.Of(p.fetches, topic, partition, all)
 	}
 	return p
 }
 
+func (p *readership) id() history.PartitionID { return partitionID(p.topic, p.partition) }
+
 // sent describes to whom the record at an offset of s was sent. It returns nil for a marker, and beyond the high watermark.
 func (p *readership) sent(s *Stretch, offset int64) *Sent {
 	b := s.holding(offset)
-	if b != nil && b.control != "" || b == nil && offset >= s.HighWatermark {
+	if isMarker := b != nil && b.control != ""; isMarker || b == nil && offset >= s.HighWatermark {
 		return nil
 	}
 	record := sentRecord{readership: p, offset: offset, complete: p.missing == ""}
@@ -131,8 +132,8 @@ func (p *readership) sent(s *Stretch, offset int64) *Sent {
 		}
 	} else {
 		record.aborted = s.stateOf(b) == "aborted"
-		if at := s.appendEvent(p.all, b); at >= 0 && p.history != nil {
-			record.complete = record.complete || p.all[at].At > p.history.Since
+		if write := s.appendEvent(p.history, b); write != nil && p.fetches != nil {
+			record.complete = record.complete || write.At > p.fetches.Since
 		}
 	}
 	return record.describe()
@@ -234,7 +235,7 @@ func (s sentRecord) deliveries(n *narrator, reader *readers.Reader, sends []*rea
 
 // mismatch adds sentences about a record that the group has passed after an abort, or has covered twice, and replaces the advice.
 func (s sentRecord) mismatch(n *narrator, reader *readers.Reader) {
-	if s.aborted || len(s.loadLedger().workOn(s.all, s.inputFor(reader.Group))) == 0 {
+	if s.aborted || len(s.workOf(reader.Group)) == 0 {
 		return
 	}
 	for _, c := range s.findings() {

@@ -1,12 +1,14 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -34,11 +36,14 @@ const (
 	moveBack     = "if the group needs the records, stop it and move it back with oncelog group seek"
 )
 
+// An evidence lists the events that show a cause.
+type evidence = []*history.Event
+
 // A reason explains why offsets were sent again or skipped.
 type reason struct {
 	cause    Cause
 	text, do string
-	events   []int // the evidence, as indexes
+	events   evidence
 }
 
 func (r reason) sentence() string {
@@ -48,15 +53,9 @@ func (r reason) sentence() string {
 	return "The cause: " + r.text
 }
 
-// between returns the index of the last event that satisfies is, from the time from until f.After began, or -1.
-func (p *readership) between(from int64, f readers.Finding, is func(*event.Event) bool) int {
-	from -= from % int64(time.Microsecond) // the precision of events in JSON
-	return lastBefore(p.all, len(p.all), func(e *event.Event) bool { return from <= e.At && e.At <= f.After.Began.At && is(e) })
-}
-
-// commitOf returns a filter for the commits of f's group in this partition.
-func (p *readership) commitOf(f readers.Finding) func(*event.Event) bool {
-	return func(e *event.Event) bool { return e.Kind == event.Commit && e.Group == f.After.Group && p.isHere(e) }
+// between returns the elements of a list of the history from the time from until f.After began.
+func between[T history.Timed](list []T, from int64, f readers.Finding) []T {
+	return history.During(list, from, f.After.Began.At)
 }
 
 func (p *readership) isHere(e *event.Event) bool {
@@ -72,13 +71,11 @@ func (p *readership) whyRepeated(f readers.Finding) reason {
 	if after.Share {
 		return p.whyRedelivered(f)
 	}
-	lost := p.between(before.Last.At, f, func(e *event.Event) bool {
-		return e.Kind == event.Fault && e.API == kmsg.Fetch.Int16() && e.Client == before.Client && e.State == "lose-answer"
-	})
-	if lost >= 0 && after.First == before.Position && after.Member == before.Member {
-		return reason{FetchLost, "the response to the earlier fetch of " + clientOf(before) + " was lost, so it asked again", "", []int{lost}}
+	if why, found := p.byFailedFetch(f); found {
+		return why
 	}
-	resumed := after.LookedUp && (after.GroupOffset == after.First || after.GroupOffset < 0 && after.First == after.LogStart)
+	fromLogStart := after.GroupOffset < 0 && after.First == after.LogStart
+	resumed := after.LookedUp && (after.GroupOffset == after.First || fromLogStart)
 	if why, found := p.byTransactions(f); found {
 		return why
 	}
@@ -88,7 +85,7 @@ func (p *readership) whyRepeated(f readers.Finding) reason {
 	if resumed {
 		return p.whyResumed(f)
 	}
-	if after.LookedUp || after.SameConnection(before) || after.Member != "" && after.Member == before.Member {
+	if sameMember := after.Member != "" && after.Member == before.Member; after.LookedUp || after.SameConnection(before) || sameMember {
 		text := fmt.Sprintf("%s asked for offset %d again. A client does that after a seek, or if it has discarded what it fetched ahead",
 			clientOf(after), after.First)
 		return reason{Repositioned, text, safeToRepeat, nil}
@@ -96,35 +93,69 @@ func (p *readership) whyRepeated(f readers.Finding) reason {
 	return reason{cause: Unexplained, do: safeToRepeat}
 }
 
-// byTransactions explains a repeat by the transactions that ended after the first delivery, and after the group's last commit.
-func (p *readership) byTransactions(f readers.Finding) (why reason, found bool) {
-	l, in, since := p.loadLedger(), p.inputFor(f.After.Group), f.Before.SentAt(f.First).From
-	last := -1
-	for _, i := range l.commits[in] {
-		if e := &p.all[i]; since <= e.At && e.At <= f.After.Began.At && l.tookEffect(i) {
-			if last = i; e.Offset > f.First {
-				return why, false
-			}
+// byFailedFetch explains a repeat by a fault that kept the last response of f.Before from its client, or that has sent a fetch
+// twice. The program has then got each record once.
+func (p *readership) byFailedFetch(f readers.Finding) (why reason, found bool) {
+	who := clientOf(f.Before)
+	for _, r := range slices.Backward(p.history.FailedFetches) {
+		switch {
+		case r.CopyOf != nil && (isLastOf(r, f.After) || isLastOf(r, f.Before)):
+			return reason{DeliveredTwice, "a fault sent the fetch of " + who + " twice, and the client got one response", "", evidence{r.Evidence}}, true
+		case r.Failure == history.Repeated, !isLastOf(r, f.Before), r.Evidence.Began() > f.After.Began.At:
+		case f.After.First != f.Before.Position || f.After.Member != f.Before.Member: // it did not repeat that fetch
+		case r.Failure == history.NoFailure && f.After.SameConnection(f.Before): // it has waited for a late response
+		default:
+			text := "the response to the earlier fetch of " + who + " " + cmp.Or(fetchFailures[r.Failure], "did not come in time")
+			return reason{FetchLost, text + ", so it asked again", "", evidence{r.Evidence}}, true
 		}
 	}
-	fromStart := f.First == f.Before.Origin().First || last >= 0 && f.First == p.all[last].Offset // of the work since that commit
-	for _, t := range l.workOn(p.all, in, f.Before.Client) {
-		byOther := l.of[last] != nil && l.of[last].id != t.id
-		if t.ended < last || p.all[t.ended].At < since || p.all[t.began].At > f.After.Began.At {
+	return why, false
+}
+
+var fetchFailures = map[history.Failure]string{history.ResponseLost: "was lost", history.ErrorResponse: "was replaced with an error"}
+
+// isLastOf reports whether r can be the last fetch of a range. Only the broker's event names the range's connection, but brokers
+// discard it sooner than that of the fault.
+func isLastOf(r *history.Request, of *readers.Range) bool {
+	e := cmp.Or(r.Response, r.Evidence)
+	if r.Response != nil && e.Conn != of.Conn {
+		return false
+	}
+	return e.Node == of.Node && e.Client == of.Client && e.At > of.Last.At-int64(time.Microsecond)
+}
+
+// byTransactions explains a repeat by the transactions that ended after the first delivery, and after the group's last commit.
+func (p *readership) byTransactions(f readers.Finding) (why reason, found bool) {
+	since := f.Before.SentAt(f.First).From
+	last := &history.Commit{}                       // precedes all events
+	fromStart := f.First == f.Before.Origin().First // of the work since that commit
+	for _, c := range between(p.commits(f.After.Group), since, f) {
+		if !c.TookEffect() {
 			continue
 		}
-		own := slices.IndexFunc(t.offsets, func(i int) bool { return p.commitOf(f)(&p.all[i]) && p.all[i].Offset > f.First })
+		if last = c; c.Offset > f.First {
+			return why, false
+		}
+	}
+	fromStart = fromStart || last.Event != nil && f.First == last.Offset
+	for _, t := range p.workOf(f.After.Group, f.Before.Client) {
+		if t.End.Before(last.Event) || t.End.At < since || t.Begin.At > f.After.Began.At {
+			continue
+		}
+		own := p.offsetIn(t, f.After.Group)
+		byOther := last.Transaction != nil && last.Transaction.ID != t.ID
 		switch {
-		case own >= 0 && t.aborted:
-			why = reason{OffsetsAborted, "the transaction of " + t.id + " with this offset was aborted", onlyOutside, []int{t.offsets[own], t.ended}}
-		case len(t.offsets) > 0 || byOther:
-		case t.aborted && p.all[t.ended].At > f.After.Began.At && f.After.Member != f.Before.Member: // the partition had moved before
-		case t.aborted:
-			why = reason{AttemptAborted, "a transaction of " + l.nameOf(t) + " was aborted before it had offsets", onlyOutside, []int{t.ended}}
-		case len(t.outputs) > 0 && t.began > last && (fromStart || f.After.LookedUp):
-			text := "in between, " + l.nameOf(t) + " committed records without offsets. " +
+		case t.Aborted && own != nil && own.Offset > f.First:
+			why = reason{OffsetsAborted, "the transaction of " + t.ID + " with this offset was aborted", onlyOutside, evidence{own.Event, t.End}}
+		case len(t.Offsets) > 0 || byOther:
+		case t.Aborted && t.End.At > f.After.Began.At && f.After.Member != f.Before.Member: // the partition had moved before
+		case t.Aborted:
+			why = reason{AttemptAborted, "a transaction of " + p.producerOf(t) + " was aborted before it had offsets", onlyOutside, evidence{t.End}}
+		case len(t.Outputs) == 0 || t.Begin.Before(last.Event):
+		case fromStart || f.After.LookedUp:
+			text := "in between, " + p.producerOf(t) + " committed records without offsets. " +
 				"If they are results of this input, the repeat duplicates them"
-			return reason{ResultsWithoutOffsets, text, offsetsInside, []int{t.ended}}, true
+			return reason{ResultsWithoutOffsets, text, offsetsInside, evidence{t.End}}, true
 		}
 	}
 	return why, why.cause != ""
@@ -132,62 +163,68 @@ func (p *readership) byTransactions(f readers.Finding) (why reason, found bool) 
 
 // whyNotCommitted looks for a commit past f.First that was undone, or for one that was rejected.
 func (p *readership) whyNotCommitted(f readers.Finding) (why reason, found bool) {
-	sent, isCommit := f.Before.SentAt(f.First).From, p.commitOf(f)
-	passed := p.between(sent, f, func(e *event.Event) bool { return isCommit(e) && e.Offset > f.First })
-	if last := p.between(sent, f, isCommit); passed >= 0 && last > passed {
-		text := fmt.Sprintf("%s moved the group's offset back to %d", p.all[last].Who(), p.all[last].Offset)
-		return reason{OffsetMoved, text, safeToRepeat, []int{passed, last}}, true
+	sent := f.Before.SentAt(f.First).From
+	commits := between(p.commits(f.After.Group), sent, f)
+	last := history.Newest(commits)
+	if passed := history.Last(commits, func(c *history.Commit) bool { return c.Offset > f.First }); passed != nil {
+		if passed == last {
+			return reason{cause: Unexplained, do: safeToRepeat}, true
+		}
+		text := fmt.Sprintf("%s moved the group's offset back to %d", last.Who(), last.Offset)
+		return reason{OffsetMoved, text, safeToRepeat, evidence{passed.Event, last.Event}}, true
 	}
-	if passed >= 0 {
-		return reason{cause: Unexplained, do: safeToRepeat}, true
-	}
-	rejected := p.between(sent, f, func(e *event.Event) bool {
-		return e.API == kmsg.OffsetCommit.Int16() && e.Code != 0 && e.Group == f.Before.Group && e.Client == f.Before.Client &&
-			(e.Member == "" || e.Member == f.Before.Member)
+	rejected := history.Last(between(p.history.Group(f.Before.Group).Rejections, sent, f), func(r *history.Rejection) bool {
+		sameMember := r.Member == "" || r.Member == f.Before.Member
+		return r.API == kmsg.OffsetCommit.Int16() && r.Client == f.Before.Client && sameMember
 	})
-	if rejected < 0 || rejected < p.between(sent, f, isCommit) {
+	if rejected == nil || last != nil && rejected.Before(last.Event) {
 		return why, false
 	}
-	text := fmt.Sprintf("the commit of %s was rejected with %s", clientOf(f.Before), p.all[rejected].CodeName())
-	return reason{CommitFailed, text, safeToRepeat, []int{rejected}}, true
+	text := fmt.Sprintf("the commit of %s was rejected with %s", clientOf(f.Before), rejected.CodeName())
+	return reason{CommitFailed, text, safeToRepeat, evidence{rejected.Event}}, true
+}
+
+// byLowOffset explains a repeat by a commit that seems to be lower than the program meant it to be.
+func (p *readership) byLowOffset(f readers.Finding) (why reason, found bool) {
+	before := f.Before
+	c := history.Newest(between(p.commits(f.After.Group), before.SentAt(f.First).To, f))
+	if c == nil {
+		return why, false
+	}
+	// The last record can be followed by the marker of its transaction.
+	isLast := before.End == f.First+1 || before.End == f.First+2 && p.history.Partition(p.id()).HasMarkerAt(f.First+1)
+	if isOwn := c.Client == before.Client || c.Transaction != nil; isLast && isOwn && c.Offset == f.First {
+		text := fmt.Sprintf("%s committed %d, the offset of the last record that the group had been sent", c.Who(), f.First)
+		return reason{LastNotNext, text, LastNotNext.Do() + ". Also " + safeToRepeat, evidence{c.Event}}, true
+	}
+	if t := c.Transaction; c.Offset <= f.First && p.hasExtraResults(c) {
+		text := fmt.Sprintf("%s committed %s with offset %d, which moved the group forward by at most %d. "+
+			"That is correct only if a record can have several results", t.ID, protocol.Count(int(resultsOf(t)), "result"), c.Offset, t.Distance)
+		return reason{MaybeLowOffset, text, MaybeLowOffset.Do(), evidence{c.Event, t.End}}, true
+	}
+	return why, false
 }
 
 // whyResumed returns the reason for a repeat by a consumer that began at the group's committed offset.
 func (p *readership) whyResumed(f readers.Finding) reason {
 	before, who := f.Before, clientOf(f.Before)
-	if slices.ContainsFunc(p.history.Partition(p.partition).Commits, f.WasCommittedBy) { // its event is gone
+	if slices.ContainsFunc(p.fetches.Partition(p.partition).Commits, f.WasCommittedBy) { // its event is gone
 		return reason{cause: Unexplained, do: safeToRepeat}
 	}
-	// The last record can be followed by the marker of its transaction.
-	isLast := before.End == f.First+1 || before.End == f.First+2 && p.between(0, f, func(e *event.Event) bool {
-		return e.Kind == event.Marker && p.isHere(e) && e.Offset == f.First+1
-	}) >= 0
-	at := p.between(before.SentAt(f.First).To, f, p.commitOf(f))
-	if isLast && at >= 0 && p.all[at].Offset == f.First && (p.all[at].Client == before.Client || p.all[at].TransactionalID != "") {
-		text := fmt.Sprintf("%s committed %d, the offset of the last record that the group had been sent", p.all[at].Who(), f.First)
-		return reason{LastNotNext, text, LastNotNext.Do() + ". Also " + safeToRepeat, []int{at}}
+	if why, found := p.byLowOffset(f); found {
+		return why
 	}
-	if l := p.loadLedger(); at >= 0 && p.all[at].Offset <= f.First && l.hasExtraResults(p.all, p.inputFor(before.Group), l.of[at]) {
-		t := l.of[at]
-		text := fmt.Sprintf("%s committed %s with offset %d, which moved the group forward by at most %d. "+
-			"That is correct only if a record can have several results", t.id, protocol.Count(int(t.results(p.all)), "result"),
-			p.all[at].Offset, t.distance)
-		return reason{MaybeLowOffset, text, MaybeLowOffset.Do(), []int{at, t.ended}}
-	}
-	removed := p.between(before.Began.At, f, func(e *event.Event) bool {
-		return e.Kind == event.Group && e.Group == before.Group && e.Member == before.Member && e.Action != ""
-	})
-	rebalanced := p.between(before.Began.At, f, func(e *event.Event) bool {
-		return e.Kind == event.Group && e.Group == before.Group && e.From == "Stable" && e.State != e.From
-	})
+	group := p.history.Group(before.Group)
+	removed := history.Last(between(group.Removals, before.Began.At, f), func(e *history.Event) bool { return e.Member == before.Member })
+	rebalanced := history.Newest(between(group.Rebalances, before.Began.At, f))
 	switch {
-	case removed >= 0 && p.all[removed].Action == event.Leave:
-		return reason{LeftUncommitted, who + " left the group before it committed", safeToRepeat, []int{removed}}
-	case removed >= 0:
-		return reason{TimedOutUncommitted, "the group removed " + who + " after a timeout, before it committed", safeToRepeat, []int{removed}}
-	case rebalanced >= 0 && (f.After.Member != before.Member || f.After.Reassigned):
+	case removed != nil && removed.Action == event.Leave:
+		return reason{LeftUncommitted, who + " left the group before it committed", safeToRepeat, evidence{removed}}
+	case removed != nil:
+		return reason{TimedOutUncommitted, "the group removed " + who + " after a timeout, before it committed", safeToRepeat, evidence{removed}}
+	case rebalanced != nil && (f.After.Member != before.Member || f.After.Reassigned):
 		do := "commit the offsets of the processed records when partitions are revoked, and " + safeToRepeat
-		return reason{Rebalanced, "the group rebalanced before " + who + " committed", do, []int{rebalanced}}
+		return reason{Rebalanced, "the group rebalanced before " + who + " committed", do, evidence{rebalanced}}
 	}
 	text := fmt.Sprintf("the group had no committed offset past it, so %s began at offset %d", clientOf(f.After), f.After.First)
 	return reason{Uncommitted, text, safeToRepeat, nil}
@@ -196,22 +233,25 @@ func (p *readership) whyResumed(f readers.Finding) reason {
 // whyRedelivered returns the reason why a share group delivered f.First again.
 func (p *readership) whyRedelivered(f readers.Finding) reason {
 	from, until := f.Before.SentAt(f.First).From, f.After.SentAt(f.First).To
-	at := lastBefore(p.all, len(p.all), func(e *event.Event) bool {
-		returned := e.Kind == event.Delivery && e.State == "available" && e.Member == f.Before.Member && f.First <= e.LastOffset
-		return from <= e.At && e.At <= until && e.Group == f.After.Group && p.isHere(e) && e.Offset <= f.First &&
-			(returned || e.Kind == event.Group && e.At > from)
+	partition := p.history.Partition(p.id())
+	returned := history.Last(history.During(partition.Deliveries, from, until), func(e *history.Event) bool {
+		ofWorker := e.Group == f.After.Group && e.Member == f.Before.Member
+		return ofWorker && e.State == "available" && e.Overlaps(f.First, f.First)
+	})
+	moved := history.Last(history.During(partition.ShareStarts, from, until), func(e *history.Event) bool {
+		return e.Group == f.After.Group && e.Offset <= f.First && e.At > from
 	})
 	switch {
-	case at < 0:
+	case moved.After(returned):
+		return reason{OffsetMoved, fmt.Sprintf("the group was moved back to offset %d", moved.Offset), safeToRepeat, evidence{moved}}
+	case returned == nil:
 		return reason{cause: Unexplained, do: safeToRepeat}
-	case p.all[at].Kind == event.Group:
-		return reason{OffsetMoved, fmt.Sprintf("the group was moved back to offset %d", p.all[at].Offset), safeToRepeat, []int{at}}
 	}
-	e, n := p.all[at], narrator{}
+	e, n := *returned.Event, narrator{}
 	e.Offset, e.LastOffset = f.First, f.End-1
 	n.adviseWorker(&e)
 	n.advise(safeToRepeat)
-	return reason{NotAccepted, e.Return(), n.do, []int{at}}
+	return reason{NotAccepted, e.Return(), n.do, evidence{returned}}
 }
 
 // whySkipped returns the reason why a reader has passed the offsets of f.
@@ -222,8 +262,8 @@ func (p *readership) whySkipped(f readers.Finding) reason {
 		text := fmt.Sprintf("the records before offset %d were deleted before it read them, and it went on at offset %d", after.LogStart, f.End)
 		return reason{DeletedUnread, text, "keep records for longer (retention.ms, retention.bytes) than a consumer can be down or behind", nil}
 	case after.LookedUp && after.GroupOffset == after.First:
-		if at := p.between(0, f, p.commitOf(f)); at >= 0 && p.all[at].Offset == after.First {
-			return reason{OffsetMoved, fmt.Sprintf("%s set the group's offset to %d", p.all[at].Who(), f.End), moveBack, []int{at}}
+		if c := history.Newest(between(p.commits(after.Group), 0, f)); c != nil && c.Offset == after.First {
+			return reason{OffsetMoved, fmt.Sprintf("%s set the group's offset to %d", c.Who(), f.End), moveBack, evidence{c.Event}}
 		}
 		return reason{OffsetMoved, fmt.Sprintf("it went on at its committed offset %d", f.End), moveBack, nil}
 	case after.LookedUp && after.GroupOffset < 0:

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -56,7 +57,7 @@ type candidate struct {
 // ReadingProblems explains the newest ranges, at most limit, that readers were sent again or have skipped. topic
 // selects one topic, unless it is empty. unknown has a sentence for each part that could not be checked.
 func ReadingProblems(
-	ctx context.Context, client *kgo.Client, topic string, all []event.Event, wanted func(*event.Event) bool, limit int,
+	ctx context.Context, client *kgo.Client, topic string, all *history.History, wanted func(*event.Event) bool, limit int,
 ) (found []Explanation, unknown []string) {
 	const notKnown = "Which records consumers were sent again or have skipped is not known: %v."
 	topics, err := kadm.NewClient(client).ListTopics(ctx)
@@ -90,19 +91,16 @@ func ReadingProblems(
 }
 
 // candidates returns the findings of all partitions that satisfy wanted, and sentences about those that may be missing.
-func (h fetchHistories) candidates(all []event.Event, wanted func(*event.Event) bool) (found []*candidate, unknown []string) {
+func (h fetchHistories) candidates(all *history.History, wanted func(*event.Event) bool) (found []*candidate, unknown []string) {
 	gaps := map[string][]string{} // topics, by the reason
-	ledgers := map[int]*ledger{}  // by the number of events, which is lower for a topic that was created again
 	var coverages []*coverage
 	for _, topic := range slices.Sorted(maps.Keys(h.topics)) {
 		missing := h.topics[topic].Missing
 		for _, partition := range slices.Sorted(maps.Keys(h.topics[topic].Partitions)) {
-			p := h.of(topic, partition, sinceCreated(all, topic, partition))
+			p := h.of(topic, partition, all.SinceCreated(partitionID(topic, partition)))
 			for _, reader := range p.readers {
-				p.cached = ledgers[len(p.all)]
-				ledgers[len(p.all)] = p.loadLedger()
 				found = append(found, p.candidates(reader)...)
-				coverages = append(coverages, &coverage{readership: p, ledger: p.cached, reader: reader, input: p.inputFor(reader.Group)})
+				coverages = append(coverages, &coverage{readership: p, reader: reader})
 				if len(reader.Possible) > 0 {
 					client := reader.Possible[0].Client
 					missing = cmp.Or(missing, "the fetches of the client id "+client+" do not show their group. Give each consumer its own client.id")
@@ -136,18 +134,6 @@ func describeGaps(gaps map[string][]string) (unknown []string) {
 		unknown = append(unknown, fmt.Sprintf("For some records of %s, it is not known whether they were sent again or skipped: %s.", names, why))
 	}
 	return unknown
-}
-
-// loadLedger returns the ledger of p.all, and builds it on first use.
-func (p *readership) loadLedger() *ledger {
-	if p.cached == nil {
-		p.cached = newLedger(p.all)
-	}
-	return p.cached
-}
-
-func (p *readership) inputFor(group string) input {
-	return input{group, partitionID{p.topic, p.partition}}
 }
 
 func (p *readership) candidate(problem Problem, f readers.Finding, reader *readers.Reader, at int64) *candidate {
@@ -235,6 +221,5 @@ func (c *candidate) explain() Explanation {
 			r.Text += ": " + why.text
 		}
 	}
-	evidence := past{all: c.in.all, shown: why.events}
-	return Explanation{Problem: c.problem, Range: r, Cause: why.cause, Because: evidence.because(), Do: why.do}
+	return Explanation{Problem: c.problem, Range: r, Cause: why.cause, Because: factsOf(why.events...), Do: why.do}
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/broker/internal/explain"
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
@@ -133,7 +134,7 @@ func states(sent *explain.Sent) string {
 }
 
 func (s *stage) readingProblems() ([]explain.Explanation, []string) {
-	return explain.ReadingProblems(s.t.Context(), s.client("asks"), "", s.ring.Kept(), every, 1000)
+	return explain.ReadingProblems(s.t.Context(), s.client("asks"), "", history.New(s.ring.Kept()), every, 1000)
 }
 
 var (

@@ -5,19 +5,21 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/txn"
 )
 
 // A stepBuilder converts the events of a transactional id into steps.
 type stepBuilder struct {
-	past  []event.Event
-	of    []int // index of the step for past[i]; -1 if none
-	steps []Step
+	past    []event.Event
+	history *history.History // of past
+	of      []int            // index of the step for past[i]; -1 if none
+	steps   []Step
 }
 
 func buildSteps(all []event.Event) []Step {
-	t := stepBuilder{past: all, steps: []Step{}}
+	t := stepBuilder{past: all, history: history.New(all), steps: []Step{}}
 	for i := range all {
 		t.addEvent(i)
 		t.of = append(t.of, len(t.steps)-1)
@@ -57,7 +59,8 @@ func (t *stepBuilder) addEvent(i int) {
 func (t *stepBuilder) add(s Step) {
 	if n := len(t.steps); n > 0 {
 		last := &t.steps[n-1]
-		if last.What == s.What && last.Client == s.Client && last.Text == s.Text && last.Fences == "" {
+		repeats := last.What == s.What && last.Client == s.Client && last.Text == s.Text
+		if repeats && last.Fences == "" {
 			last.Times++
 			return
 		}
@@ -70,8 +73,10 @@ func (t *stepBuilder) joins(i int) bool {
 	if i == 0 || t.past[i].Topic == "" {
 		return false
 	}
-	a, b := &t.past[i-1], &t.past[i]
-	return a.Kind == event.Transaction && a.Topic != "" && b.From == b.State && a.API == b.API && (sameRequest(a, b) || a.At == b.At)
+	a, b := t.history.At(i-1), t.history.At(i)
+	bothAdd := a.Kind == event.Transaction && a.Topic != "" && b.From == b.State
+	together := a.SameRequest(b) || a.At == b.At
+	return bothAdd && together && a.API == b.API
 }
 
 // triggerOf returns the label of an event in a transaction's history: the name of the request that caused it, or a word
@@ -112,10 +117,13 @@ func (t *stepBuilder) refused(i int, s *Step) {
 	if s.Cause, s.Do = permission(e); s.Cause != "" {
 		return
 	}
-	cause, at := causeOf(e, t.past[:i])
+	cause, evidence := transactionalCause(t.history, t.history.At(i))
 	s.Cause = cause
 	s.Do = cause.Do()
-	if at >= 0 && t.of[at] >= 0 {
+	if len(evidence) == 0 {
+		return
+	}
+	if at := evidence[0].Position() - 1; t.of[at] >= 0 {
 		since := t.steps[t.of[at]]
 		s.Since = &since
 	}

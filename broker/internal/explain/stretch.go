@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -197,25 +197,18 @@ func storedOf(b record.Batch) stored {
 
 // stretchOfEvents reconstructs the metadata of a partition's batches below the high watermark from the brokers' events,
 // for when its leader does not respond.
-func stretchOfEvents(all []event.Event, topic string, partition int32) *Stretch {
+func stretchOfEvents(h *history.History, topic string, partition int32) *Stretch {
 	s := &Stretch{topic: topic, partition: partition, silent: true}
-	for i := range all {
-		e := &all[i]
-		if e.Topic != topic || e.Partition != partition {
-			continue
-		}
-		switch {
-		case e.Kind == event.Advance:
-			s.LastStable, s.HighWatermark = e.LastStableOffset, e.HighWatermark
-		case e.Kind == event.Append, e.Kind == event.Marker && e.Offset >= 0:
-			// overwritten by a new leader, or from a deleted topic
-			s.batches = slices.DeleteFunc(s.batches, func(b stored) bool { return b.last >= e.Offset })
-			one := stored{first: e.Offset, last: e.LastOffset, producer: e.ProducerID, leaderEpoch: e.LeaderEpoch, transactional: e.TransactionalID != ""}
-			if e.Kind == event.Marker {
-				one.control = e.State
-			}
-			s.batches = append(s.batches, one)
-		}
+	p := h.Partition(s.id())
+	if p.Ends != nil {
+		s.LastStable, s.HighWatermark = p.Ends.LastStableOffset, p.Ends.HighWatermark
+	}
+	for _, e := range p.Writes {
+		s.batches = slices.DeleteFunc(s.batches, func(b stored) bool { return b.last >= e.Offset }) // overwritten by a new leader
+		s.batches = append(s.batches, stored{
+			first: e.Offset, last: e.LastOffset, producer: e.ProducerID, leaderEpoch: e.LeaderEpoch,
+			transactional: e.TransactionalID != "", control: e.State,
+		})
 	}
 	s.batches = slices.DeleteFunc(s.batches, func(b stored) bool { return b.last >= s.HighWatermark })
 	s.findMarkers()
@@ -233,6 +226,16 @@ func (s *Stretch) findMarkers() {
 			b.marker = next[b.producer]
 		}
 	}
+}
+
+func (s *Stretch) id() history.PartitionID { return partitionID(s.topic, s.partition) }
+
+// has reports whether the log still has the record at offset, which b contains. b may be nil.
+func (s *Stretch) has(b *stored, offset int64) bool {
+	if b == nil || offset < s.LogStart {
+		return false
+	}
+	return b.left == nil || slices.Contains(b.left, offset)
 }
 
 // holding returns the batch that contains offset, or nil if there is none.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -29,15 +30,14 @@ type Summary struct {
 	Since     time.Time       // from when on the writes are known; zero if no event shows one
 }
 
-// summarize ranks and groups the results of Newest and ReadingProblems, whose arguments it takes.
+// summarize ranks and groups the problems of a and those of consumers.
 func summarize(ctx context.Context, client *kgo.Client, topic string, a *Audit, wanted func(*event.Event) bool) *Summary {
-	reading, unknown := ReadingProblems(ctx, client, topic, a.all, wanted, maxRanges)
+	reading, unknown := ReadingProblems(ctx, client, topic, a.history, wanted, maxRanges)
 	if len(reading) >= maxRanges {
 		unknown = append(unknown, fmt.Sprintf("Only %d problems of consumers were checked.", maxRanges))
 	}
 	s := &Summary{Recovered: map[string]int{}, Unknown: slices.Compact(slices.Sorted(slices.Values(unknown)))}
-	omitted := s.omitRejections(a, wanted)
-	found := Newest(a.all, a, func(e *event.Event) bool { return wanted(e) && (e.Code == 0 || !omitted[*e]) }, math.MaxInt)
+	found := a.newest(wanted, s.listRejections(a, wanted), math.MaxInt)
 	found = mostUrgent(append(found, reading...), math.MaxInt)
 	slices.SortStableFunc(found, func(x, y Explanation) int { return x.severity() - y.severity() })
 	entries := map[string]int{}
@@ -59,24 +59,21 @@ func summarize(ctx context.Context, client *kgo.Client, topic string, a *Audit, 
 	return s
 }
 
-// omitRejections returns the rejections that get no entry, and accounts for them in s.Recovered or s.Unknown.
-func (s *Summary) omitRejections(a *Audit, wanted func(*event.Event) bool) map[event.Event]bool {
-	omitted, explained, later := map[event.Event]bool{}, map[int16]int{}, successesOf(a)
-	for _, at := range rejections(a.all) {
-		switch e := &a.all[at]; {
-		case !wanted(e):
-		case later.recovered(at):
-			omitted[*e] = true
-			s.Recovered[e.CodeName()]++
-		default:
-			explained[e.Code]++
-			omitted[*e] = explained[e.Code] > maxRejections
-			if explained[e.Code] == maxRejections+1 {
-				s.Unknown = append(s.Unknown, fmt.Sprintf("Only the newest %d errors with %s were checked.", maxRejections, e.CodeName()))
-			}
+// listRejections returns the rejections that get an entry, and accounts for the others in s.Recovered or s.Unknown.
+func (s *Summary) listRejections(a *Audit, wanted func(*event.Event) bool) (listed []*history.Rejection) {
+	counts := map[int16]int{}
+	for _, r := range rejections(a.history, wanted) {
+		if a.recovered(r) {
+			s.Recovered[r.CodeName()]++
+			continue
+		}
+		if counts[r.Code]++; counts[r.Code] <= maxRejections {
+			listed = append(listed, r)
+		} else if counts[r.Code] == maxRejections+1 {
+			s.Unknown = append(s.Unknown, fmt.Sprintf("Only the newest %d errors with %s were checked.", maxRejections, r.CodeName()))
 		}
 	}
-	return omitted
+	return listed
 }
 
 // The severities of problems, the worst first.
@@ -98,7 +95,7 @@ func (x *Explanation) severity() int {
 		return noProgress
 	case x.Problem == Equal, x.Cause == BeganLater:
 		return oftenIntended
-	case x.Problem == Unknown, x.Problem == Skipped, x.Problem == Refused && strings.HasPrefix(x.Records, "not stored"):
+	case x.Problem == Unknown, x.Problem == Skipped, x.mayBeLoss:
 		return possibleHarm
 	case x.Problem == InputPassed, x.Problem == InputRepeated, x.Cause == ResultsWithoutOffsets:
 		return possibleHarm

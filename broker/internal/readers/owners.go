@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // An owner is a consumer that reads the partition for a group: a member to which it is assigned, or a client with
@@ -26,8 +26,7 @@ func (o *owner) ownsAt(e *logread.FetchEntry) bool {
 }
 
 // findOwners returns the owners of a partition by client id, oldest first.
-func findOwners(assignments, lookups []logread.FetchEntry, events []event.Event) map[string][]*owner {
-	removals := removalsOf(events)
+func findOwners(assignments, lookups []logread.FetchEntry, h *history.History) map[string][]*owner {
 	entries := slices.Concat(assignments, lookups)
 	slices.SortFunc(entries, func(a, b logread.FetchEntry) int { return a.Began.Compare(b.Began) })
 	owners, members := map[string][]*owner{}, map[string]*owner{} // the latter has the newest of each group
@@ -47,9 +46,9 @@ func findOwners(assignments, lookups []logread.FetchEntry, events []event.Event)
 		if e.Member == "" {
 			continue
 		}
-		times := removals[[2]string{e.Group, e.Member}]
-		if i, _ := slices.BinarySearch(times, e.Began.At); i < len(times) {
-			o.removed = times[i]
+		removals := history.During(h.Group(e.Group).Removals, e.Began.At, math.MaxInt64)
+		if removal := history.First(removals, func(r *history.Event) bool { return r.Member == e.Member }); removal != nil {
+			o.removed = removal.At
 		}
 		if last != nil {
 			last.successor = o
@@ -57,16 +56,4 @@ func findOwners(assignments, lookups []logread.FetchEntry, events []event.Event)
 		members[e.Group] = o
 	}
 	return owners
-}
-
-// removalsOf returns the times at which members were removed, in ascending order, by group and member id.
-func removalsOf(events []event.Event) map[[2]string][]int64 {
-	removals := map[[2]string][]int64{}
-	for i := range events {
-		if e := &events[i]; e.Kind == event.Group && e.Action != "" {
-			key := [2]string{e.Group, e.Member}
-			removals[key] = append(removals[key], e.At)
-		}
-	}
-	return removals
 }

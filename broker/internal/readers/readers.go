@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // reconnectTime is how soon a running client replaces a connection that it has closed.
@@ -52,27 +52,25 @@ type Reader struct {
 	Committed     int64    // the group's newest known offset; -1 if there is none
 }
 
-// Of returns the readers of a partition: groups by name, then other clients by id. events may be empty.
-func Of(history *logread.FetchHistory, topic string, partition int32, events []event.Event) []*Reader {
-	p := history.Partition(partition)
-	a := attribution{lookups: p.Lookups, commits: p.Commits, owners: findOwners(p.Assignments, p.Lookups, events)}
-	for _, e := range slices.Concat(shareStarts(topic, partition, events), p.Ranges) {
+// Of returns the readers of a partition: groups by name, then other clients by id. h may be empty.
+func Of(fetches *logread.FetchHistory, topic string, partition int32, h *history.History) []*Reader {
+	p := fetches.Partition(partition)
+	a := attribution{lookups: p.Lookups, commits: p.Commits, owners: findOwners(p.Assignments, p.Lookups, h)}
+	for _, e := range slices.Concat(shareStarts(topic, partition, h), p.Ranges) {
 		a.ranges = append(a.ranges, &Range{FetchEntry: e, Share: e.Group != ""})
 	}
 	slices.SortStableFunc(a.ranges, func(x, y *Range) int { return x.Began.Compare(y.Began) })
 	a.byOwners()
 	a.byCommits()
-	return a.readers(history.Missing == "")
+	return a.readers(fetches.Missing == "")
 }
 
 // shareStarts returns an empty range for each offset at which a share group began. A ShareFetch has no offset.
-func shareStarts(topic string, partition int32, events []event.Event) (starts []logread.FetchEntry) {
-	for i := range events {
-		if e := &events[i]; e.Kind == event.Group && e.Topic == topic && e.Partition == partition && e.Offset >= 0 {
-			start := logread.FetchEntry{Node: e.Node, Conn: -1, Group: e.Group, First: e.Offset, End: e.Offset}
-			start.Began.At, start.Last.At = e.At, e.At
-			starts = append(starts, start)
-		}
+func shareStarts(topic string, partition int32, h *history.History) (starts []logread.FetchEntry) {
+	for _, e := range h.Partition(history.PartitionID{Topic: topic, Partition: partition}).ShareStarts {
+		start := logread.FetchEntry{Node: e.Node, Conn: -1, Group: e.Group, First: e.Offset, End: e.Offset}
+		start.Began.At, start.Last.At = e.At, e.At
+		starts = append(starts, start)
 	}
 	return starts
 }

@@ -1,0 +1,20 @@
+package explain
+
+import (
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// Newest returns the newest problems of writes and requests. If a is nil, it uses the events alone.
+func Newest(all []event.Event, a *Audit, wanted func(*event.Event) bool, limit int) []Explanation {
+	if a == nil {
+		a = audit(history.New(all), func(string) bool { return true }, func([]*write) error { return nil })
+	}
+	return a.newest(wanted, rejections(a.history, wanted), limit)
+}
+
+// Refusals returns the newest rejections.
+func Refusals(all []event.Event, wanted func(*event.Event) bool, limit int) []Explanation {
+	h := history.New(all)
+	return explainRefusals(h, rejections(h, wanted), limit)
+}

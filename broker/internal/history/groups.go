@@ -1,0 +1,61 @@
+package history
+
+import "github.com/oncelog/oncelog/protocol/event"
+
+// A Group holds what happened in a consumer group or a share group.
+type Group struct {
+	Changes    []*Event // of its state if From differs from State, and otherwise of a member
+	Removals   []*Event // of members: Action is event.Leave or event.Expire
+	Rebalances []*Event // it ceased to be stable
+	Commits    map[PartitionID][]*Commit
+	Rejections []*Rejection
+}
+
+// A Commit is an offset that was stored for a group.
+type Commit struct {
+	*Event
+	Transaction *Transaction // nil if it has none
+}
+
+// TookEffect reports whether c belongs to no transaction, or to a committed one.
+func (c *Commit) TookEffect() bool { return c.Transaction == nil || c.Transaction.Committed }
+
+// Group returns what happened in a group. It is never nil.
+func (h *History) Group(name string) *Group {
+	g := entry(h.groups, name)
+	if g.Commits == nil {
+		g.Commits = map[PartitionID][]*Commit{}
+	}
+	return g
+}
+
+// ExpiredLockBefore returns the newest event before e in which a lock of e's client on records of a share group expired, or nil.
+func (h *History) ExpiredLockBefore(e *Event) (newest *Event) {
+	for _, p := range h.partitions {
+		expired := Last(Before(p.Deliveries, e), func(o *Event) bool { return o.Client == e.Client && o.Action == event.Expire })
+		if expired.After(newest) {
+			newest = expired
+		}
+	}
+	return newest
+}
+
+func (h *History) findGroups() {
+	for e := range h.all {
+		switch e.Kind {
+		case event.Group:
+			g := h.Group(e.Group)
+			g.Changes = append(g.Changes, e)
+			if e.Action != "" {
+				g.Removals = append(g.Removals, e)
+			}
+			if e.From == "Stable" && e.State != e.From {
+				g.Rebalances = append(g.Rebalances, e)
+			}
+		case event.Commit:
+			c, id := &Commit{Event: e}, e.PartitionID()
+			g, p := h.Group(e.Group), h.Partition(id)
+			g.Commits[id], p.Commits = append(g.Commits[id], c), append(p.Commits, c)
+		}
+	}
+}
