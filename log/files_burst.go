@@ -1,36 +1,41 @@
 package log
 
-import (
-	"sync/atomic"
-	"time"
+const (
+	// brokersPerProcess is the size of the largest cluster of oncelog dev.
+	brokersPerProcess = 5
+	// filesPerPermit counts two files for a roll, and two for the flush that follows it.
+	filesPerPermit = 4
 )
 
-// Partitions that were created together also roll together. Each roll, and the flush that follows it, needs up to two
-// more files. Without a bound, the rolls could take all free files, and each wait for its second one.
-var (
-	processRolls   = newBurstLimit()
-	processFlushes = newBurstLimit()
-)
+// Permits bounds the concurrent segment rolls, and the flushes that follow them, of the logs that share it. Partitions
+// that were created together also roll together. Without a bound, they could take all free files, and each wait for
+// one more. A permit is held during disk writes, so only the logs of one broker should share them.
+//
+// Copies share their permits. The zero value sets no bound.
+type Permits struct{ rolls, flushes semaphore }
 
-// A burstLimit is a semaphore for all logs of the process. It polls, because a channel that the brokers of several
-// testing/synctest bubbles share would stop their virtual time.
-type burstLimit struct{ free atomic.Int64 }
-
-func newBurstLimit() *burstLimit {
-	b := new(burstLimit)
-	b.free.Store(max(1, processIdleFiles.limit/8))
-	return b
+// NewPermits returns the permits for one broker. Their number depends on how many files the process may open.
+func NewPermits() Permits {
+	n := permitCount(openFileLimit())
+	return Permits{rolls: make(semaphore, n), flushes: make(semaphore, n)}
 }
 
-func (b *burstLimit) acquire() {
-	for pause := time.Millisecond; ; pause = min(2*pause, 20*time.Millisecond) {
-		for free := b.free.Load(); free > 0; free = b.free.Load() {
-			if b.free.CompareAndSwap(free, free-1) {
-				return
-			}
-		}
-		time.Sleep(pause)
+// permitCount returns the number of permits with which all brokers of a process need no more files than may be idle.
+func permitCount(fileLimit uint64) int64 {
+	return max(1, idleLimit(fileLimit)/(brokersPerProcess*filesPerPermit))
+}
+
+// A semaphore has as many permits as its capacity. A nil semaphore never blocks.
+type semaphore chan struct{}
+
+func (s semaphore) acquire() {
+	if s != nil {
+		s <- struct{}{}
 	}
 }
 
-func (b *burstLimit) release() { b.free.Add(1) }
+func (s semaphore) release() {
+	if s != nil {
+		<-s
+	}
+}

@@ -20,7 +20,12 @@ type idleBudget struct {
 }
 
 // processIdleFiles is the budget of all logs in this process.
-var processIdleFiles = &idleBudget{limit: int64(min(openFileLimit()/idleShareOfLimit, maxIdlePerProcess))}
+var processIdleFiles = &idleBudget{limit: idleLimit(openFileLimit())}
+
+// idleLimit returns how many files may be idle in a process that may open fileLimit files.
+func idleLimit(fileLimit uint64) int64 {
+	return int64(min(fileLimit/idleShareOfLimit, maxIdlePerProcess))
+}
 
 // evictLocked unregisters the least recently used idle files until at most keep remain and the budget holds, and
 // returns them for the caller to close. It counts the remaining ones against the budget until its next call.

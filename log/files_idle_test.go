@@ -3,6 +3,7 @@ package log
 import (
 	"io/fs"
 	"math"
+	"path/filepath"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -103,16 +104,35 @@ func TestSyncNeedsNoFreeFile(t *testing.T) {
 	disk.SetRules()
 }
 
-// A roll waits while the other logs of the process are using up the limit on concurrent rolls.
-func TestRollsOfAProcessAreBounded(t *testing.T) {
+// A roll waits while the other logs of its broker hold all permits.
+func TestRollsOfABrokerAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := mustOpen(t, newDisk(), Config{SegmentBytes: 200})
+		permits := NewPermits()
+		l, err := Open(filepath.FromSlash(testDir), Config{SegmentBytes: 200}, Options{FS: newDisk(), Permits: permits})
+		if err != nil {
+			t.Fatal(err)
+		}
 		put(t, l, plain(1, 100))
-		began, free := time.Now(), processRolls.free.Swap(0)
-		time.AfterFunc(time.Second, func() { processRolls.free.Add(free) })
+		for range cap(permits.rolls) {
+			permits.rolls.acquire()
+		}
+		began := time.Now()
+		time.AfterFunc(time.Second, permits.rolls.release)
 		put(t, l, plain(1, 100))
-		if waited := time.Since(began); waited < time.Second {
-			t.Errorf("the roll has waited only %v", waited)
+		if waited := time.Since(began); waited != time.Second {
+			t.Errorf("the roll has waited %v, want 1s", waited)
+		}
+		if err := l.Close(); err != nil {
+			t.Error(err)
 		}
 	})
+}
+
+func TestPermitsOfFiveBrokersFitTheReserve(t *testing.T) {
+	for _, limit := range []uint64{256, 1024, 10_240, 1 << 20, math.MaxUint64} {
+		reserve := int64(min(limit/8, 10_000))
+		if need := 5*filesPerPermit*permitCount(limit) + idleLimit(limit); need > reserve {
+			t.Errorf("limit %d: permits and idle files need %d files, want at most %d", limit, need, reserve)
+		}
+	}
 }

@@ -211,8 +211,8 @@ func (l *Log) writeEpochs() error {
 
 // flushSealedSegments syncs the sealed segments. It runs in the background after a roll; a failure stops the log.
 func (l *Log) flushSealedSegments() {
-	processFlushes.acquire()
-	defer processFlushes.release()
+	l.permits.flushes.acquire()
+	defer l.permits.flushes.release()
 	if err := l.flush(false); err != nil {
 		_ = l.stopWrites(err) // stopWrites logs the error; the next append returns it
 	}

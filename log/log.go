@@ -65,6 +65,8 @@ type Options struct {
 	// need not match those of another replica. It matters only for a log that ends below its start offset. If it is empty,
 	// no configuration qualifies.
 	OnlyMember string
+	// Permits is shared by the logs of one broker.
+	Permits Permits
 }
 
 // A Log is one replica of one topic partition.
@@ -77,6 +79,7 @@ type Log struct {
 	fs      vfs.FS // the first SyncDir also syncs the name of the directory
 	logger  *slog.Logger
 	handles *handles
+	permits Permits
 
 	view       atomic.Pointer[view]
 	removals   atomic.Uint64 // incremented after each new view that lacks records or files of the previous one

@@ -29,6 +29,7 @@ func Open(dir string, cfg Config, opts Options) (*Log, error) {
 		dir:     filepath.Clean(dir),
 		fs:      opts.FS,
 		logger:  opts.Logger,
+		permits: opts.Permits,
 		cfg:     cfg.withDefaults(),
 		writer:  iomutex.New(),
 		syncer:  iomutex.New(),

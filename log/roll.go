@@ -16,8 +16,8 @@ type unsynced struct {
 // roll seals the active segment and starts a new one at the log end. It writes the sealed segment's indexes, summary
 // file and producer snapshot without syncing them, and starts a background flush. On error the log is unchanged.
 func (l *Log) roll() (err error) {
-	processRolls.acquire()
-	defer processRolls.release()
+	l.permits.rolls.acquire()
+	defer l.permits.rolls.release()
 	v := l.view.Load()
 	old := v.active
 	defer func() {

@@ -86,7 +86,7 @@ func (p *Partition) openGroup() (*group, error) {
 }
 
 func (p *Partition) openLog(v *slot) (*log.Log, error) {
-	options := log.Options{FS: p.node.cfg.FS, Logger: p.logger, RewriteUnsynced: p.rewriteUnsynced}
+	options := log.Options{FS: p.node.cfg.FS, Logger: p.logger, RewriteUnsynced: p.rewriteUnsynced, Permits: p.node.logPermits}
 	if !v.value.catchingUp { // a half-copied log lists outdated members
 		options.OnlyMember = string(encodeVoters([]int32{p.node.cfg.NodeID}))
 	}

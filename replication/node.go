@@ -59,6 +59,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/replication/transport"
@@ -132,6 +133,7 @@ type Node struct {
 	cancel       context.CancelFunc
 	tasks        sync.WaitGroup
 	throttle     *throttle
+	logPermits   log.Permits
 	foundings    chan struct{} // semaphore for partitions that are creating their files
 	leaving      atomic.Bool   // Handover has begun, so no replica of this node campaigns
 	uncleanVotes atomic.Int64
@@ -179,6 +181,7 @@ func Open(cfg Config) (*Node, error) {
 		leaseQueues:    make(map[int32][]*group),
 		cleanerBackoff: make(chan time.Duration, 1),
 		throttle:       newThrottle(),
+		logPermits:     log.NewPermits(),
 		foundings:      make(chan struct{}, maxConcurrentFoundings),
 		partitions:     make(map[PartitionID]*Partition),
 		opening:        make(map[PartitionID]chan struct{}),

@@ -1,6 +1,7 @@
 package rig
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -150,16 +151,22 @@ func (r *Rig) Brokers() (all []*broker.Broker) {
 	return all
 }
 
-// Healthy returns a running broker, if possible one that is neither paused nor isolated, or nil if none runs.
+// Healthy returns a running broker, or nil if none runs. It prefers one that is neither paused nor isolated, and among
+// those one without a disk fault, which can keep its metadata out of date.
 func (r *Rig) Healthy() *broker.Broker {
-	var any *broker.Broker
-	for _, b := range r.Brokers() {
-		if r.State(b.NodeID()) == "" {
+	var reachable, running *broker.Broker
+	for _, m := range r.all() {
+		switch b := m.alive(); {
+		case b == nil:
+		case m.paused.isShut() || m.isolated.isShut():
+			running = b
+		case m.hasDiskFault():
+			reachable = b
+		default:
 			return b
 		}
-		any = b
 	}
-	return any
+	return cmp.Or(reachable, running)
 }
 
 // WaitReady waits until each broker that runs knows all topics, and where all others are.

@@ -160,6 +160,20 @@ func TestLinks(t *testing.T) {
 	})
 }
 
+// The schema registry works through the broker that Healthy returns, so a fault of one broker must not reach it.
+func TestHealthyAvoidsEachFault(t *testing.T) {
+	for _, act := range []string{"kill", "pause", "isolate", "slow-disk by=10s", "fail-disk"} {
+		standing(t, 3, func(s *stand) {
+			faulty := s.rig.Healthy().NodeID()
+			id := s.do(fmt.Sprintf("%s node=%d", act, faulty))
+			if s.rig.Healthy().NodeID() == faulty {
+				s.Errorf("%s: broker %d counts as healthy", act, faulty)
+			}
+			s.heal(id)
+		})
+	}
+}
+
 func TestDisks(t *testing.T) {
 	standing(t, 1, func(s *stand) {
 		client := s.client()

@@ -4,21 +4,10 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
-
-// Healthy returns a running broker, preferably one that is not paused or isolated. It returns nil if none is running.
-func (h Here) Healthy() (found *broker.Broker) {
-	for _, b := range h.Brokers() {
-		if found == nil || h.State(b.NodeID()) == "" {
-			found = b
-		}
-	}
-	return found
-}
 
 // Registry returns the schema registry's handler for clients, with the fault rules applied.
 func (c *Cluster) Registry() http.Handler { return proxy.BeforeRegistry(&c.rules, c.registry) }
