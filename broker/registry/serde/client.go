@@ -25,7 +25,7 @@ import (
 const (
 	// maxKnown limits how many schemas a Client caches.
 	maxKnown = 1000
-	// failureTime is how long a failure to fetch a schema is cached.
+	// failureTime is how long a failure to fetch a schema is cached at least.
 	failureTime = 5 * time.Second
 )
 
@@ -47,8 +47,9 @@ type Client struct {
 	URL  string       // may include a user and a password
 	HTTP *http.Client // must add credentials if the registry requires them and the URL has none
 
-	mu    sync.Mutex // guards the field below
-	known map[cacheKey]*cacheEntry
+	mu     sync.Mutex // guards the fields below
+	known  map[cacheKey]*cacheEntry
+	outage *cacheEntry // the last fetch that got no response
 }
 
 // A Place identifies the keys or the values of a topic. Each context of a registry assigns its own ids, so an id alone
@@ -118,7 +119,7 @@ func (c *Client) do(ctx context.Context, method, path string, body, into any) er
 	defer response.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(response.Body, schema.MaxText))
 	if err != nil {
-		return fmt.Errorf("the answer of the schema registry is cut: %w", err)
+		return fmt.Errorf("%w completely: %w", ErrNoAnswer, err)
 	}
 	if response.StatusCode == http.StatusOK {
 		return json.Unmarshal(text, into)
@@ -152,19 +153,44 @@ func (c *Client) Schema(ctx context.Context, at Place, id int) (*schema.Schema, 
 // cached returns the entry for key. If it is missing or has expired, fetch fills a new one.
 func (c *Client) cached(ctx context.Context, key cacheKey, fetch func(*cacheEntry)) *cacheEntry {
 	c.mu.Lock()
-	found := c.known[key]
+	old := c.known[key]
 	c.mu.Unlock()
-	if found != nil && (found.err == nil && !key.subjects || time.Now().Before(found.until)) { // a schema can get more subjects
-		return found
+	succeeded := old != nil && old.err == nil
+	if succeeded && !key.subjects || old.isFresh() { // a schema can get more subjects
+		return old
 	}
-	found = new(cacheEntry)
-	fetch(found)
-	found.until = time.Now().Add(failureTime)
+	found := c.fetchUnlessDown(ctx, fetch)
+	if found.err != nil && succeeded { // records that were decoded stay so during an outage
+		found = &cacheEntry{subjects: old.subjects, until: found.until}
+	}
 	if ctx.Err() == nil || errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		c.remember(key, found)
 	}
 	return found
 }
+
+// fetchUnlessDown returns a new entry that fetch has filled, or the failure of a recent fetch that got no response. In
+// binary data each record can appear to have another id, and must not wait for a timeout of its own.
+func (c *Client) fetchUnlessDown(ctx context.Context, fetch func(*cacheEntry)) *cacheEntry {
+	c.mu.Lock()
+	outage := c.outage
+	c.mu.Unlock()
+	if outage.isFresh() {
+		return outage
+	}
+	began, found := time.Now(), new(cacheEntry)
+	fetch(found)
+	found.until = time.Now().Add(max(failureTime, time.Since(began)))
+	if errors.Is(found.err, ErrNoAnswer) && ctx.Err() == nil {
+		c.mu.Lock()
+		c.outage = found
+		c.mu.Unlock()
+	}
+	return found
+}
+
+// isFresh reports whether e exists and has not expired.
+func (e *cacheEntry) isFresh() bool { return e != nil && time.Now().Before(e.until) }
 
 func (c *Client) remember(key cacheKey, one *cacheEntry) {
 	c.mu.Lock()

@@ -35,8 +35,10 @@ func (c *Client) Resolve(ctx context.Context, at Place, named, b []byte) (found 
 		return c.resolveHeader(ctx, at, named, b)
 	}
 	found, err = c.Schema(ctx, at, id)
-	if err == nil && len(b) == longSize && c.isInteger(ctx, at, id, found, b[header:]) {
-		return nil, nil, nil
+	if err == nil && len(b) == longSize {
+		if integer, err := c.isInteger(ctx, at, id, found, b[header:]); integer || err != nil {
+			return nil, nil, err
+		}
 	}
 	return found, b[header:], err
 }
@@ -78,19 +80,31 @@ func (c *Client) fetchByGUID(ctx context.Context, guid [16]byte) (*schema.Schema
 
 // isInteger reports whether eight bytes begin with the id of a schema only by chance. A schema of another topic counts
 // if the bytes fit it, as those of a dead letter do, unless it is only for values and these are a key, or the reverse.
-func (c *Client) isInteger(ctx context.Context, at Place, id int, found *schema.Schema, payload []byte) bool {
+func (c *Client) isInteger(ctx context.Context, at Place, id int, found *schema.Schema, payload []byte) (bool, error) {
 	entry := c.cached(ctx, cacheKey{at: at, id: id, subjects: true}, func(entry *cacheEntry) {
 		path := fmt.Sprintf("/schemas/ids/%d/subjects?deleted=true&subject=%s", id, url.QueryEscape(at.Subject()))
 		entry.err = c.do(ctx, http.MethodGet, path, nil, &entry.subjects)
 	})
+	if entry.err != nil && !isPermanent(entry.err) {
+		return false, entry.err
+	}
 	own := func(subject string) bool { return strings.HasSuffix(":"+subject, ":"+at.Subject()) }
 	if entry.err != nil || len(entry.subjects) == 0 || slices.ContainsFunc(entry.subjects, own) {
-		return false // without the subjects, nothing speaks against the schema
+		return false, nil // without the subjects, nothing speaks against the schema
 	}
 	otherPart := Place{Key: !at.Key}.Subject()
 	if !slices.ContainsFunc(entry.subjects, func(subject string) bool { return !strings.HasSuffix(subject, otherPart) }) {
-		return true
+		return true, nil
 	}
 	_, err := found.Decode(payload)
-	return err != nil
+	return err != nil, nil
+}
+
+// isPermanent reports whether err means that the registry does not support a request, or does not allow it.
+func isPermanent(err error) bool {
+	refusal, ok := errors.AsType[Refusal](err)
+	if !ok || refusal.Status == http.StatusRequestTimeout || refusal.Status == http.StatusTooManyRequests {
+		return false
+	}
+	return refusal.Status < http.StatusInternalServerError || refusal.Status == http.StatusNotImplemented
 }

@@ -25,11 +25,12 @@ func idOf(b []byte) (id int, ok bool) {
 	return int(number), number > 0
 }
 
-// decodeTimeout is how long Decode waits for a schema.
+// decodeTimeout is how long Decode waits for a schema if the HTTP client has no timeout. That is so for the registry in
+// this process, which must not stop the console page while its brokers are down.
 const decodeTimeout = 500 * time.Millisecond
 
 // Decode converts a key or value to JSON. It returns nil and no error if the bytes do not begin with a schema id. c may
-// be nil if there is no registry.
+// be nil if there is no registry. Each request may take the timeout of c.HTTP; without one, all may take 500 ms.
 //
 // Errors: ErrNoRegistry, ErrNoAnswer, a Refusal, ErrMismatch, or an error from parsing the schema.
 func (c *Client) Decode(at Place, b []byte) (json []byte, err error) {
@@ -59,8 +60,12 @@ func (c *Client) DecodeWithHeader(at Place, named, b []byte) (json []byte, err e
 }
 
 func (c *Client) decode(at Place, named, b []byte) (json []byte, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), decodeTimeout)
-	defer cancel()
+	ctx := context.Background()
+	if c != nil && c.HTTP.Timeout == 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, decodeTimeout)
+		defer cancel()
+	}
 	known, payload, err := c.Resolve(ctx, at, named, b)
 	if err != nil || known == nil {
 		return nil, err

@@ -30,7 +30,7 @@ func (c *Cluster) OpenRegistry(own auth.Client, logger *slog.Logger) {
 	schemas := serde.Within(c.registry, own.User, own.Password)
 	c.decode = DecoderOf(schemas)
 	c.encode = encoderOf(c.registry, own)
-	c.text = TextOf(schemas)
+	c.text = TextOf(serde.Within(c.registry, own.User, own.Password)) // it gives up early, and a search must not inherit that failure
 	c.getSchemas = schemas.Get
 }
 

@@ -147,19 +147,23 @@ func (s *ClusterStatus) addQuorum(state kmsg.DescribeQuorumResponseTopicPartitio
 	}
 }
 
-// statusTimeout is how long status waits for a broker before it tries another. A paused broker still accepts connections.
-const statusTimeout = time.Second
+// statusRequests is about the number of requests that status sends in sequence. Each gets its share of --timeout before
+// status tries another broker, because a paused broker still accepts connections.
+const statusRequests = 10
 
 func clusterStatusCommand(a *cli.App) *cobra.Command {
+	show := func(ctx context.Context, client *kgo.Client, _ []string) error {
+		status, err := fetchStatus(ctx, client)
+		if err != nil {
+			return err
+		}
+		return printStatus(a, status)
+	}
 	return &cobra.Command{
 		Use: "status", Short: "Show brokers, and partitions without leader or replicas",
-		RunE: a.ReadWithClient(func(ctx context.Context, client *kgo.Client, _ []string) error {
-			status, err := fetchStatus(ctx, client)
-			if err != nil {
-				return err
-			}
-			return printStatus(a, status)
-		}, kgo.RequestTimeoutOverhead(statusTimeout)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.ReadWithClient(show, kgo.RequestTimeoutOverhead(max(a.Client.Timeout/statusRequests, time.Second)))(cmd, args)
+		},
 	}
 }
 

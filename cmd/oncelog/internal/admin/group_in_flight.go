@@ -35,7 +35,7 @@ type inFlightRange struct {
 }
 
 // addInFlight queries the brokers' consoles and adds the records in flight to the rows of share groups. Most brokers
-// have no console, so an unreachable console is reported only if the user named it.
+// have no console, so an unreachable console is reported only if the user named it, or if it has used up the timeout.
 func addInFlight(ctx context.Context, a *cli.App, client *kgo.Client, f *cli.EventFlags, rows []LagRow) error {
 	if !slices.ContainsFunc(rows, func(r LagRow) bool { return r.Type == shareGroup }) {
 		return nil
@@ -53,7 +53,7 @@ func addInFlight(ctx context.Context, a *cli.App, client *kgo.Client, f *cli.Eve
 		return err
 	}
 	states, failure := fetchStates(ctx, addresses, token, cluster.Cluster)
-	if others := otherConsoles(states); len(others) > 0 {
+	if others := otherConsoles(states); len(others) > 0 && ctx.Err() == nil {
 		confirmed, _, err := cli.PagesOfCluster(ctx, client, others...) // reportUnknown names what is missing
 		if err != nil {
 			return err
@@ -65,7 +65,7 @@ func addInFlight(ctx context.Context, a *cli.App, client *kgo.Client, f *cli.Eve
 	for i := range states {
 		failure = errors.Join(failure, copyInFlight(&states[i], rows))
 	}
-	if failure != nil && len(f.Consoles) > 0 {
+	if failure != nil && (len(f.Consoles) > 0 || ctx.Err() != nil) {
 		fmt.Fprintln(a.Err, "records in flight may be missing: "+protocol.PrintableLines(failure.Error()))
 	}
 	if len(states) > 0 {
@@ -79,7 +79,7 @@ func addInFlight(ctx context.Context, a *cli.App, client *kgo.Client, f *cli.Eve
 func fetchStates(ctx context.Context, addresses []string, token, clusterID string) (found []console.State, err error) {
 	states := make([]console.State, len(addresses))
 	failures := make([]error, len(addresses))
-	var wg sync.WaitGroup // concurrently: behind a firewall, each takes cli.ConsoleTime
+	var wg sync.WaitGroup // concurrently: behind a firewall, each takes the whole timeout
 	for i, address := range addresses {
 		wg.Go(func() { failures[i] = cli.Page{Address: address, Token: token}.Get(ctx, "/api/state", &states[i]) })
 	}

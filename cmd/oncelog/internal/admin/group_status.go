@@ -13,12 +13,13 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// statusTime is the timeout for the status of all groups. A broker that is down must not delay the rest of the output for long.
+// statusTime is the shortest timeout for the status of all groups.
 const statusTime = 5 * time.Second
 
 // groupStatuses returns a printable line for each group that is not at the end, and for those that could not be checked.
 func groupStatuses(ctx context.Context, a *cli.App, groups []string) (lines, unknown []string) {
-	ctx, cancel := context.WithTimeout(ctx, statusTime)
+	limit := cli.HalfTime(ctx, statusTime).Round(time.Second) // a broker that is down must not take the whole timeout
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	failed := func(what string, err error) {
 		unknown = append(unknown, protocol.Printable(fmt.Sprintf("The progress of %s is not known: %v.", what, err)))
@@ -31,7 +32,7 @@ func groupStatuses(ctx context.Context, a *cli.App, groups []string) (lines, unk
 	defer client.Close()
 	for i, group := range groups {
 		if ctx.Err() != nil {
-			failed(protocol.Count(len(groups)-i, "other group"), fmt.Errorf("the limit of %v was reached", statusTime))
+			failed(protocol.Count(len(groups)-i, "other group"), fmt.Errorf("the limit of %v was reached", limit))
 			break
 		}
 		if text, lags, err := (&await.Cluster{Client: client}).GroupStatus(ctx, group, ""); err != nil {

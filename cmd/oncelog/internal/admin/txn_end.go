@@ -201,7 +201,7 @@ func expireInside(ctx context.Context, a *cli.App, client *kgo.Client, f *cli.Ev
 	}
 	for _, address := range addresses {
 		control := cli.ControlFlags{Address: address, TokenFlag: f.TokenFlag}
-		requestCtx, cancel := context.WithTimeout(ctx, cli.ConsoleTime)
+		requestCtx, cancel := context.WithTimeout(ctx, cli.HalfTime(ctx, cli.GuessTime))
 		err := control.Request(requestCtx, http.MethodGet, "/api/faults", nil, new(proxy.Rules))
 		cancel()
 		if err != nil {

@@ -100,7 +100,7 @@ func (c *ClientFlags) Options() ([]kgo.Opt, error) {
 		kgo.RetryTimeout(c.Timeout),
 		kgo.MetadataMinAge(250 * time.Millisecond), // the delay before a lost request is retried; 5 s by default
 		kgo.RecordDeliveryTimeout(c.Timeout),
-		kgo.DialTimeout(min(c.Timeout, 5*time.Second)),
+		kgo.DialTimeout(min(c.Timeout, max(c.Timeout/3, 5*time.Second))),
 		kgo.RequestTimeoutOverhead(max(c.Timeout/4, 100*time.Millisecond)), // after that, the client tries another broker
 	}
 	if secure != nil {

@@ -15,6 +15,7 @@
 //	client.go            the connection flags, and Kafka clients made from them
 //	default_brokers.go   ONCELOG_BROKERS
 //	retry.go             repeats reads during a failover
+//	timeouts.go          the timeouts for guessed and for known servers
 //	topics.go            topics in arguments and errors, and settings that their brokers report
 //	registry.go          the client for a schema registry
 //	page.go              the client for the page's API

@@ -13,9 +13,6 @@ import (
 	"time"
 )
 
-// ConsoleTime is the timeout for a console's response. It is short because most brokers have no console.
-const ConsoleTime = 2 * time.Second
-
 // maxConsoleResponse is the maximum number of bytes read from one console response.
 const maxConsoleResponse = 64 << 20
 
@@ -46,15 +43,8 @@ func (p Page) Do(ctx context.Context, method, path string, body []byte) (*http.R
 	return http.DefaultClient.Do(request)
 }
 
-// Get requests path within ConsoleTime, and decodes the JSON response into the value that into points to.
+// Get requests path, and decodes the JSON response into the value that into points to. Only ctx limits its time.
 func (p Page) Get(ctx context.Context, path string, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, ConsoleTime)
-	defer cancel()
-	return p.get(ctx, path, into)
-}
-
-// get is like Get, but only ctx limits its time.
-func (p Page) get(ctx context.Context, path string, into any) error {
 	response, err := p.Do(ctx, http.MethodGet, path, nil)
 	if err != nil {
 		return err

@@ -97,11 +97,13 @@ func (f *EventFlags) Read(ctx context.Context, client *kgo.Client, query url.Val
 
 // readPage returns the events of one console. Once the console has responded, it may take until ctx ends to send them.
 func (f *EventFlags) readPage(ctx context.Context, page Page, query url.Values) (events []event.Event, err error) {
-	if len(f.Consoles) > 0 { // the others have responded to PagesOfCluster
-		if err := page.Get(ctx, "/api/events?follow=false&kind="+event.Broker.String(), new([]event.Event)); err != nil {
+	if len(f.Consoles) > 1 { // one that hangs must leave time for the others
+		first, cancel := context.WithTimeout(ctx, HalfTime(ctx, GuessTime))
+		defer cancel()
+		if err := page.Get(first, "/api/events?follow=false&kind="+event.Broker.String(), new([]event.Event)); err != nil {
 			return nil, err
 		}
 	}
-	err = page.get(ctx, "/api/events?"+query.Encode(), &events)
+	err = page.Get(ctx, "/api/events?"+query.Encode(), &events)
 	return events, err
 }

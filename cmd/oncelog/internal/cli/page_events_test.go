@@ -30,7 +30,7 @@ func TestSlowEventsAreATimeoutOfTheCommand(t *testing.T) {
 		fmt.Fprint(w, "[]")
 	}))
 	defer console.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), ConsoleTime+time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), GuessTime+time.Second)
 	defer cancel()
 	f := EventFlags{Consoles: []string{console.URL}}
 	if _, err := f.Read(ctx, nil, url.Values{}); err == nil || !strings.Contains(err.Error(), "raise --timeout") {

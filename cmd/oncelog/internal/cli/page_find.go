@@ -26,7 +26,7 @@ import (
 // consoleAbove is the default distance of the page's port above the broker's port.
 const consoleAbove = 1000
 
-// FindTime is the timeout for each step of the search for a page that a command requires.
+// FindTime is the shortest timeout for each step of the search for a page that a command requires.
 const FindTime = 10 * time.Second
 
 // brokerPages holds the console pages that a broker has reported.
@@ -92,10 +92,14 @@ func (b *brokerPages) candidates(page pages.Page) (all []string) {
 }
 
 // locate returns the first of the console page's possible addresses at which the server proves to be that page, or an
-// error that lists all failures. timeout applies to each address.
-func (b *brokerPages) locate(ctx context.Context, page pages.Page, timeout time.Duration) (string, error) {
+// error that lists all failures. A guessed address gets the timeout guess, and a reported one at least as much.
+func (b *brokerPages) locate(ctx context.Context, page pages.Page, guess time.Duration) (string, error) {
 	var failures []string
 	for _, address := range b.candidates(page) {
+		timeout := guess
+		if reported := strings.HasSuffix(address, fmt.Sprint(":", page.Port)); reported {
+			timeout = HalfTime(ctx, guess)
+		}
 		err := b.confirm(ctx, page, address, timeout)
 		if err == nil {
 			return address, nil
@@ -198,9 +202,9 @@ func FindPage(ctx context.Context, address string, control bool) (string, error)
 		return "", err
 	}
 	recorded := pagesRecordedFor(named.Host) // for a broker that is down or paused, or needs a client certificate
-	timeout := FindTime
+	timeout := HalfTime(ctx, FindTime)
 	if len(recorded) > 0 {
-		timeout = ConsoleTime
+		timeout = GuessTime // the record leads to the same page
 	}
 	requestCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -232,7 +236,7 @@ func PagesOfCluster(ctx context.Context, client *kgo.Client, also ...string) (fo
 	}
 	slices.SortFunc(cluster.Brokers, func(a, b kmsg.MetadataResponseBroker) int { return int(a.NodeID - b.NodeID) })
 	each, failures := make([][]string, len(cluster.Brokers)), make([][]string, len(cluster.Brokers))
-	var wg sync.WaitGroup // concurrently: behind a firewall, each takes ConsoleTime
+	var wg sync.WaitGroup // concurrently: behind a firewall, each takes its whole timeout
 	for i, b := range cluster.Brokers {
 		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
 		wg.Go(func() { each[i], failures[i] = pagesOfMember(ctx, address, client.Broker(int(b.NodeID)), also) })
@@ -244,7 +248,7 @@ func PagesOfCluster(ctx context.Context, client *kgo.Client, also ...string) (fo
 // pagesOfMember returns the confirmed addresses of one broker's console pages, and the reasons why some are missing. If
 // the broker cannot list its pages, it also tries the addresses in also.
 func pagesOfMember(ctx context.Context, address string, broker kmsg.Requestor, also []string) (found, missing []string) {
-	requestCtx, cancel := context.WithTimeout(ctx, ConsoleTime)
+	requestCtx, cancel := context.WithTimeout(ctx, HalfTime(ctx, GuessTime))
 	defer cancel()
 	b, err := requestPages(requestCtx, address, broker)
 	if err != nil {
@@ -254,14 +258,14 @@ func pagesOfMember(ctx context.Context, address string, broker kmsg.Requestor, a
 		return nil, []string{fmt.Sprintf("the broker at %s serves no page", address)}
 	}
 	for _, page := range b.wanted() {
-		if at, err := b.locate(ctx, page, ConsoleTime); err != nil {
+		if at, err := b.locate(ctx, page, GuessTime); err != nil {
 			missing = append(missing, err.Error())
 		} else {
 			found = append(found, at)
 		}
 	}
 	for _, at := range also {
-		if b.metadata != nil && b.confirm(ctx, pages.Page{}, at, ConsoleTime) == nil {
+		if b.metadata != nil && b.confirm(ctx, pages.Page{}, at, HalfTime(ctx, GuessTime)) == nil {
 			found = append(found, at)
 		}
 	}

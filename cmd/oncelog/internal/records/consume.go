@@ -200,7 +200,7 @@ func consume(ctx context.Context, a *cli.App, topics []string, f *consumeFlags) 
 	}
 	if f.group != "" {
 		if err == nil { // do not commit records that were not printed
-			err = f.commitLast(client)
+			err = commitLast(ctx, a, client)
 		}
 		client.AllowRebalance()
 	}
@@ -232,9 +232,18 @@ func warnMissing(ctx context.Context, a *cli.App, client *kgo.Client, topics []s
 // finishTime bounds each request that consume sends after an interrupt.
 const finishTime = 5 * time.Second
 
-// commitLast commits the records that were printed last. It uses its own timeout, so that it also works after an interrupt.
-func (f *consumeFlags) commitLast(client *kgo.Client) error {
-	ctx, cancel := context.WithTimeout(context.Background(), finishTime)
+// finishing returns the context for a last request, which is also sent after an interrupt.
+func finishing(ctx context.Context, a *cli.App) (context.Context, context.CancelFunc) {
+	timeout := finishTime
+	if ctx.Err() == nil {
+		timeout = max(timeout, a.Client.Timeout)
+	}
+	return context.WithTimeout(context.WithoutCancel(ctx), timeout)
+}
+
+// commitLast commits the records that were printed last.
+func commitLast(ctx context.Context, a *cli.App, client *kgo.Client) error {
+	ctx, cancel := finishing(ctx, a)
 	defer cancel()
 	return client.CommitUncommittedOffsets(ctx)
 }

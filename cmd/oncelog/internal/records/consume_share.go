@@ -54,7 +54,7 @@ func consumeShared(ctx context.Context, a *cli.App, topics []string, f *consumeF
 	}
 	worker := shareconsumer.New(client, f.share, topics)
 	err = f.pollShared(ctx, a, worker)
-	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTime)
+	leaving, cancel := finishing(ctx, a)
 	defer cancel()
 	_ = worker.Close(leaving) // otherwise the locks end with the connections, and the membership with its timeout
 	return err

@@ -13,24 +13,29 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
-// healthTimeout is how long a broker may take to respond to the readiness check.
+// healthTimeout is the default of --timeout. It is below the timeout of the image's health check.
 const healthTimeout = 2 * time.Second
 
 // HealthCommand returns the command "oncelog health".
 func HealthCommand(a *cli.App) *cobra.Command {
 	var address string
+	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "health",
 		Short: "Check that a broker is ready, for health checks of containers",
 		Long:  "Ask a broker whether it is ready, by /readyz on its HTTP port. The exit code is 0 if it is, 1 if it is not, and 3 if nothing answers.",
-		RunE:  func(cmd *cobra.Command, _ []string) error { return checkHealth(cmd.Context(), a, address) },
+		RunE:  func(cmd *cobra.Command, _ []string) error { return checkHealth(cmd.Context(), a, address, timeout) },
 	}
 	cmd.Flags().StringVar(&address, "http", "localhost:10092", "HTTP address of the broker, host:port")
+	cmd.Flags().DurationVar(&timeout, "timeout", healthTimeout, "give up after this time")
 	return cmd
 }
 
-func checkHealth(ctx context.Context, a *cli.App, address string) error {
-	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
+func checkHealth(ctx context.Context, a *cli.App, address string, timeout time.Duration) error {
+	if timeout <= 0 {
+		return cli.Usage("--timeout must be positive")
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/readyz", nil)
 	if err != nil {

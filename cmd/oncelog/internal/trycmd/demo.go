@@ -213,7 +213,7 @@ func pageOf(ctx context.Context, against string) string {
 	if against == "" {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, cli.ConsoleTime)
+	ctx, cancel := context.WithTimeout(ctx, cli.GuessTime)
 	defer cancel()
 	if page, err := cli.FindPage(ctx, against, false); err == nil && (cli.Page{Address: page}).HasDemos(ctx) { // most brokers have none
 		return cli.PageAt("http://"+local.Localhost(page), cli.TokenAt(page))
