@@ -18,7 +18,6 @@ import (
 
 // newGroups creates the group coordinator and connects it to this broker's metadata and settings.
 func (b *Broker) newGroups(s *settings.Broker) (*group.Coordinator, error) {
-	delay := cmp.Or(s.GroupInitialRebalanceDelay, -1) // -1 means no delay; zero would select the default
 	return group.New(group.Config{
 		Consumer: group.ConsumerConfig{
 			Topics: func() consumer.Topics { return topicImage{b.image()} }, TopicNames: b.topicNames, Settings: b.consumerSettings,
@@ -28,11 +27,15 @@ func (b *Broker) newGroups(s *settings.Broker) (*group.Coordinator, error) {
 		Verify:            b.verifyOffsets,
 		Ahead:             b.ClockAhead,
 		WasReset:          b.fetches.fetchers.WasReset,
-		SessionTimeoutMin: s.GroupMinSession, SessionTimeoutMax: s.GroupMaxSession, InitialRebalanceDelay: delay, MaxSize: int(s.GroupMaxSize),
-		OffsetMetadataMaxSize: int(s.OffsetMetadataMaxBytes), OffsetsRetention: time.Duration(s.OffsetsRetentionMinutes) * time.Minute,
+		SessionTimeoutMin: explicit(s.GroupMinSession), SessionTimeoutMax: explicit(s.GroupMaxSession),
+		InitialRebalanceDelay: explicit(s.GroupInitialRebalanceDelay), MaxSize: int(s.GroupMaxSize),
+		OffsetMetadataMaxSize: int(explicit(s.OffsetMetadataMaxBytes)), OffsetsRetention: time.Duration(s.OffsetsRetentionMinutes) * time.Minute,
 		OffsetsRetentionCheckInterval: s.OffsetsRetentionCheck, OffsetCommitTimeout: s.OffsetsTimeout, Logger: b.logger, Events: b.events,
 	})
 }
+
+// explicit converts a setting for a coordinator's Config, in which zero selects the default and a negative value means 0.
+func explicit[T int32 | time.Duration](setting T) T { return cmp.Or(setting, -1) }
 
 // groupTopics adapts the cluster metadata to the group coordinator's topic lookups.
 type groupTopics struct{ metadata *cluster.Metadata }

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +23,7 @@ func (b *Broker) newShareStates(s *settings.Broker) *sharestore.Coordinator {
 			_, dead := b.image().Dead(id)
 			return dead
 		},
-		UpdatesPerSnapshot: cmp.Or(int(s.ShareUpdatesPerSnapshot), -1), // -1 means none; zero would select the default
+		UpdatesPerSnapshot: int(explicit(s.ShareUpdatesPerSnapshot)),
 		PruneInterval:      s.SharePruneInterval,
 		Logger:             b.logger,
 		Resume:             b.resumeDeadLetters,

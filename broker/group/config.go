@@ -32,14 +32,14 @@ type Config struct {
 	// WasReset reports whether a reset has deleted all groups since the broker started. It may be nil.
 	WasReset func() bool
 
-	SessionTimeoutMin     time.Duration // default 6 s (group.min.session.timeout.ms)
-	SessionTimeoutMax     time.Duration // default 30 min (group.max.session.timeout.ms)
+	SessionTimeoutMin     time.Duration // default 6 s; 0 if negative (group.min.session.timeout.ms)
+	SessionTimeoutMax     time.Duration // default 30 min; 0 if negative (group.max.session.timeout.ms)
 	InitialRebalanceDelay time.Duration // default 3 s; none if negative (group.initial.rebalance.delay.ms)
 	MaxSize               int           // members per group; by default only MaxMetadataSize limits them (group.max.size)
 	MaxMetadataSize       int           // bytes of protocol metadata held for a group; default 64 MiB
 	NewMemberJoinTimeout  time.Duration // how long a new member waits in its first JoinGroup; default 5 min, as in Kafka
 
-	OffsetMetadataMaxSize         int           // bytes; default 4096 (offset.metadata.max.bytes)
+	OffsetMetadataMaxSize         int           // bytes; default 4096; 0 if negative (offset.metadata.max.bytes)
 	OffsetsRetention              time.Duration // default 7 days (offsets.retention.minutes)
 	OffsetsRetentionCheckInterval time.Duration // default 10 min (offsets.retention.check.interval.ms)
 	OffsetCommitTimeout           time.Duration // longest wait for a busy group; default 5 s (offsets.commit.timeout.ms)
@@ -133,8 +133,8 @@ type ClientInfo struct {
 
 // withDefaults returns c with defaults for its zero fields, or an error if c is invalid.
 func (c Config) withDefaults() (Config, error) {
-	c.SessionTimeoutMin = cmp.Or(c.SessionTimeoutMin, 6*time.Second)
-	c.SessionTimeoutMax = cmp.Or(c.SessionTimeoutMax, 30*time.Minute)
+	c.SessionTimeoutMin = max(cmp.Or(c.SessionTimeoutMin, 6*time.Second), 0)
+	c.SessionTimeoutMax = max(cmp.Or(c.SessionTimeoutMax, 30*time.Minute), 0)
 	c.InitialRebalanceDelay = max(cmp.Or(c.InitialRebalanceDelay, 3*time.Second), 0)
 	c.NewMemberJoinTimeout = cmp.Or(c.NewMemberJoinTimeout, 5*time.Minute)
 	c.OffsetsRetention = cmp.Or(c.OffsetsRetention, 7*24*time.Hour)
@@ -142,7 +142,7 @@ func (c Config) withDefaults() (Config, error) {
 	c.OffsetCommitTimeout = cmp.Or(c.OffsetCommitTimeout, 5*time.Second)
 	c.MaxSize = cmp.Or(c.MaxSize, math.MaxInt32)
 	c.MaxMetadataSize = cmp.Or(c.MaxMetadataSize, 64<<20)
-	c.OffsetMetadataMaxSize = cmp.Or(c.OffsetMetadataMaxSize, 4096)
+	c.OffsetMetadataMaxSize = max(cmp.Or(c.OffsetMetadataMaxSize, 4096), 0)
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Ahead == nil {
 		c.Ahead = func() time.Duration { return 0 }

@@ -34,6 +34,9 @@ func New(static, dynamicDefault, dynamicNode map[string]string, providers *Provi
 	if s.NodeID < 0 {
 		s.NodeID = 1
 	}
+	if s.QueuedMaxBytes == 0 {
+		s.QueuedMaxBytes = -1 // only a positive value is a limit. Source: SocketServer.memoryPool
+	}
 	if len(s.LogDirs) == 0 {
 		s.LogDirs = s.logDir
 	}

@@ -88,7 +88,7 @@ var topicKeys = newKeyTable([]key[Topic]{
 	{name: "flush.ms", typ: typeLong, def: maxLong, synonyms: same("log.flush.interval.ms", "log.flush.scheduler.interval.ms"),
 		check: atLeast(0),
 		bind:  func(s *Topic) any { return &s.Log.FlushInterval },
-		doc:   "The broker forces the log to the disk after this time."},
+		doc:   "The broker forces the log to the disk after this time. With 0, it does so for every write."},
 	{name: "follower.replication.throttled.replicas", typ: typeList, def: "", wholeList: true,
 		check: throttled("follower.replication.throttled.replicas"), doc: "Has no effect: replication is not throttled."},
 	{name: "index.interval.bytes", typ: typeInt, def: "4096", synonyms: same("log.index.interval.bytes"), check: atLeast(0),
@@ -229,9 +229,11 @@ func ForTopic(configs map[string]string, broker *Broker) (Topic, error) {
 	if err := topicKeys.fill(&s, values); err != nil {
 		return Topic{}, err
 	}
-	if s.internalSegment > 0 {
-		s.Log.SegmentBytes = s.internalSegment
+	// The packages log and record take a size of 0 as unset. No batch fits into 1 byte either.
+	if _, set := values["internal.segment.bytes"]; set && s.internalSegment >= 0 {
+		s.Log.SegmentBytes = max(s.internalSegment, 1)
 	}
+	s.Log.MaxMessageBytes = max(s.Log.MaxMessageBytes, 1)
 	return s, nil
 }
 

@@ -16,6 +16,10 @@ func (s *Topic) LogConfig(broker *Broker) log.Config {
 	c := s.Log
 	c.Retention = unlimited(s.retention)
 	c.FlushInterval = unlimited(c.FlushInterval)
+	if c.FlushInterval == 0 {
+		c.FlushMessages = 1 // no record may wait for its sync
+	}
+	c.IndexIntervalBytes = max(c.IndexIntervalBytes, 1) // an entry for every batch; zero would select the default
 	c.CleanupCompact = s.Compacted()
 	c.CleanupDelete = slices.Contains(s.cleanupPolicy, "delete")
 	c.CompactionKeys = int(broker.cleanerBuffer / bytesPerKey)
