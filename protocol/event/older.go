@@ -98,7 +98,7 @@ func upgradeTransit(e *Event) {
 	case "duplicate":
 		e.Forwarded, e.Delivered = Repeated, Passed
 	case "delay", "hold", "reorder":
-		if atResponse {
+		if atResponse && e.Action != NoResponse {
 			e.Delivered = Delayed
 		} else {
 			e.Forwarded = Delayed

@@ -32,30 +32,48 @@ type rawProducer struct {
 	headers     []record.Header
 }
 
-// behindFaults returns a producer whose requests pass a proxy with the given rules, by default for Produce.
-func (s *stage) behindFaults(rules ...string) *rawProducer {
-	set, network := new(fault.Set), memnet.New()
-	set.Tell(s.ring)
-	p, err := proxy.Open(proxy.Config{
-		Upstream: []string{s.servers[0].Address()}, Dial: s.servers[0].Dial, Listen: "127.0.0.1:0", Listener: network.Listen, Faults: set,
+// A faultyNetwork leads to the brokers through a proxy.
+type faultyNetwork struct {
+	*memnet.Network
+	proxy *proxy.Proxy
+	rules *fault.Set
+}
+
+func (s *stage) newFaultyNetwork() *faultyNetwork {
+	n := &faultyNetwork{Network: memnet.New(), rules: new(fault.Set)}
+	n.rules.Tell(s.ring)
+	var err error
+	n.proxy, err = proxy.Open(proxy.Config{
+		Upstream: []string{s.servers[0].Address()}, Dial: s.servers[0].Dial, Listen: "127.0.0.1:0", Listener: n.Listen, Faults: n.rules,
 	})
 	s.must(err)
-	s.t.Cleanup(func() { s.must(p.Close()) })
-	client, err := kgo.NewClient(kgo.SeedBrokers(p.Address()), kgo.Dialer(network.Dial))
+	s.t.Cleanup(func() { s.must(n.proxy.Close()) })
+	client, err := kgo.NewClient(kgo.SeedBrokers(n.proxy.Address()), kgo.Dialer(n.Dial))
 	s.must(err)
 	defer client.Close()
 	_, err = kmsg.NewPtrMetadataRequest().RequestWith(s.t.Context(), client) // the proxy learns the brokers from it
 	s.must(err)
+	return n
+}
+
+func (n *faultyNetwork) add(text string) error {
+	rule, err := fault.Parse(text)
+	if err == nil {
+		_, err = n.rules.Add(rule)
+	}
+	return err
+}
+
+// behindFaults returns a producer whose requests pass a proxy with the given rules, by default for Produce.
+func (s *stage) behindFaults(rules ...string) *rawProducer {
+	n := s.newFaultyNetwork()
 	for _, text := range rules {
 		if !strings.Contains(text, "api=") {
 			text += " api=Produce"
 		}
-		rule, err := fault.Parse(text)
-		s.must(err)
-		_, err = set.Add(rule)
-		s.must(err)
+		s.must(n.add(text))
 	}
-	return &rawProducer{stage: s, dial: network.Dial, address: p.AddressOf(1), name: "shop", acks: -1}
+	return &rawProducer{stage: s, dial: n.Dial, address: n.proxy.AddressOf(1), name: "shop", acks: -1}
 }
 
 // play runs a script of words. "ab" sends a batch with the values a and b, "/" closes the connection, and "." waits five seconds.

@@ -30,6 +30,8 @@ type pipeline struct {
 	got       [2][]*kgo.Record // by the readers of out: with read_uncommitted, and with read_committed
 	restarted bool
 	steps     []string
+	network   *faultyNetwork // if it is set, new clients of the workers use it
+	pairs     *pairWriter
 }
 
 // A txnWorker is a group member with a transactional producer.
@@ -52,6 +54,9 @@ func (p *pipeline) connect(name string, more ...kgo.Opt) *kgo.Client {
 	options := []kgo.Opt{
 		kgo.SeedBrokers(p.servers[0].Address()), kgo.Dialer(p.servers[0].Dial), kgo.ClientID(name), kgo.ConnIdleTimeout(15 * time.Minute),
 		kgo.MetadataMinAge(100 * time.Millisecond), kgo.ProducerBatchCompression(kgo.NoCompression()),
+	}
+	if isWorker := name == "anna" || name == "ben"; isWorker && p.network != nil {
+		options = append(options, kgo.SeedBrokers(p.network.proxy.Address()), kgo.Dialer(p.network.Dial))
 	}
 	if p.tv1 {
 		options = append(options, kgo.MaxVersions(kversion.V3_8_0()))

@@ -26,7 +26,7 @@ func TestRandomSequences(t *testing.T) {
 		count = 10
 	}
 	for n := range count {
-		t.Run(fmt.Sprint(n), func(t *testing.T) { playSequence(t, uint64(seed), n, *elections, seen) })
+		t.Run(fmt.Sprint(n), func(t *testing.T) { playSequence(t, uint64(seed), n, mixture{*elections, n/10%2 == n%2}, seen) })
 	}
 	t.Log(seen)
 }
@@ -45,19 +45,23 @@ func TestSequencesThatInviteAFalseClaim(t *testing.T) {
 		"a seek back, and the old leader returns":                {20001, 34},
 		"an abort, and the old leader returns":                   {30001, 434},
 	} {
-		t.Run(name, func(t *testing.T) { playSequence(t, c.seed, c.n, false, map[string]int{}) })
+		t.Run(name, func(t *testing.T) { playSequence(t, c.seed, c.n, mixture{}, map[string]int{}) })
 	}
 }
 
 // In these sequences, the input of a transaction was fetched from several leaders.
 func TestSequencesWithManyElections(t *testing.T) {
 	for _, c := range [][2]int{{1, 143}, {2, 93}, {2, 247}, {2, 273}} {
-		t.Run(fmt.Sprint(c), func(t *testing.T) { playSequence(t, uint64(c[0]), c[1], true, map[string]int{}) })
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			playSequence(t, uint64(c[0]), c[1], mixture{manyElections: true}, map[string]int{})
+		})
 	}
 }
 
+type mixture struct{ manyElections, requestFaults bool }
+
 // playSequence plays and judges the sequence with the number n.
-func playSequence(t *testing.T, seed uint64, n int, manyElections bool, seen map[string]int) {
+func playSequence(t *testing.T, seed uint64, n int, mix mixture, seen map[string]int) {
 	correct := strings.Fields("write write commit commit commit abort early-abort rebalance restart crash read leader")
 	faulty := []string{"", "", "no-seek", "early-no-seek", "seek", "zombie", "repeat", "no-offsets", "dirty-read", "lose-leader"}
 	synctest.Test(t, func(t *testing.T) {
@@ -66,7 +70,7 @@ func playSequence(t *testing.T, seed uint64, n int, manyElections bool, seen map
 		if fault == "lose-leader" || random.IntN(4) == 0 {
 			brokers = 3
 		}
-		if manyElections {
+		if mix.manyElections {
 			brokers, correct = 3, append(correct, "leader", "leader", "leader")
 		}
 		p := newPipeline(t, brokers, random.IntN(2) == 0)
@@ -74,7 +78,15 @@ func playSequence(t *testing.T, seed uint64, n int, manyElections bool, seen map
 		if random.IntN(3) == 0 {
 			steps = append(steps, "restart-broker")
 		}
+		if mix.requestFaults {
+			p.network = p.newFaultyNetwork()
+			p.pairs = p.newPairWriter(p.network)
+			p.play("restart")
+		}
 		for range 14 {
+			if mix.requestFaults {
+				p.disturb(random)
+			}
 			p.batch = 1 + random.IntN(3)
 			p.play(steps[random.IntN(len(steps))])
 		}
@@ -83,9 +95,34 @@ func playSequence(t *testing.T, seed uint64, n int, manyElections bool, seen map
 	})
 }
 
+// disturb sometimes adds a fault for a worker, or writes to two partitions with one, perhaps while their leader is replaced.
+func (p *pipeline) disturb(random *rand.Rand) {
+	forms := faultForms()
+	form := forms[random.IntN(len(forms))]
+	switch random.IntN(6) {
+	case 0:
+		form += " api=Fetch topic=" + topic
+		p.must(p.network.add(form))
+	case 1:
+		form += " api=Produce topic=out"
+		p.must(p.network.add(form))
+	case 2:
+		p.pairs.write(form, p.leaderOf(pairsTopic))
+	case 3:
+		leader := p.leaderOf(pairsTopic)
+		p.replaceLeader(pairsTopic, func() { p.pairs.write(form, leader) })
+	default:
+		return
+	}
+	p.steps = append(p.steps, "["+form+"]")
+}
+
 // judge compares the explanations with what the clients know, and counts the kinds of harm in seen.
 func (p *pipeline) judge(seen map[string]int) {
 	found, complete := p.why()
+	if p.pairs != nil {
+		found = p.pairs.judge(found, seen)
+	}
 	truth := map[explain.Problem][]int64{explain.AbortedSent: p.abortedReads(), explain.Lost: p.lostWrites()}
 	results := p.results()
 	for offset := range p.written {
