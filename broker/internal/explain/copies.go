@@ -45,15 +45,20 @@ type matcher struct {
 	unconfirmed map[content][]earlierRecord // the records of writes with a reason for a retry
 	others      map[content][]earlierRecord
 	expected    map[content]bool // the client had a known reason to send such a record again
+	attempts    map[content][]*history.Event
 	found       []Copy
 }
 
 // findCopies returns the copies among the writes of a topic. Those that are not proven are only known to be equal.
 func findCopies(writes []*write, attempts []*attempt) []Copy {
-	m := matcher{unconfirmed: map[content][]earlierRecord{}, others: map[content][]earlierRecord{}, expected: map[content]bool{}}
+	m := matcher{
+		unconfirmed: map[content][]earlierRecord{}, others: map[content][]earlierRecord{},
+		expected: map[content]bool{}, attempts: map[content][]*history.Event{},
+	}
 	for _, a := range attempts {
 		for _, digest := range a.Records {
-			m.expected[content{a.Client, digest}] = true
+			key := content{a.Client, digest}
+			m.expected[key], m.attempts[key] = true, append(m.attempts[key], a.Event)
 		}
 	}
 	anyHeld := slices.ContainsFunc(writes, func(w *write) bool { return w.Outcome().HeldBy != nil })
@@ -105,7 +110,7 @@ func (m *matcher) match(w *write, r fingerprint) recordPlace {
 // judge returns why the record r of w repeats the equal record c, and the event that shows it. The cause is "" if
 // nothing suggests a retry.
 func (m *matcher) judge(c earlierRecord, w *write, r fingerprint) (cause Cause, evidence *history.Event) {
-	moved := c.Connection() != w.Connection()
+	moved, key := c.Connection() != w.Connection(), content{w.Client, r.digest}
 	switch {
 	case c.Principal != w.Principal && c.retryReason != DeliveredTwice: // the proxy repeats a request with its own login
 	case c.Partition != w.Partition && r.keyed, c.SameRequest(w.Event): // a retry is another request, and a key keeps its partition
@@ -114,9 +119,11 @@ func (m *matcher) judge(c earlierRecord, w *write, r fingerprint) (cause Cause, 
 			return c.retryReason, c.evidence
 		}
 	case w.isIdempotent():
-	case moved && c.overtook(w):
+	case w.wasOvertakenBy(c.Event):
 		return GaveUp, w.Outcome().HeldBy
-	case m.expected[content{w.Client, r.digest}]: // it is the retry of another request
+	case moved && slices.ContainsFunc(m.attempts[key], c.wasOvertakenBy): // the first retry has failed
+		return GaveUp, c.Outcome().HeldBy
+	case m.expected[key] && !c.mayBeAbandoned(): // it is the retry of another request
 	case !moved && w.evidence != nil && c.evidence.EndsDelay():
 		return Delayed, c.evidence
 	case !moved || c.until.After(w.Event): // the first connection went on working
@@ -145,10 +152,17 @@ func (w *write) isRepeatedBy(later *write) bool {
 	return moved
 }
 
-// overtook reports whether w was stored while a fault held the write late back, whose connection was not used afterwards.
-func (w *write) overtook(late *write) bool {
-	fault := late.Outcome().HeldBy
-	return fault != nil && w.At > fault.Began() && late.until.At-late.At <= history.ResponseWindow
+// mayBeAbandoned reports whether a fault held w back, and its connection was not used afterwards.
+func (w *write) mayBeAbandoned() bool {
+	return w.Outcome().HeldBy != nil && w.until.At-w.At <= history.ResponseWindow
+}
+
+// wasOvertakenBy reports whether w may be abandoned, and e came on another connection while w was held back.
+func (w *write) wasOvertakenBy(e *history.Event) bool {
+	if !w.mayBeAbandoned() || e.Connection() == w.Connection() {
+		return false
+	}
+	return e.At > w.Outcome().HeldBy.Began() && e.Before(w.Event)
 }
 
 // note adds a copy of one record to the result, as a part of the newest range if it continues that.
