@@ -82,7 +82,7 @@ func Check(ctx context.Context, client *kgo.Client, q Query) (*Audit, error) {
 	}
 	h := history.New(all)
 	outages := findOutages(ctx, client, cluster, h)
-	ctx, cancel := context.WithTimeout(ctx, compareTime)
+	ctx, cancel := step(ctx, compareTime)
 	defer cancel()
 	load := func(writes []*write) error { return readWrites(ctx, client, cluster.Topics[writes[0].Topic], writes) }
 	a := audit(h, wanted, load)
@@ -97,7 +97,7 @@ func endsOf(ctx context.Context, client *kgo.Client, topics []string) (kadm.List
 	if len(topics) == 0 {
 		return nil, nil // kadm would list all topics
 	}
-	ctx, cancel := context.WithTimeout(ctx, compareTime)
+	ctx, cancel := step(ctx, compareTime)
 	defer cancel()
 	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topics...)
 	return ends, cmp.Or(err, ends.Error())
@@ -135,7 +135,7 @@ func (a *Audit) findGaps(ends kadm.ListedOffsets, err error) {
 
 // check sets s.audit to the audit of its topic.
 func (s *Stretch) check(ctx context.Context, client *kgo.Client, h *history.History) {
-	ctx, cancel := context.WithTimeout(ctx, answerTime/2)
+	ctx, cancel := step(ctx, answerTime/2)
 	defer cancel()
 	s.audit = audit(h, func(name string) bool { return name == s.topic }, func(writes []*write) error {
 		if s.silent {

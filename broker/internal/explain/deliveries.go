@@ -37,7 +37,7 @@ type shareStarts map[string]kadm.ShareOffsets
 // findShareStarts fetches the offsets of all share groups, with a short timeout. It omits groups whose coordinator does
 // not respond; those are explained from the events alone.
 func findShareStarts(ctx context.Context, client *kgo.Client) shareStarts {
-	ctx, cancel := context.WithTimeout(ctx, shareTime)
+	ctx, cancel := step(ctx, shareTime)
 	defer cancel()
 	starts := shareStarts{}
 	groups, _ := kadm.NewClient(client).DescribeShareGroupOffsets(ctx)

@@ -29,7 +29,7 @@ type outage struct {
 // metadataOf returns the brokers and all topics. A paused broker does not respond, so it tries several.
 func metadataOf(ctx context.Context, client *kgo.Client) (cluster kadm.Metadata, err error) {
 	for range 3 {
-		one, cancel := context.WithTimeout(ctx, answerTime)
+		one, cancel := step(ctx, answerTime)
 		cluster, err = kadm.NewClient(client).Metadata(one)
 		cancel()
 		if err == nil {
@@ -91,7 +91,7 @@ func findOutages(ctx context.Context, client *kgo.Client, cluster kadm.Metadata,
 // addingReplicas returns the replicas that are being added, by topic and partition, from the first of brokers that lists
 // them. It returns nil if none does. It does not look for the controller, because the cluster may have none.
 func addingReplicas(ctx context.Context, client *kgo.Client, brokers []int32) map[string]map[int32][]int32 {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := step(ctx, answerTime)
 	defer cancel()
 	for _, node := range brokers {
 		resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, client.Broker(int(node)))

@@ -86,7 +86,7 @@ type fetchHistories struct {
 }
 
 func readFetchHistories(ctx context.Context, client *kgo.Client, topics ...string) (h fetchHistories) {
-	ctx, cancel := context.WithTimeout(ctx, fetchHistoryTime)
+	ctx, cancel := step(ctx, fetchHistoryTime)
 	defer cancel()
 	h.topics, h.err = logread.FetchHistories(ctx, client, topics...)
 	return h

@@ -71,7 +71,7 @@ func ReadingProblems(
 	}
 	candidates, unknown := histories.candidates(all, wanted)
 	slices.SortStableFunc(candidates, func(a, b *candidate) int { return cmp.Compare(b.subject.At, a.subject.At) })
-	checking, cancel := context.WithTimeout(ctx, answerTime)
+	checking, cancel := step(ctx, answerTime)
 	defer cancel()
 	for i, c := range candidates {
 		if len(found) >= limit {
