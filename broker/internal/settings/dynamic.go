@@ -106,10 +106,32 @@ func checkBrokerConfigs(values map[string]string, s *Broker, one bool) error {
 	} else {
 		all = values
 	}
-	if _, err := New(s.Static, all, node, nil); err != nil { // no providers: their files may be on other machines
+	altered, err := New(s.Static, all, node, nil) // no providers: their files may be on other machines
+	if err != nil {
 		return kafkaerr.New(kerr.InvalidRequest, "%v", err)
 	}
+	for _, problem := range altered.harmfulZeros() {
+		if !slices.Contains(s.harmfulZeros(), problem) { // a zero that is already in effect must not block other changes
+			return kafkaerr.New(kerr.InvalidRequest, "%s", problem)
+		}
+	}
 	return nil
+}
+
+// harmfulZeros describes the zeros in s that Kafka does not let a request set. They would delete the records of all
+// topics, or reject every connection, including the one that could undo the change.
+func (s *Broker) harmfulZeros() (problems []string) {
+	if s.MaxConnections == 0 {
+		problems = append(problems, "max.connections must be at least 1")
+	}
+	if s.maxConnectionsPerIP == 0 && s.maxPerIPOverrides == "" {
+		problems = append(problems, "max.connections.per.ip can be 0 only if max.connections.per.ip.overrides is set")
+	}
+	retention, _, _ := s.topicDefault(topicKeys.byName["retention.ms"])
+	if ms, err := strconv.ParseInt(strings.TrimSpace(retention), 10, 64); err == nil && ms == 0 {
+		problems = append(problems, "log.retention.ms must be -1 (unlimited) or at least 1")
+	}
+	return problems
 }
 
 // Rules provides the cluster metadata with this broker's validation rules and defaults for configs.

@@ -77,3 +77,21 @@ func stayLarge[S any](t *testing.T, table keyTable[S], s *S) {
 		}
 	}
 }
+
+// Kafka 4.4.0 responds INVALID_REQUEST to each of these zeros.
+func TestRequestsCannotSetHarmfulZeros(t *testing.T) {
+	check := func(static, dynamic map[string]string, want int16) {
+		t.Helper()
+		for _, one := range []bool{false, true} {
+			if err := checkBrokerConfigs(dynamic, mustSettings(t, static), one); protocol.Code(err) != want {
+				t.Errorf("%v on top of %v: %v, want error code %d", dynamic, static, err, want)
+			}
+		}
+	}
+	for _, name := range []string{"max.connections", "max.connections.per.ip", "log.retention.ms"} {
+		check(nil, map[string]string{name: "0"}, kerr.InvalidRequest.Code)
+		check(nil, map[string]string{name: "1"}, 0)
+		check(map[string]string{name: "0"}, map[string]string{"message.max.bytes": "0"}, 0)
+	}
+	check(nil, map[string]string{"max.connections.per.ip": "0", "max.connections.per.ip.overrides": "127.0.0.1:5"}, 0)
+}
