@@ -37,6 +37,12 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	running, cancel := context.WithCancelCause(context.Background())
+	context.AfterFunc(ctx, func() {
+		// The signal may also have ended the reader of a pipe, such as tee. SIGPIPE must not cut the cleanup short.
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+		cancel(context.Cause(ctx))
+	})
 	go func() {
 		// The first signal starts a clean shutdown. After a short delay, the default action is restored, so that another
 		// signal exits immediately. The delay absorbs a duplicate of the first signal: npx and others forward the signal that
@@ -45,7 +51,7 @@ func main() {
 		time.Sleep(time.Second / 2)
 		stop()
 	}()
-	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	os.Exit(run(running, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
 // run executes one command line and returns its exit code.

@@ -34,11 +34,15 @@ const decodeTimeout = 500 * time.Millisecond
 //
 // Errors: ErrNoRegistry, ErrNoAnswer, a Refusal, ErrMismatch, or an error from parsing the schema.
 func (c *Client) Decode(at Place, b []byte) (json []byte, err error) {
+	return c.decodeByID(context.Background(), at, b)
+}
+
+func (c *Client) decodeByID(ctx context.Context, at Place, b []byte) (json []byte, err error) {
 	id, ok := idOf(b)
 	if !ok {
 		return nil, nil
 	}
-	if json, err = c.decode(at, nil, b); err != nil {
+	if json, err = c.decode(ctx, at, nil, b); err != nil {
 		return nil, fmt.Errorf("schema %d: %w", id, err)
 	}
 	return json, nil
@@ -47,20 +51,24 @@ func (c *Client) Decode(at Place, b []byte) (json []byte, err error) {
 // DecodeWithHeader is like Decode for a record that may have the header __key_schema_id or __value_schema_id. named is
 // the value of that header, or nil.
 func (c *Client) DecodeWithHeader(at Place, named, b []byte) (json []byte, err error) {
+	return c.DecodeContext(context.Background(), at, named, b)
+}
+
+// DecodeContext is like DecodeWithHeader, but stops waiting for the registry when ctx is done.
+func (c *Client) DecodeContext(ctx context.Context, at Place, named, b []byte) (json []byte, err error) {
 	if named == nil {
-		return c.Decode(at, b)
+		return c.decodeByID(ctx, at, b)
 	}
-	if json, err = c.decode(at, named, b); err == nil {
+	if json, err = c.decode(ctx, at, named, b); err == nil {
 		return json, nil
 	}
-	if json, other := c.Decode(at, b); other == nil && json != nil { // the header was copied from another record
+	if json, other := c.decodeByID(ctx, at, b); other == nil && json != nil { // the header was copied from another record
 		return json, nil
 	}
 	return nil, fmt.Errorf("the schema in its header: %w", err)
 }
 
-func (c *Client) decode(at Place, named, b []byte) (json []byte, err error) {
-	ctx := context.Background()
+func (c *Client) decode(ctx context.Context, at Place, named, b []byte) (json []byte, err error) {
 	if c != nil && c.HTTP.Timeout == 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, decodeTimeout)

@@ -18,6 +18,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/times"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // consumeFlags are the flags of the consume command.
@@ -170,7 +171,9 @@ func consume(ctx context.Context, a *cli.App, topics []string, f *consumeFlags) 
 	if err != nil {
 		return err
 	}
-	if f.schemas, err = newDeserializer(a, &f.registry); err != nil {
+	decoding, stopDecoding := withGrace(ctx, decodeGrace)
+	defer stopDecoding()
+	if f.schemas, err = newDeserializer(decoding, a, &f.registry); err != nil {
 		return err
 	}
 	reading, stop := context.WithCancel(ctx)
@@ -232,13 +235,30 @@ func warnMissing(ctx context.Context, a *cli.App, client *kgo.Client, topics []s
 // finishTime bounds each request that consume sends after an interrupt.
 const finishTime = 5 * time.Second
 
+// decodeGrace is how long consume waits for schemas after an interrupt, to print the records that it has already fetched.
+const decodeGrace = time.Second
+
+// withGrace returns a context that is canceled when ctx has been done for the duration grace.
+func withGrace(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
+	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		sleep.For(longer, grace)
+		cancel()
+	})
+	return longer, func() {
+		stop()
+		cancel()
+	}
+}
+
 // finishing returns the context for a last request, which is also sent after an interrupt.
 func finishing(ctx context.Context, a *cli.App) (context.Context, context.CancelFunc) {
-	timeout := finishTime
-	if ctx.Err() == nil {
-		timeout = max(timeout, a.Client.Timeout)
+	ctx, stop := withGrace(ctx, finishTime)
+	ctx, cancel := context.WithTimeout(ctx, max(finishTime, a.Client.Timeout))
+	return ctx, func() {
+		cancel()
+		stop()
 	}
-	return context.WithTimeout(context.WithoutCancel(ctx), timeout)
 }
 
 // commitLast commits the records that were printed last.

@@ -12,7 +12,6 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/shareconsumer"
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // checkShare rejects flags that cannot be used with --share, and normalizes --offset for a share group.
@@ -38,7 +37,9 @@ func (f *consumeFlags) checkShare(flags *pflag.FlagSet) error {
 
 // consumeShared prints records as a worker of a share group, until --count is reached or ctx is done.
 func consumeShared(ctx context.Context, a *cli.App, topics []string, f *consumeFlags) (err error) {
-	if f.schemas, err = newDeserializer(a, &f.registry); err != nil {
+	decoding, stopDecoding := withGrace(ctx, decodeGrace)
+	defer stopDecoding()
+	if f.schemas, err = newDeserializer(decoding, a, &f.registry); err != nil {
 		return err
 	}
 	if err := placeShareGroup(ctx, a, f); err != nil {
@@ -63,13 +64,8 @@ func consumeShared(ctx context.Context, a *cli.App, topics []string, f *consumeF
 // pollShared prints records, and then accepts them. It asks for no more records than it will print, because the group
 // counts each delivery.
 func (f *consumeFlags) pollShared(ctx context.Context, a *cli.App, worker *shareconsumer.Consumer) error {
-	accepting, cancel := context.WithCancel(context.WithoutCancel(ctx)) // printed records are also accepted after an interrupt
+	accepting, cancel := withGrace(ctx, finishTime) // printed records are also accepted after an interrupt
 	defer cancel()
-	stop := context.AfterFunc(ctx, func() {
-		sleep.For(accepting, finishTime)
-		cancel()
-	})
-	defer stop()
 	out := bufio.NewWriter(a.Out)
 	for printed := 0; ctx.Err() == nil && (f.count <= 0 || printed < f.count); {
 		records, failure := worker.Poll(ctx, max(0, f.count-printed))

@@ -2,6 +2,7 @@ package records
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,8 +18,9 @@ import (
 
 // A deserializer converts keys and values to JSON. When it cannot, it prints a note, once for each cause.
 type deserializer struct {
-	schemas  *serde.Client // nil if there is no schema registry
-	off      bool          // the user asked for raw bytes
+	ctx      context.Context // ends the requests to the registry
+	schemas  *serde.Client   // nil if there is no schema registry
+	off      bool            // the user asked for raw bytes
 	notes    io.Writer
 	reported map[cause]bool
 }
@@ -31,9 +33,9 @@ type cause struct {
 	status int // HTTP status of a rejected request
 }
 
-func newDeserializer(a *cli.App, f *cli.RegistryFlags) (*deserializer, error) {
+func newDeserializer(ctx context.Context, a *cli.App, f *cli.RegistryFlags) (*deserializer, error) {
 	schemas, err := a.Schemas(f)
-	return &deserializer{schemas, cmp.Or(f.URL, os.Getenv(cli.RegistryVariable)) == "none", a.Err, map[cause]bool{}}, err
+	return &deserializer{ctx, schemas, cmp.Or(f.URL, os.Getenv(cli.RegistryVariable)) == "none", a.Err, map[cause]bool{}}, err
 }
 
 // longSize is the size in bytes of a number from Kafka's LongSerializer. Many such numbers, such as timestamps, start
@@ -50,7 +52,7 @@ func (d *deserializer) json(r *kgo.Record, part string, b []byte) json.RawMessag
 			named = h.Value
 		}
 	}
-	text, err := d.schemas.DecodeWithHeader(why.at, named, b)
+	text, err := d.schemas.DecodeContext(d.ctx, why.at, named, b)
 	var refusal serde.Refusal
 	switch {
 	case err == nil || d.off || r.Attrs.IsControl() || json.Valid(b):

@@ -87,7 +87,7 @@ type findOutput struct {
 }
 
 func find(ctx context.Context, a *cli.App, text string, f *findFlags) (err error) {
-	if f.schemas, err = newDeserializer(a, &f.registry); err != nil {
+	if f.schemas, err = newDeserializer(ctx, a, &f.registry); err != nil {
 		return err
 	}
 	o := &findOutput{findFlags: f, out: bufio.NewWriterSize(a.Out, 64<<10), byState: map[string]int{}}
@@ -103,7 +103,7 @@ func find(ctx context.Context, a *cli.App, text string, f *findFlags) (err error
 		query.Deserialize = local.DecoderOf(f.schemas.schemas)
 	}
 	if f.readable {
-		f.schemas = &deserializer{off: true} // the search decodes the matches
+		f.schemas = &deserializer{ctx: ctx, off: true} // the search decodes the matches
 	}
 	client, err := a.Dial(ctx)
 	if err != nil {
