@@ -133,18 +133,32 @@ func (b *Broker) noteReset(old *topicSet, image *cluster.Image) {
 	}
 }
 
-// reportFetchers adds the members that do not fetch their partitions to a DescribeGroups response, if a tagged field of
-// the request asks for them.
+// reportFetchers adds the members that do not fetch their partitions, or the sessions of all, to a DescribeGroups
+// response, if a tagged field of the request asks for them.
 func (b *Broker) reportFetchers(ctx context.Context, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) {
 	if len(req.Groups) != 1 || !fetching.IsAsked(&req.UnknownTags) {
 		return
 	}
-	lagging, err := b.laggingMembers(ctx, req.Groups[0])
-	report := fetching.Report{Members: lagging}
+	var report fetching.Report
+	var err error
+	if fetching.AsksSessions(req) {
+		report.Sessions, err = b.sessionsOf(ctx, req.Groups[0])
+	} else {
+		report.Members, err = b.laggingMembers(ctx, req.Groups[0])
+	}
 	if err != nil {
 		report.Error = err.Error()
 	}
 	fetching.Respond(&resp.UnknownTags, report)
+}
+
+func (b *Broker) sessionsOf(ctx context.Context, group string) (map[string]fetching.Session, error) {
+	members, err := b.groups.ClaimsOfGroup(ctx, group)
+	sessions := map[string]fetching.Session{}
+	for _, m := range members {
+		sessions[m.Member] = m.Session
+	}
+	return sessions, err
 }
 
 func (b *Broker) laggingMembers(ctx context.Context, group string) (lagging []fetching.Lagging, err error) {

@@ -76,7 +76,13 @@ var layers = map[string][]string{
 		[]string{"protocol", "broker/console", "broker/fault", "conformance", "broker/why", "cmd/oncelog/try/verdict"}),
 
 	// The analysis behind oncelog why.
-	"broker/internal/history": {"protocol", "txn", "broker/fault", "broker/internal/history"},
+	"broker/internal/history":  {"protocol", "txn", "broker/fault", "broker/internal/history"},
+	"broker/internal/progress": {"protocol", "broker/logread", "broker/internal/fetching"},
+	"broker/internal/diagnosis": {
+		"protocol", "broker/logread", "broker/internal/fetching", "broker/internal/history", "broker/internal/progress",
+		"broker/internal/readers",
+	},
+
 	"broker/internal/readers": {"protocol", "broker/logread", "broker/internal/history"},
 	"broker/internal/explain": {"protocol", "replication", "txn", "broker/await", "broker/console", "broker/fault", "broker/logread", "broker/internal"},
 
@@ -116,6 +122,8 @@ var belowVerdict = []string{"cmd/oncelog/try/story", "cmd/oncelog/try/judge", "c
 
 // forTests lists the additional imports allowed in the tests of a part.
 var forTests = map[string][]string{
+	"broker/internal/diagnosis": {"broker/await", "broker/brokertest", "broker/internal/diagnosis"},
+
 	"broker/internal/settings": {"broker/internal/testutil"},
 	"broker/internal/server":   {"broker/internal/testutil"},
 	"broker/internal/explain":  {"broker", "conformance/sharegroup"},
@@ -133,7 +141,7 @@ var forTests = map[string][]string{
 // clients lists the parts that connect to brokers as Kafka clients.
 var clients = []string{
 	"conformance", "cmd", "broker/console", "broker/logread", "broker/internal/search", "broker/fixture", "broker/await", "broker/brokertest",
-	"broker/internal/logfetch", "broker/internal/explain", "broker/why",
+	"broker/internal/logfetch", "broker/internal/explain", "broker/why", "broker/internal/progress", "broker/internal/diagnosis",
 }
 
 // banned lists imports that only the named parts may have.

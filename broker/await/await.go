@@ -3,16 +3,15 @@
 //
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 //
-//	group.go        a group has read topics; unread.go determines which records count, share.go a share group's progress
-//	members.go      a group has a number of members, which fetch their partitions; describe.go describes groups of all types
+//	group.go        a group has read topics, as package progress measures it
+//	members.go      a group has a number of members, which fetch their partitions
 //	records.go      a topic has a number of committed records; oldest.go chooses among them
 //	unstable.go     reads the committed records behind the last stable offset
 //	late.go         records that arrive after a read
 //	transaction.go  a transaction has ended
 //	commits.go      the client has had the response to its last commit, despite a fault
 //	failover.go     follows coordinators and leaders that fail
-//	reasons.go      explains why a group or a reader makes no progress
-//	status.go       says what a group is waiting for, without waiting
+//	status.go       what a group is waiting for, from package diagnosis
 //	handler.go      serves all of this by HTTP
 package await
 
@@ -20,20 +19,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 	"unicode"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/commits"
+	"github.com/oncelog/oncelog/broker/internal/diagnosis"
+	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
@@ -65,6 +62,9 @@ const DefaultTimeout = 30 * time.Second
 
 // staleTime is the age of the last response from which a timeout message mentions that age.
 const staleTime = 3 * time.Second
+
+// errEnough ends the reading of a log early.
+var errEnough = errors.New("all that counts was read")
 
 // A MissingError describes the condition that was still unmet at the timeout, and why.
 type MissingError struct{ text string }
@@ -128,9 +128,9 @@ func (c *Cluster) until(
 	deadline, _ := ctx.Deadline()
 	const longest = 500 * time.Millisecond // reserved for finding the reasons
 	pollCtx, cancel := context.WithDeadline(ctx, deadline.Add(-min(deadline.Sub(began)/10, longest)))
-	progress := make(chan struct{}, 1)
+	responded := make(chan struct{}, 1)
 	var follower sync.WaitGroup
-	follower.Go(func() { c.followBrokers(pollCtx, progress) })
+	follower.Go(func() { c.followBrokers(pollCtx, responded) })
 	defer follower.Wait()
 	defer cancel()
 	var lastErr error
@@ -149,13 +149,13 @@ func (c *Cluster) until(
 		if missing := new(MissingError); errors.As(err, &missing) {
 			return missing
 		}
-		if err != nil && !isTransient(err) {
+		if err != nil && !progress.IsTransient(err) {
 			return oneLineError{err}
 		}
 		if lastErr = err; err == nil {
 			lastSuccess = time.Now()
 			select {
-			case progress <- struct{}{}:
+			case responded <- struct{}{}:
 			default:
 			}
 		}
@@ -170,7 +170,7 @@ func (c *Cluster) until(
 		return fmt.Errorf("the cluster did not answer in time: %w", oneLineError{lastErr})
 	}
 	if silent := time.Since(lastSuccess); !lastSuccess.IsZero() && silent > staleTime {
-		return &MissingError{fmt.Sprintf("%s; that was %s ago, and a request has been waiting since", missing(ctx), spanText(silent))}
+		return &MissingError{fmt.Sprintf("%s; that was %s ago, and a request has been waiting since", missing(ctx), diagnosis.Seconds(silent))}
 	}
 	return &MissingError{missing(ctx)}
 }
@@ -178,20 +178,4 @@ func (c *Cluster) until(
 // pause returns the delay before the next poll: half a percent of the time waited so far, between 2 and 50 ms.
 func pause(waited time.Duration) time.Duration {
 	return min(max(waited/200, 2*time.Millisecond), 50*time.Millisecond)
-}
-
-// isTransient reports whether a request that failed with err may succeed later, for example because a broker is down or not ready.
-func isTransient(err error) bool {
-	var refused *kadm.AuthError
-	var code *kerr.Error
-	var network *net.OpError
-	var ended *kgo.ErrFirstReadEOF
-	switch {
-	case errors.As(err, &refused):
-		return false
-	case errors.As(err, &code):
-		return code.Retriable
-	}
-	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, io.EOF) || errors.As(err, &network) || errors.As(err, &ended) ||
-		isBrokerGone(err)
 }

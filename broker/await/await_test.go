@@ -161,7 +161,7 @@ func TestAGroupHasReadAllThatIsCommitted(t *testing.T) {
 				test.write(s)
 				if test.at > 0 {
 					s.commit("billing", test.at-1)
-					if missing := s.hasRead("billing"); !strings.Contains(missing, "has read ") {
+					if missing := s.hasRead("billing"); !strings.Contains(missing, "has committed ") {
 						t.Errorf("at offset %d: %q, want that a record is missing", test.at-1, missing)
 					}
 					s.commit("billing", test.at)
@@ -205,14 +205,16 @@ func TestWhatIsMissingIsSaid(t *testing.T) {
 			}
 		}
 		s.produce(s.client(), 4)
-		want(s.hasRead("billing"), "billing has read 0 of 4 records of orders; group billing does not exist")
+		want(s.hasRead("billing"), "billing has committed 0 of 4 records of orders; group billing does not exist")
 		s.commit("billing", 3)
-		want(s.hasRead("billing"), "billing has read 3 of 4 records of orders; it has no members")
-		want(s.hasRead("biling"), "biling has read 0 of 4 records of orders; group biling does not exist; did you mean billing?")
+		want(s.hasRead("billing"), "billing has committed 3 of 4 records of orders; it has no members")
+		want(s.hasRead("biling"), "biling has committed 0 of 4 records of orders; group biling does not exist; did you mean billing?")
 		member := s.client(kgo.ClientID("worker"), kgo.ConsumerGroup("slow"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 		member.PollFetches(s.Context())
 		time.Sleep(7 * time.Second)
-		want(s.hasRead("slow"), "slow has read 0 of 4 records of orders; its only member, worker, last fetched records 7.9 s ago")
+		want(s.hasRead("slow"), "slow has committed 0 of 4 records of orders; worker was sent offset 0 of orders-0 7.9 s ago, "+
+			"and has not committed past it. If it has processed the records, check that it commits, and how often: "+
+			"auto.commit.interval.ms is 5 s by default, and commit.interval.ms of Kafka Streams 30 s")
 		members := func(count int) string {
 			return s.within(func(ctx context.Context) error { return s.server.WaitForMembers(ctx, "slow", count) })
 		}
@@ -280,7 +282,7 @@ func TestAShareGroupIsWaitedFor(t *testing.T) {
 		for got := 0; got < 2; {
 			got += len(member.PollFetches(s.Context()).Records())
 		}
-		if missing := s.hasRead("workers"); !strings.HasPrefix(missing, "workers has read 0 of 2 records") {
+		if missing := s.hasRead("workers"); !strings.HasPrefix(missing, "workers has acknowledged 0 of 2 records") {
 			s.Errorf("%q, want that no record is acknowledged", missing)
 		}
 		member.MarkAcks(kgo.AckAccept)

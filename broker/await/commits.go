@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/commits"
+	"github.com/oncelog/oncelog/broker/internal/progress"
 )
 
 // retryTime is how long a client may take to repeat a commit that has failed. It is longer than the first backoff of
@@ -76,11 +77,11 @@ func (w *confirmation) done(ctx context.Context) (bool, error) {
 		return u.First > w.last || u.Topic != "" && !slices.Contains(w.topics, u.Topic)
 	})
 	if ofMember := func(u commits.Unconfirmed) bool { return u.Member }; slices.ContainsFunc(w.open, ofMember) {
-		group, err := w.describe(ctx, w.subject.Group)
+		group, err := progress.Describe(ctx, w.Client, w.subject.Group)
 		if err != nil {
 			return false, err
 		}
-		if len(group.members) == 0 { // not by member ID, which changes when a client joins again
+		if len(group.Members) == 0 { // not by member ID, which changes when a client joins again
 			w.open = slices.DeleteFunc(w.open, ofMember)
 		}
 	}

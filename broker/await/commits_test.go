@@ -234,7 +234,7 @@ func TestAWaitGoesOnWhenTheServiceRewinds(t *testing.T) {
 			if catchesUp {
 				s.commitOnce(3 * time.Second)
 				notes.expect(3*time.Second, "", s.waitFor("billing"))
-			} else if missing := s.hasRead("billing"); !strings.Contains(missing, "has read 0 of 1") {
+			} else if missing := s.hasRead("billing"); !strings.Contains(missing, "has committed 0 of 1") {
 				s.Errorf("got %q, want that a record is missing", missing)
 			}
 		})

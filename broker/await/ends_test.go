@@ -20,7 +20,7 @@ func TestAnOffsetBeyondTheEndDoesNotCount(t *testing.T) {
 		producer := s.client()
 		s.produce(producer, 2)
 		s.commit("billing", 5)
-		const want = "billing has read 0 of 2 records of orders; its offset 5 was beyond the end of orders-0"
+		const want = "billing has committed 0 of 2 records of orders; its offset 5 was beyond the end of orders-0"
 		if missing := s.hasRead("billing"); !strings.HasPrefix(missing, want) {
 			s.Errorf("%q, want %q", missing, want)
 		}
@@ -85,7 +85,7 @@ func TestAShareGroupHasReadWhatItHasAcknowledged(t *testing.T) {
 						}
 						return s.hasRead("workers")
 					}
-					if missing := accept(records[(last+1)%3], records[(last+2)%3]); !strings.Contains(missing, "has read 2 of 3") {
+					if missing := accept(records[(last+1)%3], records[(last+2)%3]); !strings.Contains(missing, "has acknowledged 2 of 3") {
 						s.Errorf("record %d is not acknowledged: %q", last, missing)
 					}
 					if missing := accept(records[last]); missing != "" {
@@ -146,7 +146,7 @@ func TestAShareGroupNeedNotAcknowledgeCompactedRecords(t *testing.T) {
 		time.Sleep(time.Second)
 		send(fetch)
 		for i, offset := range []int64{0, 3, 2} {
-			want := []string{"workers has read 1 of 3", "workers has read 2 of 3", ""}[i]
+			want := []string{"workers has acknowledged 1 of 3", "workers has acknowledged 2 of 3", ""}[i]
 			fetch.ShareSessionEpoch++
 			partition.AcknowledgementBatches = []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{
 				{FirstOffset: offset, LastOffset: offset, AcknowledgeTypes: []int8{1}},
@@ -170,7 +170,7 @@ func TestAnotherBrokerGivesALowerBoundForAShareGroup(t *testing.T) {
 		}
 		other := await.Cluster{Client: s.client(s.otherTag())}
 		missing := s.within(func(ctx context.Context) error { return other.Group(ctx, "workers", "orders") })
-		const want = "workers has read at least 0 of 3 records of orders; could not check which records from offset 0 of orders-0 on " +
+		const want = "workers has acknowledged at least 0 of 3 records of orders; could not check which records from offset 0 of orders-0 on " +
 			"it has acknowledged: this broker reports only a lag of 1"
 		if !strings.HasPrefix(missing, want) {
 			s.Errorf("%q, want %q", missing, want)
@@ -182,7 +182,8 @@ func TestAShareGroupThatBeginsAtTheEndIsExplained(t *testing.T) {
 	onStage(t, func(s stage) {
 		s.produce(s.client(), 4)
 		s.member("share", "workers")
-		const want = "workers has read 0 of 4 records of orders; it has acknowledged nothing of orders-0, and with share.auto.offset.reset=latest"
+		const want = "workers has acknowledged 0 of 4 records of orders; it has acknowledged nothing of orders-0, " +
+			"and with share.auto.offset.reset=latest"
 		if missing := s.hasRead("workers"); !strings.HasPrefix(missing, want) {
 			s.Errorf("%q, want %q", missing, want)
 		}

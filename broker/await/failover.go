@@ -2,11 +2,8 @@ package await
 
 import (
 	"context"
-	"errors"
-	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 )
@@ -37,16 +34,4 @@ func (c *Cluster) followBrokers(ctx context.Context, progress <-chan struct{}) {
 		}
 	}
 	_ = probes.Wait() // the requests of the wait itself report a cluster that does not respond
-}
-
-// isBrokerGone reports whether err means that a request's broker has left the client's list, or that its connection has
-// died. It matches the text, because kgo exports none of these errors.
-func isBrokerGone(err error) bool {
-	var shards *kadm.ShardErrors
-	if errors.As(err, &shards) && len(shards.Errs) > 0 {
-		err = shards.Errs[0].Err
-	}
-	text := err.Error()
-	return strings.HasSuffix(text, "did not reply with that broker in the broker list") || strings.HasSuffix(text, "unknown broker") ||
-		strings.Contains(text, "the broker connection has died")
 }

@@ -1,6 +1,7 @@
 package await
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -12,7 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/diagnosis"
 	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -55,7 +58,7 @@ type joining struct {
 	group string
 	want  int
 
-	now     groupState
+	now     progress.Group
 	since   time.Time // when the group last changed
 	polled  time.Time // when a verdict last depended on a long poll
 	doubts  []doubt
@@ -63,10 +66,10 @@ type joining struct {
 }
 
 func (j *joining) done(ctx context.Context) (bool, error) {
-	if _, err := j.refresh(ctx); err != nil || len(j.now.members) != j.want {
+	if _, err := j.refresh(ctx); err != nil || len(j.now.Members) != j.want {
 		return false, err
 	}
-	if j.want == 0 || j.now.state != stable {
+	if j.want == 0 || j.now.State != progress.Stable {
 		return j.want == 0, nil
 	}
 	unassigned, err := j.unassigned(ctx)
@@ -87,12 +90,12 @@ func (j *joining) done(ctx context.Context) (bool, error) {
 
 // refresh describes the group again, stores the result in j.now, and reports whether it has changed.
 func (j *joining) refresh(ctx context.Context) (changed bool, err error) {
-	now, err := j.describe(ctx, j.group)
+	now, err := progress.Describe(ctx, j.Client, j.group)
 	if err != nil || reflect.DeepEqual(now, j.now) {
 		return false, err
 	}
 	j.now, j.since = now, time.Now()
-	j.existed = j.existed || now.state != dead
+	j.existed = j.existed || now.State != progress.Dead
 	j.doubts = nil
 	return true, nil
 }
@@ -102,9 +105,9 @@ func (j *joining) refresh(ctx context.Context) (changed bool, err error) {
 func (j *joining) unassigned(ctx context.Context) (doubts []doubt, err error) {
 	var names []string
 	var patterns []*regexp.Regexp
-	for _, m := range j.now.members {
-		names = append(names, m.topics...)
-		if pattern, err := regexp.Compile("^(?:" + m.pattern + ")$"); m.pattern != "" && err == nil { // otherwise the broker has rejected it
+	for _, m := range j.now.Members {
+		names = append(names, m.Topics...)
+		if pattern, err := regexp.Compile("^(?:" + m.Pattern + ")$"); m.Pattern != "" && err == nil { // otherwise the broker has rejected it
 			patterns = append(patterns, pattern)
 		}
 	}
@@ -138,7 +141,7 @@ func (j *joining) unassigned(ctx context.Context) (doubts []doubt, err error) {
 func (j *joining) unassignedOf(t kadm.TopicDetail, named bool) []doubt {
 	var free []fetching.Partition
 	for _, p := range t.Partitions.Sorted() {
-		if !slices.ContainsFunc(j.now.members, func(m member) bool { return m.assigned.Lookup(t.Topic, p.Partition) }) {
+		if !slices.ContainsFunc(j.now.Members, func(m progress.Member) bool { return m.Assigned.Lookup(t.Topic, p.Partition) }) {
 			free = append(free, fetching.Partition{Topic: t.Topic, Index: p.Partition})
 		}
 	}
@@ -147,7 +150,7 @@ func (j *joining) unassignedOf(t kadm.TopicDetail, named bool) []doubt {
 	}
 	d := doubt{fmt.Sprintf("no member of %s is assigned %s", j.group, partitionsText(free)), -1}
 	switch {
-	case j.now.kind == classicGroup: // the assignor of a client may leave partitions out
+	case j.now.Type == progress.Classic: // the assignor of a client may leave partitions out
 		d.timeout = fetchTimeout
 	case !named: // the member may not be allowed to see the topic
 		d.timeout = pollTimeout
@@ -158,13 +161,13 @@ func (j *joining) unassignedOf(t kadm.TopicDetail, named bool) []doubt {
 // lagging asks the group's coordinator which members are not fetching their partitions yet, and returns doubts (reasons
 // why the next record may not reach the group) for them, or one doubt if the broker cannot report that.
 func (j *joining) lagging(ctx context.Context) (doubts []doubt, err error) {
-	if !slices.ContainsFunc(j.now.members, func(m member) bool { return len(m.assigned) > 0 }) {
+	if !slices.ContainsFunc(j.now.Members, func(m progress.Member) bool { return len(m.Assigned) > 0 }) {
 		return nil, nil
 	}
 	request := kmsg.NewPtrDescribeGroupsRequest()
 	request.Groups = []string{j.group}
 	fetching.Ask(&request.UnknownTags)
-	response, err := request.RequestWith(ctx, j.Client.Broker(int(j.now.coordinator)))
+	response, err := request.RequestWith(ctx, j.Client.Broker(int(j.now.Coordinator)))
 	if err != nil && ctx.Err() != nil {
 		return nil, err
 	}
@@ -199,7 +202,7 @@ func (j *joining) lagging(ctx context.Context) (doubts []doubt, err error) {
 
 func (j *joining) laggingText(m fetching.Lagging) string {
 	who := fmt.Sprintf("member %s of %s (client id %s)", m.Member, j.group, m.Client)
-	what, waited := partitionsText(m.Partitions), spanText(time.Since(j.since))
+	what, waited := partitionsText(m.Partitions), diagnosis.Seconds(time.Since(j.since))
 	if m.Verdict == fetching.Unclear {
 		const unclear = "could not check in %s that %s fetches %s: the fetches may be those of another consumer with this client id, " +
 			"or have begun before this member joined"
@@ -222,21 +225,29 @@ func partitionsText(partitions []fetching.Partition) string {
 	return strings.Join(names, ", ")
 }
 
+// missing returns the timeout message.
 func (j *joining) missing(ctx context.Context) string {
-	has := fmt.Sprintf("%s has %s", j.group, protocol.Count(len(j.now.members), "member"))
-	switch {
-	case j.now.state == dead:
-		return j.noSuchGroup(ctx, j.group)
-	case len(j.now.members) == 0:
-		return fmt.Sprintf("%s instead of %d", has, j.want)
-	case len(j.now.members) != j.want:
-		return fmt.Sprintf("%s instead of %d: %s", has, j.want, strings.Join(j.now.clients(), ", "))
-	case len(j.doubts) == 0:
-		return fmt.Sprintf("%s, but its partitions are still being assigned (state %s)", has, j.now.state)
-	}
-	var texts []string
+	has := fmt.Sprintf("%s has %s", j.group, protocol.Count(len(j.now.Members), "member"))
+	var texts, clients []string
 	for _, d := range j.doubts {
 		texts = append(texts, d.text)
 	}
-	return has + ", but " + strings.Join(texts, "; ")
+	if len(texts) > 0 {
+		return has + ", but " + strings.Join(texts, "; ")
+	}
+	reasons := ""
+	if d, err := j.examiner(ctx).Members(ctx, j.group); err == nil { // the message is useful without them
+		reasons = d.Reasons()
+	}
+	switch {
+	case j.now.State == progress.Dead:
+		return cmp.Or(reasons, diagnosis.NoSuch("group", j.group, nil))
+	case len(j.now.Members) == j.want:
+		return has + ", but " + cmp.Or(reasons, "they were not ready in time")
+	}
+	for _, m := range j.now.Members {
+		clients = append(clients, m.Client)
+	}
+	text := strings.TrimSuffix(fmt.Sprintf("%s instead of %d: %s", has, j.want, strings.Join(clients, ", ")), ": ")
+	return strings.TrimSuffix(text+"; "+reasons, "; ")
 }

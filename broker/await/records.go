@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/protocol"
 )
@@ -237,7 +238,7 @@ func (r *records) missing(ctx context.Context) string {
 		return fmt.Sprintf("the time was over before all of %s was read", r.topic)
 	}
 	text := fmt.Sprintf("%s has %s instead of %d", r.topic, protocol.Count(r.result.Len(), "committed record"), r.count)
-	if open := r.openTransactions(ctx, r.topic); len(open) > 0 {
+	if open := progress.OpenTransactions(ctx, r.Client, r.topic); len(open) > 0 {
 		text += "; " + openText(open)
 	}
 	return text

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/broker/internal/commits"
+	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/replication/shard"
@@ -118,7 +119,7 @@ func (e *ending) doneWithoutHistory(state txn.State) (bool, error) {
 // noteUnreadable filters an error from reading __transaction_state. It returns transient errors, context errors and a
 // MissingError. It stores any other in e.unreadable and returns nil, because not every user may read that topic.
 func (e *ending) noteUnreadable(ctx context.Context, err error) error {
-	if missing := new(MissingError); err != nil && (ctx.Err() != nil || isTransient(err) || errors.As(err, &missing)) {
+	if missing := new(MissingError); err != nil && (ctx.Err() != nil || progress.IsTransient(err) || errors.As(err, &missing)) {
 		return err
 	}
 	e.unreadable = err

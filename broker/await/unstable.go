@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/logfetch"
+	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -30,17 +31,17 @@ const (
 
 // A tail is the part of a partition behind its last stable offset. It is kept between polls, so that they fetch only what is new.
 type tail struct {
-	tally
+	progress.Tally
 	partition int32
 	next      int64 // the batches before it are in the tally
 
-	wanted []span // the committed records that belong in the result, sorted
-	at     cursor // how far they were offered to it
-	full   bool   // the record at the cursor is not among the oldest
+	wanted []progress.Span // the committed records that belong in the result, sorted
+	at     cursor          // how far they were offered to it
+	full   bool            // the record at the cursor is not among the oldest
 }
 
 func newTail(partition int32, at cursor) *tail {
-	return &tail{tally: tally{end: math.MaxInt64, open: map[int64][]span{}}, partition: partition, next: at.next, at: at}
+	return &tail{Tally: progress.Tally{End: math.MaxInt64, Open: map[int64][]progress.Span{}}, partition: partition, next: at.next, at: at}
 }
 
 // readUnstable adds the committed records of r.tails before r.ends to r.result, and sets r.doubts.
@@ -61,17 +62,17 @@ func (r *records) readUnstable(ctx context.Context, topic kadm.TopicDetail) erro
 		if err := r.readWanted(ctx, topic, t); err != nil {
 			return err
 		}
-		for producer, spans := range t.open {
+		for producer, spans := range t.Open {
 			spans, state := r.inRange(t, spans), states[producer]
 			if len(spans) == 0 {
 				continue
 			}
 			// With a count, the records of an open transaction at the end were not asked for.
-			if r.count > 0 && state.State == "Ongoing" && (len(t.wanted) == 0 || t.wanted[len(t.wanted)-1].last < spans[0].first) {
+			if r.count > 0 && state.State == "Ongoing" && (len(t.wanted) == 0 || t.wanted[len(t.wanted)-1].Last < spans[0].First) {
 				continue
 			}
 			d := cmp.Or(doubts[producer], r.doubtAbout(producer, state, unlisted))
-			if r.count > 0 && spans[0].first < t.at.next { // a commit would change which records are the oldest
+			if r.count > 0 && spans[0].First < t.at.next { // a commit would change which records are the oldest
 				d.timeout = max(d.timeout, markerTime)
 			}
 			doubts[producer] = d
@@ -88,17 +89,17 @@ func (r *records) readUnstable(ctx context.Context, topic kadm.TopicDetail) erro
 func (r *records) scanTails(ctx context.Context, topic kadm.TopicDetail) (producers []int64, err error) {
 	for _, t := range r.tails {
 		_, err := logread.Batches(ctx, r.Client, topic, t.partition, t.next, func(b record.Batch) error {
-			if b.BaseOffset() >= r.ends[t.partition] && len(t.open) == 0 {
+			if b.BaseOffset() >= r.ends[t.partition] && len(t.Open) == 0 {
 				return errEnough
 			}
-			t.add(b)
+			t.Add(b)
 			t.next = b.NextOffset()
 			return nil
 		})
 		if err != nil && !errors.Is(err, errEnough) {
 			return nil, err
 		}
-		for producer, spans := range t.open {
+		for producer, spans := range t.Open {
 			if len(r.inRange(t, spans)) > 0 {
 				producers = append(producers, producer)
 			}
@@ -108,9 +109,9 @@ func (r *records) scanTails(ctx context.Context, topic kadm.TopicDetail) (produc
 }
 
 // inRange returns those of the spans of t that lie between the stable records and r.ends.
-func (r *records) inRange(t *tail, spans []span) []span {
+func (r *records) inRange(t *tail, spans []progress.Span) []progress.Span {
 	from, end := r.at[t.partition].next, r.ends[t.partition]
-	return slices.DeleteFunc(slices.Clone(spans), func(s span) bool { return s.last < from || s.first >= end })
+	return slices.DeleteFunc(slices.Clone(spans), func(s progress.Span) bool { return s.Last < from || s.First >= end })
 }
 
 // chooseSpans updates the wanted spans of r.tails. Records must be offered in the order of their offsets, so r.result starts
@@ -118,13 +119,13 @@ func (r *records) inRange(t *tail, spans []span) []span {
 func (r *records) chooseSpans(states map[int64]kadm.ListedTransaction) {
 	again := r.result == &r.stable
 	for _, t := range r.tails {
-		wanted := r.inRange(t, t.committed)
-		for producer, spans := range t.open {
+		wanted := r.inRange(t, t.Committed)
+		for producer, spans := range t.Open {
 			if states[producer].State == "PrepareCommit" {
 				wanted = append(wanted, r.inRange(t, spans)...)
 			}
 		}
-		slices.SortFunc(wanted, func(a, b span) int { return cmp.Compare(a.first, b.first) })
+		slices.SortFunc(wanted, func(a, b progress.Span) int { return cmp.Compare(a.First, b.First) })
 		again = again || len(wanted) < len(t.wanted) || !slices.Equal(wanted[:len(t.wanted)], t.wanted)
 		t.wanted = wanted
 	}
@@ -199,8 +200,8 @@ func (r *records) doubtAbout(producer int64, t kadm.ListedTransaction, unlisted 
 func (r *records) readWanted(ctx context.Context, topic kadm.TopicDetail, t *tail) error {
 	var firsts []int64
 	for _, s := range t.wanted {
-		if s.last >= t.at.next {
-			firsts = append(firsts, s.first)
+		if s.Last >= t.at.next {
+			firsts = append(firsts, s.First)
 		}
 	}
 	if len(firsts) == 0 || t.full {

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // A GroupOverview describes a group. /api/overview omits Clients and Offsets. In /api/topic, the numbers are for that topic.
@@ -26,7 +28,7 @@ type GroupOverview struct {
 	Error       string `json:"error,omitempty"` // why the offsets are not known
 
 	Clients []Member         `json:"clients,omitempty"`
-	Offsets []groupPartition `json:"offsets,omitempty"` // all partitions of the topics in which it has offsets or assignments
+	Offsets []groupPartition `json:"offsets,omitempty"` // all partitions of the topics in which it has offsets or members
 }
 
 // A groupPartition is the position of a group in a partition. Committed is -1 without a commit. Lag is an upper bound of the
@@ -116,7 +118,7 @@ func (v *survey) addGroups(groups []Group, logs map[TopicAndPart]*led) {
 }
 
 // partitionsOf returns the committed offset, lag and assigned clients of g for each partition of the topics in which it
-// has offsets or assignments, sorted by topic and partition.
+// has offsets, assignments or subscriptions, sorted by topic and partition.
 func (v *survey) partitionsOf(g *Group, logs map[TopicAndPart]*led) []groupPartition {
 	rows := map[TopicAndPart]*groupPartition{}
 	topics := map[string]bool{}
@@ -133,6 +135,9 @@ func (v *survey) partitionsOf(g *Group, logs map[TopicAndPart]*led) []groupParti
 	for _, m := range g.Members {
 		for _, at := range m.Assignment {
 			row(at).Clients = append(row(at).Clients, m.ClientID)
+		}
+		for _, name := range m.topics {
+			topics[name] = true
 		}
 	}
 	for _, name := range slices.Collect(maps.Keys(topics)) {
@@ -195,7 +200,7 @@ func (g *GroupOverview) summarize() {
 		case p.Committed >= 0 || p.End < 0:
 			committed = committed || p.Committed >= 0
 			g.Lag = addKnown(g.Lag, p.Lag)
-		case p.End > p.Start:
+		case p.End > p.Start && !protocol.IsChangelog(p.Topic):
 			g.Uncommitted++
 		}
 	}

@@ -19,6 +19,8 @@ type Member struct {
 	Target   []TopicAndPart `json:"target,omitempty"`    // its assignment once the group is stable
 	GivesUp  []TopicAndPart `json:"gives_up,omitempty"`  // partitions that it still has to revoke
 	WaitsFor []Wait         `json:"waits_for,omitempty"` // partitions that it gets once others have revoked them
+
+	topics []string // its subscription
 }
 
 // A Wait names a partition that another member still has.
@@ -39,6 +41,10 @@ func ClassicMembers(described *kmsg.DescribeGroupsResponseGroup) []Member {
 				one.Assignment = append(one.Assignment, places(t.Topic, t.Partitions)...)
 			}
 		}
+		var subscription kmsg.ConsumerMemberMetadata
+		if described.ProtocolType == "consumer" && subscription.ReadFrom(m.ProtocolMetadata) == nil {
+			one.topics = subscription.Topics
+		}
 		members = append(members, one)
 	}
 	return members
@@ -51,6 +57,7 @@ func ConsumerMembers(described *kmsg.ConsumerGroupDescribeResponseGroup) []Membe
 	owners := map[TopicAndPart]string{}
 	for _, m := range described.Members {
 		one := Member{ID: m.MemberID, ClientID: m.ClientID, Protocol: "consumer", Epoch: m.MemberEpoch, Assignment: assigned(m.Assignment), Target: assigned(m.TargetAssignment)}
+		one.topics = m.SubscribedTopics
 		if m.MemberType == 0 {
 			one.Protocol = "classic"
 		}
@@ -85,7 +92,7 @@ func ShareMembers(described *kmsg.ShareGroupDescribeResponseGroup) []Member {
 			has.TopicPartitions = append(has.TopicPartitions, kmsg.AssignmentTopicPartition(t))
 		}
 		members = append(members, Member{
-			ID: m.MemberID, ClientID: m.ClientID, Protocol: "share", Epoch: m.MemberEpoch, Assignment: assigned(has),
+			ID: m.MemberID, ClientID: m.ClientID, Protocol: "share", Epoch: m.MemberEpoch, Assignment: assigned(has), topics: m.SubscribedTopicNames,
 		})
 	}
 	slices.SortFunc(members, func(a, b Member) int { return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.ID, b.ID)) })

@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
@@ -59,6 +60,36 @@ func writeTo(t *testing.T, client *kgo.Client, partition int32, count int) {
 	t.Helper()
 	for range count {
 		succeed(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Partition: partition, Value: []byte("v")}).FirstErr())
+	}
+}
+
+// ordersOnly is an assignor that leaves out all topics but orders.
+type ordersOnly struct{ kgo.GroupBalancer }
+
+func (o ordersOnly) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.GroupMemberBalancer, map[string]struct{}, error) {
+	balancer, err := kgo.NewConsumerBalancer(o, members)
+	return balancer, nil, err
+}
+
+func (ordersOnly) Balance(b *kgo.ConsumerBalancer, _ map[string]int32) kgo.IntoSyncAssignment {
+	plan := b.NewPlan()
+	plan.AddPartition(&b.Members()[0], "orders", 0)
+	return plan
+}
+
+func TestASubscribedTopicCountsWithoutAnAssignment(t *testing.T) {
+	for topic, want := range map[string]string{"refunds": "partial", "billing-totals-changelog": "current"} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			succeed(t, errors.Join(r.broker.EnsureTopic(t.Context(), "orders", 1), r.broker.EnsureTopic(t.Context(), topic, 1)))
+			shop := connect(t, r.client()...)
+			succeed(t, shop.ProduceSync(t.Context(), &kgo.Record{Topic: topic}).FirstErr())
+			commitAt(t, shop, "billing", 0, 0)
+			connect(t, r.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders", topic), kgo.Balancers(ordersOnly{kgo.RangeBalancer()}))...)
+			if g := fetchJSON[console.GroupOverview](t, r.page, "/api/group?name=billing"); g.Progress != want || len(g.Offsets) != 2 {
+				t.Errorf("with %s: %+v, want %s and both topics", topic, g, want)
+			}
+		})
 	}
 }
 

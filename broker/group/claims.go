@@ -25,8 +25,15 @@ func (c *Coordinator) ClaimsOfGroup(ctx context.Context, id string) (claims []fe
 	err = s.shard.Answer(ctx, func(v *view) {
 		if g := v.groups[id]; g != nil {
 			claims = g.appendClaims(nil, all)
+			for i := range claims {
+				claims[i].Session = g.sessionOf(g.members[claims[i].Member], v.now())
+			}
 		} else if g := v.consumers[id]; g != nil {
 			claims = g.appendClaims(nil, all, c.config.Topics)
+			settings := c.config.settings(id, g.Share)
+			for i := range claims {
+				claims[i].Session = g.sessionOf(g.Member(claims[i].Member), settings, v.now())
+			}
 		}
 	})
 	return claims, err

@@ -47,6 +47,12 @@ func Ask(ctx context.Context, client *kgo.Client, events []event.Event, question
 	return explain.Ask(ctx, client, events, questions)
 }
 
+// Groups returns the diagnosis of each of the groups about which there is more to say than that it is at the end, and a sentence
+// for each that could not be checked. events may be empty. The lines can contain any characters.
+func Groups(ctx context.Context, client *kgo.Client, events []event.Event, groups []string) []string {
+	return explain.GroupLines(ctx, client, events, groups)
+}
+
 // AboutEvents returns the answers about all events and requests, by their questions. A request is named by its first event.
 func AboutEvents(events []event.Event) map[string]Answer { return explain.AboutEvents(events) }
 

@@ -47,7 +47,7 @@ func TestWaitAndSave(t *testing.T) {
 				{"wait records orders -n 2", cli.ExitOK, `"value":"two"`},
 				{"save", cli.ExitOK, `"value":{"amount":5}`},
 				{"produce orders", cli.ExitOK, ""},
-				{"wait group billing --topic orders --timeout 3s", cli.ExitFailed, "billing has read 2 of 3 records of orders; it has no members"},
+				{"wait group billing --topic orders --timeout 3s", cli.ExitFailed, "billing has committed 2 of 3 records of orders; it has no members"},
 				{"wait records orders -n 4 --timeout 3s", cli.ExitFailed, "orders has 3 committed records instead of 4"},
 				{"wait transaction pay-1 --timeout 3s", cli.ExitFailed, "no producer has used the transactional id pay-1"},
 				{"wait group billing --members 0", cli.ExitOK, ""},

@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -87,8 +86,8 @@ func Ask(ctx context.Context, client *kgo.Client, all []event.Event, questions [
 		case q.topic != "":
 			records = append(records, i)
 		case q.group != "":
-			text, _, err := (&await.Cluster{Client: client}).GroupStatus(ctx, q.group, "")
-			note(i, Answer{Text: text}, err)
+			a, err := answerAboutGroup(ctx, client, h, q.group)
+			note(i, a, err)
 		default:
 			a, err := q.answerFromEvents(h)
 			note(i, a, err)

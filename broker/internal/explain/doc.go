@@ -9,6 +9,7 @@
 //	aborted.go         finds what became of the records of a rejected commit
 //	pipelines.go       finds the transactions whose input a group reads
 //	coverage.go        compares them with what readers were sent; partial.go finds transactions that lack records
+//	groups.go          adds the diagnosis of each group, and an entry for one that is stuck
 //	facts.go           finds the events that led to a problem
 //	summary.go         ranks and groups the problems for the text; recovered.go finds the errors that it only counts
 //

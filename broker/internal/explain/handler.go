@@ -46,11 +46,7 @@ func Handler(options []kgo.Opt, events *event.Ring) http.Handler {
 		defer client.Close()
 		ctx, cancel := context.WithTimeout(r.Context(), answerTime)
 		defer cancel()
-		var all []event.Event
-		if len(questions) > 1 || questions[0].group == "" { // the page polls for a group, which needs no events
-			all = events.Kept()
-		}
-		answers := Ask(ctx, client, all, questions)
+		answers := Ask(ctx, client, events.Kept(), questions)
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(answers) // fails only if the client has disconnected
 	})

@@ -46,7 +46,7 @@ func TestWhatAGroupIsWaitingFor(t *testing.T) {
 		s.writeOne()
 		c := s.consume("g", "reader", kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 		s.wantStatus("other@1", "group other@1 does not exist")
-		s.wantStatus("g", "has records left to read or commit in orders-0.")
+		s.wantStatus("g", "has records left to read or commit in orders-0; reader was sent offset 0")
 		endOlder, endNewer := s.openTransaction("job"), s.openTransaction("a;b")
 		s.writeOne()
 		s.wantStatus("g", "has records left", "stop at transaction job")

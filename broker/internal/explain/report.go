@@ -2,16 +2,12 @@ package explain
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -59,48 +55,6 @@ func Summarize(ctx context.Context, client *kgo.Client, q Query) (*Summary, erro
 	if e := a.history.WritesSince(); e != nil {
 		s.Since = time.Unix(0, e.At)
 	}
-	if aboutClient := q.Client != "" || q.TransactionalID != "" || q.ProducerID != nil; q.Group != "" || !aboutClient {
-		s.addPresent(ctx, client, q)
-	}
+	s.addGroups(ctx, client, a.history, q)
 	return s, nil
-}
-
-// statusTime is the timeout for the status of all groups. A broker that is down must not delay the rest of the output for long.
-const statusTime = 5 * time.Second
-
-// addPresent adds a line for each group that q selects and that is not at the end. With all groups, it also names the oldest
-// open transaction, which stops consumers without a group too.
-func (s *Summary) addPresent(ctx context.Context, client *kgo.Client, q Query) {
-	ctx, cancel := context.WithTimeout(ctx, statusTime)
-	defer cancel()
-	failed := func(what string, err error) {
-		s.Unknown = append(s.Unknown, fmt.Sprintf("The progress of %s is not known: %v.", what, err))
-	}
-	groups := []string{q.Group}
-	if q.Group == "" {
-		listed, err := kadm.NewClient(client).ListGroups(ctx)
-		if err != nil {
-			failed("some groups", err)
-		}
-		groups = listed.Groups()
-	}
-	for i, group := range groups {
-		if ctx.Err() != nil {
-			failed(protocol.Count(len(groups)-i, "other group"), fmt.Errorf("the limit of %v was reached", statusTime))
-			break
-		}
-		if text, lags, err := (&await.Cluster{Client: client}).GroupStatus(ctx, group, q.Topic); err != nil {
-			failed("group "+group, err)
-		} else if lags {
-			s.Present = append(s.Present, text)
-		}
-	}
-	if q.Group != "" {
-		return
-	}
-	if text, err := OldestOpen(ctx, kadm.NewClient(client), q.Topic); err != nil {
-		failed("open transactions", err)
-	} else if text != "" {
-		s.Present = append(s.Present, text)
-	}
 }

@@ -91,7 +91,7 @@ func (x *Explanation) severity() int {
 	switch {
 	case x.Problem == Lost, x.Cause == DeletedUnread:
 		return certainLoss
-	case x.Problem == Unavailable:
+	case x.Problem == Unavailable, x.Problem == Stuck:
 		return noProgress
 	case x.Problem == Equal, x.Cause == BeganLater:
 		return oftenIntended

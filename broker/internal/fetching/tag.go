@@ -2,6 +2,7 @@ package fetching
 
 import (
 	"encoding/json"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -14,6 +15,33 @@ const tag = 20_302
 type Report struct {
 	Members []Lagging `json:"members,omitempty"` // those that are not known to fetch all their partitions
 	Error   string    `json:"error,omitempty"`   // why the members could not be checked
+
+	Sessions map[string]Session `json:"sessions,omitempty"` // by member id; the response to AskSessions
+}
+
+// A Session holds what the coordinator has observed of a member, and Kafka's responses do not show.
+type Session struct {
+	Closed  bool          `json:"closed,omitempty"` // the connection of its last request has ended
+	Timeout time.Duration `json:"timeout"`          // its session timeout
+	Left    time.Duration `json:"left"`             // until its session expires
+	Silent  time.Duration `json:"silent"`           // since its last sign of life
+
+	// If a rebalance waits for the member, Awaited is for how long it has, and RebalanceLeft for how long it still will.
+	Awaited       time.Duration `json:"awaited,omitempty"`
+	RebalanceLeft time.Duration `json:"rebalanceLeft,omitempty"`
+}
+
+const sessionsQuestion = "sessions"
+
+// AskSessions asks for Report.Sessions in place of Report.Members. That involves no other broker, and ends no long poll.
+func AskSessions(request *kmsg.DescribeGroupsRequest) {
+	request.UnknownTags.Set(tag, []byte(sessionsQuestion))
+}
+
+// AsksSessions reports whether a request was marked with AskSessions.
+func AsksSessions(request *kmsg.DescribeGroupsRequest) (asks bool) {
+	request.UnknownTags.Each(func(key uint32, value []byte) { asks = asks || key == tag && string(value) == sessionsQuestion })
+	return asks
 }
 
 // A Lagging member is not known to fetch some of its partitions.

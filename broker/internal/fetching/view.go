@@ -48,6 +48,7 @@ type Claim struct {
 	Gone                  bool  // its connection to the coordinator is closed
 	Joined                Stamp // zero if it joined under an earlier coordinator
 	Partitions            []Partition
+	Session               Session `json:"-"` // set only among the claims of one group
 }
 
 // A Stream summarizes the fetches of one partition on one connection.

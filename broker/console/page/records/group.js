@@ -15,8 +15,13 @@ export function showGroup(element, name) {
   draw(facts, h('p', { class: 'soft' }, 'Loading…'))
   let group = null, error = null, status = ''
   const redraw = () => draw(facts, problem(error, group), group && describe(group, error, status))
-  const overview = poll(() => `api/group?${query({ name })}`, (...result) => {
-    [group, error] = result
+  const overview = poll(() => `api/group?${query({ name })}`, (latest, failure) => {
+    if (group && latest.progress !== group.progress) { // the sentence would contradict the new lag
+      status = ''
+      statuses.now()
+    }
+    group = latest
+    error = failure
     redraw()
   })
   const statuses = poll(() => `api/why?${query({ about: `group:${name}` })}`, (answers, failure) => {

@@ -76,8 +76,7 @@ The list needs the console of an oncelog broker.`,
 			if err := printLags(a, all); err != nil || a.Format == "json" {
 				return err
 			}
-			lines, unknown := groupStatuses(ctx, a, slices.Sorted(maps.Keys(lags)))
-			printNotes(a, append(lines, unknown...))
+			printDiagnoses(ctx, a, &consoles, slices.Sorted(maps.Keys(lags)))
 			return nil
 		}),
 	}

@@ -111,7 +111,11 @@ func groupMembersCommand(a *cli.App) *cobra.Command {
 						partitionList(m.Assignment), partitionList(m.GivesUp), g.waitList(m.WaitsFor))
 				}
 			}
-			return a.PrintListing(found)
+			if err := a.PrintListing(found); err != nil || a.Format == "json" {
+				return err
+			}
+			printDiagnoses(ctx, a, new(cli.EventFlags), groups)
+			return nil
 		}),
 	}
 }

@@ -120,7 +120,7 @@ func (f *whyFlags) printText(ctx context.Context, a *cli.App, client *kgo.Client
 	if len(summary.Entries) == 0 {
 		if missing, err := f.missing(ctx, a.AdminOf(client)); err != nil {
 			return err
-		} else if missing != "" {
+		} else if isExplained := f.topic == "" && len(summary.Present) > 0; missing != "" && !isExplained {
 			fmt.Fprintln(a.Err, missing)
 			return nil
 		}

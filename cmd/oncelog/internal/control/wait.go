@@ -141,7 +141,7 @@ func runWait(ctx context.Context, a *cli.App, wait func(context.Context, *await.
 		var events cli.EventFlags // from the consoles that the brokers report
 		note := func(text string) { fmt.Fprintln(a.Err, "note: "+text) }
 		return wait(ctx, &await.Cluster{Client: client, Note: note, Events: func(ctx context.Context) []event.Event {
-			collected, err := events.Read(ctx, client, url.Values{"kind": {event.Request.String() + "," + event.Commit.String()}})
+			collected, err := events.Read(ctx, client, url.Values{"kind": {"request,commit,group,refused,fault,transaction,marker"}})
 			if err != nil {
 				return nil // the events only explain a failure
 			}

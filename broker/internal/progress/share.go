@@ -1,4 +1,4 @@
-package await
+package progress
 
 import (
 	"context"
@@ -15,25 +15,25 @@ import (
 // acknowledged returns, for each partition, the first offset that the share group has not finished. The start offset
 // that its coordinator has stored is the one from before the last acknowledgement, as in Kafka. A lag of 0 corrects
 // that on any broker; oncelog also lists the finished ranges after the start.
-func (r *reading) acknowledged(ctx context.Context) (map[place]int64, error) {
-	at := map[place]int64{}
-	ends, err := r.admin.ListEndOffsets(ctx, r.topics...) // first, so that later records count as unacknowledged
+func (r *Reading) acknowledged(ctx context.Context) (map[Place]int64, error) {
+	at := map[Place]int64{}
+	ends, err := r.admin.ListEndOffsets(ctx, r.Topics...) // first, so that later records count as unacknowledged
 	if err != nil {
 		return nil, err
 	}
 	group := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
-	group.GroupID = r.group
+	group.GroupID = r.Group
 	fetching.Ask(&group.UnknownTags)
 	request := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	request.Groups = append(request.Groups, group)
-	response, err := request.RequestWith(ctx, r.Client)
+	response, err := request.RequestWith(ctx, r.client)
 	if err != nil || len(response.Groups) == 0 {
 		return at, ctx.Err() // a broker without share groups must still work for other groups
 	}
 	for _, t := range response.Groups[0].Topics {
 		for _, o := range t.Partitions {
-			p := place{t.Topic, o.Partition}
-			end, wanted := ends.Lookup(p.topic, p.partition)
+			p := Place{t.Topic, o.Partition}
+			end, wanted := ends.Lookup(p.Topic, p.Partition)
 			if !wanted || o.ErrorCode != 0 || o.StartOffset < 0 {
 				continue
 			}
@@ -54,14 +54,14 @@ func (r *reading) acknowledged(ctx context.Context) (map[place]int64, error) {
 	return at, nil
 }
 
-// uncheckedText returns a caveat for the timeout message if the share group seems unfinished in topic and the broker
+// UncheckedText returns a caveat for the timeout message if the share group seems unfinished in topic and the broker
 // does not report which records it has acknowledged. Otherwise it returns "".
-func (r *reading) uncheckedText(topic string) string {
-	for _, p := range slices.SortedFunc(maps.Keys(r.lags), place.compare) {
-		if p.topic != topic || r.at[p] >= r.needs[p] {
+func (r *Reading) UncheckedText(topic string) string {
+	for _, p := range slices.SortedFunc(maps.Keys(r.lags), Place.Compare) {
+		if p.Topic != topic || r.At[p] >= r.needs[p] {
 			continue
 		}
-		text := fmt.Sprintf("could not check which records from offset %d of %s on it has acknowledged: this broker reports", r.at[p], p)
+		text := fmt.Sprintf("could not check which records from offset %d of %s on it has acknowledged: this broker reports", r.At[p], p)
 		if r.lags[p] < 0 {
 			return text + " only that offset"
 		}
@@ -73,7 +73,7 @@ func (r *reading) uncheckedText(topic string) string {
 // firstUnread returns the first offset from start on that the share group has not finished, given its finished ranges
 // done. A gap between the ranges is unread, unless it has no committed record: brokers do not store that they have
 // skipped aborted or compacted batches.
-func (r *reading) firstUnread(ctx context.Context, p place, start int64, done []fetching.Range) (int64, error) {
+func (r *Reading) firstUnread(ctx context.Context, p Place, start int64, done []fetching.Range) (int64, error) {
 	start = skipDone(start, done)
 	need, known := r.needs[p]
 	if !known || start >= need || len(done) == 0 || done[len(done)-1].Last+1 < need {
@@ -84,13 +84,13 @@ func (r *reading) firstUnread(ctx context.Context, p place, start int64, done []
 		return 0, err
 	}
 	start = max(start, logStart)
-	t := tally{end: need}
-	if err := t.read(ctx, r.Cluster, topic, p, start); err != nil {
+	t := Tally{End: need}
+	if err := t.read(ctx, r.client, topic, p, start); err != nil {
 		return 0, err
 	}
 	first := need
-	for _, s := range t.committed {
-		if unread := skipDone(max(s.first, start), done); unread <= s.last {
+	for _, s := range t.Committed {
+		if unread := skipDone(max(s.First, start), done); unread <= s.Last {
 			first = min(first, unread)
 		}
 	}
@@ -107,34 +107,14 @@ func skipDone(offset int64, done []fetching.Range) int64 {
 	return offset
 }
 
-// beginsAtTheEnd returns an explanation of why a share group has acknowledged nothing in p if its
-// share.auto.offset.reset is latest, and otherwise "".
-func (r *reading) beginsAtTheEnd(ctx context.Context, p place) string {
-	const setting = "share.auto.offset.reset"
-	if r.groupSetting(ctx, setting) != "latest" {
-		return ""
-	}
-	return fmt.Sprintf("it has acknowledged nothing of %s, and with %s=latest it skips the records from before its first fetch: "+
-		"set it to earliest before the group starts, or wait for its members before you write", p, setting)
-}
-
-// awaitsLetters returns, for a share group with a dead-letter topic, a hint that a record counts only once its dead
-// letter is written. It returns "" for any other group.
-func (r *reading) awaitsLetters(ctx context.Context) string {
-	if topic := r.groupSetting(ctx, "errors.deadletterqueue.topic.name"); topic != "" {
-		return "a record that it has given up counts only when its dead letter is in " + topic
-	}
-	return ""
-}
-
-// groupSetting returns the value of the group's config name. It returns "" after any error, because the value only
+// GroupSetting returns the value of the group's config name. It returns "" after any error, because the value only
 // refines a message.
-func (r *reading) groupSetting(ctx context.Context, name string) string {
+func (r *Reading) GroupSetting(ctx context.Context, name string) string {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	resource := protocol.Append(&request.Resources)
-	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, r.group
+	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, r.Group
 	resource.ConfigNames = []string{name}
-	response, err := request.RequestWith(ctx, r.Client)
+	response, err := request.RequestWith(ctx, r.client)
 	if err != nil || len(response.Resources) == 0 {
 		return ""
 	}

@@ -1,0 +1,75 @@
+package diagnosis
+
+import (
+	"context"
+	"slices"
+
+	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/broker/logread"
+)
+
+// readFetches adds the history of fetches of the topics to x.fetches.
+func (x *Examiner) readFetches(ctx context.Context, topics []string) {
+	topics = slices.DeleteFunc(slices.Clone(topics), func(topic string) bool {
+		_, read := x.fetches[topic]
+		return read
+	})
+	if len(topics) == 0 {
+		return
+	}
+	ctx, cancel := withExtraTime(ctx)
+	defer cancel()
+	histories, _ := logread.FetchHistories(ctx, x.client, topics...) // without them, the rules claim nothing about deliveries
+	for _, topic := range topics {
+		x.fetches[topic] = histories[topic]
+	}
+}
+
+// deliveries holds what a group was sent of one partition.
+type deliveries struct {
+	ranges   []*readers.Range // oldest first
+	complete bool             // the group has no other ranges
+	// repeats holds the newest ranges, if several began at one offset and were sent record, the first that counts from there on.
+	repeats []*readers.Range
+	record  int64
+}
+
+func (x *Examiner) addDeliveries(ctx context.Context, f *facts, r *progress.Reading) (err error) {
+	x.readFetches(ctx, f.topics)
+	f.deliveries = map[progress.Place]deliveries{}
+	for p := range f.ends {
+		fetches := x.fetches[p.Topic]
+		if fetches == nil {
+			continue
+		}
+		d := f.deliveriesOf(p, readers.Of(fetches, p.Topic, p.Partition, x.history), fetches.Missing == "")
+		if repeats := sameStart(d.ranges); len(repeats) >= minFailures && slices.Contains(f.Unread, p) {
+			if d.record, err = r.FirstRecord(ctx, p, repeats[0].First); err != nil {
+				return err
+			}
+			d.repeats = readers.Containing(repeats, d.record)
+		}
+		f.deliveries[p] = d
+	}
+	return nil
+}
+
+// deliveriesOf picks the group's ranges from all readers of p. complete is false if the history lacks entries.
+func (f *facts) deliveriesOf(p progress.Place, all []*readers.Reader, complete bool) deliveries {
+	d, owner := deliveries{complete: complete}, f.Owner(p)
+	var unattributed []*readers.Range
+	for _, reader := range all {
+		if reader.Group == f.name {
+			d.ranges, d.complete = reader.Ranges, complete && len(reader.Possible) == 0
+		} else if reader.Group == "" && owner != nil && reader.Client == owner.Client {
+			unattributed = reader.Ranges
+		}
+	}
+	// A fast loop overflows the history, and so evicts the assignment that links its fetches to the group. They are still
+	// recognized by the owner's client id together with the group's offset.
+	if repeats := sameStart(unattributed); !complete && len(repeats) > len(d.ranges) && repeats[0].First == f.committed[p] {
+		d.ranges = repeats
+	}
+	return d
+}

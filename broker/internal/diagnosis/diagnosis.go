@@ -1,0 +1,131 @@
+// Package diagnosis finds out whether a group makes progress, and what stops it. oncelog why, the waits, the commands about
+// groups and the page all print its result. It works with any broker, and is more precise with oncelog's events, sessions and
+// history of fetches. Decision 0515 explains the design.
+//
+//	examine.go       collects the facts; past.go takes those of the events, deliveries.go those of the fetches
+//	transactions.go  the facts and rules about open transactions
+//	diagnosis.go     applies the rules, which are pure functions of the facts
+//	members.go       rules for members that cannot join, are gone, or hold up a rebalance
+//	subscriptions.go rules that compare subscriptions, assignments and topics
+//	loop.go          the rule for a group that is sent one record again and again
+//	positions.go     rules that compare deliveries and commits
+//	text.go          names, counts and durations
+package diagnosis
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/broker/internal/progress"
+)
+
+// A Diagnosis describes the progress of one group. Its texts contain names that clients chose, which are not escaped.
+type Diagnosis struct {
+	Group  string
+	Exists bool
+	Lags   bool  // an offset of the group differs from the end of its log, or is pending
+	Loop   *Loop // nil unless the group is stuck at a record
+
+	position string    // the words that follow the group's name, such as "has nothing left to read in orders"
+	findings []finding // the most important first
+}
+
+// A finding is a clause about a group, with advice if there is any.
+type finding struct {
+	text, do string
+	// remark is true if healthy groups have the finding too, or if it does not explain why records are left.
+	remark bool
+}
+
+// rules lists the rules for a group that exists. A cause comes before its effects, because only the first advice is printed.
+var rules = []func(*facts) finding{
+	staleOffset, stuck, rejectedJoin, absentMember, rebalancing, noMembers, frequentRebalances,
+	missingTopic, unsubscribedTopic, unassignedPartitions, openTransaction, pendingOffsets,
+	beganAtTheEnd, shareBeganAtTheEnd, interruptedWork, deletedRecords, uncheckedShare, emptyTopic, idleMembers, emptyPartitions,
+}
+
+func diagnose(f *facts) *Diagnosis {
+	d := &Diagnosis{Group: f.name, Exists: f.State != progress.Dead, Lags: f.Lags || len(f.pending) > 0, position: f.position()}
+	apply := func(rules ...func(*facts) finding) {
+		for _, rule := range rules {
+			if found := rule(f); found.text != "" {
+				d.findings = append(d.findings, found)
+			}
+		}
+	}
+	if !d.Exists {
+		apply(noGroup, rejectedJoin, requestedTopic)
+		return d
+	}
+	if f.loop = findLoop(f); f.loop != nil && f.loop.isStuck {
+		d.Loop = f.loop
+	}
+	apply(rules...)
+	if !d.IsHindered() && f.loop == nil {
+		apply(activity)
+	}
+	apply(deadLetters)
+	return d
+}
+
+// IsHindered reports whether something was found that keeps records from the group, now or once there are some.
+func (d *Diagnosis) IsHindered() bool {
+	return slices.ContainsFunc(d.findings, func(f finding) bool { return !f.remark })
+}
+
+// HasFindings reports whether Text has more to say than how far the group is.
+func (d *Diagnosis) HasFindings() bool { return len(d.findings) > 0 }
+
+// Text returns the whole diagnosis as one paragraph. For a group that does not exist, it is worded as an error.
+func (d *Diagnosis) Text() string {
+	if !d.Exists {
+		return d.Reasons()
+	}
+	text := "Group " + d.Group + " " + d.position
+	if d.HasFindings() {
+		text += "; " + d.Reasons()
+	}
+	return endSentence(text)
+}
+
+// WithoutAdvice returns a copy of d that has only the findings.
+func (d Diagnosis) WithoutAdvice() *Diagnosis {
+	d.findings = slices.Clone(d.findings)
+	for i := range d.findings {
+		d.findings[i].do = ""
+	}
+	return &d
+}
+
+// Reasons returns the findings and the advice, to follow a semicolon. It is empty if there are none.
+func (d *Diagnosis) Reasons() string {
+	var clauses []string
+	do := ""
+	for _, f := range d.findings {
+		clauses, do = append(clauses, f.text), cmp.Or(do, f.do)
+	}
+	text := strings.ReplaceAll(strings.Join(clauses, "; "), "?; ", "? Also, ")
+	if do == "" {
+		return text
+	}
+	return endSentence(text) + " " + strings.ToUpper(do[:1]) + do[1:]
+}
+
+// position returns how far the group is.
+func (f *facts) position() string {
+	onlyMarkers := f.Lags && len(f.Deleted)+len(f.stale) == 0
+	switch {
+	case len(f.topics) == 0:
+		return "has no offsets or partitions in " + cmp.Or(f.only, "any topic")
+	case len(f.Blocked) > 0 && len(f.Unread) > 0:
+		return f.blockedText() + "; it has records left to read or commit in " + placesText(f.Unread)
+	case len(f.Blocked) > 0:
+		return f.blockedText()
+	case len(f.Unread) > 0:
+		return "has records left to read or commit in " + placesText(f.Unread)
+	case onlyMarkers:
+		return "has nothing left to read: its lag consists of transaction markers, aborted records or compacted records"
+	}
+	return "has nothing left to read in " + namesText(f.topics)
+}

@@ -1,0 +1,236 @@
+package diagnosis
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// extraTime is the timeout of a request that only refines a diagnosis. A paused broker must leave time for the rest.
+const extraTime = time.Second
+
+// An Examiner diagnoses groups at one moment: it reads the history of each topic only once. It is not safe for concurrent use.
+type Examiner struct {
+	client  *kgo.Client
+	admin   *kadm.Client
+	history *history.History
+	fetches map[string]*logread.FetchHistory // by topic; nil if the brokers returned none
+}
+
+// NewExaminer returns an Examiner for the cluster of client. h may be empty.
+func NewExaminer(client *kgo.Client, h *history.History) *Examiner {
+	return &Examiner{client: client, admin: kadm.NewClient(client), history: h, fetches: map[string]*logread.FetchHistory{}}
+}
+
+// facts holds all that the rules may use.
+type facts struct {
+	progress.Group
+	progress.Backlog
+	past
+	transactions
+
+	name     string
+	now      time.Time
+	only     string // the topic that the caller has selected, or ""
+	timedOut bool   // a wait for the group's offsets has failed
+
+	groups   []string // of the cluster; set only if this one does not exist
+	existing kadm.TopicDetails
+	topics   []string                    // the existing topics that are examined, sorted
+	sessions map[string]fetching.Session // by member id; nil unless the broker is oncelog
+
+	ends, committed, stale map[progress.Place]int64
+	advanced               int64 // when a committed offset last changed, in Unix nanoseconds; 0 if that is not known
+	deliveries             map[progress.Place]deliveries
+	loop                   *Loop
+
+	// Only a share group has the fields below.
+	offsetReset, deadLetterTopic string
+	unchecked                    string // why it is not known what it has acknowledged
+}
+
+// isBehind reports whether the group has records left.
+func (f *facts) isBehind() bool { return f.timedOut || len(f.Unread)+len(f.Blocked) > 0 }
+
+// Group returns the diagnosis of a group. topic selects one of its topics, unless it is empty.
+func (x *Examiner) Group(ctx context.Context, group, topic string) (*Diagnosis, error) {
+	f, err := x.describe(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	if f.only = topic; f.State == progress.Dead {
+		return diagnose(f), nil
+	}
+	if f.topics, err = x.topicsOf(ctx, f); err != nil {
+		return nil, err
+	}
+	if len(f.topics) > 0 {
+		r := progress.NewReading(x.client, group, f.topics)
+		if _, err := r.Done(ctx); err != nil {
+			return nil, err
+		}
+		if err := x.addOffsets(ctx, f, r); err != nil {
+			return nil, err
+		}
+	}
+	return diagnose(f), nil
+}
+
+// Members returns the part of a group's diagnosis that needs no offsets. Only its Reasons are meaningful.
+func (x *Examiner) Members(ctx context.Context, group string) (*Diagnosis, error) {
+	f, err := x.describe(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	return diagnose(f), nil
+}
+
+// Timeout returns the reasons why the group of r was not done in time, which say so if they are incomplete, and
+// whether it is a share group. It does not change r.
+func (x *Examiner) Timeout(ctx context.Context, r *progress.Reading) (reasons string, isShare bool) {
+	f, err := x.describe(ctx, r.Group)
+	if err != nil {
+		return fmt.Sprintf("the cause is not known: %v", err), false
+	}
+	f.topics, f.timedOut = r.Topics, true
+	if f.State != progress.Dead {
+		err = x.addOffsets(ctx, f, r)
+	}
+	d := diagnose(f)
+	if err != nil {
+		d.findings = append(d.findings, finding{text: fmt.Sprintf("not all causes could be checked: %v", err)})
+	}
+	return d.Reasons(), f.Type == progress.Share
+}
+
+// describe returns the facts about a group's members.
+func (x *Examiner) describe(ctx context.Context, group string) (f *facts, err error) {
+	f = &facts{name: group, past: pastOf(x.history, group), now: time.Now()}
+	if f.Group, err = progress.Describe(ctx, x.client, group); err != nil {
+		return nil, err
+	}
+	// A request that names a missing topic would be reported as a client's error.
+	if f.existing, err = x.admin.ListTopicsWithInternal(ctx); err != nil {
+		return nil, err
+	}
+	ctx, cancel := withExtraTime(ctx)
+	defer cancel()
+	if f.State == progress.Dead {
+		listed, _ := x.admin.ListGroups(ctx) // they only suggest a name
+		f.groups = listed.Groups()
+	} else if len(f.Members) > 0 {
+		f.sessions = x.sessionsOf(ctx, f)
+	}
+	return f, nil
+}
+
+// withExtraTime limits ctx to extraTime, but to between a third and half of the time that it has left.
+func withExtraTime(ctx context.Context) (context.Context, context.CancelFunc) {
+	limit := extraTime
+	if deadline, bounded := ctx.Deadline(); bounded {
+		left := time.Until(deadline)
+		limit = min(max(limit, left/3), left/2)
+	}
+	return context.WithTimeout(ctx, limit)
+}
+
+// sessionsOf returns nil if the coordinator does not report sessions. The rules then give their advice with a condition.
+func (x *Examiner) sessionsOf(ctx context.Context, f *facts) map[string]fetching.Session {
+	request := kmsg.NewPtrDescribeGroupsRequest()
+	request.Groups = []string{f.name}
+	fetching.AskSessions(request)
+	response, err := request.RequestWith(ctx, x.client.Broker(int(f.Coordinator)))
+	if err != nil {
+		return nil
+	}
+	report, _ := fetching.Response[fetching.Report](&response.UnknownTags)
+	return report.Sessions
+}
+
+// topicsOf returns the existing topics in which the group has subscriptions, partitions or offsets, within f.only.
+func (x *Examiner) topicsOf(ctx context.Context, f *facts) ([]string, error) {
+	names := f.subscribed()
+	for _, m := range f.Members {
+		names = append(names, m.Assigned.Topics()...)
+	}
+	if len(names) == 0 {
+		names = x.formerTopics(ctx, f)
+	}
+	// An engine commits nothing for its changelogs. A group that does have offsets there reads them like any other topic.
+	names = slices.DeleteFunc(names, protocol.IsChangelog)
+	if f.Type == progress.Share {
+		described, err := x.admin.DescribeShareGroupOffsets(ctx, f.name)
+		if err = cmp.Or(err, described[f.name].Err); err != nil {
+			return nil, err
+		}
+		names = slices.AppendSeq(names, maps.Keys(described[f.name].Offsets))
+	} else {
+		offsets, err := x.admin.FetchOffsets(ctx, f.name)
+		if err != nil {
+			return nil, err
+		}
+		names = slices.AppendSeq(names, maps.Keys(offsets))
+	}
+	return slices.DeleteFunc(f.topicNames(), func(name string) bool {
+		return !slices.Contains(names, name) || f.only != "" && name != f.only
+	}), nil
+}
+
+// formerTopics returns the topics whose partitions were ever assigned to the group. Nothing else shows what a consumer reads
+// that is between two attempts, and has never committed.
+func (x *Examiner) formerTopics(ctx context.Context, f *facts) (names []string) {
+	x.readFetches(ctx, f.topicNames())
+	for topic, fetches := range x.fetches {
+		if fetches == nil {
+			continue
+		}
+		for _, p := range fetches.Partitions {
+			if slices.ContainsFunc(p.Assignments, func(e fetching.Entry) bool { return e.Group == f.name }) {
+				names = append(names, topic)
+				break
+			}
+		}
+	}
+	return names
+}
+
+// topicNames returns the sorted names of the cluster's topics, without the brokers' own.
+func (f *facts) topicNames() []string {
+	return slices.DeleteFunc(f.existing.Names(), func(name string) bool { return f.existing[name].IsInternal })
+}
+
+// addOffsets adds the facts about the logs, as r has last seen them.
+func (x *Examiner) addOffsets(ctx context.Context, f *facts, r *progress.Reading) (err error) {
+	f.ends, f.committed, f.stale = r.Ends, r.At, r.Stale
+	if !r.Moved.IsZero() {
+		f.advanced = r.Moved.UnixNano()
+	}
+	for p := range r.At { // the events can also have commits from before a reset
+		f.advanced = max(f.advanced, f.advances[p])
+	}
+	if f.Backlog, err = r.Backlog(ctx); err != nil {
+		return err
+	}
+	if f.Type == progress.Share && len(f.Unread) > 0 {
+		f.offsetReset = r.GroupSetting(ctx, "share.auto.offset.reset")
+		f.deadLetterTopic = r.GroupSetting(ctx, "errors.deadletterqueue.topic.name")
+		f.unchecked = r.UncheckedText(f.Unread[0].Topic)
+	}
+	if err := x.addTransactions(ctx, f, r); err != nil {
+		return err
+	}
+	return x.addDeliveries(ctx, f, r)
+}

@@ -1,0 +1,247 @@
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// minFailures is how many attempts at one record must have ended without progress for a loop. One or two are an ordinary
+// retry or restart.
+const minFailures = 3
+
+// A Loop is a record that a group is sent again and again, without committing past it.
+type Loop struct {
+	progress.Place
+	Offset      int64
+	Deliveries  int
+	Client      string           // the one that was sent it last
+	First, Last time.Time        // of the deliveries
+	Places      []progress.Place // all partitions in which the group loops, including Place
+	Failure                      // how the attempts end
+
+	isStuck bool // false if a healthy program can cause the same deliveries
+}
+
+// A Failure describes how a consumer's work on a delivery has ended without a commit.
+type Failure struct {
+	Cause    string         // the same for all failures of one kind
+	Text     string         // what the client did
+	Do       string         // how to prevent it
+	Evidence *history.Event // nil for a seek
+}
+
+// The causes of failures.
+const (
+	tooSlow   = "the consumer loses its place in the group before it commits"
+	restarts  = "the consumer ends before it commits, and starts again at the same record"
+	rejected  = "the consumer's commits are rejected"
+	aborted   = "the consumer's transactions do not commit"
+	seeksBack = "the consumer goes back to the same record"
+)
+
+const (
+	pollSooner = "raise max.poll.interval.ms above the time that the work between two polls takes, or take fewer records in one poll " +
+		"(max.poll.records)"
+	setAside = "if the program fails on this record or a later one of its batch, catch the error, limit the retries, and then " +
+		"skip the record or write it to a dead-letter topic, and commit past it"
+)
+
+// sameStart returns the newest of the ranges that were sent anything, as far back as they began at one offset. A record that
+// a consumer has only fetched ahead lies further on in its ranges, however often that has happened.
+func sameStart(ranges []*readers.Range) []*readers.Range {
+	sent := slices.DeleteFunc(slices.Clone(ranges), func(r *readers.Range) bool { return r.End == r.First })
+	first := len(sent)
+	for first > 0 && sent[first-1].First == sent[len(sent)-1].First {
+		first--
+	}
+	return sent[first:]
+}
+
+// findLoop returns the group's loop with the most deliveries, or nil. A share group has none: its delivery limit ends them.
+func findLoop(f *facts) *Loop {
+	if f.Type == progress.Share {
+		return nil
+	}
+	var stuck, others []*Loop
+	for _, p := range f.Unread {
+		if l := f.loopIn(p); l != nil && l.isStuck {
+			stuck = append(stuck, l)
+		} else if l != nil {
+			others = append(others, l)
+		}
+	}
+	if len(stuck) > 0 {
+		others = stuck
+	}
+	if len(others) == 0 {
+		return nil
+	}
+	longest := slices.MaxFunc(others, func(a, b *Loop) int { return a.Deliveries - b.Deliveries })
+	for _, l := range others {
+		longest.Places = append(longest.Places, l.Place)
+	}
+	return longest
+}
+
+// loopIn returns the loop in p, or nil.
+func (f *facts) loopIn(p progress.Place) *Loop {
+	d := f.deliveries[p]
+	if len(d.repeats) == 0 || d.record < f.committed[p] {
+		return nil
+	}
+	var failures []Failure
+	sinceProgress := 0
+	for i, r := range d.repeats {
+		var next *readers.Range
+		if i+1 < len(d.repeats) {
+			next = d.repeats[i+1]
+		}
+		sent := r.SentAt(d.record).From
+		if failure := f.failureOf(p, r, next); failure.Cause != "" && sent > f.advances[p] { // or else it was moved back since
+			if failures = append(failures, failure); sent > f.advanced {
+				sinceProgress++
+			}
+		}
+	}
+	if len(failures) < minFailures {
+		return nil
+	}
+	sends := readers.Containing(d.ranges, d.record)
+	first, last := sends[0], sends[len(sends)-1]
+	l := &Loop{
+		Place: p, Offset: d.record, Deliveries: len(sends), Client: last.Client, Failure: mostFrequent(failures),
+		First: time.Unix(0, first.SentAt(d.record).From), Last: time.Unix(0, last.SentAt(d.record).From),
+	}
+	// A consumer that works on other partitions discards what it has fetched ahead of this one whenever it pauses or restarts.
+	// One that reads a retry topic goes back until the record is due.
+	waitsUntilDue := l.Cause == seeksBack && strings.Contains(strings.ToLower(p.Topic), "retry")
+	l.isStuck = sinceProgress >= minFailures && !waitsUntilDue
+	if !l.isStuck && l.Cause == restarts {
+		return nil
+	}
+	return l
+}
+
+// mostFrequent returns the newest failure with the most frequent cause. The last one is often that a person stopped the program.
+func mostFrequent(failures []Failure) (most Failure) {
+	counts := map[string]int{}
+	for _, failure := range failures {
+		if counts[failure.Cause]++; counts[failure.Cause] >= counts[most.Cause] {
+			most = failure
+		}
+	}
+	return most
+}
+
+// failureOf returns how the work on r has ended. next is the range that repeats it, or nil. The result is zero if the work
+// goes on, or if only a rebalance or a lost connection has interrupted it.
+func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
+	from, until := r.Began.At, f.now.UnixNano()
+	if next != nil {
+		until = next.Began.At
+	}
+	removal := history.Last(between(f.removals, from, until), func(e *history.Event) bool { return e.Member == r.Member })
+	if removal != nil {
+		return f.removalFailure(r, next, removal)
+	}
+	if next == nil {
+		return Failure{}
+	}
+	who := cmp.Or(r.Client, "the consumer")
+	rejection := history.Last(between(f.rejectedCommits, from, until), func(e *history.Event) bool {
+		return e.Client == r.Client && e.Code != kerr.RebalanceInProgress.Code
+	})
+	pending := history.Last(between(f.ineffective[p], from, until), func(e *history.Event) bool { return e.Offset > r.First })
+	hasClosed := r.Closed != 0 && r.Closed <= until
+	isSameMember := r.Member != "" && next.Member == r.Member
+	switch {
+	case rejection != nil:
+		text := fmt.Sprintf("the commit of %s was rejected with %s", who, rejection.CodeName())
+		return Failure{rejected, text, "remove the cause of that error, which oncelog why explains", rejection}
+	case pending != nil:
+		const do = "if the transactions time out, raise transaction.timeout.ms or put fewer records in each; " + setAside
+		return Failure{aborted, "the transaction of " + pending.TransactionalID + " with its offset did not commit", do, pending}
+	case next.Reassigned:
+		return Failure{}
+	case next.SameConnection(r) && next.Member == r.Member, isSameMember && r.Position > r.First: // the records had arrived
+		return Failure{seeksBack, who + " asked for it again, as after a seek", setAside, nil}
+	case hasClosed && !isSameMember && !f.hasMember(r.Member): // a static member, or a consumer that uses assign()
+		return Failure{restarts, who + " disconnected before it committed", setAside + commitNext, nil}
+	}
+	return Failure{}
+}
+
+const commitNext = ". If it does process the record, let it commit that offset plus 1 before it exits"
+
+func (f *facts) hasMember(id string) bool {
+	return slices.ContainsFunc(f.Members, func(m progress.Member) bool { return m.ID == id })
+}
+
+// removalFailure distinguishes a consumer that is too slow from one that has ended. Only some clients give a reason, but
+// all that are too slow keep their connection.
+func (f *facts) removalFailure(r, next *readers.Range, removal *history.Event) Failure {
+	const closeTime = time.Second // a program that exits closes its connections sooner
+	connected := f.since(removal.At)
+	if r.Closed != 0 {
+		connected = time.Duration(r.Closed - removal.At)
+	}
+	keptRunning := connected > closeTime || next != nil && next.SameConnection(r)
+	after := Seconds(time.Duration(removal.At - r.SentAt(r.First).From))
+	text := fmt.Sprintf("%s left the group %s after a delivery%s", removal.Who(), after, reasonText(removal))
+	if removal.Action == event.Expire {
+		text = fmt.Sprintf("%s timed out %s after a delivery", removal.Who(), after)
+	}
+	switch {
+	case strings.Contains(removal.ClientReason, "poll"):
+		return Failure{tooSlow, text, pollSooner, removal}
+	case !keptRunning:
+		return Failure{restarts, text, setAside + commitNext, removal}
+	case removal.Action == event.Expire:
+		do := "if the work blocks the heartbeats, send them during the work or raise " + sessionSettings[f.Type] + "; otherwise " + pollSooner
+		return Failure{tooSlow, text + ", but stayed connected", do, removal}
+	}
+	return Failure{tooSlow, text + ", but stayed connected", "unless the program unsubscribes by itself, " + pollSooner, removal}
+}
+
+func stuck(f *facts) finding {
+	l := f.loop
+	if l == nil {
+		return finding{}
+	}
+	text := fmt.Sprintf("it was sent offset %d of %s %d times, and has not committed past it", l.Offset, l.Place, l.Deliveries)
+	if l.isStuck {
+		text = fmt.Sprintf("it is stuck at offset %d of %s, which it was sent %d times", l.Offset, l.Place, l.Deliveries)
+	}
+	return finding{text: text + ": " + l.Text, do: l.Do, remark: !l.isStuck}
+}
+
+// interruptedWork finds the first rounds of a slow consumer's loop: a test times out long before the third.
+func interruptedWork(f *facts) finding {
+	if f.loop != nil || f.Type == progress.Share {
+		return finding{}
+	}
+	for _, p := range f.Unread {
+		var next *readers.Range
+		for _, r := range slices.Backward(f.deliveries[p].ranges) {
+			failure := f.failureOf(p, r, next)
+			if failure.Cause == tooSlow && failure.Evidence.At >= f.advanced && r.End > max(r.First, f.committed[p]) {
+				return finding{text: failure.Text, do: failure.Do}
+			}
+			next = r
+		}
+	}
+	if e := history.Newest(f.recent(f.rejectedCommits, max(f.advanced, f.stabilized))); e != nil && f.isBehind() {
+		return finding{text: fmt.Sprintf("a commit of %s was rejected with %s %s", e.Who(), e.CodeName(), f.ago(e.At))}
+	}
+	return finding{}
+}

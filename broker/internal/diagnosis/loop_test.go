@@ -1,0 +1,170 @@
+package diagnosis_test
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/protocol/testseed"
+)
+
+func TestALoopIsFoundUntilTheGroupCommitsPastIt(t *testing.T) {
+	for _, protocol := range protocols {
+		withEvents(t, protocol+" seeks", func(s stage) {
+			c := s.join(protocol, "worker")
+			s.process(c, 4)
+			s.retry(c, "orders", 4, 2)
+			s.wantHealthy()
+			s.retry(c, "orders", 4, 3)
+			s.want("stuck at offset 4 of orders-0, which it was sent 6 times", "as after a seek", "dead-letter topic")
+			s.process(c, 1)
+			s.wantHealthy("makes progress")
+		})
+		withEvents(t, protocol+" restarts", func(s stage) {
+			for range 3 {
+				s.join(protocol, "worker").Close()
+			}
+			s.want("stuck at offset 0 of orders-0, which it was sent 3 times", "left the group", "dead-letter topic", "!max.poll")
+			s.process(s.join(protocol, "worker"), 1)
+			s.wantHealthy()
+		})
+		withEvents(t, protocol+" crashes", func(s stage) {
+			for range 3 {
+				s.join(protocol, "worker").kill()
+				time.Sleep(time.Minute)
+			}
+			s.want("stuck at offset 0", "timed out", "dead-letter topic", "!max.poll")
+		})
+	}
+}
+
+func TestASlowConsumerIsToldItsSetting(t *testing.T) {
+	for reason, want := range map[string]string{
+		"":                                   "stayed connected",
+		"consumer poll timeout has expired.": `its reason: "consumer poll timeout has expired"`,
+	} {
+		withEvents(t, want, func(s stage) {
+			m := member{stage: s, client: s.client("worker")}
+			for _, verdict := range []string{"!stuck", "!stuck", "stuck at offset 0"} {
+				m.enter("orders")
+				m.fetch(1)
+				time.Sleep(6 * time.Second)
+				m.leave(reason)
+				time.Sleep(2 * time.Second)
+				s.want(verdict, want, "left the group 6.0 s after a delivery", "max.poll.interval.ms")
+			}
+		})
+	}
+}
+
+func TestALoopThatOverflowsTheHistoryIsFound(t *testing.T) {
+	withEvents(t, "classic", func(s stage) {
+		m := member{stage: s, client: s.client(strings.Repeat("w", 250))} // a long name fills the history sooner
+		m.enter("orders")
+		m.fetch(7000)
+		if d := s.want("stuck at offset 0"); d.Loop != nil && d.Loop.Deliveries == 7000 {
+			s.Error("the history has not overflowed")
+		}
+	})
+}
+
+// Workers fetch all partitions ahead, process a few records, and are restarted or scaled.
+func TestHealthyWorkersAreNeverStuck(t *testing.T) {
+	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
+	for _, protocol := range protocols {
+		withEvents(t, protocol, func(s stage) {
+			s.fill("wide", 4)
+			options := []kgo.Opt{kgo.ConsumeTopics("wide"), kgo.Balancers(kgo.RangeBalancer())}
+			for range 8 {
+				c := s.join(protocol, "kgo", options...)
+				s.process(c, 1+random.IntN(3))
+				var others []client
+				for range random.IntN(4) {
+					others = append(others, s.join(protocol, "kgo", options...))
+				}
+				s.want("!stuck", "!max.poll", "!dead-letter")
+				for _, other := range append(others, c) {
+					other.Close()
+				}
+			}
+		})
+	}
+}
+
+func TestRepeatsThatAreNoLoop(t *testing.T) {
+	withEvents(t, "a record of a retry topic is not due", func(s stage) {
+		s.fill("orders-retry", 1)
+		s.retry(s.join("classic", "worker", kgo.ConsumeTopics("orders-retry")), "orders-retry", 0, 5)
+		s.want("!stuck", "was sent offset 0 of orders-retry-0 6 times")
+	})
+	withEvents(t, "the group is moved back for each run", func(s stage) {
+		start := kadm.Offsets{}
+		start.AddOffset("orders", 0, 0, -1)
+		for range 4 {
+			c := s.join("classic", "worker")
+			s.process(c, 9)
+			c.Close()
+			s.must(kadm.NewClient(s.tool).CommitAllOffsets(s.Context(), "billing", start))
+		}
+		s.want("in orders-0; it has no members.")
+	})
+	withEvents(t, "only a marker is sent again", func(s stage) {
+		producer := s.client("shop", kgo.TransactionalID("pay"))
+		s.must(producer.BeginTransaction())
+		s.must(producer.ProduceSync(s.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+		s.must(producer.EndTransaction(s.Context(), kgo.TryCommit))
+		c := s.join("classic", "worker")
+		s.process(c, 10)
+		c.Close()
+		for range 4 {
+			s.join("classic", "worker").Close()
+		}
+		s.fill("orders", 1)
+		s.want("in orders-0; it has no members.")
+	})
+}
+
+func TestALoopWhoseCommitsDoNotTakeEffect(t *testing.T) {
+	withEvents(t, "rejected", func(s stage) {
+		m := member{stage: s, client: s.client("worker")}
+		m.enter("orders")
+		offsets := kadm.Offsets{}
+		offsets.AddOffset("orders", 0, 9, -1)
+		for _, want := range []string{"!stuck", "!stuck", "!stuck", "stuck at offset 0"} {
+			m.fetch(1)
+			time.Sleep(time.Second)
+			if err := kadm.NewClient(m.client.Client).CommitAllOffsets(s.Context(), "billing", offsets); err == nil {
+				s.Fatal("a commit without a member id was accepted")
+			}
+			s.want(want, "rejected with UNKNOWN_MEMBER_ID", "!seek")
+		}
+	})
+	withEvents(t, "aborted", func(s stage) {
+		m := member{stage: s, client: s.client("worker")}
+		m.enter("orders")
+		for range 4 {
+			start := kmsg.NewPtrInitProducerIDRequest()
+			start.TransactionalID, start.TransactionTimeoutMillis = new("pay"), 60_000
+			producer, err := start.RequestWith(s.Context(), m.client)
+			s.must(err)
+			m.fetch(1)
+			time.Sleep(time.Second)
+			commit := kmsg.NewPtrTxnOffsetCommitRequest()
+			commit.TransactionalID, commit.Group = "pay", "billing"
+			commit.ProducerID, commit.ProducerEpoch = producer.ProducerID, producer.ProducerEpoch
+			partitions := []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 9}}
+			commit.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "orders", Partitions: partitions}}
+			_, err = commit.RequestWith(s.Context(), m.client)
+			s.must(err)
+			_, err = start.RequestWith(s.Context(), m.client) // aborts the transaction
+			s.must(err)
+			time.Sleep(time.Second)
+		}
+		s.want("stuck at offset 0", "the transaction of pay with its offset did not commit", "transaction.timeout.ms")
+	})
+}

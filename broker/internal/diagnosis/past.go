@@ -1,0 +1,88 @@
+package diagnosis
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/progress"
+)
+
+// A past holds the part of the history that matters to one group. Each list has the oldest first.
+type past struct {
+	removals        []*history.Event // of members
+	rebalances      []*history.Event // their beginnings
+	rejectedJoins   []*history.Event // without those that clients recover from
+	rejectedCommits []*history.Event
+	unknownTopics   []*history.Event // requests of any client for the metadata of a topic that did not exist
+
+	ineffective map[progress.Place][]*history.Event // commits in transactions that are aborted or open
+	advances    map[progress.Place]int64            // when each committed offset last changed, in Unix nanoseconds
+	stabilized  int64                               // when the last rebalance ended
+}
+
+func pastOf(h *history.History, group string) past {
+	g := h.Group(group)
+	p := past{
+		removals: g.Removals, rebalances: g.Rebalances,
+		ineffective: map[progress.Place][]*history.Event{}, advances: map[progress.Place]int64{},
+	}
+	if e := history.Last(g.Changes, func(e *history.Event) bool { return e.State == progress.Stable && e.Action == "" }); e != nil {
+		p.stabilized = e.At
+	}
+	for id, commits := range g.Commits {
+		p.addCommits(progress.Place(id), commits)
+	}
+	for _, r := range h.Rejections {
+		p.addRejection(r.Event, group)
+	}
+	return p
+}
+
+func (p *past) addCommits(place progress.Place, commits []*history.Commit) {
+	offset := int64(0)
+	for _, c := range commits {
+		if !c.TookEffect() {
+			p.ineffective[place] = append(p.ineffective[place], c.Event)
+		} else if c.Offset != offset { // a timer also commits an offset that has not changed
+			offset, p.advances[place] = c.Offset, c.At
+		}
+	}
+}
+
+// rejoinErrors lists the errors after which a client joins again by itself, apart from the retriable ones.
+var rejoinErrors = []error{kerr.UnknownMemberID, kerr.FencedMemberEpoch, kerr.RebalanceInProgress, kerr.MemberIDRequired}
+
+func (p *past) addRejection(e *history.Event, group string) {
+	err := kerr.ErrorForCode(e.Code)
+	switch kmsg.Key(e.API) {
+	case kmsg.Metadata:
+		if isTool := strings.HasPrefix(e.Client, "oncelog"); errors.Is(err, kerr.UnknownTopicOrPartition) && !isTool {
+			p.unknownTopics = append(p.unknownTopics, e)
+		}
+	case kmsg.OffsetCommit, kmsg.TxnOffsetCommit:
+		if e.Group == group {
+			p.rejectedCommits = append(p.rejectedCommits, e)
+		}
+	case kmsg.FindCoordinator, kmsg.JoinGroup, kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat:
+		if recovers := kerr.IsRetriable(err) || slices.Contains(rejoinErrors, err); e.Group == group && !recovers {
+			p.rejectedJoins = append(p.rejectedJoins, e)
+		}
+	}
+}
+
+// between returns those of the sorted events that lie between two times in Unix nanoseconds.
+func between(events []*history.Event, from, until int64) []*history.Event {
+	search := func(at int64) int {
+		i, _ := slices.BinarySearchFunc(events, at, func(e *history.Event, at int64) int { return cmp.Compare(e.At, at) })
+		return i
+	}
+	first := search(from - from%int64(time.Microsecond)) // the precision of events in JSON
+	return events[first:max(first, search(until+1))]
+}

@@ -1,0 +1,137 @@
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/broker/internal/readers"
+)
+
+// staleOffset finds an offset that cannot come from reading the log.
+func staleOffset(f *facts) finding {
+	if len(f.stale) == 0 {
+		return finding{}
+	}
+	p := slices.MinFunc(slices.Collect(maps.Keys(f.stale)), progress.Place.Compare)
+	const text = "its offset %d was beyond the end of %s, so it stems from a deleted topic or was set by hand"
+	return finding{text: fmt.Sprintf(text, f.stale[p], p)}
+}
+
+func deletedRecords(f *facts) finding {
+	if len(f.Deleted) == 0 {
+		return finding{}
+	}
+	return finding{text: "offsets that it had not committed were deleted from " + placesText(f.Deleted), remark: true}
+}
+
+// hasRecords reports whether the group is known to have been sent anything.
+func (d deliveries) hasRecords() bool {
+	return slices.ContainsFunc(d.ranges, func(r *readers.Range) bool { return r.End > r.First })
+}
+
+// beganAtTheEnd finds a consumer that found no committed offset, and then fetched only behind the records. The broker never
+// sees auto.offset.reset, so nothing but these fetches can show its effect.
+func beganAtTheEnd(f *facts) finding {
+	for _, p := range slices.SortedFunc(maps.Keys(f.deliveries), progress.Place.Compare) {
+		d := f.deliveries[p]
+		if !d.complete || len(d.ranges) == 0 || d.hasRecords() {
+			continue
+		}
+		first := d.ranges[0]
+		if hadNoOffset := first.LookedUp && first.GroupOffset < 0; !hadNoOffset || first.First == first.LogStart {
+			continue
+		}
+		found := finding{
+			text: fmt.Sprintf("it had no committed offset for %s, and began at offset %d, behind the records that were there", p, first.First),
+			do:   "if it needs them, set auto.offset.reset=earliest",
+		}
+		if _, found.remark = f.committed[p]; found.remark { // the setting has no effect any more
+			found.do += ", and use a new group id or move the group back with oncelog group seek"
+		}
+		return found
+	}
+	return finding{}
+}
+
+// shareBeganAtTheEnd is beganAtTheEnd for a share group, whose setting the broker does have.
+func shareBeganAtTheEnd(f *facts) finding {
+	if f.offsetReset != "latest" {
+		return finding{}
+	}
+	for _, p := range f.Unread {
+		if _, started := f.committed[p]; started || f.deliveries[p].hasRecords() {
+			continue
+		}
+		const text = "it has acknowledged nothing of %s, and with share.auto.offset.reset=latest it skips the records from before its first fetch"
+		return finding{text: fmt.Sprintf(text, p), do: "set it to earliest before the group starts, or wait for its members before you write"}
+	}
+	return finding{}
+}
+
+func uncheckedShare(f *facts) finding { return finding{text: f.unchecked} }
+
+func deadLetters(f *facts) finding {
+	if f.deadLetterTopic == "" {
+		return finding{}
+	}
+	return finding{text: "a record that it has given up counts only when its dead letter is in " + f.deadLetterTopic, remark: true}
+}
+
+const commitInterval = "if it has processed the records, check that it commits, and how often: " +
+	"auto.commit.interval.ms is 5 s by default, and commit.interval.ms of Kafka Streams 30 s"
+
+// activity describes a group that has records left although nothing is known to stop it.
+func activity(f *facts) finding {
+	if len(f.Unread) == 0 {
+		return finding{}
+	}
+	if f.advanced > 0 && f.since(f.advanced) < patience && !f.timedOut {
+		return finding{text: "it makes progress, and committed a new offset " + f.ago(f.advanced), remark: true}
+	}
+	found := f.activityIn(f.Unread[0])
+	if f.advanced > 0 {
+		found.text = strings.TrimSuffix("it last committed a new offset "+f.ago(f.advanced)+"; "+found.text, "; ")
+	}
+	found.remark = true
+	return found
+}
+
+// activityIn describes whether the next record of p was sent. It gives advice only once a healthy consumer would have gone on.
+func (f *facts) activityIn(p progress.Place) (found finding) {
+	d, owner := f.deliveries[p], f.Owner(p)
+	next, hasCommitted := f.committed[p]
+	for _, r := range slices.Backward(d.ranges) {
+		offset := max(next, r.First)
+		if !r.Contains(offset) {
+			continue
+		}
+		sent, verb := r.SentAt(offset).To, "committed past"
+		if f.Type == progress.Share {
+			verb = "acknowledged"
+		} else if f.timedOut || f.since(sent) > patience {
+			found.do = commitInterval
+		}
+		found.text = fmt.Sprintf("%s was sent offset %d of %s %s", cmp.Or(r.Client, "a member"), offset, p, f.ago(sent))
+		if f.Type != progress.Share || offset == next { // a share group can be done with later records
+			found.text += ", and has not " + verb + " it"
+		}
+		return found
+	}
+	switch {
+	case d.complete && owner != nil:
+		found.text = fmt.Sprintf("%s has not fetched the next records of %s", f.memberText(owner), p)
+		if f.timedOut || f.since(max(f.stabilized, f.advanced)) > patience {
+			found.do = "if that lasts, check that the program polls, and has not paused the partition"
+		}
+	case f.Type == progress.Share:
+	case f.timedOut && hasCommitted:
+		found = finding{text: fmt.Sprintf("its offset for %s is %d", p, next), do: commitInterval}
+	case f.timedOut:
+		found = finding{text: "it has committed no offset for " + p.String(), do: commitInterval}
+	}
+	return found
+}

@@ -1,0 +1,85 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/spelling"
+)
+
+// maxNames limits the names in a list.
+const maxNames = 3
+
+// Seconds formats a duration, such as "2.5 s" or "30 s".
+func Seconds(d time.Duration) string {
+	if d < 10*time.Second {
+		return fmt.Sprintf("%.1f s", max(d, 0).Seconds())
+	}
+	return fmt.Sprintf("%.0f s", d.Seconds())
+}
+
+// NoSuch returns a message that a topic or group does not exist, which suggests a similar name if known has one.
+func NoSuch(kind, name string, known []string) string {
+	return fmt.Sprintf("%s %s does not exist", kind, name) + suggestion(name, known)
+}
+
+func suggestion(name string, known []string) string {
+	others := slices.DeleteFunc(slices.Clone(known), func(other string) bool { return other == name })
+	if meant := spelling.Nearest(name, slices.Values(others)); meant != "" {
+		return "; did you mean " + meant + "?"
+	}
+	return ""
+}
+
+func endSentence(text string) string {
+	if strings.HasSuffix(text, "?") {
+		return text
+	}
+	return text + "."
+}
+
+// placesText names the first of the partitions, and counts the others.
+func placesText(places []progress.Place) string {
+	if len(places) == 1 {
+		return places[0].String()
+	}
+	return fmt.Sprintf("%s and %s", places[0], protocol.Count(len(places)-1, "other partition"))
+}
+
+func namesText(names []string) string {
+	if len(names) > maxNames {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
+	}
+	return strings.Join(names, " and ")
+}
+
+// memberText names a member by its client id if that is unique in the group, and otherwise by its member id.
+func (f *facts) memberText(m *progress.Member) string {
+	isShared := slices.ContainsFunc(f.Members, func(other progress.Member) bool { return other.ID != m.ID && other.Client == m.Client })
+	switch {
+	case m.Client != "" && !isShared:
+		return "member " + m.Client
+	case strings.HasPrefix(m.ID, m.Client):
+		return "member " + m.ID
+	}
+	return fmt.Sprintf("member %s (client id %s)", m.ID, m.Client)
+}
+
+// ago returns a phrase such as "2.5 s ago" for a time in Unix nanoseconds.
+func (f *facts) ago(at int64) string { return Seconds(f.since(at)) + " ago" }
+
+func (f *facts) since(at int64) time.Duration { return f.now.Sub(time.Unix(0, at)) }
+
+// reasonText returns a suffix with the first sentence of a client's reason, or "" if it gave none.
+func reasonText(e *history.Event) string {
+	if e.ClientReason == "" {
+		return ""
+	}
+	first, _, _ := strings.Cut(e.ClientReason, ". ")
+	return fmt.Sprintf(" (its reason: %q)", strings.TrimSuffix(first, "."))
+}

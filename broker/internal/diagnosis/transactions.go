@@ -1,0 +1,104 @@
+package diagnosis
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/oncelog/oncelog/broker/internal/progress"
+)
+
+// transactions holds the open transactions that concern a group.
+type transactions struct {
+	blocker   string           // names the one in the first partition of Backlog.Blocked, or else of Backlog.Open
+	pending   []progress.Place // with an offset of the group whose transaction has not ended
+	pendingIn string           // names that transaction
+}
+
+func (x *Examiner) addTransactions(ctx context.Context, f *facts, r *progress.Reading) (err error) {
+	if places := slices.Concat(f.Blocked, f.Open); len(places) > 0 {
+		f.blocker = x.blockerText(ctx, places[0])
+	}
+	if f.Type == progress.Share {
+		return nil
+	}
+	if f.pending, err = r.PendingOffsets(ctx, f.existing); len(f.pending) > 0 {
+		f.pendingIn = x.pendingText(ctx, r)
+	}
+	return err
+}
+
+// openTransaction finds a transaction at which the group stops, now or after the records before it.
+func openTransaction(f *facts) finding {
+	switch {
+	case f.blocker == "":
+		return finding{}
+	case len(f.Blocked) == 0:
+		return finding{text: fmt.Sprintf("read_committed consumers of %s stop at %s", f.Open[0], f.blocker), remark: true}
+	case f.timedOut: // otherwise the group's position says it
+		return finding{text: "it " + f.blockedText()}
+	}
+	return finding{}
+}
+
+func (f *facts) blockedText() string {
+	text := fmt.Sprintf("waits in %s, if it uses read_committed, for %s", f.Blocked[0], f.blocker)
+	if len(f.Blocked) > 1 {
+		text += "; it has also reached an open transaction in " + placesText(f.Blocked[1:])
+	}
+	return text
+}
+
+func pendingOffsets(f *facts) finding {
+	if len(f.pending) == 0 {
+		return finding{}
+	}
+	const text = "its offset for %s is pending in %s; a consumer that starts there and asks for stable offsets waits for it"
+	return finding{text: fmt.Sprintf(text, placesText(f.pending), f.pendingIn)}
+}
+
+// blockerText names the oldest open transaction of p.
+func (x *Examiner) blockerText(ctx context.Context, p progress.Place) string {
+	described, err := x.admin.DescribeProducers(ctx, kadm.TopicsSet{p.Topic: {p.Partition: {}}})
+	open := slices.DeleteFunc(described.SortedProducers(), func(o kadm.DescribedProducer) bool { return o.CurrentTxnStartOffset < 0 })
+	if err != nil || len(open) == 0 {
+		return unnamedTransaction
+	}
+	oldest := slices.MinFunc(open, func(a, b kadm.DescribedProducer) int {
+		return cmp.Compare(a.CurrentTxnStartOffset, b.CurrentTxnStartOffset)
+	})
+	for _, t := range progress.OpenTransactions(ctx, x.client, p.Topic) {
+		if t.ProducerID == oldest.ProducerID && t.Topics.Lookup(p.Topic, p.Partition) {
+			return transactionText(t)
+		}
+	}
+	return fmt.Sprintf("a transaction of producer %d that has no marker yet (if that lasts, run oncelog txn find-hanging)", oldest.ProducerID)
+}
+
+const unnamedTransaction = "a transaction that has not ended (see oncelog txn list)"
+
+// pendingText names the transaction that has the group's pending offsets, if only one can have them.
+func (x *Examiner) pendingText(ctx context.Context, r *progress.Reading) string {
+	text := unnamedTransaction
+	if open := progress.OpenTransactions(ctx, x.client, "__consumer_offsets"); len(open) == 1 {
+		if ending, err := r.EndingTransactions(ctx); err == nil && len(ending) == 0 {
+			text = transactionText(open[0])
+		}
+	}
+	return text
+}
+
+// transactionText names an open transaction, its remaining time, and the command that ends it.
+func transactionText(t kadm.DescribedTransaction) string {
+	left := max(time.Until(time.UnixMilli(t.StartTimestamp+int64(t.TimeoutMillis))), 0)
+	argument := t.TxnID
+	if strings.Trim(strings.ToLower(argument), "abcdefghijklmnopqrstuvwxyz0123456789._-") != "" {
+		argument = "'" + strings.ReplaceAll(argument, "'", `'\''`) + "'" // for a POSIX shell
+	}
+	return fmt.Sprintf("transaction %s, which times out in %s (oncelog txn abort %s ends it now)", t.TxnID, Seconds(left), argument)
+}

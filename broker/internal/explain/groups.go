@@ -1,0 +1,151 @@
+package explain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker/internal/diagnosis"
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// Stuck is the problem of a group that is sent a record again and again, and does not get past it. Only a Summary has it.
+const Stuck Problem = "stuck"
+
+// statusTime is the shortest timeout for the diagnoses of all groups.
+const statusTime = 5 * time.Second
+
+// GroupLines returns a line for each of the groups about which there is more to say than that it is at the end, and for
+// those that could not be checked. The lines are not escaped. events may be empty.
+func GroupLines(ctx context.Context, client *kgo.Client, events []event.Event, groups []string) (lines []string) {
+	found, unknown := diagnose(ctx, diagnosis.NewExaminer(client, history.New(events)), groups, "")
+	for _, d := range found {
+		if d.Lags || d.HasFindings() {
+			lines = append(lines, d.Text())
+		}
+	}
+	return append(lines, unknown...)
+}
+
+// diagnose returns the diagnoses of groups, and sentences about those that have none.
+func diagnose(ctx context.Context, x *diagnosis.Examiner, groups []string, topic string) (found []*diagnosis.Diagnosis, unknown []string) {
+	for i, group := range groups {
+		if ctx.Err() != nil {
+			rest := protocol.Count(len(groups)-i, "other group")
+			return found, append(unknown, unknownProgress(rest, errors.New("the time limit was reached")))
+		}
+		if d, err := x.Group(ctx, group, topic); err != nil {
+			unknown = append(unknown, unknownProgress("group "+group, err))
+		} else {
+			found = append(found, d)
+		}
+	}
+	return found, unknown
+}
+
+func unknownProgress(what string, err error) string {
+	return fmt.Sprintf("The progress of %s is not known: %v.", what, err)
+}
+
+func answerAboutGroup(ctx context.Context, client *kgo.Client, h *history.History, group string) (Answer, error) {
+	d, err := diagnosis.NewExaminer(client, h).Group(ctx, group, "")
+	if err != nil {
+		return Answer{}, err
+	}
+	text := protocol.Printable(d.Text())
+	if !d.Exists {
+		return Answer{}, errors.New(text)
+	}
+	return Answer{Text: text}, nil
+}
+
+// addGroups adds the diagnoses of the groups that q selects. With all groups, it also names the oldest open transaction, which
+// stops consumers without a group too.
+func (s *Summary) addGroups(ctx context.Context, client *kgo.Client, h *history.History, q Query) {
+	if aboutProducer := q.TransactionalID != "" || q.ProducerID != nil; aboutProducer && q.Group == "" {
+		return
+	}
+	ctx, cancel := step(ctx, statusTime)
+	defer cancel()
+	groups := []string{q.Group}
+	if q.Group == "" {
+		listed, err := kadm.NewClient(client).ListGroups(ctx)
+		if err != nil {
+			s.Unknown = append(s.Unknown, unknownProgress("some groups", err))
+		}
+		groups = listed.Groups()
+	}
+	found, unknown := diagnose(ctx, diagnosis.NewExaminer(client, h), groups, q.Topic)
+	s.Unknown = append(s.Unknown, unknown...)
+	for _, d := range found {
+		s.addGroup(d, q)
+	}
+	if q.Group != "" || q.Client != "" {
+		return
+	}
+	if text, err := OldestOpen(ctx, kadm.NewClient(client), q.Topic); err != nil {
+		s.Unknown = append(s.Unknown, unknownProgress("open transactions", err))
+	} else if text != "" {
+		s.Present = append(s.Present, text)
+	}
+}
+
+// addGroup adds an entry if the group is stuck, and a line if q names the group or something else is worth saying.
+func (s *Summary) addGroup(d *diagnosis.Diagnosis, q Query) {
+	if !d.Exists && !d.IsHindered() {
+		s.Unknown = append(s.Unknown, unknownProgress("group "+d.Group, errors.New(d.Text())))
+		return
+	}
+	isNotable := d.Lags || d.IsHindered() && q.Topic == "" // the hindrance may concern another topic
+	if d.Loop != nil {
+		if x := explainLoop(d.Group, d.Loop); q.selects(x.event()) {
+			s.replaceRedeliveries(x, d.Loop.Places)
+			d, isNotable = d.WithoutAdvice(), false
+		}
+	}
+	if q.Group != "" || isNotable && q.Client == "" {
+		s.Present = append(s.Present, protocol.Printable(d.Text()))
+	}
+}
+
+func explainLoop(group string, l *diagnosis.Loop) Explanation {
+	e := event.Of(event.Reader)
+	e.Topic, e.Partition = l.Topic, l.Partition
+	e.Group, e.Client = group, l.Client
+	e.At = l.Last.UnixNano()
+	r := &Range{Topic: l.Topic, Partition: l.Partition, First: l.Offset, Last: l.Offset, Group: group, Client: l.Client, subject: e}
+	r.title = fmt.Sprintf("%s: group %s is stuck at the record at offset %d", l.Place, group, l.Offset)
+	if others := len(l.Places) - 1; others > 0 {
+		r.title += ", and in " + protocol.Count(others, "other partition")
+	}
+	r.Text = fmt.Sprintf("it was sent %d times since %s, and the group has not committed past it: %s", l.Deliveries, timeAt(l.First), l.Text)
+	return Explanation{Problem: Stuck, Range: r, Cause: Cause(l.Cause), Because: factsOf(l.Evidence), Do: l.Do}
+}
+
+// replaceRedeliveries adds the entry of a stuck group, and removes its ordinary redeliveries in the given partitions.
+// Their advice cannot end the loop.
+func (s *Summary) replaceRedeliveries(stuck Explanation, places []progress.Place) {
+	isReplaced := func(x Explanation) bool {
+		if x.Problem != Redelivered || x.Range.Group != stuck.Range.Group {
+			return false
+		}
+		isOrdinary := x.severity() >= redelivery || x.Cause == CommitFailed
+		return isOrdinary && slices.Contains(places, progress.Place{Topic: x.Range.Topic, Partition: x.Range.Partition})
+	}
+	var entries [][]Explanation
+	for _, entry := range s.Entries {
+		if entry = slices.DeleteFunc(entry, isReplaced); len(entry) > 0 {
+			entries = append(entries, entry)
+		}
+	}
+	s.Entries = append(entries, []Explanation{stuck})
+	slices.SortStableFunc(s.Entries, func(a, b []Explanation) int { return a[0].severity() - b[0].severity() })
+}
