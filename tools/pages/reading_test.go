@@ -96,6 +96,24 @@ func TestTheHeadersOfADeadLetterCanBeRead(t *testing.T) {
 	tb.quiet(t)
 }
 
+func TestAKeyInTwoPartitionsOfATopicGetsARemark(t *testing.T) {
+	t.Parallel()
+	b := dev(t, "--topic", topic+":2", "--topic", "refunds:2")
+	split, whole := []byte("split"), []byte("whole")
+	store(t, b, &kgo.Record{Key: split}, &kgo.Record{Key: split, Partition: 1},
+		&kgo.Record{Key: whole}, &kgo.Record{Key: whole, Partition: 1, Topic: "refunds"})
+	tb := open(t, browse(t), b.HTTP+"/#view=records&record=orders:0@0", looks[2])
+	tb.untilText(t, ".split-key", "several partitions of orders, so these records have no common order")
+	tb.untilText(t, ".split-key", "partitioner=murmur2_random")
+	tb.review(t, "split-key")
+	tb.hit(t, `#rows [data-key="orders:0@1"] .key`)
+	tb.untilText(t, ".same-key", "refunds")
+	if eval[bool](t, tb, `Boolean(document.querySelector('.split-key'))`) {
+		t.Error("partitions of different topics get a remark")
+	}
+	tb.quiet(t)
+}
+
 func TestASchemaInAHeaderIsDecoded(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--schema-registry=localhost:0", "--fixture", "../../cmd/oncelog/testdata/schemas-in-headers.jsonl", "--topic", topic+":1")

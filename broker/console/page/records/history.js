@@ -151,6 +151,16 @@ const writer = w => section('writer', 'Who wrote it',
   h('p', {}, w.producer_id < 0 ? 'No producer id: idempotence was off.' : [`Producer id ${w.producer_id}`,
     w.transactional_id && [', transactional id ', h('b', {}, w.transactional_id)], '.']))
 
+// splitKey remarks on the topics in which records with one key are in several partitions. A count of partitions that has changed,
+// or a producer that chooses partitions itself, has the same effect, so the advice has a condition.
+function splitKey(records) {
+  const elsewhere = r => records.some(other => other.topic === r.topic && other.partition !== r.partition)
+  const topics = [...new Set(records.filter(elsewhere).map(r => r.topic))]
+  return topics.length > 0 && h('p', { class: 'note split-key' },
+    `This key is in several partitions of ${topics.join(' and ')}, so these records have no common order; `,
+    'if only some of their producers use librdkafka, set ', h('code', {}, 'partitioner=murmur2_random'), ' in those.')
+}
+
 function sameKeys(record, { records, end, failed, skipped }) {
   if (skipped) return h('p', { class: 'soft' }, skipped)
   const own = recordName(record), others = records.filter(r => recordName(r) !== own)
@@ -164,6 +174,7 @@ function sameKeys(record, { records, end, failed, skipped }) {
         : !others.length && 'No other record has this key.'
   return [
     others.length > 0 && h('ul', { class: 'same-key' }, sorted.map(line)),
+    splitKey(sorted),
     extent && h('p', { class: 'soft' }, extent, end?.next && [' ', h('a', { href: href({ q: keyText(record.key) }) }, 'Search for all')]),
     end?.warnings?.map(text => h('p', { class: 'note' }, text)),
   ]
