@@ -84,8 +84,9 @@ func (f *whyFlags) query(a *cli.App, client *kgo.Client) why.Query {
 			return nil, nil, err
 		}
 		if collected.Brokers == 0 {
-			return nil, nil, cli.Failed(cli.ExitUnreachable, "what happened is not known: no broker has sent its events. oncelog dev keeps them, "+
+			err := cli.Failed(cli.ExitUnreachable, "what happened is not known: no broker has sent its events. oncelog dev keeps them, "+
 				"and oncelog serve does with the setting oncelog.events: %s", strings.Join(collected.Silent, "; "))
+			return nil, nil, a.OrAdvertised(ctx, err)
 		}
 		warnSilent(a, &f.events, &collected)
 		return collected.Events, collected.Silent, nil

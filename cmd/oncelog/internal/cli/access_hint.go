@@ -38,6 +38,8 @@ func accessHint(err error) string {
 		return "the broker does not seem to use TLS: connect without --tls, or with security.protocol=PLAINTEXT or SASL_PLAINTEXT"
 	case errors.As(err, &ended) && strings.Contains(text, "is SASL missing"):
 		return "the broker seems to want a login: add --sasl-mechanism, --sasl-user and --sasl-password-file, or --command-config with the properties of a client that can connect"
+	case errors.Is(err, kerr.IllegalSaslState):
+		return "the broker has no logins: connect without --sasl-mechanism, or with security.protocol=PLAINTEXT or SSL"
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
 		return "check the user and the password; the broker's log says what is wrong"
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):

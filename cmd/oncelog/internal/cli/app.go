@@ -1,6 +1,11 @@
 package cli
 
-import "io"
+import (
+	"io"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
 
 // An App holds the state that all commands share: the standard streams, the output format and the client flags.
 type App struct {
@@ -9,4 +14,7 @@ type App struct {
 	Args     []string // the command line
 	Format   string
 	Client   ClientFlags
+
+	reached atomic.Pointer[[]kgo.Opt] // the options with which Dial has reached a broker
+	dials   dialWatcher
 }

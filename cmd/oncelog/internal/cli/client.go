@@ -255,7 +255,7 @@ func (a *App) Dial(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	client, err := kgo.NewClient(append(opts, extra...)...)
+	client, err := kgo.NewClient(slices.Concat(opts, extra, []kgo.Opt{kgo.WithHooks(&a.dials)})...)
 	if err != nil {
 		return nil, Usage("%w", err)
 	}
@@ -268,6 +268,7 @@ func (a *App) Dial(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, error) {
 		}
 		return nil, &exitError{ExitUnreachable, fmt.Errorf("%w: %w", errNoBroker, err)}
 	}
+	a.reached.Store(&opts)
 	return client, nil
 }
 

@@ -8,6 +8,7 @@
 //	confirm.go           asks before data is deleted
 //	exit.go              exit codes, and how an error is reported
 //	access_hint.go       advice for errors of TLS and logins
+//	advertised.go        advice for an advertised address that does not respond
 //	help.go              the layout of --help
 //	mistakes.go          checks arguments, and suggests commands and flags
 //	completion.go        shell completion

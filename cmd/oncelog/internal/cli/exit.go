@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,11 +64,15 @@ func (a *App) Report(ctx context.Context, err error) int {
 	// The error may quote names that clients have chosen.
 	fmt.Fprintf(a.Err, "oncelog: %s\n", protocol.PrintableLines(withPlainArguments(err.Error(), a.Args)))
 	var exit *exitError // an error that is not about the brokers of -b contains its own advice
+	hasAdvice := errors.As(err, &exit) && !errors.Is(err, errNoBroker) || errors.Is(err, serde.ErrNoAnswer)
 	hint := accessHint(err)
+	if (code == ExitUnreachable || a.dials.failed.Load()) && !errors.Is(err, errAdvertised) {
+		hint = cmp.Or(protocol.Printable(a.advertisedHint(ctx)), hint)
+	}
 	switch {
 	case hint != "":
 		fmt.Fprintf(a.Err, "  %s\n", hint)
-	case code != ExitUnreachable, errors.As(err, &exit) && !errors.Is(err, errNoBroker), errors.Is(err, serde.ErrNoAnswer):
+	case code != ExitUnreachable, hasAdvice:
 	case len(a.Client.Brokers) > 0 && (Page{Address: a.Client.Brokers[0]}).HasDemos(context.WithoutCancel(ctx)):
 		fmt.Fprintf(a.Err, "  %s is the page of oncelog dev, not its broker; pass the address that it prints after \"Kafka\"\n",
 			a.Client.Brokers[0])

@@ -1,15 +1,19 @@
 package serve
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/cmd/oncelog/login"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -46,6 +50,9 @@ func (s *localBrokers) banner(title string, security *devSecurity) {
 	if len(s.cluster.Nodes) > 1 {
 		line["brokers"] = s.bannerNodes()
 	}
+	if other := otherAdvertised(s.cluster.Nodes[0]); other != "" {
+		line["advertised"] = other
+	}
 	if len(s.warnings) > 0 {
 		line["warnings"] = s.warnings
 	}
@@ -80,6 +87,9 @@ func (s *localBrokers) writeBanner(title string, took time.Duration, security *d
 	out, bootstrap := s.app.Out, strings.Join(s.cluster.Bootstrap(), ",")
 	fmt.Fprintln(out, title)
 	fmt.Fprintf(out, "  Kafka      %-24s (%s, speaking Kafka %s)\n", bootstrap, describeNodes(s.cluster.Nodes), cli.KafkaRelease)
+	if other := otherAdvertised(s.cluster.Nodes[0]); other != "" {
+		fmt.Fprintf(out, "  Advertised %-24s (advertised.listeners: clients must also reach this address)\n", other)
+	}
 	if page := s.pageURL(); page != "" {
 		fmt.Fprintf(out, "  Console    %s\n", page)
 	}
@@ -98,8 +108,56 @@ func (s *localBrokers) writeBanner(title string, took time.Duration, security *d
 			fmt.Fprintf(out, "  Metrics    %s/metrics    Ready: %s/readyz\n", url, url)
 		}
 	}
+	if s.console != nil && s.cluster.Events != nil {
+		fmt.Fprintf(out, "  Problems   %s why%s\n", commandName(os.Args[0]), s.connectionFlags(security))
+	}
 	security.write(out, bootstrap)
 	fmt.Fprintf(out, "Ready in %v.  (Ctrl-C to stop)\n", took)
+}
+
+// connectionFlags returns the flags that a command needs to reach the brokers, with a space before them.
+func (s *localBrokers) connectionFlags(security *devSecurity) string {
+	if security.On() {
+		return " --command-config " + filepath.Join(s.cluster.Dir, login.ClientFile)
+	}
+	if first := s.cluster.Nodes[0].Bootstrap(); first != "localhost:9092" {
+		return " -b " + first
+	}
+	return ""
+}
+
+// otherAdvertised returns the address that n advertises to the clients of its bootstrap address, or "" if that is the same address.
+func otherAdvertised(n *local.Node) string {
+	ownHost, ownPort, err := net.SplitHostPort(n.Bootstrap())
+	if err != nil || n.Public != "" { // a proxy advertises itself
+		return ""
+	}
+	listener := firstClientListener(n.Properties)
+	for entry := range strings.SplitSeq(n.Properties["advertised.listeners"], ",") {
+		name, address, _ := strings.Cut(strings.TrimSpace(entry), "://")
+		host, port, err := net.SplitHostPort(address)
+		if err != nil || !strings.EqualFold(name, listener) {
+			continue
+		}
+		if host == "" && port == "0" {
+			port = ownPort
+		}
+		if address = net.JoinHostPort(cmp.Or(host, ownHost), port); local.Localhost(address) != n.Bootstrap() {
+			return address
+		}
+	}
+	return ""
+}
+
+// firstClientListener returns the name of the first listener that is not a controller's.
+func firstClientListener(properties map[string]string) string {
+	controllers := strings.Fields(strings.ReplaceAll(strings.ToUpper(properties["controller.listener.names"]), ",", " "))
+	for entry := range strings.SplitSeq(strings.ToUpper(properties["listeners"]), ",") {
+		if name, _, found := strings.Cut(strings.TrimSpace(entry), "://"); found && !slices.Contains(controllers, name) {
+			return name
+		}
+	}
+	return "PLAINTEXT"
 }
 
 // describeNodes returns the number of the started brokers, or says that the only one belongs to a larger cluster.

@@ -34,3 +34,25 @@ func TestBannerDoesNotCallAClusterOneBroker(t *testing.T) {
 		}
 	}
 }
+
+func TestBannerShowsOnlyAnAdvertisedAddressThatDiffers(t *testing.T) {
+	for advertised, want := range map[string]string{
+		"":                      "",
+		"auto":                  "",
+		"HOST://127.0.0.1:9092": "",
+		"HOST://:9092":          "",
+		"DOCKER://kafka:29092,HOST://localhost:9092": "",
+		"CONTROLLER://kafka:9093":                    "",
+		"HOST://127.0.0.1:19092":                     "127.0.0.1:19092",
+		"HOST://:19092":                              "localhost:19092",
+		"DOCKER://kafka:29092, host://kafka:9092":    "kafka:9092",
+	} {
+		node := &local.Node{Address: "127.0.0.1:9092", Properties: map[string]string{
+			"listeners": "CONTROLLER://:9093,HOST://:9092,DOCKER://:29092", "controller.listener.names": "CONTROLLER",
+			"advertised.listeners": advertised,
+		}}
+		if got := otherAdvertised(node); got != want {
+			t.Errorf("%s: %q, want %q", advertised, got, want)
+		}
+	}
+}
