@@ -224,7 +224,7 @@ func (b *Broker) start(ctx context.Context, s *settings.Broker) error {
 // and starts accepting connections.
 func (b *Broker) listen(ctx context.Context, s *settings.Broker) error {
 	b.server = server.New(server.Config{
-		Table: b.table, Settings: b.settings, Logger: b.logger,
+		Table: b.table, Settings: b.settings, Logger: b.logger, Events: b.events,
 		Quotas: server.NewQuotas(b.image, b.settings), Gate: &b.clientGate, HasHistory: b.fetches.history != nil,
 		Served: b.metrics.request, Silent: b.forgetFetcher, Ended: b.shares.EndConnection,
 	})

@@ -52,7 +52,9 @@ var layers = map[string][]string{
 		"protocol", "broker/logread", "broker/internal/search", "broker/internal/fetching", "broker/fault", "broker/console",
 		"broker/brokertest", "conformance/wire", "conformance/sharegroup",
 	},
-	"broker/proxy":          {"protocol", "broker/fault", "broker/internal/commits", "broker/proxy", "conformance/wire"},
+	"broker/proxy": {
+		"protocol", "broker/fault", "broker/internal/commits", "broker/internal/connfail", "broker/proxy", "conformance/wire",
+	},
 	"broker/brokertest/sim": {"protocol", "log", "replication", "broker", "conformance/verify", "conformance/sharegroup"}, // tests only
 	"cmd":                   {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd"},
 	"examples":              {"broker"},
@@ -89,11 +91,12 @@ var layers = map[string][]string{
 	"broker/internal/deadletter": {"protocol/record", "log"},
 
 	// The parts of a broker. None imports package broker, or a part that is listed after it.
+	"broker/internal/connfail": {"protocol"},
 	"broker/internal/kafkaerr": {"protocol"},
 	"broker/internal/testutil": {"protocol"},
 	"broker/internal/settings": slices.Concat(belowParts, []string{"replication", "broker/quota", "broker/share", "broker/group/consumer"}),
 	"broker/internal/access":   slices.Concat(belowParts, []string{"broker/internal/settings"}),
-	"broker/internal/server":   slices.Concat(belowParts, []string{"broker/internal/settings", "broker/quota"}),
+	"broker/internal/server":   slices.Concat(belowParts, []string{"broker/internal/settings", "broker/internal/connfail", "broker/quota"}),
 	"broker/internal/membership": slices.Concat(belowParts, []string{
 		"replication", "broker/internal/certproof", "broker/internal/settings", "broker/internal/access", "broker/internal/server",
 	}),

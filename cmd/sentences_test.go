@@ -15,7 +15,7 @@ import (
 var readers = map[string]string{
 	"broker/auth/stores.go":                     "crypto/x509 and pkcs12",
 	"broker/console/send.go":                    "franz-go",
-	"broker/internal/server/tls.go":             "crypto/tls has no type for the alerts of the other side",
+	"broker/internal/connfail/tls.go":           "crypto/tls has no type for the alerts of the other side",
 	"broker/registry/schema/protobuf/source.go": "bufbuild/protocompile",
 	"cmd/oncelog/internal/cli/exit.go":          "cobra",
 	"cmd/oncelog/internal/cli/topics.go":        "franz-go repeats the message of a broker",

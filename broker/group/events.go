@@ -105,6 +105,22 @@ func (g *group) refusal(err *kerr.Error, memberID string, generation int32) erro
 	return err
 }
 
+// joinRefusal adds the rejected values to the error of a JoinGroup, whose response has no field for them.
+func (c *Coordinator) joinRefusal(req *kmsg.JoinGroupRequest, err error) error {
+	switch err {
+	case kerr.InvalidSessionTimeout:
+		return fmt.Errorf("the session timeout is %d ms, but must be %d to %d ms: %w",
+			req.SessionTimeoutMillis, c.config.SessionTimeoutMin.Milliseconds(), c.config.SessionTimeoutMax.Milliseconds(), err)
+	case kerr.InconsistentGroupProtocol:
+		var names []string
+		for _, p := range req.Protocols {
+			names = append(names, p.Name)
+		}
+		return fmt.Errorf("group %s accepts none of the client's %s protocols %v: %w", req.Group, req.ProtocolType, names, err)
+	}
+	return err
+}
+
 // emitRefusal emits an event for a group request that was rejected with err. It skips nil and the errors of a normal
 // rejoin (MemberIDRequired, and RebalanceInProgress unless it fails an OffsetCommit). within is the transactional
 // commit, or nil.

@@ -27,7 +27,7 @@ func (c *Coordinator) JoinGroup(ctx context.Context, client ClientInfo, req *kms
 		}
 		result = joinRefused("", c.clientError(err))
 	}
-	c.emitRefusal(ctx, req.Group, req.MemberID, -1, nil, kerr.ErrorForCode(result.ErrorCode))
+	c.emitRefusal(ctx, req.Group, req.MemberID, -1, nil, c.joinRefusal(req, kerr.ErrorForCode(result.ErrorCode)))
 	result.Version = resp.Version
 	*resp = result
 	return nil

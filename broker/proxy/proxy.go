@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/freeport"
 	"github.com/oncelog/oncelog/protocol/pages"
 	"github.com/oncelog/oncelog/protocol/sleep"
@@ -45,6 +47,11 @@ type Config struct {
 	// Login, if not nil, is the mechanism with which the proxy logs in on its own connections to brokers, which it needs
 	// for some faults. Clients log in themselves, and their tokens pass through.
 	Login sasl.Mechanism
+
+	// TLS, if not nil, makes the proxy accept only TLS from clients.
+	TLS *tls.Config
+	// Events, if not nil, receives an event for each client that fails because of TLS, and so never reaches a broker.
+	Events *event.Ring
 
 	// Listener and Dial open network connections; nil means plain TCP. If they use TLS, the proxy terminates it on that side.
 	Listener func(network, address string) (net.Listener, error)
@@ -228,7 +235,7 @@ func (p *Proxy) serve(c net.Conn, id int32) {
 		}
 		return
 	}
-	p.runSession(newSession(p, c, up, id))
+	p.serveClient(c, up, id)
 }
 
 // Relay applies the fault rules to the rest of a client's connection to the broker node. It forwards the requests of

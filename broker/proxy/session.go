@@ -42,6 +42,7 @@ type session struct {
 	next             chan struct{} // they were read
 	lastRule         string        // the id of the newest rule that has hit a request
 	relayed          bool          // the client has dialed the broker's own address; see Proxy.Relay
+	began            bool          // the client has sent a request
 	own              bool          // the client is one of oncelog's commands that control a test
 }
 
@@ -122,6 +123,7 @@ func (s *session) forwardRequests(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		s.began = true
 		request, body, err := protocol.ParseRequest(head)
 		switch {
 		case err != nil && request.Key == keyApiVersions && request.Version > 0:

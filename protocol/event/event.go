@@ -38,7 +38,9 @@ const (
 	// Refused: a batch, a topic, or a request about a transaction or group was rejected: Code, Reason, and the names from
 	// the request. RealCode is the actual error if the client is too old to know it and received Code instead. Principal,
 	// Operation and Resource describe a missing permission; State is "deny" if an ACL forbids the operation. Offset is set
-	// for a batch that is stored despite the error.
+	// for a batch that is stored despite the error. If the client cannot use its connection at all, Action is the reason ("wrong-protocol",
+	// "untrusted-broker", "tls-handshake", "login", "version", "too-large" or "too-many"), and State is the listener's security
+	// protocol. Code is then -1 if the connection was closed without a response.
 	Refused
 	// Transaction: the state of a transactional id changed: TransactionalID, producer, From, State, Reason, LeaderEpoch
 	// (of its coordinator), and Topic and Partition if a partition was added. Offset is the offset of its record in

@@ -1,7 +1,5 @@
 package explain
 
-import "github.com/twmb/franz-go/pkg/kerr"
-
 // A Cause is a short reason why something went wrong. Programs compare causes, so their texts must not change. There
 // are two tables: verdicts has the causes that follow from the error code alone, and meanings has those that are found
 // in the history.
@@ -74,17 +72,18 @@ const ifRetried = "check whether the application sent both. If it did not, " + n
 // noID is the advice for a retry that the broker cannot recognize.
 const noID = "turn on idempotence (enable.idempotence=true, and acks=all): each batch then has a producer id and a sequence number, and the broker recognizes a copy"
 
-// A meaning holds the advice for a cause and, if the cause is not self-explanatory, an explanation.
-type meaning struct{ do, means string }
+// A meaning holds the advice for a cause and, if the cause is not self-explanatory, an explanation. text, if set, is printed
+// in place of the cause of a rejection.
+type meaning struct{ do, means, text string }
 
 // meanings has the advice for the causes above. MissingPermission has no entry, because its advice depends on the permission.
 var meanings = map[Cause]meaning{
 	NewerInstance: {
-		do:    "close this producer: its transactional id belongs to the newer instance. If both must run, give each its own transactional id",
+		do:    "close this producer, if it still runs: the newer instance has its id. If both must run, give each its own transactional.id",
 		means: "A newer instance has started with the same transactional id, so the broker no longer accepts writes from the older one.",
 	},
 	TimedOut: {
-		do: "commit sooner, or raise transaction.timeout.ms. Abort the transaction and repeat it. " +
+		do: "if the producer still runs, commit sooner or raise transaction.timeout.ms. Abort the transaction and repeat it. " +
 			"After a fatal error, which Java and librdkafka can report here, create a new producer first",
 		means: "The transaction was open for longer than its timeout, so the coordinator aborted it and fenced the producer.",
 	},
@@ -98,7 +97,10 @@ var meanings = map[Cause]meaning{
 	},
 	ExpiredID: {do: "create a new producer, unless an abort lets yours recover, as with librdkafka. " +
 		"If the id is often unused for so long, raise transactional.id.expiration.ms"},
-	UnknownMapping: {do: "create a new producer: it must use the producer id that InitProducerId returns"},
+	UnknownMapping: {
+		text: "the transactional id does not have this producer id",
+		do:   "create a new producer. If this one was idle for longer than transactional.id.expiration.ms of the broker, raise that",
+	},
 	NotAdded: {
 		do:    "abort the transaction, and add the partition to the next one before writing to it. If the request was only late, do nothing",
 		means: "The record belongs to no open transaction.",
@@ -117,11 +119,13 @@ var meanings = map[Cause]meaning{
 	},
 
 	MissingBatch: {
-		do:    "send the missing batch first. Idempotent clients do this automatically until delivery.timeout.ms; after that, its records are lost and the producer must start a new epoch",
+		do: "if the missing batch can be retried, idempotent clients send both again until delivery.timeout.ms. " +
+			"Otherwise correct its error, and send again the records that the client reports as failed",
 		means: "A batch before it is missing. To keep the order, the broker does not store this one.",
 	},
 	RepeatedLate: {
-		do:    "a batch with these sequence numbers is already stored. A broker recognizes only the newest five batches of a producer, so keep max.in.flight.requests.per.connection at 5 or less",
+		do: "do not send it again: a batch with these sequence numbers is stored. " +
+			"If max.in.flight.requests.per.connection is above 5, lower it: a broker recognizes only the newest five batches",
 		means: "A batch with these sequence numbers is stored, but too many others followed for the broker to recognize a retry.",
 	},
 	Overtaken: {
@@ -134,29 +138,35 @@ var meanings = map[Cause]meaning{
 	},
 	ReusedID: {
 		do: "send the records again. If the producer has outlived the broker's data, restart it. " +
-			"Otherwise its library reuses sequence numbers after an error, as KafkaJS does: wait for each send before the next",
+			"If its library reuses sequence numbers after an error, as KafkaJS does, wait for each send before the next",
 		means: "Other records were written with the same producer id and sequence numbers.",
 	},
 	Overlaps: {do: "resend batches unchanged: the broker cannot recognize records that are split into other batches"},
 	UnknownProducer: {
-		do:    "start a new epoch at sequence 0, as clients do automatically. The partition has forgotten this producer: its records were deleted, or producer.id.expiration.ms has passed",
-		means: "The partition no longer knows this producer.",
+		text: "the partition has no earlier batch of this producer",
+		do: "start a new epoch at sequence 0, as most clients do automatically. " +
+			"If the producer was idle for longer than producer.id.expiration.ms of the broker, raise that",
+		means: "The partition has no earlier batch of this producer: it has forgotten them, or none has arrived.",
 	},
 	OlderEpoch: {
 		do:    "nothing, if the request was only late: the producer already uses a newer epoch. Otherwise create a new producer",
 		means: "A producer with the same id has already written with a newer epoch.",
 	},
-	NoAnswer: {do: "the client must send the request again. " + ifRetries},
+	NoAnswer: {text: "the broker could not finish the request in time", do: "the client must send the request again. " + ifRetries},
 	StoredAnyway: {
-		do:    "let the client retry: a new leader may not have the batch. Without idempotence, a retry can be stored twice",
+		do: "let the client retry: a new leader may not have the batch. Without idempotence, a retry can be stored twice. " +
+			"If fewer replicas than min.insync.replicas run, restart the others. If they are only slow, raise request.timeout.ms",
 		means: "The leader has stored the batch, but not enough replicas confirmed it in time.",
 	},
-	Closed: {do: "read the reason: the request broke the protocol, or this broker does not support it"},
+	Closed: {do: "check that the client has connected again. If this repeats, correct what the reason names"},
 	Injected: {
 		do:    "check how the client handled this injected error. oncelog fault list shows the rules, oncelog fault remove deletes one",
 		means: "The error was made by the fault rule, not by the broker.",
 	},
-	CoordinatorsOwn: {do: "use another topic: only the broker's coordinators write to this one and delete from it"},
+	CoordinatorsOwn: {
+		text: "the topic is internal",
+		do:   "use another topic: only the broker's coordinators write to this one and delete from it",
+	},
 	NotYetCreated: {
 		do:    "nothing, if the client asked again, as most do. Otherwise create the topic before the program starts",
 		means: "The topic did not exist yet. It has been created since.",
@@ -194,42 +204,6 @@ var meanings = map[Cause]meaning{
 	NoDeadLetter:   {do: repairLetters},
 	LeaderReplaced: {do: "use acks=all, the default since Kafka 3.0: the broker then answers only when the in-sync replicas have the records"},
 	NeverArrived:   {do: "let the client retry (acks=all, retries, delivery.timeout.ms), and handle the error that it reports. With acks=0 a client does not notice the loss"},
-}
-
-// A verdict is the cause and the advice for an error code, regardless of any history.
-type verdict struct {
-	cause Cause
-	do    string
-}
-
-var verdicts = map[*kerr.Error]verdict{
-	kerr.MessageTooLarge:         {"batch too large", "send smaller records or smaller batches (batch.size). Or raise max.message.bytes of the topic, and max.request.size of the producer"},
-	kerr.RecordListTooLarge:      {"batch larger than a segment", "send smaller batches, or raise segment.bytes of the topic"},
-	kerr.CorruptMessage:          {"corrupt batch", "find out what changes bytes between the client and the broker: a proxy, bad memory, or a client that builds batches itself"},
-	kerr.InvalidTimestamp:        {"timestamp out of bounds", "correct the client's clock, or the timestamp of the record. Or raise message.timestamp.before.max.ms and message.timestamp.after.max.ms of the topic"},
-	kerr.InvalidRecord:           {"a record that the topic does not take", "give each record a key if the topic is compacted. Otherwise the client builds invalid batches"},
-	kerr.NotEnoughReplicas:       {"too few replicas in sync", "restart the missing brokers: until then, no retry can succeed. With a lower min.insync.replicas, one more failure can lose records"},
-	kerr.NotLeaderForPartition:   {"another broker leads", findsLeader},
-	kerr.FencedLeaderEpoch:       {"the client knows an older leader", findsLeader},
-	kerr.UnknownTopicOrPartition: {"no such topic or partition", "check the name, or create the topic: oncelog topic create NAME"},
-	kerr.UnknownTopicID:          {"the topic was deleted, or made again", "restart the client, unless it finds the new topic by itself"},
-	kerr.InvalidRequiredAcks:     {"acks that mean nothing", "set acks to all, 1 or 0"},
-	kerr.KafkaStorageError:       {"the disk failed", "check the broker's log and its disk"},
-	kerr.OffsetOutOfRange:        {"nothing is stored at that offset", "check auto.offset.reset: the consumer continues at the oldest or the newest record. It never sees unread records that retention has deleted"},
-	kerr.UnknownMemberID:         {"no member of the group any more", "join the group again, as clients do automatically. Another member reads the records since the last commit again. Poll more often, or raise max.poll.interval.ms and session.timeout.ms"},
-	kerr.IllegalGeneration:       {"a member of an older generation", "join the group again, as clients do automatically. Another member reads the records since the last commit again"},
-	kerr.FencedInstanceID:        {"another member has its group.instance.id", "give each consumer its own group.instance.id, or stop the older one"},
-	kerr.FencedMemberEpoch:       {"an older member epoch", "nothing, if it happens once: the client gives up its partitions and joins again. If it repeats, two consumers use the same member id: let each make its own"},
-	kerr.StaleMemberEpoch:        {"a commit with an older member epoch", "commit again with the newest epoch, as clients do automatically, if this member still has the partition. Otherwise another member reads the records since the last commit again"},
-	kerr.UnreleasedInstanceID:    {"another member still has its group.instance.id", "stop the older consumer, or wait until its session ends (group.consumer.session.timeout.ms). If both must run, give each its own group.instance.id"},
-	kerr.RebalanceInProgress:     {"the group rebalances", "join the group again, then commit if this member still has the partition. Otherwise another member reads its records again"},
-	kerr.UnsupportedVersion:      {"a version that is not served", "use a newer client; docs/reference/apis.md lists the supported versions"},
-	kerr.ThrottlingQuotaExceeded: {"too many changes of topics in a short time", "wait and retry, as most clients do. To allow more, raise controller_mutation_rate of the client's quota"},
-	kerr.InvalidRecordState:      {"the worker no longer has the record", workFaster},
-	kerr.ShareSessionNotFound:    {"the share session has ended", "begin another session, as clients do automatically"},
-	kerr.InvalidSessionTimeout:   {"session timeout out of bounds", "set session.timeout.ms between group.min.session.timeout.ms and group.max.session.timeout.ms of the broker"},
-
-	kerr.TransactionalIDAuthorizationFailed: {"transactional records without a transactional id", "send the transactional.id in the request"},
 }
 
 // Do returns the advice for a cause that was found in the history, or "" if there is none.

@@ -3,6 +3,7 @@
 // For oncelog why, Problems and Summarize (report.go) apply rules to the types of package history:
 //
 //	causes.go          has a row for each cause: its text and its advice
+//	verdicts.go        has a row for each error code; warnings.go selects the events that oncelog dev logs
 //	refusal_causes.go  finds the cause of a rejected request; transactional_causes.go that of one in a transaction, and of a fence
 //	sent_problems.go   finds records that consumers were sent again or have skipped; sent_causes.go the reasons
 //	losses.go          finds records that a new leader does not have; majority.go partitions that cannot take records

@@ -62,7 +62,7 @@ func (n *narrator) refusal(e *history.Event) {
 	if why := meanings[x.Cause].means; why != "" {
 		n.addf("%s", why)
 	} else if x.Refused.Reason == "" {
-		n.addf("The cause: %s.", x.Cause)
+		n.addf("The cause: %s.", x.causeText())
 	}
 	n.advise(x.Do)
 }

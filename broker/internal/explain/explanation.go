@@ -112,7 +112,7 @@ func (x *Explanation) Write(w io.Writer) error {
 func (x *Explanation) text() string {
 	var b strings.Builder
 	fmt.Fprintln(&b, protocol.Printable(x.title()))
-	writeLines(&b, "cause", string(x.Cause))
+	writeLines(&b, "cause", x.causeText())
 	var because []string
 	if x.Range != nil {
 		because = append(because, x.Range.Text)
@@ -124,6 +124,14 @@ func (x *Explanation) text() string {
 	writeLines(&b, "records", x.Records)
 	writeLines(&b, "do", x.Do)
 	return b.String()
+}
+
+// causeText returns the cause in words for people, which may be more specific than x.Cause.
+func (x *Explanation) causeText() string {
+	if x.Refused == nil {
+		return string(x.Cause)
+	}
+	return rejectionText(x.Refused, x.Cause)
 }
 
 // writeLines writes indented lines to b, the first with name as its label. It skips empty lines.

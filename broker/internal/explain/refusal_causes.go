@@ -53,8 +53,8 @@ func (p *past) findCause() (cause Cause, do string) {
 		if !e.Detailed {
 			return Closed, ""
 		}
-		if e.API == int16(kmsg.Produce) {
-			code = kerr.CorruptMessage // as in Kafka, records that cannot be read have no code of their own
+		if e.API == int16(kmsg.Produce) && e.Topic != "" { // as in Kafka, records that cannot be read have no code of their own
+			return verdicts[kerr.CorruptMessage].cause, verdicts[kerr.CorruptMessage].do
 		}
 	}
 	if e.TransactionalID != "" {
@@ -65,16 +65,19 @@ func (p *past) findCause() (cause Cause, do string) {
 	}
 	if code == kerr.InvalidProducerEpoch {
 		p.newerEpoch()
+		if e.TransactionalID != "" { // the events do not show what has ended the epoch
+			return OlderEpoch, newProducer
+		}
 		return OlderEpoch, ""
 	}
-	if v, ok := verdicts[code]; ok {
+	if v := verdictOf(e.Event.Event); v.do != "" {
 		return v.cause, v.do
 	}
 	if code.Retriable {
 		p.downBrokers()
 		return Cause(code.Description), NoAnswer.Do()
 	}
-	return Cause(code.Description), "correct what the reason names, and send the request again"
+	return Cause(code.Description), "if the program does not expect this error, remove its cause before you send the request again"
 }
 
 // pendingOffsets marks the newest offset in the topic of p.e of each transaction that was not complete.

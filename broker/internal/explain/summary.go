@@ -42,7 +42,7 @@ func summarize(ctx context.Context, client *kgo.Client, topic string, a *Audit, 
 	slices.SortStableFunc(found, func(x, y Explanation) int { return x.severity() - y.severity() })
 	entries := map[string]int{}
 	for _, x := range found {
-		key := fmt.Sprintln(x.severity(), x.Problem, x.Cause)
+		key := fmt.Sprintln(x.severity(), x.Problem, x.Cause, x.causeText())
 		switch {
 		case x.Stopped != nil:
 			key = x.title()

@@ -49,7 +49,8 @@ type conn struct {
 	head     []byte        // bytes that arrived while idle and that reader has not consumed
 	info     *protocol.Conn
 	endpoint *Endpoint
-	login    *login // nil if the listener has no SASL
+	login    *login  // nil if the listener has no SASL
+	clientID *string // of the newest request that was decoded
 
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
@@ -100,6 +101,10 @@ func (c *conn) dropUnread() {
 // admit is called for each request before it is decoded. It blocks while another client has exclusive access, and
 // returns an error if the connection's login state does not allow the request.
 func (c *conn) admit(r *protocol.Request) error {
+	c.clientID = r.ClientID
+	if c.login == nil && r.Key == kmsg.SASLHandshake.Int16() {
+		c.reportUnexpectedLogin(r)
+	}
 	if err := c.server.cfg.Gate.await(c.ctx, r); err != nil || c.login == nil {
 		return err
 	}
@@ -170,6 +175,7 @@ func (c *conn) handleRequest(frame []byte) error {
 	began, key := time.Now(), binary.BigEndian.Uint16(frame)
 	c.beginRequest(began, len(frame))
 	c.key = kmsg.Key(key)
+	header := [headerSize]byte(frame) // serve releases the frame
 	dst := c.server.buffers.Take(ReplySize)
 	reply, err := c.serve(frame, dst)
 	if err != nil && c.login != nil && c.login.failed != nil {
@@ -177,7 +183,7 @@ func (c *conn) handleRequest(frame []byte) error {
 		return c.login.failed
 	}
 	if err != nil {
-		return fmt.Errorf("request: %w", err)
+		return c.explainRequest(header, err)
 	}
 	c.server.cfg.Served(key, time.Since(began))
 	if refused := c.account.Err(); refused != nil { // some responses have no field for an error message

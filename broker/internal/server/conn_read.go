@@ -2,7 +2,6 @@ package server
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oncelog/oncelog/broker/internal/connfail"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -41,10 +41,12 @@ func (c *conn) nextRequest() ([]byte, error) {
 	}
 	limit := c.maxFrame()
 	size := int32(binary.BigEndian.Uint32(prefix))
-	if c.largest == 0 && bytes.HasPrefix(prefix, tlsHandshake) {
-		return nil, &loginError{
-			mechanism: "TLS", cause: fmt.Errorf("the client uses TLS, but the security protocol of this listener is %s", c.info.Protocol),
+	if c.largest == 0 { // without an earlier request, a large size is the start of another protocol
+		if err := connfail.UnexpectedTLS(prefix, c.info.Protocol); err != nil {
+			return nil, err
 		}
+	} else if size > limits.RequestMaxBytes {
+		return nil, c.tooLarge(size, limits.RequestMaxBytes)
 	}
 	var buf []byte
 	c.due = end

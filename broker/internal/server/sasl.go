@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/broker/internal/connfail"
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/sleep"
@@ -22,27 +23,17 @@ import (
 type login struct {
 	endpoint  *Endpoint
 	conn      *protocol.Conn
-	mechanism string        // the mechanism of the newest SaslHandshake
-	first     string        // the mechanism of the first login
-	versions  bool          // the client has sent ApiVersions, which it may do once before it logs in
-	exchange  auth.Exchange // nil unless the broker expects a token
-	bare      bool          // tokens come without a header, as after SaslHandshake v0
-	done      bool          // the client is logged in, and its requests are served
-	failed    *loginError   // if set, the connection is closed after the next response
-	again     time.Time     // when the last reauthentication started
-	expires   time.Time     // when the session ends; zero for never
+	mechanism string            // the mechanism of the newest SaslHandshake
+	first     string            // the mechanism of the first login
+	versions  bool              // the client has sent ApiVersions, which it may do once before it logs in
+	exchange  auth.Exchange     // nil unless the broker expects a token
+	bare      bool              // tokens come without a header, as after SaslHandshake v0
+	done      bool              // the client is logged in, and its requests are served
+	failed    *connfail.Error   // if set, the connection is closed after the next response
+	request   *protocol.Request // the newest request of the login
+	again     time.Time         // when the last reauthentication started
+	expires   time.Time         // when the session ends; zero for never
 }
-
-// A loginError is the cause of a failed login, for the log.
-type loginError struct {
-	mechanism, user string
-	cause           error
-}
-
-func (e *loginError) Error() string { return e.cause.Error() }
-
-// Unwrap returns the cause and protocol.ErrClose, which closes the connection.
-func (e *loginError) Unwrap() []error { return []error{e.cause, protocol.ErrClose} }
 
 type loginKey struct{}
 
@@ -73,6 +64,9 @@ const minReauthentication = time.Second
 func (l *login) admit(r *protocol.Request) error {
 	const handshake, versions, authenticate = 17, 18, 36
 	now := time.Now()
+	if !l.done || r.Key == handshake {
+		l.request = new(*r)
+	}
 	switch {
 	case l.done && r.Key == handshake && !l.expires.IsZero() && now.Sub(l.again) >= minReauthentication:
 		l.done, l.again = false, now
@@ -83,24 +77,27 @@ func (l *login) admit(r *protocol.Request) error {
 		return nil
 	case l.exchange != nil && r.Key != authenticate:
 		err := kafkaerr.New(kerr.IllegalSaslState, "Unexpected Kafka request of type %s during SASL authentication.", kmsg.NameForKey(r.Key))
-		l.fail(err)
+		l.fail(kerr.IllegalSaslState, err)
 		return err
 	case l.exchange == nil && r.Key == versions && l.versions:
-		return &loginError{cause: errors.New("the client sent ApiVersions again instead of SaslHandshake")}
+		return l.skipped(errors.New("the client sent ApiVersions again instead of SaslHandshake"))
 	case l.exchange == nil && r.Key != handshake && r.Key != versions:
-		return &loginError{
-			cause: fmt.Errorf("the client sent %s without logging in; does it have security.protocol=%s?",
-				kmsg.NameForKey(r.Key), l.endpoint.Protocol),
-		}
+		return l.skipped(fmt.Errorf("the client sent %s without logging in; does it have security.protocol=%s?",
+			kmsg.NameForKey(r.Key), l.endpoint.Protocol))
 	}
 	return nil
 }
 
+// skipped returns the failure of a client that does not log in.
+func (l *login) skipped(cause error) error {
+	return &connfail.Error{Kind: connfail.WrongProtocol, Request: l.request, Cause: cause}
+}
+
 // fail marks the login as failed, which closes the connection after the next response. err is logged as the reason.
-func (l *login) fail(err error) {
-	l.failed = &loginError{mechanism: l.mechanism, cause: err}
+func (l *login) fail(code *kerr.Error, err error) {
+	l.failed = &connfail.Error{Kind: connfail.Login, Mechanism: l.mechanism, Code: code, Request: l.request, Cause: err}
 	if l.exchange != nil {
-		l.failed.user = protocol.Shorten(l.exchange.User(), kafkaerr.MaxShownName)
+		l.failed.User = protocol.Shorten(l.exchange.User(), kafkaerr.MaxShownName)
 	}
 }
 
@@ -112,7 +109,7 @@ func (l *login) Begin(mechanism string, version int16) error {
 	if !ok {
 		l.mechanism = protocol.Shorten(mechanism, kafkaerr.MaxShownName)
 		err := kafkaerr.New(kerr.UnsupportedSaslMechanism, "Unsupported SASL mechanism %s", l.mechanism)
-		l.fail(err)
+		l.fail(kerr.UnsupportedSaslMechanism, err)
 		return err
 	}
 	l.mechanism = mechanism
@@ -147,7 +144,7 @@ func (l *login) Step(ctx context.Context, token []byte) (response []byte, lifeti
 	if errors.As(err, &refusal) {
 		message = refusal.Text
 	}
-	l.fail(err)
+	l.fail(kerr.SaslAuthenticationFailed, err)
 	return nil, 0, kafkaerr.New(kerr.SaslAuthenticationFailed, "%s", message)
 }
 

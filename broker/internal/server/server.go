@@ -13,10 +13,12 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/oncelog/oncelog/broker/internal/connfail"
 	"github.com/oncelog/oncelog/broker/internal/hostport"
 	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/budget"
+	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
@@ -25,6 +27,7 @@ type Config struct {
 	Table      *protocol.Table         // the handlers
 	Settings   func() *settings.Broker // returns the settings that are in effect
 	Logger     *slog.Logger
+	Events     event.Sink
 	Gate       *Gate
 	Quotas     *quotas // nil if nothing is limited
 	HasHistory bool    // the broker records what fetches are sent
@@ -132,8 +135,7 @@ func (s *Server) acceptConn(c net.Conn, e *Endpoint) {
 		Free: s.buffers.Put,
 	}
 	if rest := s.cfg.Quotas.connection(ip); rest > 0 {
-		s.LogLimited(slog.LevelWarn, "connection refused", "listener", e.Name, "peer", c.RemoteAddr().String(),
-			"error", "the address is over its connection_creation_rate")
+		s.report(info, &connfail.Error{Kind: connfail.TooMany, Cause: errors.New("the address is over its connection_creation_rate")})
 		s.wg.Go(func() { // delay the close, to slow down a client that connects too often
 			sleep.For(s.ctx, rest)
 			_ = c.Close() // no data was sent on it
@@ -142,7 +144,7 @@ func (s *Server) acceptConn(c net.Conn, e *Endpoint) {
 	}
 	k := newConn(s, c, info, e)
 	if err := s.countConn(k, ip); err != nil {
-		s.LogLimited(slog.LevelWarn, "connection refused", "listener", e.Name, "peer", c.RemoteAddr().String(), "error", err)
+		s.report(info, &connfail.Error{Kind: connfail.TooMany, Cause: err})
 		k.cancel(err)
 		_ = c.Close() // no data was sent on it
 		return
@@ -156,30 +158,16 @@ func (s *Server) acceptConn(c net.Conn, e *Endpoint) {
 			_ = half.CloseWrite() // otherwise unread bytes may cause a TCP reset
 		}
 		_ = k.net.Close() // run has already returned the relevant error
-		s.logEnd(k, err)
+		s.report(info, err)
 	})
-}
-
-// logEnd logs the error that ended a connection, unless the end was ordinary.
-func (s *Server) logEnd(k *conn, err error) {
-	peer := []any{"listener", k.info.Listener, "peer", k.info.Remote.String()}
-	var login *loginError
-	switch {
-	case errors.Is(err, errPanic):
-		s.cfg.Logger.Error("a bug ended a connection; please report it", append(peer, "error", err)...)
-	case err == nil || s.closing.Load():
-	case errors.As(err, &login):
-		s.LogLimited(slog.LevelWarn, "login failed", append(peer, "mechanism", login.mechanism, "user", login.user, "error", login)...)
-	default:
-		s.LogLimited(slog.LevelInfo, "connection closed", append(peer, "client_software", k.info.Software().Name, "error", err)...)
-	}
 }
 
 // linesPerSecond limits the log lines that hostile clients can cause.
 const linesPerSecond = 10
 
 // LogLimited logs a message that a client caused, unless linesPerSecond such messages have been logged in the current second.
-func (s *Server) LogLimited(level slog.Level, message string, attributes ...any) {
+// It returns the number of its calls in that second.
+func (s *Server) LogLimited(level slog.Level, message string, attributes ...any) int {
 	s.mu.Lock()
 	if now := time.Now(); now.Sub(s.second) >= time.Second {
 		s.second, s.lines = now, 0
@@ -193,6 +181,7 @@ func (s *Server) LogLimited(level slog.Level, message string, attributes ...any)
 	case lines == linesPerSecond:
 		s.cfg.Logger.Log(s.ctx, level, message+"; more such messages in this second are not logged", attributes...)
 	}
+	return lines
 }
 
 // countConn registers the connection k from ip, or returns an error if max.connections or the limit for that address is reached.

@@ -60,7 +60,7 @@ var hazards = []hazard{
 	{name: "failed send", play: (*scene).commitWithoutSend, harm: torn, clients: allThree, immune: []string{confluent, java},
 		says: "committed the transaction without it", advice: "abort if one has failed", causes: tooLarge},
 	{name: "shared id", play: (*scene).shareID, harm: noProgress, clients: allThree,
-		says: fenced, advice: "its own transactional id"},
+		says: fenced, advice: "its own transactional.id"},
 	{name: "slow work", play: (*scene).outlastTimeout, harm: noProgress, clients: allThree,
 		says: `(?m)(^|  )timeout$`, advice: "raise transaction.timeout.ms"},
 	{name: "expired id", play: (*scene).expireID, harm: noProgress, clients: allThree, immune: []string{confluent},

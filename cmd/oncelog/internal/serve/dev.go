@@ -55,7 +55,7 @@ const foundingWait = "oncelog.founding.wait.ms"
 
 // DevCommand returns the command "oncelog dev".
 func DevCommand(a *cli.App) *cobra.Command {
-	var f devFlags
+	f := devFlags{brokerFlags: brokerFlags{troubles: true}}
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a development broker that needs no configuration",

@@ -68,8 +68,9 @@ func runProcesses(
 		}
 	}
 	var writing sync.Mutex
+	troubles := newTroubleLog(s.logger)
 	brokers, err := newProcesses(a, f, func(id int32) io.Writer {
-		return &prefixed{prefix: fmt.Sprintf("[%d] ", id), mu: &writing, out: a.Err}
+		return &prefixed{prefix: fmt.Sprintf("[%d] ", id), mu: &writing, out: a.Err, troubles: troubles}
 	})
 	if err != nil {
 		return err
@@ -80,6 +81,9 @@ func runProcesses(
 		Fixtures: local.FixtureNames(f.fixtures),
 	}
 	brokers.Events = s.cluster.Events
+	// The brokers' events reach this process only once the page is used, so each broker looks for troubles itself.
+	brokers.Args = append(brokers.Args, "--"+troublesFlag)
+	defer troubles.follow(s.cluster.Events)() // for those of the proxy
 	defer func() { err = errors.Join(err, s.close(), brokers.Close()) }()
 	if err := s.listenForProcesses(f, brokers, properties); err != nil {
 		return err
@@ -226,6 +230,8 @@ type prefixed struct {
 	mu     *sync.Mutex // guards out
 	out    io.Writer
 	part   []byte
+
+	troubles *troubleLog // takes the lines about clients, which several brokers may log
 }
 
 func (p *prefixed) Write(b []byte) (int, error) {
@@ -236,7 +242,9 @@ func (p *prefixed) Write(b []byte) (int, error) {
 	}
 	var lines []byte
 	for line := range bytes.Lines(p.part[:end]) {
-		lines = append(append(lines, p.prefix...), line...)
+		if !p.troubles.addLine(line) {
+			lines = append(append(lines, p.prefix...), line...)
+		}
 	}
 	p.part = append(p.part[:0], p.part[end:]...)
 	p.mu.Lock()

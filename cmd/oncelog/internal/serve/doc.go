@@ -16,6 +16,7 @@
 //	local_brokers.go       opens, serves and closes the brokers of serve and dev
 //	start_errors.go        explains why a broker or a listener did not start
 //	banner.go              prints their addresses
+//	troubles.go            logs clients of dev that time out or cannot recover
 //	disk.go                decides whether their data is synced
 //	fixtures.go            loads the data that they start from
 //	registry.go            serves their schema registry

@@ -69,6 +69,9 @@ func runBrokers(
 	s := &localBrokers{app: a, began: time.Now(), cluster: c, logger: newLogger(a, f.verbose), warnings: f.inherited.warnings()}
 	s.pages.Set(f.clusterPage...)
 	err := s.open(ctx, f, r, withConsole)
+	if f.troubles && c.Events != nil {
+		defer newTroubleLog(s.logger).follow(c.Events)()
+	}
 	if err == nil {
 		err = ready(s, r)
 	}
@@ -139,6 +142,9 @@ func (s *localBrokers) configs(f *brokerFlags) (all []broker.Config, err error) 
 		s.cluster.Events = event.NewRing(kept)
 	}
 	common.Events = s.cluster.Events
+	if f.troubles && common.Events != nil && !f.verbose {
+		common.Logger = slog.New(withoutFailedLogins{s.logger.Handler()})
+	}
 	// the brokers of a cluster may not know each other yet when StartFrom admits clients
 	common.ClientsWait = s.cluster.Loads && len(nodes) == 1
 	for _, n := range nodes {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -36,6 +35,8 @@ type brokerFlags struct {
 
 	inherited    *inherited // replaces the process's KAFKA_* variables; nil without dev --isolated
 	registryFree bool       // the schema registry takes a free port if its default is taken
+
+	troubles bool // log the troubles of clients, if the brokers keep events
 
 	disk diskOptions
 
@@ -164,8 +165,11 @@ A broker serves once a majority of them is there.`,
 	cmd.Flags().Func(clusterPageFlag, "the page of all brokers, as JSON", func(text string) error {
 		return json.Unmarshal([]byte(text), &f.clusterPage)
 	})
-	if err := errors.Join(cmd.Flags().MarkHidden(untilEOF), cmd.Flags().MarkHidden(clusterPageFlag)); err != nil {
-		panic(err) // the flags exist
+	cmd.Flags().BoolVar(&f.troubles, troublesFlag, false, "log the troubles of clients, as dev does")
+	for _, name := range []string{untilEOF, clusterPageFlag, troublesFlag} {
+		if err := cmd.Flags().MarkHidden(name); err != nil {
+			panic(err) // the flags exist
+		}
 	}
 	cmd.Flags().StringVar(&f.httpAddr, "http", "", "address for /metrics, /healthz, /readyz and, with oncelog.events or oncelog.reset.enable, the console, such as :10092; none if empty")
 	f.page.On(cmd, tokenOfPage)

@@ -1,4 +1,4 @@
-package server
+package connfail
 
 import (
 	"crypto/tls"
@@ -6,11 +6,9 @@ import (
 	"crypto/x509/pkix"
 	"testing"
 	"time"
-
-	"github.com/oncelog/oncelog/broker/internal/settings"
 )
 
-// explainHandshake's error for an expired certificate gives its subject and dates, and says whether it is the client's
+// Explain's error for an expired certificate gives its subject and dates, and says whether it is the client's
 // or that of the client's CA.
 func TestExpiredCertificatesAreNamed(t *testing.T) {
 	for want, ca := range map[string]bool{
@@ -21,9 +19,9 @@ func TestExpiredCertificatesAreNamed(t *testing.T) {
 			Subject: pkix.Name{CommonName: "x"}, IsCA: ca, NotBefore: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC),
 			NotAfter: time.Date(2021, 1, 1, 0, 0, 0, 0, time.UTC),
 		}
-		err := explainHandshake(&tls.CertificateVerificationError{
+		err := new(RawConn).Explain(&tls.CertificateVerificationError{
 			Err: x509.CertificateInvalidError{Cert: expired, Reason: x509.Expired},
-		}, settings.SSL)
+		}, "SSL")
 		if err.Error() != want {
 			t.Errorf("got %q, want %q", err, want)
 		}

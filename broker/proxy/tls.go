@@ -1,0 +1,48 @@
+package proxy
+
+import (
+	"crypto/tls"
+	"errors"
+	"net"
+
+	"github.com/oncelog/oncelog/broker/internal/connfail"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// serveClient proxies the accepted connection c to up, the broker id. It reports a mistake with TLS, which the broker cannot see.
+func (p *Proxy) serveClient(c, up net.Conn, id int32) {
+	if p.config.TLS == nil {
+		s := newSession(p, c, up, id)
+		p.runSession(s)
+		unread, _ := s.client.in.Peek(s.client.in.Buffered()) // it cannot fail
+		p.reportTLS(s, connfail.UnexpectedTLS(unread, p.securityProtocol()))
+		return
+	}
+	raw := &connfail.RawConn{Conn: c}
+	secure := tls.Server(raw, p.config.TLS)
+	s := newSession(p, secure, up, id)
+	p.runSession(s)
+	if err := secure.Handshake(); err != nil { // the connection is closed, so this only returns the earlier result
+		p.reportTLS(s, raw.Explain(err, p.securityProtocol()))
+	}
+}
+
+// reportTLS emits an event if err is a *connfail.Error, and the session s has ended before its first request.
+func (p *Proxy) reportTLS(s *session, err error) {
+	var failure *connfail.Error
+	if errors.As(err, &failure) && !s.began {
+		failure.Emit(p.config.Events.Sink(s.node), &protocol.Conn{ID: s.id, Remote: s.client.RemoteAddr(), Protocol: p.securityProtocol()})
+	}
+}
+
+// securityProtocol returns the security.protocol that the proxy's clients need.
+func (p *Proxy) securityProtocol() string {
+	name := "PLAINTEXT"
+	if p.config.TLS != nil {
+		name = "SSL"
+	}
+	if p.config.Login != nil {
+		return "SASL_" + name
+	}
+	return name
+}
