@@ -52,10 +52,12 @@
 //	                            A body is a fixture (package fixture), from which the brokers start anew; ?fixture=shop.jsonl
 //	                            names one that they were started with. ?keep_times=true keeps the times of its records.
 //	                            404 if oncelog.reset.enable is off
+//	POST /api/send              appends the records in the body, which are lines of a fixture, and returns 204 when they
+//	                            are acknowledged. No rule for requests hits them
 //	POST /api/clock             {"by":"1h"} advances the brokers' clock by an hour, and returns {"ahead":"1h0m0s"} when all due
 //	                            work is done; GET returns how far the clock is ahead. 404 if oncelog.reset.enable is off
 //
-// An error response is {"error":"why"}; for faults, demos, resets, the clock and /api/why it is plain text. Without a
+// An error response is {"error":"why"}; for faults, demos, resets, sends, the clock and /api/why it is plain text. Without a
 // token, each request needs a Host that is localhost or an IP address. Requests from pages of other origins are
 // rejected. The page runs under a content security policy that forbids inline scripts, style elements and style
 // attributes; a script may still set element.style.

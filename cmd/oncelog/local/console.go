@@ -54,6 +54,9 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	}
 	config.Registry = c.getSchemas
 	config.Text, config.Deserialize = c.text, c.decode
+	if demos || c.Resets {
+		config.Send = c.sendHandler()
+	}
 	if c.Resets {
 		mux := http.NewServeMux()
 		mux.HandleFunc("POST /api/reset", c.resetHandler())

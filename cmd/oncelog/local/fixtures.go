@@ -103,8 +103,7 @@ func (c *Cluster) resetHandler() http.HandlerFunc {
 			w.WriteHeader(http.StatusNoContent)
 			return
 		}
-		limitReading(w)
-		_, _ = io.CopyN(io.Discard, r.Body, 4*fixture.MaxSize) // many clients read the response only after they have sent the whole body
+		discardBody(w, r)
 		var line *textfile.LineError
 		switch {
 		case errors.As(err, new(wrongFixture)):
@@ -146,6 +145,12 @@ func CollectOften() (restore func()) {
 // limitReading sets a deadline for reading the request body, so that a stalled client does not block other resets.
 func limitReading(w http.ResponseWriter) {
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(ResetTime)) // fails only if there is no connection
+}
+
+// discardBody reads the rest of a failed request, because many clients read the response only after they have sent the whole body.
+func discardBody(w http.ResponseWriter, r *http.Request) {
+	limitReading(w)
+	_, _ = io.CopyN(io.Discard, r.Body, 4*fixture.MaxSize) // the request has failed already
 }
 
 // checkReset validates the query parameters and the content length of a reset request, without reading its body.
