@@ -6,6 +6,8 @@
 //   - [Server.WaitFor], [Server.WaitForTransaction] and [Server.Records] replace sleeps. A [Cluster] has them too.
 //   - [Server.Reset] and [Server.ResetTo] let several tests use one broker.
 //
+// If a test fails, its log shows which records were lost, duplicated or rejected, and why; see [Server.Explain].
+//
 // It works inside a testing/synctest bubble, where an hour passes in an instant: start the broker and the clients in
 // the bubble. Tests may run in parallel; each broker is isolated. When the test ends, the broker is closed and leaves
 // no goroutine behind.
@@ -62,7 +64,7 @@ type Options struct {
 	Racks []string
 	// Logger receives the broker's log. If nil, it goes to the test's output when the test runs with -v.
 	Logger *slog.Logger
-	// Events receives the broker's events. It may be nil.
+	// Events receives the broker's events. If it is nil, the broker keeps them itself, to explain a failure of the test.
 	Events *event.Ring
 	// HoldTransaction delays transaction markers, like the field of broker.Config. It may be nil.
 	HoldTransaction func(ctx context.Context, transactionalID, topic string, partition int32)
@@ -107,6 +109,7 @@ func Start(t testing.TB, options Options) *Server {
 		t.Fatal(err)
 	}
 	s.note = notesTo(t)
+	s.faults.failures.owner = t
 	t.Cleanup(func() {
 		if err := errors.Join(s.noteUnread(), s.Stop()); err != nil {
 			t.Error(err)
@@ -118,10 +121,11 @@ func Start(t testing.TB, options Options) *Server {
 // Open starts an in-memory broker outside of a test. The caller must stop it. With Options.TCP, each call takes another
 // port, unless the property listeners names one.
 func Open(ctx context.Context, options Options) (*Server, error) {
-	s, err := open(ctx, options, new(faults))
+	s, err := open(ctx, withEvents(options), new(faults))
 	if err != nil {
 		return nil, err
 	}
+	s.faults.failures.running = func() *Server { return s }
 	if err := s.createTopics(ctx, options.Topics); err != nil {
 		return nil, errors.Join(err, s.Stop())
 	}
@@ -194,6 +198,9 @@ func (s *Server) Dial(ctx context.Context, network, address string) (net.Conn, e
 
 // Stop closes the broker before the test ends, for example to restart it on the same FS. It may be called more than once.
 func (s *Server) Stop() error {
+	if !s.inCluster {
+		s.faults.failures.explainOwner()
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
 	defer cancel()
 	if s.inCluster {
@@ -209,6 +216,7 @@ func (s *Server) Reset(ctx context.Context) error {
 	if !s.ResetAllowed() {
 		return broker.ErrResetDisabled
 	}
+	s.faults.failures.beforeReset()
 	if s.Network != nil {
 		s.Network.HealAll()
 	}

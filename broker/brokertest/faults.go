@@ -30,6 +30,7 @@ func (s *Server) Fault(t testing.TB, rule string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), faultTime)
 	defer cancel()
+	s.Explain(t)
 	id, err := s.faults.add(ctx, s, rule)
 	if err != nil {
 		t.Fatalf("fault %q: %v", rule, err)
@@ -66,6 +67,8 @@ type faults struct {
 	killed atomic.Pointer[Server] // the last broker that was killed
 	atKill atomic.Int64           // the clients' progress at that time
 	reads  await.Reads
+
+	failures failures
 }
 
 // add activates a rule, and returns its id.

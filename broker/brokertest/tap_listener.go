@@ -75,9 +75,17 @@ func (s *Server) divert(c net.Conn, client func() net.Conn) net.Conn {
 	near, far := pipe()
 	// The broker has checked the id, and may not have finished starting.
 	node, _ := strconv.Atoi(cmp.Or(s.properties["node.id"], s.properties["broker.id"], "1"))
-	p.Relay(client(), near, int32(node))
+	p.Relay(client(), &addressedConn{near, c.RemoteAddr()}, int32(node))
 	return far
 }
+
+// An addressedConn has the address by which the broker knows the client, so that the proxy's events match the broker's.
+type addressedConn struct {
+	net.Conn
+	local net.Addr
+}
+
+func (c *addressedConn) LocalAddr() net.Addr { return c.local }
 
 // pipe returns the two ends of a connection in memory. Unlike those of net.Pipe, they have buffers, as sockets do.
 func pipe() (near, far net.Conn) {

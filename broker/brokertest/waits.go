@@ -67,6 +67,7 @@ func (s *Server) ResetTo(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
+	s.faults.failures.beforeReset()
 	if err := s.faults.rules.End(ctx); err != nil {
 		return err
 	}

@@ -43,6 +43,7 @@
 //	                            DELETE /api/topic?name= deletes a topic, and DELETE /api/topic/records?name= its records.
 //	                            404 if State.Records is false
 //	POST /api/fixture           copies records as a fixture
+//	GET  /api/problems          the problems that oncelog why finds, the worst first
 //	GET  /api/why               ?about=orders:0@6&about=event:24&about=request:23,24 explains the record at an offset,
 //	                            the event with a number and the request of some events: a JSON array of
 //	                            {"about","text","do","error"} in the order of the questions. about=group:billing says

@@ -52,6 +52,8 @@ type Config struct {
 	Decode logread.Decoder
 	// Why serves /api/why. If it is nil, the page shows only its built-in explanations.
 	Why http.Handler
+	// Problems serves /api/problems. It may be nil.
+	Problems http.Handler
 	// History returns the response of /api/history for a record of a topic, without looking for its copies unless copies
 	// is true. It returns nil and no error if the record does not exist. If History is nil, the route is not served.
 	History func(ctx context.Context, topic *TopicOverview, partition int32, offset int64, copies bool) (any, error)
@@ -150,6 +152,7 @@ func New(cfg Config) *Server {
 	}
 	s.mux.Handle("POST /api/fixture", orNone(cfg.Fixture, "records cannot be copied here: use oncelog save"))
 	s.mux.Handle("/api/why", orNone(cfg.Why, "nothing is explained here"))
+	s.mux.Handle("GET /api/problems", orNone(cfg.Problems, "problems cannot be listed here: this page has no events of the brokers"))
 	s.mux.Handle("/api/wait/", orNone(cfg.Wait, "nobody can wait for anything here"))
 	s.mux.Handle("/api/cluster", orNone(cfg.Commands, noCommands))
 	s.mux.Handle("/api/reset", orNone(cfg.Reset, noReset))

@@ -19,6 +19,7 @@ import (
 type (
 	Query              = explain.Query
 	Problem            = explain.Explanation
+	ProblemList        = explain.ProblemList
 	Summary            = explain.Summary
 	Question           = explain.Question
 	Answer             = explain.Answer
@@ -59,6 +60,7 @@ func AboutEvents(events []event.Event) map[string]Answer { return explain.AboutE
 // Attach adds the explanations to the configuration of a page, whose Client and Events must already be set.
 func Attach(config *console.Config) {
 	config.Why = explain.Handler(config.Client, config.Events)
+	config.Problems = explain.ProblemsHandler(config.Client, config.Events)
 	config.History = explain.RecordHistories(config.Client, config.Events)
 	config.Copies = explain.MarkCopies(config.Events)
 }

@@ -23,7 +23,7 @@ func (a *Audit) duplicates(wanted func(*event.Event) bool, limit int) (found []E
 		count[problem]++
 		x := aboutBatch(problem, c.Cause, c.later, c.earlier, c.later, c.evidence)
 		x.Batch.Offset, x.Batch.LastOffset = c.Second, c.Second+c.Count-1
-		x.Do = c.advice()
+		x.Do, x.copy = c.advice(), &c
 		found = append(found, x)
 	}
 	return found

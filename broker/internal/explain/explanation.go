@@ -43,6 +43,7 @@ type Explanation struct {
 	Do      string       `json:"do"`
 
 	rejection *history.Rejection // of Refused
+	copy      *Copy              // of Duplicated and Equal
 	mayBeLoss bool               // its records are not known to be stored and committed
 }
 
@@ -146,30 +147,40 @@ func writeLines(b *strings.Builder, name string, lines ...string) {
 
 // title returns the first line of the explanation: the time and what went wrong.
 func (x *Explanation) title() string {
+	var at time.Time
+	if x.Stopped != nil {
+		at = x.Stopped.At
+	} else {
+		at = time.Unix(0, x.event().At)
+	}
+	return at.UTC().Format(time.DateOnly+" "+clock) + "  " + x.subject()
+}
+
+// subject returns what went wrong.
+func (x *Explanation) subject() string {
 	if x.Stopped != nil {
 		return x.Stopped.title()
 	}
 	e := x.event()
-	text := time.Unix(0, e.At).UTC().Format(time.DateOnly+" "+clock) + "  "
 	switch {
 	case x.Range != nil:
-		return text + x.Range.title
+		return x.Range.title
 	case x.Problem == Refused, x.Problem == Fenced:
-		return text + e.String()
+		return e.String()
 	case x.Cause == NoDeadLetter:
-		return text + e.Place() + ": " + recordsAt(e, "has no dead letter", "have no dead letters")
+		return e.Place() + ": " + recordsAt(e, "has no dead letter", "have no dead letters")
 	case x.Problem == Unknown:
-		return text + fmt.Sprintf("%s: it is not known whether records of %s are stored", e.Place(), e.Who())
+		return fmt.Sprintf("%s: it is not known whether records of %s are stored", e.Place(), e.Who())
 	case x.Problem == Equal:
-		return text + e.Place() + ": " + recordsAt(e, "is equal to an earlier one", "are equal to earlier ones")
+		return e.Place() + ": " + recordsAt(e, "is equal to an earlier one", "are equal to earlier ones")
 	case x.Cause == ReusedID:
-		return text + fmt.Sprintf("%s: records of %s are lost: the broker took them for a retry, and acknowledged them", e.Place(), e.Who())
+		return fmt.Sprintf("%s: records of %s are lost: the broker took them for a retry, and acknowledged them", e.Place(), e.Who())
 	case e.Offset < 0:
-		return text + fmt.Sprintf("%s: records of %s are lost", e.Place(), e.Who())
+		return fmt.Sprintf("%s: records of %s are lost", e.Place(), e.Who())
 	case x.Problem == Duplicated:
-		return text + e.Place() + ": " + recordsAt(e, "is a duplicate", "are duplicates")
+		return e.Place() + ": " + recordsAt(e, "is a duplicate", "are duplicates")
 	}
-	return text + e.Place() + ": " + recordsAt(e, "is lost", "are lost")
+	return e.Place() + ": " + recordsAt(e, "is lost", "are lost")
 }
 
 // recordsAt returns a phrase that names the offsets of an event, followed by is for one record or are for several.

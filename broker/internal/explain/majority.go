@@ -160,6 +160,7 @@ func (a *Audit) unavailable(wanted func(*event.Event) bool) (found []Explanation
 	for _, o := range a.outages {
 		e := event.Of(event.Leader)
 		e.Topic, e.Partition = o.topic, o.partition
+		e.At = time.Now().UnixNano()
 		if !wanted(&e) {
 			continue
 		}
@@ -185,7 +186,7 @@ type Stopped struct {
 }
 
 func (s *Stopped) title() string {
-	text := fmt.Sprintf("%s  %s-%d", s.At.Format(time.DateOnly+" "+clock), s.Topic, s.Partitions[0])
+	text := fmt.Sprintf("%s-%d", s.Topic, s.Partitions[0])
 	if more := len(s.Partitions) - 1; more > 0 {
 		return fmt.Sprintf("%s and %d more of the topic's partitions take no records: they need %s", text, more, s.Needs)
 	}

@@ -15,6 +15,7 @@ import (
 type Query struct {
 	Topic, Client, Group, TransactionalID string
 	ProducerID                            *int64
+	Since                                 time.Time
 
 	// Events returns the brokers' events, oldest first, and a sentence for each broker whose events are missing.
 	Events func(context.Context) (all []event.Event, missing []string, err error)
@@ -23,6 +24,9 @@ type Query struct {
 // selects reports whether q selects the problem of an event. The page's own requests count only if q names their client id.
 func (q Query) selects(e *event.Event) bool {
 	if e.Client == console.ClientID && q.Client == "" {
+		return false
+	}
+	if time.Unix(0, e.At).Before(q.Since) {
 		return false
 	}
 	for _, name := range [][2]string{{q.Topic, e.Topic}, {q.Client, e.Client}, {q.Group, e.Group}, {q.TransactionalID, e.TransactionalID}} {

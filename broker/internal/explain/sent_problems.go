@@ -41,6 +41,7 @@ type Range struct {
 	TransactionalID string `json:"txid,omitempty"`
 
 	title   string
+	reason  string      // Text without the times of deliveries
 	subject event.Event // its time and names, for sorting and filters
 }
 
@@ -221,5 +222,6 @@ func (c *candidate) explain() Explanation {
 			r.Text += ": " + why.text
 		}
 	}
+	r.reason = cmp.Or(why.text, string(why.cause))
 	return Explanation{Problem: c.problem, Range: r, Cause: why.cause, Because: factsOf(why.events...), Do: why.do}
 }

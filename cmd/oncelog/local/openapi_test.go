@@ -95,6 +95,8 @@ var operations = []operation{
 		"after kind txid topic client group pid node follow", nil, stream, "", ""},
 	{"GET /api/why", "Explains a record, an event or a request in words.", "about*", nil, []why.Answer{},
 		"/api/why?about=orders:0@0", ""},
+	{"GET /api/problems", "Lists the problems that oncelog why finds, the worst first.", "since topic group client format overlapped",
+		nil, why.ProblemList{}, "/api/problems", ""},
 	{"GET /api/faults", "Lists the fault rules.", "", nil, proxy.Rules{}, "/api/faults", ""},
 	{"POST /api/faults", "Adds a fault rule.", "", proxy.NewRule{}, proxy.NewRule{}, "/api/faults", `{"rule": "lose-answer api=Produce"}`},
 	{"GET /api/faults/{id}/hits", "Lists the requests that a rule has hit.", "wait timeout", nil, proxy.Hits{}, "", ""},

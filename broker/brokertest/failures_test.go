@@ -1,0 +1,128 @@
+package brokertest_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker/brokertest"
+)
+
+// An explainedTest is a test whose failure and end the caller decides.
+type explainedTest struct {
+	testing.TB
+	name, log string
+	failed    bool
+	cleanups  []func()
+}
+
+func (e *explainedTest) Name() string      { return e.name }
+func (e *explainedTest) Failed() bool      { return e.failed }
+func (e *explainedTest) Log(args ...any)   { e.log += fmt.Sprint(args...) }
+func (e *explainedTest) Cleanup(do func()) { e.cleanups = append(e.cleanups, do) }
+
+// end returns the log of the test.
+func (e *explainedTest) end(failed bool) string {
+	e.failed = failed
+	for _, do := range slices.Backward(e.cleanups) {
+		do()
+	}
+	return e.log
+}
+
+const (
+	duplicateText = `oncelog:
+orders-0: the record at offset 1 is a duplicate of offset 0
+  cause   the response was lost (your fault rule), and billing retried without idempotence
+  do      set enable.idempotence=true
+`
+	nothingText = "The broker saw no lost, duplicated or rejected record."
+)
+
+// writeTwice stores a duplicate, and lets the virtual time advance.
+func writeTwice(t testing.TB, s *brokertest.Server) {
+	s.Fault(t, "lose-answer api=Produce topic=orders")
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.Address()), kgo.Dialer(s.Dial), kgo.ClientID("billing"),
+		kgo.DisableIdempotentWrite(), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	<-time.After(time.Second)
+}
+
+func TestOnlyAFailedTestIsExplained(t *testing.T) {
+	options := brokertest.Options{Topics: withOrders}
+	for failed, want := range map[bool]string{true: duplicateText, false: ""} {
+		synctest.Test(t, func(t *testing.T) {
+			single, cluster := &explainedTest{TB: t}, &explainedTest{TB: t}
+			writeTwice(single, brokertest.Start(single, options))
+			writeTwice(cluster, brokertest.StartCluster(cluster, 3, options).Servers[0])
+			for _, test := range []*explainedTest{single, cluster} {
+				if got := test.end(failed); got != want {
+					t.Errorf("got %q, want %q", got, want)
+				}
+			}
+		})
+	}
+}
+
+func TestFailuresOnASharedBroker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		named := func(name string) *explainedTest { return &explainedTest{TB: t, name: name} }
+		parent, first, second, third, fourth := named("p"), named("p/1"), named("p/2"), named("p/3"), named("p/4")
+		s := brokertest.Start(parent, brokertest.Options{Topics: withOrders})
+		writeTwice(first, s)
+		if got := first.end(true); got != duplicateText {
+			t.Errorf("the first test: %s", got)
+		}
+		s.Explain(second)
+		if got := second.end(true); !strings.Contains(got, nothingText) || strings.Count(got, "\n") != 2 {
+			t.Errorf("a later test: %s", got)
+		}
+		s.Explain(third)
+		writeTwice(fourth, s)
+		if got := fourth.end(false) + third.end(true); !strings.Contains(got, "may belong to them") {
+			t.Errorf("an overlapping test: %s", got)
+		}
+		if got := parent.end(true); got != "" {
+			t.Errorf("the parent repeats: %s", got)
+		}
+	})
+}
+
+func TestAFailureIsExplainedBeforeAReset(t *testing.T) {
+	for failedBefore, want := range map[bool]string{true: duplicateText, false: nothingText} {
+		synctest.Test(t, func(t *testing.T) {
+			test := &explainedTest{TB: t, failed: failedBefore}
+			s := brokertest.Start(test, brokertest.Options{Topics: withOrders})
+			writeTwice(test, s)
+			if err := s.Reset(t.Context()); err != nil {
+				t.Error(err)
+			}
+			if got := test.end(true); !strings.Contains(got, want) || strings.Count(got, "oncelog:") != 1 {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+func TestAnUnreachableBrokerDelaysAFailureBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		test := &explainedTest{TB: t}
+		s := brokertest.Start(test, brokertest.Options{Host: "far"})
+		s.Network.Cut("far", "")
+		began := time.Now()
+		if got := test.end(true); !strings.Contains(got, "cannot explain") || time.Since(began) > 5*time.Second {
+			t.Errorf("after %v: %s", time.Since(began), got)
+		}
+	})
+}

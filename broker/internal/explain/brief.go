@@ -1,0 +1,115 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// This file has the short form of a Summary, which a failed test prints.
+
+const (
+	// BriefTime is how long the explanation may delay a failed test.
+	BriefTime = 4 * time.Second
+	// maxBriefLines leaves one of 15 lines for the heading of the test runner.
+	maxBriefLines = 14
+)
+
+// Brief returns the worst problems in at most 14 printable lines, or one line if there is nothing to say. overlapped adds that
+// they may belong to other tests.
+func Brief(s *Summary, overlapped bool) string {
+	var blocks [][]string
+	for _, entry := range s.Entries {
+		blocks = append(blocks, briefEntry(entry))
+	}
+	for _, line := range s.Present {
+		blocks = append(blocks, []string{line})
+	}
+	var last []string
+	if len(s.Unknown) > 0 {
+		last = append(last, "Not everything could be checked. "+protocol.Printable(s.Unknown[0]))
+	}
+	switch {
+	case len(blocks) == 0 && len(last) > 0:
+		return "The broker saw no problem. " + last[0] + "\n"
+	case len(blocks) == 0:
+		return "The broker saw no lost, duplicated or rejected record. It cannot see what your code did with a record.\n"
+	case overlapped:
+		last = append(last, "Other tests used this broker at the same time, so these findings may belong to them.")
+	}
+	return strings.Join(append(fit(blocks, maxBriefLines-len(last)), last...), "\n") + "\n"
+}
+
+// fit returns at most limit lines: those of the first blocks, and one that counts the others.
+func fit(blocks [][]string, limit int) (lines []string) {
+	if all := slices.Concat(blocks...); len(all) <= limit {
+		return all
+	}
+	for len(lines)+len(blocks[0]) < limit {
+		lines, blocks = append(lines, blocks[0]...), blocks[1:]
+	}
+	return append(lines, fmt.Sprintf("Not shown: %s.", protocol.Count(len(blocks), "more finding")))
+}
+
+// briefEntry returns the lines for the newest problem of an entry.
+func briefEntry(entry []Explanation) []string {
+	x := &entry[0]
+	title, cause, do := x.subject(), x.causeText(), x.Do
+	switch {
+	case x.Problem == Duplicated:
+		title += " of " + x.copy.original()
+		cause, do = x.briefRetry()
+	case x.Cause == Injected && x.mayBeLoss:
+		cause, do = "", "check the result of each send and commit, and repeat it or stop before you commit the input"
+	case x.Cause == Injected: // the title names the rule, and the test has asked for it
+		cause, do = "", ""
+	case x.Problem == Partial:
+	case x.Range != nil:
+		cause = cmp.Or(x.Range.reason, x.Range.Text)
+	}
+	if len(entry) > 1 {
+		title += fmt.Sprintf(" (and %d more like this)", len(entry)-1)
+	}
+	lines := []string{protocol.Printable(title)}
+	for _, line := range [][2]string{{"cause", cause}, {"records", x.Records}, {"do", do}} {
+		if line[1] != "" {
+			lines = append(lines, fmt.Sprintf("  %-7s %s", line[0], protocol.Printable(line[1])))
+		}
+	}
+	return lines
+}
+
+// original names the records that c repeats.
+func (c *Copy) original() string {
+	return (&Stretch{partition: c.Partition}).offsets(c.FirstPartition, c.First, c.First+c.Count-1)
+}
+
+// retryTriggers has what happened before a client retried, by the cause of the duplicate.
+var retryTriggers = map[Cause]string{
+	AnswerLost:       "the response was lost",
+	SentAgain:        "the connection was interrupted",
+	GaveUp:           "the response did not come in time",
+	ErrorAfterAppend: "the response was an error although the batch was stored",
+	BrokerFailed:     "the broker failed before it responded",
+}
+
+// briefRetry returns the cause and the advice for a duplicate.
+func (x *Explanation) briefRetry() (cause, do string) {
+	trigger, isRetry := retryTriggers[x.Cause]
+	cause, do = cmp.Or(trigger, string(x.Cause)), x.Do
+	if e := x.copy.evidence; e != nil && e.Rule != "" {
+		cause += " (your fault rule)"
+	}
+	how := "with another producer id, epoch or sequence number"
+	if x.Batch.ProducerID < 0 {
+		how, do = "without idempotence", "set enable.idempotence=true"
+	}
+	if isRetry {
+		cause += fmt.Sprintf(", and %s retried %s", x.Batch.Who(), how)
+	}
+	return cause, do
+}

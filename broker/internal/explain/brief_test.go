@@ -1,0 +1,55 @@
+package explain_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/oncelog/oncelog/broker/internal/explain"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+func TestTheBriefTextHasAtMost14Lines(t *testing.T) {
+	lost := event.Of(event.Append)
+	lost.Topic, lost.Client = topic, "two\nlines"
+	for entries := range 8 {
+		for present := range 16 {
+			s := &explain.Summary{
+				Entries: slices.Repeat([][]explain.Explanation{{{Problem: explain.Lost, Batch: &lost, Cause: "cause", Do: "do"}}}, entries),
+				Present: slices.Repeat([]string{"a group"}, present), Unknown: []string{"A gap.", "Another."},
+			}
+			text := explain.Brief(s, true)
+			isCut := 3*entries+present > 12
+			if strings.Count(text, "\n") > 14 || strings.Contains(text, "Not shown") != isCut || !strings.Contains(text, "A gap.") {
+				t.Errorf("%d entries and %d groups:\n%s", entries, present, text)
+			}
+		}
+	}
+}
+
+func TestProblemsOverHTTP(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		s.behindFaults("lose-answer").play("a / a")
+		for query, want := range map[string]string{
+			"":                `"title":"orders-0: the record at offset 1 is a duplicate","count":1`,
+			"format=text":     "is a duplicate of offset 0",
+			"topic=another":   `"problems":[]`,
+			"since=yesterday": "since must be",
+			"format=xml":      "format must be",
+
+			fmt.Sprint("since=", time.Now().UnixMilli()): `"problems":[]`,
+		} {
+			w := httptest.NewRecorder()
+			explain.ProblemsHandler(s.optionsFor("page"), s.ring).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/api/problems?"+query, nil))
+			if !strings.Contains(w.Body.String(), want) {
+				t.Errorf("%s: got %s, want %s", query, w.Body, want)
+			}
+		}
+	})
+}

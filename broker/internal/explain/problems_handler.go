@@ -1,0 +1,105 @@
+package explain
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker/await"
+	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// maxListed is how many entries the HTTP API lists.
+const maxListed = 100
+
+// A ProblemList is the response to GET /api/problems.
+type ProblemList struct {
+	Problems []listedProblem `json:"problems"` // the worst first, at most 100
+	Present  []string        `json:"present"`  // what groups and readers are waiting for now
+	Unknown  []string        `json:"unknown"`  // what could not be checked
+}
+
+type listedProblem struct {
+	Title  string      `json:"title"`
+	Count  int         `json:"count"` // of the problems with this cause
+	Newest Explanation `json:"newest"`
+}
+
+// ProblemsHandler returns the handler for GET /api/problems, or nil if events is nil. options configure the connection to the cluster.
+func ProblemsHandler(options []kgo.Opt, events *event.Ring) http.Handler {
+	if events == nil {
+		return nil
+	}
+	semaphore := make(chan struct{}, maxConcurrent)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		values := r.URL.Query()
+		q, err := parseQuery(values)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		select {
+		case semaphore <- struct{}{}:
+			defer func() { <-semaphore }()
+		case <-r.Context().Done():
+			return
+		}
+		s, err := SummarizeRing(r.Context(), options, events, q)
+		switch {
+		case err != nil:
+			http.Error(w, err.Error(), http.StatusBadGateway)
+		case values.Get("format") == "text":
+			w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+			_, _ = io.WriteString(w, Brief(s, values.Get("overlapped") == "true")) // fails only if the client has disconnected
+		default:
+			w.Header().Set("Content-Type", "application/json")
+			_ = json.NewEncoder(w).Encode(listOf(s))
+		}
+	})
+}
+
+// SummarizeRing is like Summarize for brokers whose events are in this process. It returns after about BriefTime at the latest.
+func SummarizeRing(ctx context.Context, options []kgo.Opt, events *event.Ring, q Query) (*Summary, error) {
+	ctx, cancel := context.WithTimeout(ctx, BriefTime)
+	defer cancel()
+	own := []kgo.Opt{kgo.ClientID(await.ClientID), kgo.WithContext(ctx)} // errors of its requests are not listed as problems
+	client, err := kgo.NewClient(slices.Concat(logread.ClientOptions(), options, own)...)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	q.Events = func(context.Context) ([]event.Event, []string, error) { return events.Kept(), nil, nil }
+	return Summarize(ctx, client, q)
+}
+
+func parseQuery(values url.Values) (Query, error) {
+	q := Query{Topic: values.Get("topic"), Group: values.Get("group"), Client: values.Get("client")}
+	if format := values.Get("format"); !slices.Contains([]string{"", "json", "text"}, format) {
+		return q, fmt.Errorf("format must be json or text, not %q", format)
+	}
+	if values.Has("since") {
+		ms, err := strconv.ParseInt(values.Get("since"), 10, 64)
+		if err != nil {
+			return q, fmt.Errorf("since must be a whole number of milliseconds since 1970, not %q", values.Get("since"))
+		}
+		q.Since = time.UnixMilli(ms)
+	}
+	return q, nil
+}
+
+func listOf(s *Summary) ProblemList {
+	list := ProblemList{[]listedProblem{}, append([]string{}, s.Present...), append([]string{}, s.Unknown...)}
+	for _, entry := range s.Entries[:min(len(s.Entries), maxListed)] {
+		list.Problems = append(list.Problems, listedProblem{entry[0].subject(), len(entry), entry[0]})
+	}
+	return list
+}
