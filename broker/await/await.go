@@ -4,10 +4,12 @@
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 //
 //	group.go        a group has read topics, as package progress measures it
+//	input.go        input that arrives during or after such a wait
+//	repartition.go  follows the group through its repartition topics
 //	members.go      a group has a number of members, which fetch their partitions
 //	records.go      a topic has a number of committed records; oldest.go chooses among them
 //	unstable.go     reads the committed records behind the last stable offset
-//	late.go         records that arrive after a read
+//	late.go         records that arrive after a read; reads.go remembers reads and waits
 //	transaction.go  a transaction has ended
 //	commits.go      the client has had the response to its last commit, despite a fault
 //	failover.go     follows coordinators and leaders that fail
@@ -46,7 +48,7 @@ type Cluster struct {
 	Note func(text string)
 	// Faults holds the rules of a fault proxy that Client bypasses. It is nil if there is no proxy, or if Client connects through it.
 	Faults *fault.Set
-	// Reads is where Records remembers what it has read, for NoteUnread. It may be nil.
+	// Reads is where Records and Group remember what they have seen, for NoteUnread and the next Group. It may be nil.
 	Reads *Reads
 
 	// reserve, if not nil, is called by Records with the total size of its records. An error stops the wait.

@@ -72,13 +72,14 @@ func TestAWaitLastsUntilTheClientHasItsResponse(t *testing.T) {
 					if c.retry != never {
 						s.commitOnce(c.retry)
 					}
-					wait := s.waitFor("billing")
+					wait, ends := s.waitFor("billing"), max(c.ends, inputTime) // it is the second wait for this input
 					if throughProxy { // as oncelog wait does
 						cluster := await.Cluster{Client: s.client(kgo.ClientID(await.ClientID)), Note: func(text string) { notes.Log(text) }}
 						wait = func(ctx context.Context) error { return cluster.Group(ctx, "billing", "orders") }
+						ends = c.ends
 					}
 					notes.expect(0, "", s.waitFor("other"))
-					notes.expect(c.ends, c.note, wait)
+					notes.expect(ends, c.note, wait)
 				})
 			})
 		}
@@ -213,8 +214,8 @@ func TestACheckOfNothingHasANote(t *testing.T) {
 		left := func(group string) func(context.Context) error {
 			return func(ctx context.Context) error { return s.server.WaitForMembers(ctx, group, 0) }
 		}
-		notes.expect(0, "group biling does not exist; did you mean billing?", s.waitFor("biling"))
-		notes.expect(0, "orders has no committed records; flush", s.waitFor("billing"))
+		notes.expect(inputTime, "group biling does not exist; did you mean billing?", s.waitFor("biling"))
+		notes.expect(inputTime, "orders has no committed records; flush", s.waitFor("billing"))
 		notes.expect(0, "group biling does not exist", left("biling"))
 		notes.expect(0, "", left("billing"))
 		notes.expect(0, "topic order does not exist; did you mean orders?", s.read("order", 0, ""))

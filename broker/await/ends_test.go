@@ -24,7 +24,7 @@ func TestAnOffsetBeyondTheEndDoesNotCount(t *testing.T) {
 		if missing := s.hasRead("billing"); !strings.HasPrefix(missing, want) {
 			s.Errorf("%q, want %q", missing, want)
 		}
-		s.after(100*time.Millisecond, func() { s.produce(producer, 4) })
+		s.after(inputTime+100*time.Millisecond, func() { s.produce(producer, 4) })
 		if missing := s.hasRead("billing"); !strings.HasPrefix(missing, want) {
 			s.Errorf("while the log grows: %q, want %q", missing, want)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -23,6 +24,9 @@ type reading struct {
 // at the call. Markers, aborted records, the gaps that compaction leaves and records of open transactions do not count.
 // An offset beyond the end of the log is ignored.
 //
+// If the topics are empty, or unchanged since the previous wait in c.Reads, Group allows 200 ms for records to arrive. It
+// follows a stream processor through its repartition topics.
+//
 // It works for consumer groups of both protocols and for share groups. A share group has consumed a record once it is
 // acknowledged or given up.
 //
@@ -35,25 +39,64 @@ func (c *Cluster) Group(ctx context.Context, group string, topics ...string) err
 	}
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
+	err := r.wait(ctx)
+	r.rememberInput(err == nil)
+	return err
+}
+
+// wait implements Group.
+func (r *reading) wait(ctx context.Context) error {
+	if err := r.awaitInput(ctx); err != nil {
+		return err
+	}
 	for {
-		if err := c.until(ctx, r.done, r.missing); err != nil {
-			return err
-		}
-		w, err := c.awaitCommits(ctx, commits.Subject{Group: group}, topics)
+		w, rewound, err := r.awaitResults(ctx)
 		if err != nil {
 			return err
 		}
-		if w.last > 0 { // otherwise no commit was ever tracked
-			if rewound, err := r.hasRewound(ctx); err != nil {
-				return err
-			} else if rewound {
-				continue
-			}
+		if !rewound {
+			r.noteEmptyTopics(ctx)
+			w.note()
+			return nil
 		}
-		r.noteEmptyTopics(ctx)
-		w.note()
-		return nil
+		if err := r.cluster.until(ctx, r.done, r.missing); err != nil {
+			return err
+		}
 	}
+}
+
+// awaitInput waits until the group has committed the records of r.Topics.
+func (r *reading) awaitInput(ctx context.Context) error {
+	arrived, done, err := r.allowForInput(ctx)
+	if err == nil && !done {
+		err = r.cluster.until(ctx, r.done, r.missing)
+	}
+	if err != nil || !arrived {
+		return err
+	}
+	r.Extend() // the producer was not flushed, so more batches may have followed the first
+	return r.cluster.until(ctx, r.done, r.missing)
+}
+
+// awaitResults waits for the group's repartition topics, and for the responses to its commits. It reports whether the
+// group has gone back to an earlier offset meanwhile.
+func (r *reading) awaitResults(ctx context.Context) (w *confirmation, rewound bool, err error) {
+	next, err := r.followRepartitions(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	topics := r.Topics
+	if next != nil {
+		topics = slices.Concat(topics, next.Topics)
+	}
+	w, err = r.cluster.awaitCommits(ctx, commits.Subject{Group: r.Group}, topics)
+	if err != nil || w.last <= 0 { // no commit was ever tracked
+		return w, false, err
+	}
+	if rewound, err = r.hasRewound(ctx); err == nil && !rewound && next != nil {
+		rewound, err = next.hasRewound(ctx)
+	}
+	return w, rewound, err
 }
 
 // hasRewound reports whether the group is no longer done. The commit that follows a failed one has a lower offset if the

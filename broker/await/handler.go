@@ -58,7 +58,7 @@ type handler struct {
 //	GET /api/wait/group?group=billing&members=2       returns 204 once the group has that many members, and they fetch
 //	GET /api/wait/records?topic=receipts&count=3      returns the oldest committed records: a JSON array of a fixture.Record each;
 //	                                                  without a count, all current records
-//	GET /api/wait/unread?topic=receipts               returns 204, with a note if the topic has got records since it was read
+//	GET /api/wait/unread?topic=receipts               returns 204, with a note if the topic has grown since the last read or wait
 //	GET /api/wait/transaction?id=pay-1                returns an Ended
 //
 // At the timeout, the status is 504, and the error names the unmet condition. The header Oncelog-Note carries the texts

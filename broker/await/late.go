@@ -4,106 +4,75 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/commits"
 )
 
-// maxReads limits the topics that a Reads remembers.
-const maxReads = 4096
-
-// Reads remembers where Records has found the ends of topics. It is safe for concurrent use, and the zero value is empty.
-type Reads struct {
-	mu     sync.Mutex // guards the fields below
-	ends   map[string]readEnd
-	topics []string // the keys of ends, least recently read first
-}
-
-// A readEnd is the position behind the last read of a topic. It is zero if that read did not reach the end.
-type readEnd struct {
-	id kadm.TopicID
-	at map[int32]cursor
-}
-
-// remember stores where r has ended. It does nothing on a nil Reads.
-func (s *Reads) remember(r *records) {
-	if s == nil {
+// NoteUnread calls Note if a topic has got committed records since Records last read it to its end, or since Group last
+// waited for it, according to c.Reads, or if it cannot check that. It ignores a topic that was deleted since.
+func (c *Cluster) NoteUnread(ctx context.Context, topic string) {
+	c.noteLateInput(ctx, topic)
+	state := c.Reads.of(topic)
+	if state.read.at == nil {
 		return
 	}
-	var end readEnd
-	if r.known && !r.result.more {
-		end = readEnd{r.id, map[int32]cursor{}}
-		for partition, offset := range r.ends {
-			if t := r.tails[partition]; t != nil { // an open transaction behind the last record may still commit
-				offset = max(t.at.next, r.at[partition].next)
-			}
-			end.at[partition] = cursor{next: offset}
+	c.Reads.update(topic, func(t *topicState) { t.readChecked = true })
+	if late, _, err := c.recordBehind(ctx, topic, state.read); late != nil {
+		c.notef("%s has got committed records since the test last read it, such as offset %d of partition %d. "+
+			"The test has not checked them%s", topic, late.Offset, late.Partition, c.lateCause(ctx, state))
+	} else if err != nil {
+		c.notef("could not check whether %s has got records since it was read: %v", topic, err)
+	}
+}
+
+// lateCause returns the end of the note about records that have arrived after a read. It suspects the service only if
+// later input cannot explain them.
+func (c *Cluster) lateCause(ctx context.Context, state topicState) string {
+	if c.Reads.hasWaitedSince(state) {
+		return ": read the topic after the last wait"
+	}
+	for _, in := range state.sources {
+		if late, _, err := c.recordBehind(ctx, in.topic, in.consumed); late != nil {
+			return fmt.Sprintf(": the input %s grew after the last wait for %s began", in.topic, in.group)
+		} else if err != nil {
+			return fmt.Sprintf(", and %s could not be checked for later input: %v", in.topic, err)
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ends == nil {
-		s.ends = map[string]readEnd{}
-	}
-	s.ends[r.topic] = end
-	s.topics = append(slices.DeleteFunc(s.topics, func(topic string) bool { return topic == r.topic }), r.topic)
-	if len(s.topics) > maxReads {
-		delete(s.ends, s.topics[0])
-		s.topics = s.topics[1:]
-	}
+	return ": the service may write after it commits"
 }
 
-// Topics returns the topics that were read.
-func (s *Reads) Topics() []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Clone(s.topics)
-}
-
-func (s *Reads) endOf(topic string) readEnd {
-	if s == nil {
-		return readEnd{}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.ends[topic]
-}
-
-// NoteUnread calls Note if a topic has got committed records since Records last read it to its end, according to
-// c.Reads, or if it cannot check that. It ignores a topic that was deleted since.
-func (c *Cluster) NoteUnread(ctx context.Context, topic string) {
-	end := c.Reads.endOf(topic)
-	if end.at == nil {
-		return
-	}
+// recordBehind returns the oldest committed record of a topic from a position on, or nil, and the end of the topic. Both
+// are zero if the topic of the position was deleted.
+func (c *Cluster) recordBehind(ctx context.Context, topic string, from position) (late *kgo.Record, end position, err error) {
 	r := &records{Cluster: c, admin: kadm.NewClient(c.Client), topic: topic, count: 1}
-	r.startOver(end.id)
-	r.at = maps.Clone(end.at)
-	err := c.until(ctx, func(ctx context.Context) (bool, error) {
+	r.startOver(from.id)
+	for partition, offset := range from.at {
+		r.at[partition] = cursor{next: offset}
+	}
+	err = c.until(ctx, func(ctx context.Context) (bool, error) {
 		topics, err := r.admin.ListTopicsWithInternal(ctx, topic)
 		switch detail := topics[topic]; {
 		case err != nil:
 			return false, err
-		case errors.Is(detail.Err, kerr.UnknownTopicOrPartition), detail.Err == nil && detail.ID != end.id:
+		case errors.Is(detail.Err, kerr.UnknownTopicOrPartition), detail.Err == nil && detail.ID != from.id:
 			return true, nil
 		case detail.Err != nil:
 			return false, detail.Err
 		default:
+			end.id = detail.ID
 			return true, r.read(ctx, detail)
 		}
 	}, timeWasOver)
-	if late := r.result.sorted(); len(late) > 0 {
-		c.notef("%s has got committed records since the test last read it, such as offset %d of partition %d. "+
-			"The test has not checked them: the service may write after it commits", topic, late[0].Offset, late[0].Partition)
-	} else if err != nil {
-		c.notef("could not check whether %s has got records since it was read: %v", topic, err)
+	if found := r.result.sorted(); len(found) > 0 {
+		late = found[0]
 	}
+	end.at = r.ends
+	return late, end, err
 }
 
 // heldWrite returns a note if a rule holds a Produce request for the topic, and otherwise "".

@@ -40,6 +40,10 @@ func (c *Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.
 		c.notef("the read has checked nothing: %s", c.noSuchTopic(ctx, topic))
 	}
 	c.Reads.remember(r)
+	c.markInput(topic, false)
+	if count > 0 {
+		c.coverInputs(ctx)
+	}
 	if r.held != "" {
 		c.notef("%s", r.held)
 	}

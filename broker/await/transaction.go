@@ -33,6 +33,7 @@ func (c *Cluster) Transaction(ctx context.Context, id string) (committed bool, e
 		return false, err
 	}
 	err = c.confirmCommits(ctx, commits.Subject{TransactionalID: id}, nil)
+	c.coverInputs(ctx)
 	return err == nil && e.outcome == txn.CompleteCommit, err
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/commits"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
@@ -41,6 +42,9 @@ func (s *Server) Fault(t testing.TB, rule string) {
 		defer cancel()
 		if err := s.faults.rules.Finish(ctx, id); err != nil {
 			t.Error(err)
+		}
+		if note := commits.Of(&s.faults.rules).Targets.End(id); note != "" {
+			notesTo(t)(note)
 		}
 	})
 }

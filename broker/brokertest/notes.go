@@ -29,7 +29,7 @@ func notesTo(t testing.TB) func(text string) {
 	}
 }
 
-// noteUnread gives a note for each topic that has got records since Records read it. It does nothing if s is nil or closed.
+// noteUnread gives a note for each topic that has grown since the last Records or WaitFor. It does nothing if s is nil or closed.
 func (s *Server) noteUnread() error {
 	if s == nil || s.closed.Load() || len(s.faults.reads.Topics()) == 0 {
 		return nil

@@ -18,6 +18,7 @@ import (
 
 // WaitFor waits until a group has read all committed records that are in the topics now. If a Fault has hit the last
 // commit, it also waits until the client has had a successful response, or says in the log of the test that it has had none.
+// It allows 200 ms for input if there is no new one, and follows a stream processor through its repartition topics.
 func (s *Server) WaitFor(ctx context.Context, group string, topics ...string) error {
 	return s.await(func(c *await.Cluster) error { return c.Group(ctx, group, topics...) })
 }

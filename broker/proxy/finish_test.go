@@ -166,3 +166,18 @@ func TestAnOutageWithoutProgressHasANote(t *testing.T) {
 		})
 	}
 }
+
+func TestARuleThatHitsOnlyALookupHasANote(t *testing.T) {
+	for rule, noted := range map[string]bool{"delay for=1ms": true, "delay for=1ms times=all": false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStand(t)
+			id := s.rule(rule)
+			s.produce(s.client(), "a")
+			response := httptest.NewRecorder()
+			s.proxy.Handler().ServeHTTP(response, httptest.NewRequest(http.MethodPost, "/api/faults/"+id+"/end", nil))
+			if note := response.Header().Get("Oncelog-Note"); strings.Contains(note, "has hit only") != noted {
+				t.Errorf("%s: the note is %q", rule, note)
+			}
+		})
+	}
+}

@@ -142,6 +142,9 @@ func (h handler) end(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	id := r.PathValue("id")
 	err := h.faults.Finish(ctx, id)
+	if note := commits.Of(h.faults).Targets.End(id); note != "" {
+		w.Header().Add("Oncelog-Note", note)
+	}
 	unused := h.clients.Load() == 0
 	switch {
 	case errors.Is(err, fault.ErrNoRule):

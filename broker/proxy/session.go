@@ -139,6 +139,7 @@ func (s *session) forwardRequests(ctx context.Context) error {
 		s.identify(request)
 		e := &exchange{request: request}
 		look := (s.p.faults.Wants(request.Key) || s.p.watched() || s.p.tracksCommit(request) || asksForCommits(request)) && !findsPage(request)
+		look = look || s.p.tracksTarget(request)
 		// Before an outage too, to tell progress from a repeated commit.
 		look = look || s.p.config.Inside != nil && kmsg.Key(request.Key) == kmsg.OffsetCommit
 		answered, known := expectsResponse(request, body)
@@ -246,6 +247,7 @@ func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 	}
 	e.hit = s.p.faults.Decide(*e.event)
 	commits.Of(s.p.faults).Progress.See(kmsg.Key(e.request.Key), message)
+	s.p.seeTarget(e.event, e.hit)
 	e.commit = s.p.beginCommit(e, message)
 	e.written = s.p.beginWrite(e)
 	s.p.notifyWatchers(Message{At: time.Now(), Conn: s.id, Peer: s.client.RemoteAddr().String(), Size: size, Raw: frame[4:], Event: e.event, Hit: e.hit})

@@ -23,6 +23,7 @@ const (
 // A Tracker follows commit requests. It is safe for concurrent use, and the zero value is empty.
 type Tracker struct {
 	Progress Progress
+	Targets  Targets
 
 	mu      sync.Mutex // guards the fields below, and those of each Attempt
 	last    int64      // the number of the newest Attempt or Write

@@ -43,6 +43,7 @@ type Reading struct {
 	client   *kgo.Client
 	admin    *kadm.Client
 	began    time.Time
+	extends  bool                       // see Extend
 	ids      map[string]kadm.TopicID    // of Topics
 	needs    map[Place]int64            // the offsets after the last committed records; computed only if the group is not at the end
 	finished map[Place][]fetching.Range // ranges that a share group has acknowledged after its stored start offset
@@ -62,7 +63,7 @@ func (r *Reading) Done(ctx context.Context) (bool, error) {
 	if err := r.followTopics(ctx); err != nil || r.Gone != "" {
 		return false, err
 	}
-	if r.Ends == nil {
+	if r.Ends == nil || r.extends {
 		if err := r.findEnds(ctx); err != nil {
 			return false, err
 		}
@@ -98,6 +99,12 @@ func (r *Reading) Done(ctx context.Context) (bool, error) {
 	}
 	return r.restIsDeleted(ctx)
 }
+
+// Extend makes the next call of Done count as the first, so that it includes the records that were written since.
+func (r *Reading) Extend() { r.extends = true }
+
+// TopicID returns the ID that one of the topics had at the last call of Done.
+func (r *Reading) TopicID(topic string) kadm.TopicID { return r.ids[topic] }
 
 // followTopics checks the IDs of the topics that the group is to read. It sets r.Gone if one was deleted, and discards
 // the end offsets to wait for if one was recreated, as by a reset.
@@ -161,7 +168,8 @@ func (r *Reading) findEnds(ctx context.Context) error {
 		}
 	})
 	if failed == nil {
-		r.Ends = ends
+		r.Ends, r.extends = ends, false
+		clear(r.needs)
 	}
 	return failed
 }

@@ -56,7 +56,7 @@ var operations = []operation{
 		"", text, nil, "/api/send", `{"topic": "payments", "value": "one"}`},
 	{"GET /api/wait/records", "Waits until a topic has a number of committed records, and returns the oldest ones.",
 		"topic* count timeout", nil, []fixture.Record{}, "/api/wait/records?topic=orders&count=1", ""},
-	{"GET /api/wait/unread", "Gives a note if a topic has got committed records since it was last read to its end.",
+	{"GET /api/wait/unread", "Gives a note if a topic has got committed records since it was last read to its end, or waited for.",
 		"topic* timeout", nil, nil, "/api/wait/unread?topic=orders", ""},
 	{"GET /api/wait/group", "Waits until a group has read topics, or has a number of members.",
 		"group* topic members timeout", nil, nil, "/api/wait/group?group=billing&members=0", ""},

@@ -132,6 +132,7 @@ export async function start(...flags: string[]): Promise<Broker> {
 function requestsTo(console: string, reads: Reads): Pick<Broker, 'waitFor' | 'waitForTransaction' | 'records' | 'clock' | 'reset'> {
   return {
     async waitFor(group, { topic, members, timeout }) {
+      if (console !== '' && topic !== undefined) reads.add(topic)
       await ask(console, 'GET', '/api/wait/group', { group, topic, members, ...within(timeout) })
     },
     async waitForTransaction(id, { timeout } = {}) {

@@ -2,7 +2,7 @@
 import { ask } from './api'
 import { atEndOfTest } from './runners'
 
-/** Shows a note for each topic that has got records since a test read it. */
+/** Shows a note for each topic that has got records since a test read it or waited for it. */
 export class Reads {
   private readonly topics = new Set<string>()
 

@@ -40,7 +40,9 @@ func waitGroup(a *cli.App) *cobra.Command {
 		Long: `With --topic, wait until the group has read all records that are in the topic now. It has read
 a record if it has committed an offset behind it. Records of open and aborted transactions do
 not count, and neither does an offset beyond the end of the log. If a fault rule has hit the
-last commit, the command also waits until the client has had a successful response.
+last commit, the command also waits until the client has had a successful response. It allows
+200 ms for the first record of an empty topic, and follows Kafka Streams and Quix Streams through
+their repartition topics.
 
 With --members, wait until the group has this number of members, all partitions are assigned,
 and each member fetches its partitions. A record that you write next then reaches the group,

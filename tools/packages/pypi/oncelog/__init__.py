@@ -75,6 +75,8 @@ class Broker:
             ask(self.console, "GET", "/api/wait/group", timeout=timeout, group=group, members=members)
             members, timeout = None, max(deadline - time.monotonic(), 0.1)
         ask(self.console, "GET", "/api/wait/group", timeout=timeout, group=group, topic=topic, members=members)
+        if topic is not None:
+            _reads.add(self.console, topic)
 
     def wait_for_transaction(self, transactional_id: str, *, timeout: float = 30) -> bool:
         """Wait until the newest transaction has ended and consumers can read on. Return whether it was committed."""

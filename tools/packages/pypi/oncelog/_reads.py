@@ -1,4 +1,4 @@
-"""The topics that the current test has read."""
+"""The topics that the current test has read or waited for."""
 
 from http.client import HTTPException
 
@@ -8,7 +8,7 @@ _topics: dict[str, set[str]] = {}  # by the address of the broker's page
 
 
 def add(console: str, topic: str) -> None:
-    """Record that the test has read a topic."""
+    """Record that the test has read a topic, or has waited for it."""
     _topics.setdefault(console, set()).add(topic)
 
 

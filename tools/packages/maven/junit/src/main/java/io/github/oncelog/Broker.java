@@ -89,6 +89,7 @@ public final class Broker {
      */
     public void waitFor(String group, String topic) throws IOException, InterruptedException {
         api().get("/api/wait/group", "group", group, "topic", topic);
+        checkAtEnd(topic);
     }
 
     /**
@@ -118,11 +119,15 @@ public final class Broker {
         for (JsonElement line : api().get("/api/wait/records", "topic", topic, "count", String.valueOf(count)).getAsJsonArray()) {
             records.add(StoredRecord.of(line.getAsJsonObject()));
         }
+        checkAtEnd(topic);
+        return records;
+    }
+
+    private void checkAtEnd(String topic) {
         TopicRead read = new TopicRead(api(), topic);
         if (FaultScope.addRead(read)) {
             process.beforeStop(read::end);
         }
-        return records;
     }
 
     /** Lets a time such as {@code 1h} or {@code 8d} go by at once: records, offsets and transactions expire. A reset sets the clock back. */

@@ -2,7 +2,7 @@ package io.github.oncelog;
 
 import java.io.IOException;
 
-/** A topic that a test has read. It is checked for later records when its scope ends, or before its broker stops. */
+/** A topic that a test has read or waited for. It is checked for later records when its scope ends, or before its broker stops. */
 final class TopicRead {
     private final Api api;
     private final String topic;

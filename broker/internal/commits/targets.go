@@ -1,0 +1,158 @@
+package commits
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// maxTargets limits the rules, and the transactions, that Targets remembers.
+	maxTargets = 1024
+	// maxTargetTopics limits the topics of each.
+	maxTargetTopics = 16
+)
+
+// Targets records what the rules without api= or topic= have hit, to find those that have missed the service under test.
+// It is safe for concurrent use.
+type Targets struct {
+	mu           sync.Mutex              // guards the fields below
+	rules        map[string]*target      // by rule ID
+	transactions map[string]*transaction // by transactional ID
+}
+
+// A Call is a request of a client, and the rule that has hit it, if any.
+type Call struct {
+	API              kmsg.Key
+	TransactionalID  string
+	Topics           []string
+	Rule             Rule
+	AnyAPI, AnyTopic bool // the rule does not restrict them
+}
+
+// A writing is a set of requests that write to topics.
+type writing struct {
+	topics map[string]bool // true for the input of the test
+	other  bool            // some requests do something else
+}
+
+func (w *writing) add(topics []string) {
+	if w.topics == nil {
+		w.topics = map[string]bool{}
+	}
+	for _, topic := range topics {
+		if _, known := w.topics[topic]; !known && !w.other {
+			w.topics[topic] = false
+			w.other = len(w.topics) > maxTargetTopics
+		}
+	}
+	w.other = w.other || len(topics) == 0
+}
+
+type transaction struct {
+	writing
+	ended bool
+}
+
+// A target summarizes the hits of a rule.
+type target struct {
+	writing
+	act     string
+	lookups []string // the APIs of those with which a client only prepares its work
+	endTxn  bool
+}
+
+// See records a request.
+func (t *Targets) See(c Call) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	txn := t.transactionLocked(c)
+	if !c.AnyAPI && !c.AnyTopic {
+		return
+	}
+	hits := entryOf(&t.rules, c.Rule.ID)
+	hits.act = c.Rule.Act
+	isLookup := c.API == kmsg.Metadata || c.API == kmsg.ApiVersions
+	switch {
+	case isLookup && c.AnyAPI:
+		if !slices.Contains(hits.lookups, c.API.Name()) {
+			hits.lookups = append(hits.lookups, c.API.Name())
+		}
+	case !c.AnyTopic:
+		hits.other = true
+	case c.API == kmsg.Produce, c.API == kmsg.AddPartitionsToTxn:
+		hits.add(c.Topics)
+	case c.API == kmsg.EndTxn && !txn.other:
+		hits.add(slices.Collect(maps.Keys(txn.topics)))
+		hits.endTxn = true
+	default:
+		hits.other = true
+	}
+}
+
+// transactionLocked adds c to its transaction, and returns what that has written.
+func (t *Targets) transactionLocked(c Call) writing {
+	if c.TransactionalID == "" {
+		return writing{}
+	}
+	txn := entryOf(&t.transactions, c.TransactionalID)
+	if txn.ended && (c.API == kmsg.Produce || c.API == kmsg.TxnOffsetCommit) {
+		*txn = transaction{}
+	}
+	switch c.API {
+	case kmsg.Produce:
+		txn.add(c.Topics)
+	case kmsg.TxnOffsetCommit:
+		txn.other = true
+	case kmsg.EndTxn:
+		txn.ended = true
+	}
+	return txn.writing
+}
+
+// entryOf returns the entry for a key, and adds it if necessary. A full map is emptied first.
+func entryOf[T any](entries *map[string]*T, key string) *T {
+	if (*entries)[key] == nil {
+		if *entries == nil || len(*entries) >= maxTargets {
+			*entries = map[string]*T{}
+		}
+		(*entries)[key] = new(T)
+	}
+	return (*entries)[key]
+}
+
+// MarkInput records, for the hits so far, whether a topic is the input of the test.
+func (t *Targets) MarkInput(topic string, isInput bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, hits := range t.rules {
+		if _, written := hits.topics[topic]; written {
+			hits.topics[topic] = isInput
+		}
+	}
+}
+
+// End forgets a rule. It returns a note if the rule has hit only lookups or the writing of the input, and otherwise "".
+func (t *Targets) End(ruleID string) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	hits := t.rules[ruleID]
+	delete(t.rules, ruleID)
+	if hits == nil || hits.other || slices.Contains(slices.Collect(maps.Values(hits.topics)), false) {
+		return ""
+	}
+	if len(hits.topics) == 0 {
+		return fmt.Sprintf("rule %s (%s) has hit only %s requests, and no write, fetch or commit. "+
+			"Name the request that you mean, such as api=Produce", ruleID, hits.act, strings.Join(hits.lookups, " and "))
+	}
+	advice := "add topic= with the topic that the service writes"
+	if hits.endTxn {
+		advice = "add txid= with the transactional id of the service, or skip the test's transaction with nth="
+	}
+	return fmt.Sprintf("rule %s (%s) has hit only the writing of the input %s. If the test writes that itself, the fault has "+
+		"missed the service: %s", ruleID, hits.act, strings.Join(slices.Sorted(maps.Keys(hits.topics)), " and "), advice)
+}
