@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
@@ -21,9 +22,10 @@ func (b *Broker) syncGroup(ctx context.Context, req *kmsg.SyncGroupRequest, resp
 	}
 	b.noteMemberChange(ctx)
 	defer b.noteMemberChange(ctx)
+	arrived := fetching.Now()
 	err := b.groups.SyncGroup(ctx, req, resp)
-	if g, ok := b.groupRecorder(ctx, req.Group, req.MemberID); ok && err == nil {
-		g.classicAssignment(resp.MemberAssignment)
+	if err == nil && resp.ErrorCode == 0 {
+		b.noteAssignment(ctx, req.Group, req.MemberID, arrived, func() []fetching.Partition { return classicPartitions(resp.MemberAssignment) })
 	}
 	return err
 }

@@ -38,19 +38,18 @@ func (b *Broker) consumerGroupHeartbeat(ctx context.Context, req *kmsg.ConsumerG
 	}
 	arrived := fetching.Now()
 	err := b.groups.ConsumerGroupHeartbeat(ctx, memberClient(ctx), req, resp)
-	if resp.Assignment != nil {
-		b.noteMemberChange(ctx)
-		if g, ok := b.groupRecorder(ctx, req.Group, protocol.ValueOr(resp.MemberID, req.MemberID)); ok {
-			g.assignment(resp.Assignment)
-		}
-	}
+	member := protocol.ValueOr(resp.MemberID, req.MemberID)
 	switch {
 	case req.MemberEpoch < 0:
 		b.fetches.fetchers.NoteLeave(req.Group, req.MemberID)
 	case req.MemberEpoch > 0:
 		b.noteMember(ctx, req.Group, req.MemberID, fetching.Stamp{})
 	case err == nil && resp.ErrorCode == 0:
-		b.noteMember(ctx, req.Group, protocol.ValueOr(resp.MemberID, req.MemberID), arrived)
+		b.noteMember(ctx, req.Group, member, arrived)
+	}
+	if resp.Assignment != nil {
+		b.noteMemberChange(ctx)
+		b.noteAssignment(ctx, req.Group, member, arrived, func() []fetching.Partition { return b.consumerPartitions(resp.Assignment) })
 	}
 	return err
 }

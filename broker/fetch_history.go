@@ -96,26 +96,6 @@ func (g *groupRecorder) note(kind fetching.Kind, name string, id [16]byte, parti
 	}
 }
 
-func (g *groupRecorder) classicAssignment(encoded []byte) {
-	var assignment kmsg.ConsumerMemberAssignment
-	if assignment.ReadFrom(encoded) != nil {
-		return // an error response, or a group of another protocol, such as Kafka Connect's
-	}
-	for _, t := range assignment.Topics {
-		for _, partition := range t.Partitions {
-			g.note(fetching.Assigned, t.Topic, [16]byte{}, partition, -1)
-		}
-	}
-}
-
-func (g *groupRecorder) assignment(assignment *kmsg.ConsumerGroupHeartbeatResponseAssignment) {
-	for _, t := range assignment.Topics {
-		for _, partition := range t.Partitions {
-			g.note(fetching.Assigned, "", t.TopicID, partition, -1)
-		}
-	}
-}
-
 // commits records the offsets that were stored. resp must list the partitions of req, in the same order.
 func (g *groupRecorder) commits(req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) {
 	for i, t := range resp.Topics {

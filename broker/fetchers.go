@@ -46,8 +46,10 @@ func (r *fetchReply) track(ctx context.Context, maxWait time.Duration) (holds bo
 // cluster was reset (all topics and groups deleted). It reports whether any partitions are still withheld.
 func (r *fetchReply) releaseRejoined(ctx context.Context, f *fetching.Fetch) (holds bool) {
 	evidence, err := new(fetching.Evidence), error(nil)
-	if !f.New || len(r.b.peers()) > 0 { // with a single broker, a consumer keeps its connection
-		evidence, err = r.b.fetchEvidence(ctx, map[string]bool{f.Client: true})
+	clients := map[string]bool{f.Client: true}
+	mayBeFirst := slices.ContainsFunc(r.b.fetches.fetchers.Balances(clients), func(b fetching.Balance) bool { return b.Unfetched > 0 })
+	if !f.New || mayBeFirst || len(r.b.peers()) > 0 { // with a single broker, a consumer keeps its connection
+		evidence, err = r.b.fetchEvidence(ctx, clients)
 	}
 	if err != nil { // usually the coordinators are still loading; the next fetch retries
 		r.b.logger.Debug("cannot find out whether a consumer has rejoined since the reset", "client", f.Client, "error", err)
@@ -274,6 +276,7 @@ func (b *Broker) localFetchers(ctx context.Context, r fetchersRequest) (view fet
 		return view, nil
 	}
 	if r.Streams {
+		view.Balances = b.fetches.fetchers.Balances(r.Clients)
 		view.Streams = slices.DeleteFunc(b.fetches.fetchers.Streams(r.Clients), b.awaitsShareStart)
 		for i, s := range view.Streams {
 			_, exists := b.image().TopicByID(s.TopicID)

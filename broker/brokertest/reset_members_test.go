@@ -288,3 +288,47 @@ func TestOnlyTheClientIDsOfFormerMembersAreHeld(t *testing.T) {
 		})
 	}
 }
+
+// takeOrders joins the group billing, and gets the partition of orders.
+func (c liveConsumer) takeOrders(classic bool) {
+	c.Helper()
+	if !classic {
+		if err := c.heartbeat("billing", 0); err != nil {
+			c.Fatal(err)
+		}
+		return
+	}
+	assignment := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: "orders", Partitions: []int32{0}}}}
+	r := &kmsg.SyncGroupRequest{Group: "billing", MemberID: c.join("billing"), Generation: 1}
+	r.ProtocolType, r.Protocol = new("consumer"), new("range")
+	r.GroupAssignment = []kmsg.SyncGroupRequestGroupAssignment{{MemberID: r.MemberID, MemberAssignment: assignment.AppendTo(nil)}}
+	if code := c.request(r).(*kmsg.SyncGroupResponse).ErrorCode; code != 0 {
+		c.Fatal(kerr.ErrorForCode(code))
+	}
+}
+
+func TestAFormerMemberThatHadNotFetchedIsHeld(t *testing.T) {
+	for _, brokers := range []int{1, 3} {
+		for _, classic := range []bool{false, true} {
+			t.Run(fmt.Sprint(brokers, classic), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					s := brokertest.StartCluster(t, brokers, brokertest.Options{}).Servers[0]
+					resetToOrders(t, s)
+					former := newLiveConsumer(t, s, "service")
+					former.takeOrders(classic)
+					newLiveConsumer(t, s, "idle").join("audit")
+					resetToOrders(t, s)
+					if former.receives(0) {
+						t.Error("a former member gets records with its first fetch")
+					}
+					if !newLiveConsumer(t, s, "idle").receives(0) {
+						t.Error("a new consumer is held on behalf of a member without that partition")
+					}
+					if former.takeOrders(classic); !former.receives(0) {
+						t.Error("joining again does not end the hold")
+					}
+				})
+			})
+		}
+	}
+}

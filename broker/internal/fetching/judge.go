@@ -33,6 +33,7 @@ type Evidence struct {
 	former  map[evidenceKey]bool     // an open connection has fetched a deleted partition of this name
 
 	survivors []string
+	unfetched map[evidenceKey]int // the sums of the balances
 }
 
 type evidenceKey struct {
@@ -43,7 +44,13 @@ type evidenceKey struct {
 // NewEvidence indexes v, the fetches and group members of a whole cluster, by client id and partition, so that fetches
 // can be attributed to members.
 func NewEvidence(v View) *Evidence {
-	e := &Evidence{v.Now, v.Changed, map[evidenceKey][]Stream{}, map[evidenceKey][]*Claim{}, map[evidenceKey]bool{}, v.Survivors}
+	e := &Evidence{
+		now: v.Now, changed: v.Changed, streams: map[evidenceKey][]Stream{}, claims: map[evidenceKey][]*Claim{},
+		former: map[evidenceKey]bool{}, survivors: v.Survivors, unfetched: map[evidenceKey]int{},
+	}
+	for _, b := range v.Balances {
+		e.unfetched[evidenceKey{b.Client, b.Partition}] += b.Unfetched
+	}
 	for _, s := range v.Streams {
 		key := evidenceKey{s.Client, s.Partition}
 		if s.Deleted {
@@ -121,9 +128,11 @@ func matches(joined, began []Stamp) (count int) {
 
 // IsNewReader reports whether a fetch cannot be continuing from a partition that a cluster reset has deleted: its
 // connection is new since the reset, and no other connection with its client id has fetched that partition. A client
-// that follows a partition to a new leader keeps its old connection.
+// that follows a partition to a new leader keeps its old connection. Also, each former member with this client id and
+// partition must have fetched before the reset.
 func (e *Evidence) IsNewReader(f *Fetch, p Partition) bool {
-	return f.New && !e.former[evidenceKey{f.Client, p}]
+	key := evidenceKey{f.Client, p}
+	return f.New && !e.former[key] && e.unfetched[key] <= 0
 }
 
 // MayRelease reports whether a partition that is withheld from a fetch after a cluster reset may be served: no group

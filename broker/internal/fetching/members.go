@@ -23,6 +23,7 @@ type membership struct {
 	key, client uint64 // the hashes of group and member id, and of the client id
 	joined      Stamp  // zero if the member joined on a connection that is closed, or at another broker
 	left        bool
+	assigned    []Partition
 	connections int   // franz-go joins on one, and sends heartbeats on another
 	closed      Stamp // when the last of them was closed
 }
@@ -109,13 +110,23 @@ func (t *Tracker) IsFormerMember(connection int64, group string) bool {
 // NoteReset records that a reset has deleted all groups.
 func (t *Tracker) NoteReset() {
 	t.mu.Lock()
-	defer t.mu.Unlock()
 	t.reset, t.atReset = Now(), map[uint64][]*membership{}
 	t.dropDisconnected()
 	for _, members := range []map[uint64]*membership{t.members, t.disconnected} {
 		for _, m := range members {
 			t.atReset[m.client] = append(t.atReset[m.client], m)
 		}
+	}
+	t.balances = map[uint64]map[Partition]int{}
+	for _, m := range t.members {
+		if !m.left {
+			t.addBalanceLocked(m.client, 1, m.assigned...)
+		}
+	}
+	connections := maps.Clone(t.connections)
+	t.mu.Unlock()
+	for _, c := range connections {
+		t.subtractFetched(c)
 	}
 }
 

@@ -36,6 +36,7 @@ type Tracker struct {
 	disconnected map[uint64]*membership           // those without one that have not left, by their key
 	memberships  map[int64]map[uint64]*membership // by connection, and by the hash of the group
 	atReset      map[uint64][]*membership         // those at the last reset, by the hash of the client id
+	balances     map[uint64]map[Partition]int     // likewise; see Balance
 }
 
 var seed = maphash.MakeSeed()

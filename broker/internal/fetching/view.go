@@ -70,6 +70,7 @@ type View struct {
 	Changed map[string]Stamp // when a member with this client id last joined, left, or gained or lost partitions
 
 	Survivors []string // the client ids of the members from before the last reset that have not left
+	Balances  []Balance
 }
 
 // Merge adds to v the fetches and group members that another broker reports, given the local times at which its report
@@ -90,6 +91,7 @@ func (v *View) Merge(other View, requested, received Stamp) {
 		v.Claims = append(v.Claims, c)
 	}
 	v.Survivors = append(v.Survivors, other.Survivors...)
+	v.Balances = append(v.Balances, other.Balances...)
 	if v.Changed == nil {
 		v.Changed = map[string]Stamp{}
 	}
