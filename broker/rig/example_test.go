@@ -33,7 +33,7 @@ func Example() {
 		fmt.Println(err)
 		return
 	}
-	for _, line := range []string{"lose-answer api=Produce", "kill api=Produce nth=2 for=1ms"} {
+	for _, line := range []string{"lose-answer api=Produce topic=orders", "kill api=Produce topic=orders nth=2 for=1ms"} {
 		rule, err := fault.Parse(line)
 		if err == nil {
 			_, err = faults.Add(rule)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -158,8 +159,17 @@ func printHits(ctx context.Context, a *cli.App, f *cli.ControlFlags, path string
 	}
 	rows := make([][]string, 0, len(all.Hits))
 	for _, h := range all.Hits {
-		rows = append(rows, cli.Cells(h.N, h.At.Format("15:04:05.000"), h.RuleID, h.Act, h.Matched, h.API, h.Event.ClientID, h.Event.Node,
-			h.Outcome))
+		rows = append(rows, cli.Cells(h.N, h.At.Format("15:04:05.000"), h.RuleID, h.Act, h.Matched, h.API, topicsOf(h.Event),
+			h.Event.ClientID, h.Event.Node, h.Outcome))
 	}
-	return a.Print(all, []string{"HIT", "TIME", "RULE", "ACT", "MATCH", "API", "CLIENT", "NODE", "OUTCOME"}, rows)
+	return a.Print(all, []string{"HIT", "TIME", "RULE", "ACT", "MATCH", "API", "TOPIC", "CLIENT", "NODE", "OUTCOME"}, rows)
+}
+
+// topicsOf returns the topics of a request, separated by commas, or "-" if it names none.
+func topicsOf(e fault.Event) string {
+	var topics []string
+	for _, part := range e.Parts {
+		topics = append(topics, part.Topic)
+	}
+	return cmp.Or(strings.Join(slices.Compact(topics), ","), "-")
 }
