@@ -13,6 +13,7 @@
 //	groups.go          adds the diagnosis of each group, and an entry for one that is stuck
 //	facts.go           finds the events that led to a problem
 //	summary.go         ranks and groups the problems for the text; recovered.go finds the errors that it only counts
+//	brief.go           shortens that text for a failed test; problems_handler.go serves it
 //
 // All views take copies and lost requests from an Audit, which compares the events with the logs:
 //
