@@ -106,6 +106,7 @@ func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Re
 	r.checkPermissions(b.permissionsOf(ctx))
 	r.renewLeases()
 	r.wait(ctx, time.Duration(req.MaxWaitMillis)*time.Millisecond)
+	r.tracked.SetEndsSession(req.SessionID != 0 && req.SessionEpoch == -1)
 	r.findLeaders(ctx)
 	r.reserveResponse(ctx)
 	return r, nil

@@ -123,7 +123,7 @@ func (c *Coordinator) OffsetCommit(ctx context.Context, req *kmsg.OffsetCommitRe
 		b.refuse(c.commitError(err))
 		return nil
 	}
-	b.emitCommits(ctx, c, req.Group, req.Generation, "", -1, -1)
+	b.emitCommits(ctx, c, req.Group, req.MemberID, req.Generation, "", -1, -1)
 	return nil
 }
 
@@ -221,7 +221,7 @@ func (c *Coordinator) TxnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCo
 		b.refuse(refused)
 		return nil
 	}
-	b.emitCommits(ctx, c, req.Group, req.Generation, req.TransactionalID, req.ProducerID, req.ProducerEpoch)
+	b.emitCommits(ctx, c, req.Group, req.MemberID, req.Generation, req.TransactionalID, req.ProducerID, req.ProducerEpoch)
 	return nil
 }
 

@@ -150,13 +150,14 @@ func (c *Coordinator) emitRefusal(
 // emitCommits emits an event for each stored offset. With a transactional id, the offsets take effect once the
 // transaction commits. generation is -1 if the client is not a member of the group.
 func (b *commit) emitCommits(
-	ctx context.Context, c *Coordinator, group string, generation int32, transactionalID string, producerID int64, epoch int16,
+	ctx context.Context, c *Coordinator, group, member string, generation int32, transactionalID string, producerID int64, epoch int16,
 ) {
 	if !c.config.Events.On() {
 		return
 	}
 	e := protocol.RequestFrom(ctx).Event(event.Commit)
 	e.Group = group
+	e.Member = member
 	e.Generation = generation
 	e.TransactionalID = transactionalID
 	e.ProducerID = producerID

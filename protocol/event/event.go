@@ -62,7 +62,7 @@ const (
 	// leaving, or for a join that starts a rebalance.
 	Group
 	// Commit: offsets of a group were stored: Group, Topic, Partition, Offset, and within a transaction also producer and
-	// TransactionalID. Generation is the member's, if a member sent the offsets.
+	// TransactionalID. Member and Generation are set if a member sent the offsets.
 	Commit
 	// Leader: a partition has a new leader, as its replica on Node sees it: Topic, Partition, Leader, LeaderEpoch.
 	Leader

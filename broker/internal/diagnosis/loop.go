@@ -124,7 +124,7 @@ func (f *facts) loopIn(p progress.Place) *Loop {
 	}
 	// A consumer that works on other partitions discards what it has fetched ahead of this one whenever it pauses or restarts.
 	// One that reads a retry topic goes back until the record is due.
-	waitsUntilDue := l.Cause == seeksBack && strings.Contains(strings.ToLower(p.Topic), "retry")
+	waitsUntilDue := l.Cause == seeksBack && readers.IsRetryTopic(p.Topic)
 	l.isStuck = sinceProgress >= minFailures && !waitsUntilDue
 	if !l.isStuck && l.Cause == restarts {
 		return nil

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -31,6 +32,7 @@ type Audit struct {
 	Gaps      []string          // why the audit of Check may have missed problems
 
 	history  *history.History
+	until    int64               // the time up to which the events are known, in nanoseconds since 1970
 	writes   map[string][]*write // by topic
 	attempts []*attempt
 	outages  []outage
@@ -76,9 +78,13 @@ func Check(ctx context.Context, client *kgo.Client, q Query) (*Audit, error) {
 	ends, endsErr := endsOf(ctx, client, slices.DeleteFunc(cluster.Topics.Names(), func(name string) bool {
 		return !wanted(name) || cluster.Topics[name].IsInternal
 	}))
+	until := time.Now().UnixNano()
 	all, missing, err := q.Events(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if len(all) > 0 {
+		until = max(until, all[len(all)-1].At) // the clock of a broker can be ahead
 	}
 	h := history.New(all)
 	outages := findOutages(ctx, client, cluster, h)
@@ -87,7 +93,7 @@ func Check(ctx context.Context, client *kgo.Client, q Query) (*Audit, error) {
 	load := func(writes []*write) error { return readWrites(ctx, client, cluster.Topics[writes[0].Topic], writes) }
 	a := audit(h, wanted, load)
 	a.compareAborted(load)
-	a.outages = outages
+	a.outages, a.until = outages, until
 	a.findGaps(ends, endsErr)
 	a.Gaps = append(a.Gaps, missing...)
 	return a, nil

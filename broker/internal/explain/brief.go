@@ -29,6 +29,9 @@ func Brief(s *Summary, overlapped bool) string {
 	for _, line := range s.Present {
 		blocks = append(blocks, []string{line})
 	}
+	if line := habitsLine(s.habitual); line != "" { // the test may have failed because the program had processed them
+		blocks = append(blocks, []string{line})
+	}
 	var last []string
 	if len(s.Unknown) > 0 {
 		last = append(last, "Not everything could be checked. "+protocol.Printable(s.Unknown[0]))

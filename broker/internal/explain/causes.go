@@ -73,7 +73,7 @@ const ifRetried = "check whether the application sent both. If it did not, " + n
 const noID = "turn on idempotence (enable.idempotence=true, and acks=all): each batch then has a producer id and a sequence number, and the broker recognizes a copy"
 
 // A meaning holds the advice for a cause and, if the cause is not self-explanatory, an explanation. text, if set, is printed
-// in place of the cause of a rejection.
+// in place of the cause of a rejection, or of a range of records.
 type meaning struct{ do, means, text string }
 
 // meanings has the advice for the causes above. MissingPermission has no entry, because its advice depends on the permission.
@@ -193,10 +193,13 @@ var meanings = map[Cause]meaning{
 	LateEnd:        {do: useTV2},
 	MaybeLateEnd:   {do: useTV2},
 	SendFailed:     {do: "check the result of each send before you commit, and abort if one has failed. Send the missing records again"},
-	LastNotNext:    {do: "if the program had processed that record, commit its offset + 1: a commit names the next record to read"},
+	LastNotNext: {
+		text: "the committed offset seems to be that of the last record, not the next one",
+		do:   "if the program had processed that record, commit its offset + 1: a commit names the next record to read",
+	},
 	NoGeneration: {do: "pass the consumer's group metadata to sendOffsetsToTransaction, not only the group's id. " +
 		"If the client cannot, use one transactional id for each input partition"},
-	MaybeLowOffset: {do: "look for duplicates among the results. For each partition, send the highest offset that was processed, plus 1"},
+	MaybeLowOffset: {do: "look for duplicates among the results. If there are any, send each partition's highest processed offset plus 1"},
 	MaybeInFlight:  {do: "when partitions are revoked, commit or discard the records that the program still holds"},
 	OffsetsPending: {do: "the consumer can start when that transaction ends. If its producer is gone, use oncelog txn abort. " +
 		"To shorten the wait after a crash, restart with the same transactional.id, or lower transaction.timeout.ms"},

@@ -15,6 +15,7 @@ type coverage struct {
 	*readership
 	reader  *readers.Reader
 	rewinds []*readers.Range // the ranges of all partitions in which the group was sent records again
+	inputs  []*coverage      // of all partitions of the group
 	found   []*candidate
 }
 
@@ -105,7 +106,7 @@ func (c *coverage) compareAborted(commits []*history.Commit) {
 		}
 		switch {
 		case len(t.Offsets) > 0:
-		case c.hasRewound(source.Member, t.Begin, passed.Event): // its input was in another partition
+		case c.hasRewound(source.Member, t.Begin, passed.Event), c.hasHandedOver(source, t, passed): // its input was in another partition
 			continue
 		case passed.Is(reported): // nothing shows where the input of one transaction ends and the next begins
 			previous := len(c.found) - 1
@@ -122,13 +123,26 @@ func (c *coverage) compareAborted(commits []*history.Commit) {
 // transaction t, whose input came from source. by is the transaction that has passed them, or nil.
 func (c *coverage) refetchedFrom(first int64, source *readers.Range, t, by *history.Transaction) int64 {
 	lowest := int64(math.MaxInt64)
-	for _, r := range slices.Concat(c.reader.Ranges, c.reader.Possible) {
+	for _, r := range slices.Concat(c.reader.Ranges, c.reader.Possible, c.replacementsOf(source)) {
 		byOther := by != nil && by.ID != t.ID && r.Member != source.Member
 		if r.End > first && (r.Began.At >= t.Begin.At || byOther) {
 			lowest = min(lowest, r.First)
 		}
 	}
 	return lowest
+}
+
+// replacementsOf returns the ranges that began with the client id of r just as its connection was closed. A seek on a new
+// connection can be taken for the fetch of another group that has the same client id and is at that offset.
+func (c *coverage) replacementsOf(r *readers.Range) (found []*readers.Range) {
+	for _, reader := range c.readers {
+		for _, other := range reader.Ranges {
+			if other.Client == r.Client && other.Replaces(r) {
+				found = append(found, other)
+			}
+		}
+	}
+	return found
 }
 
 // endOfInput returns the reader's offset in the transaction t, or -1.
@@ -174,9 +188,26 @@ func (c *coverage) hasRewound(member string, from, to *history.Event) bool {
 	})
 }
 
+// hasHandedOver reports whether the member of source has aborted t for a rebalance, in which it gave up uncommitted records of
+// another partition. Their next owner can begin long after the commit passed.
+func (c *coverage) hasHandedOver(source *readers.Range, t *history.Transaction, passed *history.Commit) bool {
+	return c.isAbortForRebalance(source, t.End) && slices.ContainsFunc(c.inputs, func(other *coverage) bool {
+		commits, position := other.commits(source.Group), int64(0)
+		if previous := history.Last(history.Before(commits, t.End), (*history.Commit).TookEffect); previous != nil {
+			position = previous.Offset
+		}
+		held := history.Newest(other.sentBy(position, t.End))
+		if other == c || held == nil {
+			return false
+		}
+		return held.Member == source.Member && held.Last.At <= passed.At
+	})
+}
+
 func (c *coverage) whyPassed(t *history.Transaction, passed *history.Commit) reason {
 	why := reason{cause: NoSeekBack, events: evidence{t.End, passed.Event}}
-	why.do = "after an abort, seek back to the group's committed offsets. To process these records, use oncelog group seek"
+	why.do = "if results are missing, seek back to the group's committed offsets after each abort. " +
+		"To process these records, use oncelog group seek"
 	why.text = fmt.Sprintf("the transaction of %s with their offset was aborted", t.ID)
 	if len(t.Offsets) == 0 {
 		why.text = fmt.Sprintf("a transaction of %s was aborted without offsets, so its input may be among them", c.producerOf(t))

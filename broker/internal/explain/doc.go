@@ -8,6 +8,7 @@
 //	sent_problems.go   finds records that consumers were sent again or have skipped; sent_causes.go the reasons
 //	losses.go          finds records that a new leader does not have; majority.go partitions that cannot take records
 //	aborted.go         finds what became of the records of a rejected commit
+//	sent_routine.go    finds the repeated deliveries that healthy programs cause too
 //	pipelines.go       finds the transactions whose input a group reads
 //	coverage.go        compares them with what readers were sent; partial.go finds transactions that lack records
 //	groups.go          adds the diagnosis of each group, and an entry for one that is stuck

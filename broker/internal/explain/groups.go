@@ -140,6 +140,7 @@ func (s *Summary) replaceRedeliveries(stuck Explanation, places []progress.Place
 		isOrdinary := x.severity() >= redelivery || x.Cause == CommitFailed
 		return isOrdinary && slices.Contains(places, progress.Place{Topic: x.Range.Topic, Partition: x.Range.Partition})
 	}
+	s.habitual = slices.DeleteFunc(s.habitual, isReplaced)
 	var entries [][]Explanation
 	for _, entry := range s.Entries {
 		if entry = slices.DeleteFunc(entry, isReplaced); len(entry) > 0 {

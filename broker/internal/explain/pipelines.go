@@ -2,6 +2,7 @@ package explain
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -68,6 +69,15 @@ func (p *readership) workOf(group string, fetchers ...string) (found []*history.
 		}
 	}
 	return found
+}
+
+// defaultClientIDs lists the client ids that libraries give to all their clients.
+var defaultClientIDs = []string{"", "rdkafka", "kgo", "kafkajs", "sarama"}
+
+// mayBeOtherProgram reports whether only a library's default client id connects a transaction from workOf with the group.
+func (p *readership) mayBeOtherProgram(t *history.Transaction) bool {
+	isDefault := slices.Contains(defaultClientIDs, t.Begin.Client) || strings.HasPrefix(t.Begin.Client, "aiokafka-")
+	return isDefault && !p.history.SendsOffsets(t.ID)
 }
 
 // producerOf returns the id of a transaction from workOf, with the evidence for its connection with the group if that is weak.

@@ -14,6 +14,12 @@ var passing = []*kerr.Error{
 	kerr.ConcurrentTransactions, kerr.RebalanceInProgress, kerr.IllegalGeneration, kerr.StaleMemberEpoch, kerr.FencedLeaderEpoch,
 }
 
+// isBeingRetried reports whether r is an error of normal operation that is too new for the events to show its retry.
+func (a *Audit) isBeingRetried(r *history.Rejection) bool {
+	isNormal := retried(r) || r.Err() == kerr.UnstableOffsetCommit
+	return isNormal && !r.Injected && a.until-r.At < history.ResponseWindow
+}
+
 // recovered reports whether the rejection r is temporary, and later events show that its client has got past it.
 // An injected error never counts, because the user wants to see its effect.
 func (a *Audit) recovered(r *history.Rejection) bool {
@@ -21,6 +27,8 @@ func (a *Audit) recovered(r *history.Rejection) bool {
 	switch {
 	case r.Injected || code == nil:
 		return false
+	case code == kerr.TopicAlreadyExists: // programs create their topics at each start
+		return true
 	case r.API == kmsg.Produce.Int16():
 		// Any other error needs the same sequence numbers: with new ones, the order of the records may have changed.
 		if fates, _ := a.fatesOf(r); fates[fateMissing] || fates[fateStored] && code.Retriable {

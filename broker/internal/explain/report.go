@@ -43,7 +43,7 @@ func Problems(ctx context.Context, client *kgo.Client, q Query, limit int) (foun
 	if err != nil {
 		return nil, nil, err
 	}
-	reading, unknown := ReadingProblems(ctx, client, q.Topic, a.history, q.selects, limit)
+	reading, unknown := ReadingProblems(ctx, client, q.Topic, a.history, a.covered(q.selects), limit)
 	found = a.newest(q.selects, rejections(a.history, q.selects), limit)
 	return mostUrgent(append(found, reading...), limit), append(unknown, a.notes()...), nil
 }

@@ -226,7 +226,7 @@ func (s sentRecord) deliveries(n *narrator, reader *readers.Reader, sends []*rea
 	}
 	if len(sends) > 1 {
 		if before := sends[len(sends)-2]; reader.Group != "" || before.SameConnection(last) {
-			why := s.whyRepeated(readers.Finding{First: s.offset, End: s.offset + 1, Before: before, After: last})
+			why, _ := s.judgeRepeat(readers.Finding{First: s.offset, End: s.offset + 1, Before: before, After: last})
 			n.addf("%s.", why.sentence())
 			n.advise(why.do)
 		}

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/protocol"
@@ -62,11 +60,8 @@ func (p *readership) isHere(e *event.Event) bool {
 	return e.Topic == p.topic && e.Partition == p.partition
 }
 
-// whyRepeated returns the reason why f.After was sent offsets of f.Before.
+// whyRepeated returns the reason why f.After was sent offsets of f.Before, which began earlier.
 func (p *readership) whyRepeated(f readers.Finding) reason {
-	if f.Before.Began.After(f.After.Began) { // a former member went on fetching
-		f.Before, f.After = f.After, f.Before
-	}
 	before, after := f.Before, f.After
 	if after.Share {
 		return p.whyRedelivered(f)
@@ -148,6 +143,7 @@ func (p *readership) byTransactions(f readers.Finding) (why reason, found bool) 
 		case t.Aborted && own != nil && own.Offset > f.First:
 			why = reason{OffsetsAborted, "the transaction of " + t.ID + " with this offset was aborted", onlyOutside, evidence{own.Event, t.End}}
 		case len(t.Offsets) > 0 || byOther:
+		case p.mayBeOtherProgram(t) && p.mayBeFetchedAhead(f): // such as an outbox relay beside a consumer
 		case t.Aborted && t.End.At > f.After.Began.At && f.After.Member != f.Before.Member: // the partition had moved before
 		case t.Aborted:
 			why = reason{AttemptAborted, "a transaction of " + p.producerOf(t) + " was aborted before it had offsets", onlyOutside, evidence{t.End}}
@@ -173,11 +169,8 @@ func (p *readership) whyNotCommitted(f readers.Finding) (why reason, found bool)
 		text := fmt.Sprintf("%s moved the group's offset back to %d", last.Who(), last.Offset)
 		return reason{OffsetMoved, text, safeToRepeat, evidence{passed.Event, last.Event}}, true
 	}
-	rejected := history.Last(between(p.history.Group(f.Before.Group).Rejections, sent, f), func(r *history.Rejection) bool {
-		sameMember := r.Member == "" || r.Member == f.Before.Member
-		return r.API == kmsg.OffsetCommit.Int16() && r.Client == f.Before.Client && sameMember
-	})
-	if rejected == nil || last != nil && rejected.Before(last.Event) {
+	rejected := p.rejectedCommit(f)
+	if rejected == nil {
 		return why, false
 	}
 	text := fmt.Sprintf("the commit of %s was rejected with %s", clientOf(f.Before), rejected.CodeName())
@@ -191,9 +184,9 @@ func (p *readership) byLowOffset(f readers.Finding) (why reason, found bool) {
 	if c == nil {
 		return why, false
 	}
-	// The last record can be followed by the marker of its transaction.
-	isLast := before.End == f.First+1 || before.End == f.First+2 && p.history.Partition(p.id()).HasMarkerAt(f.First+1)
-	if isOwn := c.Client == before.Client || c.Transaction != nil; isLast && isOwn && c.Offset == f.First {
+	isOwn := c.Client == before.Client || c.Transaction != nil
+	namesLast := c.Offset == f.First && p.isLastIn(before, f.First)
+	if isOwn && namesLast && p.isOneShort(f) {
 		text := fmt.Sprintf("%s committed %d, the offset of the last record that the group had been sent", c.Who(), f.First)
 		return reason{LastNotNext, text, LastNotNext.Do() + ". Also " + safeToRepeat, evidence{c.Event}}, true
 	}
@@ -205,6 +198,32 @@ func (p *readership) byLowOffset(f readers.Finding) (why reason, found bool) {
 	return why, false
 }
 
+// isLastIn reports whether offset is that of the last record of r, which the marker of its transaction can follow.
+func (p *readership) isLastIn(r *readers.Range, offset int64) bool {
+	return r.End == offset+1 || r.End == offset+2 && p.history.Partition(p.id()).HasMarkerAt(offset+1)
+}
+
+// settleTime is how long a consumer can take to process a record and to commit it by a timer.
+const settleTime = int64(10 * time.Second)
+
+// isOneShort looks for a second sign that a group commits the offset of its last record. One such commit shows nothing: a correct
+// consumer makes it if it stops with one record fetched ahead.
+func (p *readership) isOneShort(f readers.Finding) bool {
+	commits := p.commits(f.After.Group)
+	// The first transaction of such a consumer has one result more than its offset covers.
+	if own := between(commits, f.Before.Origin().Began.At, f); len(own) > 0 && p.hasExtraResults(own[0]) {
+		return true
+	}
+	newest := history.Newest(commits)
+	if readers.IsRetryTopic(p.topic) || !p.isLastIn(f.After, newest.Offset) {
+		return false
+	}
+	// The group has got the record again, and still stays at its last record.
+	sent := f.After.SentAt(newest.Offset).To
+	hasSettled := newest.Offset == f.First || f.After.Last.At-sent > settleTime
+	return hasSettled && len(history.During(commits, sent, newest.At)) > 0
+}
+
 // whyResumed returns the reason for a repeat by a consumer that began at the group's committed offset.
 func (p *readership) whyResumed(f readers.Finding) reason {
 	before, who := f.Before, clientOf(f.Before)
@@ -214,14 +233,13 @@ func (p *readership) whyResumed(f readers.Finding) reason {
 	if why, found := p.byLowOffset(f); found {
 		return why
 	}
-	group := p.history.Group(before.Group)
-	removed := history.Last(between(group.Removals, before.Began.At, f), func(e *history.Event) bool { return e.Member == before.Member })
-	rebalanced := history.Newest(between(group.Rebalances, before.Began.At, f))
+	removed, rebalanced := p.removalOf(f), p.rebalanceOf(f)
 	switch {
 	case removed != nil && removed.Action == event.Leave:
 		return reason{LeftUncommitted, who + " left the group before it committed", safeToRepeat, evidence{removed}}
-	case removed != nil:
+	case removed != nil && removed.Action == event.Expire:
 		return reason{TimedOutUncommitted, "the group removed " + who + " after a timeout, before it committed", safeToRepeat, evidence{removed}}
+	case removed != nil: // a static member was replaced
 	case rebalanced != nil && (f.After.Member != before.Member || f.After.Reassigned):
 		do := "commit the offsets of the processed records when partitions are revoked, and " + safeToRepeat
 		return reason{Rebalanced, "the group rebalanced before " + who + " committed", do, evidence{rebalanced}}
@@ -277,5 +295,5 @@ func (p *readership) whySkipped(f readers.Finding) reason {
 		return reason{Unexplained, fmt.Sprintf("it went on at offset %d", f.End), moveBack, nil}
 	}
 	text := fmt.Sprintf("%s jumped from offset %d to %d, as after a seek", clientOf(after), f.First, f.End)
-	return reason{Repositioned, text, "check where the program seeks, and its auto.offset.reset", nil}
+	return reason{Repositioned, text, "if the program needs these records, check where it seeks, and its auto.offset.reset", nil}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -41,7 +42,9 @@ type Range struct {
 	TransactionalID string `json:"txid,omitempty"`
 
 	title   string
-	reason  string      // Text without the times of deliveries
+	reason  string // Text without the times of deliveries
+	reader  string
+	habit   habit       // of healthy programs, if one explains it
 	subject event.Event // its time and names, for sorting and filters
 }
 
@@ -91,6 +94,12 @@ func ReadingProblems(
 	return found, unknown
 }
 
+// covered narrows wanted to the time that the events of a cover. The history of fetches is read after them, so it can have newer
+// findings, whose commits and rebalances are not known.
+func (a *Audit) covered(wanted func(*event.Event) bool) func(*event.Event) bool {
+	return func(e *event.Event) bool { return e.At <= a.until && wanted(e) }
+}
+
 // candidates returns the findings of all partitions that satisfy wanted, and sentences about those that may be missing.
 func (h fetchHistories) candidates(all *history.History, wanted func(*event.Event) bool) (found []*candidate, unknown []string) {
 	gaps := map[string][]string{} // topics, by the reason
@@ -118,8 +127,12 @@ func (h fetchHistories) candidates(all *history.History, wanted func(*event.Even
 			rewinds[c.reader.Group] = append(rewinds[c.reader.Group], c.After)
 		}
 	}
+	inputs := map[string][]*coverage{} // by group
 	for _, c := range coverages {
-		c.rewinds = rewinds[c.reader.Group]
+		inputs[c.reader.Group] = append(inputs[c.reader.Group], c)
+	}
+	for _, c := range coverages {
+		c.rewinds, c.inputs = rewinds[c.reader.Group], inputs[c.reader.Group]
 		found = append(found, c.mismatches()...)
 	}
 	return slices.DeleteFunc(found, func(c *candidate) bool { return !wanted(&c.subject) }), describeGaps(gaps)
@@ -128,13 +141,19 @@ func (h fetchHistories) candidates(all *history.History, wanted func(*event.Even
 // describeGaps returns a sentence for each reason why the history of some topics is not complete.
 func describeGaps(gaps map[string][]string) (unknown []string) {
 	for _, why := range slices.Sorted(maps.Keys(gaps)) {
-		names := strings.Join(gaps[why][:min(len(gaps[why]), 3)], ", ")
-		if more := len(gaps[why]) - 3; more > 0 {
-			names += fmt.Sprintf(" and %d more", more)
-		}
+		names := firstNames(gaps[why])
 		unknown = append(unknown, fmt.Sprintf("For some records of %s, it is not known whether they were sent again or skipped: %s.", names, why))
 	}
 	return unknown
+}
+
+// firstNames lists the first three names, and counts the others.
+func firstNames(names []string) string {
+	const limit = 3
+	if len(names) > limit {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
+	}
+	return strings.Join(names, ", ")
 }
 
 func (p *readership) candidate(problem Problem, f readers.Finding, reader *readers.Reader, at int64) *candidate {
@@ -154,10 +173,22 @@ func (p *readership) candidates(reader *readers.Reader) (found []*candidate) {
 	}
 	if p.missing == "" {
 		for _, f := range reader.Skips() {
-			add(Skipped, f, f.After.Began.At)
+			if len(reader.Possible) == 0 || !p.isFilledByNamesake(f) {
+				add(Skipped, f, f.After.Began.At)
+			}
 		}
 	}
 	return found
+}
+
+// isFilledByNamesake reports whether another reader with the same client id began to fetch the skipped offsets of f since f.Before.
+// If the fetches of that client id do not show their group, that reader may be this one.
+func (p *readership) isFilledByNamesake(f readers.Finding) bool {
+	return f.Before != nil && slices.ContainsFunc(p.readers, func(other *readers.Reader) bool {
+		return slices.ContainsFunc(readers.Containing(other.Ranges, f.First), func(r *readers.Range) bool {
+			return r.Client == f.After.Client && r.Began.After(f.Before.Began)
+		})
+	})
 }
 
 // trim advances c.First to the first record that the consumer would have got. Offsets that were deleted stay, unless a
@@ -201,6 +232,7 @@ func (c *candidate) explain() Explanation {
 	e.Offset, e.LastOffset = c.First, c.End-1
 	r := &Range{Topic: e.Topic, Partition: e.Partition, First: e.Offset, Last: e.LastOffset, Group: e.Group, Client: e.Client, subject: e}
 	why := c.why
+	r.reader = nameOf(c.reader)
 	r.TransactionalID, r.Text = e.TransactionalID, why.text
 	switch subject := e.Place() + ": " + recordsAt(&e, "was", "were"); c.problem {
 	case AbortedSent:
@@ -214,7 +246,7 @@ func (c *candidate) explain() Explanation {
 		r.title = fmt.Sprintf("%s never sent to %s", subject, nameOf(c.reader))
 		r.Text = why.text
 	default:
-		why = c.in.whyRepeated(c.Finding)
+		why, r.habit = c.in.judgeRepeat(c.Finding)
 		r.title = fmt.Sprintf("%s sent to %s again", subject, nameOf(c.reader))
 		r.Text = fmt.Sprintf("offset %d was sent to %s %s, and to %s %s",
 			c.First, clientOf(c.Before), sentTime(c.Before, c.First), clientOf(c.After), sentTime(c.After, c.First))
@@ -223,5 +255,8 @@ func (c *candidate) explain() Explanation {
 		}
 	}
 	r.reason = cmp.Or(why.text, string(why.cause))
+	if why.cause == Repositioned && protocol.IsChangelog(r.Topic) {
+		r.habit = restoringState
+	}
 	return Explanation{Problem: c.problem, Range: r, Cause: why.cause, Because: factsOf(why.events...), Do: why.do}
 }

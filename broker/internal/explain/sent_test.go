@@ -98,7 +98,9 @@ func (c *consumer) seek(offset int64) {
 func (c *consumer) commit() error { return c.CommitUncommittedOffsets(context.Background()) }
 
 // fetchAt sends one Fetch as the named client, which gets one batch.
-func (s *stage) fetchAt(client string, offset int64) {
+func (s *stage) fetchAt(client string, offset int64) { s.fetchFrom(client, topic, offset) }
+
+func (s *stage) fetchFrom(client, topic string, offset int64) {
 	topics, err := kadm.NewClient(s.client(client)).ListTopics(s.t.Context(), topic)
 	s.must(err)
 	r, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()

@@ -28,11 +28,13 @@ type Summary struct {
 	Unknown   []string        // a sentence for each part that could not be checked
 	Present   []string        // printable lines on what groups and readers are waiting for now
 	Since     time.Time       // from when on the writes are known; zero if no event shows one
+
+	habitual []Explanation // the repeats that healthy programs cause too, which get no entry
 }
 
 // summarize ranks and groups the problems of a and those of consumers.
 func summarize(ctx context.Context, client *kgo.Client, topic string, a *Audit, wanted func(*event.Event) bool) *Summary {
-	reading, unknown := ReadingProblems(ctx, client, topic, a.history, wanted, maxRanges)
+	reading, unknown := ReadingProblems(ctx, client, topic, a.history, a.covered(wanted), maxRanges)
 	if len(reading) >= maxRanges {
 		unknown = append(unknown, fmt.Sprintf("Only %d problems of consumers were checked.", maxRanges))
 	}
@@ -44,6 +46,9 @@ func summarize(ctx context.Context, client *kgo.Client, topic string, a *Audit, 
 	for _, x := range found {
 		key := fmt.Sprintln(x.severity(), x.Problem, x.Cause, x.causeText())
 		switch {
+		case x.Range != nil && x.Range.habit != noHabit:
+			s.habitual = append(s.habitual, x)
+			continue
 		case x.Stopped != nil:
 			key = x.title()
 		case x.Cause == MissingPermission:
@@ -65,6 +70,9 @@ func (s *Summary) listRejections(a *Audit, wanted func(*event.Event) bool) (list
 	for _, r := range rejections(a.history, wanted) {
 		if a.recovered(r) {
 			s.Recovered[r.CodeName()]++
+			continue
+		}
+		if a.isBeingRetried(r) {
 			continue
 		}
 		if counts[r.Code]++; counts[r.Code] <= maxRejections {
@@ -123,6 +131,9 @@ func (s *Summary) Write(w io.Writer, limit int) error {
 	}
 	if total > 0 {
 		lines = append(lines, fmt.Sprintf("Clients recovered from %s: %s.", protocol.Count(total, "error"), strings.Join(names, ", ")))
+	}
+	if line := habitsLine(s.habitual); line != "" {
+		lines = append(lines, line)
 	}
 	if len(lines) > 0 {
 		blocks = append(blocks, strings.Join(lines, "\n")+"\n")

@@ -22,10 +22,15 @@ import (
 // summary returns what oncelog why -n limit prints for the given events.
 func (s *stage) summary(all []event.Event, limit int) (*explain.Summary, string) {
 	s.t.Helper()
+	return s.summaryOf(queryOf(all), limit)
+}
+
+func (s *stage) summaryOf(q explain.Query, limit int) (*explain.Summary, string) {
+	s.t.Helper()
 	client, err := kgo.NewClient(s.optionsFor(await.ClientID)...)
 	s.must(err)
 	defer client.Close()
-	summary, err := explain.Summarize(s.t.Context(), client, queryOf(all))
+	summary, err := explain.Summarize(s.t.Context(), client, q)
 	s.must(err)
 	var text strings.Builder
 	s.must(summary.Write(&text, limit))
@@ -113,6 +118,7 @@ func (s *stage) runHealthyApplication() {
 	for _, name := range names {
 		stops[name] = s.startService(name)
 		defer func() { stops[name]() }()
+		tick()
 	}
 	for round := range rounds {
 		time.Sleep(8 * time.Second)
@@ -154,8 +160,12 @@ func TestAHealthyApplicationHasFewEntriesAndALossComesFirst(t *testing.T) {
 					s.runHealthyApplication()
 					summary, text := s.summary(s.ring.Kept(), 5)
 					t.Logf("%d entries\n%s%q", len(summary.Entries), text, summary.Unknown)
-					if len(summary.Entries) > 3+losses || !strings.Contains(text, "sent does not mean processed") {
-						t.Error("want at most three entries besides the loss, and the redeliveries among them")
+					allowed := losses
+					if brokers > 1 {
+						allowed += 3 // their restarts interrupt requests
+					}
+					if len(summary.Entries) > allowed || !strings.Contains(text, "Consumers fetch ahead") {
+						t.Errorf("want at most %d entries, and the count of the redeliveries", allowed)
 					}
 					for i, entry := range summary.Entries {
 						if problem := entry[0].Problem; (problem == explain.Lost) != (i < losses) || i >= losses && !harmless[problem] {

@@ -60,7 +60,11 @@ func fences(h *history.History, wanted func(*event.Event) bool, listed []*histor
 			continue
 		}
 		cause, because := fenceCause(f), factsOf(f.Transition, f.ForcedBy)
-		found = append(found, Explanation{Problem: Fenced, Fence: new(*f.Event.Event), Cause: cause, Because: because, Do: cause.Do()})
+		do := cause.Do()
+		if cause != EndedByRule { // no later request shows that the producer is still running
+			do = "if the producer had crashed or exited, check that its work was repeated. Otherwise " + do
+		}
+		found = append(found, Explanation{Problem: Fenced, Fence: new(*f.Event.Event), Cause: cause, Because: because, Do: do})
 	}
 	return found
 }

@@ -25,6 +25,8 @@ type Entry struct {
 	LogStart  int64  `json:",omitempty"` // the log start offset at the first fetch
 	Committed bool   `json:",omitempty"` // read_committed
 	Spans     []Span `json:",omitempty"`
+	// SessionEnded is true if the latest fetch of the connection has ended its fetch session.
+	SessionEnded bool `json:",omitempty"`
 }
 
 // A Span holds the times, in Unix nanoseconds, between which the offsets from First up to the next span were sent.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -13,7 +12,7 @@ const (
 	// MaxHistoryBytes limits a History, both in memory and as JSON.
 	MaxHistoryBytes = 16 << 20
 	// entryBytes and spanBytes are upper bounds for the size of an Entry without its names, and of a Span.
-	entryBytes, spanBytes = 450, 85
+	entryBytes, spanBytes = 470, 85
 	// escapedBytes is the longest form of one byte in a JSON string.
 	escapedBytes = 6
 )
@@ -61,7 +60,7 @@ type entry struct {
 	Entry
 	key         entryKey
 	leaderEpoch int32
-	closedAt    *atomic.Int64 // nil for a share group
+	closing     *closing // nil for a share group
 }
 
 func (e *entry) size() int {
@@ -83,7 +82,7 @@ type Source struct {
 	LeaderEpoch           int32
 	Committed             bool // read_committed
 
-	closedAt *atomic.Int64
+	closing *closing
 }
 
 // NewHistory returns the empty history of a broker.
@@ -102,7 +101,7 @@ func (h *History) Sent(s *Source, first, end int64) {
 		e = h.addLocked(s, fetched, first)
 	}
 	e.Last, e.Position = s.At, first
-	if isClosed := s.closedAt != nil && s.closedAt.Load() != 0; end > first && !isClosed {
+	if isClosed := s.closing != nil && s.closing.at.Load() != 0; end > first && !isClosed {
 		e.extend(end, time.Now().UnixNano())
 	}
 }
@@ -144,7 +143,7 @@ func (h *History) latestLocked(s *Source, kind Kind) *entry {
 }
 
 func (h *History) addLocked(s *Source, kind Kind, offset int64) *entry {
-	e := &entry{closedAt: s.closedAt, leaderEpoch: s.LeaderEpoch, Entry: Entry{
+	e := &entry{closing: s.closing, leaderEpoch: s.LeaderEpoch, Entry: Entry{
 		Node: h.node, Conn: s.Conn, Client: strings.Clone(s.Client), Group: strings.Clone(s.Group), Member: strings.Clone(s.Member),
 		Began: s.At, First: offset, End: offset, LogStart: s.LogStart, Committed: s.Committed,
 	}}
@@ -226,8 +225,9 @@ func (h *History) Topic(id [16]byte) TopicHistory {
 	for _, e := range t.all {
 		p, copied := history.Partition(e.key.partition), e.Entry
 		copied.Spans = slices.Clone(e.Spans)
-		if e.closedAt != nil {
-			copied.Closed = e.closedAt.Load()
+		if e.closing != nil {
+			copied.Closed = e.closing.at.Load()
+			copied.SessionEnded = e.key.kind == fetched && e.closing.sessionEnded.Load()
 		}
 		list := [...]*[]Entry{fetched: &p.Ranges, Assigned: &p.Assignments, LookedUp: &p.Lookups, Committed: &p.Commits}[e.key.kind]
 		*list = append(*list, copied)

@@ -56,7 +56,7 @@ func TestOnlyTheLargestTopicOverflows(t *testing.T) {
 func TestSizeBoundsTheJSON(t *testing.T) {
 	const most = math.MaxInt64
 	name, at := strings.Repeat("\x00", 100), Stamp{most, most}
-	e := entry{Entry: Entry{math.MaxInt32, most, name, name, name, at, at, most, most, most, most, most, true, nil}}
+	e := entry{Entry: Entry{math.MaxInt32, most, name, name, name, at, at, most, most, most, most, most, true, nil, true}}
 	for range maxSpans {
 		e.Spans = append(e.Spans, Span{most, most, most})
 	}

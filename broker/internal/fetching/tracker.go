@@ -27,10 +27,10 @@ const (
 type Tracker struct {
 	mu          sync.Mutex // guards the fields below
 	connections map[int64]*Connection
-	closings    map[int64]*atomic.Int64 // by open connection; Forget stores the time there
-	changed     map[uint64]Stamp        // by the hash of the client id
-	overflowed  Stamp                   // when changed was last emptied
-	reset       Stamp                   // zero if the cluster was never reset
+	closings    map[int64]*closing // by open connection; Forget stores the time there
+	changed     map[uint64]Stamp   // by the hash of the client id
+	overflowed  Stamp              // when changed was last emptied
+	reset       Stamp              // zero if the cluster was never reset
 
 	members      map[uint64]*membership           // those with an open connection, by their key
 	disconnected map[uint64]*membership           // those without one that have not left, by their key
@@ -43,14 +43,20 @@ var seed = maphash.MakeSeed()
 
 // A Connection tracks the fetches of one connection.
 type Connection struct {
-	first    Stamp         // its first fetch
-	closedAt *atomic.Int64 // Unix time in nanoseconds; the entries of a History share it, and outlive the Connection
+	first   Stamp // its first fetch
+	closing *closing
 
 	mu        sync.Mutex // guards the fields below
 	streams   map[streamKey]*stream
 	poll      poll // the latest
 	hasStates bool // a stream has had a state
 	closed    bool
+}
+
+// A closing records how a connection has ended. The entries of a History share it, and outlive the Connection.
+type closing struct {
+	at           atomic.Int64 // Unix time in nanoseconds
+	sessionEnded atomic.Bool
 }
 
 // A poll is a fetch that waits for records.
@@ -93,19 +99,19 @@ func (t *Tracker) Begin(connection int64, client string, maxWait time.Duration) 
 		if t.connections == nil {
 			t.connections = map[int64]*Connection{}
 		}
-		c = &Connection{first: now, closedAt: t.closingLocked(connection), streams: map[streamKey]*stream{}}
+		c = &Connection{first: now, closing: t.closingLocked(connection), streams: map[streamKey]*stream{}}
 		t.connections[connection] = c
 	}
 	holds := t.reset != Stamp{} && now.At-t.reset.At < int64(HoldTime)
 	return Fetch{Client: client, New: c.first.After(t.reset), connection: c, at: now, until: now.shifted(int64(maxWait)), holds: holds}
 }
 
-func (t *Tracker) closingLocked(connection int64) *atomic.Int64 {
+func (t *Tracker) closingLocked(connection int64) *closing {
 	if t.closings == nil {
-		t.closings = map[int64]*atomic.Int64{}
+		t.closings = map[int64]*closing{}
 	}
 	if t.closings[connection] == nil {
-		t.closings[connection] = new(atomic.Int64)
+		t.closings[connection] = new(closing)
 	}
 	return t.closings[connection]
 }
@@ -114,12 +120,19 @@ func (t *Tracker) closingLocked(connection int64) *atomic.Int64 {
 func (t *Tracker) Source(connection int64, client string) Source {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return Source{Conn: connection, Client: client, At: Now(), closedAt: t.closingLocked(connection)}
+	return Source{Conn: connection, Client: client, At: Now(), closing: t.closingLocked(connection)}
 }
 
 // Source returns the request's client and times, for a History.
 func (f *Fetch) Source(connection int64) Source {
-	return Source{Conn: connection, Client: f.Client, At: f.at, closedAt: f.connection.closedAt}
+	return Source{Conn: connection, Client: f.Client, At: f.at, closing: f.connection.closing}
+}
+
+// SetEndsSession records whether the request ends a fetch session without beginning another. On the zero Fetch, it does nothing.
+func (f *Fetch) SetEndsSession(ends bool) {
+	if c := f.connection; c != nil {
+		c.closing.sessionEnded.Store(ends)
+	}
 }
 
 // Add records one partition of the request; valid is true if its offset lies in the log. Only the first fetch of a
@@ -218,8 +231,8 @@ func (t *Tracker) Forget(connection int64) []Reading {
 	t.mu.Lock()
 	c := t.connections[connection]
 	delete(t.connections, connection)
-	if closedAt := t.closings[connection]; closedAt != nil {
-		closedAt.Store(time.Now().UnixNano())
+	if closing := t.closings[connection]; closing != nil {
+		closing.at.Store(time.Now().UnixNano())
 		delete(t.closings, connection)
 	}
 	t.forgetMemberships(connection)

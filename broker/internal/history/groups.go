@@ -1,6 +1,10 @@
 package history
 
-import "github.com/oncelog/oncelog/protocol/event"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/protocol/event"
+)
 
 // A Group holds what happened in a consumer group or a share group.
 type Group struct {
@@ -9,6 +13,8 @@ type Group struct {
 	Rebalances []*Event // it ceased to be stable
 	Commits    map[PartitionID][]*Commit
 	Rejections []*Rejection
+
+	DroppedCommits []*Event // on their way to the broker, without an error
 }
 
 // A Commit is an offset that was stored for a group.
@@ -51,6 +57,11 @@ func (h *History) findGroups() {
 			}
 			if e.From == "Stable" && e.State != e.From {
 				g.Rebalances = append(g.Rebalances, e)
+			}
+		case event.Fault:
+			if e.API == kmsg.OffsetCommit.Int16() && e.Forwarded == event.Dropped && e.Code == 0 {
+				g := h.Group(e.Group)
+				g.DroppedCommits = append(g.DroppedCommits, e)
 			}
 		case event.Commit:
 			c, id := &Commit{Event: e}, e.PartitionID()

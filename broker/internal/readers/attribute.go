@@ -18,7 +18,7 @@ type fit int
 const (
 	excluded fit = iota
 	possible     // nothing shows it, and nothing rules it out
-	seeking      // the owner is about to begin or to continue, though not at this offset
+	seeking      // the owner is about to begin or to continue, though not at this offset, or not on this connection
 	expected     // the owner is about to begin or to continue at this offset
 )
 
@@ -95,16 +95,20 @@ func (a *attribution) fit(o *owner, r *Range) fit {
 	if c := o.current; c != nil {
 		continues := c.Position <= r.First && r.First <= c.End
 		reconnects := continues && o.Member != "" && r.Replaces(c) // a member that exits leaves its group
-		switch isBusy := c.Last.After(r.Began); {                  // a consumer fetches a partition on one connection at a time
-		case !isBusy && !o.isReassignedBefore(r) && o.mayHaveEndedBefore(r) && !reconnects:
+		isBusy := c.Last.After(r.Began)                            // a consumer fetches a partition on one connection at a time
+		isInterrupted := !isBusy && !o.isReassignedBefore(r)
+		switch {
+		case isInterrupted && o.mayHaveEndedBefore(r) && !reconnects:
 			return possible
+		case continues && isInterrupted && c.staysOpenBeside(r): // it has only paused, so it needs no new connection
+			return seeking
 		case continues && (!isBusy || c.Node != r.Node):
 			return expected
 		case isBusy && (!continues || c.Last.After(r.Last)):
 			return excluded
-		case !isBusy && !o.isReassignedBefore(r) && r.Replaces(c):
+		case isInterrupted && r.Replaces(c):
 			return seeking
-		case isBusy || !o.isReassignedBefore(r):
+		case isBusy, isInterrupted:
 			return possible
 		}
 	} else if !isNear {
@@ -117,6 +121,11 @@ func (a *attribution) fit(o *owner, r *Range) fit {
 		return possible
 	}
 	return seeking
+}
+
+// staysOpenBeside reports whether the connection of r was still open well after o began on the same broker.
+func (r *Range) staysOpenBeside(o *Range) bool {
+	return r.Node == o.Node && (r.Closed == 0 || time.Duration(r.Closed-o.Began.At) > reconnectTime)
 }
 
 // mayHaveEndedBefore reports whether o's program seems to have ended before r: the connection of its current range was
@@ -149,7 +158,8 @@ func (a *attribution) lookupBefore(o *owner, r *Range) (offset int64, known bool
 		if at.After(r.Began) {
 			at, result = e.Began, e.First
 		}
-		if !newest.After(at) && r.Began.After(at) && e.Group == o.Group && e.Client == o.Client {
+		isOwn := e.Group == o.Group && e.Client == o.Client
+		if isOwn && !newest.After(at) && r.Began.After(at) {
 			newest = at
 			offset, known = result, true
 		}
@@ -166,7 +176,8 @@ func (a *attribution) byCommits() {
 		var explaining []*Range
 		for _, r := range a.ranges {
 			wasOpen := r.Closed == 0 || r.Closed >= c.Began.At
-			if r.explains(c) && (r.Group == c.Group || r.Group == "" && wasOpen) {
+			mayBeOfGroup := r.Group == c.Group || r.Group == "" && wasOpen
+			if mayBeOfGroup && r.explains(c) {
 				explaining = append(explaining, r)
 			}
 		}
@@ -253,11 +264,14 @@ func (a *attribution) possible(group *Reader, owners []*owner, complete bool) (f
 			continue
 		}
 		// A member that seems not to fetch may use a connection that another consumer or group has used before.
-		shared := slices.ContainsFunc(idle, func(o *owner) bool {
-			return o.Client == r.Client && r.Last.After(o.Began) && r.Began.At <= o.removed && (r.Group == "" || len(group.Ranges) == 0)
+		isAvailable := r.Group == "" || len(group.Ranges) == 0
+		shared := isAvailable && slices.ContainsFunc(idle, func(o *owner) bool {
+			return o.Client == r.Client && r.Last.After(o.Began) && r.Began.At <= o.removed
 		})
-		untraced := !traced && r.Group == "" && (!complete || len(clients) == 0 || clients[r.Client])
-		if shared || untraced || r.Group == "" && outsiders[r.Client] || slices.Contains(r.Candidates, group.Group) {
+		clientFits := !complete || len(clients) == 0 || clients[r.Client]
+		mayCommit := !traced && clientFits || outsiders[r.Client]
+		untraced := r.Group == "" && mayCommit
+		if shared || untraced || slices.Contains(r.Candidates, group.Group) {
 			found = append(found, r)
 		}
 	}

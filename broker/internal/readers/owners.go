@@ -22,7 +22,8 @@ type owner struct {
 
 // ownsAt reports whether o had the partition when e began.
 func (o *owner) ownsAt(e *logread.FetchEntry) bool {
-	return e.Began.After(o.Began) && e.Began.At <= o.removed && (o.successor == nil || o.successor.Began.After(e.Began))
+	isReplaced := o.successor != nil && !o.successor.Began.After(e.Began)
+	return e.Began.After(o.Began) && e.Began.At <= o.removed && !isReplaced
 }
 
 // findOwners returns the owners of a partition by client id, oldest first.

@@ -9,6 +9,7 @@ package readers
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
@@ -43,6 +44,13 @@ func (r *Range) SameConnection(o *Range) bool { return r.Node == o.Node && r.Con
 func (r *Range) Replaces(o *Range) bool {
 	return o.Closed != 0 && r.Began.After(o.Last) && time.Duration(r.Began.At-o.Closed).Abs() < reconnectTime
 }
+
+// WasShutDown reports whether the client has ended its fetch session and then its connection, which one that is killed cannot do.
+// Not all clients use sessions, so false shows nothing.
+func (r *Range) WasShutDown() bool { return r.SessionEnded && r.Closed != 0 }
+
+// IsRetryTopic reports whether topic is named like one whose consumer waits until each record is due.
+func IsRetryTopic(topic string) bool { return strings.Contains(strings.ToLower(topic), "retry") }
 
 // A Reader is a group or, if Group is empty, the connections of one client id that belong to no known group.
 type Reader struct {
@@ -97,9 +105,18 @@ type Finding struct {
 	Before, After *Range
 }
 
+// As returns a copy of f whose ranges are assumed to belong to a group.
+func (f Finding) As(group string) Finding {
+	f.Before, f.After = new(*f.Before), new(*f.After)
+	f.Before.Group, f.After.Group = group, group
+	f.Before.Candidates = []string{group}
+	return f
+}
+
 // WasCommittedBy reports whether commit shows that the group had an offset past f.First before f.After began.
 func (f Finding) WasCommittedBy(commit logread.FetchEntry) bool {
-	return commit.Group == f.After.Group && commit.End > f.First && commit.Last.After(f.Before.Began) && f.After.Began.After(commit.Last)
+	isBetween := commit.Last.After(f.Before.Began) && f.After.Began.After(commit.Last)
+	return isBetween && commit.Group == f.After.Group && commit.End > f.First
 }
 
 // Repeats returns the offsets that a group was sent again. Without a group, only repeats on one connection count,
@@ -140,7 +157,8 @@ func (r *Reader) Skips() (found []Finding) {
 	position, covered := r.Position(), r.Ranges[0].LogStart
 	var before *Range
 	for _, after := range all {
-		if after.First > covered && after.First <= position && (r.Group != "" || before != nil && before.SameConnection(after)) {
+		isOneReader := r.Group != "" || before != nil && before.SameConnection(after)
+		if isOneReader && covered < after.First && after.First <= position {
 			found = append(found, Finding{covered, after.First, before, after})
 		}
 		if after.End >= covered {

@@ -1,0 +1,256 @@
+package explain
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// This file finds the repeated deliveries that healthy programs cause. The text counts them, and JSON lists them like all others.
+
+// A habit is a way in which healthy programs get records again.
+type habit int
+
+const (
+	noHabit        habit = iota
+	fetchedAhead         // a consumer discards what it has not processed when it stops, seeks or loses a partition
+	abortedToMove        // a pipeline aborts its transaction when its partitions are revoked
+	restoringState       // an engine reads a changelog from wherever its local state ends
+)
+
+const (
+	// closeTime is how long a consumer can take to close its connections when it stops.
+	closeTime = int64(5 * time.Second)
+	// handOverTime is how long a member can have records without a chance to process and commit one.
+	handOverTime = int64(time.Second)
+	// noticeTime is how long a member can take to notice a rebalance: a heartbeat interval, and its current work.
+	noticeTime = int64(10 * time.Second)
+)
+
+// judgeRepeat returns the reason for the repeat f, and the habit of healthy programs that fits its events.
+func (p *readership) judgeRepeat(f readers.Finding) (reason, habit) {
+	if f.Before.Began.After(f.After.Began) { // a former member went on fetching
+		f.Before, f.After = f.After, f.Before
+	}
+	why := p.whyRepeated(f)
+	switch why.cause {
+	case OffsetsAborted, AttemptAborted:
+		if p.isAbortForRebalance(f.Before, history.Newest(why.events)) && p.gaveUpInOrder(f) {
+			return why, abortedToMove
+		}
+	case LeftUncommitted, TimedOutUncommitted, Rebalanced, Uncommitted, Repositioned:
+		if lost := p.lostCommit(f); lost != nil {
+			why.text += ". A commit of " + lost.Who() + " never reached the broker"
+			why.events = append(why.events, lost)
+		} else if p.mayBeFetchedAhead(f) {
+			return asFetchedAhead(why, f), fetchedAhead
+		}
+	}
+	return why, noHabit
+}
+
+// asFetchedAhead returns why without the claim that the consumer should have committed more.
+func asFetchedAhead(why reason, f readers.Finding) reason {
+	const discards = "A client then discards the records that it has fetched ahead"
+	switch who := clientOf(f.Before); why.cause {
+	case LeftUncommitted, TimedOutUncommitted:
+		why.text = fmt.Sprintf("%s was closed, and the group resumed at offset %d. %s", who, f.After.First, discards)
+	case Rebalanced:
+		why.text = fmt.Sprintf("the group rebalanced, and resumed at offset %d. %s", f.After.First, discards)
+	}
+	why.do = "nothing, if the program had not processed the records yet. Otherwise " + why.do
+	return why
+}
+
+// mayBeFetchedAhead reports whether f.Before belongs to a consumer that commits, and that gave the records up in good order.
+// A broker cannot see whether it had processed them.
+func (p *readership) mayBeFetchedAhead(f readers.Finding) bool {
+	if f.Before.Group == "" { // it may belong to any group with its client id
+		return slices.ContainsFunc(p.readers, func(r *readers.Reader) bool {
+			hasClient := slices.ContainsFunc(r.Possible, func(o *readers.Range) bool { return o.Client == f.Before.Client })
+			return hasClient && p.mayBeFetchedAhead(f.As(r.Group))
+		})
+	}
+	if p.wasCommitted(f) {
+		return false
+	}
+	if p.rejectedCommit(f) != nil || p.lostCommit(f) != nil {
+		return false
+	}
+	if !p.gaveUpInOrder(f) {
+		return false
+	}
+	if readers.IsRetryTopic(p.topic) { // its consumer commits nothing until a record is due
+		return true
+	}
+	if p.hadCommitted(f) {
+		return true
+	}
+	// The group can also take a partition from a member that has only just got it.
+	hadNoTime := f.Before.Last.At-f.Before.SentAt(f.First).From < handOverTime
+	return hadNoTime && p.removalOf(f) == nil && p.commitsUntil(f.Before, math.MaxInt64)
+}
+
+// wasCommitted reports whether the group had committed past f.First before it got that record again.
+func (p *readership) wasCommitted(f readers.Finding) bool {
+	passes := func(c *history.Commit) bool { return c.Offset > f.First && c.TookEffect() }
+	return slices.ContainsFunc(between(p.commits(f.After.Group), f.Before.Began.At, f), passes) ||
+		slices.ContainsFunc(p.fetches.Partition(p.partition).Commits, f.WasCommittedBy)
+}
+
+// hadCommitted reports whether the consumer of f.Before had committed in any partition before the repeat.
+func (p *readership) hadCommitted(f readers.Finding) bool {
+	// The lookup shows this even if the broker has discarded the events of the commits.
+	hasAdvanced := f.After.LookedUp && f.After.GroupOffset > f.Before.Origin().First
+	return hasAdvanced || p.commitsUntil(f.Before, f.After.Began.At)
+}
+
+// commitsUntil reports whether the consumer of r has committed in any partition up to the given time.
+func (p *readership) commitsUntil(r *readers.Range, until int64) bool {
+	return p.anyCommit(r.Group, 0, until, func(c *history.Commit) bool {
+		if c.Member != "" && r.Member != "" {
+			return c.Member == r.Member
+		}
+		// With assign(), and in the transactions of some clients, a commit names no member.
+		isInTime := c.At >= r.Origin().Began.At || len(r.Candidates) > 0
+		return isInTime && (c.Client == r.Client || c.Transaction != nil)
+	})
+}
+
+// anyCommit reports whether a commit of a group in any partition, between two times, took effect and satisfies is.
+func (p *readership) anyCommit(group string, from, to int64, is func(*history.Commit) bool) bool {
+	for _, commits := range p.history.Group(group).Commits {
+		if history.Last(history.During(commits, from, to), func(c *history.Commit) bool { return c.TookEffect() && is(c) }) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// removalOf returns the event in which the member of f.Before was removed or replaced before the repeat, or nil.
+func (p *readership) removalOf(f readers.Finding) *history.Event {
+	member := f.Before.Member
+	if isStillOwner := f.After.Member == member && !f.After.LookedUp; member == "" || isStillOwner {
+		return nil
+	}
+	return history.Last(between(p.history.Group(f.Before.Group).Changes, f.Before.Origin().Began.At, f), func(e *history.Event) bool {
+		return e.Replaces == member || e.Member == member && e.Action != ""
+	})
+}
+
+// gaveUpInOrder reports whether the consumer of f.Before went on running in its group, or was closed by its program.
+func (p *readership) gaveUpInOrder(f readers.Finding) bool {
+	before, removal := f.Before, p.removalOf(f)
+	if removal == nil {
+		isSameMember := before.Member != "" && before.Member == f.After.Member
+		if isSameMember || f.After.SameConnection(before) {
+			return true
+		}
+		// Without the event of a rebalance, that of a timeout may be missing too.
+		return before.WasShutDown() || before.Member != "" && p.rebalanceOf(f) != nil
+	}
+	if removal.Action != event.Leave { // static members and Kafka Streams do not leave when they are closed
+		return before.WasShutDown() && before.Closed <= removal.At
+	}
+	// A client also leaves when its program is too slow. Only some give that reason, but all keep their connections.
+	connectedUntil := before.Closed
+	if connectedUntil == 0 {
+		connectedUntil = f.After.Last.At
+	}
+	keptRunning := f.After.SameConnection(before) || connectedUntil-removal.At > closeTime
+	return !keptRunning && !strings.Contains(removal.ClientReason, "poll")
+}
+
+// rebalanceOf returns the newest start of a rebalance that can have ended f.Before, or nil.
+func (p *readership) rebalanceOf(f readers.Finding) *history.Event {
+	return history.Newest(between(p.history.Group(f.Before.Group).Rebalances, f.Before.Origin().Began.At-noticeTime, f))
+}
+
+// isAbortForRebalance reports whether the member of r itself has aborted a transaction with the event end while its group rebalanced.
+func (p *readership) isAbortForRebalance(r *readers.Range, end *history.Event) bool {
+	assigned := end.At // the rebalance in which it got its first partition does not count
+	for _, partition := range p.fetches.Partitions {
+		for _, e := range partition.Assignments {
+			if e.Member == r.Member {
+				assigned = min(assigned, e.Began.At+int64(time.Microsecond))
+			}
+		}
+	}
+	group, from := p.history.Group(r.Group), max(assigned, end.At-noticeTime)
+	// With KIP-848, members can come and go without the group becoming stable in between.
+	ofOther := func(e *history.Event) bool { return e.Member != "" && e.Member != r.Member }
+	othersChanged := slices.ContainsFunc(history.During(group.Changes, from, end.At), ofOther)
+	return end.API == kmsg.EndTxn.Int16() && (othersChanged || len(history.During(group.Rebalances, from, end.At)) > 0)
+}
+
+// rejectedCommit returns the newest rejection of a commit of the consumer of f.Before, unless a later commit has made up for it.
+func (p *readership) rejectedCommit(f readers.Finding) *history.Rejection {
+	before := f.Before
+	rejections := between(p.history.Group(before.Group).Rejections, before.SentAt(f.First).From, f)
+	rejected := history.Last(rejections, func(r *history.Rejection) bool {
+		sameMember := r.Member == "" || r.Member == before.Member
+		return r.API == kmsg.OffsetCommit.Int16() && r.Client == before.Client && sameMember
+	})
+	if rejected == nil || p.isCommittedAfter(rejected.Event, f) {
+		return nil
+	}
+	// A client repeats the whole commit after such an error, so this partition was not in it.
+	isRepeated := rejected.Err() != nil && rejected.Err().Retriable
+	isOwn := func(c *history.Commit) bool { return c.Member == before.Member && c.After(rejected.Event) }
+	if isRepeated && !rejected.Injected && p.anyCommit(before.Group, rejected.At, f.After.Began.At, isOwn) {
+		return nil
+	}
+	return rejected
+}
+
+// lostCommit is like rejectedCommit for a commit that was dropped on its way.
+func (p *readership) lostCommit(f readers.Finding) *history.Event {
+	dropped := between(p.history.Group(f.Before.Group).DroppedCommits, f.Before.SentAt(f.First).From, f)
+	lost := history.Last(dropped, func(e *history.Event) bool { return e.Client == f.Before.Client })
+	if lost == nil || p.isCommittedAfter(lost, f) {
+		return nil
+	}
+	return lost
+}
+
+// isCommittedAfter reports whether the group has committed in this partition between e and the repeat.
+func (p *readership) isCommittedAfter(e *history.Event, f readers.Finding) bool {
+	return len(history.After(between(p.commits(f.After.Group), 0, f), e)) > 0
+}
+
+// habitsLine returns the sentences that count the repeats of healthy programs, or "" if there are none.
+func habitsLine(repeats []Explanation) string {
+	var sentences []string
+	for _, one := range []struct {
+		habit  habit
+		format string
+	}{
+		{abortedToMove, "Sent again after an abort during a rebalance: %s of %s. An abort does not undo work outside of Kafka."},
+		{fetchedAhead, "Sent again after a clean stop, a rebalance or a seek: %s of %s. " +
+			"Consumers fetch ahead, so this is normal, but a broker cannot see what they had processed."},
+	} {
+		offsets, groups := 0, []string{}
+		for _, x := range repeats {
+			if x.Range.habit == one.habit {
+				offsets, groups = offsets+int(x.Range.Last-x.Range.First+1), append(groups, x.Range.reader)
+			}
+		}
+		count := protocol.Count(offsets, "record")
+		if offsets > 1 {
+			count = "up to " + count // a range can include markers
+		}
+		if slices.Sort(groups); offsets > 0 {
+			sentences = append(sentences, fmt.Sprintf(one.format, count, firstNames(slices.Compact(groups))))
+		}
+	}
+	return protocol.Printable(strings.Join(sentences, " "))
+}

@@ -1,0 +1,127 @@
+package explain_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/explain"
+)
+
+// commitAt commits an offset, and gives up after a second.
+func (c *consumer) commitAt(offset int64) error {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	defer tick()
+	return c.CommitRecords(ctx, &kgo.Record{Topic: topic, Offset: offset - 1, LeaderEpoch: -1})
+}
+
+// resumeAndCommit starts a member of the group g, which commits offset.
+func (s *stage) resumeAndCommit(offset int64, more ...kgo.Opt) *consumer {
+	c := s.consume("g", "kgo", more...)
+	s.must(c.commitAt(offset))
+	return c
+}
+
+// failCommit has a member commit once, fail to commit again because of a fault, and leave.
+func failCommit(rule string) func(*stage) {
+	return func(s *stage) {
+		s.servers[0].Fault(s.t, rule+" api=OffsetCommit nth=2")
+		c := s.resumeAndCommit(1, kgo.RequestRetries(0))
+		if c.commitAt(3) == nil {
+			s.t.Error("the commit succeeded")
+		}
+		c.Close()
+		s.resumeAndCommit(3)
+	}
+}
+
+// leaveEarly has a member commit, and be removed from its group while it runs, as after a poll timeout.
+func leaveEarly(s *stage) {
+	member, _ := s.resumeAndCommit(1).GroupMetadata()
+	leave := kmsg.NewPtrLeaveGroupRequest()
+	leave.Group, leave.Members = "g", []kmsg.LeaveGroupRequestMember{{MemberID: member, Reason: new("consumer poll timeout has expired.")}}
+	s.must(kerr.ErrorForCode(ask[*kmsg.LeaveGroupResponse](s, "kgo", 1, leave).ErrorCode))
+	time.Sleep(10 * time.Second)
+}
+
+// Each case begins with the offsets 0 to 2. Without a cause, its repeat must only be counted.
+func TestWhichRepeatsGetAnEntry(t *testing.T) {
+	static := kgo.InstanceID("one")
+	for name, c := range map[string]struct {
+		do    func(*stage)
+		cause explain.Cause
+	}{
+		"a clean restart":          {do: func(s *stage) { s.resumeAndCommit(1).Close(); s.resumeAndCommit(3) }},
+		"one record ahead":         {do: func(s *stage) { s.resumeAndCommit(2).Close(); s.resumeAndCommit(3) }},
+		"one ahead, still working": {do: func(s *stage) { s.resumeAndCommit(2).Close(); s.consume("g", "kgo") }},
+		"a rebalance":              {do: func(s *stage) { s.resumeAndCommit(1, eager); s.consume("g", "kgo", eager) }},
+		"a seek to the commit":     {do: func(s *stage) { s.resumeAndCommit(1).seek(1) }},
+
+		"a seek before the commit": {func(s *stage) { s.resumeAndCommit(2).seek(1) }, explain.Repositioned},
+		"one short":                {func(s *stage) { s.resumeAndCommit(2).Close(); s.resumeAndCommit(2) }, explain.LastNotNext},
+		"one short, with new records": {func(s *stage) {
+			s.resumeAndCommit(2).Close()
+			s.writeOne()
+			s.resumeAndCommit(3)
+			time.Sleep(10 * time.Second)
+		}, explain.LastNotNext},
+		"a crash": {func(s *stage) { s.resumeAndCommit(1).disconnect(true); s.resumeAndCommit(3) }, explain.TimedOutUncommitted},
+		"a crash of a static member": {func(s *stage) {
+			s.resumeAndCommit(1, static, kgo.SessionTimeout(30*time.Minute)).disconnect(true)
+			s.resumeAndCommit(3, static)
+		}, explain.Uncommitted},
+		"no commit at all":          {func(s *stage) { s.consume("g", "kgo").Close(); s.consume("g", "kgo") }, explain.LeftUncommitted},
+		"only the next one commits": {func(s *stage) { s.consume("g", "kgo").Close(); s.resumeAndCommit(3) }, explain.LeftUncommitted},
+		"a rebalance, no commit":    {func(s *stage) { s.consume("g", "kgo", eager); s.consume("g", "kgo", eager) }, explain.Rebalanced},
+		"a rejected commit":         {failCommit("error code=INVALID_COMMIT_OFFSET_SIZE"), explain.CommitFailed},
+		"a lost commit":             {failCommit("drop"), explain.LeftUncommitted},
+		"a poll timeout":            {leaveEarly, explain.LeftUncommitted},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newStage(t, 1, keepForever)
+				s.sendValues(0, 1, "a", "b", "c")
+				c.do(s)
+				s.wantRepeat(c.cause)
+			})
+		})
+	}
+}
+
+// wantRepeat requires one repeat in JSON. The text must have an entry with the given cause or, if that is empty, only count it.
+func (s *stage) wantRepeat(want explain.Cause) {
+	s.t.Helper()
+	summary, text := s.summary(s.ring.Kept(), 5)
+	var got explain.Cause
+	for _, entry := range summary.Entries {
+		if entry[0].Problem == explain.Redelivered || want == "" {
+			got = entry[0].Cause
+		}
+	}
+	if isCounted := strings.Contains(text, "Sent again after"); got != want || isCounted != (want == "") {
+		s.t.Errorf("got the cause %q, want %q:\n%s", got, want, text)
+	}
+	if want == "" {
+		wantPhrases(s.t, explain.Brief(summary, false), "Sent again after")
+	}
+	if found, _ := s.readingProblems(); len(found) != 1 {
+		s.t.Errorf("JSON has:\n%s", textOf(s.t, found...))
+	}
+}
+
+func TestAnAbortWithoutARebalanceGetsAnEntry(t *testing.T) {
+	for _, script := range []string{"commit abort commit", "commit crash commit"} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPipeline(t, 1, false)
+			p.play(script)
+			p.wantRepeat(explain.OffsetsAborted)
+		})
+	}
+}
