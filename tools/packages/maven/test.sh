@@ -66,6 +66,7 @@ for project in boot embedded; do
   depend $project spring.md 'Add the dependency'
   cp plain/src/test/java/orders/Run.java $project/src/test/java/orders
 done
+cp plain/src/test/java/orders/Clients.java embedded/src/test/java/orders
 
 cp "$examples/shop.jsonl" plain
 sed '1s/^/package orders; /' "$examples/AgainTest.java" >plain/src/test/java/orders/AgainTest.java

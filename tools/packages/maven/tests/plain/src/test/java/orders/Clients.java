@@ -32,6 +32,12 @@ final class Clients {
         }
     }
 
+    /** Stores a record twice: a producer without idempotence retries after a lost response. */
+    static void writeDuplicate(Broker kafka, String topic) throws Exception {
+        kafka.fault("lose-answer api=Produce topic=" + topic);
+        stores(kafka, topic);
+    }
+
     static Admin admin(Broker kafka) {
         return Admin.create(Map.of("bootstrap.servers", kafka.bootstrap()));
     }

@@ -7,6 +7,8 @@ import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
 import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
@@ -38,6 +40,14 @@ record Run(long passed, List<Throwable> failures) {
             System.setErr(original);
         }
         return printed.toString();
+    }
+
+    /** Returns for each failure what oncelog has added to its stack trace. */
+    List<String> explanations() {
+        return failures.stream()
+                .map(failure -> Stream.of(failure.getSuppressed()).map(Throwable::toString).filter(text -> text.contains("--- oncelog ")))
+                .map(texts -> texts.collect(Collectors.joining("\n")))
+                .toList();
     }
 
     /** Asserts that this number of tests passed, and that there is one failure, whose message contains a text. */

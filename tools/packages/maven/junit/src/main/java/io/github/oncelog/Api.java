@@ -10,6 +10,7 @@ import java.net.URLEncoder;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.net.http.HttpTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Optional;
@@ -18,9 +19,15 @@ import java.util.Optional;
 final class Api {
     private static final int CONFLICT = 409;
     private static final int GATEWAY_TIMEOUT = 504;
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
+    private static final Duration PROBLEMS_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration UNRESPONSIVE_TIMEOUT = Duration.ofSeconds(1);
 
-    private final HttpClient client = HttpClient.newBuilder().proxy(HttpClient.Builder.NO_PROXY).build();
     private final URI console;
+    private HttpClient client;
+
+    /** Whether the latest request has timed out. */
+    private volatile boolean unresponsive;
 
     Api(URI console) {
         this.console = console;
@@ -28,11 +35,7 @@ final class Api {
 
     /** Sends names and values, and returns the response. */
     JsonElement get(String path, String... query) throws IOException, InterruptedException {
-        StringBuilder target = new StringBuilder(path);
-        for (int i = 0; i < query.length; i += 2) {
-            target.append(i == 0 ? '?' : '&').append(query[i]).append('=').append(URLEncoder.encode(query[i + 1], StandardCharsets.UTF_8));
-        }
-        String body = body(send(request(target.toString()).GET()));
+        String body = body(send(request(target(path, query)).GET()));
         return body.isEmpty() ? JsonNull.INSTANCE : JsonParser.parseString(body);
     }
 
@@ -48,7 +51,7 @@ final class Api {
 
     /** Removes a rule, and waits until its faults are over. If the fault never happened, it returns the broker's explanation. */
     Optional<String> endFault(String id) throws IOException, InterruptedException {
-        HttpResponse<String> response = send(request("/api/faults/" + id + "/end").POST(HttpRequest.BodyPublishers.noBody()));
+        HttpResponse<String> response = send(cleanUpRequest("/api/faults/" + id + "/end").POST(HttpRequest.BodyPublishers.noBody()));
         if (response.statusCode() == CONFLICT) {
             return Optional.of(reason(response));
         }
@@ -56,8 +59,40 @@ final class Api {
         return Optional.empty();
     }
 
+    /** Prints a note if a topic has got records since it was read. */
+    void checkUnread(String topic) throws IOException, InterruptedException {
+        body(send(cleanUpRequest(target("/api/wait/unread", "topic", topic, "timeout", "2s")).GET()));
+    }
+
+    /** Returns the problems that the broker has found, as text. Each of the parameters begins with an ampersand. */
+    String problems(String parameters) throws IOException, InterruptedException {
+        return body(send(request("/api/problems?format=text" + parameters).timeout(PROBLEMS_TIMEOUT).GET()));
+    }
+
+    /** Returns a path with a query of names and values. */
+    private static String target(String path, String... query) {
+        StringBuilder target = new StringBuilder(path);
+        for (int i = 0; i < query.length; i += 2) {
+            target.append(i == 0 ? '?' : '&').append(query[i]).append('=').append(URLEncoder.encode(query[i + 1], StandardCharsets.UTF_8));
+        }
+        return target.toString();
+    }
+
+    /** Creates the client on first use, because that is slow, and most tests with an embedded broker send no request. */
+    private synchronized HttpClient client() {
+        if (client == null) {
+            client = HttpClient.newBuilder().proxy(HttpClient.Builder.NO_PROXY).build();
+        }
+        return client;
+    }
+
+    /** Begins a request at the end of a test, where a broker that hangs must not hold back the test's failure. */
+    private HttpRequest.Builder cleanUpRequest(String target) {
+        return request(target).timeout(unresponsive ? UNRESPONSIVE_TIMEOUT : TIMEOUT);
+    }
+
     private HttpRequest.Builder request(String target) {
-        HttpRequest.Builder request = HttpRequest.newBuilder(console.resolve(target)).timeout(Duration.ofMinutes(1));
+        HttpRequest.Builder request = HttpRequest.newBuilder(console.resolve(target)).timeout(TIMEOUT);
         String query = console.getQuery(); // a broker with logins, TLS or permissions prints a token
         if (query != null && query.startsWith("token=")) {
             request.header("Authorization", "Bearer " + query.substring("token=".length()));
@@ -66,7 +101,14 @@ final class Api {
     }
 
     private HttpResponse<String> send(HttpRequest.Builder request) throws IOException, InterruptedException {
-        HttpResponse<String> response = client.send(request.build(), HttpResponse.BodyHandlers.ofString());
+        HttpResponse<String> response;
+        try {
+            response = client().send(request.build(), HttpResponse.BodyHandlers.ofString());
+        } catch (HttpTimeoutException e) {
+            unresponsive = true;
+            throw e;
+        }
+        unresponsive = false;
         for (String note : response.headers().allValues("Oncelog-Note")) {
             System.err.println("oncelog: note: " + note); // The logging configuration of a project could hide it.
         }

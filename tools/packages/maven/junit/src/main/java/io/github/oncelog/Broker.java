@@ -13,14 +13,19 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** A broker that {@link Oncelog} injects. It ends with the JVM, or when Spring ends its embedded broker. */
 public final class Broker {
+    private static final int LOG_LINES = 13;
     private static final Map<List<String>, Broker> RUNNING = new HashMap<>();
     private static final Map<BrokerProcess, Broker> EMBEDDED = new ConcurrentHashMap<>();
 
     private final BrokerProcess process;
     private final Api api; // null with --headless
+    private final TestHistory tests = new TestHistory();
+    private volatile boolean stopped;
 
     /** Returns the broker with these flags. The first call for them starts it. */
     static synchronized Broker running(List<String> flags) {
@@ -38,6 +43,7 @@ public final class Broker {
     private Broker(BrokerProcess process) {
         this.process = process;
         api = process.banner("console").map(URI::create).map(Api::new).orElse(null);
+        process.beforeStop(() -> stopped = true);
     }
 
     private static BrokerProcess start(List<String> flags) {
@@ -80,6 +86,23 @@ public final class Broker {
     public void fault(String rule) throws IOException, InterruptedException {
         FaultRule added = FaultScope.current().add(api(), rule);
         process.beforeStop(added::end);
+    }
+
+    /**
+     * Writes one record without a key for each value, and waits until all are acknowledged. No rule for requests hits them.
+     *
+     * <p>Unlike in Spring's {@code KafkaTemplate}, the first of two strings is not a key. For keys, use {@link NewRecord}.
+     *
+     * @throws IOException if a record is invalid, or is not acknowledged
+     */
+    public void send(String topic, String... values) throws IOException, InterruptedException {
+        send(topic, Stream.of(values).map(NewRecord::of).toArray(NewRecord[]::new));
+    }
+
+    /** Does the same for records that can have keys, headers, partitions, timestamps and binary data. */
+    public void send(String topic, NewRecord... records) throws IOException, InterruptedException {
+        String lines = Stream.of(records).map(record -> record.line(topic)).collect(Collectors.joining());
+        api().post("/api/send", HttpRequest.BodyPublishers.ofString(lines));
     }
 
     /**
@@ -145,8 +168,32 @@ public final class Broker {
         api().post("/api/reset?keep_times=false", HttpRequest.BodyPublishers.ofFile(fixture)); // so that an empty file is refused
     }
 
-    String log() {
-        return process.log();
+    TestHistory tests() {
+        return tests;
+    }
+
+    boolean isStopped() {
+        return stopped;
+    }
+
+    /** Returns the problems during a running test as text, or why they are not available. */
+    String problems(String testId, long startMillis) {
+        if (api == null) {
+            List<String> log = process.log().lines().toList();
+            List<String> last = log.subList(Math.max(0, log.size() - LOG_LINES), log.size());
+            return "a broker with --headless cannot explain a failure; its log ends with:\n" + String.join("\n", last);
+        }
+        boolean interrupted = Thread.interrupted(); // A test that was interrupted also gets its explanation.
+        try {
+            return api.problems(tests.parameters(testId, startMillis));
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            interrupted |= e instanceof InterruptedException;
+            return "cannot ask the broker about this failure: " + process.exit().orElse(e.toString().replace('\n', ' '));
+        } finally {
+            if (interrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
     }
 
     private Api api() {

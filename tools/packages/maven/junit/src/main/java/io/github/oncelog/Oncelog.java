@@ -16,7 +16,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * {@code kafka.bootstrap.servers}, which Spring and Quarkus read when they start.
  *
  * <p>All tests of a JVM with the same {@link #flags} share one broker, because Spring and Quarkus keep their connections from one
- * test class to the next. It ends with the JVM. If a test fails, the broker's log is printed to standard error.
+ * test class to the next. It ends with the JVM. If a test fails, the problems that the broker has found during that test
+ * are added to the failure as a suppressed exception.
  *
  * <p>In a class with Spring's {@code @EmbeddedKafka}, the annotation without flags stands for the embedded broker. This requires
  * oncelog-spring. Without it, the annotation starts a second broker, and prints a note.
@@ -25,7 +26,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @Inherited
 @Retention(RetentionPolicy.RUNTIME)
 @Target({ElementType.TYPE, ElementType.PARAMETER})
-@ExtendWith(OncelogExtension.class)
+@ExtendWith({FailureExtension.class, OncelogExtension.class}) // In this order, a fault that never happened is explained too.
 public @interface Oncelog {
     /**
      * Returns more flags of {@code oncelog dev}, such as {@code {"--brokers", "3"}}. Each distinct list has its own broker.

@@ -1,10 +1,8 @@
 package io.github.oncelog;
 
 import java.lang.reflect.Constructor;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
@@ -15,23 +13,19 @@ import org.junit.jupiter.api.extension.InvocationInterceptor;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 import org.junit.jupiter.api.extension.ReflectiveInvocationContext;
-import org.junit.jupiter.api.extension.TestWatcher;
 import org.opentest4j.TestAbortedException;
 
-/** What {@link Oncelog} does. */
+/** Starts and injects the brokers of {@link Oncelog}, and ends the fault rules of each test. */
 final class OncelogExtension implements BeforeAllCallback, AfterAllCallback, BeforeEachCallback, AfterEachCallback,
-        InvocationInterceptor, ParameterResolver, TestWatcher {
+        InvocationInterceptor, ParameterResolver {
     private static final ExtensionContext.Namespace NAMESPACE = ExtensionContext.Namespace.create(OncelogExtension.class);
-
-    /** The brokers of the class or the test for which JUnit has created this extension. */
-    private final Set<Broker> used = new LinkedHashSet<>();
 
     @Override
     public void beforeAll(ExtensionContext context) {
         Class<?> testClass = context.getRequiredTestClass();
         Optional<List<String>> flags = classFlags(context);
         if (!usesEmbedded(context) && (flags.isPresent() || Flags.injectsDefault(testClass))) {
-            Broker broker = use(Broker.running(flags.orElse(List.of())));
+            Broker broker = TestRun.of(context).use(Broker.running(flags.orElse(List.of())));
             Frameworks.publish(testClass, flags.orElse(List.of()));
             noteSecondBroker(context, broker);
         }
@@ -74,20 +68,8 @@ final class OncelogExtension implements BeforeAllCallback, AfterAllCallback, Bef
     @Override
     public Object resolveParameter(ParameterContext parameter, ExtensionContext context) {
         List<String> own = List.of(parameter.findAnnotation(Oncelog.class).orElseThrow().flags());
-        Broker broker = use(own.isEmpty() ? brokerOfClass(context) : Broker.running(own));
+        Broker broker = TestRun.of(context).use(own.isEmpty() ? brokerOfClass(context) : Broker.running(own));
         return parameter.getParameter().getType() == Broker.class ? broker : broker.bootstrap();
-    }
-
-    @Override
-    public synchronized void testFailed(ExtensionContext context, Throwable cause) {
-        used.stream()
-                .filter(broker -> !broker.log().isEmpty())
-                .forEach(broker -> System.err.print("Log of the broker at " + broker.bootstrap() + ":\n" + broker.log()));
-    }
-
-    private synchronized Broker use(Broker broker) {
-        used.add(broker);
-        return broker;
     }
 
     private static Broker brokerOfClass(ExtensionContext context) {

@@ -24,7 +24,7 @@ final class TopicRead {
         }
         ended = true;
         try {
-            api.get("/api/wait/unread", "topic", topic, "timeout", "2s");
+            api.checkUnread(topic);
         } catch (IOException | InterruptedException e) {
             if (e instanceof InterruptedException) {
                 Thread.currentThread().interrupt();

@@ -70,6 +70,19 @@ public final class BrokerProcess {
     }
 
     /**
+     * Describes in one line how the broker has ended.
+     *
+     * @return its exit status and the reason of a crash, or nothing while it runs
+     */
+    public Optional<String> exit() {
+        if (process.isAlive()) {
+            return Optional.empty();
+        }
+        Optional<String> crash = log().lines().filter(line -> line.startsWith("panic: ") || line.startsWith("fatal error: ")).findFirst();
+        return Optional.of("oncelog ended with status " + process.exitValue() + crash.map(line -> " (" + line + ")").orElse(""));
+    }
+
+    /**
      * Registers an action for {@link #stop}.
      *
      * @param action runs while the broker still responds

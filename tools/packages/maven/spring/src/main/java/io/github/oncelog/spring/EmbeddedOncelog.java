@@ -20,6 +20,7 @@ public final class EmbeddedOncelog {
     private static final ClassLoader LOADER = EmbeddedOncelog.class.getClassLoader();
 
     private static boolean installed;
+    private static boolean extended;
 
     private EmbeddedOncelog() {}
 
@@ -44,6 +45,24 @@ public final class EmbeddedOncelog {
             throw refusal("cannot replace the broker of spring-kafka-test: " + e, e);
         }
         installed = true;
+    }
+
+    /** Calls {@link #install}, and makes {@code @EmbeddedKafka} explain the failures of JUnit Jupiter's tests. */
+    static synchronized void installOnPlatform() {
+        install();
+        if (!installed || extended) {
+            return;
+        }
+        extended = true;
+        try {
+            ClassReader annotation = read(PACKAGE + "context.EmbeddedKafka");
+            if (annotation != null) {
+                Class<?> neighbor = Class.forName(PACKAGE + "context.EmbeddedKafkaContextCustomizerFactory", false, LOADER);
+                MethodHandles.privateLookupIn(neighbor, MethodHandles.lookup()).defineClass(AnnotationRewriter.rewrite(annotation));
+            }
+        } catch (IOException | ReflectiveOperationException | LinkageError e) { // The tests can run without explanations.
+            System.err.println("oncelog-spring: failed tests are explained only if they use @Oncelog: " + e);
+        }
     }
 
     /** Returns the message for something that only Apache Kafka can do. */

@@ -10,7 +10,7 @@ public final class ExecutionListener implements TestExecutionListener {
     /** Installs oncelog. A listener's methods would be too late, and JUnit only logs their exceptions. */
     public ExecutionListener() {
         try {
-            EmbeddedOncelog.install();
+            EmbeddedOncelog.installOnPlatform();
         } catch (IllegalStateException refusal) {
             System.err.println(refusal.getMessage()); // The service loader wraps it, and Surefire prints only the wrapper.
             throw refusal;

@@ -10,6 +10,6 @@ public final class SessionListener implements LauncherSessionListener {
 
     @Override
     public void launcherSessionOpened(LauncherSession session) {
-        EmbeddedOncelog.install();
+        EmbeddedOncelog.installOnPlatform();
     }
 }
