@@ -78,3 +78,10 @@ def test_a_record_after_the_last_read_has_a_note(recwarn: pytest.WarningsRecorde
         assert kafka.records("orders") == []
         subprocess.run([oncelog.BINARY, "produce", "orders", "-b", kafka.bootstrap], input=b"late\n", check=True)
     assert "since the test last read" in str(recwarn.pop(RuntimeWarning).message)
+
+
+def test_input_after_the_last_wait_has_a_note(recwarn: pytest.WarningsRecorder) -> None:
+    with oncelog.start("--topic", "orders") as kafka:
+        kafka.wait_for("billing", topic="orders")
+        subprocess.run([oncelog.BINARY, "produce", "orders", "-b", kafka.bootstrap], input=b"late\n", check=True)
+    assert "the input orders grew" in str(recwarn[-1].message)
