@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
+
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // ResetAllowed reports whether Reset is enabled (oncelog.reset.enable).
@@ -30,9 +33,13 @@ func (b *Broker) Reset(ctx context.Context) error {
 		return ErrClosed
 	default:
 	}
+	began := time.Now()
 	if err := b.metadata.Reset(ctx); err != nil {
 		return fmt.Errorf("reset: %w", err)
 	}
+	e := event.Of(event.Broker)
+	e.State, e.Took = "reset", time.Since(began)
+	b.events.Add(&e)
 	offset := b.image().Offset
 	if err := b.topics.wait(ctx, func(s *topicSet) bool { return s.image.Offset >= offset }); err != nil {
 		return fmt.Errorf("reset: %w", err)

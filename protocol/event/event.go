@@ -67,7 +67,7 @@ const (
 	// Leader: a partition has a new leader, as its replica on Node sees it: Topic, Partition, Leader, LeaderEpoch.
 	Leader
 	// Broker: a broker's own state changed: State ("started", "stopped", "paused"...), Reason.
-	// State is "clock" if it has moved the clock of the cluster.
+	// State is "clock" if it has moved the clock of the cluster, and "reset", with Took, if it has reset the cluster.
 	Broker
 	// Fault: a fault rule fired: Rule, API, State (the rule's action), Outcome, Reason (the rule's text and the outcome),
 	// Code if it responds with an error, and the names from the request. Lasting is set if the fault continues until the

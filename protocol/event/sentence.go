@@ -229,6 +229,8 @@ func (e *Event) brokerState() string {
 		return "was cut off from the other brokers"
 	case "rejoined":
 		return "can reach the other brokers again"
+	case "reset":
+		return "has reset the cluster: all topics, groups and transactions are deleted"
 	case "clock":
 		return "let time go by: " + e.Reason
 	}

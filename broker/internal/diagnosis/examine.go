@@ -218,7 +218,7 @@ func (x *Examiner) addOffsets(ctx context.Context, f *facts, r *progress.Reading
 	if !r.Moved.IsZero() {
 		f.advanced = r.Moved.UnixNano()
 	}
-	for p := range r.At { // the events can also have commits from before a reset
+	for p := range r.At { // the events can also have commits in a deleted topic
 		f.advanced = max(f.advanced, f.advances[p])
 	}
 	if f.Backlog, err = r.Backlog(ctx); err != nil {

@@ -150,7 +150,7 @@ func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
 	if next != nil {
 		until = next.Began.At
 	}
-	removal := history.Last(between(f.removals, from, until), func(e *history.Event) bool { return e.Member == r.Member })
+	removal := history.Last(history.During(f.removals, from, until), func(e *history.Event) bool { return e.Member == r.Member })
 	if removal != nil {
 		return f.removalFailure(r, next, removal)
 	}
@@ -158,10 +158,10 @@ func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
 		return Failure{}
 	}
 	who := cmp.Or(r.Client, "the consumer")
-	rejection := history.Last(between(f.rejectedCommits, from, until), func(e *history.Event) bool {
+	rejection := history.Last(history.During(f.rejectedCommits, from, until), func(e *history.Event) bool {
 		return e.Client == r.Client && e.Code != kerr.RebalanceInProgress.Code
 	})
-	pending := history.Last(between(f.ineffective[p], from, until), func(e *history.Event) bool { return e.Offset > r.First })
+	pending := history.Last(history.During(f.ineffective[p], from, until), func(e *history.Event) bool { return e.Offset > r.First })
 	hasClosed := r.Closed != 0 && r.Closed <= until
 	isSameMember := r.Member != "" && next.Member == r.Member
 	switch {

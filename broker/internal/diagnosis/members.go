@@ -23,7 +23,7 @@ const closeConsumer = "close the consumer before the program exits, also on Ctrl
 
 // recent returns those of the events that happened within recentTime, and after a time in Unix nanoseconds.
 func (f *facts) recent(events []*history.Event, after int64) []*history.Event {
-	return between(events, max(after, f.now.Add(-recentTime).UnixNano()), f.now.UnixNano())
+	return history.During(events, max(after, f.now.Add(-recentTime).UnixNano()), f.now.UnixNano())
 }
 
 func noGroup(f *facts) finding { return finding{text: NoSuch("group", f.name, f.groups), remark: true} }

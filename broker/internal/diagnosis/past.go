@@ -1,11 +1,9 @@
 package diagnosis
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/progress"
 )
 
-// A past holds the part of the history that matters to one group. Each list has the oldest first.
+// A past holds the part of the history that matters to one group, since the last reset. Each list has the oldest first.
 type past struct {
 	removals        []*history.Event // of members
 	rebalances      []*history.Event // their beginnings
@@ -28,19 +26,21 @@ type past struct {
 }
 
 func pastOf(h *history.History, group string) past {
-	g := h.Group(group)
+	g, reset := h.Group(group), h.LastReset()
 	p := past{
-		removals: g.Removals, rebalances: g.Rebalances,
+		removals: history.After(g.Removals, reset), rebalances: history.After(g.Rebalances, reset),
 		ineffective: map[progress.Place][]*history.Event{}, advances: map[progress.Place]int64{},
 	}
-	if e := history.Last(g.Changes, func(e *history.Event) bool { return e.State == progress.Stable && e.Action == "" }); e != nil {
+	if e := history.Last(g.Changes, func(e *history.Event) bool { return e.State == progress.Stable && e.Action == "" }); e.After(reset) {
 		p.stabilized = e.At
 	}
 	for id, commits := range g.Commits {
-		p.addCommits(progress.Place(id), commits)
+		p.addCommits(progress.Place(id), history.After(commits, reset))
 	}
-	for _, r := range h.Rejections {
-		p.addRejection(r.Event, group)
+	for _, r := range history.After(h.Rejections, reset) {
+		if r.Remnant != history.OldMember {
+			p.addRejection(r.Event, group)
+		}
 	}
 	return p
 }
@@ -75,14 +75,4 @@ func (p *past) addRejection(e *history.Event, group string) {
 			p.rejectedJoins = append(p.rejectedJoins, e)
 		}
 	}
-}
-
-// between returns those of the sorted events that lie between two times in Unix nanoseconds.
-func between(events []*history.Event, from, until int64) []*history.Event {
-	search := func(at int64) int {
-		i, _ := slices.BinarySearchFunc(events, at, func(e *history.Event, at int64) int { return cmp.Compare(e.At, at) })
-		return i
-	}
-	first := search(from - from%int64(time.Microsecond)) // the precision of events in JSON
-	return events[first:max(first, search(until+1))]
 }

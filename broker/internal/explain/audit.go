@@ -94,7 +94,7 @@ func Check(ctx context.Context, client *kgo.Client, q Query) (*Audit, error) {
 	a := audit(h, wanted, load)
 	a.compareAborted(load)
 	a.outages, a.until = outages, until
-	a.findGaps(ends, endsErr)
+	a.findGapsIn(h.ActivitySince(q.Since), ends, endsErr)
 	a.Gaps = append(a.Gaps, missing...)
 	return a, nil
 }

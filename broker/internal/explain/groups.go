@@ -75,13 +75,13 @@ func (s *Summary) addGroups(ctx context.Context, client *kgo.Client, h *history.
 	}
 	ctx, cancel := step(ctx, statusTime)
 	defer cancel()
-	groups := []string{q.Group}
+	groups, active := []string{q.Group}, h.ActivitySince(q.Since)
 	if q.Group == "" {
 		listed, err := kadm.NewClient(client).ListGroups(ctx)
 		if err != nil {
 			s.Unknown = append(s.Unknown, unknownProgress("some groups", err))
 		}
-		groups = listed.Groups()
+		groups = currentGroups(listed, active)
 	}
 	found, unknown := diagnose(ctx, diagnosis.NewExaminer(client, h), groups, q.Topic)
 	s.Unknown = append(s.Unknown, unknown...)
@@ -91,7 +91,7 @@ func (s *Summary) addGroups(ctx context.Context, client *kgo.Client, h *history.
 	if q.Group != "" || q.Client != "" {
 		return
 	}
-	if text, err := OldestOpen(ctx, kadm.NewClient(client), q.Topic); err != nil {
+	if text, err := OldestOpen(ctx, kadm.NewClient(client), q.Topic, active); err != nil {
 		s.Unknown = append(s.Unknown, unknownProgress("open transactions", err))
 	} else if text != "" {
 		s.Present = append(s.Present, text)

@@ -156,14 +156,15 @@ func howToEnd(id string) string {
 }
 
 // OldestOpen returns a printable line on the oldest open transaction in a topic, or in all topics if topic is empty.
-// It returns "" if there is none.
-func OldestOpen(ctx context.Context, admin *kadm.Client, topic string) (string, error) {
+// It returns "" if there is none in a partition of active.
+func OldestOpen(ctx context.Context, admin *kadm.Client, topic string, active *history.Activity) (string, error) {
 	topics, err := admin.ListTopics(ctx)
 	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool { return topic != "" && name != topic })
 	if err != nil || len(topics) == 0 {
 		return "", err
 	}
 	open, err := OpenTransactions(ctx, admin, topics.TopicsSet())
+	open = slices.DeleteFunc(open, func(t OpenTransaction) bool { return !active.HasPartition(partitionID(t.Topic, t.Partition)) })
 	if err != nil || len(open) == 0 {
 		return "", err
 	}

@@ -127,7 +127,7 @@ func TestTheOldestOpenTransactionIsNamedWithoutAGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)
 		oldest := func(topic string) string {
-			text, err := explain.OldestOpen(t.Context(), kadm.NewClient(s.client("asks")), topic)
+			text, err := explain.OldestOpen(t.Context(), kadm.NewClient(s.client("asks")), topic, nil)
 			s.must(err)
 			return text
 		}

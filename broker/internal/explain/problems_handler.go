@@ -78,7 +78,11 @@ func SummarizeRing(ctx context.Context, options []kgo.Opt, events *event.Ring, q
 	}
 	defer client.Close()
 	q.Events = func(context.Context) ([]event.Event, []string, error) { return events.Kept(), nil, nil }
-	return Summarize(ctx, client, q)
+	s, err := Summarize(ctx, client, q)
+	if err != nil {
+		return summarizeEvents(events.Kept(), q, err)
+	}
+	return s, nil
 }
 
 func parseQuery(values url.Values) (Query, error) {

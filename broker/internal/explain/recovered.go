@@ -29,6 +29,8 @@ func (a *Audit) recovered(r *history.Rejection) bool {
 		return false
 	case code == kerr.TopicAlreadyExists: // programs create their topics at each start
 		return true
+	case r.Reset != nil:
+		return a.survivedReset(r)
 	case r.API == kmsg.Produce.Int16():
 		// Any other error needs the same sequence numbers: with new ones, the order of the records may have changed.
 		if fates, _ := a.fatesOf(r); fates[fateMissing] || fates[fateStored] && code.Retriable {

@@ -20,6 +20,10 @@ func (p *past) findCause() (cause Cause, do string) {
 	if e.Injected {
 		return Injected, ""
 	}
+	if e.Reset != nil && e.TopicCreated == nil {
+		p.show(e.Reset)
+		return AfterReset, remnantAdvice[e.Remnant]
+	}
 	if cause, do := permission(e.Event.Event); cause != "" {
 		return cause, do
 	}

@@ -43,7 +43,7 @@ func Problems(ctx context.Context, client *kgo.Client, q Query, limit int) (foun
 	if err != nil {
 		return nil, nil, err
 	}
-	reading, unknown := ReadingProblems(ctx, client, q.Topic, a.history, a.covered(q.selects), limit)
+	reading, unknown := ReadingProblems(ctx, client, q, a.history, a.covered(q.selects), limit)
 	found = a.newest(q.selects, rejections(a.history, q.selects), limit)
 	return mostUrgent(append(found, reading...), limit), append(unknown, a.notes()...), nil
 }
@@ -54,7 +54,7 @@ func Summarize(ctx context.Context, client *kgo.Client, q Query) (*Summary, erro
 	if err != nil {
 		return nil, err
 	}
-	s := summarize(ctx, client, q.Topic, a, q.selects)
+	s := summarize(ctx, client, q, a)
 	s.Unknown = slices.Concat(s.Unknown, a.notes())
 	if e := a.history.WritesSince(); e != nil {
 		s.Since = time.Unix(0, e.At)

@@ -83,6 +83,7 @@ func (s *Sent) write(b *strings.Builder, given string) {
 type fetchHistories struct {
 	topics map[string]*logread.FetchHistory
 	err    error
+	since  time.Time // earlier gaps are not mentioned
 }
 
 func readFetchHistories(ctx context.Context, client *kgo.Client, topics ...string) (h fetchHistories) {

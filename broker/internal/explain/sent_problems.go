@@ -58,21 +58,22 @@ type candidate struct {
 	why     reason // of a mismatch; others are explained only if they are listed
 }
 
-// ReadingProblems explains the newest ranges, at most limit, that readers were sent again or have skipped. topic
-// selects one topic, unless it is empty. unknown has a sentence for each part that could not be checked.
+// ReadingProblems explains the newest ranges, at most limit, that readers were sent again or have skipped. q.Topic
+// selects one topic, unless it is empty. unknown has a sentence for each part since q.Since that could not be checked.
 func ReadingProblems(
-	ctx context.Context, client *kgo.Client, topic string, all *history.History, wanted func(*event.Event) bool, limit int,
+	ctx context.Context, client *kgo.Client, q Query, all *history.History, wanted func(*event.Event) bool, limit int,
 ) (found []Explanation, unknown []string) {
 	const notKnown = "Which records consumers were sent again or have skipped is not known: %v."
 	topics, err := kadm.NewClient(client).ListTopics(ctx)
 	if err != nil {
 		return nil, []string{fmt.Sprintf(notKnown, err)}
 	}
-	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool { return topic != "" && name != topic })
+	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool { return q.Topic != "" && name != q.Topic })
 	histories := readFetchHistories(ctx, client, topics.Names()...)
 	if histories.err != nil {
 		return nil, []string{fmt.Sprintf(notKnown, histories.err)}
 	}
+	histories.since = q.Since
 	candidates, unknown := histories.candidates(all, wanted)
 	slices.SortStableFunc(candidates, func(a, b *candidate) int { return cmp.Compare(b.subject.At, a.subject.At) })
 	checking, cancel := step(ctx, answerTime)
@@ -105,14 +106,14 @@ func (h fetchHistories) candidates(all *history.History, wanted func(*event.Even
 	gaps := map[string][]string{} // topics, by the reason
 	var coverages []*coverage
 	for _, topic := range slices.Sorted(maps.Keys(h.topics)) {
-		missing := h.topics[topic].Missing
+		missing := h.recentGap(topic)
 		for _, partition := range slices.Sorted(maps.Keys(h.topics[topic].Partitions)) {
 			p := h.of(topic, partition, all.SinceCreated(partitionID(topic, partition)))
 			for _, reader := range p.readers {
 				found = append(found, p.candidates(reader)...)
 				coverages = append(coverages, &coverage{readership: p, reader: reader})
-				if len(reader.Possible) > 0 {
-					client := reader.Possible[0].Client
+				if r := history.First(reader.Possible, h.isRecent); r != nil {
+					client := r.Client
 					missing = cmp.Or(missing, "the fetches of the client id "+client+" do not show their group. Give each consumer its own client.id")
 				}
 			}

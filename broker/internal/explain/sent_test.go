@@ -136,7 +136,7 @@ func states(sent *explain.Sent) string {
 }
 
 func (s *stage) readingProblems() ([]explain.Explanation, []string) {
-	return explain.ReadingProblems(s.t.Context(), s.client("asks"), "", history.New(s.ring.Kept()), every, 1000)
+	return explain.ReadingProblems(s.t.Context(), s.client("asks"), explain.Query{}, history.New(s.ring.Kept()), every, 1000)
 }
 
 var (

@@ -33,11 +33,16 @@ type Summary struct {
 }
 
 // summarize ranks and groups the problems of a and those of consumers.
-func summarize(ctx context.Context, client *kgo.Client, topic string, a *Audit, wanted func(*event.Event) bool) *Summary {
-	reading, unknown := ReadingProblems(ctx, client, topic, a.history, a.covered(wanted), maxRanges)
+func summarize(ctx context.Context, client *kgo.Client, q Query, a *Audit) *Summary {
+	reading, unknown := ReadingProblems(ctx, client, q, a.history, a.covered(q.selects), maxRanges)
 	if len(reading) >= maxRanges {
 		unknown = append(unknown, fmt.Sprintf("Only %d problems of consumers were checked.", maxRanges))
 	}
+	return rank(a, q.selects, reading, unknown)
+}
+
+// rank returns the Summary of the problems of a and those in reading.
+func rank(a *Audit, wanted func(*event.Event) bool, reading []Explanation, unknown []string) *Summary {
 	s := &Summary{Recovered: map[string]int{}, Unknown: slices.Compact(slices.Sorted(slices.Values(unknown)))}
 	found := a.newest(wanted, s.listRejections(a, wanted), math.MaxInt)
 	found = mostUrgent(append(found, reading...), math.MaxInt)
@@ -51,7 +56,7 @@ func summarize(ctx context.Context, client *kgo.Client, topic string, a *Audit, 
 			continue
 		case x.Stopped != nil:
 			key = x.title()
-		case x.Cause == MissingPermission:
+		case x.Cause == MissingPermission, x.Cause == AfterReset:
 			key = x.Do
 		case x.severity() == redelivery:
 			key = ""

@@ -9,6 +9,7 @@ import (
 
 type brokers struct {
 	states []*Event
+	resets []*Event
 	// covered has the oldest event of each broker that it discards as early as the events of writes. The key -1 stands for any broker.
 	covered map[int32]*Event
 }
@@ -18,7 +19,9 @@ func (h *History) findBrokers() {
 	for e := range h.all {
 		switch e.Kind {
 		case event.Broker:
-			if !movesClock(e) {
+			if IsReset(e.Event) {
+				h.brokers.resets = append(h.brokers.resets, e)
+			} else if !movesClock(e) {
 				h.brokers.states = append(h.brokers.states, e)
 			}
 		case event.Request, event.Append, event.Advance:

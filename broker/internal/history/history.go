@@ -9,6 +9,8 @@
 //	transactions.go  the contents and the outcome of each transaction; fences.go what ended the epochs of producers
 //	groups.go        the members and commits of groups
 //	brokers.go       which brokers were down, and which writes their events cover
+//	resets.go        the errors that a reset has caused
+//	activity.go      which topics and groups were used since some time
 package history
 
 import (
@@ -99,6 +101,7 @@ func build(events []event.Event, firstPosition int) *History {
 	h.findAttempts()
 	h.findGroups()
 	h.findRejections()
+	h.findRemnants()
 	h.findTransactions()
 	h.findFences()
 	return h

@@ -75,7 +75,7 @@ func (h *History) findPartitions() {
 	var logs []*log
 	var deletion *Event
 	for e := range h.all {
-		if e.Kind == event.Request && e.API == kmsg.DeleteTopics.Int16() {
+		if e.Kind == event.Request && e.API == kmsg.DeleteTopics.Int16() || IsReset(e.Event) {
 			deletion = e
 		}
 		if e.Topic == "" {
@@ -133,7 +133,7 @@ func (h *History) addToPartition(p *Partition, e *Event) {
 	}
 }
 
-// beginLog begins a new log if e is the first event of one, and reports whether it is. deletion is the newest DeleteTopics request.
+// beginLog begins a new log if e is the first event of one, and reports whether it is. deletion is the newest DeleteTopics or reset.
 func (p *Partition) beginLog(e, deletion *Event) bool {
 	if p.log != nil && !p.log.isReplacedBy(e, deletion) {
 		return false

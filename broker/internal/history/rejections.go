@@ -19,6 +19,10 @@ type Rejection struct {
 	TopicCreated *Event
 	// Aborted is the aborted transaction that the request was to end, or to continue after its producer was fenced.
 	Aborted *Transaction
+
+	Reset    *Event  // that has caused the error; nil if none has
+	Remnant  Remnant // what that reset has deleted
+	Persists bool    // the client has had such errors for longer than it needs to notice a reset
 }
 
 // Err returns the error of e before any translation for old clients, or nil if it has none.

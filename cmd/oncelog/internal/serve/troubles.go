@@ -40,14 +40,15 @@ type trouble struct {
 
 // A troubleLog logs each trouble once. It is safe for concurrent use.
 type troubleLog struct {
-	logger *slog.Logger
+	logger  *slog.Logger
+	warning func(*event.Event) (cause, do string) // only the goroutine of follow calls it
 
 	mu   sync.Mutex // guards seen
 	seen map[troubleKey]bool
 }
 
 func newTroubleLog(logger *slog.Logger) *troubleLog {
-	return &troubleLog{logger: logger, seen: map[troubleKey]bool{}}
+	return &troubleLog{logger: logger, warning: why.Warnings(), seen: map[troubleKey]bool{}}
 }
 
 // follow logs the troubles in the events of ring, in a goroutine. stop logs those that are left, and waits for it.
@@ -74,7 +75,7 @@ func (l *troubleLog) follow(ring *event.Ring) (stop func()) {
 }
 
 func (l *troubleLog) addEvent(e *event.Event) {
-	if cause, do := why.Warning(e); cause != "" {
+	if cause, do := l.warning(e); cause != "" {
 		l.add(trouble{troubleKey{cause, e.Client, e.Group, e.TransactionalID}, e.Topic, e.Reason, do})
 	}
 }

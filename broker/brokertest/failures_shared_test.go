@@ -1,0 +1,244 @@
+package brokertest_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/broker/why"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// A sharedBroker is used by an earlier test, and then by one that fails.
+type sharedBroker struct {
+	*brokertest.Server
+	t    *testing.T
+	test *explainedTest
+}
+
+func onSharedBroker(t *testing.T, name string, run func(*sharedBroker)) {
+	t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			s := &sharedBroker{Server: brokertest.Start(t, brokertest.Options{}), t: t}
+			s.must(s.EnsureTopic(t.Context(), "orders", 1))
+			run(s)
+		})
+	})
+}
+
+func (s *sharedBroker) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *sharedBroker) client(options ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(s.Address()), kgo.Dialer(s.Dial))...)
+	s.must(err)
+	s.t.Cleanup(client.Close)
+	return client
+}
+
+// byName makes a client name its topics. With topic ids, franz-go does not follow a topic that is created again.
+var byName = kgo.MaxVersions(kversion.V2_7_0())
+
+func (s *sharedBroker) write(client *kgo.Client) error {
+	return client.ProduceSync(s.t.Context(), &kgo.Record{Topic: "orders", Value: []byte(time.Now().String())}).FirstErr()
+}
+
+// member returns a member of the group billing that has polled.
+func (s *sharedBroker) member(options ...kgo.Opt) *kgo.Client {
+	client := s.client(append(options, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())...)
+	s.must(client.PollFetches(s.t.Context()).Err())
+	return client
+}
+
+func (s *sharedBroker) pollFor(client *kgo.Client, d time.Duration) {
+	ctx, cancel := context.WithTimeout(s.t.Context(), d)
+	defer cancel()
+	for ctx.Err() == nil {
+		client.PollFetches(ctx)
+	}
+}
+
+func (s *sharedBroker) nextTest() {
+	<-time.After(100 * time.Millisecond)
+	s.test = &explainedTest{TB: s.t, name: s.t.Name() + "/next"}
+	s.Explain(s.test)
+}
+
+func (s *sharedBroker) reset() {
+	s.nextTest()
+	s.must(s.Reset(s.t.Context()))
+	s.must(s.EnsureTopic(s.t.Context(), "orders", 1))
+}
+
+func (s *sharedBroker) expect(want string) {
+	s.t.Helper()
+	if got := s.test.end(true); !strings.Contains(got, want) {
+		s.t.Errorf("want %q in %s", want, got)
+	}
+}
+
+func (s *sharedBroker) warnings() (causes string) {
+	warning := why.Warnings()
+	for _, e := range s.Events().Kept() {
+		cause, _ := warning(&e)
+		causes += cause
+	}
+	return causes
+}
+
+func TestFailuresAfterAReset(t *testing.T) {
+	for _, formedAgain := range []bool{false, true} {
+		onSharedBroker(t, fmt.Sprint("clients go on, the group is formed again: ", formedAgain), func(s *sharedBroker) {
+			producer := s.client(byName)
+			s.must(s.write(producer))
+			old := s.member(byName, kgo.HeartbeatInterval(10*time.Second))
+			s.reset()
+			if formedAgain {
+				s.must(s.write(producer))
+				s.must(s.member().CommitUncommittedOffsets(s.t.Context()))
+			}
+			if old.CommitUncommittedOffsets(s.t.Context()) == nil {
+				s.t.Fatal("a former member has committed")
+			}
+			s.pollFor(old, 30*time.Second)
+			s.expect(nothingText)
+			if got := s.warnings(); got != "" {
+				s.t.Errorf("dev warns: %s", got)
+			}
+		})
+	}
+	onSharedBroker(t, "an old transactional producer", func(s *sharedBroker) {
+		old := s.client(byName, kgo.TransactionalID("shop"))
+		s.must(old.BeginTransaction())
+		s.must(s.write(old))
+		s.reset()
+		if old.EndTransaction(s.t.Context(), kgo.TryCommit) == nil {
+			s.t.Fatal("a deleted transaction was committed")
+		}
+		s.expect("still uses\n  do      create a new transactional producer after each reset")
+	})
+	onSharedBroker(t, "an old topic id", func(s *sharedBroker) {
+		s.must(s.write(s.client()))
+		old := s.client(kgo.ConsumeTopics("orders"))
+		s.pollFor(old, time.Second)
+		s.reset()
+		s.pollFor(old, 30*time.Second)
+		s.expect("it has the id or the offsets of a deleted topic")
+	})
+	onSharedBroker(t, "a new member is still blamed", func(s *sharedBroker) {
+		s.must(s.write(s.client()))
+		s.member().Close()
+		s.reset()
+		s.must(s.write(s.client()))
+		slow := s.member(byName)
+		id, _ := slow.GroupMetadata()
+		leave := kmsg.LeaveGroupRequest{Group: "billing", Members: []kmsg.LeaveGroupRequestMember{{MemberID: id}}}
+		_, err := leave.RequestWith(s.t.Context(), slow)
+		s.must(err)
+		if slow.CommitUncommittedOffsets(s.t.Context()) == nil || s.warnings() == "" {
+			s.t.Error("the commit of a member that has left causes no warning")
+		}
+		s.expect("poll more often")
+	})
+	onSharedBroker(t, "a new consumer is still blamed", func(s *sharedBroker) {
+		s.must(s.write(s.client()))
+		s.member().Close()
+		s.reset()
+		beyond := map[string]map[int32]kgo.Offset{"orders": {0: kgo.NewOffset().At(99)}}
+		s.client(kgo.ConsumePartitions(beyond), kgo.ConsumeResetOffset(kgo.NoResetOffset())).PollFetches(s.t.Context())
+		s.expect("OFFSET_OUT_OF_RANGE")
+	})
+}
+
+func TestFailuresLeaveOutEarlierTests(t *testing.T) {
+	for runs, want := range map[bool]string{false: nothingText, true: "Group billing has records left"} {
+		onSharedBroker(t, fmt.Sprint("the consumer runs: ", runs), func(s *sharedBroker) {
+			s.must(s.write(s.client()))
+			member := s.member()
+			s.must(member.CommitUncommittedOffsets(s.t.Context()))
+			if !runs {
+				member.Close()
+			}
+			s.nextTest()
+			s.must(s.write(s.client()))
+			s.expect(want)
+		})
+	}
+	onSharedBroker(t, "the consumer has ended in this test", func(s *sharedBroker) {
+		s.must(s.write(s.client()))
+		s.nextTest()
+		s.member().Close()
+		s.expect("Group billing has records left")
+	})
+	for blocks, want := range map[bool]string{false: nothingText, true: "open transaction is that of shop"} {
+		onSharedBroker(t, fmt.Sprint("a transaction blocks new records: ", blocks), func(s *sharedBroker) {
+			old := s.client(kgo.TransactionalID("shop"))
+			s.must(old.BeginTransaction())
+			s.must(s.write(old))
+			if s.nextTest(); blocks {
+				s.must(s.write(s.client()))
+			}
+			s.expect(want)
+		})
+	}
+}
+
+func TestFailuresMentionOnlyTheirOwnDiscardedEvents(t *testing.T) {
+	for earlier, want := range map[bool]string{true: nothingText, false: "the events do not cover all writes"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &sharedBroker{Server: brokertest.Start(t, brokertest.Options{Topics: withOrders, Events: event.NewRing(64)}), t: t}
+			if !earlier {
+				s.nextTest()
+			}
+			producer := s.client()
+			for range 100 {
+				<-time.After(time.Millisecond)
+				s.must(s.write(producer))
+			}
+			if earlier {
+				s.nextTest()
+			}
+			s.must(s.write(producer))
+			s.expect(want)
+		})
+	}
+}
+
+func TestFailuresWithBrokersDown(t *testing.T) {
+	for _, down := range []string{"pause 1", "pause 2", "pause 3", "kill 1", "kill 2", "kill 3", "pause 123"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := brokertest.StartCluster(t, 3, brokertest.Options{Topics: withOrders})
+			s := &sharedBroker{Server: c.Servers[0], t: t}
+			s.nextTest()
+			if _, err := kadm.NewClient(s.client()).CreateTopic(t.Context(), 1, 7, nil, "wide"); err == nil {
+				t.Fatal("a topic has more replicas than there are brokers")
+			}
+			how, nodes, _ := strings.Cut(down, " ")
+			for _, digit := range nodes {
+				if node := digit - '0'; how == "kill" {
+					s.must(c.Kill(node))
+				} else {
+					c.Network.Cut(brokertest.HostName(node), "")
+				}
+			}
+			began := time.Now()
+			if s.expect("INVALID_REPLICATION_FACTOR"); time.Since(began) > 4*time.Second {
+				t.Errorf("%s: the explanation took %v", down, time.Since(began))
+			}
+			c.Network.HealAll()
+		})
+	}
+}

@@ -1,0 +1,53 @@
+package explain
+
+import (
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// AfterReset is the cause of an error for something that a reset has deleted.
+const AfterReset Cause = "a reset has deleted what the client still uses"
+
+var remnantAdvice = map[history.Remnant]string{
+	history.OldMember:   "if the consumer does not join its group again by itself, create a new one after each reset",
+	history.OldProducer: "create a new transactional producer after each reset: the broker no longer has the producer id of this one",
+	history.OldSequence: "send the records again, and create a new producer after each reset",
+	history.OldTopic:    "create the topic again after each reset, or stop the clients that no longer need it",
+	history.OldPosition: "if the client does not go on, create a new one after each reset: it has the id or the offsets of a deleted topic",
+}
+
+// survivedReset reports whether the client has got past the rejection r, which a reset has caused.
+func (a *Audit) survivedReset(r *history.Rejection) bool {
+	fates, _ := a.fatesOf(r)
+	isLost := fates[fateMissing] && r.TransactionalID == "" // a transaction fails as a whole, and a new producer repeats it
+	return !isLost && a.history.WentOn(r)
+}
+
+// maxWatchedGroups limits the memory of a Warner.
+const maxWatchedGroups = 1000
+
+// A Warner is like Warning for a sequence of events, but does not blame consumers whose group a reset has deleted.
+type Warner struct {
+	shrunk map[string]bool // the groups that have lost a member since the last reset; nil if there was no reset
+}
+
+// Warning returns the warning for the next event.
+func (w *Warner) Warning(e *event.Event) (cause, do string) {
+	watches := w.shrunk != nil && len(w.shrunk) < maxWatchedGroups
+	switch {
+	case history.IsReset(e):
+		w.shrunk = map[string]bool{}
+	case e.Code == kerr.UnknownMemberID.Code:
+		// A broker in a process of its own may not have the event of the reset.
+		if watches && !w.shrunk[e.Group] || strings.HasPrefix(e.Reason, "a reset ") {
+			return "", ""
+		}
+	case watches && e.Kind == event.Group && e.Action != "":
+		w.shrunk[e.Group] = true
+	}
+	return Warning(e)
+}

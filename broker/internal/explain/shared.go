@@ -1,0 +1,59 @@
+package explain
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// This file has what a failed test needs on a cluster that earlier tests have used, or that it has left with a broker down.
+
+// currentGroups returns the groups that have members or were active.
+func currentGroups(listed kadm.ListedGroups, active *history.Activity) []string {
+	return slices.DeleteFunc(listed.Groups(), func(name string) bool { return listed[name].State == "Empty" && !active.HasGroup(name) })
+}
+
+// findGapsIn is like findGaps, but leaves out what concerns only the time before active.
+func (a *Audit) findGapsIn(active *history.Activity, ends kadm.ListedOffsets, err error) {
+	maps.DeleteFunc(a.Unchecked, func(topic, _ string) bool { return !active.HasTopic(topic) })
+	if active != nil {
+		ends = nil // the events have all writes of that time
+	}
+	a.findGaps(ends, err)
+}
+
+// recentGap returns why fetches of a topic since h.since may be missing, or "".
+func (h fetchHistories) recentGap(topic string) string {
+	if t := h.topics[topic]; !time.Unix(0, t.Since).Before(h.since) {
+		return t.Missing
+	}
+	return ""
+}
+
+// isRecent reports whether r has sent records since h.since.
+func (h fetchHistories) isRecent(r *readers.Range) bool {
+	last := r.Began.At
+	for _, span := range r.Spans {
+		last = max(last, span.To)
+	}
+	return !time.Unix(0, last).Before(h.since)
+}
+
+// summarizeEvents returns the problems that the events alone show. If there are none, it returns unreachable, which is the reason
+// why the brokers cannot be queried.
+func summarizeEvents(events []event.Event, q Query, unreachable error) (*Summary, error) {
+	a := audit(history.New(events), func(string) bool { return true }, func([]*write) error { return unreachable })
+	a.until = time.Now().UnixNano()
+	s := rank(a, q.selects, nil, []string{fmt.Sprintf("Only the brokers' events were checked: %v.", unreachable)})
+	if len(s.Entries) == 0 {
+		return nil, unreachable
+	}
+	return s, nil
+}
