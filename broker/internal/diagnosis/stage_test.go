@@ -31,7 +31,11 @@ type stage struct {
 func onStage(t *testing.T, name string, events *event.Ring, test func(stage)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			s := stage{T: t, server: brokertest.Start(t, brokertest.Options{Events: events})}
+			options := brokertest.Options{Events: events}
+			if events == nil {
+				options.Properties = map[string]string{"oncelog.events": "0"}
+			}
+			s := stage{T: t, server: brokertest.Start(t, options)}
 			s.tool = s.client(await.ClientID, kgo.RecordPartitioner(kgo.ManualPartitioner())).Client
 			s.fill("orders", 1)
 			test(s)
