@@ -14,13 +14,16 @@ export interface StoredRecord {
   headers: Partial<Record<string, Buffer>>
 }
 
-/** Sends a request to the page of a broker, and returns the answer. */
-export async function ask(console: string, method: string, path: string, query: Partial<Record<string, string | number>>, body?: Buffer | string): Promise<string> {
-  if (console === '') throw new Error("waits, resets and faults need the broker's page: start it without --headless")
+/** Sends a request to the page of a broker, and returns the response. It fails if the broker is silent for timeout milliseconds. */
+export async function ask(
+  console: string, method: string, path: string, query: Partial<Record<string, string | number>>, body?: Buffer | string, timeout = 0
+): Promise<string> {
+  if (console === '') throw new Error("sends, waits, resets and faults need the broker's page: start it without --headless")
   const url = new URL(path, console)
   for (const [name, value] of Object.entries(query)) if (value !== undefined) url.searchParams.set(name, String(value))
   const token = new URL(console).searchParams.get('token') // if clients must log in
   const asking = request(url, { method, headers: token === null ? {} : { authorization: `Bearer ${token}` } })
+  if (timeout > 0) asking.setTimeout(timeout, () => asking.destroy(new Error('timed out')))
   asking.end(body)
   const [response] = await once(asking, 'response') as [IncomingMessage]
   const answer = await text(response)

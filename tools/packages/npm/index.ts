@@ -6,14 +6,13 @@ import { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { ask, recordsOf, type StoredRecord } from './api'
 import { Faults } from './faults'
+import { Problems } from './problems'
 import { program } from './program'
 import { Reads } from './reads'
 import { loadRunner } from './runners'
+import { lineOf, type NewRecord } from './send'
 
-export type { StoredRecord }
-
-const logs: (() => string)[] = []
-process.on('exit', code => { if (code !== 0) for (const log of logs) process.stderr.write(log()) })
+export type { NewRecord, StoredRecord }
 
 /** How long to wait. */
 export interface Patience {
@@ -35,8 +34,18 @@ export interface Broker {
   readonly schemaRegistry: string
   /** Its process id. */
   readonly pid: number
-  /** What it has logged. It is printed if this process exits with an error, as with `node --test` after a failed test. */
+  /** What it has logged. It is printed if the broker crashes. */
   log(): string
+  /**
+   * Returns the problems that the broker has found, as a short text, and never fails. since is in milliseconds since 1970.
+   * Node's test runner, Vitest, Jest and Mocha show this text for a failed test without a call.
+   */
+  problems(during?: { since?: number }): Promise<string>
+  /**
+   * Writes records, or values without a key, and waits until all are acknowledged. No rule for requests hits them.
+   * A missing topic is created.
+   */
+  send(topic: string, ...records: (string | Uint8Array | NewRecord)[]): Promise<void>
   /**
    * Waits until a consumer group has read all records that are in a topic now, or has a number of members. The members then fetch
    * their partitions, so they receive the next record. If one has not fetched after 5 s, it resolves, and a process warning names it.
@@ -90,10 +99,10 @@ export async function start(...flags: string[]): Promise<Broker> {
   const ended = once(broker, 'close')
   let log = ''
   broker.stderr.setEncoding('utf8').on('data', (text: string) => { log += text })
-  logs.push(() => log)
 
   const banner = await Promise.race([once(createInterface(broker.stdout), 'line'), ended.then(() => undefined)])
   if (banner === undefined) throw new Error(`oncelog did not start:\n${log}`)
+  broker.on('close', code => { if (code) process.stderr.write(log) })
   await loadRunner()
   // A test that forgets to stop its broker can end all the same.
   const handles = [broker, ...broker.stdio.filter(stream => stream instanceof Socket)]
@@ -103,13 +112,17 @@ export async function start(...flags: string[]): Promise<Broker> {
   for (const warning of warnings) process.emitWarning(warning, 'OncelogWarning')
   const faults = new Faults(console)
   const reads = new Reads(console)
+  const problems = new Problems(console)
+  problems.watch()
   const own = {
     bootstrap, console, pid,
     log: () => log,
+    problems: ({ since }: { since?: number } = {}) => problems.list(since),
     fault: (rule: string) => faults.add(rule),
     endFaults: () => faults.end(),
     async stop() {
       try {
+        await problems.end()
         await faults.end()
       } finally {
         await reads.end()
@@ -120,17 +133,28 @@ export async function start(...flags: string[]): Promise<Broker> {
     }
   }
   // It is not enumerable, so that a broker without a registry can be copied and printed.
-  return Object.defineProperty({ ...own, ...requestsTo(console, reads) }, 'schemaRegistry', {
+  const kafka = Object.defineProperty({ ...own, ...requestsTo(console, reads) }, 'schemaRegistry', {
     get(): string {
       if (registry === undefined) throw new Error("this broker has no schema registry: use oncelog.start('--schema-registry')")
       return registry
     }
   }) as Broker
+  return new Proxy(kafka, {
+    get(target, name): unknown {
+      problems.watch() // a test uses the broker if it calls a method or reads an address
+      return Reflect.get(target, name)
+    }
+  })
 }
 
+type Requests = Pick<Broker, 'send' | 'waitFor' | 'waitForTransaction' | 'records' | 'clock' | 'reset'>
+
 /** Returns the methods of a broker that each send one request to its page. */
-function requestsTo(console: string, reads: Reads): Pick<Broker, 'waitFor' | 'waitForTransaction' | 'records' | 'clock' | 'reset'> {
+function requestsTo(console: string, reads: Reads): Requests {
   return {
+    async send(topic, ...records) {
+      await ask(console, 'POST', '/api/send', {}, records.map(record => lineOf(topic, record)).join('\n'))
+    },
     async waitFor(group, { topic, members, timeout }) {
       if (console !== '' && topic !== undefined) reads.add(topic)
       await ask(console, 'GET', '/api/wait/group', { group, topic, members, ...within(timeout) })

@@ -1,6 +1,7 @@
 // Finds the end of the current test in Node's test runner, Vitest, Jest and Mocha.
 import { AsyncResource } from 'node:async_hooks'
 import type { SuiteContext, TestContext } from 'node:test'
+import { globalHooks, inVitest } from './outcomes' // its hooks come first, because Mocha skips those after one that fails
 
 type Hook = () => Promise<void>
 
@@ -16,24 +17,15 @@ async function runWaiting(): Promise<void> {
 // An unhandled rejection ends the process with an error.
 process.on('beforeExit', () => { if (waiting.length > 0) void runWaiting() })
 
-const inVitest = process.env.VITEST !== undefined
-const { beforeEach, afterEach } = globalThis as Partial<Record<'beforeEach' | 'afterEach', (hook: () => unknown) => void>>
 /** Whether a test of Jest or Mocha is running. It is undefined if this package has no hooks there. */
 let inTest: boolean | undefined
-// Jest and Mocha take hooks only while they collect the tests, which is when a test file imports this package.
-if (!inVitest && beforeEach !== undefined && afterEach !== undefined && !jestHasStarted()) {
+if (globalHooks !== undefined) {
   inTest = false
-  beforeEach(() => { inTest = true })
-  afterEach(() => {
+  globalHooks.beforeEach(() => { inTest = true })
+  globalHooks.afterEach(() => {
     inTest = false
     return runWaiting()
   })
-}
-
-/** Reports whether Jest is already running tests. It would then fail the file for a new hook. */
-function jestHasStarted(): boolean {
-  const state = Object.getOwnPropertySymbols(globalThis).find(symbol => symbol.description === 'JEST_STATE_SYMBOL')
-  return state !== undefined && (Reflect.get(globalThis, state) as { hasStarted?: boolean }).hasStarted === true
 }
 
 let vitest: { onTestFinished(hook: Hook): void } | Error = new Error('Vitest is not loaded yet')
@@ -53,7 +45,7 @@ export async function atEndOfTest(hook: Hook): Promise<void> {
   }
   if (inTest === false) throw new Error(outsideOfTest)
   waiting.push(hook)
-  if (process.env.NODE_TEST_CONTEXT !== undefined && afterEach === undefined) await afterNodeTest(hook)
+  if (process.env.NODE_TEST_CONTEXT !== undefined && !('afterEach' in globalThis)) await afterNodeTest(hook)
 }
 
 const outsideOfTest = 'a fault ends with its test, so add it in beforeEach, or in a test that does not run concurrently'

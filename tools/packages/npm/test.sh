@@ -58,10 +58,27 @@ shows_notes() {
     grep -q "OncelogWarning: .*$note" "$scratch/notes.log" || { echo "$* does not show the note: $note" >&2; return 1; }
   done
 }
+# explains COMMAND...: runs failures.js. Each of the four tests that fail with a broker has its own explanation.
+explains() {
+  local expected
+  fails 'its own failure' "$@"
+  for expected in '4:-- oncelog --' '1:shared-0.*duplicate' '1:own-0.*duplicate' '1:could not get' '1:broker has stopped' \
+    0:earlier-0 '0:Other tests' '0:"level"'; do
+    if test "$(grep -c -- "${expected#*:}" "$scratch/failed.log")" != "${expected%%:*}"; then
+      cat "$scratch/failed.log" >&2
+      echo "$* must print ${expected%%:*} lines with: ${expected#*:}" >&2
+      return 1
+    fi
+  done
+}
 export NO_COLOR=1
+echo "const runner = require('node:test'); require('./failures')(runner)" >node.js
+explains node --test --test-reporter=tap node.js
+echo "const runner = require('node:test'); require('./together')(runner)" >node.js
+fails 'Other tests' node --test node.js
 echo "require('./notes')(require('node:test'))" >node.js
 shows_notes node --test node.js
-echo "require('./faults')(require('node:test'))" >node.js
+echo "const runner = require('node:test'); require('./faults')(runner)" >node.js
 runs_faults '^# fail 3' node --test --test-reporter=tap node.js
 echo "require('oncelog').start().then(kafka => kafka.fault('drop topic=odrers'))" >plain.js
 fails 'never happened' node plain.js
@@ -76,6 +93,13 @@ if test -n "${ALL-}"; then
   npx jest late.spec.js
   echo "import * as v from 'vitest'; import faults from './faults.js'; faults({ ...v, before: v.beforeAll, after: v.afterAll })" >vitest.spec.mjs
   runs_faults '3 failed \| 4 passed' npx vitest run vitest.spec.mjs
+  sed -i.old s/faults/failures/g mocha.js jest.spec.js vitest.spec.mjs
+  sed -i.old s/beforeEach/afterEach/ mocha.js jest.spec.js
+  explains npx mocha --timeout=60000 mocha.js
+  explains as_documented jest jest.spec.js
+  explains as_documented vitest vitest.spec.mjs
+  sed -i.old s/failures/together/g vitest.spec.mjs
+  fails 'Other tests' as_documented vitest vitest.spec.mjs
   for runner in mocha jest vitest; do
     extension=js prelude=
     test $runner != vitest || extension=mjs prelude="import { it } from 'vitest';"

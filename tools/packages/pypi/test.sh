@@ -45,10 +45,12 @@ fi
 
 "${wheel[@]}"
 "$works"
+pip install pytest-xdist
 cp "$here"/tests/*.py "$examples/test_again.py" .
 { grep '^import' test_billing.py; snippet python Python faults.md; } >test_lost_response.py
 { snippet python Python switch.md; echo 'def test_has_an_address(bootstrap_servers): assert ":" in bootstrap_servers'; } >test_session.py
-pytest -q --disable-warnings test_*.py
+{ grep '^import' test_billing.py; snippet python 'Send input from the test'; } >test_input.py
+pytest -q --disable-warnings -n 2 test_*.py
 killed pytest waits.py
 
 differs="assert \[b'paid order"
@@ -59,6 +61,7 @@ fails "$differs" pytest test_billing.py
 variant billing.py 's/enable_idempotence=True/enable_idempotence=False/'
 pytest -q --disable-warnings test_billing.py
 fails "$differs" pytest test_lost_response.py
+grep -q 'receipts-0.*duplicate' "$scratch/failed.log"
 cp "$examples/billing.py" .
 sed -i.old 's/topic=receipts/topic=reciepts/' test_lost_response.py
 fails 'never happened: no request matched' pytest test_lost_response.py

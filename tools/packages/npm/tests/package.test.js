@@ -33,3 +33,19 @@ test('a variable of the project is skipped', async t => {
   assert.match(warning.message, /KAFKA_COMPRESSION_TYPE is skipped/)
   await kafka.stop()
 })
+
+test('send takes each form of record', async () => {
+  const kafka = await oncelog.start('--topic', 'wide:3')
+  await kafka.send('orders', 'a', '', Buffer.from([255]), { value: null }, { value: { id: 1 } }, { valueJSON: 'a' })
+  for (const [wrong, reason] of [[{ id: 1 }, /no field id/], [{ key: 'k' }, /needs a value/], [['a'], /\.\.\.records/]]) {
+    await assert.rejects(kafka.send('orders', 'valid', wrong), reason)
+  }
+  const values = (await kafka.records('orders')).map(({ value }) => value && value.toString('latin1'))
+  assert.deepEqual(values, ['a', '', '\xff', null, '{"id":1}', '"a"'])
+
+  const [key, value, trace] = ['k', 'v', 't'].map(text => Buffer.from(text))
+  const record = { key, value, headers: { trace }, partition: 2, timestamp: new Date(Date.now() - 60_000) }
+  await kafka.send('wide', record)
+  assert.deepEqual(await kafka.records('wide'), [{ ...record, topic: 'wide', offset: 0 }])
+  await kafka.stop()
+})

@@ -9,13 +9,16 @@ import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from datetime import datetime
 from os import PathLike
 from pathlib import Path
 
-from oncelog import _faults, _reads
+from oncelog import _faults, _problems, _reads, _send
+from oncelog._send import JSON
 from oncelog.api import Record, ask, records_of
 
-__all__ = ["Broker", "Record", "start"]
+__all__ = ["JSON", "Broker", "Record", "start"]
+__tracebackhide__ = True  # pytest ends a traceback at the line of the test
 
 BINARY = Path(__file__).with_name("oncelog.exe" if sys.platform == "win32" else "oncelog")
 
@@ -50,6 +53,31 @@ class Broker:
                 'or @pytest.mark.oncelog("--schema-registry") on the test'
             )
         return self._registry
+
+    def send(
+        self,
+        topic: str,
+        *values: object,
+        key: object = None,
+        headers: _send.Headers | None = None,
+        partition: int | None = None,
+        timestamp: datetime | int | None = None,
+    ) -> None:
+        """Write one record for each value, and wait until all are acknowledged. No rule for requests hits them.
+
+        A value or key is text, bytes or None. Anything else is JSON, and is encoded with the topic's schema if it has
+        one. The keyword arguments apply to all records. A missing topic is created.
+        """
+        if key is not None and not values:
+            raise TypeError("a record needs a value, which is None for a tombstone")
+        shared = {
+            "topic": topic,
+            "partition": partition,
+            "headers_base64": _send.headers_of(headers or ()),
+            **_send.fields_of("key", key),
+            **_send.timestamp_of(timestamp),
+        }
+        ask(self.console, "POST", "/api/send", _send.body_of(shared, values))
 
     def fault(self, rule: str) -> None:
         """Inject a fault, such as ``lose-answer api=Produce topic=receipts``, until the test ends.
@@ -123,7 +151,7 @@ def start(*flags: str) -> Iterator[Broker]:
         try:
             broker = _await_banner(process)
             try:
-                with _faults.of_broker(broker.console):
+                with _problems.of_broker(broker.bootstrap, broker.console), _faults.of_broker(broker.console):
                     yield broker
             finally:
                 _reads.end(broker.console)

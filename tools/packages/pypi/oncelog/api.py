@@ -25,17 +25,30 @@ class Record:
     headers: list[tuple[str, bytes | None]]
 
 
-def ask(console: str, method: str, path: str, body: bytes = b"", *, timeout: float = 60, **query: object) -> bytes:
-    """Send a request to the page of a broker, and return the answer."""
+def ask(
+    console: str,
+    method: str,
+    path: str,
+    body: bytes = b"",
+    *,
+    timeout: float = 60,
+    socket_timeout: float | None = None,
+    **query: object,
+) -> bytes:
+    """Send a request to the page of a broker, and return the response.
+
+    The broker ends a wait after ``timeout`` seconds. With ``socket_timeout``, this process ends the request instead.
+    """
+    __tracebackhide__ = True
     if not console:
-        raise RuntimeError("waits, resets and faults need the broker's page: start it without --headless")
+        raise RuntimeError("sends, waits, resets and faults need the broker's page: start it without --headless")
     page = urlsplit(console)
     query = {name: value for name, value in query.items() if value is not None}
-    if method == "GET":
+    if method == "GET" and socket_timeout is None:
         query["timeout"] = f"{timeout:f}s"
     token = parse_qs(page.query).get("token")  # if clients must log in
     headers = {"Authorization": f"Bearer {token[0]}"} if token else {}
-    connection = HTTPConnection(page.netloc, timeout=timeout + 10)
+    connection = HTTPConnection(page.netloc, timeout=socket_timeout or timeout + 10)
     try:
         connection.request(method, f"{path}?{urlencode(query)}", body, headers)
         response = connection.getresponse()

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from oncelog import Broker, _faults, _reads, start
+from oncelog import Broker, _faults, _pytest_report, _reads, start
 
 # The rules of fixtures that serve several tests.
 _shared: set[_faults.Rule] = set()
@@ -13,14 +13,15 @@ _shared: set[_faults.Rule] = set()
 
 @pytest.fixture
 def kafka(request: pytest.FixtureRequest) -> Iterator[Broker]:
-    """Run an empty broker for this test. If the test fails, pytest shows the broker's log."""
+    """Run an empty broker for this test. If the test fails, pytest shows the problems that the broker has found."""
     marks = reversed(list(request.node.iter_markers("oncelog")))  # the test's own flags come last, and win
-    with start("--verbose", *(flag for mark in marks for flag in mark.args)) as broker:
+    with start(*(flag for mark in marks for flag in mark.args)) as broker:
         yield broker
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Declare the mark."""
+    """Declare the mark, and add the hooks that explain failed tests."""
+    config.pluginmanager.register(_pytest_report)
     config.addinivalue_line("markers", "oncelog(*flags): flags of oncelog dev for the broker of the fixture kafka")
 
 
