@@ -33,6 +33,8 @@ type deliveries struct {
 	// repeats holds the newest ranges, if several began at one offset and were sent record, the first that counts from there on.
 	repeats []*readers.Range
 	record  int64
+
+	earlierGroups []string // were sent its first record, and had ended by then
 }
 
 func (x *Examiner) addDeliveries(ctx context.Context, f *facts, r *progress.Reading) (err error) {
@@ -42,6 +44,11 @@ func (x *Examiner) addDeliveries(ctx context.Context, f *facts, r *progress.Read
 		fetches := x.fetches[p.Topic]
 		if fetches == nil {
 			continue
+		}
+		for _, a := range fetches.Partition(p.Partition).Assignments {
+			if a.Group == f.name {
+				f.assignments = append(f.assignments, a)
+			}
 		}
 		d := f.deliveriesOf(p, readers.Of(fetches, p.Topic, p.Partition, x.history), fetches.Missing == "")
 		if repeats := sameStart(d.ranges); len(repeats) >= minFailures && slices.Contains(f.Unread, p) {
@@ -70,6 +77,9 @@ func (f *facts) deliveriesOf(p progress.Place, all []*readers.Reader, complete b
 	// recognized by the owner's client id together with the group's offset.
 	if repeats := sameStart(unattributed); !complete && len(repeats) > len(d.ranges) && repeats[0].First == f.committed[p] {
 		d.ranges = repeats
+	}
+	if len(d.ranges) > 0 {
+		d.earlierGroups = earlierGroups(all, d.ranges[0])
 	}
 	return d
 }

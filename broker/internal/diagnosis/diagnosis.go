@@ -9,6 +9,8 @@
 //	subscriptions.go rules that compare subscriptions, assignments and topics
 //	loop.go          the rule for a group that is sent one record again and again
 //	positions.go     rules that compare deliveries and commits
+//	removals.go      the rule for a running consumer that loses its place again and again
+//	hints.go         rules for mistakes that look like everyday use
 //	text.go          names, counts and durations
 package diagnosis
 
@@ -29,6 +31,7 @@ type Diagnosis struct {
 
 	position string    // the words that follow the group's name, such as "has nothing left to read in orders"
 	findings []finding // the most important first
+	hints    []finding // see WithHints
 }
 
 // A finding is a clause about a group, with advice if there is any.
@@ -40,20 +43,14 @@ type finding struct {
 
 // rules lists the rules for a group that exists. A cause comes before its effects, because only the first advice is printed.
 var rules = []func(*facts) finding{
-	staleOffset, stuck, rejectedJoin, absentMember, rebalancing, noMembers, frequentRebalances,
+	staleOffset, stuck, rejectedJoin, repeatedRemovals, absentMember, rebalancing, noMembers, frequentRebalances,
 	missingTopic, unsubscribedTopic, unassignedPartitions, openTransaction, pendingOffsets,
 	beganAtTheEnd, shareBeganAtTheEnd, interruptedWork, deletedRecords, uncheckedShare, emptyTopic, idleMembers, emptyPartitions,
 }
 
 func diagnose(f *facts) *Diagnosis {
 	d := &Diagnosis{Group: f.name, Exists: f.State != progress.Dead, Lags: f.Lags || len(f.pending) > 0, position: f.position()}
-	apply := func(rules ...func(*facts) finding) {
-		for _, rule := range rules {
-			if found := rule(f); found.text != "" {
-				d.findings = append(d.findings, found)
-			}
-		}
-	}
+	apply := func(rules ...func(*facts) finding) { d.findings = append(d.findings, f.find(rules)...) }
 	if !d.Exists {
 		apply(noGroup, rejectedJoin, requestedTopic)
 		return d
@@ -66,7 +63,18 @@ func diagnose(f *facts) *Diagnosis {
 		apply(activity)
 	}
 	apply(deadLetters)
+	d.hints = f.find(hintRules)
 	return d
+}
+
+// find returns the findings of the rules, in their order.
+func (f *facts) find(rules []func(*facts) finding) (findings []finding) {
+	for _, rule := range rules {
+		if found := rule(f); found.text != "" {
+			findings = append(findings, found)
+		}
+	}
+	return findings
 }
 
 // IsHindered reports whether something was found that keeps records from the group, now or once there are some.

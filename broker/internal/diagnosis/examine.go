@@ -55,6 +55,7 @@ type facts struct {
 	ends, committed, stale map[progress.Place]int64
 	advanced               int64 // when a committed offset last changed, in Unix nanoseconds; 0 if that is not known
 	deliveries             map[progress.Place]deliveries
+	assignments            []fetching.Entry // to its members, also to former ones
 	loop                   *Loop
 
 	// Only a share group has the fields below.

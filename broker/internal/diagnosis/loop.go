@@ -206,11 +206,8 @@ func (f *facts) removalFailure(r, next *readers.Range, removal *history.Event) F
 		return Failure{tooSlow, text, pollSooner, removal}
 	case !keptRunning:
 		return Failure{restarts, text, setAside + commitNext, removal}
-	case removal.Action == event.Expire:
-		do := "if the work blocks the heartbeats, send them during the work or raise " + sessionSettings[f.Type] + "; otherwise " + pollSooner
-		return Failure{tooSlow, text + ", but stayed connected", do, removal}
 	}
-	return Failure{tooSlow, text + ", but stayed connected", "unless the program unsubscribes by itself, " + pollSooner, removal}
+	return Failure{tooSlow, text + ", but stayed connected", f.stayInGroup(removal), removal}
 }
 
 func stuck(f *facts) finding {

@@ -54,6 +54,9 @@ func absentMember(f *facts) finding {
 	switch {
 	case !s.Closed:
 		sign, do = "has sent no heartbeat for "+Seconds(s.Silent), "check whether its program is blocked, or paused in a debugger"
+		if f.Type == progress.Classic {
+			do += ", and " + shorterHeartbeats
+		}
 	case m.Static:
 		do = "a static member does not leave when it closes, so start it again with the same group.instance.id"
 	}

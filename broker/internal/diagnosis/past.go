@@ -23,12 +23,14 @@ type past struct {
 	ineffective map[progress.Place][]*history.Event // commits in transactions that are aborted or open
 	advances    map[progress.Place]int64            // when each committed offset last changed, in Unix nanoseconds
 	stabilized  int64                               // when the last rebalance ended
+	firstWrites map[string]int64                    // when each topic got its first record, if the events show it
 }
 
 func pastOf(h *history.History, group string) past {
 	g, reset := h.Group(group), h.LastReset()
 	p := past{
 		removals: history.After(g.Removals, reset), rebalances: history.After(g.Rebalances, reset),
+		firstWrites: h.FirstWrites(),
 		ineffective: map[progress.Place][]*history.Event{}, advances: map[progress.Place]int64{},
 	}
 	if e := history.Last(g.Changes, func(e *history.Event) bool { return e.State == progress.Stable && e.Action == "" }); e.After(reset) {

@@ -105,6 +105,8 @@ func (f *facts) unassigned() (free []progress.Place) {
 	return free
 }
 
+const refreshMetadata = "restart a member, or lower metadata.max.age.ms (topic.metadata.refresh.interval.ms in librdkafka)"
+
 // unassignedPartitions finds partitions that the assignor has left out. In a classic group that is one of the clients,
 // which may consider only its own topics, or have old metadata.
 func unassignedPartitions(f *facts) finding {
@@ -124,7 +126,7 @@ func unassignedPartitions(f *facts) finding {
 		found.remark = false
 		return found
 	}
-	found.do = "if the partitions are new, restart a member, or lower metadata.max.age.ms (topic.metadata.refresh.interval.ms in librdkafka)"
+	found.do = "if the partitions are new, " + refreshMetadata
 	return found
 }
 

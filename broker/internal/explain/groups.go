@@ -111,6 +111,9 @@ func (s *Summary) addGroup(d *diagnosis.Diagnosis, q Query) {
 			d, isNotable = d.WithoutAdvice(), false
 		}
 	}
+	if q.Group != "" {
+		d = d.WithHints()
+	}
 	if q.Group != "" || isNotable && q.Client == "" {
 		s.Present = append(s.Present, protocol.Printable(d.Text()))
 	}

@@ -55,3 +55,22 @@ func TestAHealthyGroupHasALineOnlyIfItIsNamed(t *testing.T) {
 		wantPhrases(t, strings.Join(summary.Present, "\n"), "Group billing has nothing left to read in orders", "2 members for 1 partition")
 	})
 }
+
+func TestOnlyANamedGroupGetsHints(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, nil)
+		s.consume("billing", "first")
+		client, err := kgo.NewClient(s.optionsFor(await.ClientID)...)
+		s.must(err)
+		defer client.Close()
+		for group, want := range map[string]bool{"": false, "billing": true} {
+			q := queryOf(s.ring.Kept())
+			q.Group = group
+			summary, err := explain.Summarize(t.Context(), client, q)
+			s.must(err)
+			if text := strings.Join(summary.Present, "\n"); strings.Contains(text, "flushes") != want {
+				t.Errorf("with the group %q: %q", group, text)
+			}
+		}
+	})
+}

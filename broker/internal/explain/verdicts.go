@@ -19,11 +19,13 @@ type verdict struct {
 }
 
 const (
-	ownInstanceID = "If both must run, give each its own group.instance.id"
-	readAgain     = "Records since the last commit may be read again"
-	pollSooner    = "poll more often (lower max.poll.records in Java), or raise max.poll.interval.ms"
-	longerSession = "raise session.timeout.ms (with group.protocol=consumer: group.consumer.session.timeout.ms of the broker)"
-	newProducer   = "create a new producer, unless a newer instance has replaced this one. " +
+	ownInstanceID    = "If both must run, give each its own group.instance.id"
+	readAgain        = "Records since the last commit may be read again"
+	pollSooner       = "poll more often (lower max.poll.records in Java), or raise max.poll.interval.ms"
+	longerSession    = "raise session.timeout.ms (with group.protocol=consumer: group.consumer.session.timeout.ms of the broker)"
+	missedHeartbeats = "If a running consumer missed its session timeout, keep heartbeat.interval.ms below a third of it, " +
+		"and do not let work or a pause block the heartbeats, or " + longerSession
+	newProducer = "create a new producer, unless a newer instance has replaced this one. " +
 		"If both must run, give each its own transactional.id. If the transaction took too long, raise transaction.timeout.ms"
 	checkLogin = "check the user and the password or token: sasl.jaas.config in Java, sasl.username and sasl.password in librdkafka. " +
 		"The user must exist for the client's sasl.mechanism"
@@ -53,7 +55,7 @@ var verdicts = map[*kerr.Error]verdict{
 	kerr.UnknownTopicOrPartition: {
 		cause: "no such topic or partition",
 		do: "check the name and the partition, or create the topic: oncelog topic create NAME. Automatic creation needs " +
-			"auto.create.topics.enable in the broker, and allow.auto.create.topics in a consumer",
+			"auto.create.topics.enable in the broker, and a client that asks for it (allow.auto.create.topics)",
 	},
 	kerr.UnknownTopicID: {
 		cause: "the topic was deleted, or made again", text: "no topic has this id: it was deleted, or is not known here yet",
@@ -168,8 +170,8 @@ var verdicts = map[*kerr.Error]verdict{
 	// Commits
 	kerr.UnknownMemberID: {
 		cause: "no member of the group any more", text: "the consumer is not a member of the group any more",
-		do: "clients join again automatically. If the work between two polls took too long, " + pollSooner +
-			". If the process was paused, " + longerSession,
+		do: "clients join again automatically. " + missedHeartbeats +
+			". If it left or missed a rebalance because the work between two polls took too long, " + pollSooner,
 	},
 	kerr.IllegalGeneration: {
 		cause: "a member of an older generation",

@@ -199,7 +199,8 @@ func TestWarningsNameASetting(t *testing.T) {
 	for setting, e := range map[string]event.Event{
 		"max.poll.interval.ms": slow, "session timeout": expired, "transactional.id": zombie,
 		"transaction.timeout.ms": event.Of(event.Fence),
-		"between two polls":      late, "group.protocol=classic": join,
+		"heartbeat.interval.ms":  expired, "block the heartbeats": late,
+		"between two polls": late, "group.protocol=classic": join,
 		"group.id":           rejectedWith(kmsg.OffsetCommit, kerr.UnknownMemberID),
 		"session.timeout.ms": rejectedWith(kmsg.JoinGroup, kerr.InvalidSessionTimeout),
 	} {

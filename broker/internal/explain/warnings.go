@@ -37,7 +37,7 @@ func memberWarning(e *event.Event) (cause, do string) {
 	}
 	return "a member of a group timed out",
 		"if the consumer was killed, close it before the program exits: its partitions were not read meanwhile. " +
-			"If it was busy or paused, raise max.poll.interval.ms and its session timeout"
+			missedHeartbeats + ". If it polls too rarely, raise max.poll.interval.ms"
 }
 
 // hasNoRefusedEvent reports whether the Request event e is the only event of a rejection that deserves a warning.

@@ -132,6 +132,20 @@ func (h *History) Numbered(n uint64) *Event {
 // IsEmpty reports whether there are no events.
 func (h *History) IsEmpty() bool { return len(h.events) == 0 }
 
+// FirstWrites returns when offset 0 was first written in each topic, in Unix nanoseconds, as far as the events reach back.
+func (h *History) FirstWrites() map[string]int64 {
+	times := map[string]int64{}
+	for id, p := range h.partitions {
+		if len(p.Writes) == 0 || p.Writes[0].Offset != 0 {
+			continue
+		}
+		if at, known := times[id.Topic]; !known || p.Writes[0].At < at {
+			times[id.Topic] = p.Writes[0].At
+		}
+	}
+	return times
+}
+
 // SinceCreated returns the part of h that follows the deletion of an earlier partition with this name, or h if there was none.
 func (h *History) SinceCreated(id PartitionID) *History {
 	p := h.Partition(id)
