@@ -14,6 +14,14 @@ export interface StoredRecord {
   headers: Partial<Record<string, Buffer>>
 }
 
+/** The pages whose latest request has timed out. */
+const unresponsive = new Set<string>()
+
+/** Returns a short timeout if the broker hangs, so that it does not hold back the failure of a test, and otherwise 0. */
+export function cleanUpTimeout(console: string): number {
+  return unresponsive.has(console) ? 1000 : 0
+}
+
 /** Sends a request to the page of a broker, and returns the response. It fails if the broker is silent for timeout milliseconds. */
 export async function ask(
   console: string, method: string, path: string, query: Partial<Record<string, string | number>>, body?: Buffer | string, timeout = 0
@@ -23,10 +31,16 @@ export async function ask(
   for (const [name, value] of Object.entries(query)) if (value !== undefined) url.searchParams.set(name, String(value))
   const token = new URL(console).searchParams.get('token') // if clients must log in
   const asking = request(url, { method, headers: token === null ? {} : { authorization: `Bearer ${token}` } })
-  if (timeout > 0) asking.setTimeout(timeout, () => asking.destroy(new Error('timed out')))
+  if (timeout > 0) {
+    asking.setTimeout(timeout, () => {
+      unresponsive.add(console)
+      asking.destroy(new Error('timed out'))
+    })
+  }
   asking.end(body)
   const [response] = await once(asking, 'response') as [IncomingMessage]
   const answer = await text(response)
+  unresponsive.delete(console)
   for (const note of response.headersDistinct['oncelog-note'] ?? []) process.emitWarning(note, 'OncelogWarning')
   if ((response.statusCode ?? 500) < 300) return answer
   const isJSON = response.headers['content-type'] === 'application/json'

@@ -1,5 +1,5 @@
 // The fault rules that this process has added to one broker.
-import { ask } from './api'
+import { ask, cleanUpTimeout } from './api'
 import { atEndOfTest } from './runners'
 
 /** The active rules of the broker whose page is at an address. */
@@ -23,7 +23,8 @@ export class Faults {
 
   /** Ends those of the rules that are still active, by default all. It fails if the fault of one has not happened. */
   async end(rules = [...this.active]): Promise<void> {
-    const ending = rules.filter(id => this.active.delete(id)).map(id => ask(this.console, 'POST', `/api/faults/${id}/end`, {}))
+    const ending = rules.filter(id => this.active.delete(id))
+      .map(id => ask(this.console, 'POST', `/api/faults/${id}/end`, {}, undefined, cleanUpTimeout(this.console)))
     const problems = (await Promise.allSettled(ending)).filter(result => result.status === 'rejected')
     if (problems.length > 0) throw new Error(problems.map(({ reason }) => (reason as Error).message).join('\n'))
   }

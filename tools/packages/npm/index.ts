@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
-import { ask, recordsOf, type StoredRecord } from './api'
+import { ask, cleanUpTimeout, recordsOf, type StoredRecord } from './api'
 import { Faults } from './faults'
 import { Problems } from './problems'
 import { program } from './program'
@@ -128,6 +128,7 @@ export async function start(...flags: string[]): Promise<Broker> {
         await reads.end()
         for (const handle of handles) handle.ref()
         broker.stdin.end()
+        if (cleanUpTimeout(console) > 0) broker.kill('SIGKILL')
         await ended
       }
     }

@@ -1,5 +1,5 @@
 // The topics that tests have read from one broker.
-import { ask } from './api'
+import { ask, cleanUpTimeout } from './api'
 import { atEndOfTest } from './runners'
 
 /** Shows a note for each topic that has got records since a test read it or waited for it. */
@@ -18,7 +18,8 @@ export class Reads {
   /** Checks those of the topics that are not checked yet, by default all. It never fails. */
   async end(topics = [...this.topics]): Promise<void> {
     for (const topic of topics.filter(name => this.topics.delete(name))) {
-      await ask(this.console, 'GET', '/api/wait/unread', { topic, timeout: '2s' }).catch((error: unknown) => {
+      const timeout = cleanUpTimeout(this.console)
+      await ask(this.console, 'GET', '/api/wait/unread', { topic, timeout: '2s' }, undefined, timeout).catch((error: unknown) => {
         process.emitWarning(`could not check whether ${topic} has got records since it was read: ${String(error)}`, 'OncelogWarning')
       })
     }

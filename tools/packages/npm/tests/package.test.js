@@ -49,3 +49,12 @@ test('send takes each form of record', async () => {
   assert.deepEqual(await kafka.records('wide'), [{ ...record, topic: 'wide', offset: 0 }])
   await kafka.stop()
 })
+
+test('a frozen broker does not hold back the end of a test', { timeout: 30_000 }, async () => {
+  const kafka = await oncelog.start()
+  await kafka.fault('drop api=Produce topic=orders')
+  process.kill(kafka.pid, 'SIGSTOP')
+  assert.match(await kafka.problems(), /timed out/)
+  await assert.rejects(kafka.stop(), /timed out/)
+  assert.throws(() => process.kill(kafka.pid, 0), { code: 'ESRCH' })
+})

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from oncelog import _faults, _problems, _reads, _send
 from oncelog._send import JSON
-from oncelog.api import Record, ask, records_of
+from oncelog.api import Record, _cleanup_timeout, ask, records_of
 
 __all__ = ["JSON", "Broker", "Record", "start"]
 __tracebackhide__ = True  # pytest ends a traceback at the line of the test
@@ -155,6 +155,8 @@ def start(*flags: str) -> Iterator[Broker]:
                     yield broker
             finally:
                 _reads.end(broker.console)
+                if _cleanup_timeout(broker.console):
+                    process.kill()
         finally:
             _stop(process)
 

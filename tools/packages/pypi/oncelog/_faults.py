@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from oncelog.api import ask
+from oncelog.api import _cleanup_timeout, ask
 
 
 @dataclass(frozen=True, eq=False)
@@ -37,7 +37,7 @@ def end(rules: Iterable[Rule]) -> list[str]:
         if rule in _active:
             _active.remove(rule)
             try:
-                ask(rule.console, "POST", f"/api/faults/{rule.id}/end")
+                ask(rule.console, "POST", f"/api/faults/{rule.id}/end", socket_timeout=_cleanup_timeout(rule.console))
             except (RuntimeError, OSError) as error:
                 problems.append(str(error))
     return problems

@@ -2,7 +2,7 @@
 
 from http.client import HTTPException
 
-from oncelog.api import _warn, ask
+from oncelog.api import _cleanup_timeout, _warn, ask
 
 _topics: dict[str, set[str]] = {}  # by the address of the broker's page
 
@@ -17,6 +17,6 @@ def end(console: str | None = None) -> None:
     for page in list(_topics) if console is None else [console]:
         for topic in sorted(_topics.pop(page, ())):
             try:
-                ask(page, "GET", "/api/wait/unread", timeout=2, topic=topic)
+                ask(page, "GET", "/api/wait/unread", timeout=2, socket_timeout=_cleanup_timeout(page), topic=topic)
             except (RuntimeError, OSError, HTTPException) as error:
                 _warn(f"could not check whether {topic} has got records since it was read: {error}", may_fail=False)

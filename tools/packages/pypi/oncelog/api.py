@@ -25,6 +25,15 @@ class Record:
     headers: list[tuple[str, bytes | None]]
 
 
+# The pages whose latest request has timed out.
+_unresponsive: set[str] = set()
+
+
+def _cleanup_timeout(console: str) -> float | None:
+    """Return a short timeout if the broker hangs, so that it does not hold back the failure of a test."""
+    return 1 if console in _unresponsive else None
+
+
 def ask(
     console: str,
     method: str,
@@ -53,8 +62,12 @@ def ask(
         connection.request(method, f"{path}?{urlencode(query)}", body, headers)
         response = connection.getresponse()
         answer = response.read()
+    except TimeoutError:
+        _unresponsive.add(console)
+        raise
     finally:
         connection.close()
+    _unresponsive.discard(console)
     for note in response.headers.get_all("Oncelog-Note", []):
         # With -W error, tests rely on the notes about members that do not fetch, and about further records.
         _warn(note, may_fail=bool(query.get("members")) or "you get only the oldest" in note)

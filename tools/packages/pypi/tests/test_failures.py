@@ -87,3 +87,19 @@ def test_a_broker_that_does_not_respond_gives_one_line(monkeypatch: pytest.Monke
     with socket.create_server(("127.0.0.1", 0)) as silent:
         source = _problems.Source("", f"http://127.0.0.1:{silent.getsockname()[1]}")
         assert source.problems() == "could not get the broker's list of problems: timed out"
+
+
+def test_a_frozen_broker_does_not_hold_back_a_failure(pytester):
+    pytester.makepyfile("""
+        import os, signal, oncelog
+
+        def test_frozen(kafka, monkeypatch):
+            monkeypatch.setattr(oncelog._problems, "_TIMEOUT", 0.1)
+            kafka.fault("drop api=Produce topic=orders")
+            kafka.records("orders")
+            os.kill(kafka.pid, signal.SIGSTOP)
+            assert 1 == 2
+    """)
+    result = pytester.runpytest_subprocess(timeout=25)
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["E *assert 1 == 2", "*could not get*timed out"])
