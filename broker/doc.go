@@ -36,6 +36,7 @@ package broker
 //	fetch_events.go         emits events about where consumers read
 //	fetch_history.go        records which offsets were sent to which client
 //	fetchers.go             tracks whether the members of a group fetch
+//	assignments.go          notes which partitions each member gets
 //
 // Topics and partitions:
 //

@@ -73,7 +73,7 @@ func TestAWaitLastsUntilTheClientHasItsResponse(t *testing.T) {
 						s.commitOnce(c.retry)
 					}
 					wait, ends := s.waitFor("billing"), max(c.ends, inputTime) // it is the second wait for this input
-					if throughProxy { // as oncelog wait does
+					if throughProxy {                                          // as oncelog wait does
 						cluster := await.Cluster{Client: s.client(kgo.ClientID(await.ClientID)), Note: func(text string) { notes.Log(text) }}
 						wait = func(ctx context.Context) error { return cluster.Group(ctx, "billing", "orders") }
 						ends = c.ends

@@ -1,4 +1,4 @@
-package admin
+package explain
 
 import (
 	"testing"
@@ -20,8 +20,8 @@ func TestWhyLeavesOutThePage(t *testing.T) {
 		{"shop", "bank", false},
 		{console.ClientID, console.ClientID, true},
 	} {
-		f := whyFlags{client: c.asked, pid: -1}
-		if got := f.wants(&event.Event{Client: c.refused}); got != c.want {
+		q := Query{Client: c.asked}
+		if got := q.selects(&event.Event{Client: c.refused}); got != c.want {
 			t.Errorf("--client %q explains a refusal of %q: %t, want %t", c.asked, c.refused, got, c.want)
 		}
 	}
