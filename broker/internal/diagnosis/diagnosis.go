@@ -132,8 +132,11 @@ func (f *facts) position() string {
 		return f.blockedText()
 	case len(f.Unread) > 0:
 		return "has records left to read or commit in " + placesText(f.Unread)
-	case onlyMarkers:
-		return "has nothing left to read: its lag consists of transaction markers, aborted records or compacted records"
 	}
-	return "has nothing left to read in " + namesText(f.topics)
+	// The topics are named, because the group can lag in others: in changelogs, or outside the selected topic.
+	text := "has nothing left to read in " + namesText(f.topics)
+	if onlyMarkers {
+		text += ": its lag there consists of transaction markers, aborted records or compacted records"
+	}
+	return text
 }

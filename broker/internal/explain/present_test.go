@@ -60,7 +60,7 @@ func TestWhatAGroupIsWaitingFor(t *testing.T) {
 		s.must(c.commit())
 		c.Close()
 		s.openTransaction("job")(kgo.TryAbort)
-		s.wantStatus("g", "has nothing left to read: its lag consists of")
+		s.wantStatus("g", "has nothing left to read in orders: its lag there consists of")
 		s.writeOne()
 		s.wantStatus("g", "has records left", "it has no members")
 
