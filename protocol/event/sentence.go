@@ -68,7 +68,11 @@ func (e *Event) String() string {
 		if e.API < 0 {
 			return fmt.Sprintf("Fault %s (%s): %s", e.Rule, e.State, e.Outcome)
 		}
-		return fmt.Sprintf("Fault %s (%s) hit %s: %s", e.Rule, e.State, e.request(), e.Outcome)
+		request := e.request()
+		if e.Code != 0 { // like a rejection
+			request = e.requestFor()
+		}
+		return fmt.Sprintf("Fault %s (%s) hit %s: %s", e.Rule, e.State, request, e.Outcome)
 	case Delivery:
 		return e.delivery()
 	case Reader:

@@ -26,6 +26,23 @@ func (x *Examiner) readFetches(ctx context.Context, topics []string) {
 	}
 }
 
+// assigneesOf returns the existing groups that were assigned a partition of f.topics, sorted.
+func (x *Examiner) assigneesOf(ctx context.Context, f *facts) (groups []string) {
+	x.readFetches(ctx, f.topics)
+	for _, topic := range f.topics {
+		if x.fetches[topic] == nil {
+			continue
+		}
+		for _, p := range x.fetches[topic].Partitions {
+			for _, a := range p.Assignments {
+				groups = append(groups, a.Group)
+			}
+		}
+	}
+	slices.Sort(groups)
+	return slices.DeleteFunc(slices.Compact(groups), func(group string) bool { return !slices.Contains(f.groups, group) })
+}
+
 // deliveries holds what a group was sent of one partition.
 type deliveries struct {
 	ranges   []*readers.Range // oldest first
@@ -34,7 +51,8 @@ type deliveries struct {
 	repeats []*readers.Range
 	record  int64
 
-	earlierGroups []string // were sent its first record, and had ended by then
+	earlierGroups []string        // were sent its first record, and had ended by then
+	clients       map[string]bool // the ids of all clients that have fetched the partition, in any group or none
 }
 
 func (x *Examiner) addDeliveries(ctx context.Context, f *facts, r *progress.Reading) (err error) {
@@ -64,9 +82,12 @@ func (x *Examiner) addDeliveries(ctx context.Context, f *facts, r *progress.Read
 
 // deliveriesOf picks the group's ranges from all readers of p. complete is false if the history lacks entries.
 func (f *facts) deliveriesOf(p progress.Place, all []*readers.Reader, complete bool) deliveries {
-	d, owner := deliveries{complete: complete}, f.Owner(p)
+	d, owner := deliveries{complete: complete, clients: map[string]bool{}}, f.Owner(p)
 	var unattributed []*readers.Range
 	for _, reader := range all {
+		for _, r := range reader.Ranges {
+			d.clients[r.Client] = true
+		}
 		if reader.Group == f.name {
 			d.ranges, d.complete = reader.Ranges, complete && len(reader.Possible) == 0
 		} else if reader.Group == "" && owner != nil && reader.Client == owner.Client {

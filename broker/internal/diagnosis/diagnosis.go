@@ -32,6 +32,8 @@ type Diagnosis struct {
 	position string    // the words that follow the group's name, such as "has nothing left to read in orders"
 	findings []finding // the most important first
 	hints    []finding // see WithHints
+
+	lateStart finding // see WithoutLateStart
 }
 
 // A finding is a clause about a group, with advice if there is any.
@@ -44,7 +46,7 @@ type finding struct {
 // rules lists the rules for a group that exists. A cause comes before its effects, because only the first advice is printed.
 var rules = []func(*facts) finding{
 	staleOffset, stuck, rejectedJoin, repeatedRemovals, absentMember, rebalancing, noMembers, frequentRebalances,
-	missingTopic, unsubscribedTopic, unassignedPartitions, openTransaction, pendingOffsets,
+	missingTopic, unsubscribedTopic, unassignedPartitions, unfetchedPartition, openTransaction, pendingOffsets,
 	beganAtTheEnd, shareBeganAtTheEnd, interruptedWork, deletedRecords, uncheckedShare, emptyTopic, idleMembers, emptyPartitions,
 }
 
@@ -52,7 +54,7 @@ func diagnose(f *facts) *Diagnosis {
 	d := &Diagnosis{Group: f.name, Exists: f.State != progress.Dead, Lags: f.Lags || len(f.pending) > 0, position: f.position()}
 	apply := func(rules ...func(*facts) finding) { d.findings = append(d.findings, f.find(rules)...) }
 	if !d.Exists {
-		apply(noGroup, rejectedJoin, requestedTopic)
+		apply(noGroup, rejectedJoin, requestedTopic, createdTopic, otherGroups)
 		return d
 	}
 	if f.loop = findLoop(f); f.loop != nil && f.loop.isStuck {
@@ -62,7 +64,8 @@ func diagnose(f *facts) *Diagnosis {
 	if !d.IsHindered() && f.loop == nil {
 		apply(activity)
 	}
-	apply(deadLetters)
+	apply(endedMembers, deadLetters)
+	d.lateStart = beganAtTheEnd(f)
 	d.hints = f.find(hintRules)
 	return d
 }
@@ -103,6 +106,12 @@ func (d Diagnosis) WithoutAdvice() *Diagnosis {
 	for i := range d.findings {
 		d.findings[i].do = ""
 	}
+	return &d
+}
+
+// WithoutLateStart returns a copy of d that does not say that the group began behind the records.
+func (d Diagnosis) WithoutLateStart() *Diagnosis {
+	d.findings = slices.DeleteFunc(slices.Clone(d.findings), func(f finding) bool { return f == d.lateStart })
 	return &d
 }
 

@@ -52,6 +52,8 @@ type facts struct {
 	topics   []string                    // the existing topics that are examined, sorted
 	sessions map[string]fetching.Session // by member id; nil unless the broker is oncelog
 
+	assignees []string // the groups that were assigned the topics of a wait; set only if this one does not exist
+
 	ends, committed, stale map[progress.Place]int64
 	advanced               int64 // when a committed offset last changed, in Unix nanoseconds; 0 if that is not known
 	deliveries             map[progress.Place]deliveries
@@ -109,6 +111,8 @@ func (x *Examiner) Timeout(ctx context.Context, r *progress.Reading) (reasons st
 	f.topics, f.timedOut = r.Topics, true
 	if f.State != progress.Dead {
 		err = x.addOffsets(ctx, f, r)
+	} else {
+		f.assignees = x.assigneesOf(ctx, f)
 	}
 	d := diagnose(f)
 	if err != nil {

@@ -28,6 +28,18 @@ func (f *facts) recent(events []*history.Event, after int64) []*history.Event {
 
 func noGroup(f *facts) finding { return finding{text: NoSuch("group", f.name, f.groups), remark: true} }
 
+// otherGroups finds a program that may use another group id than the wait.
+func otherGroups(f *facts) finding {
+	if len(f.assignees) == 0 || suggestion(f.name, f.groups) != "" {
+		return finding{}
+	}
+	return finding{
+		text:   "the partitions were assigned to group " + namesText(f.assignees),
+		do:     "if that is your program, use the same group id in the program and in the wait",
+		remark: true,
+	}
+}
+
 // rejectedJoin finds a consumer that cannot join. A later rebalance may have admitted it, so that ends the finding.
 func rejectedJoin(f *facts) finding {
 	rejected := f.recent(f.rejectedJoins, f.stabilized)
@@ -46,7 +58,7 @@ func rejectedJoin(f *facts) finding {
 // rebalance, until its session expires.
 func absentMember(f *facts) finding {
 	m := f.absent()
-	if m == nil {
+	if m == nil || f.haveAllEnded() {
 		return finding{}
 	}
 	s, setting := f.sessions[m.ID], sessionSettings[f.Type]
@@ -71,6 +83,21 @@ func absentMember(f *facts) finding {
 	// In a share group, other members can have the same partitions.
 	harmless := f.Type == progress.Share || !f.isBehind() && f.State == progress.Stable
 	return finding{fmt.Sprintf("%s %s, and %s until %s", f.memberText(m), sign, effect, end), do, harmless}
+}
+
+// haveAllEnded reports whether records are left, and all members have closed their connections. Nobody waits for their sessions
+// then, so these do not explain the records. Tests often kill their service before they ask.
+func (f *facts) haveAllEnded() bool {
+	isConnected := func(m progress.Member) bool { return !f.sessions[m.ID].Closed }
+	return f.isBehind() && f.absent() != nil && !slices.ContainsFunc(f.Members, isConnected)
+}
+
+// endedMembers takes the place of absentMember if no member is left to wait.
+func endedMembers(f *facts) finding {
+	if !f.haveAllEnded() {
+		return finding{}
+	}
+	return finding{text: f.memberText(f.absent()) + " has closed its connection without leaving"}
 }
 
 var sessionSettings = map[progress.Type]string{

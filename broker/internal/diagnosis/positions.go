@@ -84,12 +84,26 @@ func deadLetters(f *facts) finding {
 const commitInterval = "if it has processed the records, check that it commits, and how often: " +
 	"auto.commit.interval.ms is 5 s by default, and commit.interval.ms of Kafka Streams 30 s"
 
+// commitAdvice returns the advice for records that were sent but not committed. isOneShort says that the committed offset is
+// that of the last record sent.
+func (f *facts) commitAdvice(isOneShort bool) string {
+	do := commitInterval
+	if isOneShort {
+		do += ". A commit by hand must have the record's offset plus 1"
+	}
+	if f.haveAllEnded() {
+		return "if the program has crashed, look for its error at that record or a later one; " + do
+	}
+	return do
+}
+
 // activity describes a group that has records left although nothing is known to stop it.
 func activity(f *facts) finding {
 	if len(f.Unread) == 0 {
 		return finding{}
 	}
-	if f.advanced > 0 && f.since(f.advanced) < patience && !f.timedOut {
+	hasStopped := f.timedOut || f.haveAllEnded()
+	if f.advanced > 0 && f.since(f.advanced) < patience && !hasStopped {
 		return finding{text: "it makes progress, and committed a new offset " + f.ago(f.advanced), remark: true}
 	}
 	found := f.activityIn(f.Unread[0])
@@ -112,8 +126,8 @@ func (f *facts) activityIn(p progress.Place) (found finding) {
 		sent, verb := r.SentAt(offset).To, "committed past"
 		if f.Type == progress.Share {
 			verb = "acknowledged"
-		} else if f.timedOut || f.since(sent) > patience {
-			found.do = commitInterval
+		} else if f.timedOut || f.haveAllEnded() || f.since(sent) > patience {
+			found.do = f.commitAdvice(hasCommitted && next == r.End-1)
 		}
 		found.text = fmt.Sprintf("%s was sent offset %d of %s %s", cmp.Or(r.Client, "a member"), offset, p, f.ago(sent))
 		if f.Type != progress.Share || offset == next { // a share group can be done with later records
@@ -122,6 +136,7 @@ func (f *facts) activityIn(p progress.Place) (found finding) {
 		return found
 	}
 	switch {
+	case f.haveAllEnded():
 	case d.complete && owner != nil:
 		found.text = fmt.Sprintf("%s has not fetched the next records of %s", f.memberText(owner), p)
 		if f.timedOut || f.since(max(f.stabilized, f.advanced)) > patience {

@@ -123,13 +123,30 @@ func (s stage) want(phrases ...string) *diagnosis.Diagnosis {
 	s.Helper()
 	d, err := diagnosis.NewExaminer(s.tool, history.New(s.server.Events().Kept())).Group(s.Context(), "billing", "")
 	s.must(err)
-	s.Log(d.Text())
+	s.wantIn(d.Text(), phrases)
+	return d
+}
+
+// wantTimeout is want for the error of a wait for billing to read a topic.
+func (s stage) wantTimeout(topic string, phrases ...string) {
+	s.Helper()
+	ctx, cancel := context.WithTimeout(s.Context(), 5*time.Second)
+	defer cancel()
+	err := s.server.WaitFor(ctx, "billing", topic)
+	if err == nil {
+		s.Fatal("the wait has succeeded")
+	}
+	s.wantIn(err.Error(), phrases)
+}
+
+func (s stage) wantIn(got string, phrases []string) {
+	s.Helper()
+	s.Log(got)
 	for _, phrase := range phrases {
-		if text, forbidden := strings.CutPrefix(phrase, "!"); strings.Contains(d.Text(), text) == forbidden {
+		if text, forbidden := strings.CutPrefix(phrase, "!"); strings.Contains(got, text) == forbidden {
 			s.Errorf("want %q", phrase)
 		}
 	}
-	return d
 }
 
 // wantHealthy is want for a group that nothing may be said to hinder.

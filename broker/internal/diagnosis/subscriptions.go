@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -53,6 +54,21 @@ func requestedTopic(f *facts) finding {
 		text: fmt.Sprintf("%s asked for topic %s, which does not exist%s", e.Who(), e.Topic, suggestion(e.Topic, f.topicNames())),
 		do:   "if that is its consumer, correct the name or create the topic: some consumers join only once their topic exists",
 	}
+}
+
+// createdTopic is requestedTopic for a misspelled topic that exists by now, usually because of that request. The request still
+// gets an error, which can end a consumer before it joins.
+func createdTopic(f *facts) finding {
+	for _, e := range slices.Backward(f.recent(f.unknownTopics, 0)) {
+		isUnused := f.existing.Has(e.Topic) && f.firstWrites[e.Topic] == 0 && !slices.Contains(f.topics, e.Topic)
+		if similar := suggestion(e.Topic, f.topics); isUnused && similar != "" {
+			return finding{
+				text: fmt.Sprintf("%s asked for topic %s, which did not exist until then%s", e.Who(), e.Topic, similar),
+				do:   "if that is its consumer, correct the name",
+			}
+		}
+	}
+	return finding{}
 }
 
 // emptyTopic finds a misspelled topic that the consumer's own request has created.
@@ -128,6 +144,28 @@ func unassignedPartitions(f *facts) finding {
 	}
 	found.do = "if the partitions are new, " + refreshMetadata
 	return found
+}
+
+// unfetchedPartition finds a consumer that assigns partitions to itself, and leaves one out.
+func unfetchedPartition(f *facts) finding {
+	if len(f.Members)+len(f.assignments) > 0 || f.Type == progress.Share {
+		return finding{}
+	}
+	places := slices.SortedFunc(maps.Keys(f.deliveries), progress.Place.Compare)
+	i := slices.IndexFunc(places, func(p progress.Place) bool { return f.deliveries[p].hasRecords() })
+	if i < 0 {
+		return finding{}
+	}
+	client := f.deliveries[places[i]].ranges[0].Client
+	for _, p := range f.Unread {
+		if d := f.deliveries[p]; d.complete && len(d.ranges) == 0 && !d.clients[client] {
+			return finding{
+				text: fmt.Sprintf("%s has fetched %s without joining, but not %s", cmp.Or(client, "a client"), places[i], p),
+				do:   "if it needs all partitions, assign them all, or subscribe to the topic",
+			}
+		}
+	}
+	return finding{}
 }
 
 // dividesPartitions reports whether it is of interest how the members divide the partitions. That does not explain a timeout,

@@ -30,7 +30,8 @@ func Brief(s *Summary, overlapped bool) string {
 		blocks = append(blocks, []string{line})
 	}
 	if line := habitsLine(s.habitual); line != "" { // the test may have failed because the program had processed them
-		blocks = append(blocks, []string{line})
+		const do = "  do      if a result is there twice, check whether the program failed or stopped between its work and its commit"
+		blocks = append(blocks, []string{line, do})
 	}
 	var last []string
 	if len(s.Unknown) > 0 {

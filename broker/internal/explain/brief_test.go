@@ -53,3 +53,19 @@ func TestProblemsOverHTTP(t *testing.T) {
 		}
 	})
 }
+
+func TestTheBriefTextSaysItOnce(t *testing.T) {
+	for phrase, play := range map[string]func(*stage){
+		"began at offset":      func(s *stage) { s.writeOne(); s.consume("g", "late", atEnd) },
+		"of shop for orders-0": func(s *stage) { s.behindFaults("error code=INVALID_RECORD").play("a") },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, 1, keepForever)
+			play(s)
+			summary, _ := s.summary(s.ring.Kept(), 5)
+			if text := explain.Brief(summary, false); strings.Count(text, phrase) != 1 {
+				t.Errorf("want %q once:\n%s", phrase, text)
+			}
+		})
+	}
+}

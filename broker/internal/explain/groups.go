@@ -113,10 +113,19 @@ func (s *Summary) addGroup(d *diagnosis.Diagnosis, q Query) {
 	}
 	if q.Group != "" {
 		d = d.WithHints()
+	} else if s.showsLateStart(d.Group) {
+		d = d.WithoutLateStart()
 	}
 	if q.Group != "" || isNotable && q.Client == "" {
 		s.Present = append(s.Present, protocol.Printable(d.Text()))
 	}
+}
+
+// showsLateStart reports whether an entry already says that the group began behind the records.
+func (s *Summary) showsLateStart(group string) bool {
+	return slices.ContainsFunc(s.Entries, func(entry []Explanation) bool {
+		return entry[0].Cause == BeganLater && entry[0].Range.Group == group
+	})
 }
 
 func explainLoop(group string, l *diagnosis.Loop) Explanation {
