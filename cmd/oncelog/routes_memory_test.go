@@ -49,6 +49,7 @@ func heavyCalls() map[string][]heavyCall {
 		"GET /api/state":      {{target: "/api/state"}},
 		"GET /api/events":     {{target: "/api/events?follow=false"}},
 		"GET /api/why":        {{target: "/api/why?" + questions(500, 1)}, {target: "/api/why?" + questions(500, 1001)}},
+		"GET /api/problems":   {{target: "/api/problems"}},
 		"POST /api/records":   {{"/api/records", `{"topic": "TOPIC", "count": 100, "value": "` + strings.Repeat("x", 65_000) + `"}`}},
 		"POST /api/topics":    {{"/api/topics", `{"topic": "wide", "partitions": 100}`}},
 		"POST /api/send":      {{"/api/send", strings.Repeat(`{"topic":"t","value":""}`+"\n", 2_500_000)}},
