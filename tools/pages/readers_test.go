@@ -84,7 +84,7 @@ func TestTheInvoiceThatWasChargedTwiceShowsBothDeliveries(t *testing.T) {
 	tb.hit(t, `//*[@id="rows"]/descendant::td[contains(@class, "key")][2]`)
 	tb.untilText(t, "[data-history=groups]", "the commit of consumer-1 was rejected with UNKNOWN_MEMBER_ID")
 	tb.hit(t, `//*[@id="rows"]/descendant::td[contains(@class, "key")][3]`)
-	for _, text := range []string{"consumer-1 left the group before it committed", "twice: to consumer-1 at", "and again to consumer-2 at"} {
+	for _, text := range []string{"consumer-1 was closed", "may have processed", "twice: to consumer-1 at", "and again to consumer-2 at"} {
 		tb.untilText(t, "[data-history=groups]", text)
 	}
 	tb.keep(t, filepath.Join(pictures(t), "readers-billing.png"))

@@ -30,8 +30,10 @@ const (
 )
 
 const (
-	safeToRepeat = "make the work safe to repeat: store each record's id or offset with its result, and skip a record that is already there"
-	moveBack     = "if the group needs the records, stop it and move it back with oncelog group seek"
+	safeToRepeat  = "make the work safe to repeat: store each record's id or offset with its result, and skip a record that is already there"
+	moveBack      = "if the group needs the records, stop it and move it back with oncelog group seek"
+	beginEarliest = "if the group needs the records, set auto.offset.reset=earliest. " +
+		"Once it has committed, stop it and move it back with oncelog group seek"
 )
 
 // An evidence lists the events that show a cause.
@@ -286,7 +288,7 @@ func (p *readership) whySkipped(f readers.Finding) reason {
 		return reason{OffsetMoved, fmt.Sprintf("it went on at its committed offset %d", f.End), moveBack, nil}
 	case after.LookedUp && after.GroupOffset < 0:
 		text := fmt.Sprintf("it had no committed offset, and began at offset %d", f.End)
-		return reason{BeganLater, text, moveBack + ". With auto.offset.reset=earliest, a new group begins at the oldest record", nil}
+		return reason{BeganLater, text, beginEarliest, nil}
 	case f.Before == nil && after.Share:
 		return reason{BeganLater, fmt.Sprintf("it began at offset %d", f.End), beginBefore, nil}
 	case f.Before == nil:

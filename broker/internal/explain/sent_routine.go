@@ -60,12 +60,12 @@ func (p *readership) judgeRepeat(f readers.Finding) (reason, habit) {
 
 // asFetchedAhead returns why without the claim that the consumer should have committed more.
 func asFetchedAhead(why reason, f readers.Finding) reason {
-	const discards = "A client then discards the records that it has fetched ahead"
+	const unknown = "The program may have processed the records from there on, or only fetched them ahead"
 	switch who := clientOf(f.Before); why.cause {
 	case LeftUncommitted, TimedOutUncommitted:
-		why.text = fmt.Sprintf("%s was closed, and the group resumed at offset %d. %s", who, f.After.First, discards)
+		why.text = fmt.Sprintf("%s was closed, and the group resumed at offset %d. %s", who, f.After.First, unknown)
 	case Rebalanced:
-		why.text = fmt.Sprintf("the group rebalanced, and resumed at offset %d. %s", f.After.First, discards)
+		why.text = fmt.Sprintf("the group rebalanced, and resumed at offset %d. %s", f.After.First, unknown)
 	}
 	why.do = "nothing, if the program had not processed the records yet. Otherwise " + why.do
 	return why
