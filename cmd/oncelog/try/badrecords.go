@@ -155,6 +155,7 @@ func (b *badRun) corruptInput() error {
 	}
 	b.input = all[:len(all)-1]
 	b.last = all[len(all)-1]
+	b.omitted = []*kgo.Record{b.last} // the services of an instance get their keys when it starts
 	return nil
 }
 
@@ -226,7 +227,7 @@ func (b *badRun) awaitLastRecord(ctx context.Context) (goesOn bool, err error) {
 				return false, err
 			}
 			b.input = append(b.input, b.last)
-			b.last = nil
+			b.last, b.omitted = nil, nil
 		}
 		got, err := b.count(ctx, kgo.ReadUncommitted())
 		if err != nil {

@@ -94,8 +94,9 @@ func TestBadRecords(t *testing.T) {
 			t.Parallel()
 			s := settingsOf(t, "strict")
 			s.Program = append(s.Program, does)
-			if does == "not look" {
-				s = settingsOf(t, "after")
+			if does == "not look" { // its results are calls
+				s = settingsOf(t, "twin")
+				s.Program, s.Calls = append(s.Program, "retries", "false"), []string{"PAY"}
 			}
 			if does == "copy" { // the copy of a bad record lacks the field to match on
 				s.Match = "number"

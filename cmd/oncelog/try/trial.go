@@ -47,7 +47,7 @@ type trial struct {
 	concurrent  bool                   // other runs execute concurrently
 	control     bool                   // it is the control run, without a failure
 	withheld    []*kgo.Record          // the part of the input that is not written yet
-	omitted     []*kgo.Record          // records that must have no result: this run does not get them, or they are aborted
+	omitted     []*kgo.Record          // records outside input that a result may name: they are left out, written later, or aborted
 	places      map[string]match.Place // Learned.Places; in the baseline run, those of its last count
 
 	// Input from transactions.
