@@ -37,8 +37,10 @@ func (e *Observation) Causes(run int, wrong []Wrong) (found []Cause) {
 		}
 		if seen := FindReusedSequence(e.Story, w.Effect); seen != "" {
 			add(ReusedSequence, w.Effect, Lost, seen)
+		} else if name := e.lost(w); name == markedBeforeSend {
+			add(name, w.Effect, Lost, e.waitedForResend())
 		} else {
-			add(e.lost(w), w.Effect, Lost)
+			add(name, w.Effect, Lost)
 		}
 	}
 	for _, w := range wrong {

@@ -2,6 +2,7 @@ package judge
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,6 +13,9 @@ import (
 
 // deliveryLimit is the default of group.share.delivery.count.limit.
 const deliveryLimit = 5
+
+// markedBeforeSend is the cause of a record that an outbox relay did not send again. A lease that outlasts the run looks the same.
+const markedBeforeSend = "marked-before-send"
 
 // A loss is the evidence on an input record whose result is missing from one output.
 type loss struct {
@@ -211,11 +215,21 @@ func (l *loss) outsideKafka() string {
 	case l.Posted && !stored && l.wasAcceptedEarly():
 		return "responds-before-stored"
 	case l.Remembers && !stored && (l.restarted() || endsInFailure(l.work)):
-		return "marked-before-send"
+		return markedBeforeSend
 	case l.skippedAfterMark():
 		return "marked-before-work"
 	}
 	return ""
+}
+
+// waitedForResend returns a sentence on how long the run went on after the program's first restart.
+func (e *Observation) waitedForResend() string {
+	restart := slices.IndexFunc(e.Story, func(l story.Line) bool { return l.Program > 1 })
+	if restart < 0 {
+		return "It was not sent again before the run ended."
+	}
+	seconds := (e.Story[len(e.Story)-1].Ms - e.Story[restart].Ms) / 1000
+	return fmt.Sprintf("It was not sent within %.1f s of the restart.", seconds)
 }
 
 // wasAcceptedEarly reports whether the instance that accepted the posted record then ended, or its write failed.

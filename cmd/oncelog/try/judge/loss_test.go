@@ -176,3 +176,17 @@ func TestAdviceKnowsThatTransactionsAreInUse(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnsentRecordMayStillBeClaimed(t *testing.T) {
+	e := &Observation{Producer: true, Remembers: true, Outputs: []string{"parcels"}, Story: []story.Line{
+		{Ms: 500, Program: 1, Change: story.Killed},
+		{Ms: 1000, Program: 2, Change: story.Started},
+		{Ms: 8000, Program: 2, Change: story.Exited},
+	}}
+	causes := e.Causes(2, []Wrong{{Effect: "parcels", Lost: []string{"a"}}})
+	for _, want := range []string{"within 7.0 s of the restart", "still claimed", "--quiet"} {
+		if len(causes) != 1 || !strings.Contains(causes[0].What+causes[0].Advice, want) {
+			t.Errorf("got %+v, want one cause with %q", causes, want)
+		}
+	}
+}

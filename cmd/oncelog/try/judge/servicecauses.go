@@ -66,9 +66,10 @@ var serviceMistakes = map[string]mistake{
 		"Two instances worked on the record at the same time, and the first one had checked for a duplicate before the second one wrote.",
 		"Let the database decide: a unique key, a locked row or a conditional update, in the same transaction as the result.", 0,
 	},
-	"marked-before-send": {
-		"The program marks a record as sent before the broker has acknowledged it.",
-		"Mark it after the acknowledgement: then records can be sent twice, but none is lost.", 0,
+	markedBeforeSend: {
+		"Either the program marks a record as sent before the broker has acknowledged it, or the record is still claimed.",
+		"If it is marked too early, mark it after the acknowledgement. If it waits for a lease or a backoff, it is not lost: " +
+			"shorten that time for the try, and use a --quiet that is longer.", 0,
 	},
 	"marked-after-send": {
 		"The program sends a record and marks it as sent in two steps, so it sends the record again after a restart.",
