@@ -1,6 +1,12 @@
 package judge
 
-import "slices"
+import (
+	"maps"
+	"slices"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/values"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+)
 
 // separateAborted moves the keys of aborted input records that have a result to w.Aborted.
 func (e *Observation) separateAborted(w *Wrong) {
@@ -31,4 +37,53 @@ func (e *Observation) causeOfAborted(run int, wrong []Wrong) []Cause {
 		return nil
 	}
 	return []Cause{c}
+}
+
+// movedOffsetFields returns the labels of the fields of got that differ from b only because transaction markers and aborted
+// records have moved the offsets of the input.
+func (e *Observation) movedOffsetFields(b *values.Baseline, got values.Texts) []string {
+	usual, moved := newInputOffsets(), newInputOffsets()
+	count := map[story.TopicPartition]int64{}
+	for _, r := range e.Written {
+		key, at := story.Identity(r.Key, r.Value), story.At(r.Topic, r.Partition)
+		usual.add(key, at, count[at])
+		moved.add(key, at, r.Offset)
+		count[at]++
+	}
+	if maps.Equal(usual.last, moved.last) {
+		return nil
+	}
+	return b.OffsetFields(got, e.byResultKey(usual), e.byResultKey(moved))
+}
+
+// inputOffsets contains the offsets of a run's input records.
+type inputOffsets struct {
+	byKey map[string][]int64
+	last  map[story.TopicPartition]int64
+}
+
+func newInputOffsets() inputOffsets {
+	return inputOffsets{byKey: map[string][]int64{}, last: map[story.TopicPartition]int64{}}
+}
+
+func (o inputOffsets) add(key string, at story.TopicPartition, offset int64) {
+	o.byKey[key] = append(o.byKey[key], offset)
+	o.last[at] = offset
+}
+
+// byResultKey returns a lookup in o. A result without a key gets the last offset of each partition, as in a table of offsets.
+func (e *Observation) byResultKey(o inputOffsets) values.Offsets {
+	return func(key string) (all []int64) {
+		if key == "" {
+			return slices.Collect(maps.Values(o.last))
+		}
+		keys := map[string]bool{}
+		for _, i := range e.inputsOf(key) {
+			keys[story.Identity(e.Input[i].Key, e.Input[i].Value)] = true
+		}
+		for key := range keys {
+			all = append(all, o.byKey[key]...)
+		}
+		return all
+	}
 }

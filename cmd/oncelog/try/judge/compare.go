@@ -148,7 +148,7 @@ func (e *Observation) compareValues(w *Wrong, want, got *Yield) {
 	if e.Control {
 		return
 	}
-	b.Unstable = e.Unstable[want.Effect]
+	b.Unstable = slices.Concat(e.Unstable[want.Effect], e.movedOffsetFields(b, texts))
 	if !slices.Contains(e.Unordered, want.Effect) {
 		w.Reordered = b.Reordered(texts)
 	}

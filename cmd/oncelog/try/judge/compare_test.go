@@ -2,6 +2,7 @@ package judge
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -54,6 +55,36 @@ func TestADuplicateHidesNoLossOfTheSameKey(t *testing.T) {
 		w := (&Observation{Topics: 1, Input: input, Plain: input, Usual: usual, Yields: yield(items)}).Assess()[0]
 		if got := [3]int{len(w.Lost), len(w.Doubled), len(w.Differs)}; got != want {
 			t.Errorf("%s: got %v, want %v: %s", items, got, want, w.String())
+		}
+	}
+}
+
+func TestOffsetsThatMarkersHaveMovedAreNoChange(t *testing.T) {
+	input := []*kgo.Record{{Key: []byte("a")}, {Key: []byte("b"), Offset: 2}, {Key: []byte("c"), Offset: 7}}
+	yield := func(rows string) []Yield {
+		y := Yield{Effect: "rows", Counts: map[string]int{"a": 1, "b": 1, "c": 1}, Values: map[string][]string{}}
+		for row := range strings.FieldsSeq(rows) {
+			key, _, _ := strings.Cut(row, "|")
+			y.Values[key] = []string{row}
+		}
+		return []Yield{y}
+	}
+	for name, c := range map[string]struct {
+		usual, got string
+		wrong      bool
+	}{
+		"the offset":                {"a|0 b|1 c|2", "a|0 b|2 c|7", false},
+		"the next offset":           {"a|1 b|2 c|3", "a|1 b|3 c|8", false},
+		"in an id":                  {"a|p0-0 b|p0-1 c|p0-2", "a|p0-0 b|p0-2 c|p0-7", false},
+		"a table of offsets":        {"a b c |3", "a b c |8", false},
+		"a count of all records":    {"a b c |3", "a b c |4", true},
+		"another record's offset":   {"a|0 b|1 c|2", "a|0 b|2 c|2", true},
+		"a count equals one offset": {"a|1 b|1 c|1", "a|1 b|2 c|1", true},
+		"another field changes":     {"a|0|5 b|1|5 c|2|5", "a|0|5 b|2|10 c|7|5", true},
+	} {
+		e := &Observation{Topics: 1, Input: input, Plain: input, Written: input, Usual: yield(c.usual), Yields: yield(c.got)}
+		if got := e.Assess(); (len(got) > 0) != c.wrong {
+			t.Errorf("%s: got %v, want a finding: %t", name, got, c.wrong)
 		}
 	}
 }

@@ -2,6 +2,7 @@
 //
 // fields.go splits a text into fields, values.go finds those that differ, numbers.go decides whether a changed number is
 // a duplicate or a loss, order.go compares the order of a key's results, and replaced.go finds a loss behind a duplicate.
+// offsets.go finds the fields that contain an offset.
 // docs/internals/decisions/0605-try.md explains the rules.
 package values
 
