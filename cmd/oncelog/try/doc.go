@@ -38,7 +38,7 @@
 //
 //	cluster.go    the brokers; registry.go their schema registry; login.go TLS and login settings; listen.go a fixed port
 //	input.go      the input; post.go sends it by HTTP; fixture.go takes it from a fixture
-//	              transactions.go writes it in committed and aborted transactions
+//	              transactions.go writes it in committed and aborted transactions; eventids.go gives aborted records their own ids
 //	program.go    the instances of the program; environment.go their variables; printed.go their output
 //	services.go   the relays of --uses (internal/relay, internal/address); calls.go the service of --calls
 //	process.go    their processes; guard.go ends them if oncelog is killed

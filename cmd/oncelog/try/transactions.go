@@ -34,6 +34,7 @@ func (t *trial) arrangeTransactions(ctx context.Context) error {
 	input, extra := make([][]*kgo.Record, committedWrites), make([][]*kgo.Record, abortedWrites)
 	t.writes = map[string][][]*kgo.Record{"input": input, "extra": extra}
 	models, filtered := map[string][]int{}, t.evidence().WithoutResult(t.learned.Yields...)
+	committedFirst := map[int]bool{}
 	for i, r := range t.input {
 		at, one := t.partitionOf(r), *r
 		nth, of := slices.Index(partitions[at], i), len(partitions[at])
@@ -41,6 +42,7 @@ func (t *trial) arrangeTransactions(ctx context.Context) error {
 		if nth == of-1 { // a program has read a partition only when it has passed the aborted records
 			write = committedWrites - 1
 		}
+		committedFirst[i] = write == 0
 		one.Partition = max(at.Partition, 0)
 		input[write] = append(input[write], &one)
 		if len(filtered) == len(t.input) || !slices.Contains(filtered, story.Identity(r.Key, r.Value)) {
@@ -48,9 +50,14 @@ func (t *trial) arrangeTransactions(ctx context.Context) error {
 		}
 	}
 	for _, topic := range topicsOf(t.input) {
+		ids := findEventIDs(copiesFor(topic, t.plain))
 		for write := 0; write < abortedWrites && len(models[topic]) > 0; write++ {
 			model := models[topic][write%len(models[topic])]
-			other, err := t.renamed(ctx, model)
+			renewed := ids
+			if write == 0 && committedFirst[model] {
+				renewed = nil // An id may refer to a row that must exist. This copy follows its model, so it cannot displace it.
+			}
+			other, err := t.renamed(ctx, model, renewed)
 			if err != nil {
 				return err
 			}
@@ -67,7 +74,8 @@ func (t *trial) arrangeTransactions(ctx context.Context) error {
 }
 
 // renamed returns a copy of input record i with a key, and a name for --match, that no other record has. It adds both to t.aborted.
-func (t *trial) renamed(ctx context.Context, i int) (*kgo.Record, error) {
+// It also renews the given ids, so that a program that deduplicates does not take the original for a repeat of the copy.
+func (t *trial) renamed(ctx context.Context, i int, ids eventIDs) (*kgo.Record, error) {
 	m, err := t.inputMatcher()
 	if err != nil {
 		return nil, err
@@ -92,6 +100,7 @@ func (t *trial) renamed(ctx context.Context, i int) (*kgo.Record, error) {
 			one.Key = []byte(next)
 		}
 	}
+	value, one.Headers = ids.renew(value, one.Headers)
 	if one.Value != nil && (t.settings.Schema != "" || bytes.Equal(one.Value, t.plain[i].Value)) { // or else a fixture has encoded it
 		one.Value = []byte(value)
 	}
@@ -102,10 +111,17 @@ func (t *trial) renamed(ctx context.Context, i int) (*kgo.Record, error) {
 	return encoded[0], nil
 }
 
-var lastNumber = lazy.Regexp(`(?s)^(.*?)(\d{1,9})(\D*)$`)
+var (
+	lastNumber = lazy.Regexp(`(?s)^(.*?)(\d{1,9})(\D*)$`)
+	uuidParts  = lazy.Regexp(`(?i)^([\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{4})([\da-f]{8})$`)
+)
 
-// nextName increments the last number in name, or appends one.
+// nextName increments the last number in name, or appends one. A UUID stays a UUID.
 func nextName(name string) string {
+	if parts := uuidParts().FindStringSubmatch(name); parts != nil {
+		n, _ := strconv.ParseUint(parts[2], 16, 32) // it has eight digits
+		return fmt.Sprintf("%s%08x", parts[1], uint32(n+1))
+	}
 	parts := lastNumber().FindStringSubmatch(name)
 	if parts == nil {
 		return name + "2"

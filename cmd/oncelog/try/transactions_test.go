@@ -1,0 +1,55 @@
+package try
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+)
+
+func TestAbortedRecordsDoNotTakeTheIDsOfLaterOnes(t *testing.T) {
+	var input []*kgo.Record
+	for i := 4; i < 10; i++ {
+		input = append(input, &kgo.Record{
+			Key:     fmt.Appendf(nil, "order-%d", i),
+			Value:   fmt.Appendf(nil, `{"id":"order-%d", "eventId": "00000000-0000-4000-8000-00000000000%d", "shopId":7, "paid":%d}`, i, i, i),
+			Headers: []kgo.RecordHeader{{Key: "ce_id", Value: fmt.Append(nil, i)}},
+		})
+	}
+	run := &trial{settings: &config.Settings{Inputs: []string{"orders"}, Partitions: 1}, learned: new(plan.Learned),
+		input: input, plain: input, cluster: &cluster{traffic: newTraffic()}}
+	if err := run.arrangeTransactions(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	used := map[string]bool{}
+	for _, r := range slices.Concat(input[1:], run.omitted) { // the first record precedes all aborted ones
+		var v struct {
+			ID, EventID  string
+			ShopID, Paid int
+		}
+		if err := json.Unmarshal(r.Value, &v); err != nil {
+			t.Fatal(err)
+		}
+		if v.ID != string(r.Key) || v.ShopID != 7 || v.Paid > 9 {
+			t.Errorf("%s: other fields have changed: %s", r.Key, r.Value)
+		}
+		used[v.EventID], used[string(r.Headers[0].Value)] = true, true
+	}
+	if got, want := len(used), 2*(len(input)-1+abortedWrites); got != want {
+		t.Errorf("got %d different ids, want %d: %v", got, want, used)
+	}
+}
+
+func TestNextNameKeepsAUUIDValid(t *testing.T) {
+	const prefix = "00000000-0000-4000-8000-0000"
+	for end, want := range map[string]string{"000000a9": "000000aa", "ffffffff": "00000000"} {
+		if got := nextName(prefix + end); got != prefix+want {
+			t.Errorf("got %s, want %s", got, prefix+want)
+		}
+	}
+}
