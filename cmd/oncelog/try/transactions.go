@@ -19,6 +19,9 @@ const (
 	abortedWrites   = 4
 )
 
+// noAbortedRecord is the problem of a harmless run for which arrangeTransactions found no record to copy.
+const noAbortedRecord = "no aborted record was written: each key has fewer results than records. Add a record with a new key to --data"
+
 // inputScript is the order in which the producers A and B write input from transactions. Clients have mishandled an abort
 // between two commits of one producer, overlapping transactions, and the markers between single records.
 var inputScript = "A:input A:commit A:extra A:abort A:input A:commit A:extra B:extra B:abort B:input A:extra B:commit A:abort" +

@@ -10,6 +10,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 func TestAbortedRecordsDoNotTakeTheIDsOfLaterOnes(t *testing.T) {
@@ -52,4 +53,24 @@ func TestNextNameKeepsAUUIDValid(t *testing.T) {
 			t.Errorf("got %s, want %s", got, prefix+want)
 		}
 	}
+}
+
+func TestARunWithoutAbortedRecordsIsUntried(t *testing.T) {
+	t.Parallel()
+	s := settingsOf(t, "twin")
+	s.Program, s.Calls = append(s.Program, "retries", "false"), []string{"PAY"}
+	s.TransactionalInput, s.Runs, s.Partitions = true, 3, 1
+	s.Timeout = hangs / 8 // the first run waits a quarter of this for more results
+	var input []*kgo.Record
+	for _, key := range []string{"alice", "bob", "alice", "bob"} { // the Idempotency-Key combines the calls of a key
+		input = append(input, &kgo.Record{Key: []byte(key), Value: []byte("{}")})
+	}
+	r, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s, Input: input})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r.Transactions.Outcome != verdict.Untried || r.Fails(verdict.AtMostOnce) == "" {
+		t.Errorf("got %+v, want it untried, and --expect to fail", r.Transactions)
+	}
+	says(t, r, "no aborted record was written", "aborted input")
 }

@@ -242,6 +242,8 @@ func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure)
 		r.Outcome, r.Problem = verdict.Crashed, err.Error()
 	case !came:
 		r.Outcome, r.Problem = verdict.Missed, "the program did not come to this step"
+	case r.Outcome == verdict.Kept && f.Kind().Transactional && len(t.aborted) == 0:
+		r.Outcome, r.Problem = verdict.Untried, noAbortedRecord
 	}
 	r.Unfinished = t.failure.happened && (r.Outcome == verdict.Late || r.Outcome == verdict.Crashed)
 	if r.Unfinished && ctx.Err() == nil {

@@ -127,5 +127,5 @@ const (
 	Missed  Outcome = "missed"  // the program did not reach the step, so nothing failed
 	Crashed Outcome = "crashed" // the program failed for a reason of its own
 	Late    Outcome = "late"    // it did not finish in time
-	Untried Outcome = "untried" // the budget was used up
+	Untried Outcome = "untried" // the budget was used up, or the failure is not possible with this program
 )
