@@ -11,21 +11,31 @@ import (
 )
 
 // handlerFailures returns a failure for each write that the program made only after an error, such as one to a dead-letter
-// topic. It repeats the error of one of the runs, if possible a short one, and lets that write fail too.
+// topic. It repeats the error of one of the runs, and lets that write fail too.
 func handlerFailures(runs []*verdict.Run) (all []plan.Failure) {
-	for _, long := range []bool{false, true} {
-		for _, r := range runs {
-			if r == nil || !r.Judged() || !r.Failure.Kind().Survived || r.Failure.Kind().Long != long {
-				continue
-			}
-			for _, write := range r.HandlerWrites {
-				if !slices.ContainsFunc(all, func(f plan.Failure) bool { return f.Handler == write }) {
-					all = append(all, plan.Failure{Act: r.Failure.Act, Step: r.Failure.Step, Handler: write})
-				}
+	survived := slices.DeleteFunc(slices.Clone(runs), func(r *verdict.Run) bool {
+		return r == nil || !r.Judged() || !r.Failure.Kind().Survived
+	})
+	slices.SortStableFunc(survived, func(a, b *verdict.Run) int { return handlerRank(a.Failure) - handlerRank(b.Failure) })
+	for _, r := range survived {
+		for _, write := range r.HandlerWrites {
+			if !slices.ContainsFunc(all, func(f plan.Failure) bool { return f.Handler == write }) {
+				all = append(all, plan.Failure{Act: r.Failure.Act, Step: r.Failure.Step, Handler: write})
 			}
 		}
 	}
 	return all
+}
+
+// handlerRank returns how well the error f tests an error handler. The best rank is 0.
+func handlerRank(f plan.Failure) (rank int) {
+	if !f.LeavesWorkUndone() {
+		rank += 2 // The record may have its result already, and then the handler cannot lose it.
+	}
+	if f.Kind().Long {
+		rank++
+	}
+	return rank
 }
 
 // performWithHandler is like perform, and also lets the writes of f.Handler fail, until downtime after the failure itself.

@@ -66,6 +66,13 @@ func (l *Learned) HandlerWrites(lines []story.Line) (all []story.Step) {
 	return all
 }
 
+// LeavesWorkUndone reports whether f is an error that keeps a write from being applied.
+func (f Failure) LeavesWorkUndone() bool {
+	atWork := slices.Contains([]string{"Produce", story.APIRequest, story.APICall}, f.Step.API)
+	prevents := f.Kind().Survived && f.Act != "lose-answer"
+	return prevents && atWork && !f.Step.OnlyReads()
+}
+
 // HandlerRule returns the fault rule that lets each write of f.Handler fail. A service of --calls responds with 503 for any code.
 func (f Failure) HandlerRule() string {
 	if f.Handler.API == story.APIRequest {

@@ -102,6 +102,9 @@ func (r *Result) Qualify() {
 		// An overwrite shows only in the state of a key with several records, and the service of --calls has no state.
 		hidden := h.id == "stale-overwrite" && (len(r.Tried) == 0 || !r.Tried[0].Traits.Has(judge.RepeatsKeys) || len(r.Settings.Calls) > 0)
 		some, all := r.coverage(h.triedBy)
+		if h.id == "dead-letter-failure" && r.hasUntestedHandler() {
+			all = false
+		}
 		if some && !hidden {
 			h.text += triedInPart
 		}
@@ -110,6 +113,27 @@ func (r *Result) Qualify() {
 		}
 	}
 	r.Unchecked = append(Unchecked(r), r.HazardsSentence())
+}
+
+// hasUntestedHandler reports whether an error led to a write that no run has failed while a record depended on it.
+func (r *Result) hasUntestedHandler() bool {
+	for _, one := range r.Tried {
+		if !one.Failure.Kind().Survived {
+			continue
+		}
+		for _, write := range one.HandlerWrites {
+			if !slices.ContainsFunc(r.Tried, func(other Run) bool { return other.Failure.Handler == write && other.testsHandler() }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// testsHandler reports whether the run would have shown a loss by a faulty error handler.
+func (r *Run) testsHandler() bool {
+	atStake := r.Failure.LeavesWorkUndone() || r.HasLoss()
+	return r.Judged() && !r.Unfinished && atStake
 }
 
 // hasShown reports whether a run broke the guarantee with the named cause.
@@ -142,7 +166,9 @@ func (r *Result) coverage(failures string) (some, all bool) {
 			all = all && !slices.ContainsFunc(r.UntriedKinds, func(c plan.Case) bool { return string(c.Act) == act })
 			ran = ran || slices.ContainsFunc(r.Tried, func(one Run) bool {
 				f, finished := one.Failure, (one.Outcome == Kept || one.Outcome == Broken) && !one.Unfinished
-				return finished && (string(f.Act) == act && (api == "" || f.Step.API == api) || act == "reject" && f.Handler.API == "Produce")
+				same := string(f.Act) == act && (api == "" || f.Step.API == api)
+				rejectedInHandler := act == "reject" && f.Handler.API == "Produce" && one.testsHandler()
+				return finished && (same || rejectedInHandler)
 			})
 		}
 		some, all = some || ran, all && ran
