@@ -69,7 +69,7 @@ func (t *trial) arrange(ctx context.Context, f plan.Failure) error {
 	if err != nil {
 		return err
 	}
-	atWork := f.Step.Nth == 1 && (f.Step.API == "Produce" || f.Step.Service != "") // a later step may need all the input
+	atWork := t.learned.IsFirst(f.Step) && (f.Step.API == "Produce" || f.Step.Service != "") // a later step may need all the input
 	switch {
 	case k.Transactional:
 		if err := t.arrangeTransactions(ctx); err != nil {

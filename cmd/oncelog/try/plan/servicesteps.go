@@ -20,14 +20,17 @@ const (
 // A ServiceStep is a step at a service of --uses at which failures are tried.
 type ServiceStep struct {
 	story.Step
-	Round int `json:"round"` // 0 for the work on the first record, 1 for the second
+	Round int  `json:"round"`          // 0 for the work on the first record, 1 for the second
+	Main  bool `json:"main,omitempty"` // it is the service's first write that belongs to a record
 }
 
 // ServiceSteps selects from story, the recorded traffic of a run, the requests to the given non-Kafka services at which
-// failures are injected: those of the work on the first two records, and the first of each command. encrypted lists the
-// services that use TLS.
+// failures are injected: those of the work on the first two records, and the first of each command. It omits what a
+// driver sends when it connects. encrypted lists the services that use TLS.
 func ServiceSteps(lines []story.Line, services, encrypted []string) (all []ServiceStep) {
 	for _, service := range services {
+		requests := slices.DeleteFunc(slices.Clone(lines), func(l story.Line) bool { return !isStepAt(&l, service) })
+		setup, main := setupSteps(requests), firstRecordWrite(requests)
 		keyed := slices.ContainsFunc(lines, func(l story.Line) bool { return l.Service == service && l.Record != "" })
 		var records []string
 		produced := 0
@@ -36,23 +39,77 @@ func ServiceSteps(lines []story.Line, services, encrypted []string) (all []Servi
 			if l.API == "Produce" && !keyed {
 				produced++
 			}
-			if l.Service != service || len(l.Steps) == 0 || l.AnsweredMs == 0 {
+			if !isStepAt(l, service) {
 				continue
 			}
 			if l.Record != "" && !slices.Contains(records, l.Record) && len(records) <= 2 {
 				records = append(records, l.Record)
 			}
 			step := l.Steps[0]
-			round := max(len(records)-1, produced-1, (step.Nth-1)/stepsPerRound)
+			nth := step.Nth - setup[step.Kind()]
+			round := max(len(records)-1, produced-1, (nth-1)/stepsPerRound)
 			switch {
-			case step.Nth == 1, step.Nth <= encryptedSteps && slices.Contains(encrypted, service):
-				all = append(all, ServiceStep{step, 0})
+			case nth < 1: // the driver is still connecting
+			case nth == 1, step == main, nth <= encryptedSteps && slices.Contains(encrypted, service):
+				all = append(all, ServiceStep{Step: step, Main: step == main})
 			case round < 2, !step.IsNamed() && !keyed && round < unnamedRounds:
-				all = append(all, ServiceStep{step, round})
+				all = append(all, ServiceStep{Step: step, Round: round})
 			}
 		}
 	}
 	return all
+}
+
+func isStepAt(l *story.Line, service string) bool {
+	return l.Service == service && len(l.Steps) > 0 && l.AnsweredMs > 0
+}
+
+// belongsToRecord reports whether the request l names a record, or has a command that changes data by itself. The latter
+// covers keys that are sent in a binary form.
+func belongsToRecord(l story.Line) bool {
+	step := l.Steps[0]
+	controlsSession := slices.Contains([]string{"SET", "SAVEPOINT", "RELEASE", "COMMIT"}, step.Word)
+	changesData := step.IsNamed() && !step.OnlyReads() && !controlsSession
+	return l.Record != "" || changesData
+}
+
+// setupSteps returns how many steps of each kind precede the work in the requests to one service. The work begins with the
+// first request that belongs to a record, and includes those directly before it whose kind recurs later, such as a BEGIN.
+func setupSteps(requests []story.Line) map[story.Step]int {
+	start := max(slices.IndexFunc(requests, belongsToRecord), 0)
+	recurs := map[story.Step]bool{}
+	for _, l := range requests[start:] {
+		recurs[l.Steps[0].Kind()] = true
+	}
+	for start > 0 && recurs[requests[start-1].Steps[0].Kind()] {
+		start--
+	}
+	setup := map[story.Step]int{}
+	for _, l := range requests[:start] {
+		setup[l.Steps[0].Kind()] = l.Steps[0].Nth
+	}
+	return setup
+}
+
+// firstRecordWrite returns the first write that belongs to a record in the requests to one service, or the zero Step.
+func firstRecordWrite(requests []story.Line) story.Step {
+	for i, l := range requests {
+		// A driver that prepares a statement sends its word in one step, and the key in the next.
+		followsQuery := i > 0 && requests[i-1].Word == "SELECT" && requests[i-1].Record == ""
+		executesQuery := l.Word == "" && followsQuery && slices.ContainsFunc(requests[i:], writesTable)
+		if belongsToRecord(l) && !l.Steps[0].OnlyReads() && !executesQuery {
+			return l.Steps[0]
+		}
+	}
+	return story.Step{}
+}
+
+func writesTable(l story.Line) bool { return l.Target != "" }
+
+// IsFirst reports whether step is the first of its kind in the program's work. A driver may have sent others when it connected.
+func (l *Learned) IsFirst(step story.Step) bool {
+	first := slices.IndexFunc(l.ServiceSteps, func(s ServiceStep) bool { return s.Kind() == step.Kind() })
+	return step.Nth == 1 || first >= 0 && l.ServiceSteps[first].Step == step
 }
 
 // atServices returns ranked candidate failures of kind k at the program's requests to the services of --uses. Earlier
@@ -60,7 +117,7 @@ func ServiceSteps(lines []story.Line, services, encrypted []string) (all []Servi
 func (k *Kind) atServices(l *Learned, s *config.Settings, random *rand.Rand) (all []candidate) {
 	position := map[string]float64{}
 	for _, step := range l.ServiceSteps {
-		isFirstWrite := step.Nth == 1 && step.IsNamed() && !step.OnlyReads()
+		isFirstWrite := l.IsFirst(step.Step) && step.IsNamed() && !step.OnlyReads()
 		isMain := step.Step == l.mainStep(step.Service) || isFirstWrite && (k.everyWrite || k.Survived && !k.Long && step.Target != "")
 		if (k.slow || k.everyWrite) && !isMain || !k.isTriedAt(&step.Step, l, s) {
 			continue
@@ -81,9 +138,12 @@ func (k *Kind) atServices(l *Learned, s *config.Settings, random *rand.Rand) (al
 	return all
 }
 
-// mainStep returns the request to service at which time-consuming failures are injected: the first one that may write,
-// or else the first one.
+// mainStep returns the request to service at which time-consuming failures are injected: the first write that belongs to
+// a record, or else the first request that may write, or else the first one.
 func (l *Learned) mainStep(service string) (main story.Step) {
+	if at := slices.IndexFunc(l.ServiceSteps, func(s ServiceStep) bool { return s.Service == service && s.Main }); at >= 0 {
+		return l.ServiceSteps[at].Step
+	}
 	for _, step := range l.ServiceSteps {
 		if step.Service != service {
 			continue
