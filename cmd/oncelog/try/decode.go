@@ -40,7 +40,7 @@ func (t *traffic) requestLocked(program int, m proxy.Message) *story.Line {
 	}
 	l.EmptyPoll = t.offsets.noteRequest(l) || l.EmptyPoll
 	// A client that looks for its coordinator has something to send. After a lost OffsetCommit, librdkafka can take 20 s to resend it.
-	if !l.EmptyPoll || l.API == "FindCoordinator" {
+	if !l.EmptyPoll || l.API == "FindCoordinator" && !t.offsets.preparesTransaction(program, message) {
 		t.busy = time.Now()
 	}
 	if !story.IsFetch(l.API) || l.Acknowledges() {

@@ -1,6 +1,8 @@
 package try
 
 import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
@@ -10,6 +12,8 @@ import (
 type offsets struct {
 	committed map[groupPartition]int64
 	open      map[string]*openTransaction // by transactional.id
+	// initialized contains the instances whose last InitProducerID for a transactional.id has succeeded.
+	initialized map[int]bool
 }
 
 type groupPartition struct {
@@ -19,13 +23,14 @@ type groupPartition struct {
 
 // An openTransaction tracks a transaction that has not ended.
 type openTransaction struct {
+	program int           // the instance that sent its last request
 	changes bool          // it writes records, or moves an offset
 	opening []*story.Line // requests that only matter if it changes something
 	commits []*story.Line // TxnOffsetCommit
 }
 
 func newOffsets() offsets {
-	return offsets{committed: map[groupPartition]int64{}, open: map[string]*openTransaction{}}
+	return offsets{committed: map[groupPartition]int64{}, open: map[string]*openTransaction{}, initialized: map[int]bool{}}
 }
 
 // noteRequest records the request l, and reports whether it is a commit or a transactional request that changes
@@ -34,12 +39,37 @@ func (o *offsets) noteRequest(l *story.Line) (idle bool) {
 	switch l.API {
 	case "OffsetCommit":
 		idle = !o.moves(l)
-	case "InitProducerID": // it aborts the transaction that the previous instance left open
-		delete(o.open, l.Txid)
+	case "InitProducerID":
+		idle = l.Txid != "" && o.noteInit(l)
 	case "Produce", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn":
 		idle = l.Txid != "" && o.sentInTransaction(l)
 	}
 	return idle && l.Act == ""
+}
+
+// noteInit records an InitProducerID, which aborts the open transaction of its id. It reports whether the request only
+// prepares a further transaction of a running instance, as Flink does at each checkpoint.
+func (o *offsets) noteInit(l *story.Line) (idle bool) {
+	idle = o.betweenTransactions(l.Program)
+	o.open[l.Txid] = &openTransaction{opening: []*story.Line{l}}
+	return idle
+}
+
+// preparesTransaction reports whether request is the lookup of a coordinator that precedes an idle InitProducerID.
+func (o *offsets) preparesTransaction(program int, request kmsg.Request) bool {
+	const transactionCoordinator = 1
+	lookup, ok := request.(*kmsg.FindCoordinatorRequest)
+	return ok && lookup.CoordinatorType == transactionCoordinator && o.betweenTransactions(program)
+}
+
+// betweenTransactions reports whether the instance has a transactional producer, and no open transaction with changes.
+func (o *offsets) betweenTransactions(program int) bool {
+	for _, in := range o.open {
+		if in.changes && in.program == program {
+			return false
+		}
+	}
+	return o.initialized[program]
 }
 
 // sentInTransaction records a request of a transaction, and reports whether the transaction has so far written no
@@ -50,6 +80,7 @@ func (o *offsets) sentInTransaction(l *story.Line) (idle bool) {
 		in = new(openTransaction)
 		o.open[l.Txid] = in
 	}
+	in.program = l.Program
 	switch l.API {
 	case "Produce", "AddPartitionsToTxn":
 		in.changes = true
@@ -83,6 +114,9 @@ func (o *offsets) moves(l *story.Line) bool {
 // noteResponse updates the committed offsets after a successful OffsetCommit or EndTxn. It ignores a request that a
 // fault has hit: the program may not know its outcome and resend it, and that retry must not count as idle.
 func (o *offsets) noteResponse(l *story.Line) {
+	if l.API == "InitProducerID" && l.Txid != "" {
+		o.initialized[l.Program] = l.Act == "" && l.OK()
+	}
 	if l.Act != "" || !l.OK() {
 		return
 	}

@@ -32,6 +32,8 @@ func TestIdleRequests(t *testing.T) {
 	in := func(api string) story.Line { return story.Line{API: api, Txid: "pay"} }
 	hit := commit("OffsetCommit", "", 7)
 	hit.Act = fault.LoseAnswer
+	prepare, refused, restart := in("InitProducerID"), in("InitProducerID"), in("InitProducerID")
+	refused.Codes, restart.Program = []string{"CONCURRENT_TRANSACTIONS"}, 2
 	abort := in("EndTxn")
 	abort.Abort = true
 	for name, c := range map[string]struct {
@@ -52,6 +54,10 @@ func TestIdleRequests(t *testing.T) {
 		"after an abort": {[]story.Line{commit("TxnOffsetCommit", "pay", 7), abort, commit("TxnOffsetCommit", "pay", 7), in("EndTxn")},
 			"wwww"},
 		"of a dead program": {[]story.Line{in("Produce"), in("InitProducerID"), in("EndTxn")}, "wwi"},
+		"idle checkpoints":  {[]story.Line{prepare, prepare, prepare}, "wii"},
+		"a used producer":   {[]story.Line{prepare, prepare, in("Produce"), in("EndTxn"), prepare}, "wwwwi"},
+		"a recovery":        {[]story.Line{prepare, in("Produce"), refused, prepare, prepare}, "wwwwi"},
+		"a restart":         {[]story.Line{prepare, restart}, "ww"},
 	} {
 		o, got := newOffsets(), ""
 		for i := range c.sent {
