@@ -1,10 +1,13 @@
 package try
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -73,4 +76,34 @@ func TestARunWithoutAbortedRecordsIsUntried(t *testing.T) {
 		t.Errorf("got %+v, want it untried, and --expect to fail", r.Transactions)
 	}
 	says(t, r, "no aborted record was written", "aborted input")
+}
+
+func TestATransactionStaysOpenWhileTheNextInstanceStarts(t *testing.T) {
+	t.Parallel()
+	s := settingsOf(t, "idle") // it never connects
+	s.Quiet = time.Millisecond
+	session := open(Options{Settings: s, Store: verdict.Store{Dir: t.TempDir()}}, "try")
+	defer session.guard.close()
+	run := session.laterTrial(t.TempDir())
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	defer func() { check(run.close()) }()
+	check(run.open(t.Context(), plan.Failure{Act: plan.Nothing}))
+	producer, err := kgo.NewClient(append(run.cluster.directOpts(), kgo.TransactionalID("resumed"))...)
+	check(err)
+	defer producer.Close()
+	check(producer.BeginTransaction())
+	check(producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+	_, err = run.start()
+	check(err)
+	starting, cancel := context.WithTimeout(t.Context(), 20*checkInterval)
+	defer cancel()
+	if _, err := run.wait(starting, nil); !errors.Is(err, context.DeadlineExceeded) {
+		t.Fatalf("the wait ended with %v, want its deadline", err)
+	}
+	check(producer.EndTransaction(t.Context(), kgo.TryCommit))
 }

@@ -208,7 +208,9 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 		}
 		// The transactions and members of a dead instance may block the others until their timeout.
 		quiet := t.cluster.traffic.quiet()
-		if !cleaned && t.learned != nil && quiet > max(2*t.settings.Quiet, t.usualPause()) {
+		// An instance that is still starting is not blocked, and may yet commit such a transaction, as Flink does.
+		blocked := t.connected() && quiet > max(2*t.settings.Quiet, t.usualPause())
+		if !cleaned && t.learned != nil && blocked {
 			cleaned = true
 			err := errors.Join(t.cluster.abortOpen(ctx), t.cluster.removeMembers(ctx, t.cluster.traffic.staleMembers()))
 			if err != nil {
