@@ -1,8 +1,6 @@
 package explain
 
 import (
-	"strings"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
@@ -42,8 +40,7 @@ func (w *Warner) Warning(e *event.Event) (cause, do string) {
 	case history.IsReset(e):
 		w.shrunk = map[string]bool{}
 	case e.Code == kerr.UnknownMemberID.Code:
-		// A broker in a process of its own may not have the event of the reset.
-		if watches && !w.shrunk[e.Group] || strings.HasPrefix(e.Reason, "a reset ") {
+		if watches && !w.shrunk[e.Group] {
 			return "", ""
 		}
 	case watches && e.Kind == event.Group && e.Action != "":
