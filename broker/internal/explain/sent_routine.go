@@ -95,9 +95,16 @@ func (p *readership) mayBeFetchedAhead(f readers.Finding) bool {
 	if p.hadCommitted(f) {
 		return true
 	}
-	// The group can also take a partition from a member that has only just got it.
+	// A member that has only just got the partition can lose it again, or be closed.
 	hadNoTime := f.Before.Last.At-f.Before.SentAt(f.First).From < handOverTime
-	return hadNoTime && p.removalOf(f) == nil && p.commitsUntil(f.Before, math.MaxInt64)
+	if !hadNoTime {
+		return false
+	}
+	if p.removalOf(f) == nil {
+		return p.commitsUntil(f.Before, math.MaxInt64)
+	}
+	// Only its other instances can then show that the program commits.
+	return p.anyCommit(f.Before.Group, 0, f.Before.Last.At, func(c *history.Commit) bool { return c.Client == f.Before.Client })
 }
 
 // wasCommitted reports whether the group had committed past f.First before it got that record again.

@@ -64,6 +64,17 @@ func TestWhichRepeatsGetAnEntry(t *testing.T) {
 		"a rebalance":              {do: func(s *stage) { s.resumeAndCommit(1, eager); s.consume("g", "kgo", eager) }},
 		"a seek to the commit":     {do: func(s *stage) { s.resumeAndCommit(1).seek(1) }},
 
+		"closed just after its start": {do: func(s *stage) {
+			s.resumeAndCommit(3).Close()
+			s.writeOne()
+			c, err := kgo.NewClient(s.optionsFor("kgo", kgo.ConsumerGroup("g"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())...)
+			s.must(err)
+			s.must(c.PollFetches(s.t.Context()).Err())
+			c.Close()
+			tick()
+			s.resumeAndCommit(4)
+		}},
+
 		"a seek before the commit": {func(s *stage) { s.resumeAndCommit(2).seek(1) }, explain.Repositioned},
 		"one short":                {func(s *stage) { s.resumeAndCommit(2).Close(); s.resumeAndCommit(2) }, explain.LastNotNext},
 		"one short, with new records": {func(s *stage) {

@@ -158,7 +158,8 @@ func (r *Reader) Skips() (found []Finding) {
 	var before *Range
 	for _, after := range all {
 		isOneReader := r.Group != "" || before != nil && before.SameConnection(after)
-		if isOneReader && covered < after.First && after.First <= position {
+		mayBeMember := r.Group == "" && len(after.Candidates) > 0 // other members may have had the partition in between
+		if jumps := covered < after.First && after.First <= position; jumps && isOneReader && !mayBeMember {
 			found = append(found, Finding{covered, after.First, before, after})
 		}
 		if after.End >= covered {
