@@ -174,7 +174,9 @@ func (p *readership) candidates(reader *readers.Reader) (found []*candidate) {
 	}
 	if p.missing == "" {
 		for _, f := range reader.Skips() {
-			if len(reader.Possible) == 0 || !p.isFilledByNamesake(f) {
+			if r := p.namesakeFor(f); r != nil && (len(reader.Possible) > 0 || p.isPassedByMember(f)) {
+				reader.Possible = append(reader.Possible, r) // so that it is named as not known
+			} else {
 				add(Skipped, f, f.After.Began.At)
 			}
 		}
@@ -182,13 +184,25 @@ func (p *readership) candidates(reader *readers.Reader) (found []*candidate) {
 	return found
 }
 
-// isFilledByNamesake reports whether another reader with the same client id began to fetch the skipped offsets of f since f.Before.
-// If the fetches of that client id do not show their group, that reader may be this one.
-func (p *readership) isFilledByNamesake(f readers.Finding) bool {
-	return f.Before != nil && slices.ContainsFunc(p.readers, func(other *readers.Reader) bool {
-		return slices.ContainsFunc(readers.Containing(other.Ranges, f.First), func(r *readers.Range) bool {
-			return r.Client == f.After.Client && r.Began.After(f.Before.Began)
-		})
+// namesakeFor returns a range with the same client id that began to fetch the skipped offsets of f since f.Before, or nil.
+// The group of a range is only inferred, so it may be this reader's.
+func (p *readership) namesakeFor(f readers.Finding) *readers.Range {
+	if f.Before == nil {
+		return nil
+	}
+	fits := func(r *readers.Range) bool { return r.Client == f.After.Client && r.Began.After(f.Before.Began) }
+	for _, other := range p.readers {
+		if r := history.First(readers.Containing(other.Ranges, f.First), fits); r != nil {
+			return r
+		}
+	}
+	return nil
+}
+
+// isPassedByMember reports whether a member had committed the end of the skipped offsets, as it does after reading them.
+func (p *readership) isPassedByMember(f readers.Finding) bool {
+	return slices.ContainsFunc(between(p.commits(f.After.Group), 0, f), func(c *history.Commit) bool {
+		return c.Offset == f.End && c.Generation >= 0
 	})
 }
 

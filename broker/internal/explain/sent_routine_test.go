@@ -136,3 +136,21 @@ func TestAnAbortWithoutARebalanceGetsAnEntry(t *testing.T) {
 		})
 	}
 }
+
+// A member commits past a record that only another reader seems to have fetched. With its client id, that reader may be the member.
+func TestASkipThatANamesakeMayHaveRead(t *testing.T) {
+	for other, skips := range map[string]int{"kgo": 0, "mailer": 1} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, 1, keepForever)
+			s.sendValues(0, 1, "a", "b", "c")
+			s.resumeAndCommit(4).Close()
+			s.writeOne()
+			s.writeOne()
+			s.consume("mail", other).Close()
+			s.resumeAndCommit(5)
+			if found, unknown := s.readingProblems(); len(found) != skips || len(unknown) != 1-skips {
+				t.Errorf("beside %s: %s%q", other, textOf(t, found...), unknown)
+			}
+		})
+	}
+}
