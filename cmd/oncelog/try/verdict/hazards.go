@@ -66,6 +66,17 @@ var hazards = []hazard{
 	{"expired-transactional-id", judge.Transacts, "a shared or expired transactional id", ""},
 	{"offsets-in-later-transaction", transforms, "a crash at the end of a transaction", "kill-applied@EndTxn"},
 	{"epoch-bump", judge.Idempotent | judge.Plain, "a send that times out but is stored", ""},
+	{"dual-write", judge.Produces | judge.SideEffects, "a crash", anyKill},
+	{"repeated-event", judge.Consumes, "an event that is in the input twice", ""},
+	{"slow-batch", judge.Consumes, "a batch that outlasts the poll interval", ""},
+	{"poison-record", judge.Consumes, "a tombstone or an unreadable record", ""},
+	{"state-not-restored", judge.Consumes, "a restart between two records of one key", ""},
+}
+
+// DependsOnProgram reports whether the program's code or settings can prevent the hazard c. The others depend on the
+// brokers, or on the producers of its input.
+func (c Caveat) DependsOnProgram() bool {
+	return c.ID != "unclean-election" && c.ID != "open-transaction"
 }
 
 // weakSettings break a guarantee in situations that the verdict does not cover.
