@@ -2,37 +2,32 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/oncelog/oncelog/tools/interop/internal/driver"
+	"github.com/oncelog/oncelog/tools/interop/internal/harness"
 )
 
 // An application is a program of a hazard. It adds all that it sends, gets and does to the history.
 type application struct {
+	*harness.Program
 	scene   *scene
-	process *process
-	closers []string     // the commands that close what is open
 	current *transaction // nil without transactions
 	pending []int64      // the inputs that it has got and not yet taken
 }
 
 func (s *scene) application(settings driver.Settings) *application {
-	a := &application{scene: s, process: s.take()}
 	settings.Topic, settings.Input, settings.Partitions = cmp.Or(settings.Topic, output), topic, 2
 	settings.Safest, s.history.uncommitted = !settings.Uncommitted, settings.Uncommitted
 	settings.TransactionMillis = cmp.Or(settings.TransactionMillis, int(cellTimeout.Milliseconds()))
-	a.do("settings", settings)
-	return a
+	return &application{Program: s.Start(s.client, settings), scene: s}
 }
 
 // writer starts an application with a producer.
 func (s *scene) writer(idempotent bool, settings driver.Settings) *application {
 	a := s.application(settings)
-	a.do("producer", s.broker.Bootstrap, idempotent)
-	a.closers = append(a.closers, "close-producer")
+	a.do("producer", s.Server.Bootstrap, idempotent)
 	return a
 }
 
@@ -46,36 +41,22 @@ const transactionalID = "pay-1"
 
 // join opens a consumer in the group billing.
 func (a *application) join() *application {
-	a.do("consumer", a.scene.broker.Bootstrap, classic, billing, earliest, noSeek)
-	a.closers = append(a.closers, "close-consumer")
+	a.do("consumer", a.scene.Server.Bootstrap, classic, billing, earliest, noSeek)
 	return a
 }
 
 // try executes a command, and returns the error that the library has reported.
 func (a *application) try(words ...any) error {
 	h := &a.scene.history
-	lines, err := a.process.Do(a.scene.ctx, words...)
-	if !errors.Is(err, driver.ErrReported) {
-		must(fmt.Sprint("the client's command ", words[0]), err)
-	}
-	for _, line := range lines {
-		switch word, value, _ := strings.Cut(line, " "); word {
-		case "acked":
-			if a.current == nil {
-				h.trusted = append(h.trusted, shortened(value))
-			}
-		case "failed":
-			err = fmt.Errorf("%w that %s has failed", driver.ErrReported, shortened(value))
-		default:
-			var offset int64
-			_, err := fmt.Sscanf(line, "got 0 %d", &offset)
-			must("read the line "+line, err)
-			a.pending = append(a.pending, offset)
-			h.got[inputAt(offset)]++
+	out, err := a.Try(words...)
+	for _, value := range out.Acked {
+		if a.current == nil {
+			h.trusted = append(h.trusted, shortened(value))
 		}
 	}
-	if err != nil {
-		a.scene.broker.note(fmt.Sprint(words[0], ": ", err))
+	for _, at := range out.Got {
+		a.pending = append(a.pending, at.Offset)
+		h.got[inputAt(at.Offset)]++
 	}
 	return err
 }
@@ -156,12 +137,3 @@ func (a *application) workTo(last int64) {
 		done = offset >= last
 	}
 }
-
-func (a *application) close() {
-	for _, command := range slices.Backward(a.closers) {
-		a.do(command)
-	}
-	a.scene.release(a.process)
-}
-
-func (a *application) kill() { a.process.Kill() }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/tools/interop/internal/driver"
+	"github.com/oncelog/oncelog/tools/interop/internal/harness"
 )
 
 // The ways in which a consumer gets its partitions.
@@ -104,38 +105,18 @@ func (c *cell) unsupported() string {
 
 // A scene holds the broker, the processes and the truth of a running cell. Its methods end the cell if a step fails.
 type scene struct {
-	ctx context.Context
+	harness.Attempt
 	*cell
-	broker    broker
-	programs  *driver.Pool
-	processes []*process
-	truth     truth
-	history   history // the truth of a hazard
+	partitions int32 // of the topic
+	truth      truth
+	history    history // the truth of a hazard
 }
 
-// A failure is the panic value that ends a cell; catch recovers it.
-type failure struct{ error }
+var must, catch, concurrently = harness.Must, harness.Catch, harness.Concurrently
 
-// must ends the cell as failed if err is not nil.
-func must(step string, err error) {
-	if err != nil {
-		panic(failure{fmt.Errorf("%s: %w", step, err)})
-	}
-}
-
-// catch returns the failure of steps, or nil.
-func catch(steps func()) (err error) {
-	defer func() {
-		switch reason := recover().(type) {
-		case nil:
-		case failure:
-			err = reason.error
-		default:
-			panic(reason)
-		}
-	}()
-	steps()
-	return nil
+// take starts a program of the cell's client.
+func (s *scene) take() *harness.Program {
+	return s.Start(s.client, driver.Settings{Topic: topic, Input: topic, Partitions: 1})
 }
 
 var errUnplanned = errors.New("this has not happened")
@@ -164,7 +145,8 @@ func (c *cell) run(ctx context.Context, programs *driver.Pool) (details []string
 func (c *cell) attempt(ctx context.Context, programs *driver.Pool) (details []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, cellTimeout)
 	defer cancel()
-	s := &scene{ctx: ctx, cell: c, programs: programs, truth: newTruth(c.situation.causes), history: history{got: map[location]int{}}}
+	s := &scene{cell: c, truth: newTruth(c.situation.causes), history: history{got: map[location]int{}}}
+	s.Ctx, s.Pool = ctx, programs
 	play, happened := s.playSituation, fmt.Stringer(&s.truth)
 	if c.hazard != nil {
 		play, happened = s.playHazard, &s.history
@@ -172,17 +154,9 @@ func (c *cell) attempt(ctx context.Context, programs *driver.Pool) (details []st
 	if err = catch(play); err != nil {
 		c.summary, c.wrong = "did not finish", []string{err.Error()}
 	}
-	if *verbose {
-		details = s.broker.transcript
-	}
-	for _, p := range s.processes {
-		p.Kill()
-		if err != nil {
-			details = append(details, p.LastWarnings())
-		}
-	}
-	if warnings := s.broker.stop(); *verbose || len(c.wrong) > 0 {
-		details = append(details, warnings+happened.String())
+	s.End(false)
+	if *verbose || len(c.wrong) > 0 {
+		details = append(s.Transcript(), happened.String())
 	}
 	return details, err
 }

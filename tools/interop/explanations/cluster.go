@@ -23,7 +23,7 @@ func (s *scene) startWithOutput(flags ...string) {
 // startCluster starts brokers, and creates the output with one partition. Broker 1 is the bootstrap broker, and must stay alive.
 func (s *scene) startCluster(brokers int, replicas []int32, flags ...string) {
 	s.start(1, append(flags, "--faults", "--brokers", fmt.Sprint(brokers))...)
-	s.broker.Bootstrap, _, _ = strings.Cut(s.broker.Bootstrap, ",")
+	s.Server.Bootstrap, _, _ = strings.Cut(s.Server.Bootstrap, ",")
 	client := s.connect()
 	defer client.Close()
 	request := kmsg.NewPtrCreateTopicsRequest()
@@ -31,7 +31,7 @@ func (s *scene) startCluster(brokers int, replicas []int32, flags ...string) {
 		Topic: output, NumPartitions: -1, ReplicationFactor: -1,
 		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
 	}}
-	response, err := request.RequestWith(s.ctx, client)
+	response, err := request.RequestWith(s.Ctx, client)
 	must("create the output", err)
 	must("create the output", kerr.ErrorForCode(response.Topics[0].ErrorCode))
 	s.awaitLeader(replicas...)
@@ -41,16 +41,11 @@ func (s *scene) startCluster(brokers int, replicas []int32, flags ...string) {
 func (s *scene) await(what string, check func(context.Context, *kadm.Client) error) {
 	client := s.connect(kgo.MetadataMinAge(100 * time.Millisecond))
 	defer client.Close()
-	for {
-		ctx, cancel := context.WithTimeout(s.ctx, 3*time.Second)
-		err := check(ctx, kadm.NewClient(client))
-		cancel()
-		if err == nil || s.ctx.Err() != nil {
-			must("wait for "+what, err)
-			return
-		}
-		time.Sleep(200 * time.Millisecond)
-	}
+	s.Retry("wait for "+what, func() error {
+		ctx, cancel := context.WithTimeout(s.Ctx, 3*time.Second)
+		defer cancel()
+		return check(ctx, kadm.NewClient(client))
+	})
 }
 
 // awaitLeader returns the leader of the output, once it is one of these brokers and the leaders of both topics respond.
@@ -77,13 +72,6 @@ func (s *scene) awaitTransactions(states ...string) {
 	})
 }
 
-func (s *scene) addFault(rule string) (id string) {
-	out, _ := s.oncelog(append([]string{"fault", "add"}, strings.Fields(rule)...)...)
-	return strings.TrimSpace(string(out))
-}
-
-func (s *scene) awaitHit(id string) { s.oncelog("fault", "hits", id, "--wait", "1") }
-
 // locations returns the offsets of both topics, without fetching them.
 func (s *scene) locations() (all []location) {
 	var ends kadm.ListedOffsets
@@ -105,7 +93,7 @@ func (s *scene) readLogs() {
 	defer client.Close()
 	var records []*kgo.Record
 	for count := len(s.locations()); len(records) < count; {
-		fetches := client.PollFetches(s.ctx)
+		fetches := client.PollFetches(s.Ctx)
 		must("read the logs", fetches.Err())
 		records = append(records, fetches.Records()...)
 	}
@@ -116,7 +104,7 @@ func (s *scene) readLogs() {
 		}
 	}
 	if len(s.history.processed) > 0 {
-		offsets, err := kadm.NewClient(client).FetchOffsets(s.ctx, billing)
+		offsets, err := kadm.NewClient(client).FetchOffsets(s.Ctx, billing)
 		must("fetch the group's offset", errors.Join(err, offsets.Error()))
 		s.history.groupOffset = offsets[topic][0].At
 	}

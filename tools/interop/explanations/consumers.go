@@ -2,8 +2,9 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"slices"
+
+	"github.com/oncelog/oncelog/tools/interop/internal/harness"
 )
 
 // Clients fetch ahead, and discard those records when they stop, seek or lose a partition. So a consumer does these things
@@ -46,7 +47,7 @@ func (s *scene) killBeforeCommit() {
 	first := s.begin(1, "group.consumer.min.session.timeout.ms=6000", "group.consumer.session.timeout.ms=6000")
 	s.write(batch)
 	s.readToEnd(first)
-	first.process.Kill()
+	first.Kill()
 	s.consumer(billing, earliest, noSeek).finish()
 }
 
@@ -157,8 +158,8 @@ func (s *scene) joinAtEnd(group string, others ...*consumer) *consumer {
 // readToEnd polls until the newest record of each partition has reached one of the consumers. It polls no more than that,
 // because the next poll of a share group's member accepts the records.
 func (s *scene) readToEnd(consumers ...*consumer) {
-	last := int64(len(s.truth.sends))/int64(s.broker.partitions) - 1
-	for partition := range s.broker.partitions {
+	last := int64(len(s.truth.sends))/int64(s.partitions) - 1
+	for partition := range s.partitions {
 		for !slices.ContainsFunc(consumers, func(c *consumer) bool { return slices.Contains(c.got, place{partition, last}) }) {
 			for _, c := range consumers {
 				c.poll()
@@ -181,14 +182,14 @@ func (s *scene) settle(consumers ...*consumer) {
 
 // A consumer is a process with an open consumer.
 type consumer struct {
-	scene   *scene
-	process *process
-	group   string // empty without a group.id
-	got     []place
+	*harness.Program
+	scene *scene
+	group string // empty without a group.id
+	got   []place
 }
 
 func (s *scene) consumer(group, reset string, offset int64) *consumer {
-	c := &consumer{scene: s, process: s.take(), group: group}
+	c := &consumer{scene: s, Program: s.take(), group: group}
 	switch s.mode.name {
 	case assign:
 		if s.client.Name != "confluent-kafka" { // it requires a group.id, and then commits there
@@ -200,21 +201,19 @@ func (s *scene) consumer(group, reset string, offset int64) *consumer {
 	if s.truth.got[c.group] == nil {
 		s.truth.got[c.group] = map[place]int{}
 	}
-	c.do("consumer", s.broker.Bootstrap, s.mode.name, group, reset, offset)
+	c.do("consumer", s.Server.Bootstrap, s.mode.name, group, reset, offset)
 	return c
 }
 
 // do executes a command, adds the records that it prints to the truth, and returns their number.
 func (c *consumer) do(words ...any) int {
-	lines := c.process.do(c.scene.ctx, words...)
-	for _, line := range lines {
-		var at place
-		_, err := fmt.Sscanf(line, "got %d %d", &at.Partition, &at.Offset)
-		must("read the line "+line, err)
+	got := c.Do(words...).Got
+	for _, r := range got {
+		at := place{r.Partition, r.Offset}
 		c.got = append(c.got, at)
 		c.scene.truth.got[c.group][at]++
 	}
-	return len(lines)
+	return len(got)
 }
 
 func (c *consumer) poll() int { return c.do("poll") }
@@ -227,7 +226,7 @@ func (c *consumer) commit() {
 
 func (c *consumer) close() {
 	c.do("close-consumer")
-	c.scene.release(c.process)
+	c.Release()
 }
 
 // finish reads to the end of the log, commits and closes.

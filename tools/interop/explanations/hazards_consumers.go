@@ -24,7 +24,7 @@ func (s *scene) startPipeline(settings driver.Settings) *application {
 func (s *scene) finishPipeline(a *application) {
 	s.write(1)
 	a.workTo(2)
-	a.close()
+	a.Release()
 }
 
 // replaceWorker has a new worker finish the pipeline.
@@ -59,7 +59,7 @@ func (s *scene) commitLastOffset() {
 		result, offset := a.work()
 		must("commit", a.transact(result, choose(s, offset, offset+1)))
 	}
-	a.close()
+	a.Release()
 	s.replaceWorker()
 }
 
@@ -67,7 +67,7 @@ func (s *scene) commitLastOffset() {
 func (s *scene) crashAfterResult(a *application) {
 	result, offset := a.work()
 	must("commit", a.transact(result, choose(s, noOffset, offset+1)))
-	a.kill()
+	a.Kill()
 	s.replaceWorker()
 }
 
@@ -93,7 +93,7 @@ func (s *scene) commitOutsideFirst() {
 	if !s.repaired() {
 		a.do("commit")
 	}
-	a.kill()
+	a.Kill()
 	s.replaceWorker()
 }
 
@@ -108,18 +108,18 @@ func (s *scene) commitWithoutGeneration() {
 	first := s.startPipeline(settings)
 	result, offset := first.work()
 	must("begin", first.begin(result))
-	must("stop the worker", first.process.Signal("STOP"))
+	first.Signal("STOP")
 	if !s.repaired() || s.client.Name != "aiokafka" {
 		settings.TransactionalID = "pay-2"
 	}
 	second := s.transactor(settings).join()
 	second.workTo(offset)
-	must("continue the worker", first.process.Signal("CONT"))
+	first.Signal("CONT")
 	if first.commit(offset+1) != nil && settings.TransactionalID != "" { // with one id, the second worker has aborted it
 		must("abort", first.abort())
 	}
-	first.kill()
-	second.close()
+	first.Kill()
+	second.Release()
 }
 
 // crashBeforeCommit kills a worker without transactions. The twin skips an input whose result is stored.
@@ -136,10 +136,10 @@ func (s *scene) crashBeforeCommit() {
 		process(a)
 		process(a)
 		if crashes {
-			a.kill()
+			a.Kill()
 		} else {
 			a.do("commit")
-			a.close()
+			a.Release()
 		}
 	}
 }
@@ -152,7 +152,7 @@ func (s *scene) failDeadLetter() {
 	letter, _ := a.work()
 	planned("only the faulty program's send fails", (a.stream(0, large(letter)) == nil) == s.repaired())
 	a.do("commit")
-	a.close()
+	a.Release()
 }
 
 // holdBack leaves a transaction open at offset 1, before a record that the group needs.
@@ -182,15 +182,15 @@ func (s *scene) readAborted(settings driver.Settings) {
 	defer client.Close()
 	for _, end := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
 		must("begin", client.BeginTransaction())
-		must("write", client.ProduceSync(s.ctx, &kgo.Record{Topic: topic, Value: []byte("a0")}).FirstErr())
-		must("end the transaction", client.EndTransaction(s.ctx, end))
+		must("write", client.ProduceSync(s.Ctx, &kgo.Record{Topic: topic, Value: []byte("a0")}).FirstErr())
+		must("end the transaction", client.EndTransaction(s.Ctx, end))
 	}
 	a := s.application(settings).join()
 	for s.history.got[inputAt(2)] == 0 {
 		a.do("poll")
 	}
 	a.do("commit")
-	a.close()
+	a.Release()
 }
 
 func (s *scene) readUncommitted() { s.readAborted(driver.Settings{Uncommitted: !s.repaired()}) }

@@ -31,22 +31,13 @@ func choose[T any](s *scene, faulty, repaired T) T {
 	return faulty
 }
 
-// concurrently runs both functions to their end, and fails if one does.
-func concurrently(first, second func()) {
-	result := make(chan error, 1)
-	go func() { result <- catch(first) }()
-	err := catch(second)
-	must("a concurrent step", <-result)
-	must("a concurrent step", err)
-}
-
 func (s *scene) sendWithoutAcks() {
 	s.startWithOutput()
 	a := s.writer(false, driver.Settings{Acks: choose(s, "0", "")})
-	fault := s.addFault("drop api=Produce")
+	fault := s.AddFault("drop api=Produce")
 	a.send("a0")
-	s.awaitHit(fault)
-	a.close()
+	s.AwaitHit(fault)
+	a.Release()
 }
 
 func (s *scene) ignoreResult() {
@@ -56,7 +47,7 @@ func (s *scene) ignoreResult() {
 	if a.stream(0, large("b0")) != nil {
 		s.history.trusted = append(s.history.trusted, "b0")
 	}
-	a.close()
+	a.Release()
 }
 
 // failLeader cuts the leader off just before a record arrives, and then kills it. The faulty program writes nothing afterwards.
@@ -66,43 +57,43 @@ func (s *scene) failLeader() {
 	a.send("a0")
 	s.oncelog("wait", "records", output, "--count", "1")
 	planned("broker 2 leads", s.awaitLeader(1, 2, 3) == 2)
-	fault := s.addFault("isolate api=Produce node=2")
+	fault := s.AddFault("isolate api=Produce node=2")
 	concurrently(func() { a.send("b0") }, func() {
-		s.awaitHit(fault)
+		s.AwaitHit(fault)
 		s.awaitLeader(1, 3)
 		s.oncelog("cluster", "kill", "2")
 	})
-	a.close()
+	a.Release()
 }
 
 func (s *scene) retry() {
 	s.startWithOutput()
 	a := s.writer(s.repaired(), driver.Settings{})
-	fault := s.addFault("lose-answer api=Produce")
+	fault := s.AddFault("lose-answer api=Produce")
 	a.send("a0")
-	s.awaitHit(fault)
-	a.close()
+	s.AwaitHit(fault)
+	a.Release()
 }
 
 // restartProducer kills a program that waits for a response. The next one sends the record again.
 func (s *scene) restartProducer() {
-	s.programs = &driver.Pool{} // only new processes: Java's default client id counts the producers of a JVM
+	s.Pool = &driver.Pool{} // only new processes: Java's default client id counts the producers of a JVM
 	s.startWithOutput()
-	a, fault := s.writer(true, driver.Settings{}), s.addFault("lose-answer api=Produce then=hang")
+	a, fault := s.writer(true, driver.Settings{}), s.AddFault("lose-answer api=Produce then=hang")
 	concurrently(func() { planned("the program dies in the send", catch(func() { a.send("a0") }) != nil) }, func() {
-		s.awaitHit(fault)
-		must("kill the program", a.process.Signal("KILL"))
+		s.AwaitHit(fault)
+		a.Signal("KILL")
 	})
 	a = s.writer(true, driver.Settings{})
 	a.send("a0")
-	a.close()
+	a.Release()
 }
 
 func (s *scene) reuseSequence() {
 	s.startWithOutput()
 	a := s.writer(true, driver.Settings{})
 	a.send("a0")
-	fault, values := s.addFault("lose-answer api=Produce"), strings.Fields("b0 c0 d0 e0 f0 g0 h0")
+	fault, values := s.AddFault("lose-answer api=Produce"), strings.Fields("b0 c0 d0 e0 f0 g0 h0")
 	if s.repaired() {
 		for _, value := range values {
 			a.send(value)
@@ -110,8 +101,8 @@ func (s *scene) reuseSequence() {
 	} else {
 		must("send", a.stream(streamPause, values...))
 	}
-	s.awaitHit(fault)
-	a.close()
+	s.AwaitHit(fault)
+	a.Release()
 }
 
 // electUncleanly leaves only a replica that has missed a record. The others return after the time for an unclean election.
@@ -121,7 +112,7 @@ func (s *scene) electUncleanly() {
 	a.send("a0")
 	s.oncelog("cluster", "kill", "3")
 	a.send("b0")
-	a.close()
+	a.Release()
 	s.oncelog("cluster", "kill", "4")
 	s.oncelog("cluster", "kill", "5")
 	s.oncelog("cluster", "restart", "3")
@@ -141,13 +132,13 @@ func (s *scene) bumpEpoch() {
 	s.startWithOutput()
 	a := s.writer(true, driver.Settings{DeliveryMillis: choose(s, timeout, 0)})
 	a.send("a0")
-	fault := s.addFault("error api=Produce at=answer code=REQUEST_TIMED_OUT times=all")
+	fault := s.AddFault("error api=Produce at=answer code=REQUEST_TIMED_OUT times=all")
 	concurrently(func() {
 		planned("only the faulty program times out", (a.stream(pause, "b0", "c1") == nil) == s.repaired())
 	}, func() {
 		time.Sleep((timeout + pause/2) * time.Millisecond)
-		s.awaitHit(fault)
+		s.AwaitHit(fault)
 		s.oncelog("fault", "remove", fault)
 	})
-	a.close()
+	a.Release()
 }

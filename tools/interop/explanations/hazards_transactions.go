@@ -16,11 +16,11 @@ func (s *scene) timeOutCommit() {
 	}
 	a := s.transactor(driver.Settings{CommitMillis: millis})
 	must("begin", a.begin("a0"))
-	fault := s.addFault("lose-answer api=EndTxn times=all")
+	fault := s.AddFault("lose-answer api=EndTxn times=all")
 	planned("the call fails", a.commit(noOffset) != nil)
-	s.awaitHit(fault)
+	s.AwaitHit(fault)
 	if !s.repaired() {
-		a.kill() // or its library would finish the commit in the background
+		a.Kill() // or its library would finish the commit in the background
 	}
 	s.oncelog("fault", "remove", fault)
 	if s.repaired() {
@@ -31,7 +31,7 @@ func (s *scene) timeOutCommit() {
 		a = s.transactor(driver.Settings{})
 		must("repeat the transaction", a.transact("a0", noOffset))
 	}
-	a.close()
+	a.Release()
 }
 
 // lateEndTxn returns a program in whose second transaction a copy of the first one's EndTxn request has arrived.
@@ -40,12 +40,12 @@ func (s *scene) lateEndTxn(endFirst func(*application) error) *application {
 	s.startWithOutput("--feature", "transaction.version="+choose(s, "1", "2"))
 	a := s.transactor(driver.Settings{})
 	must("begin", a.begin("a0"))
-	fault, began := s.addFault(fmt.Sprint("duplicate api=EndTxn after=", delay)), time.Now()
+	fault, began := s.AddFault(fmt.Sprint("duplicate api=EndTxn after=", delay)), time.Now()
 	must("end the first transaction", endFirst(a))
 	err := a.begin("b0")
 	planned("the second transaction begins before the copy arrives", time.Since(began) < delay)
 	must("begin", err)
-	s.awaitHit(fault)
+	s.AwaitHit(fault)
 	return a
 }
 
@@ -55,10 +55,10 @@ func (s *scene) lateCommit() {
 	if a.stream(0, "c0") == nil {
 		must("commit", a.commit(noOffset))
 	} else if a.abort() != nil {
-		a.kill()
+		a.Kill()
 		return
 	}
-	a.close()
+	a.Release()
 }
 
 // lateAbort aborts the first half of a transaction. The second half goes to another partition, so the program gets no error.
@@ -66,7 +66,7 @@ func (s *scene) lateAbort() {
 	a := s.lateEndTxn((*application).abort)
 	a.send("c1")
 	must("commit", a.commit(noOffset))
-	a.close()
+	a.Release()
 }
 
 func (s *scene) shareID() {
@@ -76,7 +76,7 @@ func (s *scene) shareID() {
 	second := s.transactor(driver.Settings{TransactionalID: choose(s, transactionalID, "pay-2")})
 	must("commit", second.transact("b0", noOffset))
 	s.history.stuck = first.commit(noOffset) != nil
-	second.close()
+	second.Release()
 }
 
 func (s *scene) outlastTimeout() {
@@ -100,7 +100,7 @@ func (s *scene) commitWithoutSend() {
 	if s.repaired() || a.commit(noOffset) != nil {
 		must("abort", a.abort())
 	}
-	a.close()
+	a.Release()
 }
 
 // expireID has a program abort and try again after an error. The twin creates a new producer.
@@ -112,7 +112,7 @@ func (s *scene) expireID() {
 	s.oncelog("clock", "+3h")
 	planned("the transaction fails", a.transact("b0", noOffset) != nil)
 	if s.repaired() {
-		a.kill()
+		a.Kill()
 		a = s.transactor(driver.Settings{})
 	}
 	s.history.stuck = !s.repaired() && a.abort() != nil || a.transact("b0", noOffset) != nil

@@ -2,7 +2,7 @@
 // writes the tables of docs/results/explanations.md. Run it in the directory tools.
 //
 // A cell is one client in one situation (cells.go). It has its own broker (broker.go), and sends commands to the client's
-// program (process.go, producers.go, consumers.go). Then check.go compares the statements (statements.go) with the truth.
+// program (producers.go, consumers.go). Then check.go compares the statements (statements.go) with the truth.
 //
 // A hazard (hazards.go) is a situation with a faulty program and a repaired twin (application.go), which can use transactions and
 // several brokers (cluster.go). Its truth is a history, with which check_hazards.go compares the statements.
@@ -61,7 +61,11 @@ func run() error {
 	if len(supported) == 0 {
 		return fmt.Errorf("no supported cell matches %q; a name looks like go/sarama-1.62.0/classic/rebalance", *only)
 	}
-	if err := install(ctx, supported); err != nil {
+	var needed []driver.Client
+	for _, c := range supported {
+		needed = append(needed, c.client)
+	}
+	if err := driver.Install(ctx, needed); err != nil {
 		return err
 	}
 	began := time.Now()

@@ -2,7 +2,10 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/oncelog/oncelog/tools/interop/internal/harness"
 )
 
 var producerSituations = []situation{
@@ -22,7 +25,7 @@ func (s *scene) produce(times int) {
 	for range times {
 		s.send(p, streamPause, s.values(0))
 	}
-	s.closeProducer(p)
+	p.Release()
 }
 
 // lose loses the request or the response of the only record, or of the second record of a stream.
@@ -33,7 +36,7 @@ func (s *scene) lose(fault string) {
 		values = values[1:]
 	}
 	s.withFault(func() { s.send(p, streamPause, values) }, fault)
-	s.closeProducer(p)
+	p.Release()
 }
 
 // rejectFirstBatch sends records that fill a batch of the Java client each, so that the second can overtake the first.
@@ -41,27 +44,22 @@ func (s *scene) rejectFirstBatch() {
 	p := s.producer()
 	s.truth.rejected = true
 	s.withFault(func() { s.send(p, 0, s.values(9000)) }, "error code=NOT_LEADER_OR_FOLLOWER")
-	s.closeProducer(p)
+	p.Release()
 }
 
 // withFault calls send with a rule for the next Produce request, and requires that the rule has hit.
 func (s *scene) withFault(send func(), rule string) {
 	s.truth.faulty = true
-	id := s.addFault(rule + " api=Produce topic=" + topic)
+	id := s.AddFault(rule + " api=Produce topic=" + topic)
 	send()
-	s.awaitHit(id)
+	s.AwaitHit(id)
 }
 
-func (s *scene) producer() *process {
+func (s *scene) producer() *harness.Program {
 	s.start(1, "--faults")
 	p := s.take()
-	p.do(s.ctx, "producer", s.broker.Bootstrap, s.mode.idempotent)
+	p.Do("producer", s.Server.Bootstrap, s.mode.idempotent)
 	return p
-}
-
-func (s *scene) closeProducer(p *process) {
-	p.do(s.ctx, "close-producer")
-	s.release(p)
 }
 
 func (s *scene) values(padding int) (values []string) {
@@ -74,16 +72,15 @@ func (s *scene) values(padding int) (values []string) {
 func unpadded(value string) string { return strings.TrimRight(value, ".") }
 
 // send sends values, and adds the producer's output to the truth.
-func (s *scene) send(p *process, pause int, values []string) {
-	lines := p.do(s.ctx, "send", pause, strings.Join(values, " "))
-	if len(lines) != len(values) {
-		must("send", fmt.Errorf("the client printed %d results for %d records", len(lines), len(values)))
+func (s *scene) send(p *harness.Program, pause int, values []string) {
+	out, err := p.Try("send", pause, strings.Join(values, " "))
+	if results := len(out.Acked) + len(out.Failed); results != len(values) {
+		must("send", fmt.Errorf("the client printed %d results for %d records (error: %v)", results, len(values), err))
 	}
-	for _, line := range lines {
-		result, value, _ := strings.Cut(unpadded(line), " ")
-		s.truth.sends[value]++
-		if result != "acked" {
-			s.truth.failed[value]++
-		}
+	for _, value := range slices.Concat(out.Acked, out.Failed) {
+		s.truth.sends[unpadded(value)]++
+	}
+	for _, value := range out.Failed {
+		s.truth.failed[unpadded(value)]++
 	}
 }

@@ -103,6 +103,6 @@ func (s *scene) why(into any, args ...string) {
 
 func (s *scene) api(into any, path string) {
 	body := s.get(path)
-	s.broker.note("GET " + path + "\n" + string(body))
+	s.Note("GET %s\n%s", path, body)
 	must("decode "+path, json.Unmarshal(body, into))
 }

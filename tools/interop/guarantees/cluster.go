@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oncelog/oncelog/tools/interop/internal/harness"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -19,14 +20,14 @@ const partitions = 2
 // A cluster has the brokers of all cells. The judge's own clients reach it without a proxy.
 type cluster struct {
 	bootstrap string
-	own       *server // nil with -brokers
+	own       *harness.Server // nil with -brokers
 }
 
 // openCluster connects to bootstrap. If that is empty, it starts three brokers.
 func openCluster(bootstrap string) (c *cluster, err error) {
 	c = &cluster{bootstrap: bootstrap}
 	if bootstrap == "" {
-		c.own, err = startServer("dev", "--brokers", "3", "--port", "0", "--isolated", "--headless",
+		c.own, err = harness.StartBrokers(*oncelog, "--brokers", "3", "--headless",
 			"--set", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000")
 		if err != nil {
 			return nil, err
@@ -34,7 +35,7 @@ func openCluster(bootstrap string) (c *cluster, err error) {
 		c.bootstrap = c.own.Bootstrap
 	}
 	if err := c.check(); err != nil {
-		c.own.stop()
+		c.own.Stop()
 		return nil, err
 	}
 	return c, nil
@@ -70,11 +71,11 @@ func (s *scene) createOutput() { s.createTopic(s.settings.Topic, partitions) }
 func (s *scene) createInput()  { s.createTopic(s.settings.Input, 1) }
 
 func (s *scene) createTopic(topic string, partitions int32) {
-	_, err := s.admin.CreateTopic(s.ctx, partitions, 3, nil, topic)
+	_, err := s.admin.CreateTopic(s.Ctx, partitions, 3, nil, topic)
 	must("create a topic", err)
 	s.topics = append(s.topics, topic)
-	s.retry("wait for the leaders", func() error {
-		listed, err := s.admin.ListEndOffsets(s.ctx, topic)
+	s.Retry("wait for the leaders", func() error {
+		listed, err := s.admin.ListEndOffsets(s.Ctx, topic)
 		return cmp.Or(err, listed.Error())
 	})
 }
@@ -83,8 +84,8 @@ func (s *scene) createTopic(topic string, partitions int32) {
 func (s *scene) moveLeader() {
 	admin, topic := s.admin, s.settings.Topic
 	describe := func() (partition kadm.PartitionDetail) {
-		s.retry("describe the topic", func() error {
-			listed, err := admin.ListTopics(s.ctx, topic)
+		s.Retry("describe the topic", func() error {
+			listed, err := admin.ListTopics(s.Ctx, topic)
 			partition = listed[topic].Partitions[0]
 			return cmp.Or(err, listed.Error(), partition.Err)
 		})
@@ -92,23 +93,23 @@ func (s *scene) moveLeader() {
 	}
 	old := describe()
 	replicas := append(slices.DeleteFunc(slices.Clone(old.Replicas), func(id int32) bool { return id == old.Leader }), old.Leader)
-	altered, err := admin.AlterPartitionAssignments(s.ctx, kadm.AlterPartitionAssignmentsReq{topic: {0: replicas}})
+	altered, err := admin.AlterPartitionAssignments(s.Ctx, kadm.AlterPartitionAssignmentsReq{topic: {0: replicas}})
 	must("reorder the replicas", cmp.Or(err, altered.Error()))
-	s.retry("elect a leader", func() error {
-		elected, err := admin.ElectLeaders(s.ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {0: {}}})
+	s.Retry("elect a leader", func() error {
+		elected, err := admin.ElectLeaders(s.Ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {0: {}}})
 		if describe().Leader != replicas[0] {
 			return cmp.Or(err, elected[topic][0].Err, errors.New("the leader has not changed"))
 		}
 		return nil
 	})
-	s.note("the leader has changed from broker %d to %d", old.Leader, replicas[0])
+	s.Note("the leader has changed from broker %d to %d", old.Leader, replicas[0])
 }
 
 // committedOffset returns the group's offset of the input, or -1. It waits for pending transactions.
 func (s *scene) committedOffset() int64 {
 	var fetched kadm.OffsetResponses
-	s.retry("fetch the group's offset", func() (err error) {
-		fetched, err = s.admin.FetchOffsets(kadm.RequireStable(s.ctx), s.id)
+	s.Retry("fetch the group's offset", func() (err error) {
+		fetched, err = s.admin.FetchOffsets(kadm.RequireStable(s.Ctx), s.id)
 		return cmp.Or(err, fetched.Error())
 	})
 	if offset, found := fetched.Lookup(s.settings.Input, 0); found {
@@ -121,8 +122,8 @@ func (s *scene) committedOffset() int64 {
 func (s *scene) fence(id string) {
 	client := s.connect(kgo.TransactionalID(id))
 	defer client.Close()
-	s.retry("fence a producer", func() error {
-		_, _, err := client.ProducerID(s.ctx)
+	s.Retry("fence a producer", func() error {
+		_, _, err := client.ProducerID(s.Ctx)
 		return err
 	})
 }
@@ -132,11 +133,11 @@ func (s *scene) readOutput() [][]string {
 	client := s.connect(kgo.ConsumeTopics(s.settings.Topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(time.Second/4))
 	defer client.Close()
 	for partition := range int32(partitions) {
-		must("mark the end", client.ProduceSync(s.ctx, &kgo.Record{Topic: s.settings.Topic, Partition: partition}).FirstErr())
+		must("mark the end", client.ProduceSync(s.Ctx, &kgo.Record{Topic: s.settings.Topic, Partition: partition}).FirstErr())
 	}
 	log := make([][]string, partitions)
 	for ends := 0; ends < partitions; {
-		fetches := client.PollFetches(s.ctx)
+		fetches := client.PollFetches(s.Ctx)
 		must("read the output", fetches.Err())
 		for _, r := range fetches.Records() {
 			if r.Value == nil {
@@ -146,6 +147,6 @@ func (s *scene) readOutput() [][]string {
 			}
 		}
 	}
-	s.note("the output has %v", log)
+	s.Note("the output has %v", log)
 	return log
 }

@@ -8,7 +8,7 @@ import (
 func loseProduce(fault string) func(*scene) (verdict, error) {
 	return func(s *scene) (verdict, error) {
 		return s.stream(func(send func()) {
-			s.withFault(fmt.Sprintf("%s api=Produce nth=%d times=2", fault, 1+s.seed%2), send)
+			s.WithFault(fmt.Sprintf("%s api=Produce nth=%d times=2", fault, 1+s.seed%2), send)
 		})
 	}
 }
@@ -16,12 +16,12 @@ func loseProduce(fault string) func(*scene) (verdict, error) {
 // changeLeader loses a response, and holds the following requests until another broker leads the partition.
 func (s *scene) changeLeader() (verdict, error) {
 	return s.stream(func(send func()) {
-		s.withFault("lose-answer api=Produce partition=0", func() {
-			hold := s.addFault("hold api=Produce partition=0 times=all for=60s")
+		s.WithFault("lose-answer api=Produce partition=0", func() {
+			hold := s.AddFault("hold api=Produce partition=0 times=all for=60s")
 			concurrently(send, func() {
-				s.awaitHit(hold)
+				s.AwaitHit(hold)
 				s.moveLeader()
-				s.endFault(hold)
+				s.EndFault(hold)
 			})
 		})
 	})

@@ -33,7 +33,7 @@ func (w *logWriter) close() {
 // write executes steps: with A2, producer A writes two records, with A+ it commits, and with A- it aborts. P has no transactions.
 func (w *logWriter) write(steps string) {
 	s := w.scene
-	s.note("input: %s", steps)
+	s.Note("input: %s", steps)
 	for step := range strings.FieldsSeq(steps) {
 		producer, action := step[0], step[1]
 		if w.clients[producer] == nil {
@@ -58,7 +58,7 @@ func (w *logWriter) produce(producer byte, n int) {
 	for range n {
 		records = append(records, &kgo.Record{Topic: w.scene.settings.Input, Value: []byte{producer}})
 	}
-	must("write the input", w.clients[producer].ProduceSync(w.scene.ctx, records...).FirstErr())
+	must("write the input", w.clients[producer].ProduceSync(w.scene.Ctx, records...).FirstErr())
 	for _, r := range records {
 		w.last, w.log[r.Offset] = r.Offset, committed
 		if w.open[producer] != nil {
@@ -71,7 +71,7 @@ func (w *logWriter) produce(producer byte, n int) {
 }
 
 func (w *logWriter) end(producer byte, how outcome) {
-	must("end a transaction of the input", w.clients[producer].EndTransaction(w.scene.ctx, how == committed))
+	must("end a transaction of the input", w.clients[producer].EndTransaction(w.scene.Ctx, how == committed))
 	for _, offset := range w.open[producer] {
 		w.log[offset] = how
 	}

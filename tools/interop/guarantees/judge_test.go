@@ -2,9 +2,6 @@ package main
 
 import (
 	"cmp"
-	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 )
@@ -113,20 +110,4 @@ func TestJudgeTransactions(t *testing.T) {
 	}
 	v, err := judgeTransactions(history{transactions: []*transaction{{values: []string{"a"}}}}, nil)
 	expect(t, "no verdict", v, err)
-}
-
-func TestAFaultThatHasNotHappenedEndsTheAttempt(t *testing.T) {
-	for status, fails := range map[int]bool{http.StatusOK: false, http.StatusConflict: true} {
-		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/api/faults/7/end" {
-				w.WriteHeader(status)
-			}
-			fmt.Fprint(w, `{"id": "7"}`)
-		}))
-		s := &scene{ctx: t.Context(), proxy: &server{Control: proxy.Listener.Addr().String()}}
-		if err := catch(func() { s.withFault("drop api=Produce", func() {}) }); (err != nil) != fails {
-			t.Errorf("status %d: got the error %v", status, err)
-		}
-		proxy.Close()
-	}
 }

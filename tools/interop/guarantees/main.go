@@ -2,7 +2,7 @@
 // of the README. Run it in the directory tools.
 //
 // A cell is one library (libraries.go) in one situation (cells.go). Each attempt of a cell has its own topics (cluster.go), proxy
-// (proxy.go) and programs (program.go). judge.go compares what the library has reported with what the brokers have stored.
+// and programs (program.go). judge.go compares what the library has reported with what the brokers have stored.
 package main
 
 import (
@@ -87,7 +87,7 @@ func runAll(ctx context.Context, cells []cell, onKafka results) (results, error)
 	if err != nil {
 		return nil, err
 	}
-	defer c.own.stop()
+	defer c.own.Stop()
 	queues := map[string]chan cell{}
 	for _, next := range cells {
 		if queues[next.library.name] == nil {

@@ -48,13 +48,13 @@ func loseInPipeline(api string) func(*scene) (verdict, error) {
 		defer w.close()
 		p := s.startPipeline(w)
 		var t *transaction
-		s.withFault("lose-answer api="+api, func() {
+		s.WithFault("lose-answer api="+api, func() {
 			t = p.begin()
 			p.extend(t)
 			p.end(t, committed)
 		})
-		if p.failed {
-			p.kill()
+		if p.Failed {
+			p.Kill()
 			s.fence(p.settings.TransactionalID)
 			p = s.worker("a")
 		}
@@ -70,12 +70,12 @@ func (s *scene) rebalanceBeforeOffsets() (verdict, error) {
 	first := s.startPipeline(w)
 	t := first.begin()
 	first.healthy()
-	first.signal("STOP")
+	first.Signal("STOP")
 	second := s.worker("b")
 	second.pollTo(w.last)
 	second.commitOne()
 	second.close()
-	first.signal("CONT")
+	first.Signal("CONT")
 	if s.seed%2 == 1 {
 		time.Sleep(2 * time.Second) // the program is still at work, while the library can notice that its session has expired
 	}
@@ -91,23 +91,23 @@ func (s *scene) rebalanceBeforeEndTxn() (verdict, error) {
 	first := s.startPipeline(w)
 	t := first.begin()
 	first.healthy()
-	hold := s.addFault("hold api=EndTxn times=1 for=70s")
+	hold := s.AddFault("hold api=EndTxn times=1 for=70s")
 	var second *program
 	concurrently(func() { first.end(t, committed) }, func() {
-		s.awaitHit(hold)
-		first.signal("STOP")
-		request := s.addFault("delay api=OffsetFetch at=answer for=1ms")
+		s.AwaitHit(hold)
+		first.Signal("STOP")
+		request := s.AddFault("delay api=OffsetFetch at=answer for=1ms")
 		second = s.worker("b")
-		for !s.hasHit(request) {
+		for !s.HasHit(request) {
 			second.do("poll")
 		}
 		second.pollMore()
-		s.endFault(hold)
+		s.EndFault(hold)
 		w.write("P1")
 		second.pollTo(w.last)
 		second.commitOne()
 		second.close()
-		first.signal("CONT")
+		first.Signal("CONT")
 	})
 	s.history.input = w.log
 	return s.judge()

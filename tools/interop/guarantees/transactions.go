@@ -58,7 +58,7 @@ func (p *program) end(t *transaction, how outcome) bool {
 
 // healthy ends the attempt if the library has reported an error although no fault has affected it.
 func (p *program) healthy() {
-	if p.failed {
+	if p.Failed {
 		must("a transaction without a fault", errors.New("the library reported an error"))
 	}
 }
@@ -75,8 +75,8 @@ func (s *scene) finish(p *program, usable bool) (verdict, error) {
 	if usable {
 		p.end(p.begin(), committed)
 	}
-	if p.failed {
-		p.kill()
+	if p.Failed {
+		p.Kill()
 		s.transactor("a").commitOne()
 	}
 	return s.judge()
@@ -84,9 +84,9 @@ func (s *scene) finish(p *program, usable bool) (verdict, error) {
 
 func (s *scene) judge() (verdict, error) {
 	for _, p := range s.programs {
-		if p.failed {
+		if p.Failed {
 			s.history.reported = true
-			p.kill()
+			p.Kill()
 			s.fence(p.settings.TransactionalID)
 		}
 	}
@@ -99,7 +99,7 @@ func loseAtStart(api string) func(*scene) (verdict, error) {
 		s.createOutput()
 		s.settings.TransactionalID = s.id + "-a"
 		p, usable := s.start(), false
-		s.withFault("lose-answer api="+api, func() { usable = p.openProducer() == nil && p.end(p.begin(), committed) })
+		s.WithFault("lose-answer api="+api, func() { usable = p.openProducer() == nil && p.end(p.begin(), committed) })
 		return s.finish(p, usable)
 	}
 }
@@ -115,15 +115,15 @@ func (s *scene) warmTransactor() *program {
 // loseOneOfTwoResponses loses the Produce response of one partition, while that of the other is slow.
 func (s *scene) loseOneOfTwoResponses() (verdict, error) {
 	p, usable := s.warmTransactor(), false
-	s.withFault("lose-answer api=Produce partition=0", func() {
-		s.withFault("delay api=Produce partition=1 at=answer for=2s times=all", func() { usable = p.end(p.begin(), committed) })
+	s.WithFault("lose-answer api=Produce partition=0", func() {
+		s.WithFault("delay api=Produce partition=1 at=answer for=2s times=all", func() { usable = p.end(p.begin(), committed) })
 	})
 	return s.finish(p, usable)
 }
 
 func (s *scene) loseAbort() (verdict, error) {
 	p, usable := s.warmTransactor(), false
-	s.withFault("lose-answer api=EndTxn", func() { usable = p.end(p.begin(), aborted) })
+	s.WithFault("lose-answer api=EndTxn", func() { usable = p.end(p.begin(), aborted) })
 	return s.finish(p, usable)
 }
 
@@ -133,8 +133,8 @@ func (s *scene) timeOut() (verdict, error) {
 	p := s.warmTransactor()
 	t, id := p.begin(), p.settings.TransactionalID
 	p.healthy()
-	s.retry("wait for the timeout", func() error {
-		described, err := s.admin.DescribeTransactions(s.ctx, id)
+	s.Retry("wait for the timeout", func() error {
+		described, err := s.admin.DescribeTransactions(s.Ctx, id)
 		if state := described[id].State; err == nil && state != "CompleteAbort" {
 			return fmt.Errorf("the transaction's state is %q", state)
 		}
@@ -172,7 +172,7 @@ func lateEndTxn(first, second outcome) func(*scene) (verdict, error) {
 	return func(s *scene) (verdict, error) {
 		p := s.warmTransactor()
 		t := p.begin()
-		fault, began := s.addFault(fmt.Sprint("duplicate api=EndTxn after=", delay)), time.Now()
+		fault, began := s.AddFault(fmt.Sprint("duplicate api=EndTxn after=", delay)), time.Now()
 		p.end(t, first)
 		if s.workaround == newProducer {
 			p.close()
@@ -183,8 +183,8 @@ func lateEndTxn(first, second outcome) func(*scene) (verdict, error) {
 		if time.Since(began) >= delay {
 			return verdict{}, errors.New("the copy may have arrived before the second transaction")
 		}
-		s.awaitHit(fault)
-		s.endFault(fault)
+		s.AwaitHit(fault)
+		s.EndFault(fault)
 		p.extendIn(t, 1) // with TV1, a new partition begins a new transaction if the copy has ended this one
 		return s.finish(p, p.end(t, second))
 	}

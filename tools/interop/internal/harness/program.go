@@ -1,0 +1,119 @@
+package harness
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/tools/interop/internal/driver"
+)
+
+// A Program is a running instance of a client.
+type Program struct {
+	Failed bool // the library has reported an error
+
+	attempt *Attempt
+	number  int
+	process *driver.Process // nil after Kill or Release
+	closers []string        // the commands that close what is open
+}
+
+// A Place is the position of a record in a topic.
+type Place struct {
+	Partition int32
+	Offset    int64
+}
+
+// Output holds what a command has printed.
+type Output struct {
+	Acked, Failed []string // values
+	Got           []Place
+}
+
+// Start starts a program of a client.
+func (a *Attempt) Start(c driver.Client, settings driver.Settings) *Program {
+	process, err := a.Pool.Take(c.Command)
+	Must("start the program", err)
+	a.mu.Lock()
+	p := &Program{attempt: a, number: len(a.programs) + 1, process: process}
+	a.programs = append(a.programs, p)
+	a.mu.Unlock()
+	p.Do("settings", settings)
+	return p
+}
+
+// Try executes a command. It returns the error that the library has reported, also for a single record.
+func (p *Program) Try(words ...any) (out Output, err error) {
+	command := fmt.Sprint(words[0])
+	p.closers = slices.DeleteFunc(p.closers, func(closer string) bool { return closer == command })
+	if command == "producer" || command == "consumer" {
+		p.closers = append(p.closers, "close-"+command)
+	}
+	lines, err := p.process.Do(p.attempt.Ctx, words...)
+	if len(lines) > 0 || err != nil || command != "poll" {
+		p.attempt.Note("program %d: %.500s: %.1000s (error: %v)", p.number, fmt.Sprint(words), strings.Join(lines, ", "), err)
+	}
+	if !errors.Is(err, driver.ErrReported) {
+		Must("the command "+command, err)
+	}
+	for _, line := range lines {
+		Must("read the line "+line, out.add(line))
+	}
+	if err == nil && len(out.Failed) > 0 {
+		err = fmt.Errorf("%w that %.20s was not sent", driver.ErrReported, out.Failed[0])
+	}
+	p.Failed = p.Failed || err != nil
+	return out, err
+}
+
+func (out *Output) add(line string) (err error) {
+	switch word, rest, _ := strings.Cut(line, " "); word {
+	case "acked":
+		out.Acked = append(out.Acked, rest)
+	case "failed":
+		out.Failed = append(out.Failed, rest)
+	default:
+		var at Place
+		_, err = fmt.Sscanf(line, "got %d %d", &at.Partition, &at.Offset)
+		out.Got = append(out.Got, at)
+	}
+	return err
+}
+
+// Do executes a command that must succeed.
+func (p *Program) Do(words ...any) Output {
+	out, err := p.Try(words...)
+	Must(fmt.Sprint("the command ", words[0]), err)
+	return out
+}
+
+// Signal sends a signal, such as STOP.
+func (p *Program) Signal(name string) {
+	p.attempt.Note("program %d: SIG%s", p.number, name)
+	Must("send a signal", p.process.Signal(name))
+}
+
+// Close closes the producer and the consumer, and returns the records that the program has received meanwhile.
+func (p *Program) Close() (out Output) {
+	for len(p.closers) > 0 {
+		out.Got = append(out.Got, p.Do(p.closers[len(p.closers)-1]).Got...)
+	}
+	return out
+}
+
+// Release calls Close, and leaves the process to other attempts.
+func (p *Program) Release() {
+	p.Close()
+	p.attempt.Pool.Put(p.process)
+	p.process = nil
+}
+
+// Kill ends the process with SIGKILL, unless it is released or killed already.
+func (p *Program) Kill() {
+	if p.process != nil {
+		p.process.Kill()
+		p.attempt.Note("program %d is killed; its last warnings: %s", p.number, p.process.LastWarnings())
+		p.process = nil
+	}
+}
