@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
@@ -29,43 +31,83 @@ var (
 // maxUnable is the number of consecutive runs that must crash before their failure to end the try.
 const maxUnable = 3
 
-// tryAll runs the program under test once for each injected failure until the time budget is used up, and stores the
-// verdict in s.result. The runs are concurrent if the program allows that, and otherwise sequential.
-func (s *session) tryAll(ctx context.Context, failures []plan.Failure) error {
-	s.reportProgress(Progress{Total: len(s.counted(failures))})
-	runs := make([]*verdict.Run, len(failures))
-	s.controlDone = make(chan struct{})
-	until := time.Now().Add(s.Settings.Budget)
-	err := s.runMissing(ctx, failures, runs, until, s.concurrency())
-	if errors.Is(err, errCrowded) { // start over with a full budget
-		for i, r := range runs {
-			if r != nil && (r.Stops != nil || r.Unfinished || runs[0] == nil) { // another run may have caused that
-				runs[i] = nil
-			}
+// A schedule holds the failures of a try and their runs. The first is the control run.
+type schedule struct {
+	failures  []plan.Failure
+	runs      []*verdict.Run // for each failure; nil until it has ended
+	until     time.Time      // no run starts later; zero if there is no limit
+	endsEarly bool           // when no output has a guarantee left
+}
+
+func (q *schedule) add(failures []plan.Failure) {
+	q.failures, q.runs = append(q.failures, failures...), append(q.runs, make([]*verdict.Run, len(failures))...)
+}
+
+func (q *schedule) isLate() bool { return !q.until.IsZero() && time.Now().After(q.until) }
+
+// isSettled reports whether the try needs no more failures, because each output has both lost and duplicated records.
+func (q *schedule) isSettled(outputs []judge.Yield) bool {
+	if !q.endsEarly || q.runs[0] == nil {
+		return false
+	}
+	effects, _ := verdict.Tally(outputs, q.listed(""))
+	return len(effects) > 0 && !slices.ContainsFunc(effects, func(e verdict.Effect) bool { return e.Guarantee != verdict.None })
+}
+
+// order returns the indexes of the failures in the order of their start. A long outage takes as long as many other runs,
+// so it starts right after the control run if enough of them can go on beside it, and it uses up no budget.
+func (q *schedule) order(concurrency int) (indexes []int) {
+	for i, f := range q.failures {
+		if f.Kind().Long && concurrency > 2 && q.until.IsZero() {
+			indexes = slices.Insert(indexes, 1, i)
+		} else {
+			indexes = append(indexes, i)
 		}
-		until = time.Now().Add(s.Settings.Budget)
-		err = s.runMissing(ctx, failures, runs, until, 1)
 	}
-	handlers := handlerFailures(runs)
-	if more := s.thatFit(handlers, failures); err == nil && len(more) > 0 {
-		failures, runs = slices.Concat(failures, more), append(runs, make([]*verdict.Run, len(more))...)
-		err = s.runMissing(ctx, failures, runs, until, 1)
+	return indexes
+}
+
+// tryAll runs the program under test once for each of the chosen failures, and stores the verdict in s.result. The default plan
+// comes first, then the failures of the error handlers that it has shown, and then the rest.
+func (s *session) tryAll(ctx context.Context, chosen []plan.Failure) error {
+	planned := plan.Planned(&s.result.Learned, &s.result.Settings)
+	first := chosen[:min(len(chosen), 1+len(planned))]
+	rest := chosen[len(first):]
+	s.reportProgress(Progress{Total: len(s.counted(first))})
+	s.controlDone = make(chan struct{})
+	q := &schedule{endsEarly: s.Settings.Runs == 0 && len(rest) == 0}
+	if !s.Settings.BudgetIsLeast {
+		q.until = time.Now().Add(s.Settings.Budget)
 	}
+	err := s.runAll(ctx, q, first)
+	handlers := handlerFailures(q.runs)
+	planned = append(planned, handlers...)
+	if err == nil {
+		err = s.runAll(ctx, q, s.thatFit(handlers[:min(len(handlers), plan.MaxTargets)], q.failures))
+	}
+	if required := len(q.runs); err == nil && len(rest) > 0 {
+		err = s.runRest(ctx, q, rest)
+		planned = append(planned, q.failures[required:]...)
+	}
+	runs, settled, whyUntried := q.runs, q.isSettled(s.result.Learned.Yields), "there was no time left for it"
+	if settled {
+		whyUntried = "the verdict could not get worse"
+	}
+	s.reportProgress(Progress{Total: len(s.counted(q.failures)), Done: countEnded(runs), Ended: true})
 	if errors.Is(err, errUnlike) {
 		err = cmp.Or(checkServices(&s.Settings, ctx), err)
 	}
 	if errors.Is(err, errUnable) {
-		s.result.Tried = listed(failures, runs)
+		s.result.Tried = q.listed(whyUntried)
 	}
 	interrupted := ctx.Err() != nil && runs[0] != nil && countEnded(runs) > 0 // then the runs that have ended are still reported
 	if err != nil && !errors.Is(err, errUnlike) && !interrupted {
 		return err
 	}
-	s.result.Tried = listed(failures, runs)
-	s.result.CutShort = slices.Contains(runs, nil)
+	s.result.Tried = q.listed(whyUntried)
+	s.result.CutShort = slices.Contains(runs, nil) && !settled
 	s.result.OutOfTime = s.result.CutShort && err == nil
 	s.result.Single = s.single.Load()
-	planned := append(plan.Planned(&s.result.Learned, &s.result.Settings), handlers...)
 	s.result.SetPlan(s.counted(planned))
 	s.result.SetTransactions(planned)
 	return errors.Join(s.conclude(), context.Cause(ctx))
@@ -76,26 +118,63 @@ func (s *session) counted(failures []plan.Failure) []plan.Failure {
 	return slices.DeleteFunc(slices.Clone(failures), func(f plan.Failure) bool { return f.Act == plan.Nothing || f.IsBeside(&s.Settings) })
 }
 
-// thatFit returns as many of the failures of error handlers as may be tried after the others.
-func (s *session) thatFit(handlers, others []plan.Failure) []plan.Failure {
-	limit := plan.MaxTargets
-	if s.Settings.Runs > 0 {
-		limit = max(s.Settings.Runs-len(s.counted(others)), 0)
+// thatFit returns as many of the failures in more as --runs allows after the others.
+func (s *session) thatFit(more, others []plan.Failure) []plan.Failure {
+	if s.Settings.Runs == 0 {
+		return more
 	}
-	return handlers[:min(len(handlers), limit)]
+	return more[:min(len(more), max(s.Settings.Runs-len(s.counted(others)), 0))]
 }
 
-// runMissing runs the program under test with each failure whose entry in runs is nil, at most concurrency at a time,
-// and stores the results in runs. After the time until, it starts only the control run, which is the first and injects
-// no failure, and with the default budget each kind of failure that was not tried.
-func (s *session) runMissing(ctx context.Context, failures []plan.Failure, runs []*verdict.Run, until time.Time, concurrency int) error {
+// runRest tries failures beyond the default plan. Unless --runs has asked for them, it removes those from q for which
+// there was no time, because the verdict is final without them.
+func (s *session) runRest(ctx context.Context, q *schedule, rest []plan.Failure) error {
+	if q.until.IsZero() {
+		q.until = time.Now().Add(s.Settings.Budget)
+	}
+	required := len(q.runs)
+	err := s.runAll(ctx, q, s.thatFit(rest, q.failures))
+	if s.Settings.Runs == 0 {
+		n := max(required, len(q.listed("")))
+		q.failures, q.runs = q.failures[:n], q.runs[:n]
+	}
+	return err
+}
+
+// runAll adds the failures to q and tries them, concurrently if the program allows that.
+func (s *session) runAll(ctx context.Context, q *schedule, failures []plan.Failure) error {
+	q.add(failures)
+	if s.result.Apart != "" {
+		return s.runMissing(ctx, q, 1)
+	}
+	err := s.runMissing(ctx, q, s.concurrency())
+	if !errors.Is(err, errCrowded) {
+		return err
+	}
+	for i, r := range q.runs {
+		suspect := r != nil && (r.Stops != nil || r.Unfinished) // another run may have caused that
+		if suspect || q.runs[0] == nil {
+			q.runs[i] = nil
+		}
+	}
+	if !q.until.IsZero() { // start over with a full budget
+		q.until = time.Now().Add(s.Settings.Budget)
+	}
+	return s.runMissing(ctx, q, 1)
+}
+
+// runMissing performs the runs that q lacks, at most concurrency at a time. When the time is over, it starts only the
+// control run. When the verdict is settled, it starts only the runs that stand beside it.
+func (s *session) runMissing(ctx context.Context, q *schedule, concurrency int) error {
+	failures, runs := q.failures, q.runs
 	s.concurrent = concurrency > 1
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	semaphore := make(chan struct{}, concurrency)
 	var all sync.WaitGroup
 	var mu sync.Mutex // guards the handling of a finished run
-	for i, f := range failures {
+	for _, i := range q.order(concurrency) {
+		f := failures[i]
 		if runs[i] != nil {
 			continue
 		}
@@ -104,9 +183,9 @@ func (s *session) runMissing(ctx context.Context, failures []plan.Failure, runs 
 			break
 		}
 		mu.Lock()
-		owed := i == 0 || s.Settings.BudgetIsLeast && isOwed(failures[:i+1], runs)
+		needless := !f.IsBeside(&s.Settings) && q.isSettled(s.result.Learned.Yields)
 		mu.Unlock()
-		if !owed && time.Now().After(until) {
+		if needless || i > 0 && q.isLate() {
 			<-semaphore
 			continue
 		}
@@ -152,27 +231,22 @@ func checkAble(runs []*verdict.Run) error {
 	return fmt.Errorf("%w: %d runs in a row ended before their failure. In run %d: %s", errUnable, maxUnable, last.N, last.Problem)
 }
 
-// isOwed reports whether the last of the failures is the first of its kind, or the second after one that did not happen.
-func isOwed(failures []plan.Failure, runs []*verdict.Run) bool {
-	last, missed := len(failures)-1, 0
-	for i, f := range failures[:last] {
-		if f.Case() != failures[last].Case() {
-			continue
-		}
-		if missed++; runs[i] == nil || runs[i].Outcome != verdict.Missed {
-			return false
-		}
-	}
-	return missed < 2
-}
-
 // runIfPossible performs run number n of the program under test with the failure f injected. If f needs a second
 // instance of the program and an earlier run has shown that there can be only one, it returns an Untried run instead.
+// A failure at the first step of its kind gets a second attempt if it does not happen, because no other run replaces it.
 func (s *session) runIfPossible(ctx context.Context, n int, f plan.Failure) verdict.Run {
 	if k, err := plan.KindOf(f.Act); err == nil && k.Second && s.single.Load() {
 		return verdict.Run{N: n, Failure: f, What: f.String(), Outcome: verdict.Untried, Problem: errSingle.Error()}
 	}
-	r := s.runOne(ctx, s.Store.RunFolder(s.result.Try, n), n, f)
+	dir := s.Store.RunFolder(s.result.Try, n)
+	r := s.runOne(ctx, dir, n, f)
+	if r.Outcome == verdict.Missed && s.result.Learned.IsFirst(f.Step) {
+		if err := os.RemoveAll(dir); err != nil {
+			r.Problem += "; " + err.Error()
+			return r
+		}
+		r = s.runOne(ctx, dir, n, f)
+	}
 	if r.Single {
 		s.single.Store(true)
 	}
@@ -189,16 +263,15 @@ func countEnded(runs []*verdict.Run) (n int) {
 	return n
 }
 
-// listed returns the runs up to the last non-nil one. A nil entry before it, for which there was no time left, becomes
-// an Untried run.
-func listed(failures []plan.Failure, runs []*verdict.Run) (all []verdict.Run) {
+// listed returns the runs up to the last non-nil one. A nil entry before it becomes an Untried run with the problem why.
+func (q *schedule) listed(why string) (all []verdict.Run) {
+	failures, runs := q.failures, q.runs
 	for len(runs) > 0 && runs[len(runs)-1] == nil {
 		runs = runs[:len(runs)-1]
 	}
 	for i, r := range runs {
 		if r == nil {
-			r = &verdict.Run{N: i + 1, Failure: failures[i], What: failures[i].String(), Outcome: verdict.Untried,
-				Problem: "there was no time left for it"}
+			r = &verdict.Run{N: i + 1, Failure: failures[i], What: failures[i].String(), Outcome: verdict.Untried, Problem: why}
 		}
 		all = append(all, *r)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
@@ -55,14 +56,14 @@ func TestAProgramThatWorksOnce(t *testing.T) {
 	}
 }
 
-// A budget that is used up ends the first round only if the user has set it.
+// A budget that is used up ends the default plan only if the user has set it.
 func TestTheDefaultBudgetTriesEachKind(t *testing.T) {
 	t.Parallel()
 	commit := func(act plan.Act, nth int) plan.Failure {
 		return plan.Failure{Act: act, Step: story.Step{API: "OffsetCommit", Topic: "orders", Nth: nth}}
 	}
 	failures := []plan.Failure{
-		{Act: plan.Nothing}, commit(plan.KillBefore, 1), commit("lose-answer", 1), commit(plan.KillBefore, 2), commit(plan.KillApplied, 1),
+		{Act: plan.Nothing}, commit(plan.KillBefore, 1), commit("lose-answer", 1), commit(plan.KillApplied, 1),
 	}
 	for isDefault, want := range map[bool]int{true: 3, false: 0} {
 		o := Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, "after")}
@@ -78,11 +79,33 @@ func TestTheDefaultBudgetTriesEachKind(t *testing.T) {
 	}
 }
 
-func TestAFailureThatDidNotHappenIsOwedOnceMore(t *testing.T) {
-	kills := slices.Repeat([]plan.Failure{{Act: plan.KillBefore}}, 3)
-	missed, kept := &verdict.Run{Outcome: verdict.Missed}, &verdict.Run{Outcome: verdict.Kept}
-	if !isOwed(kills[:2], []*verdict.Run{missed}) || isOwed(kills[:2], []*verdict.Run{kept}) || isOwed(kills, []*verdict.Run{missed, missed}) {
-		t.Error("want a second run of a kind only after one that did not happen, and no third")
+func TestATryEndsEarlyOnlyIfNoOutputHasAGuarantee(t *testing.T) {
+	key := []string{"order-1"}
+	outputs := []judge.Yield{{Effect: "a", Counts: map[string]int{key[0]: 1}}, {Effect: "b", Counts: map[string]int{key[0]: 1}}}
+	q := &schedule{endsEarly: true, runs: []*verdict.Run{{N: 1, Failure: plan.Failure{Act: plan.Nothing}, Outcome: verdict.Kept}}}
+	harms := []judge.Wrong{{Effect: "a", Lost: key}, {Effect: "b", Doubled: key}, {Effect: "a", Doubled: key}, {Effect: "b", Lost: key}}
+	for _, w := range harms {
+		if q.isSettled(outputs) {
+			t.Errorf("the try ends before %s", w.String())
+		}
+		q.runs = append(q.runs, &verdict.Run{N: len(q.runs) + 1, Outcome: verdict.Broken, Effects: []judge.Wrong{w}})
+	}
+	if !q.isSettled(outputs) {
+		t.Error("the try goes on")
+	}
+	if q.runs[4].Beside = true; q.isSettled(outputs) {
+		t.Error("a run beside the verdict ends the try")
+	}
+}
+
+func TestOnlyRunsMakesTheRestRequired(t *testing.T) {
+	for runs, want := range map[int]int{0: 1, 2: 3} {
+		s := &session{result: new(verdict.Result)}
+		s.Settings.Runs = runs
+		q := &schedule{failures: []plan.Failure{{Act: plan.Nothing}}, runs: []*verdict.Run{{N: 1}}, until: time.Unix(1, 0)}
+		if err := s.runRest(t.Context(), q, slices.Repeat([]plan.Failure{{Act: plan.KillBefore}}, 5)); err != nil || len(q.runs) != want {
+			t.Errorf("--runs %d without time: %d runs are required, want %d (%v)", runs, len(q.runs), want, err)
+		}
 	}
 }
 

@@ -40,7 +40,8 @@ type Progress struct {
 	Learned *plan.Learned
 	Total   int          // runs with a failure, if the budget lasts
 	Done    int          // of those
-	Run     *verdict.Run // the run that has just ended; nil at the start
+	Run     *verdict.Run // the run that has just ended; nil at the start and at the end
+	Ended   bool         // no more failures will be tried
 
 	BadRecords bool // the run with bad records begins, after the others
 }

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,6 +18,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 	"github.com/oncelog/oncelog/cmd/oncelog/try"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/report"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
@@ -125,15 +125,15 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.BoolVar(&f.OwnFolder, "own-folder", false, "start each run in an empty folder of its own")
 	flags.DurationVar(&f.Quiet, "quiet", time.Second, "a run is over when the program only polls for this long")
 	flags.DurationVar(&f.Timeout, "timeout", time.Minute, "give up a run after this long; slow programs get longer by default")
-	flags.DurationVar(&f.Budget, "budget", 2*time.Minute,
-		"begin no more runs after this long; 5m with --uses, and by default not before each kind of failure was tried")
+	flags.DurationVar(&f.Budget, "budget", plan.DefaultBudget,
+		"begin no more runs after this long; above 2m, go on after the default plan, which has no limit without this flag")
 	flags.StringVar(&f.DeadLetterTopic, "dead-letter-topic", "",
 		"give the program's share group this dead-letter `TOPIC`, with copies of the records; or name the one that the program writes and reads")
 	flags.BoolVar(&f.BadRecords, "bad-records", false,
 		"also say what the program does with records that it cannot read: two of the input are broken in one more run")
 	flags.BoolVar(&f.TransactionalInput, "transactional-input", false,
 		"the input topics are written in transactions: count the runs with such input in the verdict and the exit code")
-	flags.IntVar(&f.Runs, "runs", 0, "how many failures to try (default: up to 46, or more for a program with many kinds of steps)")
+	flags.IntVar(&f.Runs, "runs", 0, "how many failures to try (default: each kind at the writes and the commit of a record)")
 	flags.Uint64Var(&f.Seed, "seed", 1, "choose other failures; the same seed chooses the same ones")
 	flags.StringVar(&f.expect, "expect", "", "fail unless the program is at-most-once, at-least-once or effectively-once")
 	flags.StringVar(&f.junit, "junit", "", "write the result as JUnit XML to this file")
@@ -236,8 +236,8 @@ func runTry(ctx context.Context, a *cli.App, f *tryFlags) error {
 		return err
 	}
 	o.Advise = func(advice string) { fmt.Fprintf(a.Err, "\noncelog: %s\n", advice) }
+	o.Progress = newProgress(a).print
 	if a.Format != "json" {
-		o.Progress = tryProgress(a)
 		fmt.Fprint(a.Out, "Learning what the program does ... ")
 	}
 	r, err := try.Do(ctx, o)
@@ -292,41 +292,4 @@ func printTry(a *cli.App, r *verdict.Result, f *tryFlags) error {
 		}
 	}
 	return nil
-}
-
-// tryProgress returns a callback that prints how many failures oncelog try has tested. On a terminal, it updates a
-// progress bar; elsewhere, it prints only the final count.
-func tryProgress(a *cli.App) func(try.Progress) {
-	const wide = 24
-	began := time.Now()
-	t, live := a.Out.(*cli.Terminal)
-	return func(p try.Progress) {
-		if p.BadRecords {
-			fmt.Fprintln(a.Out, "Trying records that cannot be read")
-			return
-		}
-		if p.Run == nil {
-			l := p.Learned
-			records := fmt.Sprintf("%d records in, %d out", l.In, l.Out)
-			if l.In == 0 {
-				records = fmt.Sprintf("%d records out", l.Out)
-			}
-			fmt.Fprintf(a.Out, "%s, %d kinds of requests (%.1f s)\n", records, len(l.Kinds), l.Seconds)
-			for _, remark := range l.Remarks {
-				fmt.Fprintf(a.Out, "  %s\n", remark)
-			}
-		}
-		done := wide * p.Done / max(p.Total, 1)
-		line := fmt.Sprintf("Trying %d failures %s%s %d/%d  %v", p.Total, strings.Repeat("█", done), strings.Repeat("░", wide-done), p.Done,
-			p.Total, time.Since(began).Round(time.Second))
-		switch {
-		case live && !t.Plain:
-			fmt.Fprintf(t.Screen, "\r%s", line) // t would escape the carriage return
-			if p.Done == p.Total {
-				fmt.Fprintln(t.Screen)
-			}
-		case p.Done == p.Total:
-			fmt.Fprintln(a.Out, line)
-		}
-	}
 }

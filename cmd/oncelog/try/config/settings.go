@@ -81,7 +81,7 @@ type Settings struct {
 	Runs    int           `json:"runs,omitempty"`
 	// TimeoutIsLeast lets runs take longer than Timeout if the first one was slow, or the machine is busy.
 	TimeoutIsLeast bool `json:"timeout_is_least,omitempty"`
-	// BudgetIsLeast lets each kind of failure be tried once, even if Budget is used up.
+	// BudgetIsLeast means that Budget is the default, which limits only the runs after the default plan.
 	BudgetIsLeast bool   `json:"budget_is_least,omitempty"`
 	Seed          uint64 `json:"seed"`
 	BadRecords    bool   `json:"bad_records,omitempty"` // adds a run with unreadable records

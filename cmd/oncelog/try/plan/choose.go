@@ -1,5 +1,5 @@
 // Package plan chooses the failures of oncelog try. kinds.go has a row for each, and choose.go, servicesteps.go and targets.go pick
-// those that fit what the baseline run has shown (learned.go). It starts nothing.
+// those that fit what the baseline run has shown (learned.go). points.go and writes.go narrow them to the default plan. It starts nothing.
 //
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package plan
@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
@@ -20,25 +21,46 @@ var DecisiveAPIs = []string{
 	"TxnOffsetCommit", "AddPartitionsToTxn", "AddOffsetsToTxn", "InitProducerID", "JoinGroup", story.APICall, story.APIPost,
 }
 
-const (
-	// defaultMaxFailures is the number of failures to try, unless --runs is set or more are essential.
-	defaultMaxFailures = 46
-	// minOthers is the minimum number of failures to try in addition to the essential ones.
-	minOthers = 20
-)
+// DefaultBudget is the default of --budget. A larger one asks for more than the default plan.
+const DefaultBudget = 2 * time.Minute
 
 // A candidate is a failure that may be tried. Lower ranks are tried first.
 type candidate struct {
 	Failure
 	rank      float64
-	essential bool // it is at a service step of the first record, so the default limit does not drop it
+	byDefault bool // it is part of the default plan
 }
 
-// Choose returns the failures to inject into the program under test, one per run and the most informative first, after
-// an initial entry with no failure. Each Case comes once before any is repeated. The same seed gives the same list.
-// Similar requests are sampled: the first, the
-// last and some in between.
+// Choose returns the failures to inject into the program under test, one per run, after an initial entry with no failure.
+// They are the default plan, which a small --runs shortens, and a large --runs or --budget continues. The same seed gives
+// the same list.
 func Choose(l *Learned, s *config.Settings) []Failure {
+	all, rest := ranked(l, s)
+	if s.Runs > 0 || !s.BudgetIsLeast && s.Budget > DefaultBudget {
+		all = append(all, rest...)
+	}
+	chosen, counted := []Failure{{Act: Nothing}}, 0
+	for _, f := range all {
+		if s.Runs > 0 && counted == s.Runs {
+			break
+		}
+		chosen = append(chosen, f)
+		if !f.IsBeside(s) {
+			counted++
+		}
+	}
+	return chosen
+}
+
+// Planned returns the default plan: the failures that a final verdict requires.
+func Planned(l *Learned, s *config.Settings) []Failure {
+	planned, _ := ranked(l, s)
+	return planned
+}
+
+// ranked returns the default plan and all other failures that fit the program, both with the most informative first.
+// Similar requests are sampled: the first, the last and some in between.
+func ranked(l *Learned, s *config.Settings) (planned, rest []Failure) {
 	random := rand.New(rand.NewPCG(s.Seed, 19))
 	all := atSteps(l, s, random)
 	for i := range all {
@@ -51,48 +73,55 @@ func Choose(l *Learned, s *config.Settings) []Failure {
 	}
 	all = limitTargets(all, l)
 	for i := range all {
-		if all[i].Kind().Transactional {
-			all[i].essential = false
-			if s.TransactionalInput { // they come first, so that --runs does not drop them
-				all[i].rank -= 100
-			}
+		if all[i].Kind().Transactional && s.TransactionalInput { // they come first, so that --runs does not drop them
+			all[i].rank -= 100
 		}
 	}
 	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(a.rank, b.rank) })
-	essential := len(slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return !c.essential }))
-	others := max(defaultMaxFailures-essential, minOthers)
-	chosen := []Failure{{Act: Nothing}}
-	first, repeats := inRounds(all)
-	left := s.Runs
-	for i, c := range append(first, repeats...) {
-		if c.IsBeside(s) { // it does not count toward a limit
-			if s.Runs == 0 || left > 0 {
-				chosen = append(chosen, c.Failure)
-			}
-			continue
+	acts, cases := map[Act]bool{}, map[Case]bool{}
+	for _, c := range all {
+		_, hasPoints := defaultPoints[c.Act]
+		switch {
+		case c.byDefault, !hasPoints && !acts[c.Act]:
+			planned = append(planned, c.Failure)
+		case !c.Kind().once || !cases[c.Case()]:
+			rest = append(rest, c.Failure)
 		}
-		if !c.essential {
-			others--
-		}
-		if left--; left >= 0 || s.Runs == 0 && (c.essential || others >= 0 || i < len(first)) {
-			chosen = append(chosen, c.Failure)
-		}
+		acts[c.Act], cases[c.Case()] = true, true
 	}
-	return chosen
+	if later := laterKills(planned, rest); len(later) > 0 {
+		at := later[random.IntN(len(later))]
+		planned = append(planned, rest[at])
+		rest = slices.Delete(rest, at, at+1)
+	}
+	return inRounds(planned), inRounds(rest)
 }
 
-// inRounds returns the first candidate of each Case, and the others, both in their order.
-func inRounds(all []candidate) (first, repeats []candidate) {
-	seen := map[Case]bool{}
-	for _, c := range all {
-		switch {
-		case !seen[c.Case()]:
-			first, seen[c.Case()] = append(first, c), true
-		case !c.Kind().once:
-			repeats = append(repeats, c)
+// laterKills returns the indexes of the failures in rest that repeat a planned kill after a write at a later record.
+// The default plan has one of them, because by then the program has committed offsets and built up state.
+func laterKills(planned, rest []Failure) (indexes []int) {
+	for i, f := range rest {
+		repeats := func(p Failure) bool { return p.Act == f.Act && p.Step.Kind() == f.Step.Kind() }
+		atWrite := f.Step.API == "Produce" || f.Step.Service != ""
+		if f.Act == KillApplied && atWrite && slices.ContainsFunc(planned, repeats) {
+			indexes = append(indexes, i)
 		}
 	}
-	return first, repeats
+	return indexes
+}
+
+// inRounds returns the first failure of each kind at each service, followed by the others, both in their order.
+func inRounds(all []Failure) []Failure {
+	var first, repeats []Failure
+	seen := map[Case]bool{}
+	for _, f := range all {
+		if c := (Case{Act: f.Act, Service: f.Step.Service}); !seen[c] {
+			first, seen[c] = append(first, f), true
+		} else {
+			repeats = append(repeats, f)
+		}
+	}
+	return append(first, repeats...)
 }
 
 // atSteps returns the ranked candidate failures to inject at l.Steps, the requests that the program sent without
@@ -114,19 +143,12 @@ func atSteps(l *Learned, s *config.Settings, random *rand.Rand) (all []candidate
 			}
 			for _, k := range kindsAt(api) {
 				if k.isTriedAt(&step, l, s) {
-					all = append(all, k.candidates(last[step.Kind()], random)...)
+					all = append(all, k.candidates(last[step.Kind()], l.pointsOf(step), random)...)
 				}
 			}
 		}
 	}
 	return all
-}
-
-// Planned returns the failures that oncelog try would inject without --runs, or with it if those are more.
-func Planned(l *Learned, s *config.Settings) []Failure {
-	unlimited := *s
-	unlimited.Runs = 0
-	return slices.MaxFunc([][]Failure{Choose(l, s), Choose(l, &unlimited)}, func(a, b []Failure) int { return len(a) - len(b) })[1:]
 }
 
 // kindsAt returns the kinds of failure that are tried at requests of api, in order of priority.
@@ -141,8 +163,8 @@ func kindsAt(api string) (all []*Kind) {
 }
 
 // candidates returns ranked failures of kind k to inject at a sample of the requests that are similar to last, which is
-// the final one of them in the run without failures.
-func (k *Kind) candidates(last story.Step, random *rand.Rand) (all []candidate) {
+// the final one of them in the run without failures. The first of them is at the points first.
+func (k *Kind) candidates(last story.Step, first points, random *rand.Rand) (all []candidate) {
 	if story.IsFetch(last.API) {
 		last.Nth = 1 // the number of responses that carry the records varies
 	}
@@ -153,13 +175,14 @@ func (k *Kind) candidates(last story.Step, random *rand.Rand) (all []candidate) 
 		f := Failure{Act: k.act, Step: last}
 		f.Step.Nth = nth
 		rank := float64(k.priorities[last.API]) + 4*float64(round) + random.Float64()
+		byDefault := round == 0 && defaultPoints[k.act]&first != 0
 		if f.Act != KillAnswered {
-			all = append(all, candidate{Failure: f, rank: rank})
+			all = append(all, candidate{Failure: f, rank: rank, byDefault: byDefault})
 			continue
 		}
 		for i, after := range delays(last.API, random) {
 			f.After = after
-			all = append(all, candidate{Failure: f, rank: rank + 2*float64(i)})
+			all = append(all, candidate{Failure: f, rank: rank + 2*float64(i), byDefault: byDefault})
 		}
 	}
 	return all

@@ -3,7 +3,9 @@ package plan
 import (
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
@@ -29,7 +31,7 @@ func TestChoose(t *testing.T) {
 	if first[1].Act != "kill-overtaken" { // it finds the most bugs
 		t.Errorf("the first failure is %s", first[1])
 	}
-	if len(first) != defaultMaxFailures+3 || first[0].Act != Nothing { // with the control run, and two beside the verdict
+	if len(first) > 30 || first[0].Act != Nothing { // with the control run, and those beside the verdict
 		t.Errorf("%d failures, the first is %s", len(first), first[0])
 	}
 	if reflect.DeepEqual(first, Choose(l, &config.Settings{Inputs: s.Inputs, Seed: 2})) {
@@ -70,7 +72,7 @@ func TestEveryStepOfTheFirstRecordFails(t *testing.T) {
 	l := &Learned{ServiceSteps: ServiceSteps(lines, []string{"DB"}, []string{"DB"})}
 	chosen := Choose(l, &config.Settings{Inputs: []string{"orders"}})
 	for _, line := range lines[:encryptedSteps] {
-		for _, act := range []Act{KillBefore, KillApplied, "lose-request", "lose-answer"} {
+		for _, act := range []Act{KillApplied, "lose-request", "lose-answer"} {
 			if f := (Failure{Act: act, Step: line.Steps[0]}); !slices.Contains(chosen, f) {
 				t.Errorf("this is not tried: %s", f)
 			}
@@ -78,33 +80,78 @@ func TestEveryStepOfTheFirstRecordFails(t *testing.T) {
 	}
 }
 
-func TestEachKindComesOnceBeforeAnyIsRepeated(t *testing.T) {
-	l := &Learned{Stays: true}
-	for nth := 1; nth <= 8; nth++ {
-		l.Steps = append(l.Steps, story.Step{API: "OffsetCommit", Topic: "orders", Nth: nth}, story.Step{API: "Produce", Topic: "out", Nth: nth})
-		for _, word := range []string{"SELECT", "INSERT", "UPDATE", "COMMIT"} {
-			for _, service := range []string{"DB", "CACHE"} {
-				l.ServiceSteps = append(l.ServiceSteps, ServiceStep{Step: story.Step{API: story.APIRequest, Service: service, Word: word, Nth: nth}})
+// consumerOf returns a consumer that sends the requests of work, in the form of requestsOf, for each of eight records.
+func consumerOf(work string) *Learned {
+	script := ": : BEGIN SAVEPOINT SHOW RELEASE ROLLBACK"
+	for _, record := range "abcdefgh" {
+		script += " " + strings.ReplaceAll(work, ":a", ":"+string(record))
+	}
+	l := &Learned{Stays: true, ServiceSteps: ServiceSteps(requestsOf(script), []string{"DB"}, nil)}
+	for _, api := range []string{"JoinGroup", "Fetch", "OffsetCommit"} {
+		l.Steps = append(l.Steps, story.Step{API: api, Topic: "orders", Nth: 1})
+	}
+	return l
+}
+
+func TestATransactionHasTwoSteps(t *testing.T) {
+	for _, work := range []string{
+		"BEGIN SELECT:a INSERT:a COMMIT", "BEGIN SELECT:a INSERT:a UPDATE:a DELETE:a COMMIT", "SELECT INSERT UPDATE DELETE COMMIT",
+	} {
+		chosen := Choose(consumerOf(work), &config.Settings{Inputs: []string{"orders"}, Effects: []string{"psql"}})
+		if len(chosen) > 30 {
+			t.Errorf("%s takes %d runs: %v", work, len(chosen), chosen)
+		}
+		var got []string
+		for _, f := range chosen {
+			got = append(got, string(f.Act)+" "+f.Step.Word)
+			if slices.Contains([]string{"BEGIN", "UPDATE", "DELETE", "SAVEPOINT"}, f.Step.Word) {
+				t.Errorf("%s: %s", work, f)
+			}
+		}
+		for _, want := range []string{"zombie INSERT", "down INSERT", "kill-applied COMMIT", "lose-answer COMMIT", "lose-request COMMIT"} {
+			if !slices.Contains(got, want) {
+				t.Errorf("%s: the plan lacks %s", work, want)
 			}
 		}
 	}
-	chosen := Choose(l, &config.Settings{Inputs: []string{"orders"}})
+}
+
+func TestEachKindComesOnceBeforeAnyIsRepeated(t *testing.T) {
 	seen := map[Case]bool{}
-	for i, f := range chosen {
-		if !seen[f.Case()] && i > len(seen) {
+	for i, f := range Planned(consumerOf("INSERT:a UPDATE:a DELETE:a"), &config.Settings{Inputs: []string{"orders"}}) {
+		c := Case{Act: f.Act, Service: f.Step.Service}
+		if !seen[c] && i > len(seen) {
 			t.Errorf("%s comes as number %d, after a repeat", f, i)
 		}
-		seen[f.Case()] = true
+		seen[c] = true
 	}
-	for _, f := range Choose(l, &config.Settings{Inputs: []string{"orders"}, Runs: 10_000}) {
-		if !seen[f.Case()] {
-			t.Errorf("the default plan has nothing like: %s", f)
+	for _, k := range kindsAt(story.APIRequest) {
+		if !seen[Case{Act: k.act, Service: "DB"}] {
+			t.Errorf("the default plan has no %s at the database", k.act)
 		}
 	}
-	for word, want := range map[string]bool{"SELECT": false, "INSERT": true, "UPDATE": true, "COMMIT": true} {
-		f := Failure{Act: "kill-overtaken", Step: story.Step{API: story.APIRequest, Service: "DB", Word: word, Nth: 1}}
-		if slices.Contains(chosen, f) != want {
-			t.Errorf("%s is tried: %t", f, !want)
+	for act := range defaultPoints {
+		if _, err := KindOf(act); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestALargerLimitContinuesTheDefaultPlan(t *testing.T) {
+	l := consumerOf("BEGIN INSERT:a UPDATE:a COMMIT")
+	for _, c := range []struct {
+		config.Settings
+		more bool
+	}{
+		{config.Settings{Budget: 5 * time.Minute, BudgetIsLeast: true}, false},
+		{config.Settings{Budget: time.Minute}, false},
+		{config.Settings{Budget: 5 * time.Minute}, true},
+		{config.Settings{Runs: 40}, true},
+	} {
+		c.Inputs = []string{"orders"}
+		planned, chosen := Planned(l, &c.Settings), Choose(l, &c.Settings)[1:]
+		if !slices.Equal(chosen[:len(planned)], planned) || (len(chosen) > len(planned)) != c.more {
+			t.Errorf("--runs %d --budget %v: %d failures, and %d by default", c.Runs, c.Budget, len(chosen), len(planned))
 		}
 	}
 }

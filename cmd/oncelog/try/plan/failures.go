@@ -84,8 +84,8 @@ type Kind struct {
 	// performs of package try, the rule is the whole failure. Otherwise it stays in force until that function has done its
 	// part, and usually holds the request meanwhile. It is empty if the failure comes after the response.
 	rule string
-	// priorities maps each API at which the failure is tried to its priority there. 0 is among the first; above 10, the
-	// failure may never be tried, because the number of runs is limited. Two rows may have the same priority.
+	// priorities maps each API at which the failure is tried to its priority there. 0 is among the first.
+	// defaultPoints selects the steps of the default plan. Two rows may have the same priority.
 	priorities map[string]int
 	// slow failures wait for client timers, so each is tried only once per kind of request.
 	slow bool

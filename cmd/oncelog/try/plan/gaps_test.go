@@ -86,7 +86,7 @@ func TestEachEndpointGetsEachKindOfFailure(t *testing.T) {
 	for i := range MaxTargets + 1 {
 		l.Steps = append(l.Steps, story.Step{API: story.APICall, Service: "API", Word: "POST", Target: fmt.Sprint("/", i), Nth: 1})
 	}
-	chosen := Choose(l, &config.Settings{Inputs: []string{"orders"}})
+	chosen := Choose(l, &config.Settings{Inputs: []string{"orders"}, Runs: 1000})
 	for i, step := range l.Steps[1:] {
 		for _, k := range kindsAt(story.APICall) {
 			if f := (Failure{Act: k.act, Step: step}); !k.Transactional && slices.Contains(chosen, f) != (i < MaxTargets) {

@@ -22,6 +22,9 @@ type ServiceStep struct {
 	story.Step
 	Round int  `json:"round"`          // 0 for the work on the first record, 1 for the second
 	Main  bool `json:"main,omitempty"` // it is the service's first write that belongs to a record
+
+	Begins bool `json:"begins,omitempty"` // it is the first change of a transaction, or a write outside one
+	Ends   bool `json:"ends,omitempty"`   // it makes such a write durable
 }
 
 // ServiceSteps selects from story, the recorded traffic of a run, the requests to the given non-Kafka services at which
@@ -31,6 +34,8 @@ func ServiceSteps(lines []story.Line, services, encrypted []string) (all []Servi
 	for _, service := range services {
 		requests := slices.DeleteFunc(slices.Clone(lines), func(l story.Line) bool { return !isStepAt(&l, service) })
 		setup, main := setupSteps(requests), firstRecordWrite(requests)
+		isSetup := func(l story.Line) bool { return l.Steps[0].Nth <= setup[l.Steps[0].Kind()] }
+		begins, ends := distinctWrites(slices.DeleteFunc(requests, isSetup))
 		keyed := slices.ContainsFunc(lines, func(l story.Line) bool { return l.Service == service && l.Record != "" })
 		var records []string
 		produced := 0
@@ -50,8 +55,8 @@ func ServiceSteps(lines []story.Line, services, encrypted []string) (all []Servi
 			round := max(len(records)-1, produced-1, (nth-1)/stepsPerRound)
 			switch {
 			case nth < 1: // the driver is still connecting
-			case nth == 1, step == main, nth <= encryptedSteps && slices.Contains(encrypted, service):
-				all = append(all, ServiceStep{Step: step, Main: step == main})
+			case nth == 1, step == main, begins[step], ends[step], nth <= encryptedSteps && slices.Contains(encrypted, service):
+				all = append(all, ServiceStep{Step: step, Main: step == main, Begins: begins[step], Ends: ends[step]})
 			case round < 2, !step.IsNamed() && !keyed && round < unnamedRounds:
 				all = append(all, ServiceStep{Step: step, Round: round})
 			}
@@ -94,17 +99,12 @@ func setupSteps(requests []story.Line) map[story.Step]int {
 // firstRecordWrite returns the first write that belongs to a record in the requests to one service, or the zero Step.
 func firstRecordWrite(requests []story.Line) story.Step {
 	for i, l := range requests {
-		// A driver that prepares a statement sends its word in one step, and the key in the next.
-		followsQuery := i > 0 && requests[i-1].Word == "SELECT" && requests[i-1].Record == ""
-		executesQuery := l.Word == "" && followsQuery && slices.ContainsFunc(requests[i:], writesTable)
-		if belongsToRecord(l) && !l.Steps[0].OnlyReads() && !executesQuery {
+		if isWrite(requests, i) {
 			return l.Steps[0]
 		}
 	}
 	return story.Step{}
 }
-
-func writesTable(l story.Line) bool { return l.Target != "" }
 
 // IsFirst reports whether step is the first of its kind in the program's work. A driver may have sent others when it connected.
 func (l *Learned) IsFirst(step story.Step) bool {
@@ -119,7 +119,9 @@ func (k *Kind) atServices(l *Learned, s *config.Settings, random *rand.Rand) (al
 	for _, step := range l.ServiceSteps {
 		isFirstWrite := l.IsFirst(step.Step) && step.IsNamed() && !step.OnlyReads()
 		isMain := step.Step == l.mainStep(step.Service) || isFirstWrite && (k.everyWrite || k.Survived && !k.Long && step.Target != "")
-		if (k.slow || k.everyWrite) && !isMain || !k.isTriedAt(&step.Step, l, s) {
+		byDefault := defaultPoints[k.act]&l.servicePoints(step) != 0
+		anywhere := !k.slow && !k.everyWrite
+		if fits := anywhere || isMain || byDefault; !fits || !k.isTriedAt(&step.Step, l, s) {
 			continue
 		}
 		rank := float64(k.priorities[story.APIRequest]) + 7*float64(step.Round) + random.Float64()
@@ -133,7 +135,7 @@ func (k *Kind) atServices(l *Learned, s *config.Settings, random *rand.Rand) (al
 		if step.OnlyReads() {
 			rank += 4
 		}
-		all = append(all, candidate{Failure: Failure{Act: k.act, Step: step.Step}, rank: rank, essential: step.Round == 0})
+		all = append(all, candidate{Failure: Failure{Act: k.act, Step: step.Step}, rank: rank, byDefault: byDefault})
 	}
 	return all
 }

@@ -35,6 +35,9 @@ func TestFailuresHitTheWorkOnARecord(t *testing.T) {
 		"SET SELECT:a INSERT:a":               2,
 		"SELECT :a INSERT :a":                 2, // prepared statements
 		"SELECT :a":                           1,
+		"HGET:a HSET:a":                       1,
+		"SISMEMBER:a SADD:a":                  1,
+		"FIND:a INSERT:a":                     1,
 		"GET:a SET:a":                         1,
 		"INCR SET:a":                          0,
 	} {
@@ -49,6 +52,30 @@ func TestFailuresHitTheWorkOnARecord(t *testing.T) {
 				if tried != (i >= start) {
 					t.Errorf("%q, %q: %s is a step: %t", setup, work, line.Steps[0], tried)
 				}
+			}
+		}
+	}
+}
+
+// In each script, ( marks the beginning of a write, and ) its end.
+func TestWhereWritesBeginAndEnd(t *testing.T) {
+	for _, script := range []string{
+		"BEGIN (INSERT:a UPDATE:a COMMIT) BEGIN INSERT:b UPDATE:b COMMIT",
+		"BEGIN (INSERT:a COMMIT) BEGIN (INSERT:a COMMIT) BEGIN INSERT:b COMMIT",
+		"(INSERT COMMIT) INSERT COMMIT (INSERT DELETE COMMIT)", // a later record has another statement
+		"(INSERT:a) BEGIN (UPDATE:a COMMIT) INSERT:b",
+		"(INSERT:a) (UPDATE:a) INSERT:b UPDATE:b :c :c", // the driver prepares frequent statements
+		"SELECT :a (INSERT :a) :b :b",
+		"(INSERT) :) : :", // prepared, with a binary key
+		"BEGIN SELECT:a COMMIT) BEGIN SELECT:b COMMIT",
+		"WATCH:a GET:a (MULTI SET:a EXEC)",
+		"GET (SET) (INCR) GET SET INCR",
+	} {
+		lines := requestsOf(strings.NewReplacer("(", "", ")", "").Replace(script))
+		begins, ends := distinctWrites(lines)
+		for i, field := range strings.Fields(script) {
+			if step := lines[i].Steps[0]; begins[step] != strings.HasPrefix(field, "(") || ends[step] != strings.HasSuffix(field, ")") {
+				t.Errorf("%s: %s begins a write: %t, and ends one: %t", script, step, begins[step], ends[step])
 			}
 		}
 	}

@@ -24,8 +24,12 @@ type Step struct {
 
 // OnlyReads reports whether the step's command, such as SELECT or BEGIN, is unlikely to change a result.
 func (s Step) OnlyReads() bool {
-	reads := []string{"BEGIN", "START", "SELECT", "GET", "HEAD", "OPTIONS", "EXISTS", "SHOW", "PING", "CREATE", "ROLLBACK"}
-	return slices.Contains(reads, s.Word)
+	return s.IsQuery() || slices.Contains([]string{"BEGIN", "START", "OPTIONS", "SHOW", "PING", "CREATE", "ROLLBACK", "WATCH"}, s.Word)
+}
+
+// IsQuery reports whether the step's command looks data up.
+func (s Step) IsQuery() bool {
+	return slices.Contains([]string{"SELECT", "GET", "HEAD", "EXISTS", "HGET", "SISMEMBER", "FIND"}, s.Word)
 }
 
 // String describes the request, as in "the 2nd Produce to receipts".

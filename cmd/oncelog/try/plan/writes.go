@@ -1,0 +1,90 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+)
+
+// distinctWrites returns the steps that begin and those that end a write, in the requests of the work at one service.
+// It covers the writes of the first record, and each later one with a new command or table.
+func distinctWrites(requests []story.Line) (begins, ends map[story.Step]bool) {
+	begins, ends = map[story.Step]bool{}, map[story.Step]bool{}
+	seen, second := map[story.Step]int{}, secondRecord(requests)
+	isSQL := slices.ContainsFunc(requests, func(l story.Line) bool { return writesTable(l) || l.Word == "SELECT" })
+	writes := func(i int) bool { return isWrite(requests, i) || requests[i].Word == "SET" && !isSQL }
+	for i := 0; i < len(requests); i++ {
+		if !writes(i) {
+			continue
+		}
+		end, isNew := i+endOfWrite(requests[i:]), len(begins) == 0
+		for j := i; j <= end; j++ {
+			l, kind := &requests[j], requests[j].Steps[0].Kind()
+			ofFirstRecord := j < second && l.Record != "" && seen[kind] < stepsPerRound
+			newCommand := l.Word != "" && seen[kind] == 0
+			if writes(j) && (ofFirstRecord || newCommand) {
+				isNew = true
+			}
+			seen[kind]++
+		}
+		if isNew {
+			begins[requests[i].Steps[0]], ends[requests[end].Steps[0]] = true, true
+			if !requests[end].Steps[0].IsNamed() { // It may be a ping, and then the statement was complete by itself.
+				ends[requests[i].Steps[0]] = true
+			}
+		}
+		i = end
+	}
+	// The requests of concurrent transactions interleave, so a COMMIT may seem to follow no write.
+	endsWrite := func(l story.Line) bool { return isCommit(l) && ends[l.Steps[0]] }
+	if at := slices.IndexFunc(requests, isCommit); at >= 0 && !slices.ContainsFunc(requests, endsWrite) {
+		ends[requests[at].Steps[0]] = true
+	}
+	return begins, ends
+}
+
+// secondRecord returns the index of the first request that names a second record, or len(requests).
+func secondRecord(requests []story.Line) int {
+	first := ""
+	for i, l := range requests {
+		if first == "" {
+			first = l.Record
+		}
+		if l.Record != "" && l.Record != first {
+			return i
+		}
+	}
+	return len(requests)
+}
+
+// endOfWrite returns the index of the request that makes the write in requests[0] durable.
+func endOfWrite(requests []story.Line) int {
+	for i := range requests {
+		if isCommit(requests[i]) {
+			return i
+		}
+		if i > 0 && slices.Contains([]string{"BEGIN", "START", "MULTI", "ROLLBACK"}, requests[i].Word) {
+			break
+		}
+	}
+	mayOnlyPrepare := requests[0].Record == "" && len(requests) > 1 && requests[1].Word == ""
+	if mayOnlyPrepare {
+		return 1
+	}
+	return 0
+}
+
+func isCommit(l story.Line) bool {
+	return l.Word == "COMMIT" || l.Word == "EXEC" || l.Word == "COMMITTRANSACTION"
+}
+
+// isWrite reports whether requests[i] is a write that belongs to a record.
+func isWrite(requests []story.Line, i int) bool {
+	l := requests[i]
+	// A driver that prepares a statement sends its word in one step, and the key in the next.
+	followsQuery := i > 0 && requests[i-1].Word == "SELECT" && requests[i-1].Record == ""
+	executesQuery := l.Word == "" && followsQuery && slices.ContainsFunc(requests[i:], writesTable)
+	return belongsToRecord(l) && !l.Steps[0].OnlyReads() && !executesQuery
+}
+
+func writesTable(l story.Line) bool { return l.Target != "" }
