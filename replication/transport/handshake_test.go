@@ -232,6 +232,7 @@ func TestUpgradeFromTheEarlierGreeting(t *testing.T) {
 		if err := two.Close(); err != nil {
 			t.Fatal(err)
 		}
+		synctest.Wait() // until node 1 has seen both connections end, or join could take them for the new ones
 		upgraded := start(t, network, 2, secret)
 		join(t, one, upgraded)
 		if two.dials(t, one) {
