@@ -132,16 +132,15 @@ func (m *healthyRun) startInstance(name string, number int, balancer kgo.Opt) (s
 	p, ctx := healthyPrograms[name], m.t.Context()
 	m.ensure(m.client("kgo"), p.inputs...)
 	options := m.optionsFor("kgo", balancer, kgo.ConsumerGroup(name), kgo.ConsumeTopics(p.inputs...), kgo.AllowAutoTopicCreation(),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.BlockRebalanceOnPoll(), kgo.FetchMaxWait(500*time.Millisecond))
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond))
 	if p.changelog != "" {
 		m.ensure(m.client("kgo"), p.changelog)
 		m.fetchFrom("kgo", p.changelog, 0)
 	}
-	if p.commits == "transaction" {
+	if p.commits == "transaction" { // without BlockRebalanceOnPoll, because End can wait for a revocation
 		session, err := kgo.NewGroupTransactSession(append(options, kgo.TransactionalID(fmt.Sprint(name, number)))...)
 		m.must(err)
 		return m.repeat(func(running context.Context) {
-			defer session.AllowRebalance()
 			if records := session.PollRecords(running, p.batch).Records(); len(records) > 0 {
 				m.check(session.Begin())
 				m.work(session.Client(), p, records)
@@ -152,8 +151,10 @@ func (m *healthyRun) startInstance(name string, number int, balancer kgo.Opt) (s
 			}
 		}, session.Close)
 	}
-	client, err := kgo.NewClient(append(options, kgo.AutoCommitMarks())...)
+	// The timer is checked in each poll, as in Java. That of kgo can wait for a mutex during a join, which stops the virtual time.
+	client, err := kgo.NewClient(append(options, kgo.BlockRebalanceOnPoll(), kgo.AutoCommitMarks(), kgo.AutoCommitInterval(time.Hour))...)
 	m.must(err)
+	committed := time.Now()
 	return m.repeat(func(running context.Context) {
 		defer client.AllowRebalance()
 		records := client.PollRecords(running, p.batch).Records()
@@ -162,8 +163,9 @@ func (m *healthyRun) startInstance(name string, number int, balancer kgo.Opt) (s
 		}
 		m.work(client, p, records)
 		m.note(name, records)
-		if client.MarkCommitRecords(records...); p.commits == "poll" {
+		if client.MarkCommitRecords(records...); p.commits == "poll" || time.Since(committed) >= 5*time.Second {
 			m.check(client.CommitMarkedOffsets(ctx))
+			committed = time.Now()
 		}
 	}, client.Close)
 }
