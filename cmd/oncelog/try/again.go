@@ -23,6 +23,9 @@ var errDiverged = errors.New("the program did not come to this step as it did be
 // attempt: Done is the number of earlier attempts, and Total the maximum. An attempt that cannot be judged is retried.
 // The count restarts if Again switches to another failure.
 func Again(ctx context.Context, o Options, earlier *verdict.Result, n int) (verdict.Run, error) {
+	if earlier.IsDuplicateEvent(n) {
+		return duplicateEventAgain(ctx, o, earlier)
+	}
 	if n < 1 || n > len(earlier.Tried) {
 		return verdict.Run{}, fmt.Errorf("%s has no run %d (it has 1-%d)", earlier.Try, n, len(earlier.Tried))
 	}

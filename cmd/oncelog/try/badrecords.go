@@ -31,24 +31,23 @@ type watched struct {
 	flaw   string // the defect of its value; "" for a good record
 }
 
-// A badRun is the run in which the program receives two unreadable records. All records are in one partition. The last
+// A badRun is the run in which the program receives two unreadable records, or a tombstone. All records are in one partition. The last
 // one is written late, to show whether the program continues.
 type badRun struct {
 	*trial
-	watched []watched
-	last    *kgo.Record // nil once it is written
-	crashes string      // describes the program's repeated exits; "" if there were none
+	tombstone bool
+	watched   []watched
+	last      *kgo.Record // nil once it is written
+	crashes   string      // describes the program's repeated exits; "" if there were none
 }
 
-// tryBadRecords runs the program under test on input with two unreadable records, as run n with its files in dir, and
+// tryBadRecords runs the program under test on input with two unreadable records or a tombstone, as run n with its files in dir, and
 // returns how the program handled them. A run that fails has the outcome BadUnknown; the error is non-nil only if ctx
 // ends.
-func (s *session) tryBadRecords(ctx context.Context, dir string, n int) (*verdict.BadRecords, error) {
-	s.reportProgress(Progress{BadRecords: true})
-	s.concurrent = false
+func (s *session) tryBadRecords(ctx context.Context, dir string, n int, tombstone bool) (*verdict.BadRecords, error) {
 	settings := s.result.Settings
 	settings.InOrder = true
-	b := &badRun{trial: s.laterTrial(dir)}
+	b := &badRun{trial: s.laterTrial(dir), tombstone: tombstone}
 	b.settings = &settings
 	began := time.Now()
 	r, err := b.run(ctx)
@@ -59,19 +58,19 @@ func (s *session) tryBadRecords(ctx context.Context, dir string, n int) (*verdic
 	if err != nil {
 		r = &verdict.BadRecords{Outcome: verdict.BadUnknown, What: "What the program does with bad records is not known: " + err.Error() + "."}
 	}
-	r.Run = n
+	r.Run, r.NullValue = n, tombstone
 	r.Seconds = time.Since(began).Seconds()
 	return r, nil
 }
 
-// BadRecordsAgain reruns the program of an earlier oncelog try on input with unreadable records, and returns how the
-// program handled them.
-func BadRecordsAgain(ctx context.Context, o Options, earlier *verdict.Result) (*verdict.BadRecords, error) {
+// BadRecordsAgain repeats bad, one of the BadRuns of an earlier try.
+func BadRecordsAgain(ctx context.Context, o Options, earlier *verdict.Result, bad *verdict.BadRecords) (*verdict.BadRecords, error) {
 	s, dir, end, err := reopen(ctx, o, earlier)
 	if err != nil {
 		return nil, errors.Join(err, end())
 	}
-	r, err := s.tryBadRecords(ctx, dir, earlier.BadRecords.Run)
+	s.reportProgress(Progress{BadRecords: true})
+	r, err := s.tryBadRecords(ctx, dir, bad.Run, bad.NullValue)
 	return r, errors.Join(err, end())
 }
 
@@ -102,10 +101,13 @@ func (b *badRun) run(ctx context.Context) (*verdict.BadRecords, error) {
 		return nil, err
 	}
 	advise(r, b.bad(), offsetsAtCrashes(b.cluster.traffic.story()))
+	if b.tombstone {
+		r.Advice = tombstoneAdvice(r)
+	}
 	return r, nil
 }
 
-// corruptInput corrupts the values of two input records, moves all records to partition 0, and holds the last one back
+// corruptInput corrupts two input values or removes one, moves all records to partition 0, and holds the last one back
 // in b.last. It returns an error if too few input records can be told apart by the output that they cause.
 func (b *badRun) corruptInput() error {
 	m, err := b.matcher()
@@ -139,14 +141,17 @@ func (b *badRun) corruptInput() error {
 	for i, at := range own {
 		w := watched{name: names[at], offset: int64(at)}
 		r := all[min(at, len(all)-1)]
-		switch i {
-		case n / 3:
+		switch {
+		case i == n/3 && b.tombstone:
+			w.flaw = "its value is null"
+			r.Value = nil
+		case i == n/3:
 			w.flaw = "its value is cut off in the middle"
 			r.Value = r.Value[:len(r.Value)/2]
-		case 2 * n / 3:
+		case i == 2*n/3 && !b.tombstone:
 			w.flaw = "its value begins with a schema ID, which is not UTF-8"
 			r.Value = append([]byte(schemaID), r.Value...)
-		case n:
+		case i == n:
 			r = all[len(all)-1]
 			w.offset = int64(len(all) - 1)
 		}

@@ -62,6 +62,9 @@ func handle(ctx context.Context, c *kgo.Client, order *kgo.Record, err error) er
 	case "end":
 		return err
 	case "hang":
+		if order.Value == nil { // One timeout in a test is enough.
+			return err
+		}
 		<-ctx.Done()
 	case "skip":
 	case "log":
@@ -113,6 +116,9 @@ func TestBadRecords(t *testing.T) {
 			got := r.BadRecords
 			if got.Outcome != want.outcome || strings.Join(got.Keys, " ") != want.keys || !strings.Contains(got.What, want.says) {
 				t.Errorf("%+v, want %+v", got, want)
+			}
+			if got := r.Tombstone; got.Outcome != want.outcome || len(got.Keys) != 1 || got.Run != r.LastRun() {
+				t.Errorf("with a tombstone: %+v, want %s", got, want.outcome)
 			}
 			if r.Effects[0].Lost > 0 || got.Run != len(r.Tried)+1 {
 				t.Errorf("run %d counts as one of the others: %+v", got.Run, r.Effects[0])

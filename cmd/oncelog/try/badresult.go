@@ -34,6 +34,14 @@ func advise(r *verdict.BadRecords, bad []watched, restartedAt []int64) {
 	r.What = fmt.Sprintf("The program ended with an error %s, and went on only because it was started again. %s", when, r.What)
 }
 
+// tombstoneAdvice returns advice only if the tombstone did harm. It is a valid record, so a program may skip or process it.
+func tombstoneAdvice(r *verdict.BadRecords) string {
+	if len(r.Lost) == 0 && r.Crashes == 0 {
+		return ""
+	}
+	return "If the topic can have tombstones, check for a null value before you parse it, and skip the record or delete its key."
+}
+
 // offsetsAtCrashes returns, for each error exit of the program in the run log story, the offset that it had committed
 // in partition 0, or -1 if it had committed none. The run with corrupted records has all records in that partition.
 func offsetsAtCrashes(lines []story.Line) (offsets []int64) {
@@ -156,6 +164,8 @@ func (f *badResult) sentence() string {
 		return "The program processed " + theRecords + " like a good record."
 	case f.report != "":
 		return reported
+	case f.value == nil:
+		return "The program skipped " + theRecords + "."
 	}
 	return "The program skipped " + theRecords + ". No other topic has the record, and no line that was printed says which one it was."
 }

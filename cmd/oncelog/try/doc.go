@@ -47,8 +47,9 @@
 //	exchange.go   the same for requests outside Kafka
 //	idle.go       distinguishes idle requests from work; positions.go tracks how far the program has read
 //
-// An additional run has unreadable records:
+// Additional runs have other input, and no failure:
 //
-//	badrecords.go corrupts two records, and runs the program
+//	duplicateevent.go starts these runs, and performs the one with the same event twice
+//	badrecords.go corrupts two records or makes one a tombstone, and runs the program
 //	badresult.go  describes how the program handled them; badlines.go finds them in its output
 package try

@@ -41,6 +41,9 @@ func twin(ctx context.Context) error {
 			if kind == "batch key" && faulty {
 				key += fmt.Sprint(" of ", len(batch))
 			}
+			if kind == "offset key" && faulty {
+				key = fmt.Sprint(order.Partition, "-", order.Offset)
+			}
 			if err := twinWork(running, c, kind, key, order); err != nil && !faulty {
 				return err
 			}

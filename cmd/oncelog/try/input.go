@@ -121,7 +121,11 @@ func (t *trial) feed(ctx context.Context) error {
 	for _, r := range t.withheld {
 		later[r] = true
 	}
-	return t.cluster.write(ctx, t.settings.Inputs, slices.DeleteFunc(slices.Clone(t.input), func(r *kgo.Record) bool { return later[r] }))
+	now := slices.DeleteFunc(slices.Clone(t.input), func(r *kgo.Record) bool { return later[r] })
+	if err := t.cluster.write(ctx, t.settings.Inputs, now); err != nil {
+		return err
+	}
+	return t.cluster.write(ctx, t.settings.Inputs, t.duplicates)
 }
 
 // feedWithheld produces up to n of the input records that were held back to each input topic.

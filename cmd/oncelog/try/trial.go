@@ -47,6 +47,7 @@ type trial struct {
 	concurrent  bool                   // other runs execute concurrently
 	control     bool                   // it is the control run, without a failure
 	withheld    []*kgo.Record          // the part of the input that is not written yet
+	duplicates  []*kgo.Record          // copies of input records that are written directly after the input
 	omitted     []*kgo.Record          // records outside input that a result may name: they are left out, written later, or aborted
 	places      map[string]match.Place // Learned.Places; in the baseline run, those of its last count
 

@@ -119,9 +119,8 @@ func Do(ctx context.Context, o Options) (*verdict.Result, error) {
 	if err == nil {
 		err = s.tryAll(ctx, plan.Choose(&s.result.Learned, &s.result.Settings))
 	}
-	if err == nil && s.Settings.BadRecords {
-		n := len(s.result.Tried) + 1
-		s.result.BadRecords, err = s.tryBadRecords(ctx, s.Store.RunFolder(name, n), n)
+	if err == nil {
+		err = s.tryOtherInput(ctx)
 	}
 	if err != nil && (ctx.Err() == nil || len(s.result.Effects) == 0) { // findings from before an interruption count
 		s.result.Problem = err.Error()

@@ -130,7 +130,7 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.StringVar(&f.DeadLetterTopic, "dead-letter-topic", "",
 		"give the program's share group this dead-letter `TOPIC`, with copies of the records; or name the one that the program writes and reads")
 	flags.BoolVar(&f.BadRecords, "bad-records", false,
-		"also say what the program does with records that it cannot read: two of the input are broken in one more run")
+		"also say what the program does with records that it cannot read, and with a tombstone, in two more runs")
 	flags.BoolVar(&f.TransactionalInput, "transactional-input", false,
 		"the input topics are written in transactions: count the runs with such input in the verdict and the exit code")
 	flags.IntVar(&f.Runs, "runs", 0, "how many failures to try (default: each kind at the writes and the commit of a record)")

@@ -103,8 +103,8 @@ func tryAgain(ctx context.Context, a *cli.App, r *verdict.Result, n int) error {
 	if a.Format != "json" {
 		o.Progress = attempts(a, n)
 	}
-	if n > len(r.Tried) {
-		return tryBadRecordsAgain(ctx, a, o, r)
+	if bad := r.BadRun(n); bad != nil {
+		return tryBadRecordsAgain(ctx, a, o, r, bad)
 	}
 	run, err := try.Again(ctx, o, r, n)
 	if err != nil {
@@ -149,8 +149,8 @@ func attempts(a *cli.App, run int) func(try.Progress) {
 	}
 }
 
-func tryBadRecordsAgain(ctx context.Context, a *cli.App, o try.Options, r *verdict.Result) error {
-	bad, err := try.BadRecordsAgain(ctx, o, r)
+func tryBadRecordsAgain(ctx context.Context, a *cli.App, o try.Options, r *verdict.Result, earlier *verdict.BadRecords) error {
+	bad, err := try.BadRecordsAgain(ctx, o, r, earlier)
 	if err != nil {
 		return err
 	}
@@ -195,11 +195,15 @@ func tryShow(a *cli.App, r *verdict.Result, n int, open bool) error {
 	if err != nil {
 		return err
 	}
-	if n > len(r.Tried) && n > 0 {
-		return tryShowBadRecords(a, r, story)
+	if bad := r.BadRun(n); bad != nil {
+		return tryShowBadRecords(a, r, bad, story)
 	}
 	run := &verdict.Run{What: "no failure", Outcome: verdict.Kept}
 	switch {
+	case r.IsDuplicateEvent(n):
+		run = r.DuplicateEvent
+	case n > len(r.Tried):
+		return cli.Usage("%s has no run %d", r.Try, n)
 	case n > 0:
 		run = &r.Tried[n-1]
 	case len(r.Tried) == 0:
@@ -213,12 +217,12 @@ func tryShow(a *cli.App, r *verdict.Result, n int, open bool) error {
 	return tryPage(a, r, n, nil, open)
 }
 
-func tryShowBadRecords(a *cli.App, r *verdict.Result, story []story.Line) error {
+func tryShowBadRecords(a *cli.App, r *verdict.Result, bad *verdict.BadRecords, story []story.Line) error {
 	if a.Format == "json" {
-		return a.PrintJSON(map[string]any{"bad_records": r.BadRecords, "story": story})
+		return a.PrintJSON(map[string]any{"bad_records": bad, "story": story})
 	}
-	report.WriteBadRecords(r.BadRecords, a.Out)
-	tryStory(a, r, r.BadRecords.Run, story)
+	report.WriteBadRecords(bad, a.Out)
+	tryStory(a, r, bad.Run, story)
 	return nil
 }
 
@@ -232,6 +236,9 @@ func tryStory(a *cli.App, r *verdict.Result, n int, story []story.Line) {
 // tryPage writes the HTML page for run n of an oncelog try result, or for its repetition if again is not nil, and
 // prints its URL or why there is no page. If open is set and the output is a terminal, it opens the page in a browser.
 func tryPage(a *cli.App, r *verdict.Result, n int, again *verdict.Run, open bool) error {
+	if r.IsDuplicateEvent(n) {
+		return nil // A page explains a failure, and this run has none.
+	}
 	file, err := report.WritePage(tries(), r, n, again)
 	var none *report.NoPageError
 	if errors.As(err, &none) {
@@ -267,8 +274,8 @@ func tryListCommand(a *cli.App) *cobra.Command {
 				for _, e := range r.Effects {
 					came = append(came, e.Name+": "+e.Verdict())
 				}
-				if r.BadRecords != nil {
-					came = append(came, "bad records: "+string(r.BadRecords.Outcome))
+				for _, bad := range r.BadRuns() {
+					came = append(came, bad.Name()+": "+string(bad.Outcome))
 				}
 				if r.Problem != "" {
 					came = []string{"failed"}

@@ -44,9 +44,12 @@ func (e *Observation) causeOfAborted(run int, wrong []Wrong) []Cause {
 func (e *Observation) movedOffsetFields(b *values.Baseline, got values.Texts) []string {
 	usual, moved := newInputOffsets(), newInputOffsets()
 	count := map[story.TopicPartition]int64{}
-	for _, r := range e.Written {
+	originals := len(e.Input) * max(e.Topics, 1) // Later records are duplicates, which the baseline run lacks.
+	for i, r := range e.Written {
 		key, at := story.Identity(r.Key, r.Value), story.At(r.Topic, r.Partition)
-		usual.add(key, at, count[at])
+		if i < originals {
+			usual.add(key, at, count[at])
+		}
 		moved.add(key, at, r.Offset)
 		count[at]++
 	}

@@ -88,3 +88,20 @@ func TestOffsetsThatMarkersHaveMovedAreNoChange(t *testing.T) {
 		}
 	}
 }
+
+func TestTheOffsetOfADuplicateEventIsNoChange(t *testing.T) {
+	input := []*kgo.Record{{Key: []byte("a")}, {Key: []byte("b"), Offset: 1}}
+	written := []*kgo.Record{input[0], input[1], {Key: []byte("b"), Offset: 2}}
+	yield := func(row string) []Yield {
+		y := NewYield("rows")
+		y.Add("a", "a|0|5")
+		y.Add("b", row)
+		return []Yield{y}
+	}
+	for row, wrong := range map[string]bool{"b|1|7": false, "b|2|7": false, "b|2|14": true} {
+		e := &Observation{Topics: 1, Input: input, Plain: input, Written: written, Usual: yield("b|1|7"), Yields: yield(row)}
+		if got := e.Assess(); (len(got) > 0) != wrong {
+			t.Errorf("%s: got %v, want a finding: %t", row, got, wrong)
+		}
+	}
+}

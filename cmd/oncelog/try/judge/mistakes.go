@@ -122,7 +122,7 @@ var mistakes = map[string]mistake{
 	},
 	"effect-and-offset-apart": {
 		"The effect happens outside the brokers, and the offset is committed separately.",
-		"Store the record's id or its offset with the result, in one transaction of the database, and skip a record that is there. " +
+		"Store the event's id with the result, in one transaction of the database, and skip a record that is there. " +
 			"If the effect is a call to another service, only an idempotency key helps.", 0,
 	},
 	"revoked-in-transaction": {

@@ -16,11 +16,14 @@ func JUnit(r *verdict.Result, w io.Writer, expected verdict.Guarantee) error {
 	for i := range r.Effects {
 		root.Suites = append(root.Suites, junitSuite(r, &r.Effects[i], expected))
 	}
-	if bad := r.BadRecords; bad != nil {
+	for _, bad := range r.BadRuns() {
 		root.Suites = append(root.Suites, badRecordsSuite(bad, r, expected))
 	}
 	if r.Transactions != nil {
 		root.Suites = append(root.Suites, transactionsSuite(r, expected))
+	}
+	if r.DuplicateEvent != nil {
+		root.Suites = append(root.Suites, duplicateEventSuite(r))
 	}
 	return junit.Write(w, root)
 }
@@ -70,11 +73,14 @@ func junitSuite(r *verdict.Result, e *verdict.Effect, expected verdict.Guarantee
 }
 
 func badRecordsSuite(r *verdict.BadRecords, of *verdict.Result, expected verdict.Guarantee) junit.Suite {
-	name := "oncelog try bad records"
-	c := junit.Case{Name: fmt.Sprintf("run %d: records that cannot be read", r.Run), ClassName: name, Time: junit.Seconds(r.Seconds)}
+	name, input := "oncelog try "+r.Name(), "records that cannot be read"
+	if r.NullValue {
+		input = "a record with a null value"
+	}
+	c := junit.Case{Name: fmt.Sprintf("run %d: %s", r.Run, input), ClassName: name, Time: junit.Seconds(r.Seconds)}
 	c.Output = r.What
 	switch {
-	case r.Outcome == verdict.BadUnknown:
+	case r.Outcome == verdict.BadUnknown, r.NullValue && len(r.Lost) > 0:
 		c.Skipped = &junit.Message{Message: r.What}
 	case r.Breaks(expected):
 		c.Failure = &junit.Message{Message: r.What, Text: r.Advice + "\nRepeat it: " + of.Settings.AgainCommand(r.Run)}

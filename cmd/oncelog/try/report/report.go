@@ -39,10 +39,12 @@ func HTML(r *verdict.Result, w io.Writer, lines func(run int) ([]story.Line, err
 			return err
 		}
 	}
-	for _, line := range transactionLines(r) {
+	for _, line := range slices.Concat(transactionLines(r), duplicateEventLines(r.DuplicateEvent)) {
 		p.Put("<p>%s</p>\n", line)
 	}
-	p.badRecords(r.BadRecords)
+	for _, bad := range r.BadRuns() {
+		p.badRecords(bad)
+	}
 	for _, text := range r.Unchecked {
 		p.Put("<p><b>Not checked:</b> %s</p>\n", text)
 	}
@@ -87,13 +89,10 @@ func (p *htmlPage) effect(e *verdict.Effect) error {
 	return nil
 }
 
-// badRecords writes the HTML section on how the program handles unreadable records. It does nothing if r is nil.
+// badRecords writes the HTML section on how the program handles unreadable records, or a tombstone.
 func (p *htmlPage) badRecords(r *verdict.BadRecords) {
-	if r == nil {
-		return
-	}
-	p.Put(`<section class="%s"><h2>Bad records <strong>%s</strong></h2>`+"\n<p>%s</p>\n<dl>\n",
-		string(r.Outcome), strings.ToLower(r.Title()), r.What)
+	p.Put(`<section class="%s"><h2>%s <strong>%s</strong></h2>`+"\n<p>%s</p>\n<dl>\n",
+		string(r.Outcome), Capital(r.Name()), strings.ToLower(r.Title()), r.What)
 	if r.Advice != "" {
 		p.Put("<dt>What to do</dt><dd><b>%s</b></dd>\n", r.Advice)
 	}

@@ -19,7 +19,7 @@ import (
 
 // WriteBadRecords prints to w, as text, how the program under test handled unreadable records: the outcome, its description and the advice.
 func WriteBadRecords(r *verdict.BadRecords, w io.Writer) {
-	fmt.Fprintf(w, "  bad records  %s\n  run %-3d %s\n", r.Title(), r.Run, r.What)
+	fmt.Fprintf(w, "  %s  %s\n  run %-3d %s\n", r.Name(), r.Title(), r.Run, r.What)
 	if r.Advice != "" {
 		fmt.Fprintf(w, "  What to do: %s\n", r.Advice)
 	}
@@ -46,7 +46,10 @@ func Write(r *verdict.Result, w io.Writer) {
 	if lines := transactionLines(r); lines != nil {
 		fmt.Fprintf(w, "\n  %s\n", strings.Join(lines, "\n  "))
 	}
-	if bad := r.BadRecords; bad != nil {
+	for _, line := range duplicateEventLines(r.DuplicateEvent) {
+		fmt.Fprintf(w, "  %s\n", line)
+	}
+	for _, bad := range r.BadRuns() {
 		fmt.Fprintln(w)
 		WriteBadRecords(bad, w)
 		fmt.Fprintf(w, "  Repeat it:  %s          See it:  oncelog try show %d\n", r.Settings.AgainCommand(bad.Run), bad.Run)

@@ -1,6 +1,9 @@
 package verdict
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 )
 
@@ -15,6 +18,31 @@ type BadRecords struct {
 	What    string     `json:"what"`              // what happened, in sentences
 	Advice  string     `json:"advice,omitempty"`  // what to do
 	Seconds float64    `json:"seconds"`
+
+	NullValue bool `json:"null_value,omitempty"` // the bad record is a tombstone
+}
+
+// BadRuns returns the runs of --bad-records: the one with unreadable records, and the one with a tombstone.
+func (r *Result) BadRuns() []*BadRecords {
+	return slices.DeleteFunc([]*BadRecords{r.BadRecords, r.Tombstone}, func(bad *BadRecords) bool { return bad == nil })
+}
+
+// BadRun returns run n if it is among r.BadRuns, and otherwise nil.
+func (r *Result) BadRun(n int) *BadRecords {
+	for _, bad := range r.BadRuns() {
+		if bad.Run == n {
+			return bad
+		}
+	}
+	return nil
+}
+
+// Name returns what the run had in its input: "bad records" or "tombstone".
+func (r *BadRecords) Name() string {
+	if r.NullValue {
+		return "tombstone"
+	}
+	return "bad records"
 }
 
 // A BadOutcome classifies what happens to bad records and to the records after them.
@@ -44,10 +72,14 @@ var BadTexts = map[BadOutcome]struct{ title, Advice string }{
 
 // Title returns the outcome as an uppercase headline.
 func (r *BadRecords) Title() string {
-	if r.NeedsRestarts() {
-		return "CRASHES, THEN " + BadTexts[r.Outcome].title
+	text := BadTexts[r.Outcome].title
+	if r.NullValue {
+		text = strings.Replace(text, "THEM", "IT", 1)
 	}
-	return BadTexts[r.Outcome].title
+	if r.NeedsRestarts() {
+		return "CRASHES, THEN " + text
+	}
+	return text
 }
 
 // NeedsRestarts reports whether the program crashed, and got past the bad records only because it was restarted.

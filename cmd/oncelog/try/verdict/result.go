@@ -41,6 +41,9 @@ type Result struct {
 	BaselineCauses   []judge.Cause `json:"baseline_causes,omitempty"`   // of losses without a failure; there is then no verdict
 
 	BadRecords *BadRecords `json:"bad_records,omitempty"` // the run after those in Tried; nil if it was not requested
+	Tombstone  *BadRecords `json:"tombstone,omitempty"`   // the next run, with a null value; it does not count in the verdict
+
+	DuplicateEvent *Run `json:"duplicate_event,omitempty"` // the last run, beside the verdict; nil if the program reads no topic
 
 	CutShort  bool `json:"-"` // Budget or an interruption kept some runs from finishing
 	OutOfTime bool `json:"-"` // Budget was the reason
@@ -109,7 +112,7 @@ type Run struct {
 	Crowded   bool                `json:"-"` // it failed before its injected failure, during concurrent runs
 	Diverged  bool                `json:"-"` // Missed: it did not get as far as the run that it repeats
 
-	Beside        bool         `json:"beside_verdict,omitempty"` // it counts only in Result.Transactions
+	Beside        bool         `json:"beside_verdict,omitempty"` // it does not count in the verdict
 	HandlerWrites []story.Step `json:"-"`                        // the kinds of writes that the baseline run lacks
 
 	Traits         judge.Traits  `json:"-"`

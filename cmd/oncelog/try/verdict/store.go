@@ -147,10 +147,14 @@ func (s Store) NewestWithRun(run int) (*Result, error) {
 
 // LastRun returns the number of the last run, or 0 if there is only the baseline run.
 func (r *Result) LastRun() int {
-	if r.BadRecords != nil {
-		return r.BadRecords.Run
+	last := len(r.Tried)
+	for _, bad := range r.BadRuns() {
+		last = max(last, bad.Run)
 	}
-	return len(r.Tried)
+	if r.DuplicateEvent != nil {
+		last = max(last, r.DuplicateEvent.N)
+	}
+	return last
 }
 
 // Story reads the stored log of a run's requests and process events.
