@@ -121,17 +121,6 @@ func TestResultsOfTheRunBeforeAreNamed(t *testing.T) {
 	}
 }
 
-// If the program's results go to a file and --before does not clear it, notes warns that a result from the previous run
-// can hide a lost record.
-func TestANoteTellsOfEarlierResults(t *testing.T) {
-	for before, want := range map[string]int{"": 1, "rm pay.db": 0} {
-		if got := verdict.Notes(&verdict.Result{Settings: config.Settings{Effects: []string{"stdout", "file:pay.db"},
-			Before: before}}); len(got) != want {
-			t.Errorf("with --before %q, the notes are %q", before, got)
-		}
-	}
-}
-
 // If the program under test cannot use the generated input records, the error of oncelog try shows what the program
 // printed and suggests --data.
 func TestAProgramThatCannotReadItsInput(t *testing.T) {

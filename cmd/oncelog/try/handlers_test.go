@@ -16,6 +16,7 @@ func TestAHandlerFailsAfterAnErrorThatLeftWorkUndone(t *testing.T) {
 		f := plan.Failure{Act: act, Step: story.Step{API: story.APIRequest, Service: "DB", Word: word, Nth: 1}}
 		return &verdict.Run{Failure: f, Outcome: verdict.Kept, Traits: judge.Consumes, HandlerWrites: []story.Step{retry}}
 	}
+	undone := map[string]judge.Situations{"rows": judge.FailedWrite}
 	applied, long := run("lose-answer", "INSERT"), run("down-long", "INSERT")
 	for name, c := range map[string]struct {
 		runs      []*verdict.Run // the last is the one to repeat
@@ -32,8 +33,11 @@ func TestAHandlerFailsAfterAnErrorThatLeftWorkUndone(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", name, got, want)
 		}
 		r := &verdict.Result{Tried: []verdict.Run{
-			*applied, {Failure: plan.Failure{Act: "down"}, Outcome: verdict.Kept}, {Failure: want, Outcome: verdict.Kept},
+			*applied, {Failure: plan.Failure{Act: "down"}, Outcome: verdict.Kept, Situations: undone}, {Failure: want, Outcome: verdict.Kept},
 		}}
+		if want.LeavesWorkUndone() {
+			r.Tried[2].Situations = undone
+		}
 		r.Qualify()
 		named := slices.ContainsFunc(r.UncheckedHazards, func(c verdict.Caveat) bool { return c.ID == "dead-letter-failure" })
 		if named != c.unchecked {

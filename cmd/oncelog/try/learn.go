@@ -15,6 +15,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/procgroup"
 )
@@ -118,6 +119,7 @@ func (s *session) observeWork(ctx context.Context, t *trial) (l *plan.Learned, e
 	if err := s.learnResults(ctx, t, l); err != nil {
 		return nil, err
 	}
+	l.AtShutdown = p.writtenAtShutdown(l.Yields, t.settings.Outputs)
 	shown, err := t.clientHints()
 	if err != nil {
 		return nil, err
@@ -219,6 +221,9 @@ func (t *trial) remarks(l *plan.Learned) (all []string) {
 	}
 	if len(t.settings.EffectsNames) == 0 && slices.ContainsFunc(t.settings.Effects, func(e string) bool { return len(e) > judge.MaxName }) {
 		all = append(all, "To give the results of --effects a short name, use --effects-name.")
+	}
+	if len(l.AtShutdown) > 0 {
+		all = append(all, "It wrote results only when it shut down, so no failure can be aimed at them. "+verdict.IntervalAdvice(l.Client))
 	}
 	if l.Pause > 0 {
 		all = append(all, fmt.Sprintf("It paused for up to %.1f s before a result, so each run waits for that.", l.Pause))

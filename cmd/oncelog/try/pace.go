@@ -17,11 +17,12 @@ import (
 
 // A pace is what the baseline run had shown when its results changed for the last time.
 type pace struct {
-	seconds     float64      // since the run began
-	working     []story.Line // later requests, such as those of the shutdown, are not steps for failures
-	changes     []float64    // when new results were found, as Line.Ms
-	committed   bool         // all input
-	commitEarly bool         // results still came after all input was committed
+	seconds     float64       // since the run began
+	working     []story.Line  // later requests, such as those of the shutdown, are not steps for failures
+	results     []judge.Yield // before the shutdown; nil if they were not read
+	changes     []float64     // when new results were found, as Line.Ms
+	committed   bool          // all input
+	commitEarly bool          // results still came after all input was committed
 }
 
 // awaitWork waits until each input record of the baseline run has a result, or nothing has changed for the time of
@@ -50,6 +51,7 @@ func (t *trial) awaitWork(ctx context.Context) (p pace, err error) {
 		}
 		polls := first && traffic.usedServiceWithin(t.settings.Quiet) // requests that name no record may be work
 		if len(t.programs) == 0 || !changed && !polls && (t.isComplete(now) || traffic.quiet() >= t.settings.Patience()) {
+			p.results = now
 			return p, nil
 		}
 		if earlier = now; !changed {
@@ -116,6 +118,24 @@ func (p *pace) commitsLast() bool {
 		}
 	}
 	return false
+}
+
+// writtenAtShutdown returns the outputs that have results in final, but had none while the program was running.
+func (p *pace) writtenAtShutdown(final []judge.Yield, topics []string) (names []string) {
+	for i := range final {
+		name := final[i].Effect
+		var late bool
+		if slices.Contains(topics, name) {
+			late = !slices.ContainsFunc(p.working, func(l story.Line) bool { return l.API == "Produce" && slices.Contains(l.Topics(), name) })
+		} else {
+			late = slices.ContainsFunc(p.results, func(y judge.Yield) bool { return y.Effect == name && y.IsEmpty() })
+		}
+		// If the input was committed before, a kill at that commit shows what becomes of the results.
+		if late && !p.committed && !final[i].IsEmpty() {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // settle waits until the program has exited, or is idle and has shown that it is done, in a run after the baseline run.

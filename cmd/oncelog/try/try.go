@@ -143,6 +143,7 @@ func (s *session) conclude() error {
 	r.ExplainRestarts()
 	r.Effects, r.Runs = verdict.Tally(r.Learned.Yields, r.Tried)
 	r.LeaveOpen()
+	r.RequireEvidence()
 	for i := range r.Learned.Yields {
 		if y := &r.Learned.Yields[i]; y.IsEmpty() {
 			r.Empty = append(r.Empty, y.Effect)

@@ -20,6 +20,16 @@ func (e *Observation) last(is func(*story.Line) bool) *story.Line {
 
 func (e *Observation) has(is func(*story.Line) bool) bool { return e.last(is) != nil }
 
+// lines returns the matching lines of the run, in their order.
+func (e *Observation) lines(is func(*story.Line) bool) (all []*story.Line) {
+	for i := range e.Story {
+		if is(&e.Story[i]) {
+			all = append(all, &e.Story[i])
+		}
+	}
+	return all
+}
+
 // isHit reports whether the failure of the run hit the request l.
 func isHit(l *story.Line) bool { return l.Act != "" && !l.HeldBack }
 

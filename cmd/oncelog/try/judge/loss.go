@@ -17,6 +17,9 @@ const deliveryLimit = 5
 // markedBeforeSend is the cause of a record that an outbox relay did not send again. A lease that outlasts the run looks the same.
 const markedBeforeSend = "marked-before-send"
 
+// ProvesLoss reports whether c explains a loss that cannot be a mere delay.
+func (c Cause) ProvesLoss() bool { return c.Harm == Lost && c.Name != markedBeforeSend }
+
 // A loss is the evidence on an input record whose result is missing from one output.
 type loss struct {
 	*Observation

@@ -8,6 +8,7 @@
 //	aside.go       excuses records that are in another topic; letters.go those with a share group's dead letter
 //	cause.go       finds the mistakes: loss.go, duplicate.go, servicecauses.go (outside Kafka), commits.go and sequence.go
 //	evidence.go    searches the requests for them; traits.go for the program's settings
+//	situations.go  finds what was at stake in the run, and so which hazards it has checked
 //	baseline.go    judges a run without a failure
 //	mistakes.go    describes each mistake; advice.go fits the advice to the program
 //	recognize.go   identifies the program's client library; clients.go has a row for each, with its advice

@@ -44,6 +44,8 @@ type Learned struct {
 	ServiceSteps []ServiceStep  `json:"service_steps,omitempty"`
 	Encrypted    []string       `json:"encrypted,omitempty"` // services to which it connects with TLS
 
+	AtShutdown []string `json:"written_at_shutdown,omitempty"` // the outputs that got their results only when it was asked to end
+
 	IgnoresReads bool `json:"ignores_reads,omitempty"` // calls such as GET are no results, because it has others
 
 	DeadLetters     []string `json:"dead_letters,omitempty"`      // keys of the input records that its share group gave up

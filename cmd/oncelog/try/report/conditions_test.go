@@ -24,6 +24,7 @@ func qualified(lines []story.Line, loses ...plan.Act) (r *verdict.Result, text s
 		}
 		run := verdict.Run{N: i + 1, Failure: plan.Failure{Act: act}, Outcome: verdict.Kept}
 		run.Apply(e)
+		run.Situations["receipts"] = judge.CrashBeforeWrite | judge.FailedWrite
 		AddSteps(&run, lines)
 		r.Tried = append(r.Tried, run)
 	}

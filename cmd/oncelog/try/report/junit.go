@@ -58,6 +58,13 @@ func junitSuite(r *verdict.Result, e *verdict.Effect, expected verdict.Guarantee
 	skip := func(title, text string) {
 		suite.Cases = append(suite.Cases, junit.Case{Name: title, ClassName: name, Skipped: &junit.Message{Message: text}})
 	}
+	for _, m := range e.MissingEvidence {
+		c := junit.Case{Name: "missing evidence: " + m.ID, ClassName: name, Skipped: &junit.Message{Message: m.String()}}
+		if m.IsNeededFor(expected) {
+			c.Failure, c.Skipped = c.Skipped, nil
+		}
+		suite.Cases = append(suite.Cases, c)
+	}
 	for _, c := range e.Conditions {
 		skip("condition: "+c.ID, c.Text)
 	}

@@ -65,6 +65,9 @@ func (p *htmlPage) effect(e *verdict.Effect) error {
 	}
 	p.Put(`<section class="%s"><h2>%s <strong>%s</strong></h2>`+"\n", string(class), e.Name, strings.ToLower(e.Title()))
 	p.Put("<p>%s.</p>\n", Capital(summary(e, p.result.Runs)))
+	for _, m := range e.MissingEvidence {
+		p.Put("<p><b>Missing evidence:</b> %s</p>\n", m.String())
+	}
 	for _, c := range e.Conditions {
 		p.Put("<p><b>Condition:</b> %s</p>\n", c.Text)
 	}

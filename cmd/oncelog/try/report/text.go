@@ -35,6 +35,9 @@ func Write(r *verdict.Result, w io.Writer) {
 	for i := range r.Effects {
 		e := &r.Effects[i]
 		fmt.Fprintf(w, "\n  %-*s  %s   %s\n", wide, protocol.Shorten(e.Name, judge.MaxName), e.Title(), summary(e, r.Runs))
+		for _, m := range e.MissingEvidence {
+			fmt.Fprintf(w, "  Missing evidence: %s\n", protocol.Printable(m.String()))
+		}
 		for _, c := range e.Conditions {
 			fmt.Fprintf(w, "  Condition: %s\n", c.Text)
 		}
@@ -137,6 +140,9 @@ func summary(e *verdict.Effect, of int) string {
 	var parts []string
 	certain := e.Stops+e.Aborted+e.Differs == 0
 	lost := "records were lost"
+	if e.MayBeClaimed {
+		lost = "records were lost or still claimed"
+	}
 	if e.OnlyLongOutages {
 		lost += " only in long outages,"
 	}
@@ -165,7 +171,7 @@ func summary(e *verdict.Effect, of int) string {
 // unless returns text, a claim that the harm open never happened, or "" if the claim could be wrong: an untried failure
 // might cause that harm, or a run stopped or changed a value.
 func unless(e *verdict.Effect, open judge.Harm, text string) string {
-	if slices.Contains(e.Open, open) || e.Stops+e.Differs > 0 {
+	if slices.Contains(e.Open, open) || e.CannotTell(open) || e.Stops+e.Differs > 0 {
 		return ""
 	}
 	return text

@@ -346,3 +346,12 @@ func (l *Line) Retries(failed *Line) bool {
 func (l *Line) IsWork() bool {
 	return l.API == "Produce" || l.API != APIPost && l.Record != "" && !l.EmptyPoll
 }
+
+// BelongsToRecord reports whether a request to a service names a record, or has a command that changes data by itself. The
+// latter covers keys that are sent in a binary form.
+func (l *Line) BelongsToRecord() bool {
+	step := l.ServiceStep()
+	controlsSession := slices.Contains([]string{"SET", "SAVEPOINT", "RELEASE", "COMMIT"}, step.Word)
+	changesData := step.IsNamed() && !step.OnlyReads() && !controlsSession
+	return l.Record != "" || changesData
+}

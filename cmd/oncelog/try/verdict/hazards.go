@@ -18,59 +18,56 @@ type Caveat struct {
 
 // A hazard is a known way in which delivery goes wrong. docs/reference/try-hazards.md describes each.
 type hazard struct {
-	id      string
-	applies judge.Traits // to a program with all of these
-	text    string       // the situation that shows it; hazards may share one
-	// triedBy lists the failures that must all have been tried, as "act" or "act@API", with alternatives separated by |.
-	// It is empty if no failure tests the hazard.
-	triedBy string
+	id        string
+	applies   judge.Traits // to a program with all of these
+	text      string       // the situation that shows it; hazards may share one
+	checkedBy check        // nil if no run checks it
 }
 
-const (
-	transforms = judge.Consumes | judge.Transacts
-	anyError   = "lose-request|lose-answer|down|reject|unavailable|down-long|reject-long"
-	anyKill    = "kill-before|kill-applied|kill-answered|kill-uncommitted|kill-overtaken"
-)
+// A check reports whether the runs have checked a hazard in part, and whether they have checked it in full.
+type check func(*Result) (some, all bool)
+
+const transforms = judge.Consumes | judge.Transacts
 
 const triedInPart = " (tried in part)"
 
 var hazards = []hazard{
-	{"unchecked-send", judge.Produces, "a rejected write", "reject"},
-	{"leader-failure", judge.Acks1, "a leader that fails before replication", ""},
-	{"retry-without-idempotence", judge.Plain, "a lost response to a write", "lose-answer@Produce"},
-	{"application-resend", judge.Plain, "a send that times out but is stored", ""},
-	{"reused-sequence", judge.Idempotent, "a lost response to a write", "lose-answer@Produce"},
-	{"unclean-election", 0, "an unclean leader election", ""},
-	{"commit-timeout", judge.Transacts, "a commit that times out but succeeds", ""},
-	{"late-end-txn", judge.TV1, "a late EndTxn request", ""},
-	{"abort-without-seek", transforms, "an abort after an error", "reject"},
-	{"offset-one-behind", judge.Consumes, "a crash", anyKill + " kill-applied|kill-answered"},
-	{"offset-outside-transaction", transforms, "a crash at the end of a transaction", "kill-before@EndTxn kill-applied@EndTxn"},
-	{"shared-transactional-id", judge.Transacts, "a shared or expired transactional id", ""},
-	{"transaction-timeout", judge.Transacts, "a transaction timeout", ""},
-	{"open-transaction", judge.Consumes, "an open transaction in the input", ""},
-	{"aborted-input", judge.Consumes, "aborted input", "txn-input"},
-	{"transaction-markers", judge.Consumes, "SIGTERM amid input from transactions", "txn-input-stop"},
-	{"commit-before-work", judge.Consumes, "a crash", anyKill},
-	{"crash-before-commit", judge.Consumes, "a crash", anyKill},
-	{"rebalance-before-commit", judge.Consumes, "a rebalance", "rebalance|rebalance-amid-input"},
-	{"shutdown", 0, "SIGTERM", "stop|down-stopped|reject-stopped"},
-	{"gives-up", 0, "a long outage", "down-long|reject-long"},
-	{"rate-limit", judge.SideEffects, "a response with status 429", "throttled"},
-	{"dead-letter-failure", judge.Consumes, "an error in an error handler", anyError + " down|reject"},
-	{"repeated-side-effect", judge.SideEffects, "a crash", anyKill},
-	{"changed-key", judge.Consumes | judge.SideEffects, "other batches after a restart", "kill-amid-input"},
-	{"stale-overwrite", judge.Consumes | judge.SideEffects, "a paused instance that overwrites a newer result", "zombie@Request|zombie@Call"},
-	{"offsets-without-generation", judge.NoGeneration, "a replaced instance that commits offsets without its generation", ""},
-	{"commit-after-failed-send", judge.Transacts | judge.Produces, "a rejected write", "reject"},
-	{"expired-transactional-id", judge.Transacts, "a shared or expired transactional id", ""},
-	{"offsets-in-later-transaction", transforms, "a crash at the end of a transaction", "kill-applied@EndTxn"},
-	{"epoch-bump", judge.Idempotent | judge.Plain, "a send that times out but is stored", ""},
-	{"dual-write", judge.Produces | judge.SideEffects, "a crash", anyKill},
-	{"repeated-event", judge.Consumes, "an event that is in the input twice", ""},
-	{"slow-batch", judge.Consumes, "a batch that outlasts the poll interval", ""},
-	{"poison-record", judge.Consumes, "a tombstone or an unreadable record", ""},
-	{"state-not-restored", judge.Consumes, "a restart between two records of one key", ""},
+	{"unchecked-send", judge.Produces, "a rejected write", inRuns(judge.RejectedWrite)},
+	{"leader-failure", judge.Acks1, "a leader that fails before replication", nil},
+	{"retry-without-idempotence", judge.Plain, "a lost response to a write", inRuns(judge.LostAck)},
+	{"application-resend", judge.Plain, "a send that times out but is stored", nil},
+	{"reused-sequence", judge.Idempotent, "a lost response to a write", inRuns(judge.LostAck)},
+	{"unclean-election", 0, "an unclean leader election", nil},
+	{"commit-timeout", judge.Transacts, "a commit that times out but succeeds", nil},
+	{"late-end-txn", judge.TV1, "a late EndTxn request", nil},
+	{"abort-without-seek", transforms, "an abort after an error", inRuns(judge.RejectedWrite)},
+	{"offset-one-behind", judge.Consumes, "a restart after a commit", inRuns(judge.RestartAfterCommit)},
+	{"offset-outside-transaction", transforms, "a crash at the end of a transaction", inRuns(judge.CrashBeforeEndTxn, judge.CrashAfterEndTxn)},
+	{"shared-transactional-id", judge.Transacts, "a shared or expired transactional id", nil},
+	{"transaction-timeout", judge.Transacts, "a transaction timeout", nil},
+	{"open-transaction", judge.Consumes, "an open transaction in the input", nil},
+	{"aborted-input", judge.Consumes, "aborted input", inRuns(judge.AbortedInput)},
+	{"transaction-markers", judge.Consumes, "SIGTERM amid input from transactions", inRuns(judge.AbortedInput | judge.Shutdown)},
+	{"commit-before-work", judge.Consumes, "a crash", atEachOutput(judge.CrashBeforeWrite)},
+	{"crash-before-commit", judge.Consumes, "a crash", atEachOutput(judge.CrashAfterWrite)},
+	{"rebalance-before-commit", judge.Consumes, "a rebalance", inRuns(judge.Rebalance)},
+	{"shutdown", 0, "SIGTERM", inRuns(judge.Shutdown)},
+	{"gives-up", 0, "a long outage", inRuns(judge.LongOutage)},
+	{"rate-limit", judge.SideEffects, "a response with status 429", (*Result).checksRateLimit},
+	{"dead-letter-failure", judge.Consumes, "an error in an error handler", (*Result).checksHandlers},
+	{"repeated-side-effect", judge.SideEffects, "a crash", atEachOutput(judge.CrashAfterWrite)},
+	{"changed-key", judge.Consumes | judge.SideEffects, "other batches after a restart", inRuns(judge.OtherBatches)},
+	{"stale-overwrite", judge.Consumes | judge.SideEffects, "a paused instance that overwrites a newer result", (*Result).checksOverwrite},
+	{"offsets-without-generation", judge.NoGeneration, "a replaced instance that commits offsets without its generation", nil},
+	{"commit-after-failed-send", judge.Transacts | judge.Produces, "a rejected write", inRuns(judge.RejectedWrite)},
+	{"expired-transactional-id", judge.Transacts, "a shared or expired transactional id", nil},
+	{"offsets-in-later-transaction", transforms, "a crash at the end of a transaction", inRuns(judge.CrashAfterEndTxn)},
+	{"epoch-bump", judge.Idempotent | judge.Plain, "a send that times out but is stored", nil},
+	{"dual-write", judge.Produces | judge.SideEffects, "a crash", atEachOutput(judge.CrashBeforeWrite)},
+	{"repeated-event", judge.Consumes, "an event that is in the input twice", nil},
+	{"slow-batch", judge.Consumes, "a batch that outlasts the poll interval", nil},
+	{"poison-record", judge.Consumes, "a tombstone or an unreadable record", nil},
+	{"state-not-restored", judge.Consumes, "a restart between two records of one key", inRuns(judge.RestartWithinKey)},
 }
 
 // DependsOnProgram reports whether the program's code or settings can prevent the hazard c. The others depend on the
@@ -107,44 +104,75 @@ func (r *Result) Qualify() {
 	}
 	r.UncheckedHazards = nil
 	for _, h := range hazards {
-		if h.id == "rate-limit" && len(r.Settings.Calls) == 0 || h.triedBy == "" && r.hasShown(h.id) {
-			continue
+		some, all := false, r.hasShown(h.id)
+		if h.checkedBy != nil {
+			some, all = h.checkedBy(r)
 		}
-		// An overwrite shows only in the state of a key with several records, and the service of --calls has no state.
-		hidden := h.id == "stale-overwrite" && (len(r.Tried) == 0 || !r.Tried[0].Traits.Has(judge.RepeatsKeys) || len(r.Settings.Calls) > 0)
-		some, all := r.coverage(h.triedBy)
-		if h.id == "dead-letter-failure" && r.hasUntestedHandler() {
-			all = false
-		}
-		if some && !hidden {
+		if some {
 			h.text += triedInPart
 		}
-		if traits.Has(h.applies) && (hidden || !all) {
+		if traits.Has(h.applies) && !all {
 			r.UncheckedHazards = append(r.UncheckedHazards, Caveat{h.id, h.text})
 		}
 	}
 	r.Unchecked = append(Unchecked(r), r.HazardsSentence())
 }
 
-// hasUntestedHandler reports whether an error led to a write that no run has failed while a record depended on it.
-func (r *Result) hasUntestedHandler() bool {
+// inRuns returns a check that requires a run for each of the needs. It holds only in part while the plan has the failure
+// of such a run for another service too.
+func inRuns(needs ...judge.Situations) check {
+	return func(r *Result) (some, all bool) {
+		all = true
+		for _, need := range needs {
+			at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.shows(need) })
+			if at < 0 {
+				all = false
+				continue
+			}
+			leftOut := slices.ContainsFunc(r.UntriedKinds, func(c plan.Case) bool { return c.Act == r.Tried[at].Failure.Act })
+			some, all = true, all && !leftOut
+		}
+		return some, all
+	}
+}
+
+// atEachOutput is like inRuns, and requires that each output was in the situation.
+func atEachOutput(need judge.Situations) check {
+	return func(r *Result) (some, all bool) {
+		some, all = inRuns(need)(r)
+		return some, all && !slices.ContainsFunc(r.Effects, func(e Effect) bool { return !r.situationsOf(e.Name).Has(need) })
+	}
+}
+
+func (r *Result) checksRateLimit() (some, all bool) {
+	if len(r.Settings.Calls) == 0 {
+		return true, true // No other service responds with an HTTP status.
+	}
+	return inRuns(judge.ThrottledWrite)(r)
+}
+
+func (r *Result) checksOverwrite() (some, all bool) {
+	repeatsKeys := len(r.Tried) > 0 && r.Tried[0].Traits.Has(judge.RepeatsKeys)
+	if !repeatsKeys || len(r.Settings.Calls) > 0 {
+		return false, false // An overwrite shows only in the state of a key with several records, and the service of --calls has none.
+	}
+	return inRuns(judge.OvertakenWrite)(r)
+}
+
+// checksHandlers requires an error that left work undone, and that each write of an error handler has failed after such an error.
+func (r *Result) checksHandlers() (some, all bool) {
+	some, all = inRuns(judge.FailedWrite)(r)
 	for _, one := range r.Tried {
 		if !one.Failure.Kind().Survived {
 			continue
 		}
 		for _, write := range one.HandlerWrites {
-			if !slices.ContainsFunc(r.Tried, func(other Run) bool { return other.Failure.Handler == write && other.testsHandler() }) {
-				return true
-			}
+			all = all && slices.ContainsFunc(r.Tried, func(other Run) bool {
+				return other.Failure.Handler == write && (other.shows(judge.FailedWrite) || other.HasLoss())
+			})
 		}
 	}
-	return false
-}
-
-// testsHandler reports whether the run would have shown a loss by a faulty error handler.
-func (r *Run) testsHandler() bool {
-	atStake := r.Failure.LeavesWorkUndone() || r.HasLoss()
-	return r.Judged() && !r.Unfinished && atStake
+	return some, all
 }
 
 // hasShown reports whether a run broke the guarantee with the named cause.
@@ -166,27 +194,6 @@ func (r *Result) HazardsSentence() string {
 	return "The effects of " + strings.Join(all, "; ") + "."
 }
 
-// coverage reports whether some and whether all of the failures in hazard.triedBy have a finished run. All requires one
-// for each of their planned kinds.
-func (r *Result) coverage(failures string) (some, all bool) {
-	all = failures != ""
-	for needed := range strings.FieldsSeq(failures) {
-		ran := false
-		for alternative := range strings.SplitSeq(needed, "|") {
-			act, api, _ := strings.Cut(alternative, "@")
-			all = all && !slices.ContainsFunc(r.UntriedKinds, func(c plan.Case) bool { return string(c.Act) == act })
-			ran = ran || slices.ContainsFunc(r.Tried, func(one Run) bool {
-				f, finished := one.Failure, (one.Outcome == Kept || one.Outcome == Broken) && !one.Unfinished
-				same := string(f.Act) == act && (api == "" || f.Step.API == api)
-				rejectedInHandler := act == "reject" && f.Handler.API == "Produce" && one.testsHandler()
-				return finished && (same || rejectedInHandler)
-			})
-		}
-		some, all = some || ran, all && ran
-	}
-	return some, all
-}
-
 // losesOnlyInLongOutages reports whether a long outage lost records of the output, and no other failure did. An outage
 // that ends with a signal counts as long if the program had given the record up by then.
 func (r *Result) losesOnlyInLongOutages(effect string) (long bool) {
@@ -200,8 +207,11 @@ func (r *Result) losesOnlyInLongOutages(effect string) (long bool) {
 			return false
 		}
 	}
-	_, survivesOthers := r.coverage("down|reject|unavailable " + anyKill)
-	return long && survivesOthers
+	survivesError := slices.ContainsFunc(r.Tried, func(one Run) bool {
+		return one.shows(judge.FailedWrite) && one.Failure.Kind().Survived && !one.Failure.Kind().Long
+	})
+	_, survivesCrash := inRuns(judge.CrashBeforeWrite)(r)
+	return long && survivesError && survivesCrash
 }
 
 // abortedWithoutFailure returns a condition if the baseline run left results of the output only in aborted transactions.

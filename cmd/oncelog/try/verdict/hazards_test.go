@@ -8,12 +8,14 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
-func TestAHazardIsNamedUntilItWasTried(t *testing.T) {
+func TestAHazardIsNamedUntilARunHasHadItsSituation(t *testing.T) {
 	for _, h := range hazards {
-		r := &Result{Tried: []Run{{}}}
+		if h.id == "repeated-event" || h.id == "poison-record" { // Their runs are not in Tried.
+			continue
+		}
+		r := &Result{Tried: []Run{{Failure: plan.Failure{Act: plan.KillBefore}, Outcome: Kept}}, Effects: []Effect{{Name: "a"}}}
 		check := func(when string, want bool) {
 			r.Qualify()
 			if got := slices.ContainsFunc(r.UncheckedHazards, func(c Caveat) bool { return c.ID == h.id }); got != want {
@@ -21,27 +23,25 @@ func TestAHazardIsNamedUntilItWasTried(t *testing.T) {
 			}
 		}
 		check("without its traits", h.applies == 0)
-		r.Tried[0].Traits = h.applies | judge.RepeatsKeys
+		run := &r.Tried[0]
+		run.Traits = ^judge.Traits(0)
 		if h.id == "rate-limit" {
 			check("without --calls", false)
 			r.Settings.Calls = []string{"PAY"}
 		}
-		for needed := range strings.FieldsSeq(h.triedBy) {
-			check("before "+needed, true)
-			act, api, _ := strings.Cut(strings.Split(needed, "|")[0], "@")
-			r.Tried = append(r.Tried, Run{Failure: plan.Failure{Act: plan.Act(act), Step: story.Step{API: api}}, Outcome: Missed})
-			check("after a missed failure", true)
-			r.Tried[len(r.Tried)-1].Outcome = Kept
-		}
-		check("after its failures", h.triedBy == "")
-		r.Tried[0].Traits = h.applies
-		check("with unique keys", h.triedBy == "" || h.id == "stale-overwrite")
-		r.UntriedKinds = []plan.Case{{Act: r.Tried[len(r.Tried)-1].Failure.Act, Service: "OTHER"}}
+		check("after a failure with nothing at stake", true)
+		run.Situations, run.Unfinished = map[string]judge.Situations{"a": ^judge.Situations(0)}, true
+		check("after an unfinished run", true)
+		run.Unfinished = false
+		check("after its situation", h.checkedBy == nil)
+		run.Traits &^= judge.RepeatsKeys
+		check("with unique keys", h.checkedBy == nil || h.id == "stale-overwrite")
+		r.UntriedKinds = []plan.Case{{Act: plan.KillBefore, Service: "OTHER"}}
 		check("with a service left out", true)
 	}
 }
 
-func TestHazardsAreDocumentedAndNameRealFailures(t *testing.T) {
+func TestHazardsAreDocumented(t *testing.T) {
 	page, err := os.ReadFile("../../../../docs/reference/try-hazards.md")
 	if err != nil {
 		t.Fatal(err)
@@ -49,12 +49,6 @@ func TestHazardsAreDocumentedAndNameRealFailures(t *testing.T) {
 	for _, h := range hazards {
 		if !strings.Contains(string(page), "| `"+h.id+"` |") {
 			t.Errorf("%s is not documented", h.id)
-		}
-		for failure := range strings.FieldsSeq(strings.ReplaceAll(h.triedBy, "|", " ")) {
-			act, _, _ := strings.Cut(failure, "@")
-			if _, err := plan.KindOf(plan.Act(act)); err != nil {
-				t.Errorf("%s: %v", h.id, err)
-			}
 		}
 	}
 }

@@ -51,12 +51,6 @@ func Notes(r *Result) (notes []string) {
 		notes = append(notes, fmt.Sprintf("%s in the dead-letter topic %s, even without a failure.", judge.Subject(given),
 			r.Learned.DeadLetterTopic))
 	}
-	at := slices.IndexFunc(r.Settings.Effects, config.IsOutside)
-	if at >= 0 && r.Settings.KeepsState() {
-		effect := r.Settings.Effects[at]
-		notes = append(notes, fmt.Sprintf("A lost record does not show if %s still has its result from the run before. Use %s.",
-			protocol.Shorten(r.Settings.EffectName(at), judge.MaxName), ResetAdvice(effect)))
-	}
 	if r.Learned.IgnoresSIGTERM {
 		notes = append(notes, fmt.Sprintf("The program does not end on SIGTERM within %v, so it was killed.", config.Grace))
 	}

@@ -127,6 +127,7 @@ func rejudge(t *testing.T, name string) *Result {
 	if r.Effects, r.Runs = Tally(r.Learned.Yields, r.Tried); len(r.Effects) != 1 {
 		t.Fatalf("%s has %d verdicts", name, len(r.Effects))
 	}
+	r.RequireEvidence()
 	r.Qualify()
 	return r
 }

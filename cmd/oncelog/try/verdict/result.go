@@ -1,5 +1,6 @@
-// Package verdict derives a program's delivery guarantee from the judged runs of oncelog try (tally.go), applies --expect
-// and lists what was not checked (verdict.go, hazards.go, notes.go), and keeps results on disk (store.go, snapshot.go).
+// Package verdict derives a program's delivery guarantee from the judged runs of oncelog try (tally.go), and requires
+// evidence for it (evidence.go). It applies --expect, lists what was not checked (verdict.go, hazards.go, notes.go),
+// and keeps results on disk (store.go, snapshot.go).
 //
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package verdict
@@ -63,7 +64,7 @@ const (
 // An Effect is the verdict on one output of the program, such as a topic, a file or a table.
 type Effect struct {
 	Name        string        `json:"name"`                          // the topic, --effects or its name, or the variable of --calls
-	Guarantee   Guarantee     `json:"guarantee,omitempty"`           // "" if nothing was lost or duplicated, but that proves nothing
+	Guarantee   Guarantee     `json:"guarantee,omitempty"`           // "" if the runs show none
 	Lost        int           `json:"lost"`                          // runs in which a record had fewer results than without a failure
 	Doubled     int           `json:"doubled"`                       // runs in which a record had more
 	Uncommitted int           `json:"doubled_uncommitted,omitempty"` // runs in which only readers of uncommitted records find some twice
@@ -72,6 +73,9 @@ type Effect struct {
 	Open        []judge.Harm  `json:"open,omitempty"`                // harms that were not seen, but that an untried failure could cause
 	Cause       string        `json:"cause,omitempty"`               // the name of the first cause, such as "commit-before-work"
 	Causes      []judge.Cause `json:"causes,omitempty"`              // with the advice, the loss first
+
+	MissingEvidence []MissingEvidence `json:"missing_evidence,omitempty"` // why a loss or a duplicate is not ruled out
+	MayBeClaimed    bool              `json:"may_be_claimed,omitempty"`   // the records that count as lost may be waiting for a lease
 
 	Conditions      []Caveat `json:"conditions,omitempty"`        // under which the guarantee does not hold
 	OnlyLongOutages bool     `json:"only_long_outages,omitempty"` // no other failure lost records
@@ -114,6 +118,8 @@ type Run struct {
 
 	Beside        bool         `json:"beside_verdict,omitempty"` // it does not count in the verdict
 	HandlerWrites []story.Step `json:"-"`                        // the kinds of writes that the baseline run lacks
+
+	Situations map[string]judge.Situations `json:"-"` // by output
 
 	Traits         judge.Traits  `json:"-"`
 	BaselineCauses []judge.Cause `json:"-"` // of the control run, for Result

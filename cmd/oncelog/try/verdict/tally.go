@@ -206,6 +206,7 @@ func (r *Result) HasTooFewRuns() bool {
 // Apply stores in r what went wrong according to e. A loss, a duplicate, a changed value or a stop makes r Broken.
 func (r *Run) Apply(e *judge.Observation) {
 	r.Stops, r.Traits = e.Stop, e.Traits()
+	r.noteSituations(e)
 	if e.Control {
 		r.BaselineCauses = e.HarmWithoutFailure(r.N)
 	}

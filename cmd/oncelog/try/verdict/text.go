@@ -29,6 +29,8 @@ func (e *Effect) Title() string {
 		return "STOPS"
 	case text == "" && e.Differs > 0:
 		return "DIFFERS"
+	case text == "" && len(e.MissingEvidence) > 0:
+		return "CANNOT TELL"
 	}
 	return cmp.Or(text, "NOT KNOWN")
 }

@@ -29,6 +29,9 @@ func (r *Result) Fails(expected Guarantee) string {
 		case e.Differs > 0 && expected == EffectivelyOnce:
 			return fmt.Sprintf("%s differs in run %d, but --expect is %s", e.Name, e.DiffersRun, expected)
 		}
+		if why := e.failsWithoutGuarantee(expected); why != "" {
+			return why
+		}
 	}
 	if at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.Unfinished && !one.Beside }); at >= 0 {
 		return fmt.Sprintf("run %d could not be judged after its failure, so --expect %s is not shown: %s", at+1, expected, r.Tried[at].Problem)
@@ -59,14 +62,8 @@ func (r *Result) Unproven(expected Guarantee) string {
 		if e.Differs > 0 {
 			return fmt.Sprintf("%s differs in run %d, which may be a loss or a duplicate.", e.Name, e.DiffersRun)
 		}
-		for _, harm := range e.Open {
-			w := judge.Wrong{Lost: []string{""}}
-			if harm == judge.Doubled {
-				w = judge.Wrong{Doubled: []string{""}}
-			}
-			if Breaks(&w, expected) {
-				return r.Shortfall()
-			}
+		if slices.ContainsFunc(e.Open, expected.forbids) {
+			return r.Shortfall()
 		}
 	}
 	return ""
@@ -159,7 +156,11 @@ func uncompared(s *config.Settings, y *judge.Yield, l *plan.Learned) string {
 
 // Breaks reports whether the deviations in w violate the expected guarantee.
 func Breaks(w *judge.Wrong, expected Guarantee) bool {
-	return len(w.Lost) > 0 && (expected == AtLeastOnce || expected == EffectivelyOnce) ||
-		len(w.Doubled) > 0 && (expected == AtMostOnce || expected == EffectivelyOnce) ||
-		len(w.Differs) > 0 && expected == EffectivelyOnce || len(w.Aborted) > 0 && expected != "" && expected != None
+	switch {
+	case len(w.Lost) > 0 && expected.forbids(judge.Lost), len(w.Doubled) > 0 && expected.forbids(judge.Doubled):
+		return true
+	case len(w.Aborted) > 0:
+		return expected != "" && expected != None
+	}
+	return len(w.Differs) > 0 && expected == EffectivelyOnce
 }
