@@ -285,6 +285,9 @@ func mismatchError(r *verdict.Run, s *config.Settings, dir string) error {
 				protocol.Shorten(w.Effect, judge.MaxName), verdict.ResetAdvice(source))
 		}
 	}
+	if err := changedTotalsError(r, s); err != nil {
+		return err
+	}
 	return fmt.Errorf(unlike+"after a second run without any failure, %s. "+
 		"Make its results depend only on its input, name what stays the same with --match, or give a slow program a longer --quiet", r.Effects[0])
 }

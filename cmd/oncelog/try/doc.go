@@ -27,6 +27,7 @@
 //	recognize.go  collects the signs of its client library
 //	trial.go      supervises one run; perform.go, outage.go and rebalance.go inject its failure
 //	handlers.go   repeats a failure, and lets the write of the error handler fail too
+//	state.go      gives a program with state its input in parts, and restarts it in between
 //	finish.go     lets the program work to its end; progress.go and stops.go detect that it is stuck
 //	commits.go    waits for a program that commits by a timer
 //	effects.go    reads the results of a run; deadletters.go the dead letters of a share group

@@ -57,6 +57,7 @@ type output struct {
 type result struct {
 	match.Result
 	first    string // the first input key in it; "" if it has none
+	ownKey   string // of a record, as text
 	compared string // the text that is compared with other runs
 	at       story.Location
 }
@@ -76,6 +77,9 @@ func (t *trial) count(ctx context.Context, usual kgo.IsolationLevel) ([]judge.Yi
 	if t.learned == nil {
 		t.baseline.outputs = outputs
 		t.places, t.baseline.omit = guessPlaces(m, outputs)
+		for _, topic := range t.regrouped(outputs) {
+			t.places[topic] = match.Place{OwnKeys: true}
+		}
 	}
 	return countAll(m, outputs, t.places), nil
 }
@@ -107,7 +111,7 @@ func (t *trial) readOutputs(ctx context.Context, m *match.Matcher, usual kgo.Iso
 		all = append(all, o)
 	}
 	if t.learned == nil {
-		t.baseline.ignoresReads = slices.ContainsFunc(all, func(o output) bool { return len(o.results) > 0 && !o.printed }) ||
+		t.baseline.ignoresReads = slices.ContainsFunc(all, func(o output) bool { return len(o.texts()) > 0 && !o.printed }) ||
 			slices.ContainsFunc(t.settings.Calls, func(service string) bool { return len(t.calls.of(service, false)) > 0 })
 	}
 	ignoresReads := t.baseline.ignoresReads || t.learned != nil && t.learned.IgnoresReads
@@ -127,6 +131,12 @@ func countAll(m *match.Matcher, outputs []output, places map[string]match.Place)
 // count returns the results of o by the input records that they name at place.
 func (o *output) count(m *match.Matcher, place match.Place) judge.Yield {
 	keysOf := func(r *result) []string {
+		if place.OwnKeys {
+			return []string{r.ownKey}
+		}
+		if o.topic && r.first == "" {
+			return nil
+		}
 		if place.IsZero() && r.first != "" {
 			return []string{r.first}
 		}
@@ -136,7 +146,7 @@ func (o *output) count(m *match.Matcher, place match.Place) judge.Yield {
 		return m.At(place, r.Result)
 	}
 	y := judge.NewYield(o.name)
-	y.Printed = o.printed
+	y.Printed, y.OwnKeys = o.printed, place.OwnKeys
 	if o.topic {
 		y.Raw, y.Stored = map[string]int{}, map[string][]story.Location{}
 	}
@@ -160,11 +170,29 @@ func (o *output) count(m *match.Matcher, place match.Place) judge.Yield {
 			y.Raw[key]++
 		}
 	}
+	if o.topic && y.Values != nil {
+		y.Last = o.lastValues(keysOf)
+		maps.DeleteFunc(y.Last, func(key string, last []string) bool { return len(last) == y.Counts[key] })
+	}
 	y.SortByLocation()
 	return y
 }
 
-// readTopic returns the records of topic that name an input record.
+// lastValues returns the last value of each key of the topic o, by the input keys that it belongs to.
+func (o *output) lastValues(keysOf func(*result) []string) values.Texts {
+	last, seen := values.Texts{}, map[[2]string]bool{}
+	for _, r := range slices.Backward(o.results) {
+		for _, key := range keysOf(&r) {
+			if both := [2]string{key, r.Key}; !seen[both] {
+				seen[both] = true
+				last[key] = append(last[key], r.compared)
+			}
+		}
+	}
+	return last
+}
+
+// readTopic returns the records of topic.
 func (t *trial) readTopic(ctx context.Context, m *match.Matcher, topic string, level kgo.IsolationLevel) (all []result, err error) {
 	err = t.cluster.read(ctx, topic, level, func(r *kgo.Record) {
 		value := t.settings.Secrets.HideBytes(r.Value)
@@ -173,10 +201,13 @@ func (t *trial) readTopic(ctx context.Context, m *match.Matcher, topic string, l
 		if !found {
 			key, found = m.Record(r.Key, []byte(text))
 		}
+		one := result{Result: match.Result{Key: string(r.Key), Text: text}, compared: t.comparable(text)}
+		one.at = story.Location{Partition: r.Partition, Offset: r.Offset}
+		one.ownKey = cmp.Or(t.settings.Secrets.Hide(t.cluster.textOf(ctx, topic, r.Key)), noKey)
 		if found {
-			at := story.Location{Partition: r.Partition, Offset: r.Offset}
-			all = append(all, result{match.Result{Key: string(r.Key), Text: text}, cmp.Or(key, noKey), t.comparable(text), at})
+			one.first = cmp.Or(key, noKey)
 		}
+		all = append(all, one)
 	})
 	return all, err
 }

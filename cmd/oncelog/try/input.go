@@ -62,7 +62,14 @@ func (t *trial) encode(ctx context.Context, plain []*kgo.Record) (encoded []*kgo
 // If the program starts at the end of a topic, it gives its groups offsets: otherwise each kill would lose records for
 // that reason, and hide all other harm.
 func (t *trial) arrange(ctx context.Context, f plan.Failure) error {
-	if f.Act == plan.Nothing || len(t.settings.Inputs) == 0 {
+	if t.learned == nil || len(t.settings.Inputs) == 0 {
+		return nil
+	}
+	if f.Act == plan.Nothing {
+		continues := t.learned.Stays || t.learned.CommitsLast
+		if t.control && t.learned.MayAggregate && continues {
+			t.withheld = laterPart(t.input)
+		}
 		return nil
 	}
 	k, err := plan.KindOf(f.Act)
@@ -75,6 +82,8 @@ func (t *trial) arrange(ctx context.Context, f plan.Failure) error {
 		if err := t.arrangeTransactions(ctx); err != nil {
 			return err
 		}
+	case f.Act == plan.Restart:
+		t.withheld = laterPart(t.input)
 	case k.Arriving:
 		t.withheld = t.input[len(t.input)-len(t.input)*2/3:]
 	case k.Survived && atWork && t.learned.Stays, k.Second && atWork && f.Step.Service != "":

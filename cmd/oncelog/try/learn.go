@@ -57,6 +57,7 @@ func (s *session) learn(ctx context.Context) error {
 	if err != nil {
 		return t.describe(err)
 	}
+	t.learnState(learned)
 	learned.Remarks = t.remarks(learned)
 	s.result.Learned = *learned
 	return nil
@@ -233,6 +234,9 @@ func (t *trial) remarks(l *plan.Learned) (all []string) {
 		if place.Many {
 			all = append(all, fmt.Sprintf("A result in %s holds several records, and counts for each of them.", name))
 		}
+		if place.OwnKeys {
+			all = append(all, fmt.Sprintf("The records in %s name no input record, so they are compared by their own keys.", name))
+		}
 		if len(place.Fields) > 0 {
 			all = append(all, fmt.Sprintf("A result in %s names its record in %s.", name, story.InLine(place.Fields[0])))
 		}
@@ -340,6 +344,9 @@ func (t *traffic) forgetLinesAfter(program int) {
 // leftOut returns the keys of the input records that have no result in yields, or nil if that applies to more than half
 // of the input.
 func (t *trial) leftOut(yields []judge.Yield) (keys []string) {
+	if slices.ContainsFunc(yields, func(y judge.Yield) bool { return y.OwnKeys }) {
+		return nil
+	}
 	for _, r := range t.input {
 		key := story.Identity(r.Key, r.Value)
 		if !slices.ContainsFunc(yields, func(y judge.Yield) bool { return y.Counts[key] > 0 }) && !slices.Contains(keys, key) {

@@ -35,15 +35,16 @@ func (t *trial) evidence() *judge.Observation {
 		GaveUp:   t.phase == gaveUp,
 		Stop:     t.recovery.stopped,
 
-		DeadLetterTopic: s.DeadLetterTopic,
-		KilledInOutage:  t.failure.killedInOutage,
+		DeadLetterTopic:   s.DeadLetterTopic,
+		KilledInOutage:    t.failure.killedInOutage,
+		KilledAfterCommit: t.failure.killedAfterCommit,
 	}
 	for i, source := range s.Effects {
 		e.Sources[s.EffectName(i)] = source
 	}
 	if l := t.learned; l != nil {
 		e.Client = l.Client.Name
-		e.Usual = l.Yields
+		e.Usual, e.Aggregates = l.Yields, l.Aggregates
 		e.UsualTopics, e.UsualLetters = l.Topics(), l.DeadLetters
 		e.UsualCommits, e.Remembers = l.Commits(), l.Remembers
 		e.CommitsEarly, e.CommitsNever = l.CommitsFirst, l.NeverCommits
@@ -57,6 +58,7 @@ func (t *trial) observe(ctx context.Context, yields []judge.Yield) (e *judge.Obs
 	e = t.evidence()
 	e.Yields = yields
 	if t.control {
+		e.Aggregates = e.FindAggregates(t.learned.AtShutdown)
 		return e, nil
 	}
 	wrong := e.Assess()
@@ -106,6 +108,9 @@ func (t *trial) judgeRun(ctx context.Context, r *verdict.Run, yields []judge.Yie
 	if t.control {
 		r.NeverCommits = e.NeverCommits()
 		r.Unstable, r.Unordered = e.FindUnstable()
+		if t.learned.MayAggregate { // so the other runs still wait in awaitTurn
+			t.learned.Aggregates = e.Aggregates
+		}
 	}
 	r.Outcome = verdict.Kept
 	r.Apply(e)

@@ -52,6 +52,7 @@ var performs = map[plan.Act]func(*trial, context.Context, *program, *injection) 
 	"down-stopped":         (*trial).interruptInOutage,
 	"reject-stopped":       (*trial).interruptInOutage,
 	"kill-amid-input":      (*trial).killAmidInput,
+	plan.Restart:           (*trial).restartAfterCommit,
 	"move":                 (*trial).rejectUntilLookup,
 	"rebalance":            (*trial).rebalance,
 	"rebalance-amid-input": (*trial).rebalanceAmidInput,
@@ -62,8 +63,10 @@ var performs = map[plan.Act]func(*trial, context.Context, *program, *injection) 
 // came is false if the program never sends that request.
 func (t *trial) perform(ctx context.Context, f plan.Failure) (came bool, err error) {
 	if f.Act == plan.Nothing {
-		_, err := t.start()
-		return true, err
+		if _, err := t.start(); err != nil {
+			return true, err
+		}
+		return true, t.feedInParts(ctx)
 	}
 	k, err := plan.KindOf(f.Act)
 	if err != nil {

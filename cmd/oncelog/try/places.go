@@ -30,11 +30,33 @@ func guessPlaces(m *match.Matcher, outputs []output) (places map[string]match.Pl
 	return places, omit
 }
 
+// texts returns the results of o, except for the records of a topic that name no input record.
 func (o *output) texts() (all []match.Result) {
 	for i := range o.results {
-		all = append(all, o.results[i].Result)
+		if !o.topic || o.results[i].first != "" {
+			all = append(all, o.results[i].Result)
+		}
 	}
 	return all
+}
+
+// regrouped returns the topics that group the input by keys of their own. There are none if any result names an input record:
+// a topic beside such an output may as well hold metrics.
+func (t *trial) regrouped(outputs []output) (topics []string) {
+	for _, o := range outputs {
+		if len(o.texts()) > 0 {
+			return nil
+		}
+		keys := map[string]bool{}
+		for i := range o.results {
+			keys[o.results[i].Key] = true
+		}
+		allHaveKeys := len(keys) > 0 && !keys[""]
+		if allHaveKeys && len(keys) < len(t.input) && t.settings.Match == "" {
+			topics = append(topics, o.name)
+		}
+	}
+	return topics
 }
 
 // confirmPlaces settles the places that the baseline run t has only guessed, and counts its results in l accordingly.

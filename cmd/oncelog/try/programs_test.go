@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 var programs = map[string]func(context.Context) error{
 	"after": after, "slower": slower, "before": commitBeforeWork, "transaction": transaction, "async": autoCommitAsync,
 	"endless": endless, "fails": fails, "elsewhere": elsewhere, "deaf": deaf, "parent": parent, "idle": idle, "random": random,
-	"oncelog": oncelog, "latest": latest,
+	"oncelog": oncelog, "latest": latest, "counts in memory": countsInMemory,
 	"producer": producer, "careless": careless, "printer": printer, "ledger": ledger,
 	"secure": secure, "racing": racing, "textbook": textbook,
 	"server": server, "once": once, "hasty": hasty,

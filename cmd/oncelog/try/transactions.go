@@ -37,6 +37,9 @@ func (t *trial) arrangeTransactions(ctx context.Context) error {
 	input, extra := make([][]*kgo.Record, committedWrites), make([][]*kgo.Record, abortedWrites)
 	t.writes = map[string][][]*kgo.Record{"input": input, "extra": extra}
 	models, filtered := map[string][]int{}, t.evidence().WithoutResult(t.learned.Yields...)
+	if len(t.learned.Aggregates) > 0 { // Its records are combined, not filtered.
+		filtered = nil
+	}
 	committedFirst := map[int]bool{}
 	for i, r := range t.input {
 		at, one := t.partitionOf(r), *r

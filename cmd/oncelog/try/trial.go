@@ -84,10 +84,11 @@ type baselineState struct {
 
 // A failureState records how the failure of a run went.
 type failureState struct {
-	happened       bool
-	noCommit       bool          // it waited for a commit that never came
-	outlasted      time.Duration // Run.Outage
-	killedInOutage bool
+	happened          bool
+	noCommit          bool          // it waited for a commit that never came
+	outlasted         time.Duration // Run.Outage
+	killedInOutage    bool
+	killedAfterCommit bool
 }
 
 // A recoveryState tracks the program after the failure.
@@ -103,7 +104,7 @@ type recoveryState struct {
 //
 //	unwritten  → working
 //	working    → exited, gaveUp, rechecking or probing
-//	exited     → rechecking or probing
+//	exited     → working, rechecking or probing
 //	rechecking → exited
 type phase int
 

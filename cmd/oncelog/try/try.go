@@ -209,6 +209,10 @@ func (s *session) laterTrial(dir string) *trial {
 func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure) (r verdict.Run) {
 	t := s.laterTrial(dir)
 	r = verdict.Run{N: n, Failure: f, What: f.String()}
+	if err := t.awaitTurn(ctx, f); err != nil {
+		r.Outcome, r.Problem = verdict.Untried, err.Error()
+		return r
+	}
 	began := time.Now()
 	defer func() { r.Seconds, r.Beside = time.Since(began).Seconds(), f.IsBeside(t.settings) }()
 	var outage time.Duration

@@ -37,7 +37,7 @@ func (e *Observation) Causes(run int, wrong []Wrong) (found []Cause) {
 		}
 		if seen := FindReusedSequence(e.Story, w.Effect); seen != "" {
 			add(ReusedSequence, w.Effect, Lost, seen)
-		} else if name := e.lost(w); name == markedBeforeSend {
+		} else if name := cmp.Or(e.forgotState(w, Lost), e.lost(w)); name == markedBeforeSend {
 			add(name, w.Effect, Lost, e.waitedForResend())
 		} else {
 			add(name, w.Effect, Lost)
@@ -49,7 +49,7 @@ func (e *Observation) Causes(run int, wrong []Wrong) (found []Cause) {
 			add(cmp.Or(e.keyMistake(w), e.doubledOutside(key), e.doubled(key, w.Effect)), w.Effect, Doubled)
 		}
 		if len(w.Differs) > 0 && !w.Broken() {
-			add(e.overwritten(w.Differs[0], w.Effect), w.Effect, "")
+			add(cmp.Or(e.overwritten(w.Differs[0], w.Effect), e.forgotState(w, "")), w.Effect, "")
 		}
 	}
 	if e.CommitsNever && !e.InShareGroup() {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/values"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
@@ -65,9 +67,10 @@ func (y *Yield) IsEmpty() bool {
 // Assess compares the number, the values and the order of the run's results with those of the run without failures,
 // and returns the deviations for each affected output.
 func (e *Observation) Assess() []Wrong {
-	all := Compare(e.Usual, e.Yields)
-	for i := range e.Usual {
-		want := &e.Usual[i]
+	usual, yields := e.compared(e.Usual), e.compared(e.Yields)
+	all := Compare(usual, yields)
+	for i := range usual {
+		want := &usual[i]
 		if want.IsEmpty() || want.Values == nil || e.Yields[i].Values == nil { // earlier releases stored none
 			continue
 		}
@@ -76,7 +79,7 @@ func (e *Observation) Assess() []Wrong {
 			at = len(all)
 			all = append(all, Wrong{Effect: want.Effect})
 		}
-		e.compareValues(&all[at], want, &e.Yields[i])
+		e.compareValues(&all[at], want, &yields[i])
 	}
 	if !e.Control {
 		e.excusePutAside(all)
@@ -95,7 +98,7 @@ func (e *Observation) Assess() []Wrong {
 // addCount appends to w.Values the actual and the usual number of results of keys[0], if the key usually has several,
 // so that "twice" or "missing" would be inaccurate.
 func (e *Observation) addCount(w *Wrong, harm Harm, keys []string) {
-	if len(keys) == 0 {
+	if len(keys) == 0 || slices.Contains(e.Aggregates, w.Effect) {
 		return
 	}
 	usual, got := CountIn(e.Usual, w.Effect, keys[0]), CountIn(e.Yields, w.Effect, keys[0])
@@ -114,27 +117,6 @@ func CountIn(yields []Yield, effect, key string) int {
 	return 0
 }
 
-// baseline prepares the comparison of one output's values with want, their values in the run without failures. It
-// returns the Baseline built from want, the texts of got, and the keys whose results are running totals. For those
-// keys, both sides keep only the last value.
-func (e *Observation) baseline(want, got *Yield) (b *values.Baseline, texts values.Texts, totals map[string]bool) {
-	b = &values.Baseline{Texts: maps.Clone(want.Values), Initial: want.Initial, Ignore: e.Ignore, Inputs: e.inputValues}
-	texts = maps.Clone(got.Values)
-	if slices.Contains(e.Outputs, want.Effect) {
-		totals = b.Totals()
-	}
-	for key := range totals {
-		n := len(texts[key])
-		if n == 0 || len(slices.Compact(slices.Clone(texts[key]))) < n { // it is missing, or was written twice
-			delete(totals, key)
-			continue
-		}
-		texts[key] = texts[key][n-1:]
-		b.Texts[key] = b.Texts[key][len(b.Texts[key])-1:]
-	}
-	return b, texts, totals
-}
-
 // ComparesValues reports whether the texts of the output y are compared with those of the run without failures. source
 // is its --effects, or "" for a topic or a service. Stdout and log lines are only counted.
 func (y *Yield) ComparesValues(source string) bool {
@@ -142,14 +124,17 @@ func (y *Yield) ComparesValues(source string) bool {
 }
 
 func (e *Observation) compareValues(w *Wrong, want, got *Yield) {
-	b, texts, totals := e.baseline(want, got)
-	isTotal := func(key string) bool { return totals[key] }
-	w.Lost, w.Doubled = slices.DeleteFunc(w.Lost, isTotal), slices.DeleteFunc(w.Doubled, isTotal)
+	b, texts := e.baseline(want, got)
 	if e.Control {
+		if want.ComparesValues(e.Sources[want.Effect]) {
+			for _, d := range e.changedTotals(b, texts) {
+				w.addDifference(d)
+			}
+		}
 		return
 	}
 	b.Unstable = slices.Concat(e.Unstable[want.Effect], e.movedOffsetFields(b, texts))
-	if !slices.Contains(e.Unordered, want.Effect) {
+	if !b.LastValues && !slices.Contains(e.Unordered, want.Effect) {
 		w.Reordered = b.Reordered(texts)
 	}
 	if want.ComparesValues(e.Sources[want.Effect]) {
@@ -199,12 +184,13 @@ func (w *Wrong) addDifference(d values.Difference) {
 // fields that differ, by output, and the outputs whose order differs.
 func (e *Observation) FindUnstable() (fields map[string][]string, unordered []string) {
 	fields = map[string][]string{}
-	for i := range e.Usual {
-		want := &e.Usual[i]
+	usual, yields := e.compared(e.Usual), e.compared(e.Yields)
+	for i := range usual {
+		want := &usual[i]
 		if want.IsEmpty() || want.Values == nil {
 			continue
 		}
-		b, texts, _ := e.baseline(want, &e.Yields[i])
+		b, texts := e.baseline(want, &yields[i])
 		if b.Unstable = b.FindUnstable(texts); len(b.Unstable) > 0 {
 			fields[want.Effect] = b.Unstable
 		}
@@ -229,6 +215,9 @@ func (e *Observation) redeliveries() func(key string) bool {
 			if !l.HasRecords() {
 				break
 			}
+			if protocol.IsChangelog(p.Topic) {
+				continue // Restoring a state store processes no input.
+			}
 			total += p.Records
 			unnamed = unnamed || p.Records > len(p.Keys)
 			for _, key := range p.Keys {
@@ -237,11 +226,21 @@ func (e *Observation) redeliveries() func(key string) bool {
 		}
 	}
 	retried = retried || unnamed && total > len(e.Written)
+	deliveredAgain := func(r *kgo.Record) bool {
+		name := story.Identity(r.Key, r.Value)
+		return delivered[name] > len(e.inputValues(name))
+	}
+	ownKeys := slices.ContainsFunc(e.Usual, func(y Yield) bool { return y.OwnKeys })
 	return func(key string) bool {
-		return retried || e.Producer && !e.Posted && delivered[key] > e.Sent[key] || slices.ContainsFunc(e.inputsOf(key), func(i int) bool {
-			name := story.Identity(e.Input[i].Key, e.Input[i].Value)
-			return delivered[name] > len(e.inputValues(name))
-		})
+		switch {
+		case retried:
+			return true
+		case e.Producer && !e.Posted:
+			return delivered[key] > e.Sent[key]
+		case ownKeys && len(e.inputsOf(key)) == 0: // The program has computed the key, so it may belong to any record.
+			return slices.ContainsFunc(e.Input, deliveredAgain)
+		}
+		return slices.ContainsFunc(e.inputsOf(key), func(i int) bool { return deliveredAgain(e.Input[i]) })
 	}
 }
 

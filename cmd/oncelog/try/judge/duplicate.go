@@ -11,7 +11,7 @@ import (
 // doubled returns the name of the mistake that duplicated the record key in the output effect, or "" if the run shows none.
 func (e *Observation) doubled(key, effect string) string {
 	inTopic, writes := slices.Contains(e.Outputs, effect), e.workOn(key, effect)
-	again := e.redelivered(key) || e.usualDeliveries(key) == 1 && len(writes) > 1 && writes[0].Program != writes[len(writes)-1].Program
+	again := e.redelivered(key) || e.usualDeliveries(key) == 1 && byTwoInstances(writes)
 	switch {
 	case !e.Producer && !e.inGroup() && !e.resumes() && e.restarted() && again:
 		return "no-group"
@@ -41,6 +41,11 @@ func (e *Observation) doubled(key, effect string) string {
 		return "revoked-partition"
 	}
 	return "output-and-offset-apart"
+}
+
+// byTwoInstances reports whether the first and the last of the requests come from different instances.
+func byTwoInstances(requests []*story.Line) bool {
+	return len(requests) > 1 && requests[0].Program != requests[len(requests)-1].Program
 }
 
 // doubledInTransaction is doubled for a record whose results the given requests wrote in transactions.

@@ -23,6 +23,10 @@ var mistakes = map[string]mistake{
 		"Turn off auto-commit (enable.auto.commit=false) and commit an offset only when the results of all records before it are acknowledged.",
 		waitForWork,
 	},
+	"state-not-restored": {
+		what:   "A new instance continues at the committed offsets, but without the state that the earlier records had built.",
+		advice: "Commit the state, or its changelog, together with the offsets, and restore it before you process a partition.",
+	},
 	"no-group": {
 		"The program has no consumer group, so after a restart it does not know which records it has processed.",
 		"Set group.id, and auto.offset.reset=earliest.", joinGroup,

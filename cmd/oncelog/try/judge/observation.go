@@ -5,6 +5,7 @@
 //
 //	observation.go what a run has observed; result.go what is found; text.go puts that into words
 //	compare.go     compares the results with those of the run without a failure
+//	aggregate.go   finds the outputs in which only the last value of each key counts
 //	aside.go       excuses records that are in another topic; letters.go those with a share group's dead letter
 //	cause.go       finds the mistakes: loss.go, duplicate.go, servicecauses.go (outside Kafka), commits.go and sequence.go
 //	evidence.go    searches the requests for them; traits.go for the program's settings
@@ -43,6 +44,7 @@ type Observation struct {
 	UsualLetters []string            `json:"usual_letters,omitempty"` // keys of the records that get a dead letter
 	Unstable     map[string][]string `json:"unstable,omitempty"`      // the fields of each output that vary
 	Unordered    []string            `json:"unordered,omitempty"`     // the outputs whose order varies
+	Aggregates   []string            `json:"aggregates,omitempty"`    // the outputs in which only the last values count
 	Sent         map[string]int      `json:"sent,omitempty"`          // the records of a producer, by key
 	UsualCommits bool                `json:"usual_commits,omitempty"` // it commits offsets
 	CommitsEarly bool                `json:"commits_early,omitempty"` // it does so before it writes the result
@@ -63,7 +65,8 @@ type Observation struct {
 	Unended bool                     `json:"unended,omitempty"`  // the run did not end, so missing results mean nothing
 	Stop    *Stop                    `json:"stop,omitempty"`     // the program made no more progress
 
-	KilledInOutage bool `json:"killed_in_outage,omitempty"` // the failure was an outage that ended with a kill
+	KilledInOutage    bool `json:"killed_in_outage,omitempty"`    // the failure was an outage that ended with a kill
+	KilledAfterCommit bool `json:"killed_after_commit,omitempty"` // it was a kill after all work was done and committed
 
 	Aborted []string `json:"aborted,omitempty"` // keys of the input records of aborted transactions
 

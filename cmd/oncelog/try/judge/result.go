@@ -43,6 +43,10 @@ type Yield struct {
 	Initial   values.Texts `json:"initial,omitempty"`   // the content that --before has put there
 	Unchanged bool         `json:"unchanged,omitempty"` // the program did not change Initial
 
+	OwnKeys bool `json:"own_keys,omitempty"` // its records name no input record, so they are listed under their own keys
+	// Last holds the last value of each key of a topic. It is indexed like Values, and omits the entries that equal those.
+	Last values.Texts `json:"last,omitempty"`
+
 	Stored  map[string][]story.Location `json:"-"` // of a topic: the locations of the results
 	size    int                         // of Values
 	Printed bool                        `json:"-"` // the output is the program's stdout

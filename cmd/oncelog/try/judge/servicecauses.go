@@ -5,6 +5,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // serviceMistakes are the mistakes of programs that use other services than Kafka, or get their input from elsewhere.
@@ -182,7 +183,7 @@ func (e *Observation) deliveries(key string) (n int) {
 			n++
 		}
 		for _, p := range l.Parts {
-			if l.HasRecords() {
+			if l.HasRecords() && !protocol.IsChangelog(p.Topic) {
 				n += len(slices.DeleteFunc(slices.Clone(p.Keys), func(other string) bool { return other != key }))
 			}
 		}

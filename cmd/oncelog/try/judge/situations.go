@@ -165,7 +165,7 @@ func (x *exposure) atEnd(end *story.Line) Situations {
 	if len(commits) > 0 {
 		committedMs = commits[len(commits)-1].Ms
 	}
-	s := RestartAfterCommit.when(len(commits) > 0 || !x.UsualCommits) | RestartWithinKey.when(x.splitsKey(commits))
+	s := RestartAfterCommit.when(len(commits) > 0 || !x.UsualCommits) | RestartWithinKey.when(x.splitsKey(commits) || x.continuesOwnKey())
 	if end.Change != story.Killed {
 		return s // An instance that exits can put its work in order first.
 	}

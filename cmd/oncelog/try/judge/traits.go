@@ -1,6 +1,11 @@
 package judge
 
-import "github.com/oncelog/oncelog/cmd/oncelog/try/story"
+import (
+	"slices"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/protocol"
+)
 
 // Traits is a set of properties of a program and its input. They decide which hazards apply.
 type Traits uint
@@ -15,10 +20,11 @@ const (
 	Idempotent
 	Plain // it writes outside transactions
 	Transacts
-	TV1          // it uses the older transaction protocol
-	NoGeneration // its transactions commit offsets without the member's generation
-	SideEffects  // it has results outside Kafka
-	RepeatsKeys  // several input records have the same key
+	TV1             // it uses the older transaction protocol
+	NoGeneration    // its transactions commit offsets without the member's generation
+	SideEffects     // it has results outside Kafka
+	RepeatsKeys     // several input records have the same key
+	WritesChangelog // it has a state store
 )
 
 // Has reports whether t contains all of the given traits.
@@ -43,6 +49,7 @@ func (e *Observation) Traits() (t Traits) {
 		add(NoGeneration, l.NoGeneration)
 		if l.API == "Produce" {
 			t |= Produces
+			add(WritesChangelog, slices.ContainsFunc(l.Topics(), protocol.IsChangelog))
 			add(Acks0, l.Acks == 0)
 			add(Acks1, l.Acks == 1)
 			add(Idempotent, l.ProducerID >= 0)

@@ -10,12 +10,13 @@ import (
 // A Place is where the results of one output name their input records. With the zero Place, a result belongs to the
 // first key that is found in it.
 type Place struct {
-	Fields []string `json:"fields,omitempty"` // labels; the first one that a result has counts
-	Many   bool     `json:"many,omitempty"`   // a result may stand for several records, so its text is not compared
+	Fields  []string `json:"fields,omitempty"`   // labels; the first one that a result has counts
+	Many    bool     `json:"many,omitempty"`     // a result may stand for several records, so its text is not compared
+	OwnKeys bool     `json:"own_keys,omitempty"` // the records of a topic name no input record, and count under their own keys
 }
 
 // IsZero reports whether p is the zero Place.
-func (p Place) IsZero() bool { return len(p.Fields) == 0 && !p.Many }
+func (p Place) IsZero() bool { return len(p.Fields) == 0 && !p.Many && !p.OwnKeys }
 
 // At returns the keys of the input records that r stands for, given the Place of its output, which must not be zero.
 func (m *Matcher) At(p Place, r Result) []string {

@@ -71,6 +71,7 @@ const (
 	KillAnswered Act = "kill-answered"
 	Repeat       Act = "repeat"
 	KillNewGroup Act = "kill-new-group"
+	Restart      Act = "restart"
 	TxnInput     Act = "txn-input"
 	TxnInputStop Act = "txn-input-stop"
 )

@@ -224,6 +224,16 @@ var kinds = []Kind{
 		Arriving:   true,
 		applies:    reads,
 	},
+	{ // The next instance continues with the state that belongs to the committed offsets.
+		act:        Restart,
+		what:       "killed when its work was done, and then given more records for the same keys",
+		priorities: map[string]int{"Fetch": -1, "ShareFetch": -1},
+		slow:       true,
+		once:       true,
+		applies: func(step *story.Step, l *Learned, s *config.Settings) bool {
+			return l.Combines && slices.Contains(s.Inputs, step.Topic)
+		},
+	},
 	{ // Aborted records and transaction markers have no results, and hide no other records.
 		act:           TxnInput,
 		what:          "the input came from committed and aborted transactions",

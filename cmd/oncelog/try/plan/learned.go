@@ -46,6 +46,11 @@ type Learned struct {
 
 	AtShutdown []string `json:"written_at_shutdown,omitempty"` // the outputs that got their results only when it was asked to end
 
+	Combines     bool     `json:"combines,omitempty"`      // the results of some key come from several input records
+	Changelog    bool     `json:"changelog,omitempty"`     // it writes the changelog of a state store
+	MayAggregate bool     `json:"may_aggregate,omitempty"` // a topic has fewer results than input records for some key
+	Aggregates   []string `json:"aggregates,omitempty"`    // the topics in which only the last values count, as run 1 has shown
+
 	IgnoresReads bool `json:"ignores_reads,omitempty"` // calls such as GET are no results, because it has others
 
 	DeadLetters     []string `json:"dead_letters,omitempty"`      // keys of the input records that its share group gave up

@@ -45,7 +45,7 @@ func ReadAt(story []Line, key string) (topic string, at Location, read bool) {
 	return "", at, false
 }
 
-// Written returns the topics that the program produced to, except for inputs and the internal topics of Kafka Streams.
+// Written returns the topics that the program produced to, except for inputs and the internal topics of a stream processor.
 func Written(story []Line, inputs []string) (topics []string) {
 	for i := range story {
 		if story[i].API != "Produce" {

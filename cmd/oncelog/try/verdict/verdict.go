@@ -148,6 +148,8 @@ func uncompared(s *config.Settings, y *judge.Yield, l *plan.Learned) string {
 		return fmt.Sprintf("The results in %s were only counted: they are larger than %d MB.", name, judge.MaxValues>>20)
 	case !y.ComparesValues(s.EffectSource(y.Effect)):
 		return fmt.Sprintf("The lines of %s were only counted, as log lines are.", name)
+	case slices.Contains(l.Aggregates, y.Effect):
+		return fmt.Sprintf("%s is an aggregate, so only the last committed value of each key was compared.", name)
 	case len(unstable) > 0:
 		return fmt.Sprintf("Not compared in %s, because they differ even without a failure: %s.", name, story.ListOf(unstable, len(unstable)))
 	}

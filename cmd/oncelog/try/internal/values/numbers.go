@@ -116,30 +116,6 @@ func anyValue(numbers map[string]float64, is func(float64) bool) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(numbers)), is)
 }
 
-// Totals returns the keys whose results are running totals that the program writes less often than it gets records, as
-// Kafka Streams does. How many of them there are depends on timing, so only the last one counts.
-func (b *Baseline) Totals() map[string]bool {
-	last := *b
-	last.Texts = Texts{}
-	totals, labels := map[string]bool{}, map[string]bool{}
-	for key, texts := range b.Texts {
-		if key == "" {
-			continue
-		}
-		last.Texts[key] = texts[len(texts)-1:]
-		if len(texts) < len(b.Inputs(key)) {
-			totals[key] = true
-			maps.Copy(labels, setOf(slices.Collect(maps.Keys(b.rows(last.Texts[key])[0].fields))...))
-		}
-	}
-	for label := range labels {
-		if slices.ContainsFunc(last.sums(label, last.moves(label)), func(s sum) bool { return near(math.Abs(s.factor), 1) }) {
-			return totals
-		}
-	}
-	return nil
-}
-
 // accountsFor reports whether, for one of sums (each an input field and a factor), the field times the factor adds up
 // to amount over some consecutive input records of key.
 func (b *Baseline) accountsFor(key string, sums []sum, amount float64) bool {
@@ -256,7 +232,7 @@ func (b *Baseline) isUnique(texts Texts, label string) bool {
 // isSerial reports whether the field label looks like an auto-incremented ID in the baseline. An upsert uses up a
 // number even if it only updates, so there may be gaps, but only as many as there are input records.
 func (b *Baseline) isSerial(label string) bool {
-	if !b.isUnique(b.Texts, label) {
+	if b.LastValues || !b.isUnique(b.Texts, label) {
 		return false
 	}
 	all := b.integers(b.Texts, label)

@@ -2,7 +2,7 @@
 //
 // fields.go splits a text into fields, values.go finds those that differ, numbers.go decides whether a changed number is
 // a duplicate or a loss, order.go compares the order of a key's results, and replaced.go finds a loss behind a duplicate.
-// offsets.go finds the fields that contain an offset.
+// offsets.go finds the fields that contain an offset, and totals.go the totals that were carried over or started over.
 // docs/internals/decisions/0605-try.md explains the rules.
 package values
 
@@ -22,6 +22,8 @@ type Baseline struct {
 	Initial  Texts    // the contents before the program started
 	Unstable []string // the labels of fields that differ between runs without a failure
 	Ignore   []*regexp.Regexp
+	// LastValues is set if Texts has only the last value of each key of a topic. No field is then taken for a serial id.
+	LastValues bool
 	// Inputs returns the values of the input records that a key's results come from.
 	Inputs func(key string) []string
 }

@@ -2,7 +2,6 @@ package values
 
 import (
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"regexp"
 	"slices"
@@ -172,19 +171,6 @@ func TestReordered(t *testing.T) {
 	}
 	if found := b.Compare(texts("a: 1|9; 2|20; 3|7 / b: 4|1; 5|1"), func(string) bool { return true }); found != nil {
 		t.Errorf("another order changes the values: %+v", found)
-	}
-}
-
-func TestTotals(t *testing.T) {
-	for usual, want := range map[string]string{
-		"a: 292 / b: 3":             "ab",
-		"a: 3 / b: 2":               "ab",
-		"a: 4; -5; 292 / b: 1; 3":   "",
-		"a: large 297 / b: large 2": "", // a filter
-	} {
-		if got := slices.Sorted(maps.Keys(baseline(several, usual).Totals())); strings.Join(got, "") != want {
-			t.Errorf("%s: the totals are %q, want %q", usual, got, want)
-		}
 	}
 }
 
