@@ -212,7 +212,7 @@ func TestATimedKillIsRepeatedAtARequest(t *testing.T) {
 		{packed, judge.Wrong{Doubled: []string{"order-1"}}, past, "killed before the 3rd OffsetCommit for orders reached the broker"},
 		{packed, judge.Wrong{Lost: []string{"order-1"}}, past, packed.String()},
 		{timed, judge.Wrong{Doubled: []string{"order-1"}}, past, "killed before the 3rd OffsetCommit for orders reached the broker"},
-		{timed, judge.Wrong{Lost: []string{"order-1"}}, past, "killed before it got the answer to the 2nd OffsetCommit for orders"},
+		{timed, judge.Wrong{Lost: []string{"order-1"}}, past, "killed before it got the response to the 2nd OffsetCommit for orders"},
 		{timed, judge.Wrong{Lost: []string{"order-1"}}, trace{}, timed.String()},
 		{paused, judge.Wrong{Doubled: []string{"order-1"}}, second, "paused at the 2nd EndTxn of pay until a second instance had taken over"},
 	} {

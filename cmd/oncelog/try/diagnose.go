@@ -275,7 +275,7 @@ func mismatchError(r *verdict.Run, s *config.Settings, dir string) error {
 		advice := ""
 		if s.KeepsState() {
 			advice = "If the run before has left something in its way, remove it with --before, " +
-				"or start each run in an empty folder with --own-folder"
+				"or start each run in an empty directory with --own-folder"
 		}
 		return errors.New(withPrinted(unlike+"without any failure, a second run came to nothing: "+r.Problem, dir, advice))
 	}

@@ -45,7 +45,7 @@ func whyNoDuplicateEvent(r *verdict.Result) string {
 	outOfRuns := r.Settings.Runs > 0 && r.Untried > 0
 	outOfTime := r.OutOfTime && !r.Settings.BudgetIsLeast
 	switch {
-	case !slices.ContainsFunc(r.Effects, func(e verdict.Effect) bool { return e.Guarantee != verdict.None }):
+	case !r.HasGuaranteeLeft():
 		return "no output has a guarantee"
 	case outOfRuns, outOfTime:
 		return "--runs or --budget left no run for it"

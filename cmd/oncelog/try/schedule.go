@@ -92,6 +92,8 @@ func (s *session) tryAll(ctx context.Context, chosen []plan.Failure) error {
 	runs, settled, whyUntried := q.runs, q.isSettled(s.result.Learned.Yields), "there was no time left for it"
 	if settled {
 		whyUntried = "the verdict could not get worse"
+	} else if ctx.Err() != nil {
+		whyUntried = "the try was interrupted"
 	}
 	s.reportProgress(Progress{Total: len(s.counted(q.failures)), Done: countEnded(runs), Ended: true})
 	if errors.Is(err, errUnlike) {

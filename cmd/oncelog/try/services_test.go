@@ -163,7 +163,7 @@ func TestWhatWasNotCheckedIsSaid(t *testing.T) {
 	s.Before = "rm -f " + file
 	r, _ := tryThese(t, Options{Settings: s}, plan.Failure{Act: plan.KillBefore,
 		Step: story.Step{API: "OffsetCommit", Topic: "orders", Nth: 1}})
-	says(t, r, "Not checked: The program's database did not fail", "--uses", "Nothing was written to unused")
+	says(t, r, "database failures (--uses)", "Nothing was written to unused")
 	if len(r.Effects) != 1 || r.Fails(verdict.EffectivelyOnce) != "" {
 		t.Errorf("effects %+v: %s", r.Effects, r.Fails(verdict.EffectivelyOnce))
 	}
@@ -257,7 +257,10 @@ func TestAProgramThatCommitsByATimerIsKilledBeforeThat(t *testing.T) {
 	s := settingsOf(t, "timer")
 	s.Effects = []string{"stdout"}
 	r, _ := tryThese(t, Options{Settings: s}, plan.Failure{Act: "kill-uncommitted", Step: story.Step{API: "Fetch", Topic: "orders", Nth: 1}})
-	says(t, r, "AT LEAST ONCE", "Not checked: The lines of stdout were only counted", "also writes to the topic receipts")
+	says(t, r, "AT LEAST ONCE", "the topic receipts (--output)")
+	if !strings.Contains(strings.Join(r.Unchecked, " "), "The lines of stdout were only counted") {
+		t.Errorf("not checked: %q", r.Unchecked)
+	}
 }
 
 func TestAProducerThatDoesNotRememberIsNotKilled(t *testing.T) {
@@ -265,7 +268,7 @@ func TestAProducerThatDoesNotRememberIsNotKilled(t *testing.T) {
 	s := settingsOf(t, "producer")
 	s.Inputs = nil
 	r, _ := tryThese(t, Options{Settings: s}, plan.Failure{Act: "lose-answer", Step: story.Step{API: "Produce", Topic: "orders", Nth: 1}})
-	says(t, r, "Not checked: The program was not killed")
+	says(t, r, "a crash (the program starts over)")
 }
 
 // If a retry topic reorders the results of a key, the verdict is still effectively once, and reports the changed order

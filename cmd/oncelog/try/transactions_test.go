@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -75,7 +76,10 @@ func TestARunWithoutAbortedRecordsIsUntried(t *testing.T) {
 	if r.Transactions.Outcome != verdict.Untried || r.Fails(verdict.AtMostOnce) == "" {
 		t.Errorf("got %+v, want it untried, and --expect to fail", r.Transactions)
 	}
-	says(t, r, "no aborted record was written", "aborted input")
+	says(t, r, "no aborted record was written")
+	if !strings.Contains(r.HazardsSentence(), "aborted input") {
+		t.Errorf("not checked: %s", r.HazardsSentence())
+	}
 }
 
 func TestATransactionStaysOpenWhileTheNextInstanceStarts(t *testing.T) {

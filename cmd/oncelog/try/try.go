@@ -158,6 +158,8 @@ func (s *session) conclude() error {
 		}
 	}
 	switch {
+	case r.HasTooFewRuns() && r.Interrupted():
+		return fmt.Errorf("the try was interrupted after %s, which is too early for a verdict", protocol.Count(r.Runs, "run"))
 	case r.Runs == 0:
 		return errors.New("no run could be judged; oncelog try show 1 has what the program said")
 	case r.HasTooFewRuns() && !r.CutShort:

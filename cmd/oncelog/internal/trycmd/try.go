@@ -122,7 +122,7 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.StringArrayVar(&f.users, "user", nil, "the program logs in as this user, NAME:PASSWORD (repeat); "+
 		"it finds the first one in KAFKA_SASL_USERNAME and KAFKA_SASL_PASSWORD, or instead of {user} and {password}")
 	flags.StringVar(&f.Before, "before", "", "command to run before each run, such as one that empties the database")
-	flags.BoolVar(&f.OwnFolder, "own-folder", false, "start each run in an empty folder of its own")
+	flags.BoolVar(&f.OwnFolder, "own-folder", false, "start each run in an empty directory of its own")
 	flags.DurationVar(&f.Quiet, "quiet", time.Second, "a run is over when the program only polls for this long")
 	flags.DurationVar(&f.Timeout, "timeout", time.Minute, "give up a run after this long; slow programs get longer by default")
 	flags.DurationVar(&f.Budget, "budget", plan.DefaultBudget,

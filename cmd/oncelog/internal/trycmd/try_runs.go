@@ -262,7 +262,7 @@ func tryPage(a *cli.App, r *verdict.Result, n int, again *verdict.Run, open bool
 func tryListCommand(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
-		Short: "List what was tried in this folder",
+		Short: "List what was tried in this directory",
 		RunE: func(*cobra.Command, []string) error {
 			all, err := tries().List()
 			if err != nil {

@@ -303,7 +303,7 @@ var knownClients = []knownClient{
 		readOnlyCommitted: "Use kgo.FetchIsolationLevel(kgo.ReadCommitted()).",
 		finishRevoked:     "Use kgo.BlockRebalanceOnPoll(), and call AllowRebalance when the work on the polled records is done.",
 		ackAfterWork: "Call Ack(kgo.AckAccept) of a record only <after ProduceSync has returned|when the work on it is done>, " +
-			"and poll again only then: the next poll accepts all records that have no answer.",
+			"and poll again only then: the next poll accepts all records that are not acknowledged.",
 		releaseFailed: "Use kgo.AckReject only for records that nobody can process, and kgo.AckRelease for the others: " +
 			"then the group delivers them again.",
 		renewLocks: "Make the write idempotent. Locks last longer with share.record.lock.duration.ms, " +

@@ -40,7 +40,7 @@ var mistakes = map[string]mistake{
 		"Set acks=all.", waitForAcks,
 	},
 	"gives-up": {
-		"The program got no answer, or an error, for a record that it wrote, and treated the record as done.",
+		"The program got no response, or an error, for a record that it wrote, and treated the record as done.",
 		"Check the result of each send. If it failed, stop or try again before you commit the offset.", checkSends,
 	},
 	"skipped-in-rebalance": {
@@ -49,15 +49,15 @@ var mistakes = map[string]mistake{
 	},
 	ReusedSequence: {
 		"The client sent a new record with the sequence number of an earlier one. The broker took it for a retry, and did not store it.",
-		"This is a fault of the client. Try a newer version of it, or turn its idempotence off: then records can be doubled.",
+		"This is a fault of the client. Try a newer version of it, or turn its idempotence off: then records can be duplicated.",
 		updateClient,
 	},
 	"no-idempotence": {
-		"The producer sent a record again because an answer was lost, and the broker could not see that it was the same one.",
+		"The producer sent a record again because a response was lost, and the broker could not see that it was the same one.",
 		"Set enable.idempotence=true.", useIdempotence,
 	},
 	"sent-as-new": {
-		"After an error or a lost answer, the program or its client sent a record again with a new sequence number or producer id. " +
+		"After an error or a lost response, the program or its client sent a record again with a new sequence number or producer id. " +
 			"So the broker could not see that it was the same one.",
 		"Leave retries to the client. If it was the client, try a newer version of it. Or make the write idempotent.", 0,
 	},

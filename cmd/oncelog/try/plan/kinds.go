@@ -27,7 +27,7 @@ var kinds = []Kind{
 	},
 	{ // The same, when the broker has applied the request and the program does not know it.
 		act:  KillApplied,
-		what: "killed before it got the answer to %s",
+		what: "killed before it got the response to %s",
 		rule: "lose-answer then=hang",
 		priorities: map[string]int{
 			"OffsetCommit": 1, "ShareAcknowledge": 1, "EndTxn": 1, "Produce": 0, "InitProducerID": 3, "JoinGroup": 6, story.APIRequest: 0,
@@ -38,7 +38,7 @@ var kinds = []Kind{
 	},
 	{ // Work that the program does between two requests may be lost or repeated.
 		act:        KillAnswered,
-		what:       "killed after the answer to %s",
+		what:       "killed after the response to %s",
 		Rank:       3,
 		priorities: map[string]int{"OffsetCommit": 6, "ShareAcknowledge": 6, "EndTxn": 6, "Produce": 10, "Fetch": 0, "ShareFetch": 0},
 		applies: func(_ *story.Step, l *Learned, s *config.Settings) bool { // the brokers' state changes only with requests
@@ -69,7 +69,7 @@ var kinds = []Kind{
 	},
 	{ // The next instance continues where this one was, although the member never left its group.
 		act:        "kill-expired",
-		what:       "killed before it got the answer to %s, and restarted after its session had timed out",
+		what:       "killed before it got the response to %s, and restarted after its session had timed out",
 		rule:       "lose-answer then=hang",
 		priorities: map[string]int{"OffsetCommit": 8, "Produce": 12},
 		slow:       true,
@@ -268,7 +268,7 @@ var kinds = []Kind{
 	},
 	{ // A request that the program resends is not applied twice.
 		act:  "lose-answer",
-		what: "the answer to %s was lost",
+		what: "the response to %s was lost",
 		rule: "lose-answer",
 		priorities: map[string]int{
 			"OffsetCommit": 9, "ShareAcknowledge": 4, "EndTxn": 4, "Produce": 1, "InitProducerID": 7, "JoinGroup": 8,

@@ -9,18 +9,18 @@ import (
 
 // duplicateEventLines returns the result of the run with a duplicate event, and its advice. run may be nil.
 func duplicateEventLines(run *verdict.Run) []string {
-	const label = "With an event twice in the input"
+	const label = "With a duplicate event"
 	switch {
 	case run == nil:
 		return nil
 	case run.Outcome == verdict.Untried:
 		return []string{label + ": not checked, because " + run.Problem + "."}
 	}
-	lines := []string{fmt.Sprintf("%s (run %d): %s.", label, run.N, run.Result())}
+	line := fmt.Sprintf("%s (run %d): %s.", label, run.N, run.Result())
 	for _, c := range run.Causes {
-		lines = append(lines, c.Advice)
+		line += " " + c.Advice
 	}
-	return lines
+	return []string{line}
 }
 
 // duplicateEventSuite returns a suite with one test for r.DuplicateEvent. Harm makes it skipped, because it does not count

@@ -52,7 +52,8 @@ func junitSuite(r *verdict.Result, e *verdict.Effect, expected verdict.Guarantee
 		suite.Cases = append(suite.Cases, c)
 	}
 	if r.Untried > 0 {
-		left := junit.Case{Name: "failures that were not tried", ClassName: name, Skipped: &junit.Message{Message: r.Shortfall() + stillOpen(e)}}
+		text := r.Shortfall() + stillOpen(e) + r.NeverTried()
+		left := junit.Case{Name: "failures that were not tried", ClassName: name, Skipped: &junit.Message{Message: text}}
 		suite.Cases = append(suite.Cases, left)
 	}
 	skip := func(title, text string) {

@@ -71,9 +71,6 @@ func (p *htmlPage) effect(e *verdict.Effect) error {
 	for _, c := range e.Conditions {
 		p.Put("<p><b>Condition:</b> %s</p>\n", c.Text)
 	}
-	if p.result.Untried > 0 {
-		p.Put("<p><b>%s</b>%s</p>\n", p.result.Shortfall(), stillOpen(e))
-	}
 	p.strip(e)
 	for _, n := range proofs(e) {
 		id := fmt.Sprintf("run-%d", n)
@@ -87,6 +84,9 @@ func (p *htmlPage) effect(e *verdict.Effect) error {
 	}
 	for _, text := range remarks(p.result, e) {
 		p.Put("<p>%s</p>\n", text)
+	}
+	if p.result.Untried > 0 {
+		p.Put("<p><b>%s</b>%s</p>\n", p.result.Shortfall(), stillOpen(e)+p.result.NeverTried())
 	}
 	p.Put("</section>\n")
 	return nil

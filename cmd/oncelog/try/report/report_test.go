@@ -51,7 +51,7 @@ func TestATimelineFollowsOneRecord(t *testing.T) {
 			story: []story.Line{starts(1, 1), readOrder(1, 2), paid(1, 3, fault.LoseAnswer), killed(1, 4), starts(2, 5), readOrder(2, 6),
 				paid(2, 7, ""), commits(2, 8, 2), starts(3, 9)},
 			want: []string{
-				"The program starts", "Reads order-12 from orders", "Writes order-12 to receipts; the answer is lost",
+				"The program starts", "Reads order-12 from orders", "Writes order-12 to receipts; the response is lost",
 				"The program is killed (SIGKILL)",
 				"The program starts again", "Reads order-12 from orders again, as its offset was not committed",
 				"Writes order-12 to receipts again", "Commits the offset of order-12",

@@ -57,7 +57,7 @@ func WritePage(s verdict.Store, r *verdict.Result, n int, again *verdict.Run) (f
 		return "", err
 	}
 	if snap.State == nil {
-		return "", &NoPageError{"its brokers did not answer in the end: " + snap.Problem}
+		return "", &NoPageError{"its brokers did not respond in the end: " + snap.Problem}
 	}
 	story, err := verdict.ReadStory(dir)
 	if err != nil {

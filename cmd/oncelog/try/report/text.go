@@ -1,4 +1,4 @@
-// Package report writes the result of oncelog try as text (text.go), HTML (report.go) and JUnit XML (junit.go), and one
+// Package report writes the result of oncelog try as text (answer.go, text.go), HTML (report.go) and JUnit XML (junit.go), and one
 // run as a page of the console (show.go, finding.go). timeline.go follows one record through a run.
 //
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
@@ -10,6 +10,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
@@ -22,66 +23,6 @@ func WriteBadRecords(r *verdict.BadRecords, w io.Writer) {
 	fmt.Fprintf(w, "  %s  %s\n  run %-3d %s\n", r.Name(), r.Title(), r.Run, r.What)
 	if r.Advice != "" {
 		fmt.Fprintf(w, "  What to do: %s\n", r.Advice)
-	}
-}
-
-// Write prints the verdict to w as text: each output's delivery guarantee with the runs that prove it, what was not
-// checked, and the notes.
-func Write(r *verdict.Result, w io.Writer) {
-	wide := 0
-	for _, e := range r.Effects {
-		wide = max(wide, len(protocol.Shorten(e.Name, judge.MaxName)))
-	}
-	for i := range r.Effects {
-		e := &r.Effects[i]
-		fmt.Fprintf(w, "\n  %-*s  %s   %s\n", wide, protocol.Shorten(e.Name, judge.MaxName), e.Title(), summary(e, r.Runs))
-		for _, m := range e.MissingEvidence {
-			fmt.Fprintf(w, "  Missing evidence: %s\n", protocol.Printable(m.String()))
-		}
-		for _, c := range e.Conditions {
-			fmt.Fprintf(w, "  Condition: %s\n", c.Text)
-		}
-		if r.Untried > 0 {
-			fmt.Fprintf(w, "  %s%s\n", r.Shortfall(), stillOpen(e))
-		}
-		writeProofs(r, w, e)
-	}
-	if lines := transactionLines(r); lines != nil {
-		fmt.Fprintf(w, "\n  %s\n", strings.Join(lines, "\n  "))
-	}
-	for _, line := range duplicateEventLines(r.DuplicateEvent) {
-		fmt.Fprintf(w, "  %s\n", line)
-	}
-	for _, bad := range r.BadRuns() {
-		fmt.Fprintln(w)
-		WriteBadRecords(bad, w)
-		fmt.Fprintf(w, "  Repeat it:  %s          See it:  oncelog try show %d\n", r.Settings.AgainCommand(bad.Run), bad.Run)
-	}
-	if len(r.Unchecked) > 0 {
-		fmt.Fprintln(w)
-	}
-	for _, text := range r.Unchecked {
-		fmt.Fprintf(w, "  Not checked: %s\n", protocol.Printable(text))
-	}
-	for _, note := range r.Notes {
-		fmt.Fprintf(w, "\n  Note: %s\n", note)
-	}
-}
-
-// writeProofs prints the runs that prove the verdict on the output e, with their causes and the command to repeat them.
-func writeProofs(r *verdict.Result, w io.Writer, e *verdict.Effect) {
-	proofs := proofs(e)
-	for _, n := range proofs {
-		run := &r.Tried[n-1]
-		fmt.Fprintf(w, "  run %-3d %s: %s\n", n, harm(run, e.Name), run.What)
-		writeDetails(run, w, run.Wrong(e.Name))
-		writeCauses(w, slices.Concat(e.CausesIn(n), whyStops(run)))
-	}
-	for _, text := range remarks(r, e) {
-		fmt.Fprintf(w, "  %s\n", text)
-	}
-	if len(proofs) > 0 {
-		fmt.Fprintf(w, "  Repeat it:  %s          See it:  oncelog try show %d\n", r.Settings.AgainCommand(proofs[0]), proofs[0])
 	}
 }
 
@@ -205,6 +146,9 @@ func details(r *verdict.Run, wrong ...judge.Wrong) (all [][2]string) {
 		v := w.Values[at]
 		all = append(all, [2]string{"It is", cmp.Or(story.InLine(v.Got), "(nothing)")})
 		all = append(all, [2]string{"Without a failure", cmp.Or(story.InLine(v.Usual), "(nothing)")})
+		if !slices.Equal(words(v.Got), words(v.Usual)) {
+			continue // A changed word, such as a status, is no sum, and --ignore would hide a real fault.
+		}
 		if w.Repeated {
 			all = append(all, [2]string{"Possible cause", "A record or a request was repeated in this run. A sum or a count may include it twice."})
 		}
@@ -217,6 +161,12 @@ func details(r *verdict.Run, wrong ...judge.Wrong) (all [][2]string) {
 		}
 	}
 	return all
+}
+
+// words returns the words of text, without numbers, times and ids.
+func words(text string) []string {
+	all := strings.FieldsFunc(text, func(r rune) bool { return !unicode.In(r, unicode.Letter, unicode.Digit, unicode.Dash) })
+	return slices.DeleteFunc(all, func(word string) bool { return strings.ContainsFunc(word, unicode.IsDigit) })
 }
 
 func writeDetails(r *verdict.Run, w io.Writer, wrong ...judge.Wrong) {

@@ -3,6 +3,7 @@ package report
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -28,21 +29,18 @@ func TestAVerdictThatWasCutShort(t *testing.T) {
 		},
 		"lost": {
 			27, []verdict.Run{judged(1, verdict.Broken, 1, 0), judged(2, verdict.Kept, 0, 0)},
-			"AT MOST ONCE SO FAR   records were lost in 1 of 2 runs\n" +
-				"  Only 2 of 27 failures were tried. None of them duplicated a record; the others might.\n", verdict.AtMostOnce,
+			"AT MOST ONCE SO FAR   records were lost in 1 of 2 runs\n", verdict.AtMostOnce,
 		},
 		"duplicated": {
 			27, []verdict.Run{judged(1, verdict.Broken, 0, 1), judged(2, verdict.Late, 0, 0)},
-			"AT LEAST ONCE SO FAR   records were duplicated in 1 of 1 run\n" +
-				"  Only 1 of 27 failures were tried. None of them lost a record; the others might.\n", verdict.AtLeastOnce,
+			"AT LEAST ONCE SO FAR   records were duplicated in 1 of 1 run\n", verdict.AtLeastOnce,
 		},
 		"neither": {
-			3, []verdict.Run{judged(1, verdict.Kept, 0, 0)}, "EFFECTIVELY ONCE SO FAR   no record was lost or duplicated in 1 run\n" +
-				"  Only 1 of 3 failures were tried. The others might lose or duplicate records.\n", verdict.AtMostOnce,
+			3, []verdict.Run{judged(1, verdict.Kept, 0, 0)}, "EFFECTIVELY ONCE SO FAR   no record was lost or duplicated in 1 run\n", verdict.AtMostOnce,
 		},
 		"both": {
 			3, []verdict.Run{judged(1, verdict.Broken, 1, 1)},
-			"NO GUARANTEE   records were lost in 1 of 1 run, and duplicated in 1\n  Only 1 of 3 failures were tried.\n", "",
+			"NO GUARANTEE   records were lost in 1 of 1 run, and duplicated in 1\n", "",
 		},
 	} {
 		r := &verdict.Result{Planned: c.planned, Tried: c.runs}
@@ -52,6 +50,9 @@ func TestAVerdictThatWasCutShort(t *testing.T) {
 		Write(r, &text)
 		if !strings.Contains(text.String(), c.text) {
 			t.Errorf("%s: %s\nwant %s", name, text.String(), c.text)
+		}
+		if got := strings.Contains(text.String(), fmt.Sprintf("Not checked: %d of", r.Untried)); got != (c.unprovenBy != "") {
+			t.Errorf("%s: the text names untried failures: %t", name, got)
 		}
 		lines := func(int) ([]story.Line, error) { return nil, nil }
 		if err := errors.Join(HTML(r, &page, lines), JUnit(r, &cases, "")); err != nil {
@@ -159,7 +160,7 @@ func TestWhatFailsExpect(t *testing.T) {
 	}
 }
 
-// Each report names the kinds of failure that were not tried, did not happen, or did not end.
+// JSON, JUnit and HTML name the kinds of failure that were not tried, did not happen, or did not end.
 func TestKindsThatWereNotTriedAreNamed(t *testing.T) {
 	atDB := func(act plan.Act) plan.Failure {
 		return plan.Failure{Act: act, Step: story.Step{API: story.APIRequest, Service: "DB"}}
@@ -179,7 +180,10 @@ func TestKindsThatWereNotTriedAreNamed(t *testing.T) {
 	if err := errors.Join(JUnit(r, &cases, ""), HTML(r, &page, noStory), json.NewEncoder(&object).Encode(r)); err != nil {
 		t.Fatal(err)
 	}
-	for _, written := range []string{text.String(), cases.String(), page.String(), r.Unproven(verdict.AtLeastOnce)} {
+	if brief := text.String() + r.Unproven(verdict.AtLeastOnce); strings.Contains(brief, "zombie") {
+		t.Errorf("the terminal gets internal names: %s", brief)
+	}
+	for _, written := range []string{cases.String(), page.String()} {
 		if !strings.Contains(written, "Never tried at the broker: zombie. Never tried at DB: down, kill-before.") {
 			t.Errorf("the kinds are not named in %s", written)
 		}

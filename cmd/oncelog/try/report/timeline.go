@@ -97,6 +97,11 @@ func AddSteps(r *verdict.Run, lines []story.Line) {
 				return c.Harm != judge.Aborted && (c.Harm == judge.Lost) == f.Lost && slices.Contains(c.Effects, w.Effect)
 			})
 		})
+		explainsValue := func(c judge.Cause) bool { return c.Harm == "" && slices.Contains(c.Effects, w.Effect) }
+		changed := slices.DeleteFunc(slices.Clone(w.Differs), func(key string) bool { return key == "" })
+		if !w.Broken() && !slices.ContainsFunc(r.Causes, explainsValue) {
+			unexplained = followedIn(new(verdict.Run), judge.Wrong{Effect: w.Effect, Differs: changed})
+		}
 		for _, f := range follow(lines, unexplained) {
 			if n := len(f.Steps); n > 2*half+1 {
 				f.Steps = slices.Replace(f.Steps, half, n-half, moment{Text: fmt.Sprintf("%d more steps follow", n-2*half)})
@@ -104,7 +109,9 @@ func AddSteps(r *verdict.Run, lines []story.Line) {
 			for _, m := range f.Steps {
 				w.Steps = append(w.Steps, story.InLine(m.Text)+".")
 			}
-			w.Steps = append(w.Steps, "In the end, "+f.Came+". The requests do not show why.")
+			if w.Broken() {
+				w.Steps = append(w.Steps, "In the end, "+f.Came+". The requests do not show why.")
+			}
 		}
 	}
 }
@@ -351,7 +358,7 @@ func outcome(l *story.Line) string {
 	case l.Act == fault.Drop:
 		return "; the request is lost"
 	case l.Act == fault.LoseAnswer:
-		return "; the answer is lost"
+		return "; the response is lost"
 	case l.Act == fault.Duplicate:
 		return "; the broker gets the request twice"
 	case l.Act == fault.Hold:
@@ -359,9 +366,9 @@ func outcome(l *story.Line) string {
 	case story.IsHeartbeat(l.API) || l.API == "":
 		return ""
 	case len(l.Codes) > 0:
-		return "; the broker answers " + strings.Join(l.Codes, ", ") // after some errors, it has applied the request
+		return "; the broker responds with " + strings.Join(l.Codes, ", ") // after some errors, it has applied the request
 	case l.AnsweredMs == 0 && l.ExpectsResponse() && l.API != "ShareFetch": // which waits for more records
-		return "; no answer comes"
+		return "; no response comes"
 	}
 	return ""
 }

@@ -13,14 +13,19 @@ func transactionLines(r *verdict.Result) []string {
 	if t == nil {
 		return nil
 	}
-	lines := []string{"With input from transactions: " + t.What}
 	if t.Outcome != verdict.Broken || r.Settings.TransactionalInput {
-		return lines
+		return []string{"With input from transactions: " + t.What}
 	}
+	lines := []string{fmt.Sprintf("With input from transactions (run %d): %s", t.Run, t.What)}
+	last := "To count this in the verdict, use --transactional-input."
 	for _, c := range t.Causes {
-		lines = append(lines, "Why: "+c.What+" "+c.Advice)
+		if c.Name == "reads-uncommitted" { // A condition of the verdict already describes it.
+			last = c.Advice + " " + last
+		} else {
+			lines = append(lines, "Why: "+c.What+" "+c.Advice)
+		}
 	}
-	return append(lines, fmt.Sprintf("To count this in the verdict, use --transactional-input. See it: oncelog try show %d", t.Run))
+	return append(lines, last)
 }
 
 // transactionsSuite returns a suite with one test for r.Transactions. Harm that does not count in the verdict makes it skipped.

@@ -254,7 +254,7 @@ func (l *Line) String() string {
 	case len(l.Codes) > 0:
 		b.WriteString(" → " + strings.Join(l.Codes, ", "))
 	case l.AnsweredMs == 0 && l.ExpectsResponse():
-		b.WriteString(" → no answer")
+		b.WriteString(" → no response")
 	}
 	if l.Fault != "" {
 		b.WriteString(" (" + l.Fault + ")")

@@ -16,7 +16,7 @@ func (r *Run) ApplyDuplicates(e *judge.Observation) {
 		r.Causes = []judge.Cause{{
 			Name: "repeated-event", Run: r.N,
 			What:   "The copy of an event has another offset, and the program did not skip it.",
-			Advice: "If a producer can send an event twice, skip duplicates by the event's id, not by its offset.",
+			Advice: "To prevent that, skip duplicates by event id, not offset.",
 		}}
 	}
 }

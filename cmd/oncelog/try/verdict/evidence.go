@@ -113,6 +113,8 @@ func (r *Result) missingFailures(e *Effect) []MissingEvidence {
 	case atShutdown:
 		m.ID, m.What = writesAtShutdown, "The program wrote its results only when it shut down, so no failure hit that work."
 		m.Advice = IntervalAdvice(r.Learned.Client)
+	case r.Interrupted():
+		m.ID, m.Advice = shortened, "Let the try run to its end."
 	case r.isShortened():
 		m.ID, m.Advice = shortened, "Allow more runs with --runs or --budget."
 	default:

@@ -21,24 +21,18 @@ func ResetAdvice(effect string) string {
 	if known && !strings.ContainsAny(file, " '\"") {
 		before = "--before 'rm -f " + file + "'"
 	}
-	return before + ", or --own-folder, which starts each run in an empty folder"
+	return before + ", or --own-folder, which starts each run in an empty directory"
 }
 
 // Notes returns the remarks that oncelog try prints with its verdict, such as runs that could not be judged or a time
 // budget that ran out.
 func Notes(r *Result) (notes []string) {
-	if r.Apart != "" {
-		notes = append(notes, "The runs went one after the other, because the program failed beside another run: "+r.Apart)
-	}
 	for _, name := range r.Empty {
 		text := "Nothing was written to %s without a failure, so it has no verdict."
 		if slices.Contains(r.Learned.Topics(), name) {
 			text = "No record in %s names an input record, so it has no verdict."
 		}
 		notes = append(notes, fmt.Sprintf(text, protocol.Shorten(name, judge.MaxName)))
-	}
-	if r.OutOfTime {
-		notes = append(notes, fmt.Sprintf("The time for failures was over after %v. Allow more with --budget.", r.Settings.Budget))
 	}
 	if r.Single {
 		notes = append(notes, "Failures that need a second instance were not tried. To try them, let the program take its port from PORT.")
@@ -57,7 +51,7 @@ func Notes(r *Result) (notes []string) {
 	for _, e := range r.Effects {
 		if e.Uncommitted > 0 {
 			notes = append(notes, fmt.Sprintf("%s left records of aborted transactions in %s. "+
-				"Programs that read it must set isolation.level=read_committed, or they see these records, too.",
+				"Its readers must set isolation.level=read_committed.",
 				protocol.Count(e.Uncommitted, "run"), e.Name))
 		}
 	}
@@ -65,23 +59,42 @@ func Notes(r *Result) (notes []string) {
 		notes = append(notes, fmt.Sprintf("In %s, the program kept running, but went on only after a restart, such as in run %d (%s). "+
 			"In production, a health check must notice that.", protocol.Count(len(revived), "run"), revived[0].N, revived[0].What))
 	}
-	count := map[Outcome]int{}
-	first := map[Outcome]*Run{}
-	for i := range r.Tried {
-		one := &r.Tried[i]
-		if count[one.Outcome]++; first[one.Outcome] == nil {
-			first[one.Outcome] = one
-		}
+	notes = slices.Concat(notes, r.outcomeNote(Crashed), r.outcomeNote(Late))
+	if r.Untried > 0 {
+		notes = append(notes, r.outcomeNote(Missed)...)
 	}
-	for _, outcome := range []Outcome{Crashed, Late} {
-		if one := first[outcome]; one != nil {
-			notes = append(notes, fmt.Sprintf("%s could not be judged, such as run %d (%s): %s",
-				protocol.Count(count[outcome], "run"), one.N, one.What, one.Problem))
-		}
+	return append(notes, r.routineNotes()...)
+}
+
+// Warnings returns those of r.Notes that affect the verdict, or the program in production.
+func (r *Result) Warnings() []string {
+	routine := r.routineNotes()
+	return slices.DeleteFunc(slices.Clone(r.Notes), func(note string) bool { return slices.Contains(routine, note) })
+}
+
+// routineNotes returns the notes that only describe how the try went.
+func (r *Result) routineNotes() (notes []string) {
+	if r.Apart != "" {
+		notes = append(notes, "The runs went one after the other, because the program failed beside another run: "+r.Apart)
 	}
-	if one := first[Missed]; one != nil {
-		notes = append(notes, fmt.Sprintf("%s did not have the planned failure, such as run %d (%s): %s.",
-			protocol.Count(count[Missed], "run"), one.N, one.What, one.Problem))
+	if r.OutOfTime {
+		notes = append(notes, fmt.Sprintf("The time for failures was over after %v. Allow more with --budget.", r.Settings.Budget))
+	}
+	if r.Untried == 0 { // Other runs have replaced those that missed their failure.
+		notes = append(notes, r.outcomeNote(Missed)...)
 	}
 	return notes
+}
+
+// outcomeNote returns a note on the runs with the outcome, which is Crashed, Late or Missed, if there are any.
+func (r *Result) outcomeNote(outcome Outcome) []string {
+	runs := slices.DeleteFunc(slices.Clone(r.Tried), func(one Run) bool { return one.Outcome != outcome })
+	if len(runs) == 0 {
+		return nil
+	}
+	format := "%s could not be judged, such as run %d (%s): %s"
+	if outcome == Missed {
+		format = "%s did not have the planned failure, such as run %d (%s): %s."
+	}
+	return []string{fmt.Sprintf(format, protocol.Count(len(runs), "run"), runs[0].N, runs[0].What, runs[0].Problem)}
 }

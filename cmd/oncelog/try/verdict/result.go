@@ -1,5 +1,5 @@
 // Package verdict derives a program's delivery guarantee from the judged runs of oncelog try (tally.go), and requires
-// evidence for it (evidence.go). It applies --expect, lists what was not checked (verdict.go, hazards.go, notes.go),
+// evidence for it (evidence.go). It applies --expect, lists what was not checked (verdict.go, unchecked.go, hazards.go, notes.go),
 // and keeps results on disk (store.go, snapshot.go).
 //
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.

@@ -104,7 +104,7 @@ func (s Store) Load(try string) (*Result, error) {
 			return nil, err
 		}
 		if len(names) == 0 {
-			return nil, fmt.Errorf("%w: nothing was tried in this folder yet; begin with oncelog try --input TOPIC -- PROGRAM", ErrNoTry)
+			return nil, fmt.Errorf("%w: nothing was tried in this directory yet; begin with oncelog try --input TOPIC -- PROGRAM", ErrNoTry)
 		}
 		try = names[len(names)-1]
 	}

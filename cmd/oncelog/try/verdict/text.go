@@ -44,9 +44,13 @@ func (e *Effect) Verdict() string {
 	return strings.Replace(verdict, strings.ToLower(title[e.Guarantee]), string(e.Guarantee), 1)
 }
 
-// Shortfall returns sentences that state how many of the planned failures were tried, and which kinds were not.
+// Shortfall returns a sentence that states how many of the planned failures were tried.
 func (r *Result) Shortfall() string {
-	text := fmt.Sprintf("Only %d of %s were tried.", r.Planned-r.Untried, protocol.Count(r.Planned, "failure"))
+	return fmt.Sprintf("Only %d of %s were tried.", r.Planned-r.Untried, protocol.Count(r.Planned, "failure"))
+}
+
+// NeverTried returns sentences, each with a leading space, that list the kinds of failure without a run.
+func (r *Result) NeverTried() (text string) {
 	acts := map[string][]string{}
 	for _, c := range r.UntriedKinds {
 		acts[c.Service] = append(acts[c.Service], c.Name())

@@ -27,6 +27,9 @@ func (r *Result) SetTransactions(planned []plan.Failure) {
 	r.Transactions = t
 	for _, act := range []plan.Act{plan.TxnInput, plan.TxnInputStop} {
 		run := Run{Problem: "--runs or --budget left no run for it"}
+		if r.Interrupted() {
+			run.Problem = "the try was interrupted"
+		}
 		if at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.Failure.Act == act }); at >= 0 {
 			run = r.Tried[at]
 		} else if act == plan.TxnInputStop && !slices.ContainsFunc(planned, func(f plan.Failure) bool { return f.Act == act }) {

@@ -22,6 +22,8 @@ func (r *Result) Fails(expected Guarantee) string {
 	for i := range r.Effects {
 		e := &r.Effects[i]
 		switch {
+		case e.Guarantee == None && expected != None:
+			return fmt.Sprintf("%s has no guarantee, but --expect is %s", e.Name, expected)
 		case e.Guarantee != "" && !e.Guarantee.Keeps(expected):
 			return fmt.Sprintf("%s is %s, but --expect is %s", e.Name, e.Guarantee, expected)
 		case e.Stops > 0:
@@ -67,72 +69,6 @@ func (r *Result) Unproven(expected Guarantee) string {
 		}
 	}
 	return ""
-}
-
-// Unchecked returns sentences on what the verdict in r does not cover, such as a database that never failed, an
-// unjudged output topic, or values that were not compared.
-func Unchecked(r *Result) (all []string) {
-	s, l := &r.Settings, &r.Learned
-	if s.IsProducer() && !l.Remembers {
-		all = append(all, "The program was not killed, because it does not continue where it was when it is started again.")
-	}
-	all = append(all, uncheckedSignals(l, s)...)
-	all = append(all, uncheckedOutages(r)...)
-	if len(s.Uses) == 0 && (len(s.Effects) > 0 || l.Remembers) {
-		all = append(all, "The program's database did not fail. If it has one on a TCP port, name the variable with its address: "+
-			"--uses DATABASE_URL.")
-	}
-	var others []string
-	for _, step := range l.Steps {
-		if step.API == "Produce" && !story.IsState(step.Topic) && !slices.Contains(slices.Concat(s.Inputs, s.Outputs, others), step.Topic) {
-			others = append(others, step.Topic)
-			all = append(all, fmt.Sprintf("The program also writes to the topic %s. To judge it, add --output %[1]s.", step.Topic))
-		}
-	}
-	for _, name := range s.Uses {
-		switch {
-		case !slices.ContainsFunc(l.ServiceSteps, func(step plan.ServiceStep) bool { return step.Service == name }):
-			all = append(all, fmt.Sprintf("%s did not fail, because the program sent nothing there while it worked on the input.", name))
-		case slices.Contains(l.Encrypted, name):
-			all = append(all, fmt.Sprintf("TLS hides the steps at %s, so they were only counted, and some may not have failed. "+
-				"Turn TLS off for this test, such as with sslmode=disable.", name))
-		}
-	}
-	for i := range l.Yields {
-		if text := uncompared(s, &l.Yields[i], l); text != "" {
-			all = append(all, text)
-		}
-	}
-	return all
-}
-
-// uncheckedOutages returns a sentence on the limit of the long outages, if the program still retried when one ended.
-func uncheckedOutages(r *Result) (all []string) {
-	const open = " A program that retries for longer may still give a record up."
-	for _, one := range r.Tried {
-		switch {
-		case !one.Outlasted || one.HasLoss():
-		case one.Outage < r.Settings.Outage().Seconds():
-			return []string{fmt.Sprintf("The outage of run %d ended after %.0fs, because the program sent too many requests."+open,
-				one.N, one.Outage)}
-		default:
-			all = []string{fmt.Sprintf("No outage lasted longer than %v."+open, r.Settings.Outage())}
-		}
-	}
-	return all
-}
-
-// uncheckedSignals returns a sentence for each failure that was left out because the system has no signals.
-func uncheckedSignals(l *plan.Learned, s *config.Settings) (all []string) {
-	if l.NoSignals && l.Stays {
-		all = append(all, "The program was never asked to end, because Windows has no SIGTERM. "+
-			"It was killed at the end of each run, so its shutdown code did not run.")
-	}
-	if l.NoSignals && plan.StaysInGroup(nil, l, s) {
-		all = append(all, "The program was not paused until a second instance had taken over, "+
-			"because oncelog cannot pause a process on Windows. To try this failure too, run oncelog on Linux or macOS.")
-	}
-	return all
 }
 
 // uncompared returns a sentence that explains which values of the output y were not compared, or "" if all were.

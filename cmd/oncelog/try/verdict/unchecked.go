@@ -1,0 +1,167 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// A gap is something that the verdict does not cover.
+type gap struct {
+	brief string // a few words for the terminal
+	text  string // sentences for the reports
+}
+
+// Unchecked returns sentences on what the verdict in r does not cover, such as a database that never failed, an
+// unjudged output topic, or values that were not compared.
+func Unchecked(r *Result) (all []string) {
+	for _, g := range slices.Concat(r.setupGaps(), r.outageGaps(), r.valueGaps()) {
+		all = append(all, g.text)
+	}
+	return all
+}
+
+// commonHazards has short names for the hazards that most tries leave unchecked, and that many programs meet.
+var commonHazards = map[string]string{
+	"repeated-event":     "duplicate events",
+	"slow-batch":         "slow batches",
+	"poison-record":      "tombstones and bad records (--bad-records)",
+	"state-not-restored": "restored state",
+	"stale-overwrite":    "stale overwrites",
+}
+
+// UncheckedInBrief returns a few words for each thing that was not checked, the most important first. own is what this try or
+// its setup left out. other has the hazards that the program can influence, and the usual limits of a try.
+func (r *Result) UncheckedInBrief() (own, other []string) {
+	own = briefs(r.setupGaps())
+	if !r.HasGuaranteeLeft() {
+		return own, nil // No further failure could make the verdict worse.
+	}
+	if r.Untried > 0 {
+		own = slices.Insert(own, 0, r.untriedInBrief())
+	}
+	var missed, common, rare []string
+	for _, h := range r.UncheckedHazards {
+		brief := cmp.Or(commonHazards[h.ID], strings.TrimSuffix(h.Text, triedInPart))
+		hasCheck := slices.ContainsFunc(hazards, func(known hazard) bool { return known.id == h.ID && known.checkedBy != nil })
+		switch {
+		case !h.DependsOnProgram(), slices.Contains(slices.Concat(missed, rare), brief):
+		case commonHazards[h.ID] != "":
+			common = append(common, brief)
+		case hasCheck:
+			missed = append(missed, brief)
+		default:
+			rare = append(rare, brief)
+		}
+	}
+	return own, slices.Concat(missed, common, briefs(r.outageGaps()), briefs(r.valueGaps()), rare)
+}
+
+// HasGuaranteeLeft reports whether some output may have a guarantee.
+func (r *Result) HasGuaranteeLeft() bool {
+	return slices.ContainsFunc(r.Effects, func(e Effect) bool { return e.Guarantee != None })
+}
+
+// Interrupted reports whether the user ended the try before its last run.
+func (r *Result) Interrupted() bool { return r.CutShort && !r.OutOfTime }
+
+// untriedInBrief returns how many failures were not tried. It names the reason unless a note does.
+func (r *Result) untriedInBrief() string {
+	text := fmt.Sprintf("%d of %s", r.Untried, protocol.Count(r.Planned, "failure"))
+	switch {
+	case r.Interrupted():
+		return text + " (interrupted)"
+	case r.OutOfTime:
+		return text + " (raise --budget)"
+	case r.Settings.Runs > 0 && r.Settings.Runs < r.Planned:
+		return text + " (raise --runs)"
+	}
+	return text
+}
+
+func briefs(gaps []gap) (all []string) {
+	for _, g := range gaps {
+		all = append(all, g.brief)
+	}
+	return all
+}
+
+// setupGaps returns the failures and outputs that were left out because of the flags, the program or the system.
+func (r *Result) setupGaps() (all []gap) {
+	s, l := &r.Settings, &r.Learned
+	if s.IsProducer() && !l.Remembers {
+		all = append(all, gap{"a crash (the program starts over)",
+			"The program was not killed, because it does not continue where it was when it is started again."})
+	}
+	all = append(all, r.signalGaps()...)
+	if len(s.Uses) == 0 && (len(s.Effects) > 0 || l.Remembers) {
+		all = append(all, gap{"database failures (--uses)",
+			"The program's database did not fail. If it has one on a TCP port, name the variable with its address: --uses DATABASE_URL."})
+	}
+	for _, topic := range l.Topics() {
+		if !story.IsState(topic) && !slices.Contains(slices.Concat(s.Inputs, s.Outputs), topic) {
+			all = append(all, gap{"the topic " + topic + " (--output)",
+				fmt.Sprintf("The program also writes to the topic %s. To judge it, add --output %[1]s.", topic)})
+		}
+	}
+	for _, name := range s.Uses {
+		switch {
+		case !slices.ContainsFunc(l.ServiceSteps, func(step plan.ServiceStep) bool { return step.Service == name }):
+			all = append(all, gap{"failures of " + name + " (it got no request)",
+				name + " did not fail, because the program sent nothing there while it worked on the input."})
+		case slices.Contains(l.Encrypted, name):
+			all = append(all, gap{"some steps at " + name + " (turn TLS off)",
+				"TLS hides the steps at " + name + ", so they were only counted, and some may not have failed. " +
+					"Turn TLS off for this test, such as with sslmode=disable."})
+		}
+	}
+	return append(all, r.callGaps()...)
+}
+
+// signalGaps returns the failures that were left out because the system has no signals.
+func (r *Result) signalGaps() (all []gap) {
+	l := &r.Learned
+	if l.NoSignals && l.Stays {
+		all = append(all, gap{"a shutdown (Windows)", "The program was never asked to end, because Windows has no SIGTERM. " +
+			"It was killed at the end of each run, so its shutdown code did not run."})
+	}
+	if l.NoSignals && plan.StaysInGroup(nil, l, &r.Settings) {
+		all = append(all, gap{"a pause (Windows)", "The program was not paused until a second instance had taken over, " +
+			"because oncelog cannot pause a process on Windows. To try this failure too, run oncelog on Linux or macOS."})
+	}
+	return all
+}
+
+// outageGaps returns the limit of the long outages, if the program still retried when one ended.
+func (r *Result) outageGaps() (all []gap) {
+	const open = " A program that retries for longer may still give a record up."
+	limit := r.Settings.Outage()
+	for _, one := range r.Tried {
+		switch {
+		case !one.Outlasted || one.HasLoss():
+		case one.Outage < limit.Seconds():
+			return []gap{{fmt.Sprintf("outages over %.0fs", one.Outage),
+				fmt.Sprintf("The outage of run %d ended after %.0fs, because the program sent too many requests."+open, one.N, one.Outage)}}
+		default:
+			all = []gap{{fmt.Sprint("outages over ", limit), fmt.Sprintf("No outage lasted longer than %v."+open, limit)}}
+		}
+	}
+	return all
+}
+
+// valueGaps returns the outputs whose values were not all compared.
+func (r *Result) valueGaps() (all []gap) {
+	for i := range r.Learned.Yields {
+		y := &r.Learned.Yields[i]
+		if text := uncompared(&r.Settings, y, &r.Learned); text != "" {
+			all = append(all, gap{"some values in " + protocol.Shorten(y.Effect, judge.MaxName), text})
+		}
+	}
+	return all
+}
