@@ -17,9 +17,6 @@ import (
 // output is the topic that all programs write to.
 const output = "receipts"
 
-// budget is long enough for all planned failures of a try.
-const budget = time.Hour
-
 // judge runs oncelog try with seed on the framework's default and safe example programs, and stores the verdicts,
 // labeled with commit. It skips a program that already has a verdict for the seed and, for seeds above 1, one whose
 // delivery guarantee has not changed.
@@ -84,7 +81,7 @@ func (f *framework) build() (dir string, err error) {
 // try runs oncelog try with the given seed on the shell command line, and returns which injected failures, if any,
 // harmed the program's output. oncelog is the path of the binary.
 func (f *framework) try(oncelog, line string, seed int) (v verdict, err error) {
-	args := append([]string{"try", "-o", "json", "--input", "orders", "--seed", fmt.Sprint(seed), "--budget", budget.String()}, f.Flags...)
+	args := append([]string{"try", "-o", "json", "--input", "orders", "--seed", fmt.Sprint(seed)}, f.Flags...)
 	cmd := exec.Command(oncelog, append(args, "--", "sh", "-c", "exec "+line)...)
 	cmd.Dir = f.built
 	var stderr bytes.Buffer

@@ -27,17 +27,7 @@ type judge struct {
 type task struct {
 	pattern
 	seed int
-	runs int // how many failures to try; 0: all
-}
-
-// faultRuns is how many failures are tried on a faulty program with a database, whose runs go one after the other.
-const faultRuns = 24
-
-func newTask(p pattern, seed int) task {
-	if p.usesDatabase() && p.truth != effectivelyOnce {
-		return task{pattern: p, seed: seed, runs: faultRuns}
-	}
-	return task{pattern: p, seed: seed}
+	runs int // how many failures to try; 0: the default plan
 }
 
 // A verdict is the result of a task.
@@ -111,7 +101,7 @@ func (p *pattern) usesDatabase() bool { return p.sql || p.table != "" }
 
 // command returns the shell command that runs oncelog try for the task, with PostgreSQL or SQLite as its database.
 func (t *task) command(postgres bool) string {
-	words := []string{`exec "$ONCELOG" try -o json --expect effectively-once --budget 1h`, t.flags, fmt.Sprint("--seed ", t.seed)}
+	words := []string{`exec "$ONCELOG" try -o json --expect effectively-once`, t.flags, fmt.Sprint("--seed ", t.seed)}
 	if t.runs > 0 {
 		words = append(words, fmt.Sprint("--runs ", t.runs))
 	}

@@ -159,7 +159,7 @@ func (all verdicts) missing(chosen []pattern) (tasks []task) {
 		for _, p := range chosen {
 			judged := slices.ContainsFunc(all[p.Name], func(v verdict) bool { return v.Seed == seed })
 			if !judged && (seed == 1 || p.truth == effectivelyOnce) {
-				tasks = append(tasks, newTask(p, seed))
+				tasks = append(tasks, task{pattern: p, seed: seed})
 			}
 		}
 	}

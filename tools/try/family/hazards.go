@@ -21,60 +21,56 @@ func (c combination) has(variants ...string) bool { return c.is("variant", varia
 type program struct {
 	name        string
 	combination string
-	runs        int // enough failures to show the mistake
 }
-
-// The lengths of a try. It begins with each kind of failure once.
-const whole, few, eachKind = 0, 5, 26
 
 const transactional = "size,transaction,retry,topic,no,one,text,finish,safe"
 
 // programs lists each twin, followed by the faulty programs that differ from it in one respect.
 var programs = []program{
-	{"twin-versioned-upsert", "size,after,retry,database,yes,one,repeated,finish,safe+upsert", whole},
-	{"plain-upsert", "size,after,retry,database,no,one,repeated,finish,safe+upsert", 12}, // as far as the pause
+	{"twin-versioned-upsert", "size,after,retry,database,yes,one,repeated,finish,safe+upsert"},
+	{"plain-upsert", "size,after,retry,database,no,one,repeated,finish,safe+upsert"},
 
-	{"twin-unique-row", "size,after,retry,database,yes,one,text,finish,safe", whole},
-	{"shutdown-in-batch", "size,after,retry,database,yes,one,text,commit,safe", eachKind},
-	{"no-unique-key", "size,after,retry,database,no,one,text,finish,safe", few},
+	{"twin-unique-row", "size,after,retry,database,yes,one,text,finish,safe"},
+	{"shutdown-in-batch", "size,after,retry,database,yes,one,text,commit,safe"},
+	{"no-unique-key", "size,after,retry,database,no,one,text,finish,safe"},
 
-	{"twin-idempotent-call", "one,after,retry,calls,yes,one,text,finish,safe", whole},
-	{"read-uncommitted", "one,after,retry,calls,yes,one,text,finish,read-uncommitted", eachKind},
-	{"delivers-aborted", "one,after,retry,calls,yes,one,text,finish,safe+delivers-aborted", eachKind},
-	{"commit-first", "one,before,retry,calls,yes,one,text,finish,safe", eachKind},
-	{"commit-by-timer", "one,timer,retry,calls,yes,one,text,finish,safe", eachKind},
-	{"shutdown-in-outage", "one,after,retry,calls,yes,one,text,commit,safe", eachKind},
-	{"gives-up", "one,after,give-up,calls,yes,one,text,finish,safe", eachKind},
-	{"no-idempotency-key", "one,after,retry,calls,no,one,text,finish,safe", few},
-	{"key-of-process", "one,after,retry,calls,yes,one,text,finish,safe+key-of-process", few},
-	{"key-of-batch", "size,after,retry,calls,yes,many,text,finish,safe", eachKind},
+	{"twin-idempotent-call", "one,after,retry,calls,yes,one,text,finish,safe"},
+	{"read-uncommitted", "one,after,retry,calls,yes,one,text,finish,read-uncommitted"},
+	{"delivers-aborted", "one,after,retry,calls,yes,one,text,finish,safe+delivers-aborted"},
+	{"commit-first", "one,before,retry,calls,yes,one,text,finish,safe"},
+	{"commit-by-timer", "one,timer,retry,calls,yes,one,text,finish,safe"},
+	{"shutdown-in-outage", "one,after,retry,calls,yes,one,text,commit,safe"},
+	{"gives-up", "one,after,give-up,calls,yes,one,text,finish,safe"},
+	{"no-idempotency-key", "one,after,retry,calls,no,one,text,finish,safe"},
+	{"key-of-process", "one,after,retry,calls,yes,one,text,finish,safe+key-of-process"},
+	{"key-of-batch", "size,after,retry,calls,yes,many,text,finish,safe"},
 
-	{"twin-never-loses", "one,after,dead-letter,topic,no,one,text,finish,safe", whole},
-	{"acks-0", "one,after,dead-letter,topic,no,one,text,finish,safe+acks-0", eachKind},
-	{"unchecked-send", "one,after,skip,topic,no,one,text,finish,safe", eachKind},
-	{"acks-1", "one,after,dead-letter,topic,no,one,text,finish,acks-1", few},
-	{"reuses-sequence", "one,after,dead-letter,topic,no,one,text,finish,safe+reuses-sequence", few},
-	{"ignores-dead-letter", "one,after,dead-letter,topic,no,one,text,finish,safe+ignores-dead-letter", whole},
+	{"twin-never-loses", "one,after,dead-letter,topic,no,one,text,finish,safe"},
+	{"acks-0", "one,after,dead-letter,topic,no,one,text,finish,safe+acks-0"},
+	{"unchecked-send", "one,after,skip,topic,no,one,text,finish,safe"},
+	{"acks-1", "one,after,dead-letter,topic,no,one,text,finish,acks-1"},
+	{"reuses-sequence", "one,after,dead-letter,topic,no,one,text,finish,safe+reuses-sequence"},
+	{"ignores-dead-letter", "one,after,dead-letter,topic,no,one,text,finish,safe+ignores-dead-letter"},
 
-	{"twin-never-duplicates", "one,before,retry,topic,no,one,text,finish,safe", whole},
-	{"no-idempotence", "one,before,retry,topic,no,one,text,finish,safe+no-idempotence", few},
-	{"new-producer", "one,before,retry,topic,no,one,text,finish,safe+new-producer", few},
-	{"bumps-epoch", "one,before,retry,topic,no,one,text,finish,safe+bumps-epoch", few},
+	{"twin-never-duplicates", "one,before,retry,topic,no,one,text,finish,safe"},
+	{"no-idempotence", "one,before,retry,topic,no,one,text,finish,safe+no-idempotence"},
+	{"new-producer", "one,before,retry,topic,no,one,text,finish,safe+new-producer"},
+	{"bumps-epoch", "one,before,retry,topic,no,one,text,finish,safe+bumps-epoch"},
 
-	{"twin-session", transactional, whole},
-	{"tv1", "size,transaction,retry,topic,no,one,text,finish,tv1", few},
-	{"no-transaction", "size,after,retry,topic,no,one,text,finish,safe", few},
+	{"twin-session", transactional},
+	{"tv1", "size,transaction,retry,topic,no,one,text,finish,tv1"},
+	{"no-transaction", "size,after,retry,topic,no,one,text,finish,safe"},
 
-	{"twin-transactor", transactional + "+transactor", whole},
-	{"repeats-transaction", transactional + "+repeats-transaction", eachKind},
-	{"no-seek", transactional + "+no-seek", eachKind},
-	{"last-offset", transactional + "+last-offset", eachKind},
-	{"offsets-outside", transactional + "+offsets-outside", eachKind},
-	{"shared-id", transactional + "+shared-id", eachKind},
-	{"slow-work", transactional + "+slow-work", few},
-	{"long-timeout", transactional + "+long-timeout", few},
-	{"no-generation", transactional + "+no-generation", few},
-	{"ignores-send", transactional + "+ignores-send", eachKind},
-	{"keeps-producer", transactional + "+keeps-producer", few},
-	{"offsets-later", transactional + "+offsets-later", eachKind},
+	{"twin-transactor", transactional + "+transactor"},
+	{"repeats-transaction", transactional + "+repeats-transaction"},
+	{"no-seek", transactional + "+no-seek"},
+	{"last-offset", transactional + "+last-offset"},
+	{"offsets-outside", transactional + "+offsets-outside"},
+	{"shared-id", transactional + "+shared-id"},
+	{"slow-work", transactional + "+slow-work"},
+	{"long-timeout", transactional + "+long-timeout"},
+	{"no-generation", transactional + "+no-generation"},
+	{"ignores-send", transactional + "+ignores-send"},
+	{"keeps-producer", transactional + "+keeps-producer"},
+	{"offsets-later", transactional + "+offsets-later"},
 }

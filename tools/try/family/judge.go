@@ -49,13 +49,13 @@ type verdict struct {
 }
 
 // try runs oncelog try in dir, which it empties first, on the consumer with the switches c.
-func (j *judge) try(ctx context.Context, c combination, dir string, flags ...string) (v verdict, err error) {
+func (j *judge) try(ctx context.Context, c combination, dir string) (v verdict, err error) {
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755), writeInput(c, filepath.Join(dir, "orders.jsonl"))); err != nil {
 		return v, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, tryTime)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, j.oncelog, j.arguments(c, flags)...)
+	cmd := exec.CommandContext(ctx, j.oncelog, j.arguments(c)...)
 	if c.is("result", "database") {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
@@ -78,9 +78,8 @@ func (j *judge) try(ctx context.Context, c combination, dir string, flags ...str
 }
 
 // arguments returns those of oncelog. They name the input and the results, and say nothing about the pace or the keys.
-func (j *judge) arguments(c combination, flags []string) []string {
-	all := append([]string{"try", "-o", "json", "--input", inputTopic, "--data", "orders.jsonl", "--key-field", "order"}, flags...)
-	all = append(all, j.flags...)
+func (j *judge) arguments(c combination) []string {
+	all := append([]string{"try", "-o", "json", "--input", inputTopic, "--data", "orders.jsonl", "--key-field", "order"}, j.flags...)
 	all = append(all, map[string][]string{
 		"topic":    {"--output", resultTopic},
 		"database": {"--uses", databaseVariable, "--before", ": > table", "--effects", "cat table"},
@@ -113,6 +112,8 @@ func (v *verdict) check(c combination) error {
 	for _, one := range e.Conditions {
 		conditions = append(conditions, one.ID)
 	}
+	// A try that ends early may not have come to the error after which alone the consumer uses its producer.
+	producerUnseen := e.Guarantee == "none" && c.is("setting", "acks-1") && !c.is("result", "topic")
 	switch {
 	case e.Stops+e.Differs > 0:
 		return fmt.Errorf("false alarm: %d runs stop, and %d differ", e.Stops, e.Differs)
@@ -120,6 +121,7 @@ func (v *verdict) check(c combination) error {
 		return fmt.Errorf("false alarm: %s", e.Guarantee)
 	case e.Guarantee != c.guarantee():
 		return fmt.Errorf("too good: %s", e.Guarantee)
+	case producerUnseen && len(conditions) == 0:
 	case !slices.Equal(conditions, c.conditions()):
 		return fmt.Errorf("wrong conditions: %v instead of %v", conditions, c.conditions())
 	}

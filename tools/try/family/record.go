@@ -55,11 +55,7 @@ func (j *judge) record(ctx context.Context, p program, dir, file string) (v verd
 	if err != nil {
 		return v, err
 	}
-	flags := []string{"--budget", tryTime.String()}
-	if p.runs != whole {
-		flags = append(flags, "--runs", strconv.Itoa(p.runs))
-	}
-	if v, err = j.try(ctx, c, dir, flags...); err != nil {
+	if v, err = j.try(ctx, c, dir); err != nil {
 		return v, err
 	}
 	dir = filepath.Join(dir, ".oncelog", "try", v.Try)
