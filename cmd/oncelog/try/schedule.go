@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
@@ -46,12 +45,14 @@ func (q *schedule) add(failures []plan.Failure) {
 func (q *schedule) isLate() bool { return !q.until.IsZero() && time.Now().After(q.until) }
 
 // isSettled reports whether the try needs no more failures, because each output has both lost and duplicated records.
-func (q *schedule) isSettled(outputs []judge.Yield) bool {
+func (q *schedule) isSettled(try *verdict.Result) bool {
 	if !q.endsEarly || q.runs[0] == nil {
 		return false
 	}
-	effects, _ := verdict.Tally(outputs, q.listed(""))
-	return len(effects) > 0 && !slices.ContainsFunc(effects, func(e verdict.Effect) bool { return e.Guarantee != verdict.None })
+	r := verdict.Result{Settings: try.Settings, Learned: try.Learned, Tried: q.listed("")}
+	r.Effects, _ = verdict.Tally(r.Learned.Yields, r.Tried)
+	r.RequireEvidence()
+	return len(r.Effects) > 0 && !slices.ContainsFunc(r.Effects, func(e verdict.Effect) bool { return e.Guarantee != verdict.None })
 }
 
 // order returns the indexes of the failures in the order of their start. A long outage takes as long as many other runs,
@@ -89,7 +90,7 @@ func (s *session) tryAll(ctx context.Context, chosen []plan.Failure) error {
 		err = s.runRest(ctx, q, rest)
 		planned = append(planned, q.failures[required:]...)
 	}
-	runs, settled, whyUntried := q.runs, q.isSettled(s.result.Learned.Yields), "there was no time left for it"
+	runs, settled, whyUntried := q.runs, q.isSettled(s.result), "there was no time left for it"
 	if settled {
 		whyUntried = "the verdict could not get worse"
 	} else if ctx.Err() != nil {
@@ -185,7 +186,7 @@ func (s *session) runMissing(ctx context.Context, q *schedule, concurrency int) 
 			break
 		}
 		mu.Lock()
-		needless := !f.IsBeside(&s.Settings) && q.isSettled(s.result.Learned.Yields)
+		needless := !f.IsBeside(&s.Settings) && q.isSettled(s.result)
 		mu.Unlock()
 		if needless || i > 0 && q.isLate() {
 			<-semaphore

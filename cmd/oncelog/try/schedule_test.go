@@ -82,18 +82,24 @@ func TestTheDefaultBudgetTriesEachKind(t *testing.T) {
 func TestATryEndsEarlyOnlyIfNoOutputHasAGuarantee(t *testing.T) {
 	key := []string{"order-1"}
 	outputs := []judge.Yield{{Effect: "a", Counts: map[string]int{key[0]: 1}}, {Effect: "b", Counts: map[string]int{key[0]: 1}}}
+	r := &verdict.Result{Learned: plan.Learned{Yields: outputs}}
 	q := &schedule{endsEarly: true, runs: []*verdict.Run{{N: 1, Failure: plan.Failure{Act: plan.Nothing}, Outcome: verdict.Kept}}}
 	harms := []judge.Wrong{{Effect: "a", Lost: key}, {Effect: "b", Doubled: key}, {Effect: "a", Doubled: key}, {Effect: "b", Lost: key}}
 	for _, w := range harms {
-		if q.isSettled(outputs) {
+		if q.isSettled(r) {
 			t.Errorf("the try ends before %s", w.String())
 		}
 		q.runs = append(q.runs, &verdict.Run{N: len(q.runs) + 1, Outcome: verdict.Broken, Effects: []judge.Wrong{w}})
 	}
-	if !q.isSettled(outputs) {
+	if !q.isSettled(r) {
 		t.Error("the try goes on")
 	}
-	if q.runs[4].Beside = true; q.isSettled(outputs) {
+	relay := *r
+	relay.Learned.Remembers, relay.Settings.Outputs = true, []string{"a"}
+	if q.isSettled(&relay) {
+		t.Error("the try ends although the missing records may only wait for a lease")
+	}
+	if q.runs[4].Beside = true; q.isSettled(r) {
 		t.Error("a run beside the verdict ends the try")
 	}
 }

@@ -34,7 +34,7 @@ const (
 // Each write has its own error handling and deduplication, so each gets a crash, an error and a pause. The retry policy
 // and the shutdown usually belong to the whole program, so they are tested at one write of each service.
 var defaultPoints = map[Act]points{
-	KillBefore:             firstWrite | eachCommit,
+	KillBefore:             eachWrite | eachCommit,
 	KillApplied:            eachEnd | unknownSteps | eachCommit,
 	KillAnswered:           unseenWork,
 	"kill-overtaken":       firstWrite | eachEnd,
