@@ -30,7 +30,7 @@ const (
 )
 
 const (
-	safeToRepeat  = "make the work safe to repeat: store each record's id or offset with its result, and skip a record that is already there"
+	safeToRepeat  = "make the work safe to repeat: store each event's id with its result, and skip a record that is already there"
 	moveBack      = "if the group needs the records, stop it and move it back with oncelog group seek"
 	beginEarliest = "if the group needs the records, set auto.offset.reset=earliest. " +
 		"Once it has committed, stop it and move it back with oncelog group seek"
