@@ -46,7 +46,7 @@ func TestTryPage(t *testing.T) {
 	out, err := shell.CombinedOutput()
 	for _, want := range []string{
 		"24 records in, 24 out", "NO GUARANTEE   records were lost in ", "never reached PAYMENTS_URL", "there was no Idempotency-Key",
-		"run 11: ", "run 0: no failure",
+		"run 2: ", "run 0: no failure",
 	} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("the tutorial does not print %q", want)
