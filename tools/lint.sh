@@ -84,8 +84,8 @@ END
 files '*.js' | xargs "$cache/js/node_modules/.bin/eslint" --config "$cache/js/eslint.config.mjs"
 (
   cd ../../tools/interop/js
-  "$cache/js/node_modules/.bin/prettier" --log-level warn --no-semi --single-quote --print-width 140 --check driven.js
-  "$cache/js/node_modules/.bin/eslint" --config "$cache/js/eslint.config.mjs" --global require,module driven.js
+  "$cache/js/node_modules/.bin/prettier" --log-level warn --no-semi --single-quote --print-width 140 --check ./*.js
+  "$cache/js/node_modules/.bin/eslint" --config "$cache/js/eslint.config.mjs" --global require,module ./*.js
 )
 
 once java "google-java-format $format" install_java

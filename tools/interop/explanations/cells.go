@@ -56,6 +56,7 @@ type cell struct {
 }
 
 func cellsOf(clients []driver.Client) (cells []*cell) {
+	clients = slices.DeleteFunc(slices.Clone(clients), func(c driver.Client) bool { return c.Has("no-explanations") })
 	for _, m := range modes {
 		situations := consumerSituations
 		if m.records > 0 {
@@ -83,9 +84,8 @@ func (c *cell) name() string {
 func (c *cell) unsupported() string {
 	library := c.client.Name
 	mode, situation := c.mode.name, c.situation.name
-	shares := library == "franz-go" || library == "confluent-kafka" || library == "java" && c.client.Version >= "4"
 	switch seeks := strings.HasPrefix(situation, "seek"); {
-	case mode == share && !shares:
+	case mode == share && !c.client.Has("share-groups"):
 		return "Only Java 4, confluent-kafka and franz-go run in share groups."
 	case mode == share && seeks:
 		return "A member of a share group cannot seek."

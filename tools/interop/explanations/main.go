@@ -65,7 +65,7 @@ func run() error {
 	for _, c := range supported {
 		needed = append(needed, c.client)
 	}
-	if err := driver.Install(ctx, needed); err != nil {
+	if _, err := driver.Install(ctx, needed); err != nil {
 		return err
 	}
 	began := time.Now()

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/oncelog/oncelog/tools/interop/internal/driver"
@@ -44,7 +43,7 @@ func readLibraries(dir string) ([]library, error) {
 	for _, c := range slices.Backward(clients) {
 		i := slices.IndexFunc(all, func(l library) bool { return l.name == c.Name })
 		if i < 0 {
-			return nil, fmt.Errorf("%s of clients.txt is missing in libraries.go", c.Name)
+			continue // it has no results yet
 		}
 		if !c.NewGroups {
 			all[i].Client = c

@@ -58,7 +58,7 @@ func run() error {
 	for _, c := range cells {
 		clients = append(clients, c.library.Client)
 	}
-	if err := driver.Install(ctx, clients); err != nil {
+	if _, err := driver.Install(ctx, clients); err != nil {
 		return err
 	}
 	measured, err := runAll(ctx, cells, stored.kafka)

@@ -50,14 +50,11 @@ public final class AdminCell {
         admin = Admin.create(c.config());
     }
 
-    public static void main(String[] args) {
-        var cells = new Cells(args);
-        Cells.cell("admin", () -> {
-            var cell = new AdminCell(cells);
-            try (cell.admin) {
-                return cell.run();
-            }
-        });
+    static String play(Cells cells) throws Exception {
+        var cell = new AdminCell(cells);
+        try (cell.admin) {
+            return cell.run();
+        }
     }
 
     private String run() throws Exception {

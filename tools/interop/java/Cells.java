@@ -1,48 +1,28 @@
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.OffsetSpec;
-import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.common.TopicPartition;
-import org.apache.kafka.common.serialization.ByteArrayDeserializer;
-import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** What the cells share: one line a cell, clients with text or bytes, topics, and reading a topic to its end. */
+/** The login, clients and topics of the scenarios that only Java has. */
 final class Cells {
     static final Duration POLL = Duration.ofMillis(20);
 
     final String bootstrap;
     final String prefix;
 
-    Cells(String[] args) {
-        if (args.length != 2) throw new IllegalArgumentException("want BOOTSTRAP PREFIX, got " + args.length + " arguments");
-        bootstrap = args[0];
-        prefix = args[1];
-    }
-
-    /** Runs one cell and prints its line; the call returns the detail, and whatever it throws is the failure. */
-    static void cell(String name, Callable<String> call) {
-        String outcome = "ok";
-        String detail;
-        try {
-            detail = call.call();
-        } catch (Exception | AssertionError e) {
-            outcome = "fail";
-            detail = e.toString().replaceAll("\\s+", " ");
-            e.printStackTrace();
-        }
-        System.out.println(name + "\t" + outcome + "\t" + detail);
+    Cells(String bootstrap, String prefix) {
+        this.bootstrap = bootstrap;
+        this.prefix = prefix;
     }
 
     static void same(String what, Object want, Object got) {
@@ -97,19 +77,8 @@ final class Cells {
         return new KafkaProducer<>(config(pairs), new StringSerializer(), new StringSerializer());
     }
 
-    KafkaProducer<byte[], byte[]> bytesProducer(Object... pairs) {
-        return new KafkaProducer<>(config(pairs), new ByteArraySerializer(), new ByteArraySerializer());
-    }
-
-    /** A consumer. With GROUP_PROTOCOL=consumer its group has the new protocol, in which the broker sets the heartbeat interval. */
     KafkaConsumer<String, String> consumer(Object... pairs) {
-        var config = config(pairs);
-        String protocol = System.getenv("GROUP_PROTOCOL");
-        if (protocol != null && config.containsKey("group.id")) {
-            config.put("group.protocol", protocol);
-            config.remove("heartbeat.interval.ms");
-        }
-        return new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer());
+        return new KafkaConsumer<>(config(pairs), new StringDeserializer(), new StringDeserializer());
     }
 
     /**
@@ -135,30 +104,5 @@ final class Cells {
 
     static List<TopicPartition> partitions(String topic, int n) {
         return IntStream.range(0, n).mapToObj(p -> new TopicPartition(topic, p)).collect(Collectors.toList());
-    }
-
-    /** All records of the partitions from their beginning to the end this isolation level sees. */
-    List<List<ConsumerRecord<byte[], byte[]>>> readBytes(String topic, int partitions, String isolation) {
-        var read = new ArrayList<List<ConsumerRecord<byte[], byte[]>>>();
-        for (int i = 0; i < partitions; i++) read.add(new ArrayList<>());
-        var config = config("isolation.level", isolation, "auto.offset.reset", "none");
-        try (var consumer = new KafkaConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
-            var all = partitions(topic, partitions);
-            consumer.assign(all);
-            consumer.seekToBeginning(all);
-            var ends = consumer.endOffsets(all);
-            var deadline = new Deadline();
-            while (all.stream().anyMatch(tp -> consumer.position(tp) < ends.get(tp))) {
-                deadline.check("the ends " + ends + " of a read with " + isolation);
-                for (var r : consumer.poll(POLL)) read.get(r.partition()).add(r);
-            }
-        }
-        return read;
-    }
-
-    /** As readBytes, of one partition's text, each record as offset=value. */
-    List<String> read(String topic, int partitions, int partition, String isolation) {
-        return readBytes(topic, partitions, isolation).get(partition).stream()
-            .map(r -> r.offset() + "=" + new String(r.value())).collect(Collectors.toList());
     }
 }

@@ -3,20 +3,22 @@ import java.io.InputStreamReader;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ExecutionException;
 import java.util.regex.Pattern;
 import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
-import org.apache.kafka.clients.consumer.ConsumerRecords;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
-import org.apache.kafka.common.serialization.StringDeserializer;
-import org.apache.kafka.common.serialization.StringSerializer;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /** Executes the commands that ../internal/driver describes. */
 public class Driven {
@@ -24,9 +26,10 @@ public class Driven {
   private static final Pattern SETTING = Pattern.compile("\"(\\w+)\":\"?([^\",}]*)");
 
   TopicPartition input;
-  private final Map<String, String> settings = new HashMap<>();
-  private KafkaProducer<String, String> producer;
-  private KafkaConsumer<String, String> consumer;
+  private final DrivenAdmin admin = new DrivenAdmin();
+  final Map<String, String> settings = new HashMap<>();
+  private KafkaProducer<byte[], byte[]> producer;
+  private KafkaConsumer<byte[], byte[]> consumer;
 
   public static void main(String[] args) throws Exception {
     new Driven().run();
@@ -37,32 +40,38 @@ public class Driven {
     for (String line = lines.readLine(); line != null; line = lines.readLine()) {
       try {
         execute(line.split(" "));
-      } catch (KafkaException | IllegalStateException error) {
+      } catch (KafkaException | IllegalStateException | ExecutionException error) {
         System.out.println("error " + error.toString().replace('\n', ' '));
       }
       System.out.println("done");
     }
   }
 
-  void execute(String[] words) throws InterruptedException {
+  void execute(String[] words) throws Exception {
+    var args = List.of(words).subList(1, words.length);
     switch (words[0]) {
       case "settings" -> readSettings(words[1]);
       case "begin" -> producer.beginTransaction();
-      case "commit-transaction" -> commitTransaction(Long.parseLong(words[1]));
-      case "send-offset" -> sendOffset(Long.parseLong(words[1]));
+      case "commit-transaction" -> {
+        sendOffsets(args);
+        producer.commitTransaction();
+      }
+      case "send-offset" -> sendOffsets(args);
       case "abort" -> producer.abortTransaction();
       case "producer" -> openProducer(words[1], words[2]);
       case "send" -> send(Long.parseLong(words[1]), List.of(words).subList(2, words.length));
+      case "send-records" -> sendRecords(args);
       case "close-producer" -> producer.close();
       case "consumer" -> {
         openConsumer(consumerConfig(words[1], words[3]), words[2], words[4]);
         subscribe(words[2], Long.parseLong(words[5]));
       }
-      case "poll" -> print(consumer.poll(POLL_TIME));
+      case "poll" -> consumer.poll(POLL_TIME).forEach(r -> print(r, 0));
+      case "assigned" -> System.out.println("result " + consumer.assignment().size());
       case "commit" -> consumer.commitSync();
       case "seek" -> consumer.seek(input, Long.parseLong(words[1]));
       case "close-consumer" -> consumer.close();
-      default -> throw new IllegalArgumentException("unknown command: " + words[0]);
+      default -> admin.execute(words);
     }
   }
 
@@ -70,43 +79,63 @@ public class Driven {
   private void readSettings(String text) {
     settings.clear();
     SETTING.matcher(text).results().forEach(m -> settings.put(m.group(1), m.group(2)));
-    input = new TopicPartition(settings.get("input"), 0);
-  }
-
-  private void commitTransaction(long next) {
-    if (next >= 0) {
-      sendOffset(next);
-    }
-    producer.commitTransaction();
+    int partition = Integer.parseInt(settings.getOrDefault("inputPartition", "0"));
+    input = new TopicPartition(settings.get("input"), partition);
   }
 
   @SuppressWarnings("removal") // the constructor of ConsumerGroupMetadata
-  private void sendOffset(long next) {
+  private void sendOffsets(List<String> words) {
+    var offsets = new HashMap<TopicPartition, OffsetAndMetadata>();
+    for (int partition = 0; partition < words.size(); partition++) {
+      long next = Long.parseLong(words.get(partition));
+      if (next >= 0) {
+        offsets.put(new TopicPartition(input.topic(), partition), new OffsetAndMetadata(next));
+      }
+    }
+    if (offsets.isEmpty()) {
+      return;
+    }
     var group = consumer.groupMetadata();
     if (settings.containsKey("noGeneration")) {
       group = new ConsumerGroupMetadata(group.groupId());
     }
-    producer.sendOffsetsToTransaction(Map.of(input, new OffsetAndMetadata(next)), group);
+    producer.sendOffsetsToTransaction(offsets, group);
   }
 
-  static void print(ConsumerRecords<String, String> records) {
-    records.forEach(r -> System.out.println("got " + r.partition() + " " + r.offset()));
+  void print(ConsumerRecord<byte[], byte[]> r, int deliveries) {
+    String line = "got " + r.partition() + " " + r.offset();
+    if (settings.containsKey("contents")) {
+      line += " " + deliveries + " " + r.timestamp() + field(r.key()) + field(r.value());
+      for (var header : r.headers()) {
+        line += field(header.key().getBytes()) + field(header.value());
+      }
+    }
+    System.out.println(line);
+  }
+
+  private static String field(byte[] bytes) {
+    return "," + (bytes == null ? "-" : HexFormat.of().formatHex(bytes));
+  }
+
+  private static byte[] bytes(String field) {
+    return field.equals("-") ? null : HexFormat.of().parseHex(field);
   }
 
   static Map<String, Object> consumerConfig(String bootstrap, String group) {
-    var config = new HashMap<String, Object>();
+    var config = new HashMap<>(Cells.login());
     config.put("bootstrap.servers", bootstrap);
     config.put("group.id", group);
     config.put("fetch.max.wait.ms", 100);
-    config.put("key.deserializer", StringDeserializer.class);
-    config.put("value.deserializer", StringDeserializer.class);
+    config.put("key.deserializer", ByteArrayDeserializer.class);
+    config.put("value.deserializer", ByteArrayDeserializer.class);
     return config;
   }
 
   private void openProducer(String bootstrap, String idempotent) {
-    var config = new HashMap<String, Object>();
+    var config = new HashMap<>(Cells.login());
     config.put("bootstrap.servers", bootstrap);
     config.put("enable.idempotence", idempotent);
+    config.put("compression.type", settings.getOrDefault("compression", "none"));
     config.put("acks", settings.getOrDefault("acks", "all"));
     if (!settings.containsKey("safest")) {
       config.put("request.timeout.ms", 8000);
@@ -125,7 +154,7 @@ public class Driven {
       config.put("transactional.id", id);
       config.put("transaction.timeout.ms", settings.get("transactionMillis"));
     }
-    producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer());
+    producer = new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer());
     if (id != null) {
       producer.initTransactions();
     }
@@ -136,9 +165,24 @@ public class Driven {
     for (String value : values) {
       int partition = value.charAt(value.length() - 1) % partitions;
       producer.send(
-          new ProducerRecord<>(settings.get("topic"), partition, "k", value),
+          new ProducerRecord<>(settings.get("topic"), partition, "k".getBytes(), value.getBytes()),
           (at, error) -> report(value, error));
       Thread.sleep(pause);
+    }
+    producer.flush();
+  }
+
+  private void sendRecords(List<String> words) {
+    String topic = settings.get("topic");
+    for (String word : words) {
+      String[] fields = word.split(",", -1);
+      int partition = Integer.parseInt(fields[0]);
+      long time = Long.parseLong(fields[1]);
+      var record = new ProducerRecord<>(topic, partition, time, bytes(fields[2]), bytes(fields[3]));
+      for (int i = 4; i < fields.length; i += 2) {
+        record.headers().add(new String(bytes(fields[i])), bytes(fields[i + 1]));
+      }
+      producer.send(record, (at, error) -> report(word, error));
     }
     producer.flush();
   }
@@ -165,7 +209,10 @@ public class Driven {
     switch (kind) {
       case "assign" -> config.remove("group.id");
       case "consumer" -> config.put("group.protocol", "consumer");
-      default -> config.putAll(Map.of("heartbeat.interval.ms", 500, "session.timeout.ms", 6000));
+      default -> {
+        config.put("heartbeat.interval.ms", 500);
+        config.put("session.timeout.ms", settings.get("sessionMillis"));
+      }
     }
     consumer = new KafkaConsumer<>(config);
   }
@@ -190,6 +237,8 @@ public class Driven {
     if (kind.equals("assign")) {
       consumer.assign(List.of(input));
       listener.onPartitionsAssigned(List.of(input));
+    } else if (input.topic().startsWith("^")) {
+      consumer.subscribe(Pattern.compile(input.topic()));
     } else {
       consumer.subscribe(List.of(input.topic()), listener);
     }

@@ -8,18 +8,12 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.SubscriptionPattern;
 import org.apache.kafka.common.TopicPartition;
 
-/** What only the new protocol of groups has, or does otherwise; see Cells.consumer. */
+/** What only the new protocol of groups has, or does otherwise. */
 public final class GroupCell {
     private final Cells c;
 
-    private GroupCell(Cells c) {
+    GroupCell(Cells c) {
         this.c = c;
-    }
-
-    public static void main(String[] args) {
-        var cell = new GroupCell(new Cells(args));
-        Cells.cell("static", cell::restart);
-        Cells.cell("regex", cell::regex);
     }
 
     /** A member, and the partitions that it has and had. */
@@ -46,13 +40,13 @@ public final class GroupCell {
     }
 
     private Member member(String topic, String instance) {
-        var member = new Member(c.consumer("group.id", c.prefix + "-static", "group.instance.id", instance));
+        var member = new Member(c.consumer("group.protocol", "consumer", "group.id", c.prefix + "-static", "group.instance.id", instance));
         member.consumer.subscribe(List.of(topic), member);
         return member;
     }
 
     /** A static member that restarts has its partitions again, and the other one does not notice. */
-    private String restart() throws Exception {
+    String restart() throws Exception {
         String topic = c.topic("static", 4);
         var members = new ArrayList<>(List.of(member(topic, "a"), member(topic, "b")));
         for (var deadline = new Cells.Deadline(); !members.stream().map(m -> m.partitions().size()).toList().equals(List.of(2, 2)); ) {
@@ -70,9 +64,9 @@ public final class GroupCell {
     }
 
     /** The broker resolves a regular expression. */
-    private String regex() throws Exception {
+    String regex() throws Exception {
         for (String name : List.of("regex-in-a", "regex-in-b", "regex-out")) c.topic(name, 1);
-        try (var consumer = c.consumer("group.id", c.prefix + "-regex")) {
+        try (var consumer = c.consumer("group.protocol", "consumer", "group.id", c.prefix + "-regex")) {
             consumer.subscribe(new SubscriptionPattern(c.prefix + "-regex-in-.*"));
             for (var deadline = new Cells.Deadline(); consumer.assignment().size() != 2; consumer.poll(Cells.POLL)) deadline.check("2 topics");
         }

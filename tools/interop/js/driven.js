@@ -1,136 +1,129 @@
-// Executes the commands that ../internal/driver describes, with KafkaJS.
+// Executes the commands that ../internal/driver describes, with the adapter of a JavaScript library.
 'use strict'
+const { Buffer } = require('node:buffer')
+const { readFileSync } = require('node:fs')
 const readline = require('node:readline')
 const { setTimeout: sleep } = require('node:timers/promises')
-const { Kafka, KafkaJSError, logLevel } = require('kafkajs')
 
-/**
- * @type {{topic: string, input: string, partitions: number, transactionalId?: string, transactionMillis?: number,
- *   safest?: boolean, fetchBytes?: number, oneByOne?: boolean, commits?: string}}
- */
-let settings
+/** @typedef {{partition: number, timestamp?: string, key: ?Buffer, value: ?Buffer, headers?: Record<string, Buffer>}} Message */
 
-/** @param {string} bootstrap */
-function connect(bootstrap) {
-  const logCreator = () => (entry) => console.error(entry.log.message)
-  return new Kafka({ brokers: [bootstrap], connectionTimeout: 10000, logLevel: logLevel.WARN, logCreator })
+let library, settings, producer, consumer, admin
+
+/** Returns the login of the environment: the options of node:tls, and the SASL credentials. Each can be undefined. */
+function login() {
+  const { LOGIN: mechanism, LOGIN_USER: username, LOGIN_PASSWORD: password, LOGIN_TOKEN: token } = process.env
+  if (!mechanism) return {}
+  const tls = { ca: readFileSync(process.env.LOGIN_CA, 'utf8') }
+  if (mechanism === 'OAUTHBEARER') return { tls, sasl: { mechanism, token } }
+  if (mechanism !== 'mTLS') return { tls, sasl: { mechanism, username, password } }
+  const own = readFileSync(process.env.LOGIN_CERTIFICATE, 'utf8')
+  return { tls: { ...tls, cert: own, key: own } }
 }
 
-/** @type {import('kafkajs').Producer} */
-let producer
-/** @type {import('kafkajs').Consumer} */
-let consumer
-/** @type {string} */
-let consumerGroupId
-/** @type {Error | undefined} */
-let consumerCrash
-/** @type {import('kafkajs').Transaction | undefined} */
-let transaction
-/** @type {Map<number, import('kafkajs').TopicPartitionOffset>} */
-const uncommitted = new Map()
+/** @returns {Message} */
+function parseRecord(word) {
+  const [partition, timestamp, ...fields] = word.split(',')
+  const [key, value, ...rest] = fields.map((field) => (field === '-' ? null : Buffer.from(field, 'hex')))
+  const headers = {}
+  while (rest.length > 0) headers[rest.shift()] = rest.shift()
+  return { partition: Number(partition), timestamp, key, value, headers }
+}
 
-/**
- * @param {import('kafkajs').Producer | import('kafkajs').Transaction} sender
- * @param {import('kafkajs').Message[]} messages
- */
-async function send(sender, messages) {
+/** @returns {Message} */
+function parseValue(word) {
+  return { partition: word.charCodeAt(word.length - 1) % settings.partitions, key: Buffer.from('k'), value: Buffer.from(word) }
+}
+
+/** Processes a received record. The headers are pairs of a key and a value. */
+async function receive(partition, { offset, timestamp, key, value }, headers) {
+  if (settings.oneByOne) await sleep(200)
+  const fields = [key, value, ...headers.flat()].map((field) => (field == null ? '-' : Buffer.from(field).toString('hex')))
+  console.log(`got ${partition} ${offset}` + (settings.contents ? ` 0 ${timestamp},${fields}` : ''))
+}
+
+/** Returns the message of an error, followed by those of its causes. */
+function describe(error) {
+  const causes = [error.cause, ...(error.errors ?? [])].filter((cause) => cause instanceof Error)
+  return [error.message, ...new Set(causes.map(describe))].join(' ')
+}
+
+/** Sends the words in one call of the library. */
+async function send(words, parse) {
   let result = 'acked'
   try {
-    await sender.send({ topic: settings.topic, acks: -1, messages })
+    await producer.send(words.map(parse))
   } catch (error) {
-    console.error(error)
+    console.error(describe(error))
     result = 'failed'
   }
-  for (const { value } of messages) console.log(result, value)
+  for (const word of words) console.log(result, word)
 }
 
-/** @param {import('kafkajs').EachMessagePayload} payload */
-async function eachMessage({ topic, partition, message }) {
-  if (settings.oneByOne) await sleep(200)
-  uncommitted.set(partition, { topic, partition, offset: `${Number(message.offset) + 1}` })
-  console.log(`got ${partition} ${message.offset}`)
-}
+const print = (results) => console.log(['result', ...results].join(' '))
 
 /** @type {Record<string, (...args: string[]) => unknown>} */
 const commands = {
   settings: (text) => (settings = JSON.parse(text)),
-  async producer(bootstrap, idempotent) {
-    const config = idempotent === 'true' ? { idempotent: true, maxInFlightRequests: 1 } : {}
-    producer = connect(bootstrap).producer({
-      ...config,
-      // The docs require unlimited retries and call them the default of an idempotent producer, but that default is 5.
-      retry: settings.safest ? { retries: Number.MAX_SAFE_INTEGER } : undefined,
-      transactionalId: settings.transactionalId,
-      transactionTimeout: settings.transactionMillis,
-    })
-    await producer.connect()
-  },
+  producer: (bootstrap, idempotent) =>
+    (producer = new library.Producer()).open({ ...settings, bootstrap, idempotent: idempotent === 'true' }),
   async send(millis, ...values) {
-    const messages = values.map((value) => ({ key: 'k', value, partition: value.charCodeAt(value.length - 1) % settings.partitions }))
-    if (settings.transactionalId) return send(transaction, messages)
+    if (settings.transactionalId) return send(values, parseValue)
     const pending = []
-    for (const message of messages) {
-      pending.push(send(producer, [message]))
+    for (const value of values) {
+      pending.push(send([value], parseValue))
       await sleep(Number(millis))
     }
     await Promise.all(pending)
   },
-  async begin() {
-    transaction = undefined // if the call fails, there is nothing to abort
-    transaction = await producer.transaction()
+  'send-records': (...records) => send(records, parseRecord),
+  begin: () => producer.begin(),
+  async 'send-offset'(...offsets) {
+    const partitions = offsets.map((offset, partition) => ({ partition, offset })).filter(({ offset }) => offset !== '-1')
+    if (partitions.length > 0) await producer.sendOffsets(consumer, partitions)
   },
-  async 'commit-transaction'(offset) {
-    const topics = [{ topic: settings.input, partitions: [{ partition: 0, offset }] }]
-    if (Number(offset) >= 0) await transaction.sendOffsets({ consumerGroupId, topics })
-    await transaction.commit()
+  async 'commit-transaction'(...offsets) {
+    await commands['send-offset'](...offsets)
+    await producer.transaction.commit()
   },
-  abort: () => transaction?.abort(),
-  'close-producer': () => producer.disconnect(),
-  async consumer(bootstrap, _kind, groupId, reset, offset) {
-    uncommitted.clear()
-    consumerGroupId = groupId
-    consumerCrash = undefined
-    consumer = connect(bootstrap).consumer({
-      groupId,
-      heartbeatInterval: 500,
-      sessionTimeout: 6000,
-      maxWaitTimeInMs: 100,
-      readUncommitted: false,
-      maxBytesPerPartition: settings.fetchBytes,
-    })
-    if (Number(offset) >= 0) consumer.on(consumer.events.GROUP_JOIN, () => commands.seek(offset))
-    consumer.on(consumer.events.CRASH, ({ payload }) => {
-      if (settings.safest || !payload.restart) consumerCrash = payload.error // a restart delivers uncommitted records again
-    })
-    await consumer.connect()
-    await consumer.subscribe({ topics: [settings.input], fromBeginning: reset === 'earliest' })
-    await consumer.run({ autoCommit: settings.commits === 'auto', eachMessage })
+  abort: () => producer.transaction?.abort(),
+  'close-producer': () => producer.close(),
+  consumer(bootstrap, kind, groupId, reset, offset) {
+    consumer = new library.Consumer()
+    return consumer.open({ ...settings, bootstrap, kind, groupId, reset, offset: offset === '-1' ? undefined : offset })
   },
   async poll() {
     await sleep(100)
-    if (consumerCrash) throw consumerCrash
+    if (consumer.failure) throw consumer.failure
   },
-  async commit() {
-    await consumer.commitOffsets([...uncommitted.values()])
-    uncommitted.clear()
-  },
-  seek: (offset) => consumer.seek({ topic: settings.input, partition: 0, offset }),
-  'close-consumer': () => consumer.disconnect(),
+  assigned: () => print([consumer.assigned()]),
+  commit: () => consumer.commit(),
+  seek: (offset) => consumer.seek(offset),
+  'close-consumer': () => consumer.close(),
+  admin: (bootstrap) => (admin = new library.Admin()).open(bootstrap),
+  'create-topic': (topic, partitions) => admin.createTopic(topic, Number(partitions)),
+  topics: async () => print(await admin.topics()),
+  'end-offset': async (topic, partition) => print([await admin.endOffset(topic, Number(partition))]),
+  'group-offset': async (topic, partition, group) => print([(await admin.groupOffset(topic, Number(partition), group)) ?? -1]),
+  'close-admin': () => admin.close(),
 }
 
-/** Executes the commands on standard input, and exits. */
-async function drive() {
+/**
+ * Executes the commands on standard input, and exits.
+ * @param {{Producer: Function, Consumer: Function, Admin: Function, isReported: (error: Error) => boolean}} adapter
+ */
+async function drive(adapter) {
+  library = adapter
   for await (const line of readline.createInterface({ input: process.stdin })) {
     const [command, ...args] = line.split(' ')
     try {
       await commands[command](...args)
     } catch (error) {
-      if (!(error instanceof KafkaJSError)) throw error
-      console.log('error', JSON.stringify(error.message))
+      if (error !== consumer?.failure && !library.isReported(error)) throw error
+      console.log('error', JSON.stringify(describe(error)))
     }
     console.log('done')
   }
   process.exit(0)
 }
 
-module.exports = { drive }
+module.exports = { drive, login, receive }

@@ -1,162 +1,64 @@
-// The cells with kafkajs, which reads only in groups.
+// The adapter of KafkaJS.
 'use strict'
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1' // each message names its partition
-const fs = require('node:fs')
-const { Kafka, logLevel } = require('kafkajs')
-const { main, until, range } = require('./cells')
-const { drive } = require('./driven')
+const { Kafka, KafkaJSError, logLevel } = require('kafkajs')
+const { drive, login } = require('./driven')
+const api = require('./kafkajs-api')
 
-const soon = { heartbeatInterval: 500, maxWaitTimeInMs: 100 }
-
-// login is how clients log in: run sets it in the environment.
-function login() {
-  const { LOGIN: mechanism, LOGIN_USER: username, LOGIN_PASSWORD: password, LOGIN_TOKEN: value, LOGIN_CA: ca, LOGIN_CERTIFICATE: own } = process.env
-  if (!mechanism) return {}
-  if (mechanism === 'mTLS') return { ssl: { ca: [fs.readFileSync(ca)], cert: fs.readFileSync(own), key: fs.readFileSync(own) } }
-  const sasl = mechanism === 'OAUTHBEARER' ? { oauthBearerProvider: async () => ({ value }) } : { username, password }
-  return { ssl: { ca: [fs.readFileSync(ca)] }, sasl: { mechanism: mechanism.toLowerCase(), ...sasl } }
+function warn({ namespace, log }) {
+  console.error(namespace ?? 'kafkajs', JSON.stringify({ ...log, timestamp: undefined, logger: undefined, stack: undefined }))
 }
 
-class Library {
-  constructor(bootstrap) {
-    const logCreator = () => ({ namespace, log: { timestamp, logger, stack, ...rest } }) =>
-      process.stderr.write(`${namespace ?? 'kafkajs'} ${JSON.stringify(rest)}\n`)
-    this.kafka = new Kafka({ ...login(), brokers: [bootstrap], clientId: 'interop', logLevel: logLevel.WARN, logCreator })
-    this.admin = this.kafka.admin()
-    this.readers = 0
-  }
+function kafka(bootstrap) {
+  const { tls: ssl, sasl } = login()
+  if (sasl?.token) sasl.oauthBearerProvider = async () => ({ value: sasl.token })
+  return new Kafka({ ssl, sasl, brokers: [bootstrap], connectionTimeout: 10000, logLevel: logLevel.WARN, logCreator: () => warn })
+}
 
-  async createTopic(topic, numPartitions) {
-    await this.admin.createTopics({ topics: [{ topic, numPartitions, replicationFactor: 1 }], waitForLeaders: true })
-  }
-
-  async listTopics() {
-    return this.admin.listTopics()
-  }
-
-  async highWatermarks(topic) {
-    return offsets(await this.admin.fetchTopicOffsets(topic))
-  }
-
-  async committed(groupId, topic) {
-    const [fetched] = await this.admin.fetchOffsets({ groupId, topics: [topic] })
-    return offsets(fetched.partitions)
-  }
-
-  async read(topic, partitions, committedOnly, isLast) {
-    const member = await this.member(`${topic}-read-${this.readers++}`, topic, { readUncommitted: !committedOnly })
-    const records = []
-    await until(async () => {
-      records.push(...(await member.poll()))
-      return records.filter(isLast).length === partitions
+class Producer extends api.Producer {
+  open(settings) {
+    const producer = kafka(settings.bootstrap).producer({
+      ...(settings.idempotent && { idempotent: true, maxInFlightRequests: 1 }),
+      // The docs require unlimited retries and call them the default of an idempotent producer, but that default is 5.
+      retry: settings.safest ? { retries: Number.MAX_SAFE_INTEGER } : undefined,
+      transactionalId: settings.transactionalId,
+      transactionTimeout: settings.transactionMillis,
     })
-    await member.close()
-    return records
-  }
-
-  async producer(transactionalId) {
-    const producer = this.kafka.producer({ idempotent: true, maxInFlightRequests: 1, transactionalId })
-    await producer.connect()
-    return new Producer(producer)
-  }
-
-  async member(groupId, topic, settings = {}) {
-    const member = new Member(this.kafka.consumer({ groupId, ...soon, ...settings }), groupId, topic)
-    await member.start()
-    return member
-  }
-
-  async pattern(groupId, pattern) {
-    return this.member(groupId, pattern)
+    return this.connect(producer, settings)
   }
 }
 
-const offsets = list => Object.fromEntries(list.map(o => [o.partition, Number(o.offset)]))
+class Consumer extends api.Consumer {
+  assignment = {}
 
-// A Producer sends inside its transaction, if one is open.
-class Producer {
-  constructor(producer) {
-    this.producer = producer
-    this.transaction = null
-  }
-
-  async send(topic, messages) {
-    await (this.transaction ?? this.producer).send({ topic, messages, acks: -1 })
-  }
-
-  async begin() {
-    this.transaction = await this.producer.transaction()
-  }
-
-  async sendOffsets(ends, member) {
-    const partitions = Object.entries(ends).map(([p, offset]) => ({ partition: Number(p), offset: `${offset}` }))
-    await this.transaction.sendOffsets({ consumerGroupId: member.groupId, topics: [{ topic: member.topic, partitions }] })
-  }
-
-  async commit() {
-    await this.transaction.commit()
-    this.transaction = null
-  }
-
-  async abort() {
-    await this.transaction.abort()
-    this.transaction = null
-  }
-
-  async close() {
-    await this.producer.disconnect()
-  }
-}
-
-// A Member keeps what its consumer is given until it is polled.
-class Member {
-  constructor(consumer, groupId, topic) {
-    Object.assign(this, { consumer, groupId, topic, received: [], next: {}, mine: [] })
-  }
-
-  async start() {
-    const { GROUP_JOIN, REBALANCING, CRASH } = this.consumer.events
-    this.consumer.on(CRASH, e => (this.crash = e.payload.restart ? null : e.payload.error))
-    this.consumer.on(GROUP_JOIN, e => (this.mine = Object.values(e.payload.memberAssignment).flat()))
-    this.consumer.on(REBALANCING, () => (this.mine = []))
-    await this.consumer.connect()
-    await this.consumer.subscribe({ topics: [this.topic], fromBeginning: true })
-    await this.consumer.run({
-      autoCommit: false,
-      eachMessage: async ({ partition, message: { offset, key, value, headers } }) => {
-        this.received.push({ partition, key, value, headers: { ...headers }, offset: Number(offset) })
-      },
+  async open(settings) {
+    const consumer = kafka(settings.bootstrap).consumer({
+      groupId: settings.groupId,
+      heartbeatInterval: 500,
+      sessionTimeout: settings.sessionMillis,
+      maxWaitTimeInMs: 100,
+      readUncommitted: settings.uncommitted,
+      maxBytesPerPartition: settings.fetchBytes,
     })
+    consumer.on(consumer.events.REBALANCING, () => (this.assignment = {}))
+    consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
+      this.assignment = payload.memberAssignment
+      if (settings.offset) this.seek(settings.offset)
+    })
+    consumer.on(consumer.events.CRASH, ({ payload }) => {
+      if (settings.safest || !payload.restart) this.failure = payload.error // a restart delivers uncommitted records again
+    })
+    await this.connect(consumer, settings)
+    await consumer.subscribe({ topics: this.topics(), fromBeginning: settings.reset === 'earliest' })
+    await consumer.run({ autoCommit: settings.commits === 'auto', eachMessage: this.eachMessage })
   }
 
-  assigned() {
-    return this.mine.length
-  }
-
-  async poll() {
-    await new Promise(resolve => setTimeout(resolve, 100))
-    if (this.crash) throw this.crash
-    const records = this.received
-    this.received = []
-    for (const r of records) this.next[r.partition] = r.offset + 1
-    return records
-  }
-
-  async commit() {
-    const ends = this.mine.map(partition => ({ topic: this.topic, partition, offset: `${this.next[partition]}` }))
-    await this.consumer.commitOffsets(ends)
-  }
-
-  async close() {
-    await this.consumer.disconnect()
-  }
+  assigned = () => Object.values(this.assignment).flat().length
+  identity = () => ({ consumerGroupId: this.settings.groupId })
 }
 
-async function open(bootstrap) {
-  const library = new Library(bootstrap)
-  await library.admin.connect()
-  return library
+class Admin extends api.Admin {
+  open = (bootstrap) => this.connect(kafka(bootstrap).admin())
 }
 
-if (process.argv[2] === '--driven') drive()
-else main(open)
+drive({ Producer, Consumer, Admin, isReported: (error) => error instanceof KafkaJSError })

@@ -14,18 +14,17 @@ import (
 
 // The settings that all libraries use.
 const (
-	Key            = "k"
-	PollTime       = 100 * time.Millisecond
-	Heartbeat      = 500 * time.Millisecond
-	SessionTimeout = 6 * time.Second
+	PollTime  = 100 * time.Millisecond
+	Heartbeat = 500 * time.Millisecond
 )
 
 // Settings holds the argument of the command "settings".
 type Settings struct {
 	Topic, Input, TransactionalID, Commits, Acks string
 	Partitions, TransactionMillis, FetchBytes    int32
-	CommitMillis                                 int32
+	CommitMillis, SessionMillis, InputPartition  int32
 	Safest, OneByOne, OwnOffsets                 bool
+	Contents, DefaultVersion                     bool
 }
 
 // TransactionTimeout returns TransactionMillis as a duration.
@@ -33,24 +32,30 @@ func (s Settings) TransactionTimeout() time.Duration {
 	return time.Duration(s.TransactionMillis) * time.Millisecond
 }
 
+// SessionTimeout returns SessionMillis as a duration.
+func (s Settings) SessionTimeout() time.Duration {
+	return time.Duration(s.SessionMillis) * time.Millisecond
+}
+
 // A Library opens producers and consumers with its default client id.
 type Library struct {
 	Producer func(bootstrap string, idempotent bool, s Settings) (Producer, error)
 	Consumer func(Subscription) (Consumer, error)
+	Admin    func(bootstrap string) (Admin, error)
 }
 
 // A Producer writes to Settings.Topic.
 type Producer interface {
 	// Send returns without waiting for the broker. It calls done with the result.
-	Send(partition int32, value []byte, done func(error))
+	Send(r Record, done func(error))
 	Close() error
 }
 
 // A Transactor is a Producer of a library that has transactions.
 type Transactor interface {
 	Begin() error
-	// CommitTransaction commits. Unless next is negative, that includes this offset of partition 0 for the consumer's group.
-	CommitTransaction(consumer Consumer, next int64) error
+	// CommitTransaction commits, with these offsets of the input's partitions for the consumer's group.
+	CommitTransaction(consumer Consumer, next map[int32]int64) error
 	Abort() error
 }
 
@@ -74,19 +79,24 @@ type Consumer interface {
 	Close() error
 }
 
-// Got prints that the application has received a record.
-func Got(partition int32, offset int64) { fmt.Println("got", partition, offset) }
+// A Member is a Consumer in a consumer group.
+type Member interface {
+	// Assigned returns the number of its partitions.
+	Assigned() int
+}
 
-// Main executes the commands on standard input and exits, if the program's argument is --driven. Otherwise it returns.
+// A Worker is a Consumer in a share group.
+type Worker interface {
+	// Acknowledge takes ACCEPT, RELEASE or REJECT for each record of the last poll.
+	Acknowledge(types []string)
+}
+
+// Main executes the commands on standard input.
 func Main(library Library) {
-	if len(os.Args) != 2 || os.Args[1] != "--driven" {
-		return
-	}
 	if err := (&session{library: library}).run(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	os.Exit(0)
 }
 
 type session struct {
@@ -94,6 +104,7 @@ type session struct {
 	settings Settings
 	producer Producer
 	consumer Consumer
+	admin    Admin
 }
 
 func (s *session) run() error {
@@ -117,14 +128,16 @@ func (s *session) execute(command string, args []string) (err error) {
 	case "begin":
 		return s.producer.(Transactor).Begin()
 	case "commit-transaction":
-		return s.producer.(Transactor).CommitTransaction(s.consumer, number(args[0]))
+		return s.producer.(Transactor).CommitTransaction(s.consumer, offsets(args))
 	case "abort":
 		return s.producer.(Transactor).Abort()
 	case "producer":
 		s.producer, err = s.library.Producer(args[0], args[1] == "true", s.settings)
 		return err
 	case "send":
-		return s.send(args[0], args[1:])
+		return s.send(time.Duration(number(args[0]))*time.Millisecond, args[1:], s.settings.parseValue)
+	case "send-records":
+		return s.send(0, args, parseRecord)
 	case "close-producer":
 		return s.producer.Close()
 	case "consumer":
@@ -136,6 +149,11 @@ func (s *session) execute(command string, args []string) (err error) {
 		return err
 	case "poll":
 		return s.consumer.Poll()
+	case "assigned":
+		return printResult(s.consumer.(Member).Assigned(), nil)
+	case "acknowledge":
+		s.consumer.(Worker).Acknowledge(args)
+		return nil
 	case "commit":
 		return s.consumer.Commit()
 	case "seek":
@@ -143,7 +161,7 @@ func (s *session) execute(command string, args []string) (err error) {
 	case "close-consumer":
 		return s.consumer.Close()
 	}
-	panic("unknown command: " + command)
+	return s.administer(command, args)
 }
 
 // number parses an argument. It panics on a bad one, which must not look like an error of the library.
@@ -155,15 +173,22 @@ func number(arg string) int64 {
 	return n
 }
 
-func (s *session) send(millis string, values []string) error {
-	pause, err := time.ParseDuration(millis + "ms")
-	if err != nil {
-		return err
+// offsets returns the arguments that are not -1, by partition.
+func offsets(args []string) map[int32]int64 {
+	all := map[int32]int64{}
+	for partition, arg := range args {
+		if arg != "-1" {
+			all[int32(partition)] = number(arg)
+		}
 	}
+	return all
+}
+
+func (s *session) send(pause time.Duration, values []string, parse func(string) Record) error {
 	var pending sync.WaitGroup
 	for _, value := range values {
 		pending.Add(1)
-		s.producer.Send(int32(value[len(value)-1])%s.settings.Partitions, []byte(value), func(err error) {
+		s.producer.Send(parse(value), func(err error) {
 			defer pending.Done()
 			if err != nil {
 				fmt.Fprintln(os.Stderr, err)

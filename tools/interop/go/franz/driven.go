@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/oncelog/oncelog/tools/interop/go/driven"
@@ -17,6 +19,7 @@ type drivenClient struct {
 	client *kgo.Client
 	share  bool
 	driven.Settings
+	*consumerState
 }
 
 func producerOptions(s driven.Settings) []kgo.Opt {
@@ -41,14 +44,47 @@ func consumerOptions(s driven.Settings) []kgo.Opt {
 	if s.FetchBytes > 0 {
 		opts = append(opts, kgo.FetchMaxPartitionBytes(s.FetchBytes))
 	}
-	if s.Commits == "revoke" {
-		opts = append(opts, kgo.OnPartitionsRevoked(func(_ context.Context, client *kgo.Client, _ map[string][]int32) {
+	if strings.HasPrefix(s.Input, "^") {
+		opts = append(opts, kgo.ConsumeRegex())
+	}
+	return opts
+}
+
+// A consumerState holds what a consumer has received.
+type consumerState struct {
+	assigned atomic.Int32
+	polled   []*kgo.Record // by the last poll
+}
+
+// listeners returns the options that count the assigned partitions, and commit before a revocation as commits requires.
+func (c *consumerState) listeners(commits string) []kgo.Opt {
+	count := func(sign int32) func(context.Context, *kgo.Client, map[string][]int32) {
+		return func(_ context.Context, _ *kgo.Client, moved map[string][]int32) {
+			for _, partitions := range moved {
+				c.assigned.Add(sign * int32(len(partitions)))
+			}
+		}
+	}
+	if commits == "auto" { // a listener for revocations would replace the library's own commit
+		return []kgo.Opt{kgo.OnPartitionsAssigned(count(1))}
+	}
+	revoked := func(ctx context.Context, client *kgo.Client, moved map[string][]int32) {
+		count(-1)(ctx, client, moved)
+		if commits == "revoke" {
 			if err := client.CommitUncommittedOffsets(context.Background()); err != nil {
 				fmt.Fprintln(os.Stderr, err)
 			}
-		}))
+		}
 	}
-	return opts
+	return []kgo.Opt{kgo.OnPartitionsAssigned(count(1)), kgo.OnPartitionsRevoked(revoked), kgo.OnPartitionsLost(count(-1))}
+}
+
+func (c *consumerState) Assigned() int { return int(c.assigned.Load()) }
+
+func (c *consumerState) Acknowledge(types []string) {
+	for i, r := range c.polled {
+		r.Ack(map[string]kgo.AckStatus{"ACCEPT": kgo.AckAccept, "RELEASE": kgo.AckRelease, "REJECT": kgo.AckReject}[types[i]])
+	}
 }
 
 func openProducer(bootstrap string, idempotent bool, s driven.Settings) (driven.Producer, error) {
@@ -56,7 +92,7 @@ func openProducer(bootstrap string, idempotent bool, s driven.Settings) (driven.
 	if !idempotent {
 		opts = append(opts, kgo.DisableIdempotentWrite())
 	}
-	client, err := library{bootstrap: bootstrap}.client(opts...)
+	client, err := kgo.NewClient(options(bootstrap, opts...)...)
 	return drivenClient{client: client, Settings: s}, err
 }
 
@@ -67,8 +103,8 @@ func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 	} else if s.Latest {
 		start = start.AtEnd()
 	}
-	offsets := map[string]map[int32]kgo.Offset{s.Input: {0: start}}
-	opts := consumerOptions(s.Settings)
+	offsets := map[string]map[int32]kgo.Offset{s.Input: {s.InputPartition: start}}
+	opts, state := consumerOptions(s.Settings), &consumerState{}
 	switch s.Kind {
 	case "assign":
 		opts = append(opts, kgo.ConsumePartitions(offsets))
@@ -82,7 +118,8 @@ func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 			return committed, nil
 		}
 		opts = append(opts, kgo.ConsumerGroup(s.Group), kgo.ConsumeTopics(s.Input), kgo.ConsumeResetOffset(start),
-			kgo.HeartbeatInterval(driven.Heartbeat), kgo.SessionTimeout(driven.SessionTimeout), kgo.AdjustFetchOffsetsFn(seek))
+			kgo.HeartbeatInterval(driven.Heartbeat), kgo.SessionTimeout(s.SessionTimeout()), kgo.AdjustFetchOffsetsFn(seek))
+		opts = append(opts, state.listeners(s.Commits)...)
 		if s.Commits != "auto" {
 			opts = append(opts, kgo.DisableAutoCommit())
 		}
@@ -91,14 +128,17 @@ func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 		opts = append(opts, kgo.ServerSideBalancer())
 	}
 	if s.TransactionalID != "" {
-		return openPipeline(s, opts)
+		return openPipeline(s, state, opts)
 	}
-	client, err := library{bootstrap: s.Bootstrap}.client(opts...)
-	return drivenClient{client, s.Kind == "share", s.Settings}, err
+	client, err := kgo.NewClient(options(s.Bootstrap, opts...)...)
+	return drivenClient{client, s.Kind == "share", s.Settings, state}, err
 }
 
-func (d drivenClient) Send(partition int32, value []byte, done func(error)) {
-	record := &kgo.Record{Topic: d.Topic, Partition: partition, Key: []byte(driven.Key), Value: value}
+func (d drivenClient) Send(r driven.Record, done func(error)) {
+	record := &kgo.Record{Topic: d.Topic, Partition: r.Partition, Timestamp: r.Timestamp, Key: r.Key, Value: r.Value}
+	for _, h := range r.Headers {
+		record.Headers = append(record.Headers, kgo.RecordHeader(h))
+	}
 	d.client.Produce(context.Background(), record, func(_ *kgo.Record, err error) { done(err) })
 }
 
@@ -107,7 +147,7 @@ func (d drivenClient) Abort() error {
 	return d.client.EndTransaction(context.Background(), kgo.TryAbort)
 }
 
-func (d drivenClient) CommitTransaction(driven.Consumer, int64) error {
+func (d drivenClient) CommitTransaction(driven.Consumer, map[int32]int64) error {
 	ctx := context.Background()
 	if d.CommitMillis > 0 {
 		var cancel context.CancelFunc
@@ -124,11 +164,22 @@ func (d drivenClient) pollWith(pollRecords func(context.Context, int) kgo.Fetche
 	if d.OneByOne {
 		limit = 1
 	}
-	polled, err := poll(context.Background(), func(ctx context.Context) kgo.Fetches { return pollRecords(ctx, limit) })
-	for _, r := range polled {
-		driven.Got(r.Partition, r.Offset)
+	ctx, cancel := context.WithTimeout(context.Background(), driven.PollTime)
+	defer cancel()
+	fetches := pollRecords(ctx, limit)
+	d.polled = fetches.Records()
+	for _, r := range d.polled {
+		got := driven.Record{Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp, Key: r.Key, Value: r.Value}
+		got.Deliveries = r.DeliveryCount()
+		for _, h := range r.Headers {
+			got.Headers = append(got.Headers, driven.Header(h))
+		}
+		d.Got(got)
 	}
-	return err
+	if err := fetches.Err(); !errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	return nil
 }
 
 func (d drivenClient) Commit() error {
@@ -159,26 +210,26 @@ type drivenPipeline struct {
 	session *kgo.GroupTransactSession
 }
 
-func openPipeline(s driven.Subscription, opts []kgo.Opt) (driven.Consumer, error) {
-	session, err := kgo.NewGroupTransactSession(library{bootstrap: s.Bootstrap}.with(append(opts, producerOptions(s.Settings)...))...)
+func openPipeline(s driven.Subscription, state *consumerState, opts []kgo.Opt) (driven.Consumer, error) {
+	session, err := kgo.NewGroupTransactSession(options(s.Bootstrap, append(opts, producerOptions(s.Settings)...)...)...)
 	if err != nil {
 		return nil, err
 	}
-	return drivenPipeline{drivenClient{client: session.Client(), Settings: s.Settings}, session}, nil
+	return drivenPipeline{drivenClient{client: session.Client(), Settings: s.Settings, consumerState: state}, session}, nil
 }
 
 func (d drivenPipeline) Producer() driven.Producer { return d }
 func (d drivenPipeline) Poll() error               { return d.pollWith(d.session.PollRecords) }
 func (d drivenPipeline) Begin() error              { return d.session.Begin() }
 
-func (d drivenPipeline) CommitTransaction(consumer driven.Consumer, next int64) error {
+func (d drivenPipeline) CommitTransaction(consumer driven.Consumer, next map[int32]int64) error {
 	ctx := context.Background()
 	if d.OwnOffsets {
-		if next < 0 {
+		if len(next) == 0 {
 			return d.drivenClient.CommitTransaction(consumer, next)
 		}
 		ctx = kgo.PreTxnCommitFnContext(ctx, func(request *kmsg.TxnOffsetCommitRequest) error {
-			request.Topics[0].Partitions[0].Offset = next
+			request.Topics[0].Partitions[0].Offset = next[0]
 			return nil
 		})
 	}

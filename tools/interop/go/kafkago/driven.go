@@ -3,6 +3,9 @@ package main
 import (
 	"context"
 	"errors"
+	"reflect"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/oncelog/oncelog/tools/interop/go/driven"
@@ -12,22 +15,28 @@ import (
 type drivenProducer struct{ *kafka.Writer }
 
 func openProducer(bootstrap string, idempotent bool, s driven.Settings) (driven.Producer, error) {
-	if idempotent || s.Partitions > 1 {
+	if idempotent {
 		return nil, errors.ErrUnsupported
 	}
+	transport, _, err := connect()
 	return drivenProducer{&kafka.Writer{
-		Addr: kafka.TCP(bootstrap), Topic: s.Topic, Transport: &kafka.Transport{}, RequiredAcks: kafka.RequireAll,
+		Addr: kafka.TCP(bootstrap), Topic: s.Topic, Transport: transport, RequiredAcks: kafka.RequireAll,
 		BatchTimeout: 10 * time.Millisecond, Async: true, ErrorLogger: errorLogger,
+		Balancer: kafka.BalancerFunc(func(m kafka.Message, _ ...int) int { return m.Partition }),
 		Completion: func(messages []kafka.Message, err error) {
 			for _, m := range messages {
 				m.WriterData.(func(error))(err)
 			}
 		},
-	}}, nil
+	}}, err
 }
 
-func (p drivenProducer) Send(_ int32, value []byte, done func(error)) {
-	if err := p.WriteMessages(context.Background(), kafka.Message{Key: []byte(driven.Key), Value: value, WriterData: done}); err != nil {
+func (p drivenProducer) Send(r driven.Record, done func(error)) {
+	m := kafka.Message{Partition: int(r.Partition), Time: r.Timestamp, Key: r.Key, Value: r.Value, WriterData: done}
+	for _, h := range r.Headers {
+		m.Headers = append(m.Headers, kafka.Header(h))
+	}
+	if err := p.WriteMessages(context.Background(), m); err != nil {
 		done(err)
 	}
 }
@@ -40,14 +49,30 @@ func (p drivenProducer) Close() error {
 type drivenConsumer struct {
 	*kafka.Reader
 	polled   []kafka.Message
-	oneByOne bool
+	settings driven.Settings
+	assigned atomic.Int32
 }
 
+// Printf takes the assignment from the log of the reader, which has no method for it.
+func (c *drivenConsumer) Printf(format string, args ...any) {
+	if strings.HasPrefix(format, "subscribed to topics and partitions") {
+		c.assigned.Store(int32(reflect.ValueOf(args[0]).Len()))
+	}
+}
+
+func (c *drivenConsumer) Assigned() int { return int(c.assigned.Load()) }
+
 func openConsumer(s driven.Subscription) (driven.Consumer, error) {
+	_, dialer, err := connect()
+	if err != nil {
+		return nil, err
+	}
+	c := &drivenConsumer{settings: s.Settings}
 	// MaxWait is also the timeout of the socket. With a short one, a busy machine loses responses, which the output does not show.
 	config := kafka.ReaderConfig{
 		Brokers: []string{s.Bootstrap}, Topic: s.Input, MaxWait: 3 * time.Second, StartOffset: kafka.FirstOffset,
-		HeartbeatInterval: driven.Heartbeat, SessionTimeout: driven.SessionTimeout, JoinGroupBackoff: driven.Heartbeat, ErrorLogger: errorLogger,
+		Partition: int(s.InputPartition), Dialer: dialer, Logger: c,
+		HeartbeatInterval: driven.Heartbeat, SessionTimeout: s.SessionTimeout(), JoinGroupBackoff: driven.Heartbeat, ErrorLogger: errorLogger,
 	}
 	if s.Safest {
 		config.IsolationLevel = kafka.ReadCommitted
@@ -61,7 +86,7 @@ func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 	if s.Kind != "assign" {
 		config.GroupID = s.Group
 	}
-	c := &drivenConsumer{Reader: kafka.NewReader(config), oneByOne: s.OneByOne}
+	c.Reader = kafka.NewReader(config)
 	switch {
 	case s.Offset >= 0:
 		return c, c.SeekTo(s.Offset)
@@ -75,15 +100,19 @@ func (c *drivenConsumer) Poll() error {
 	ctx, cancel := context.WithTimeout(context.Background(), driven.PollTime)
 	defer cancel()
 	for {
-		message, err := c.FetchMessage(ctx)
+		m, err := c.FetchMessage(ctx)
 		if errors.Is(err, context.DeadlineExceeded) {
 			return nil
 		} else if err != nil {
 			return err
 		}
-		c.polled = append(c.polled, message)
-		driven.Got(int32(message.Partition), message.Offset)
-		if c.oneByOne {
+		c.polled = append(c.polled, m)
+		r := driven.Record{Partition: int32(m.Partition), Offset: m.Offset, Timestamp: m.Time, Key: m.Key, Value: m.Value}
+		for _, h := range m.Headers {
+			r.Headers = append(r.Headers, driven.Header(h))
+		}
+		c.settings.Got(r)
+		if c.settings.OneByOne {
 			return nil
 		}
 	}

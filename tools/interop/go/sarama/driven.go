@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"time"
 
@@ -16,8 +15,10 @@ type drivenProducer struct {
 
 func drivenConfig(s driven.Settings) *sarama.Config {
 	c := config()
-	if s.Safest {
+	if s.Safest && !s.DefaultVersion {
 		c.Version = sarama.MaxVersion
+	}
+	if s.Safest {
 		c.Producer.Retry.Max = 100
 		c.Metadata.Retry.Max = 100 // also limits how long a member waits for pending offsets
 		c.Consumer.IsolationLevel = sarama.ReadCommitted
@@ -55,19 +56,33 @@ func openProducer(bootstrap string, idempotent bool, s driven.Settings) (driven.
 	return drivenProducer{p, s.Topic}, nil
 }
 
-func (p drivenProducer) Send(partition int32, value []byte, done func(error)) {
-	p.Input() <- &sarama.ProducerMessage{
-		Topic: p.topic, Partition: partition, Key: sarama.StringEncoder(driven.Key), Value: sarama.ByteEncoder(value), Metadata: done,
+func (p drivenProducer) Send(r driven.Record, done func(error)) {
+	m := &sarama.ProducerMessage{Topic: p.topic, Partition: r.Partition, Timestamp: r.Timestamp, Metadata: done}
+	m.Key, m.Value = sarama.ByteEncoder(r.Key), sarama.ByteEncoder(r.Value)
+	for _, h := range r.Headers {
+		m.Headers = append(m.Headers, sarama.RecordHeader{Key: []byte(h.Key), Value: h.Value})
 	}
+	p.Input() <- m
+}
+
+func incoming(m *sarama.ConsumerMessage) driven.Record {
+	r := driven.Record{Partition: m.Partition, Offset: m.Offset, Timestamp: m.Timestamp, Key: m.Key, Value: m.Value}
+	for _, h := range m.Headers {
+		r.Headers = append(r.Headers, driven.Header{Key: string(h.Key), Value: h.Value})
+	}
+	return r
 }
 
 func (p drivenProducer) Begin() error { return p.BeginTxn() }
 func (p drivenProducer) Abort() error { return p.AbortTxn() }
 
-func (p drivenProducer) CommitTransaction(consumer driven.Consumer, next int64) error {
-	if next >= 0 {
+func (p drivenProducer) CommitTransaction(consumer driven.Consumer, next map[int32]int64) error {
+	if len(next) > 0 {
 		d := consumer.(*drivenMember)
-		offsets := map[string][]*sarama.PartitionOffsetMetadata{d.Input: {{Partition: 0, Offset: next, LeaderEpoch: -1}}}
+		offsets := map[string][]*sarama.PartitionOffsetMetadata{}
+		for partition, offset := range next {
+			offsets[d.Input] = append(offsets[d.Input], &sarama.PartitionOffsetMetadata{Partition: partition, Offset: offset, LeaderEpoch: -1})
+		}
 		if err := p.AddOffsetsToTxnWithGroupMetadata(offsets, sarama.NewConsumerGroupMetadataFromSession(d.session, d.Group, nil)); err != nil {
 			return err
 		}
@@ -78,7 +93,7 @@ func (p drivenProducer) CommitTransaction(consumer driven.Consumer, next int64) 
 func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 	c := drivenConfig(s.Settings)
 	c.Consumer.MaxWaitTime = driven.PollTime
-	c.Consumer.Group.Session.Timeout = driven.SessionTimeout
+	c.Consumer.Group.Session.Timeout = s.SessionTimeout()
 	if s.Latest {
 		c.Consumer.Offsets.Initial = sarama.OffsetNewest
 	}
@@ -94,8 +109,8 @@ func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 	if s.Offset < 0 {
 		s.Offset = c.Consumer.Offsets.Initial
 	}
-	partition, err := consumer.ConsumePartition(s.Input, 0, s.Offset)
-	return &drivenPartition{s.Input, consumer, partition}, err
+	partition, err := consumer.ConsumePartition(s.Input, s.InputPartition, s.Offset)
+	return &drivenPartition{s.Settings, consumer, partition}, err
 }
 
 type drivenMember struct {
@@ -105,9 +120,9 @@ type drivenMember struct {
 }
 
 func (d *drivenMember) Poll() error {
-	polled, err := d.member.poll(context.Background(), d.OneByOne)
+	polled, err := d.member.poll(d.OneByOne)
 	for _, r := range polled {
-		driven.Got(r.Partition, r.Offset)
+		d.Got(r)
 		d.session = *d.member.session.Load()
 		if d.Commits != "" {
 			d.session.MarkOffset(d.Input, r.Partition, r.Offset+1, "")
@@ -116,7 +131,8 @@ func (d *drivenMember) Poll() error {
 	return err
 }
 
-func (d *drivenMember) Commit() error      { return d.member.Commit(context.Background()) }
+func (d *drivenMember) Commit() error      { return d.member.Commit() }
+func (d *drivenMember) Assigned() int      { return int(d.member.assigned.Load()) }
 func (d *drivenMember) SeekTo(int64) error { return errors.ErrUnsupported }
 
 func (d *drivenMember) Close() error {
@@ -124,9 +140,9 @@ func (d *drivenMember) Close() error {
 	return nil
 }
 
-// A drivenPartition reads partition 0 without a group.
+// A drivenPartition reads one partition without a group.
 type drivenPartition struct {
-	topic     string
+	driven.Settings
 	consumer  sarama.Consumer
 	partition sarama.PartitionConsumer
 }
@@ -136,7 +152,7 @@ func (d *drivenPartition) Poll() error {
 	for {
 		select {
 		case message := <-d.partition.Messages():
-			driven.Got(message.Partition, message.Offset)
+			d.Got(incoming(message))
 		case err := <-d.partition.Errors():
 			return err
 		case <-enough:
@@ -149,7 +165,7 @@ func (d *drivenPartition) SeekTo(offset int64) (err error) {
 	if err := d.partition.Close(); err != nil {
 		return err
 	}
-	d.partition, err = d.consumer.ConsumePartition(d.topic, 0, offset)
+	d.partition, err = d.consumer.ConsumePartition(d.Input, d.InputPartition, offset)
 	return err
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
-	"github.com/oncelog/oncelog/tools/interop/go/cells"
+	"github.com/oncelog/oncelog/tools/interop/go/driven"
 )
 
 // A member forwards the messages of sarama's handler one by one. next holds the offsets that Poll has reached.
@@ -30,16 +30,6 @@ type memberOptions struct {
 	skipTo          int64 // unless negative, the member advances to this offset of partition 0 before it fetches
 	commitInCleanup bool  // it commits the marked offsets at the end of each session
 	returnErrors    bool  // Poll also returns the errors after which sarama continues
-}
-
-func (l library) Member(_ context.Context, group, topic string) (cells.Member, error) {
-	return l.member(group, topic)
-}
-
-func (l library) member(group, topic string) (*member, error) {
-	c := config()
-	c.Consumer.IsolationLevel = sarama.ReadCommitted
-	return join(l.client.Brokers()[0].Addr(), group, topic, c, memberOptions{skipTo: -1})
 }
 
 // join starts a member.
@@ -106,12 +96,8 @@ func (m *member) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.Consum
 	return nil
 }
 
-func (m *member) Assigned() int { return int(m.assigned.Load()) }
-
-func (m *member) Poll(ctx context.Context) ([]cells.Record, error) { return m.poll(ctx, false) }
-
-func (m *member) poll(ctx context.Context, onlyOne bool) ([]cells.Record, error) {
-	var all []cells.Record
+func (m *member) poll(onlyOne bool) ([]driven.Record, error) {
+	var all []driven.Record
 	enough := time.After(100 * time.Millisecond)
 	for {
 		select {
@@ -125,13 +111,11 @@ func (m *member) poll(ctx context.Context, onlyOne bool) ([]cells.Record, error)
 			return all, fmt.Errorf("consumer group: %w", err)
 		case <-enough:
 			return all, nil
-		case <-ctx.Done():
-			return all, nil
 		}
 	}
 }
 
-func (m *member) Commit(context.Context) error {
+func (m *member) Commit() error {
 	session := *m.session.Load()
 	for p, offset := range m.next {
 		session.MarkOffset(m.topic, p, offset, "")
@@ -146,61 +130,4 @@ func (m *member) Close() {
 		sarama.Logger.Println("close of a consumer group:", err)
 	}
 	m.running.Wait()
-}
-
-// A transformer rejoins the group after an aborted attempt, because sarama does not go back to the committed offsets by itself.
-type transformer struct {
-	library  library
-	producer producer
-	member   *member
-	group    string
-	from, to string
-}
-
-func (l library) Transformer(_ context.Context, transactionalID, group, from, to string) (cells.Transformer, error) {
-	p, err := l.producer(transactionalID)
-	if err != nil {
-		return nil, err
-	}
-	m, err := l.member(group, from)
-	return &transformer{l, p, m, group, from, to}, err
-}
-
-func (t *transformer) Attempt(ctx context.Context, commit bool, f func(cells.Record) cells.Record) ([]cells.Record, error) {
-	consumed, err := t.member.Poll(ctx)
-	if err != nil || len(consumed) == 0 {
-		return nil, err
-	}
-	if err := t.producer.BeginTxn(); err != nil {
-		return nil, fmt.Errorf("begin: %w", err)
-	}
-	var out []cells.Record
-	for _, r := range consumed {
-		out = append(out, f(r))
-	}
-	if err := t.producer.Send(ctx, t.to, out); err != nil {
-		return nil, fmt.Errorf("send: %w", err)
-	}
-	var offsets []*sarama.PartitionOffsetMetadata
-	for p, offset := range t.member.next {
-		offsets = append(offsets, &sarama.PartitionOffsetMetadata{Partition: p, Offset: offset})
-	}
-	// sarama keeps the offsets until the commit: an abort never sends them.
-	if err := t.producer.AddOffsetsToTxn(map[string][]*sarama.PartitionOffsetMetadata{t.from: offsets}, t.group); err != nil {
-		return nil, fmt.Errorf("send offsets: %w", err)
-	}
-	if commit {
-		return consumed, t.producer.CommitTxn()
-	}
-	if err := t.producer.AbortTxn(); err != nil {
-		return nil, fmt.Errorf("abort: %w", err)
-	}
-	t.member.Close()
-	t.member, err = t.library.member(t.group, t.from)
-	return consumed, err
-}
-
-func (t *transformer) Close() {
-	t.producer.Close()
-	t.member.Close()
 }

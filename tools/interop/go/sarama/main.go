@@ -1,10 +1,9 @@
-// Command sarama runs the cells with sarama.
+// Command sarama is the adapter of sarama.
 package main
 
 import (
 	"bytes"
-	"context"
-	"errors"
+	"fmt"
 	"io"
 	stdlog "log"
 	"maps"
@@ -14,32 +13,18 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
-	"github.com/oncelog/oncelog/tools/interop/go/cells"
 	"github.com/oncelog/oncelog/tools/interop/go/driven"
 )
 
 func main() {
-	driven.Main(driven.Library{Producer: openProducer, Consumer: openConsumer})
-	cells.Main(open, map[string]string{"pattern": "sarama subscribes to names only"})
-}
-
-type library struct {
-	client sarama.Client
-	admin  sarama.ClusterAdmin
-}
-
-func open(bootstrap string) (cells.Library, error) {
 	sarama.DebugLogger = stdlog.New(io.Discard, "", 0)
 	sarama.Logger = stdlog.New(trouble{}, "", 0)
-	if err := logIn(config()); err != nil {
-		return nil, err
-	}
-	client, err := sarama.NewClient([]string{bootstrap}, config())
+	err := logIn(config())
 	if err != nil {
-		return nil, err
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
 	}
-	admin, err := sarama.NewClusterAdminFromClient(client)
-	return library{client, admin}, err
+	driven.Main(driven.Library{Producer: openProducer, Consumer: openConsumer, Admin: openAdmin})
 }
 
 // trouble is a writer that passes on only the log lines that look like warnings, because sarama's log has no levels. It
@@ -66,149 +51,48 @@ func config() *sarama.Config {
 	c.Consumer.Offsets.AutoCommit.Enable = false
 	c.Consumer.Return.Errors = true
 	c.Consumer.Group.Heartbeat.Interval = 500 * time.Millisecond // so that a rebalance is soon noticed
-	_ = logIn(c)                                                 // open has checked the error
+	_ = logIn(c)                                                 // main has checked the error
 	return c
 }
 
-func (l library) CreateTopic(_ context.Context, topic string, partitions int32) error {
-	if err := l.admin.CreateTopic(topic, &sarama.TopicDetail{NumPartitions: partitions, ReplicationFactor: 1}, false); err != nil {
-		return err
-	}
-	for {
-		listed, err := l.admin.DescribeTopics([]string{topic})
-		if err != nil || listed[0].Err == sarama.ErrNoError {
-			return err
-		}
-	}
+type admin struct {
+	sarama.ClusterAdmin
+	client sarama.Client
 }
 
-func (l library) ListTopics(context.Context) ([]string, error) {
-	listed, err := l.admin.ListTopics()
+func openAdmin(bootstrap string) (driven.Admin, error) {
+	client, err := sarama.NewClient([]string{bootstrap}, config())
+	if err != nil {
+		return nil, err
+	}
+	cluster, err := sarama.NewClusterAdminFromClient(client)
+	return admin{cluster, client}, err
+}
+
+func (a admin) CreateTopic(topic string, partitions int32) error {
+	return a.ClusterAdmin.CreateTopic(topic, &sarama.TopicDetail{NumPartitions: partitions, ReplicationFactor: 1}, false)
+}
+
+func (a admin) Topics() ([]string, error) {
+	listed, err := a.ListTopics()
 	return slices.Collect(maps.Keys(listed)), err
 }
 
-func (l library) Pattern(context.Context, string, string) (cells.Member, error) {
-	return nil, errors.ErrUnsupported
+func (a admin) EndOffset(topic string, partition int32) (int64, error) {
+	return a.client.GetOffset(topic, partition, sarama.OffsetNewest)
 }
 
-func (l library) HighWatermarks(_ context.Context, topic string) (map[int32]int64, error) {
-	partitions, err := l.client.Partitions(topic)
+func (a admin) GroupOffset(topic string, partition int32, group string) (int64, error) {
+	fetched, err := a.ListConsumerGroupOffsets(group, nil)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
-	all := map[int32]int64{}
-	for _, p := range partitions {
-		if all[p], err = l.client.GetOffset(topic, p, sarama.OffsetNewest); err != nil {
-			return nil, err
-		}
+	block := fetched.GetBlock(topic, partition)
+	if block == nil {
+		return -1, nil
 	}
-	return all, nil
-}
-
-func (l library) Committed(_ context.Context, group, topic string) (map[int32]int64, error) {
-	fetched, err := l.admin.ListConsumerGroupOffsets(group, nil)
-	if err != nil {
-		return nil, err
+	if block.Err != sarama.ErrNoError {
+		return 0, block.Err
 	}
-	all := map[int32]int64{}
-	for p, block := range fetched.Blocks[topic] {
-		if block.Err != sarama.ErrNoError {
-			return nil, block.Err
-		}
-		all[p] = block.Offset
-	}
-	return all, nil
-}
-
-func (l library) Read(ctx context.Context, topic string, partitions int32, committedOnly bool, isLast func(cells.Record) bool) ([]cells.Record, error) {
-	c := config()
-	if committedOnly {
-		c.Consumer.IsolationLevel = sarama.ReadCommitted
-	}
-	consumer, err := sarama.NewConsumer([]string{l.client.Brokers()[0].Addr()}, c)
-	if err != nil {
-		return nil, err
-	}
-	defer consumer.Close()
-	var all []cells.Record
-	for p := range partitions {
-		read, err := readPartition(ctx, consumer, topic, p, isLast)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, read...)
-	}
-	return all, nil
-}
-
-func readPartition(ctx context.Context, consumer sarama.Consumer, topic string, partition int32, isLast func(cells.Record) bool) ([]cells.Record, error) {
-	from, err := consumer.ConsumePartition(topic, partition, sarama.OffsetOldest)
-	if err != nil {
-		return nil, err
-	}
-	defer from.AsyncClose()
-	var all []cells.Record
-	for {
-		select {
-		case m := <-from.Messages():
-			r := incoming(m)
-			all = append(all, r)
-			if isLast(r) {
-				return all, nil
-			}
-		case err := <-from.Errors():
-			return nil, err
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
-}
-
-func incoming(m *sarama.ConsumerMessage) cells.Record {
-	r := cells.Record{Partition: m.Partition, Offset: m.Offset, Key: m.Key, Value: m.Value}
-	for _, h := range m.Headers {
-		r.Headers = append(r.Headers, cells.Header{Key: string(h.Key), Value: h.Value})
-	}
-	return r
-}
-
-type producer struct{ sarama.SyncProducer }
-
-func (l library) Producer(_ context.Context, transactionalID string) (cells.Producer, error) {
-	return l.producer(transactionalID)
-}
-
-func (l library) producer(transactionalID string) (producer, error) {
-	c := config()
-	c.Producer.Transaction.ID = transactionalID
-	p, err := sarama.NewSyncProducer([]string{l.client.Brokers()[0].Addr()}, c)
-	return producer{p}, err
-}
-
-func (p producer) Send(_ context.Context, topic string, records []cells.Record) error {
-	var all []*sarama.ProducerMessage
-	for _, r := range records {
-		m := &sarama.ProducerMessage{Topic: topic, Partition: r.Partition}
-		if r.Key != nil {
-			m.Key = sarama.ByteEncoder(r.Key)
-		}
-		if r.Value != nil {
-			m.Value = sarama.ByteEncoder(r.Value)
-		}
-		for _, h := range r.Headers {
-			m.Headers = append(m.Headers, sarama.RecordHeader{Key: []byte(h.Key), Value: h.Value})
-		}
-		all = append(all, m)
-	}
-	return p.SendMessages(all)
-}
-
-func (p producer) Begin(context.Context) error  { return p.BeginTxn() }
-func (p producer) Commit(context.Context) error { return p.CommitTxn() }
-func (p producer) Abort(context.Context) error  { return p.AbortTxn() }
-
-func (p producer) Close() {
-	if err := p.SyncProducer.Close(); err != nil {
-		sarama.Logger.Println("close of a producer:", err)
-	}
+	return block.Offset, nil
 }

@@ -1,4 +1,4 @@
-// Package driver starts the programs of ../../clients.txt with --driven, and sends commands to them.
+// Package driver starts the adapters of ../../clients.txt, and sends commands to them.
 //
 // A program reads one command a line, and prints "done" after each. If the library reports an error, "error TEXT" comes before
 // that. It uses the key k, and the library's default client id.
@@ -6,16 +6,29 @@
 //	settings JSON                   sets the Settings; this is the first command
 //	producer BOOTSTRAP IDEMPOTENT   opens a producer with acks=all; IDEMPOTENT is true or false
 //	send MILLIS VALUE...            sends the values MILLIS apart, and prints "acked VALUE" or "failed VALUE" for each
+//	send-records RECORD...          is like send. A record is PARTITION,CONTENTS. The contents are TIMESTAMP,KEY,VALUE and a
+//	                                KEY,VALUE for each header; bytes are hexadecimal, and null is -
 //	consumer BOOTSTRAP KIND GROUP RESET OFFSET
 //	                                opens a consumer. KIND is classic, consumer, share or assign, and RESET is earliest or
 //	                                latest. Unless OFFSET is -1, it seeks there in partition 0 before its first fetch
 //	poll                            prints "got PARTITION OFFSET" for each record that arrives within about 100 ms
+//	assigned                        prints "result N" with the number of the member's partitions
+//	acknowledge TYPE...             takes ACCEPT, RELEASE or REJECT for each record of a share group's last poll
 //	commit                          commits or accepts all that it has printed
 //	seek OFFSET                     seeks in partition 0
 //	close-producer, close-consumer  closes it, with a commit only if Settings.Commits is set
 //	begin, abort                    begins or aborts a transaction
-//	commit-transaction OFFSET       commits it. Unless OFFSET is -1, it includes the consumer's offset of partition 0
-//	send-offset OFFSET              only adds that offset to the transaction; Java and Python have this command
+//	commit-transaction OFFSET...    commits it, with the consumer's offsets of the partitions from 0 on, except those that are -1
+//	send-offset OFFSET...           only adds those offsets to the transaction; the Go adapters lack this command
+//	admin BOOTSTRAP, close-admin    opens or closes the admin client of the following commands
+//	create-topic TOPIC PARTITIONS   creates a topic with one replica
+//	topics                          prints "result TOPIC..."
+//	end-offset TOPIC PARTITION      prints "result OFFSET" with the high watermark
+//	group-offset TOPIC PARTITION GROUP
+//	                                prints "result OFFSET" with the committed offset, or with -1
+//	configure-group GROUP KEY VALUE sets a property of a share group
+//
+// An adapter logs in as the variable LOGIN specifies (see ../../run), and writes its library's warnings to standard error.
 package driver
 
 import (
@@ -36,7 +49,7 @@ import (
 // Settings apply to the producers and consumers that a program opens after it got them.
 type Settings struct {
 	Topic             string `json:"topic"`            // of the producer
-	Input             string `json:"input"`            // the topic of the consumer
+	Input             string `json:"input"`            // the topic of the consumer, or a regular expression that starts with ^
 	Partitions        int    `json:"partitions"`       // a value's partition is its last byte modulo this
 	Safest            bool   `json:"safest,omitempty"` // read_committed, and retries that outlast a fault
 	TransactionalID   string `json:"transactionalId,omitempty"`
@@ -47,17 +60,25 @@ type Settings struct {
 	StoreOffsets      bool   `json:"storeOffsets,omitempty"`      // with librdkafka and OneByOne, the program stores the offsets
 	EarlyMetadata     bool   `json:"earlyMetadata,omitempty"`     // with kafka-python, the group metadata is that of the last poll
 
+	SessionMillis  int    `json:"sessionMillis"`            // the session timeout in a classic group; 0 means 6 s
+	Contents       bool   `json:"contents,omitempty"`       // each "got" ends with the delivery count, or 0, and CONTENTS
+	InputPartition int    `json:"inputPartition,omitempty"` // the partition of the kind assign
+	ExplicitAcks   bool   `json:"explicitAcks,omitempty"`   // the member of a share group uses acknowledge
+	Compression    string `json:"compression,omitempty"`    // with Java, the codec
+	DefaultVersion bool   `json:"defaultVersion,omitempty"` // Sarama keeps its default Kafka version in spite of Safest
+
 	// Only the programs of Java, confluent-kafka and franz-go know these settings.
 	Acks           string `json:"acks,omitempty"`           // 0 or 1, in place of all
 	CommitMillis   int    `json:"commitMillis,omitempty"`   // how long commit-transaction waits
 	DeliveryMillis int    `json:"deliveryMillis,omitempty"` // the delivery timeout; not with franz-go
-	Uncommitted    bool   `json:"uncommitted,omitempty"`    // read_uncommitted with librdkafka; the others have it without Safest
+	Uncommitted    bool   `json:"uncommitted,omitempty"`    // read_uncommitted with librdkafka and JavaScript; others have it without Safest
 	NoGeneration   bool   `json:"noGeneration,omitempty"`   // a transaction's offsets name only the group; not with franz-go
 	OwnOffsets     bool   `json:"ownOffsets,omitempty"`     // franz-go, like the others, commits OFFSET and does not seek after an abort
 }
 
 // String returns the argument of the command "settings".
 func (s Settings) String() string {
+	s.SessionMillis = cmp.Or(s.SessionMillis, 6000)
 	text, _ := json.Marshal(s) // cannot fail for these types
 	return string(text)
 }
@@ -73,11 +94,12 @@ type Process struct {
 	in       io.Writer
 	out      *bufio.Scanner
 	warnings bytes.Buffer
+	ended    func(warnings string) // or nil
 }
 
-func start(command []string) (*Process, error) {
+func start(command []string, ended func(string)) (*Process, error) {
 	ctx, cancel := context.WithCancel(context.Background())
-	p := &Process{command: command, cancel: cancel, cmd: inInterop(ctx, append(slices.Clone(command), "--driven")...)}
+	p := &Process{command: command, ended: ended, cancel: cancel, cmd: inInterop(ctx, command...)}
 	p.cmd.Stderr = &p.warnings
 	in, err := p.cmd.StdinPipe()
 	if err != nil {
@@ -88,6 +110,7 @@ func start(command []string) (*Process, error) {
 		return nil, err
 	}
 	p.in, p.out = in, bufio.NewScanner(out)
+	p.out.Buffer(nil, 16<<20) // the list of topics is one line
 	return p, p.cmd.Start()
 }
 
@@ -119,6 +142,9 @@ func (p *Process) Signal(name string) error {
 func (p *Process) Kill() {
 	p.cancel()
 	_ = p.cmd.Wait() // the error is the signal
+	if p.ended != nil {
+		p.ended(p.warnings.String())
+	}
 }
 
 // LastWarnings returns the end of the standard error of a process that has ended.
@@ -128,7 +154,8 @@ func (p *Process) LastWarnings() string {
 
 // A Pool keeps idle processes, because starting a JVM costs more than a cell.
 type Pool struct {
-	Size int // the limit of idle processes
+	Size  int                   // the limit of idle processes
+	Ended func(warnings string) // if set, it gets the standard error of each killed process
 
 	mu   sync.Mutex // guards idle
 	idle []*Process // oldest first
@@ -144,7 +171,7 @@ func (p *Pool) Take(command []string) (*Process, error) {
 			return found, nil
 		}
 	}
-	return start(command)
+	return start(command, p.Ended)
 }
 
 // Put adds a process whose producer and consumer are closed.

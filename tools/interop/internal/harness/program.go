@@ -19,16 +19,19 @@ type Program struct {
 	closers []string        // the commands that close what is open
 }
 
-// A Place is the position of a record in a topic.
-type Place struct {
-	Partition int32
-	Offset    int64
+// A Record is a record that a program has received.
+type Record struct {
+	Partition  int32
+	Offset     int64
+	Deliveries int    // with Settings.Contents, in a share group
+	Contents   string // with Settings.Contents
 }
 
 // Output holds what a command has printed.
 type Output struct {
 	Acked, Failed []string // values
-	Got           []Place
+	Got           []Record
+	Results       []string
 }
 
 // Start starts a program of a client.
@@ -47,7 +50,7 @@ func (a *Attempt) Start(c driver.Client, settings driver.Settings) *Program {
 func (p *Program) Try(words ...any) (out Output, err error) {
 	command := fmt.Sprint(words[0])
 	p.closers = slices.DeleteFunc(p.closers, func(closer string) bool { return closer == command })
-	if command == "producer" || command == "consumer" {
+	if command == "producer" || command == "consumer" || command == "admin" {
 		p.closers = append(p.closers, "close-"+command)
 	}
 	lines, err := p.process.Do(p.attempt.Ctx, words...)
@@ -73,10 +76,16 @@ func (out *Output) add(line string) (err error) {
 		out.Acked = append(out.Acked, rest)
 	case "failed":
 		out.Failed = append(out.Failed, rest)
+	case "result":
+		out.Results = strings.Fields(rest)
 	default:
-		var at Place
-		_, err = fmt.Sscanf(line, "got %d %d", &at.Partition, &at.Offset)
-		out.Got = append(out.Got, at)
+		var r Record
+		if strings.Count(rest, " ") == 1 {
+			_, err = fmt.Sscanf(line, "got %d %d", &r.Partition, &r.Offset)
+		} else {
+			_, err = fmt.Sscanf(line, "got %d %d %d %s", &r.Partition, &r.Offset, &r.Deliveries, &r.Contents)
+		}
+		out.Got = append(out.Got, r)
 	}
 	return err
 }

@@ -1,15 +1,13 @@
 """Executes the commands that ../../internal/driver describes.
 
-Each module is named after its library's program, and has a Producer, a Consumer,
+Each module is the adapter of a library. It has a Producer, a Consumer, an Admin,
 and ERRORS, the exceptions of the library.
 """
 
 import importlib
 import json
 import sys
-from typing import NamedTuple
-
-KEY = b"k"
+from typing import Any, NamedTuple
 
 
 class Settings(NamedTuple):
@@ -18,6 +16,7 @@ class Settings(NamedTuple):
     topic: str
     input: str
     partitions: int
+    sessionMillis: int
     safest: bool = False
     transactionalId: str | None = None
     transactionMillis: int = 60000
@@ -32,6 +31,49 @@ class Settings(NamedTuple):
     uncommitted: bool = False
     noGeneration: bool = False
     ownOffsets: bool = False
+    contents: bool = False
+    inputPartition: int = 0
+    explicitAcks: bool = False
+    defaultVersion: bool = False
+
+
+class Record(NamedTuple):
+    """A record to send, or one that was received."""
+
+    partition: int
+    timestamp: int | None
+    key: bytes | None
+    value: bytes | None
+    headers: list[tuple[str, bytes]]
+    offset: int = -1
+    deliveries: int = 0
+
+    @classmethod
+    def parse(cls, word: str) -> "Record":
+        partition, timestamp, *fields = word.split(",")
+        key, value = (None if f == "-" else bytes.fromhex(f) for f in fields[:2])
+        rest = map(bytes.fromhex, fields[2:])
+        headers = [(name.decode(), next(rest)) for name in rest]
+        return cls(int(partition), int(timestamp), key, value, headers)
+
+    def contents(self) -> str:
+        fields = [self.key, self.value]
+        for name, value in self.headers:
+            fields += [name.encode(), value]
+        encoded = ",".join("-" if f is None else f.hex() for f in fields)
+        return f"{self.deliveries} {self.timestamp},{encoded}"
+
+
+Sends = list[tuple[str, Record]]  # each with the word that report prints
+
+
+def records_of(polled: dict[Any, list[Any]]) -> list[Record]:
+    """Converts the result of a poll of kafka-python or aiokafka."""
+    return [
+        Record(r.partition, r.timestamp, r.key, r.value, r.headers, r.offset)
+        for batch in polled.values()
+        for r in batch
+    ]
 
 
 class Subscription(NamedTuple):
@@ -56,7 +98,7 @@ class Subscription(NamedTuple):
             "max_partition_fetch_bytes": self.settings.fetchBytes,
             "fetch_max_wait_ms": 100,
             "heartbeat_interval_ms": 500,
-            "session_timeout_ms": 6000,
+            "session_timeout_ms": self.settings.sessionMillis,
         }
 
 
@@ -71,7 +113,7 @@ class Session:
     """Holds the producer and the consumer of the module with this name."""
 
     def __init__(self, name: str) -> None:
-        self.library = importlib.import_module(f"driven.{name}")
+        self.library = importlib.import_module(f".{name}", __package__)
 
     def execute(self, line: str) -> None:
         library = self.library
@@ -83,7 +125,11 @@ class Session:
                     bootstrap, idempotent == "true", self.settings
                 )
             case ["send", millis, *values]:
-                self.producer.send(values, int(millis) / 1000)
+                self.producer.send(
+                    [(v, self.record(v)) for v in values], int(millis) / 1000
+                )
+            case ["send-records", *words]:
+                self.producer.send([(w, Record.parse(w)) for w in words], 0)
             case ["close-producer"]:
                 self.producer.close()
             case ["consumer", bootstrap, kind, group, reset, start]:
@@ -93,8 +139,13 @@ class Session:
                 opener = library.Worker if kind == "share" else library.Consumer
                 self.consumer = opener(wanted)
             case ["poll"]:
-                for partition, offset in self.consumer.poll():
-                    print("got", partition, offset)
+                for r in self.consumer.poll():
+                    contents = [r.contents()] if self.settings.contents else []
+                    print("got", r.partition, r.offset, *contents)
+            case ["assigned"]:
+                print("result", len(self.consumer.consumer.assignment()))
+            case ["acknowledge", *types]:
+                self.consumer.acknowledge(types)
             case ["commit"]:
                 self.consumer.commit()
             case ["seek", target]:
@@ -103,14 +154,41 @@ class Session:
                 self.consumer.close()
             case ["begin"]:
                 self.producer.begin()
-            case ["commit-transaction", following]:
-                if int(following) >= 0:
-                    self.producer.send_offset(self.consumer, int(following))
+            case ["commit-transaction", *following]:
+                self.send_offsets(following)
                 self.producer.commit()
-            case ["send-offset", following]:
-                self.producer.send_offset(self.consumer, int(following))
+            case ["send-offset", *following]:
+                self.send_offsets(following)
             case ["abort"]:
                 self.producer.abort()
+            case _:
+                self.administer(line)
+
+    def record(self, value: str) -> Record:
+        partition = ord(value[-1]) % self.settings.partitions
+        return Record(partition, None, b"k", value.encode(), [])
+
+    def send_offsets(self, words: list[str]) -> None:
+        if offsets := {p: int(word) for p, word in enumerate(words) if word != "-1"}:
+            self.producer.send_offsets(self.consumer, offsets)
+
+    def administer(self, line: str) -> None:
+        match line.split():
+            case ["admin", bootstrap]:
+                self.admin = self.library.Admin(bootstrap)
+            case ["create-topic", topic, partitions]:
+                self.admin.create_topic(topic, int(partitions))
+            case ["topics"]:
+                print("result", *self.admin.topics())
+            case ["end-offset", topic, partition]:
+                print("result", self.admin.end_offset(topic, int(partition)))
+            case ["group-offset", topic, partition, group]:
+                offsets = self.admin.group_offsets(group)
+                print("result", offsets.get((topic, int(partition)), -1))
+            case ["configure-group", group, name, value]:
+                self.admin.configure_group(group, name, value)
+            case ["close-admin"]:
+                self.admin.close()
             case _:
                 raise ValueError(f"unknown command: {line}")
 

@@ -1,17 +1,32 @@
 """The commands with aiokafka. Its event loop has a thread, for the heartbeats."""
 
 import asyncio
+import gzip
 import threading
 from collections.abc import Coroutine
 from typing import Any
 
 import aiokafka
+from aiokafka.abc import AbstractTokenProvider
+from aiokafka.admin import AIOKafkaAdminClient, NewTopic
 
-from . import KEY, Settings, Subscription, report
+from . import Record, Sends, Settings, Subscription, login, records_of, report
 
-ERRORS = (aiokafka.errors.KafkaError, aiokafka.errors.IllegalOperation)
+ERRORS = (
+    aiokafka.errors.KafkaError,
+    aiokafka.errors.IllegalOperation,
+    gzip.BadGzipFile,
+)
 loop = asyncio.new_event_loop()
 threading.Thread(target=loop.run_forever, daemon=True).start()
+
+
+class Tokens(AbstractTokenProvider):
+    async def token(self) -> str:
+        return login.TOKEN
+
+
+LOGIN = login.arguments(Tokens())
 
 
 def wait(coroutine: Coroutine[Any, Any, Any]) -> Any:
@@ -30,31 +45,36 @@ class Producer:
             acks="all",
             transactional_id=self.settings.transactionalId,
             transaction_timeout_ms=self.settings.transactionMillis,
+            **LOGIN,
         )
         await self.producer.start()
 
-    def send(self, values: list[str], pause: float) -> None:
-        wait(self._send(values, pause))
+    def send(self, sends: Sends, pause: float) -> None:
+        wait(self._send(sends, pause))
 
-    async def _send(self, values: list[str], pause: float) -> None:
+    async def _send(self, sends: Sends, pause: float) -> None:
         futures = []
-        for value in values:
-            partition = ord(value[-1]) % self.settings.partitions
+        for _, r in sends:
             futures.append(
                 await self.producer.send(
-                    self.settings.topic, value.encode(), KEY, partition
+                    self.settings.topic,
+                    r.value,
+                    r.key,
+                    r.partition,
+                    r.timestamp,
+                    r.headers,
                 )
             )
             await asyncio.sleep(pause)
         await asyncio.wait(futures)
-        for value, future in zip(values, futures, strict=True):
+        for (value, _), future in zip(sends, futures, strict=True):
             report(value, future.exception())
 
     def begin(self) -> None:
         wait(self.producer.begin_transaction())
 
-    def send_offset(self, source: "Consumer", offset: int) -> None:
-        offsets = {source.first: offset}
+    def send_offsets(self, source: "Consumer", ends: dict[int, int]) -> None:
+        offsets = {source.first._replace(partition=p): end for p, end in ends.items()}
         wait(self.producer.send_offsets_to_transaction(offsets, source.wanted.group))
 
     def commit(self) -> None:
@@ -70,15 +90,19 @@ class Producer:
 class Consumer(aiokafka.ConsumerRebalanceListener):
     def __init__(self, wanted: Subscription) -> None:
         self.wanted = wanted
-        self.first = aiokafka.TopicPartition(wanted.settings.input, 0)
+        self.first = aiokafka.TopicPartition(
+            wanted.settings.input, wanted.settings.inputPartition
+        )
         wait(self._start())
 
     async def _start(self) -> None:
-        self.consumer = aiokafka.AIOKafkaConsumer(**self.wanted.arguments())
+        self.consumer = aiokafka.AIOKafkaConsumer(**self.wanted.arguments(), **LOGIN)
         await self.consumer.start()
         if self.wanted.kind == "assign":
             self.consumer.assign([self.first])
             self.on_partitions_assigned([self.first])
+        elif self.first.topic.startswith("^"):
+            self.consumer.subscribe(pattern=self.first.topic)
         else:
             self.consumer.subscribe([self.first.topic], listener=self)
 
@@ -90,10 +114,10 @@ class Consumer(aiokafka.ConsumerRebalanceListener):
         if assigned and self.wanted.offset >= 0:
             self.consumer.seek(self.first, self.wanted.offset)
 
-    def poll(self) -> list[tuple[int, int]]:
+    def poll(self) -> list[Record]:
         limit = 1 if self.wanted.settings.oneByOne else None
         polled = wait(self.consumer.getmany(timeout_ms=100, max_records=limit))
-        return [(r.partition, r.offset) for batch in polled.values() for r in batch]
+        return records_of(polled)
 
     def commit(self) -> None:
         wait(self.consumer.commit())
@@ -103,3 +127,35 @@ class Consumer(aiokafka.ConsumerRebalanceListener):
 
     def close(self) -> None:
         wait(self.consumer.stop())
+
+
+class Admin:
+    def __init__(self, bootstrap: str) -> None:
+        wait(self._start(bootstrap))
+
+    async def _start(self, bootstrap: str) -> None:
+        self.admin = AIOKafkaAdminClient(bootstrap_servers=bootstrap, **LOGIN)
+        self.consumer = aiokafka.AIOKafkaConsumer(bootstrap_servers=bootstrap, **LOGIN)
+        await self.admin.start()
+        await self.consumer.start()
+
+    def create_topic(self, topic: str, partitions: int) -> None:
+        response = wait(self.admin.create_topics([NewTopic(topic, partitions, 1)]))
+        for _, code, *message in response.topic_errors:
+            if code:
+                raise aiokafka.errors.for_code(code)(message)
+
+    def topics(self) -> list[str]:
+        return list(wait(self.admin.list_topics()))
+
+    def end_offset(self, topic: str, partition: int) -> int:
+        at = aiokafka.TopicPartition(topic, partition)
+        return int(wait(self.consumer.end_offsets([at]))[at])
+
+    def group_offsets(self, group: str) -> dict[tuple[str, int], int]:
+        listed = wait(self.admin.list_consumer_group_offsets(group))
+        return {at: committed.offset for at, committed in listed.items()}
+
+    def close(self) -> None:
+        wait(self.consumer.stop())
+        wait(self.admin.close())

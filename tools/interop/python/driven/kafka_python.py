@@ -1,12 +1,24 @@
 """The commands with kafka-python."""
 
+import gzip
+import logging
 import time
 
 import kafka
+from kafka.net.sasl.oauth import AbstractTokenProvider
 
-from . import KEY, Settings, Subscription, report
+from . import Record, Sends, Settings, Subscription, login, records_of, report
 
-ERRORS = kafka.errors.KafkaError
+ERRORS = (kafka.errors.KafkaError, gzip.BadGzipFile)
+logging.getLogger("kafka.net.selector").setLevel(logging.ERROR)  # warns if CPU is short
+
+
+class Tokens(AbstractTokenProvider):
+    def token(self) -> str:
+        return login.TOKEN
+
+
+LOGIN = login.arguments(Tokens())
 
 
 class Producer:
@@ -19,6 +31,7 @@ class Producer:
             acks="all",
             transactional_id=settings.transactionalId,
             transaction_timeout_ms=settings.transactionMillis,
+            **LOGIN,
             **({} if settings.safest else timeouts),
         )
         if settings.transactionalId:
@@ -28,17 +41,21 @@ class Producer:
         self.abort = self.producer.abort_transaction
         self.close = self.producer.close
 
-    def send(self, values: list[str], pause: float) -> None:
+    def send(self, sends: Sends, pause: float) -> None:
         futures = []
-        for value in values:
-            partition = ord(value[-1]) % self.settings.partitions
+        for _, r in sends:
             futures.append(
                 self.producer.send(
-                    self.settings.topic, value.encode(), KEY, partition=partition
+                    self.settings.topic,
+                    r.value,
+                    r.key,
+                    r.headers,
+                    r.partition,
+                    r.timestamp,
                 )
             )
             time.sleep(pause)
-        for value, future in zip(values, futures, strict=True):
+        for (value, _), future in zip(sends, futures, strict=True):
             try:
                 future.get()
                 report(value, None)
@@ -47,8 +64,11 @@ class Producer:
                 if self.settings.transactionalId:
                     raise  # the other futures may not end before the abort
 
-    def send_offset(self, source: "Consumer", offset: int) -> None:
-        offsets = {source.first: kafka.structs.OffsetAndMetadata(offset, "", -1)}
+    def send_offsets(self, source: "Consumer", ends: dict[int, int]) -> None:
+        offsets = {
+            source.first._replace(partition=p): kafka.OffsetAndMetadata(end, "", -1)
+            for p, end in ends.items()
+        }
         early = self.settings.earlyMetadata
         metadata = source.metadata if early else source.consumer.group_metadata()
         self.producer.send_offsets_to_transaction(offsets, metadata)
@@ -56,18 +76,21 @@ class Producer:
 
 class Consumer(kafka.AsyncConsumerRebalanceListener):
     def __init__(self, wanted: Subscription) -> None:
-        self.consumer = kafka.KafkaConsumer(**wanted.arguments())
+        self.consumer = kafka.KafkaConsumer(**wanted.arguments(), **LOGIN)
         self.commit, self.close = self.consumer.commit, self.consumer.close
-        self.first = kafka.TopicPartition(wanted.settings.input, 0)
+        self.first = kafka.TopicPartition(
+            wanted.settings.input, wanted.settings.inputPartition
+        )
         self.wanted, self.safest = wanted, wanted.settings.safest
         self.limit = 1 if wanted.settings.oneByOne else None
         if wanted.kind == "assign":
             self.consumer.assign([self.first])
             self._seek_to_start()
+        elif self.first.topic.startswith("^"):
+            self.consumer.subscribe(pattern=self.first.topic)
         else:
-            self.consumer.partitions_for_topic(
-                self.first.topic
-            )  # see ../kafka_python.py
+            # A leader that joins without metadata assigns nothing, and joins again.
+            self.consumer.partitions_for_topic(self.first.topic)
             self.consumer.subscribe([self.first.topic], listener=self)
 
     def _seek_to_start(self) -> None:
@@ -82,12 +105,37 @@ class Consumer(kafka.AsyncConsumerRebalanceListener):
         if assigned:
             self._seek_to_start()
 
-    def poll(self) -> list[tuple[int, int]]:
-        # A join can end unnoticed between short polls; see ../kafka_python.py.
+    def poll(self) -> list[Record]:
+        # A join can end unnoticed between short polls, and then no heartbeat follows.
         millis = 10000 if self.safest and not self.consumer.assignment() else 100
         polled = self.consumer.poll(timeout_ms=millis, max_records=self.limit)
         self.metadata = self.consumer.group_metadata()
-        return [(r.partition, r.offset) for batch in polled.values() for r in batch]
+        return records_of(polled)
 
     def seek(self, offset: int) -> None:
         self.consumer.seek(self.first, offset)
+
+
+class Admin:
+    def __init__(self, bootstrap: str) -> None:
+        self.admin = kafka.KafkaAdminClient(bootstrap_servers=bootstrap, **LOGIN)
+        self.consumer = kafka.KafkaConsumer(
+            bootstrap_servers=bootstrap, enable_auto_commit=False, **LOGIN
+        )
+        self.topics = self.admin.list_topics
+
+    def create_topic(self, topic: str, partitions: int) -> None:
+        spec = {"num_partitions": partitions, "replication_factor": 1}
+        self.admin.create_topics({topic: spec}, wait_for_metadata=True)
+
+    def end_offset(self, topic: str, partition: int) -> int:
+        at = kafka.TopicPartition(topic, partition)
+        return int(self.consumer.end_offsets([at])[at])
+
+    def group_offsets(self, group: str) -> dict[tuple[str, int], int]:
+        listed = self.admin.list_group_offsets({group: None})[group]
+        return {at: committed.offset for at, committed in listed.items()}
+
+    def close(self) -> None:
+        self.consumer.close()
+        self.admin.close()

@@ -5,8 +5,9 @@ from collections.abc import Iterator
 from typing import Any
 
 import confluent_kafka as kafka
+from confluent_kafka import admin
 
-from . import KEY, Settings, Subscription, report
+from . import Record, Sends, Settings, Subscription, login, report
 
 ERRORS = (kafka.KafkaException, kafka.KafkaError)  # flush raises the second
 
@@ -22,18 +23,20 @@ class Producer:
             config["acks"] = settings.acks
         if settings.deliveryMillis:
             config["delivery.timeout.ms"] = settings.deliveryMillis
-        self.producer = kafka.Producer(config)
+        self.producer = kafka.Producer(config | login.librdkafka())
         if settings.transactionalId:
             self.producer.init_transactions()
 
-    def send(self, values: list[str], pause: float) -> None:
-        def delivered(error: object, message: Any) -> None:
-            report(message.value().decode(), error)
-
-        for value in values:
-            partition = ord(value[-1]) % self.settings.partitions
+    def send(self, sends: Sends, pause: float) -> None:
+        for word, r in sends:
             self.producer.produce(
-                self.settings.topic, value, KEY, partition, on_delivery=delivered
+                self.settings.topic,
+                r.value,
+                r.key,
+                r.partition,
+                timestamp=r.timestamp or 0,
+                headers=r.headers,
+                on_delivery=lambda error, _, word=word: report(word, error),
             )
             time.sleep(pause)
         self.producer.flush()
@@ -41,8 +44,10 @@ class Producer:
     def begin(self) -> None:
         self.producer.begin_transaction()
 
-    def send_offset(self, source: "Consumer", offset: int) -> None:
-        offsets = [kafka.TopicPartition(source.settings.input, 0, offset)]
+    def send_offsets(self, source: "Consumer", ends: dict[int, int]) -> None:
+        offsets = [
+            kafka.TopicPartition(source.settings.input, *end) for end in ends.items()
+        ]
         if self.settings.noGeneration:
             group = source.metadata_before_join
         else:
@@ -62,15 +67,16 @@ class Producer:
         del self.producer  # librdkafka closes with its object
 
 
-def places(messages: list[Any]) -> Iterator[tuple[int, int]]:
-    for message in messages:
-        if message.error():
-            raise kafka.KafkaException(message.error())
-        yield message.partition(), message.offset()
+def records(messages: list[Any]) -> Iterator[Record]:
+    for m in messages:
+        if m.error():
+            raise kafka.KafkaException(m.error())
+        contents = m.timestamp()[1], m.key(), m.value(), m.headers() or []
+        yield Record(m.partition(), *contents, m.offset(), m.delivery_count() or 0)
 
 
 def consumer_config(wanted: Subscription) -> dict[str, object]:
-    return {
+    return login.librdkafka() | {
         "bootstrap.servers": wanted.bootstrap,
         "group.id": wanted.group,  # required even for assign()
         "fetch.wait.max.ms": 100,
@@ -90,7 +96,8 @@ class Consumer:
         if wanted.kind == "consumer":
             config["group.protocol"] = "consumer"
         else:
-            config |= {"heartbeat.interval.ms": 500, "session.timeout.ms": 6000}
+            config["heartbeat.interval.ms"] = 500
+            config["session.timeout.ms"] = self.settings.sessionMillis
         if self.settings.uncommitted:
             config["isolation.level"] = "read_uncommitted"
         self.consumer = kafka.Consumer(config)
@@ -108,7 +115,8 @@ class Consumer:
                 consumer.assign(partitions)
 
         if wanted.kind == "assign":
-            assign(self.consumer, [kafka.TopicPartition(self.settings.input, 0)])
+            at = kafka.TopicPartition(self.settings.input, self.settings.inputPartition)
+            assign(self.consumer, [at])
         elif self.settings.commits == "revoke":
             self.consumer.subscribe([wanted.settings.input], on_revoke=self.revoked)
         elif self.settings.safest and wanted.offset < 0:
@@ -123,11 +131,11 @@ class Consumer:
             if error.args[0].code() != kafka.KafkaError._NO_OFFSET:
                 raise
 
-    def poll(self) -> Iterator[tuple[int, int]]:
+    def poll(self) -> Iterator[Record]:
         if not self.settings.oneByOne:
-            yield from places(self.consumer.consume(500, timeout=0.1))
+            yield from records(self.consumer.consume(500, timeout=0.1))
         elif (message := self.consumer.poll(0.1)) is not None:
-            yield from places([message])
+            yield from records([message])
             if self.settings.storeOffsets:
                 self.consumer.store_offsets(message)
 
@@ -142,14 +150,54 @@ class Worker:
     """A member of a share group."""
 
     def __init__(self, wanted: Subscription) -> None:
-        self.consumer = kafka.ShareConsumer(consumer_config(wanted))
+        config = consumer_config(wanted)
+        if wanted.settings.explicitAcks:
+            config["share.acknowledgement.mode"] = "explicit"
+        self.consumer = kafka.ShareConsumer(config)
         self.consumer.subscribe([wanted.settings.input])
         self.close = self.consumer.close
 
-    def poll(self) -> Iterator[tuple[int, int]]:
-        return places(self.consumer.poll(0.1))
+    def poll(self) -> Iterator[Record]:
+        self.polled = self.consumer.poll(0.1)
+        return records(self.polled)
+
+    def acknowledge(self, types: list[str]) -> None:
+        for message, name in zip(self.polled, types, strict=True):
+            self.consumer.acknowledge(message, kafka.AcknowledgeType[name])
 
     def commit(self) -> None:
         for error in self.consumer.commit_sync().values():
             if error:
                 raise kafka.KafkaException(error)
+
+
+class Admin:
+    def __init__(self, bootstrap: str) -> None:
+        config = login.librdkafka() | {"bootstrap.servers": bootstrap}
+        self.admin = admin.AdminClient(config)
+        self.consumer = kafka.Consumer(config | {"group.id": "unused"})
+
+    def create_topic(self, topic: str, partitions: int) -> None:
+        self.admin.create_topics([admin.NewTopic(topic, partitions, 1)])[topic].result()
+
+    def topics(self) -> list[str]:
+        return list(self.admin.list_topics().topics)
+
+    def end_offset(self, topic: str, partition: int) -> int:
+        at = kafka.TopicPartition(topic, partition)
+        return int(self.consumer.get_watermark_offsets(at)[1])
+
+    def group_offsets(self, group: str) -> dict[tuple[str, int], int]:
+        request = [kafka.ConsumerGroupTopicPartitions(group)]
+        listed = self.admin.list_consumer_group_offsets(request)[group].result()
+        return {(p.topic, p.partition): p.offset for p in listed.topic_partitions}
+
+    def configure_group(self, group: str, name: str, value: str) -> None:
+        operation = admin.AlterConfigOpType.SET
+        entry = admin.ConfigEntry(name, value, incremental_operation=operation)
+        resource = admin.ConfigResource("group", group, incremental_configs=[entry])
+        self.admin.incremental_alter_configs([resource])[resource].result()
+
+    def close(self) -> None:
+        self.consumer.close()
+        del self.admin
