@@ -107,6 +107,8 @@ func readVerdict(result []byte) (v verdict, err error) {
 			DoubledRun int `json:"doubled_run"`
 			StopsRun   int `json:"stops_run"`
 			DiffersRun int `json:"differs_run"`
+
+			Missing []struct{ ID, What string } `json:"missing_evidence"`
 		}
 		Tried []struct{ What string }
 	}
@@ -116,6 +118,11 @@ func readVerdict(result []byte) (v verdict, err error) {
 	for i, e := range r.Effects {
 		if e.Name != output {
 			continue
+		}
+		for _, m := range e.Missing {
+			if m.ID != "shortened" {
+				return v, fmt.Errorf("oncelog try cannot tell the guarantee: %s", m.What)
+			}
 		}
 		v = verdict{Runs: r.Runs, Planned: r.Planned, Untried: r.Untried, Seconds: int(r.Seconds)}
 		for failure, run := range map[*string]int{&v.Lost: e.LostRun, &v.Doubled: e.DoubledRun, &v.Stops: e.StopsRun, &v.Differs: e.DiffersRun} {

@@ -19,7 +19,7 @@ func (s *session) tryOtherInput(ctx context.Context) (err error) {
 	if len(r.Settings.Inputs) == 0 {
 		return nil
 	}
-	defer r.DropHazardsOfInput()
+	defer r.UpdateHazards()
 	s.concurrent = false
 	nextDir := func() string { return s.Store.RunFolder(r.Try, r.LastRun()+1) }
 	if s.Settings.BadRecords {

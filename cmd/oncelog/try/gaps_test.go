@@ -214,6 +214,7 @@ func TestTwinsWithInputFromTransactions(t *testing.T) {
 			s := settingsOf(t, "twin")
 			s.TransactionalInput = c.counts
 			r, store := tryCases(t, s, "retries", c.faulty, "txn-input", "txn-input-stop", "lose-answer")
+			acceptShortTry(t, r)
 			var junit strings.Builder
 			if err := report.JUnit(r, &junit, verdict.AtLeastOnce); err != nil {
 				t.Fatal(err)

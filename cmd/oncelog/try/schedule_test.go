@@ -94,6 +94,9 @@ func TestATryEndsEarlyOnlyIfNoOutputHasAGuarantee(t *testing.T) {
 	if !q.isSettled(r) {
 		t.Error("the try goes on")
 	}
+	for _, run := range q.runs {
+		run.UnsentBatch = true
+	}
 	relay := *r
 	relay.Learned.Remembers, relay.Settings.Outputs = true, []string{"a"}
 	if q.isSettled(&relay) {

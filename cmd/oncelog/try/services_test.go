@@ -103,6 +103,7 @@ func TestProgramsWithADatabase(t *testing.T) {
 			f := plan.Failure{Act: c.act, Step: story.Step{API: story.APIRequest, Service: bankVariable, Word: c.word, Nth: 1}}
 			r, store := tryThese(t, Options{Settings: bankSettings(t, c.program, file)}, f)
 			says(t, r, c.want...)
+			acceptShortTry(t, r)
 			if why := r.Fails(c.passes); c.passes != "" && why != "" {
 				t.Errorf("--expect %s fails: %s", c.passes, why)
 			}
@@ -164,7 +165,7 @@ func TestWhatWasNotCheckedIsSaid(t *testing.T) {
 	r, _ := tryThese(t, Options{Settings: s}, plan.Failure{Act: plan.KillBefore,
 		Step: story.Step{API: "OffsetCommit", Topic: "orders", Nth: 1}})
 	says(t, r, "database failures (--uses)", "Nothing was written to unused")
-	if len(r.Effects) != 1 || r.Fails(verdict.EffectivelyOnce) != "" {
+	if acceptShortTry(t, r); len(r.Effects) != 1 || r.Fails(verdict.EffectivelyOnce) != "" {
 		t.Errorf("effects %+v: %s", r.Effects, r.Fails(verdict.EffectivelyOnce))
 	}
 }
@@ -289,5 +290,16 @@ func TestAnotherOrderIsALineOfItsOwn(t *testing.T) {
 	says(t, r, "EFFECTIVELY ONCE", "Order: in 1 run, the results of a key came in another order, such as those of account-1 in run 2")
 	if got := r.Learned.Yields[0].Values["account-1"]; len(got) != 3 || got[0] != `{"amount":30}` {
 		t.Errorf("the results are %q", got)
+	}
+}
+
+// acceptShortTry makes --expect depend only on the harm in r, whose few failures cannot be evidence for a whole guarantee.
+func acceptShortTry(t *testing.T, r *verdict.Result) {
+	t.Helper()
+	for i, e := range r.Effects {
+		if slices.ContainsFunc(e.MissingEvidence, func(m verdict.MissingEvidence) bool { return m.ID != "shortened" }) {
+			t.Errorf("%s lacks more than runs: %v", e.Name, e.MissingEvidence)
+		}
+		r.Effects[i].MissingEvidence = nil
 	}
 }

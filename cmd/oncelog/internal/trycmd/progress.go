@@ -81,7 +81,11 @@ func harmsOf(r *verdict.Run) (all []string) {
 				all = append(all, harm+" in "+protocol.Shorten(w.Effect, judge.MaxName))
 			}
 		}
-		add("a loss", w.Lost)
+		if r.UnsentBatch { // They may be waiting for a lease.
+			add("missing records", w.Lost)
+		} else {
+			add("a loss", w.Lost)
+		}
 		add("a duplicate", w.Doubled)
 		add("a changed value", w.Differs)
 		add("an aborted record", w.Aborted)

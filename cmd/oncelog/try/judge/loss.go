@@ -235,6 +235,23 @@ func (e *Observation) waitedForResend() string {
 	return fmt.Sprintf("It was not sent within %.1f s of the restart.", seconds)
 }
 
+// MissesUnsentBatch reports whether several records that the program never tried to send are missing from a topic. An
+// outbox relay has then taken them in advance, as one with a lease does.
+func (e *Observation) MissesUnsentBatch() bool {
+	unsent := map[string]int{}
+	for _, y := range e.Usual {
+		for key, n := range y.Counts {
+			unsent[y.Effect] += max(n-CountIn(e.Yields, y.Effect, key), 0)
+		}
+	}
+	for _, l := range e.lines(func(l *story.Line) bool { return l.API == "Produce" && !arrived(l) }) {
+		for _, p := range l.Parts {
+			unsent[p.Topic] -= p.Records
+		}
+	}
+	return slices.ContainsFunc(e.Outputs, func(topic string) bool { return unsent[topic] > 1 })
+}
+
 // wasAcceptedEarly reports whether the instance that accepted the posted record then ended, or its write failed.
 func (l *loss) wasAcceptedEarly() bool {
 	post := l.last(func(o *story.Line) bool { return o.Delivers(l.key) && o.OK() })

@@ -110,3 +110,14 @@ func TestSituationsFollowFromWhatWasAtStake(t *testing.T) {
 		}
 	}
 }
+
+func TestABatchThatWasNeverSent(t *testing.T) {
+	for stored, want := range []bool{true, false, false} { // Of three records, one was blocked, and one may be marked a moment too early.
+		e := scripted(t, "write:blocked kill start")
+		e.Usual = []Yield{{Effect: "topic", Counts: map[string]int{"a": 3}}}
+		e.Yields = []Yield{{Effect: "topic", Counts: map[string]int{"a": stored}}}
+		if got := e.MissesUnsentBatch(); got != want {
+			t.Errorf("with %d stored records: %t", stored, got)
+		}
+	}
+}

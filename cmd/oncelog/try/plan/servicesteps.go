@@ -69,19 +69,10 @@ func isStepAt(l *story.Line, service string) bool {
 	return l.Service == service && len(l.Steps) > 0 && l.AnsweredMs > 0
 }
 
-// belongsToRecord reports whether the request l names a record, or has a command that changes data by itself. The latter
-// covers keys that are sent in a binary form.
-func belongsToRecord(l story.Line) bool {
-	step := l.Steps[0]
-	controlsSession := slices.Contains([]string{"SET", "SAVEPOINT", "RELEASE", "COMMIT"}, step.Word)
-	changesData := step.IsNamed() && !step.OnlyReads() && !controlsSession
-	return l.Record != "" || changesData
-}
-
 // setupSteps returns how many steps of each kind precede the work in the requests to one service. The work begins with the
 // first request that belongs to a record, and includes those directly before it whose kind recurs later, such as a BEGIN.
 func setupSteps(requests []story.Line) map[story.Step]int {
-	start := max(slices.IndexFunc(requests, belongsToRecord), 0)
+	start := max(slices.IndexFunc(requests, func(l story.Line) bool { return l.BelongsToRecord() }), 0)
 	recurs := map[story.Step]bool{}
 	for _, l := range requests[start:] {
 		recurs[l.Steps[0].Kind()] = true

@@ -84,7 +84,7 @@ func isWrite(requests []story.Line, i int) bool {
 	// A driver that prepares a statement sends its word in one step, and the key in the next.
 	followsQuery := i > 0 && requests[i-1].Word == "SELECT" && requests[i-1].Record == ""
 	executesQuery := l.Word == "" && followsQuery && slices.ContainsFunc(requests[i:], writesTable)
-	return belongsToRecord(l) && !l.Steps[0].OnlyReads() && !executesQuery
+	return l.BelongsToRecord() && !l.Steps[0].OnlyReads() && !executesQuery
 }
 
 func writesTable(l story.Line) bool { return l.Target != "" }

@@ -63,7 +63,7 @@ func TestHarmBesideTheVerdictFailsNoExpectation(t *testing.T) {
 	r.BadRecords = &verdict.BadRecords{Run: 5, Outcome: verdict.BadUnknown}
 	r.Tombstone = &verdict.BadRecords{Run: 6, NullValue: true, Outcome: verdict.BadStops, Lost: []string{"b"}, What: "It stops at null."}
 	r.DuplicateEvent = &verdict.Run{N: 7, Outcome: verdict.Broken, Effects: []judge.Wrong{{Effect: "receipts", Doubled: []string{"a"}}}}
-	r.DropHazardsOfInput()
+	r.UpdateHazards()
 	var cases, page strings.Builder
 	if err := errors.Join(JUnit(r, &cases, verdict.EffectivelyOnce), HTML(r, &page, nil)); err != nil {
 		t.Fatal(err)

@@ -1,8 +1,6 @@
 package verdict
 
 import (
-	"slices"
-
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 )
 
@@ -18,20 +16,6 @@ func (r *Run) ApplyDuplicates(e *judge.Observation) {
 			What:   "The copy of an event has another offset, and the program did not skip it.",
 			Advice: "To prevent that, skip duplicates by event id, not offset.",
 		}}
-	}
-}
-
-// DropHazardsOfInput removes from the unchecked hazards those that the runs after r.Tried have checked.
-func (r *Result) DropHazardsOfInput() {
-	judged := func(bad *BadRecords) bool { return bad != nil && bad.Outcome != BadUnknown }
-	checked := map[string]bool{"poison-record": judged(r.BadRecords) && judged(r.Tombstone)}
-	if run := r.DuplicateEvent; run != nil {
-		checked["repeated-event"] = run.Outcome == Kept || run.Outcome == Broken
-	}
-	at := slices.Index(r.Unchecked, r.HazardsSentence())
-	r.UncheckedHazards = slices.DeleteFunc(r.UncheckedHazards, func(h Caveat) bool { return checked[h.ID] })
-	if at >= 0 {
-		r.Unchecked[at] = r.HazardsSentence()
 	}
 }
 

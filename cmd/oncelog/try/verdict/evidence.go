@@ -69,10 +69,10 @@ func (r *Result) missingComparison(e *Effect) []MissingEvidence {
 	case carriesOver && e.Lost == 0:
 		return []MissingEvidence{{oldResults, []judge.Harm{judge.Lost},
 			"A lost record does not show if its result is still there from the run before.", "Use " + ResetAdvice(source) + "."}}
-	case e.MayBeClaimed && !r.losesFailedWrites(e.Name):
+	case e.MayBeClaimed && slices.ContainsFunc(r.Tried, func(one Run) bool { return one.UnsentBatch && one.HasLoss() }):
 		// A record that is sent when its lease ends may be a duplicate.
 		return []MissingEvidence{{stillClaimed, []judge.Harm{judge.Lost, judge.Doubled},
-			"The missing records may only be waiting for a lease: no run showed that the program gives a failed write up.",
+			"The program takes several records before it sends them, so the missing ones may only be waiting for a lease.",
 			"Shorten the lease for the try, and use a --quiet that is longer. If the program has no lease, they are lost."}}
 	}
 	return nil
@@ -83,13 +83,6 @@ func (r *Result) mayBeClaimed(e *Effect) bool {
 	isRelayed := r.Learned.Remembers && slices.Contains(r.Settings.Outputs, e.Name)
 	explained := slices.ContainsFunc(r.Tried, func(one Run) bool { return slices.ContainsFunc(one.Causes, judge.Cause.ProvesLoss) })
 	return e.Lost > 0 && isRelayed && !explained
-}
-
-// losesFailedWrites reports whether an error at a write to the output was enough to lose a record, without a signal.
-func (r *Result) losesFailedWrites(effect string) bool {
-	return slices.ContainsFunc(r.Tried, func(one Run) bool {
-		return one.Failure.Kind().Survived && one.Situations[effect].Has(judge.FailedWrite) && one.HasLoss()
-	})
 }
 
 // missingFailures returns the reason, if any, why no failure could have done a harm that e has not suffered.
@@ -171,11 +164,11 @@ func (r *Result) isShortened() bool {
 	return r.Untried > 0 && (r.CutShort || started < r.Planned)
 }
 
-// isEvidence reports whether the run had a failure and was judged to its end, so that any harm would have shown.
-func (r *Run) isEvidence() bool {
-	compared := r.Outcome == Kept || r.Outcome == Broken
-	return compared && !r.Unfinished && r.Failure.Act != plan.Nothing
-}
+// wasCompared reports whether the run was judged to its end, so that any harm would have shown.
+func (r *Run) wasCompared() bool { return (r.Outcome == Kept || r.Outcome == Broken) && !r.Unfinished }
+
+// isEvidence reports whether the run had a failure, and its results were compared.
+func (r *Run) isEvidence() bool { return r.wasCompared() && r.Failure.Act != plan.Nothing }
 
 // situationsOf returns the situations that the runs of the verdict have put the output in.
 func (r *Result) situationsOf(effect string) (all judge.Situations) {
@@ -199,7 +192,7 @@ func (r *Run) shows(needs judge.Situations) bool {
 
 // noteSituations stores the situations of e in r. Requests that an outage refuses leave no trace, so its length is the planned one.
 func (r *Run) noteSituations(e *judge.Observation) {
-	r.Situations = e.Situations()
+	r.Situations, r.UnsentBatch = e.Situations(), e.Remembers && e.MissesUnsentBatch()
 	for effect, seen := range r.Situations {
 		if seen.Has(judge.FailedWrite) && r.Failure.Kind().Long {
 			r.Situations[effect] |= judge.LongOutage

@@ -36,9 +36,8 @@ func TestAGuaranteeNeedsEvidence(t *testing.T) {
 		"a new file":          {before | after, func(r *Result) { file(r); r.Settings.OwnFolder = true }, "effectively-once", "", all},
 		"a producer":          {failed | judge.UncertainWrite, producer, "effectively-once", "", all},
 		"it never retried":    {failed, producer, "cannot tell", workNotHit, "at-least-once"},
-		"a lease":             {before | after, relay, "cannot tell", stillClaimed, ""},
-		"an early mark": {failed | after, func(r *Result) { relay(r); r.Tried[0].Failure.Act = "reject" },
-			"at-most-once", "", "at-most-once"},
+		"a lease":             {before | after, func(r *Result) { relay(r); r.Tried[0].UnsentBatch = true }, "cannot tell", stillClaimed, ""},
+		"an early mark":       {before | after, relay, "at-most-once", "", "at-most-once"},
 	} {
 		seen := map[string]judge.Situations{"out": c.seen, "another output": ^judge.Situations(0)}
 		r := &Result{Planned: 1, Tried: []Run{{N: 1, Failure: plan.Failure{Act: plan.KillBefore}, Outcome: Kept, Situations: seen}}}

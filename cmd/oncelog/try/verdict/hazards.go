@@ -64,9 +64,9 @@ var hazards = []hazard{
 	{"offsets-in-later-transaction", transforms, "a crash at the end of a transaction", inRuns(judge.CrashAfterEndTxn)},
 	{"epoch-bump", judge.Idempotent | judge.Plain, "a send that times out but is stored", nil},
 	{"dual-write", judge.Produces | judge.SideEffects, "a crash", atEachOutput(judge.CrashBeforeWrite)},
-	{"repeated-event", judge.Consumes, "an event that is in the input twice", nil},
+	{"repeated-event", judge.Consumes, "an event that is in the input twice", (*Result).checksRepeatedEvent},
 	{"slow-batch", judge.Consumes, "a batch that outlasts the poll interval", nil},
-	{"poison-record", judge.Consumes, "a tombstone or an unreadable record", nil},
+	{"poison-record", judge.Consumes, "a tombstone or an unreadable record", (*Result).checksBadRecords},
 	{"state-not-restored", judge.Consumes, "a restart between two records of one key", inRuns(judge.RestartWithinKey)},
 }
 
@@ -89,10 +89,7 @@ var weakSettings = []struct {
 
 // Qualify sets the conditions of each output's verdict, and the hazards that apply to the program but were not tried.
 func (r *Result) Qualify() {
-	var traits judge.Traits
-	for i := range r.Tried {
-		traits |= r.Tried[i].Traits
-	}
+	traits := r.traits()
 	for i := range r.Effects {
 		e := &r.Effects[i]
 		e.Conditions, e.OnlyLongOutages = r.abortedWithoutFailure(e.Name), r.losesOnlyInLongOutages(e.Name)
@@ -102,6 +99,28 @@ func (r *Result) Qualify() {
 			}
 		}
 	}
+	r.listHazards()
+	r.Unchecked = append(Unchecked(r), r.HazardsSentence())
+}
+
+// UpdateHazards lists the unchecked hazards again, after the runs that follow r.Tried.
+func (r *Result) UpdateHazards() {
+	at := slices.Index(r.Unchecked, r.HazardsSentence())
+	if r.listHazards(); at >= 0 {
+		r.Unchecked[at] = r.HazardsSentence()
+	}
+}
+
+// traits returns the traits that any run has shown.
+func (r *Result) traits() (all judge.Traits) {
+	for i := range r.Tried {
+		all |= r.Tried[i].Traits
+	}
+	return all
+}
+
+func (r *Result) listHazards() {
+	traits := r.traits()
 	r.UncheckedHazards = nil
 	for _, h := range hazards {
 		some, all := false, r.hasShown(h.id)
@@ -115,7 +134,6 @@ func (r *Result) Qualify() {
 			r.UncheckedHazards = append(r.UncheckedHazards, Caveat{h.id, h.text})
 		}
 	}
-	r.Unchecked = append(Unchecked(r), r.HazardsSentence())
 }
 
 // inRuns returns a check that requires a run for each of the needs. It holds only in part while the plan has the failure
@@ -142,6 +160,16 @@ func atEachOutput(need judge.Situations) check {
 		some, all = inRuns(need)(r)
 		return some, all && !slices.ContainsFunc(r.Effects, func(e Effect) bool { return !r.situationsOf(e.Name).Has(need) })
 	}
+}
+
+func (r *Result) checksRepeatedEvent() (some, all bool) {
+	all = r.DuplicateEvent != nil && r.DuplicateEvent.wasCompared()
+	return all, all
+}
+
+func (r *Result) checksBadRecords() (some, all bool) {
+	judged := func(bad *BadRecords) bool { return bad != nil && bad.Outcome != BadUnknown }
+	return judged(r.BadRecords) || judged(r.Tombstone), judged(r.BadRecords) && judged(r.Tombstone)
 }
 
 func (r *Result) checksRateLimit() (some, all bool) {

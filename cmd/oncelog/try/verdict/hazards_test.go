@@ -81,3 +81,17 @@ func TestASituationIsNamedOnce(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestTheRunsWithOtherInputCheckTheirHazards(t *testing.T) {
+	r := &Result{Tried: []Run{{Traits: judge.Consumes}}}
+	r.Qualify()
+	for outcome, bad := range map[Outcome]BadOutcome{Kept: BadSkipped, Late: BadUnknown} {
+		r.DuplicateEvent, r.BadRecords, r.Tombstone = &Run{Outcome: outcome}, &BadRecords{Outcome: BadSkipped}, &BadRecords{Outcome: bad}
+		r.UpdateHazards()
+		for _, text := range []string{"in the input twice", "a tombstone"} {
+			if named := strings.Contains(strings.Join(r.Unchecked, " "), text); named != (outcome == Late) {
+				t.Errorf("%s, %s: named %t", outcome, text, named)
+			}
+		}
+	}
+}

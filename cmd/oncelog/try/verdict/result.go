@@ -119,7 +119,8 @@ type Run struct {
 	Beside        bool         `json:"beside_verdict,omitempty"` // it does not count in the verdict
 	HandlerWrites []story.Step `json:"-"`                        // the kinds of writes that the baseline run lacks
 
-	Situations map[string]judge.Situations `json:"-"` // by output
+	Situations  map[string]judge.Situations `json:"-"` // by output
+	UnsentBatch bool                        `json:"-"` // see Observation.MissesUnsentBatch
 
 	Traits         judge.Traits  `json:"-"`
 	BaselineCauses []judge.Cause `json:"-"` // of the control run, for Result
