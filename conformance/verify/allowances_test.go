@@ -181,6 +181,24 @@ var allowances = map[string]struct {
 			{Kind: View, Value: "x"},
 		}.insert(either(cause, 2, 1), Event{Kind: Zombie})
 	}},
+	"a new epoch was requested before the takeover": {zombieEpochs, "zombie-epoch", func(cause bool) History {
+		return History{{Kind: Round}, {Kind: Zombie}, {Kind: bump, Since: either(cause, 1, 2)}}
+	}},
+	"a zombie is refused a new epoch": {zombieEpochs, "zombie-epoch", func(cause bool) History {
+		return History{{Kind: Zombie}, {Kind: bump, Since: 1, Error: either(cause, "PRODUCER_FENCED", "")}}
+	}},
+	"the owner repeats its request for a new epoch": {zombieEpochs, "zombie-epoch", func(cause bool) History {
+		return History{
+			{Kind: bump, Process: "a", Epoch: 3}, {Kind: Zombie, Process: either(cause, "b", "a")},
+			{Kind: bump, Process: "a", Epoch: 3, Since: 2},
+		}
+	}},
+	"the owner recovers after its transaction has timed out": {zombieEpochs, "zombie-epoch", func(cause bool) History {
+		return History{
+			{Kind: End, Txn: "t", Commit: true}, {Kind: Unsure, Txn: "t", Error: "INVALID_PRODUCER_EPOCH"},
+			{Kind: either(cause, Round, Zombie)}, {Kind: bump, Since: 3},
+		}
+	}},
 	"a group reads uncommitted records": {isolation, "G1a-aborted-read", func(cause bool) History {
 		return History{{Kind: Send, Txn: "t", Value: "x"}, {Kind: Take, Value: "x", Stable: !cause}}
 	}},

@@ -126,7 +126,7 @@ func Judge(h History, f Floors) Verdict {
 // checks lists all checks that run on a history.
 var checks = []func(*index){
 	writes, order, gaps, reads, losses, sequences, producerIDs,
-	isolation, transactions, markers, doubled, zombies,
+	isolation, transactions, markers, doubled, zombies, zombieEpochs,
 	watermarks, hanging, progress,
 	positions, owners, taken, shares, registers, pipelines, balances, polls, circularReads,
 	unobserved,

@@ -138,6 +138,29 @@ func zombies(x *index) {
 	}
 }
 
+// zombieEpochs reports zombie-epoch if a client requested a new epoch after another client had taken over its
+// transactional id, and got one. Until the takeover, Kafka may accept an outdated epoch: in a retry, or after it has
+// aborted the client's transaction (KIP-360, KIP-890).
+func zombieEpochs(x *index) {
+	fenced := make(map[string]int) // by session
+	for i, e := range x.history.each(Zombie, bump) {
+		at, zombie := fenced[e.Process]
+		if e.Kind == Zombie {
+			fenced[e.Process] = i
+			continue
+		}
+		if !zombie || e.Since <= at {
+			continue
+		}
+		x.compared[comparedZombieEpochs]++
+		if e.Error == "" {
+			x.report(i, "zombie-epoch",
+				"InitProducerId of %s with producer id %d epoch %d was accepted after another client had taken over its transactional id",
+				e.Process, e.ProducerID, e.Epoch)
+		}
+	}
+}
+
 // doubled reports marker-mismatch for a transaction marker that appears twice in the final log. It checks only
 // transactions with their own epoch (KIP-890), whose marker has a higher epoch than their records and must be unique.
 func doubled(x *index) {

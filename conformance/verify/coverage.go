@@ -20,6 +20,7 @@ const (
 	comparedMarkers          = "markers"
 	comparedEpochBumps       = "epoch-bumps"
 	comparedZombies          = "zombie-requests"
+	comparedZombieEpochs     = "zombie-epochs"
 	comparedHighWatermarks   = "high-watermarks"
 	comparedStableOffsets    = "last-stable-offsets"
 	comparedTimeouts         = "txn-timeouts"
@@ -40,7 +41,7 @@ const (
 
 // requiredComparisons returns the comparisons without which the work that f requires proves nothing.
 //
-// Epoch bumps and dead letters are not required, because they depend on the broker's features. Nor are read
+// Epoch bumps, also those of zombies, and dead letters are not required, because they depend on the broker's features. Nor are read
 // dependencies: a cycle of them contains a read before a commit, which the isolation check finds.
 func (f Floors) requiredComparisons() (all []string) {
 	require := func(floor int, kinds ...string) {

@@ -57,6 +57,8 @@ const (
 	Zombie    Kind = "zombie"    // Process, which was frozen in Txn, resumes after another client took its transactional id
 	// all faults are repaired; a record must be acknowledged in Within, and one per partition in Each (twice that for pipelines)
 	Healed Kind = "healed"
+	// the broker responded to the request of Process for the epoch after Epoch of ProducerID; Error is set if it refused
+	bump Kind = "bump"
 
 	// The events of share group workers. Sharing declares that the workers of Group receive each record of Topic at most
 	// Deliveries times. To is the group's dead-letter topic, if it has one.
@@ -70,7 +72,7 @@ const (
 // kinds lists all event kinds.
 var kinds = []Kind{
 	Send, Ack, Fail, Include, End, Ended, Unsure, Grant, Poll, Read, Loss, Watermark, Commit, Committed, Position,
-	Own, Disown, Take, Pipeline, Left, Log, View, Round, Tolerate, Complete, Kill, Fault, Mishap, Zombie, Healed,
+	Own, Disown, Take, Pipeline, Left, Log, View, Round, Tolerate, Complete, Kill, Fault, Mishap, Zombie, Healed, bump,
 	Sharing, Acknowledge, Acknowledged, Disconnect, DeadLetter,
 }
 

@@ -23,6 +23,7 @@ func TestSavedHistoriesStayReadable(t *testing.T) {
 	// That release lacked these kinds.
 	written = append(written, `{"kind":"complete","at":8}`+"\n"...)
 	written = append(written, `{"kind":"dead-letter","at":9,"topic":"t","value":"a","group":"g","deliveries":1,"type":"reject"}`+"\n"...)
+	written = append(written, `{"kind":"bump","at":10,"since":3,"process":"t/0","producer_id":2,"epoch":1,"error":"fenced"}`+"\n"...)
 	h, err := ReadHistory(bytes.NewReader(written))
 	if err != nil {
 		t.Fatal(err)

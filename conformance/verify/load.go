@@ -265,17 +265,17 @@ func (l *Load) sessions(ctx context.Context, process string, session func(name s
 
 // granted obtains the client's producer id and epoch, and records them as a Grant event of the session.
 func (l *Load) granted(ctx context.Context, client *kgo.Client, session string) error {
-	_, err := l.grantedEpoch(ctx, client, session)
+	_, err := l.grant(ctx, client, session)
 	return err
 }
 
-func (l *Load) grantedEpoch(ctx context.Context, client *kgo.Client, session string) (int16, error) {
-	asked := l.recorder.Now()
-	id, epoch, err := client.ProducerID(ctx)
-	if err == nil {
-		l.recorder.Add(Event{Kind: Grant, Since: asked, Process: session, ProducerID: id, Epoch: epoch})
+// grant is like granted, and also returns the event.
+func (l *Load) grant(ctx context.Context, client *kgo.Client, session string) (e Event, err error) {
+	e = Event{Kind: Grant, Since: l.recorder.Now(), Process: session}
+	if e.ProducerID, e.Epoch, err = client.ProducerID(ctx); err == nil {
+		l.recorder.Add(e)
 	}
-	return epoch, err
+	return e, err
 }
 
 // send records a Send event, produces e's value asynchronously, and records the result as an Ack or Fail event. It then

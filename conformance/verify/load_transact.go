@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,6 +30,8 @@ type transactor struct {
 	owner     *owner                   // tracks the holder of the id, if another instance shares it
 	records   func(txn string) []Event // returns the records of a transaction
 	took      chan struct{}            // closed when the next session has the id
+	lastGrant *Event                   // of its previous session, if the id is shared
+	noBumps   atomic.Bool              // the broker lacks InitProducerId v3
 }
 
 // noOffsets is the partition of a transactor that commits no offsets.
@@ -94,16 +97,22 @@ func (t *transactor) run(ctx context.Context) error {
 }
 
 // take initializes the client's producer id, which takes over the transactional id, and reports whether it succeeded.
-// If the id is shared, it records the displaced session as a zombie.
+// If the id is shared, it records the displaced session as a zombie, and requests a new epoch on behalf of the
+// transactor's previous session. So even a short run, in which no client is frozen, has such requests.
 func (t *transactor) take(sess *clientSession, client *kgo.Client, session string) bool {
-	epoch, err := t.grantedEpoch(sess.ctx, client, session)
+	grant, err := t.grant(sess.ctx, client, session)
 	if err != nil {
 		return false
 	}
 	if t.owner != nil {
-		if lost := t.owner.takeover(session, epoch); lost != "" {
+		if lost := t.owner.takeover(session, grant.Epoch); lost != "" {
 			t.recorder.Add(Event{Kind: Zombie, Process: lost})
 		}
+		if old := t.lastGrant; old != nil {
+			// The new session has no transaction yet, which Kafka would abort for this request.
+			t.forceBump(sess.ctx, client, old.Process, old.ProducerID, old.Epoch)
+		}
+		t.lastGrant = &grant
 	}
 	close(t.took)
 	t.took = make(chan struct{})
@@ -171,8 +180,8 @@ func (t *transactor) transaction(sess *clientSession, client, reader *kgo.Client
 }
 
 // startZombie freezes a client in the middle of its transaction, with a record in flight. A goroutine resumes it after
-// another client has taken over the transactional id, as after a long process pause, and tries to write and commit.
-// None of that may have an effect (KIP-98).
+// another client has taken over the transactional id, as after a long process pause, and tries to write, to commit and
+// to get a new epoch. None of that may succeed (KIP-98, KIP-360).
 func (t *transactor) startZombie(sess *clientSession, client *kgo.Client, session, txn string) {
 	id, epoch, err := client.ProducerID(sess.ctx) // as at the start of the transaction
 	if err != nil {
@@ -210,6 +219,7 @@ func (t *transactor) startZombie(sess *clientSession, client *kgo.Client, sessio
 			}
 		}
 		t.forceCommit(ctx, client, session, txn, id, epoch)
+		t.forceBump(ctx, client, session, id, epoch)
 		return nil
 	})
 }
@@ -229,6 +239,37 @@ func (t *transactor) forceCommit(ctx context.Context, client *kgo.Client, sessio
 		return !errors.Is(err, kerr.ConcurrentTransactions) && !errors.Is(err, kerr.NotCoordinator)
 	})
 	t.ended(session, txn, true, err)
+}
+
+// forceBump sends a raw InitProducerId with the given producer id and epoch, as a client does to recover from an error
+// (KIP-360), and records the broker's final response, if there is one.
+func (t *transactor) forceBump(ctx context.Context, client *kgo.Client, session string, id int64, epoch int16) {
+	if t.noBumps.Load() {
+		return
+	}
+	req := kmsg.NewPtrInitProducerIDRequest()
+	req.TransactionalID, req.ProducerID, req.ProducerEpoch = &t.name, id, epoch
+	req.TransactionTimeoutMillis = int32(t.options.TransactionTimeout.Milliseconds())
+	e := Event{Kind: bump, Since: t.recorder.Now(), Process: session, ProducerID: id, Epoch: epoch}
+	t.eventually(ctx, zombieTime, func(ctx context.Context) bool {
+		resp, err := req.RequestWith(ctx, client)
+		if err != nil {
+			return true // The client has already retried.
+		}
+		if resp.Version < 3 {
+			t.noBumps.Store(true)
+			return true // The request had no epoch, so the broker rightly took it for a new instance.
+		}
+		err = kerr.ErrorForCode(resp.ErrorCode)
+		if errors.Is(err, kerr.ConcurrentTransactions) || kerr.IsRetriable(err) {
+			return false
+		}
+		if err != nil {
+			e.Error = err.Error()
+		}
+		t.recorder.Add(e)
+		return true
+	})
 }
 
 // include commits a consumer group offset, one higher than the last time, within the open transaction, and records that

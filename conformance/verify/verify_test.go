@@ -378,6 +378,7 @@ func TestBentHistoriesOfZombies(t *testing.T) {
 		want string
 	}{
 		"told committed":   {withZombie(end, Event{Kind: Ended, Process: "t/0", Txn: "t/0/9", Commit: true}), "zombie-commit"},
+		"a new epoch":      {withZombie(Event{Kind: bump, Process: "t/0", Since: len(withZombie())}), "zombie-epoch"},
 		"seen":             {withZombie(end, Event{Kind: View, Topic: "in", Offset: 9, Value: "t/0/9#0"}), "zombie-commit"},
 		"a record of then": {withZombie(Event{Kind: Send, Process: "t/0", Topic: "in", Value: "late", Txn: "t/0/9"}, Event{Kind: Ack, Process: "t/0", Topic: "in", Offset: 9, Value: "late"}), "zombie-write"},
 	} {

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -150,6 +151,50 @@ func TestTV1TransactionsGetLateCopiesOnlyOnRequest(t *testing.T) {
 			flags := runFlags{workloads: options.Workloads, Mishaps: options.Mishaps, lateGiven: requested}
 			if floor := flags.floors(1, 1).LateCopies; (copies > 0) != requested || (floor > 0) != requested {
 				t.Errorf("%d late copies, and %d are required", copies, floor)
+			}
+		})
+	}
+}
+
+// An epochlessConn removes the producer id and epoch from InitProducerId, so that the broker lets every zombie return.
+type epochlessConn struct{ net.Conn }
+
+func (c epochlessConn) Write(b []byte) (int, error) {
+	if kmsg.Key(binary.BigEndian.Uint16(b[4:])) == kmsg.InitProducerID {
+		b = bytes.Clone(b)
+		copy(b[len(b)-11:], bytes.Repeat([]byte{0xff}, 10)) // v3 to v5 end with these fields and the number of tags
+	}
+	return c.Conn.Write(b)
+}
+
+func TestAZombieThatGetsANewEpochIsFound(t *testing.T) {
+	t.Parallel()
+	for _, broken := range []bool{false, true} {
+		t.Run(fmt.Sprint(broken), func(t *testing.T) {
+			t.Parallel()
+			s, options := startForLoad(t, 1, verify.Fence)
+			if broken {
+				options.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+					conn, err := s.Dial(ctx, network, address)
+					return epochlessConn{conn}, err
+				}
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+			defer cancel()
+			recorder := verify.NewRecorder()
+			load, err := verify.Start(ctx, recorder, options)
+			if err != nil {
+				t.Fatal(err)
+			}
+			judge := func() verify.Verdict { return verify.Judge(recorder.History(), verify.Floors{}) }
+			for tick := time.Tick(50 * time.Millisecond); judge().Figures.Compared["zombie-epochs"] == 0 && ctx.Err() == nil; {
+				<-tick
+			}
+			if err := load.Finish(ctx); err != nil {
+				t.Fatal(err)
+			}
+			if found := newVerdictReport(judge()).Anomalies; (found["zombie-epoch"] > 0) != broken {
+				t.Errorf("found %v", found)
 			}
 		})
 	}
