@@ -2,7 +2,7 @@
 # matrix.sh [FOLDER]: the conformance suite against oncelog (one node and three), Apache Kafka, kfake and librdkafka's mock cluster, one
 # after the other, and docs/results/conformance-matrix.md from what they answered. Needs bin/oncelog (make build), java, mvn, go and python3; the
 # reports stay in FOLDER. Environment: PORT (30400; Kafka takes the next five too), KAFKAS ("version transaction.version"; several with
-# commas between).
+# commas between), RESUME (1: keep the reports in FOLDER that are complete, and test only the other targets).
 set -eu
 here=$(cd "$(dirname "$0")" && pwd); root=$here/..; oncelog=$root/bin/oncelog
 PORT=${PORT:-30400}; KAFKAS=${KAFKAS-4.4.0 2,4.3.1 2,4.3.1 1,3.9.2 2}
@@ -10,56 +10,73 @@ out=$(mkdir -p "${1:-$root/out/matrix}" && cd "${1:-$root/out/matrix}" && pwd); 
 . "$here/broker.sh"
 trap 'stop_broker || true; test -z "$kafka" || "$here/kafka/down.sh" $kafka; rm -rf "$scratch"' EXIT
 columns=()
-judge() { # NAME FILE ADDRESS [FLAG...]: a broker that fails rules has a column, too
-  local name=$1 file=$out/$2.json address=$3 code=0; shift 3
-  "$oncelog" conformance run -b "$address" --destructive --timeout 5m --traces "$out/traces" --json "$file" --html "${file%.json}.html" "$@" >"${file%.json}.txt" || code=$?
-  test $code -le 1 || { echo "$name: exit $code"; tail -5 "${file%.json}.txt"; exit $code; }
-  echo "$name: $(tail -1 "${file%.json}.txt")"
-  columns+=("$name=$file")
+test -n "${RESUME:-}" || rm -f "$out"/*.done
+pending() { # NAME FILE: adds the column of a target, and succeeds if the target must still be tested
+  name=$1 report=$out/$2
+  columns+=("$name=$report.json")
+  test ! -e "$report.done"
+}
+judge() { # ADDRESS [FLAG...]: tests the target of the last column; a broker that fails rules has a column, too
+  local code=0
+  rm -f "$report.json"
+  "$oncelog" conformance run --destructive --timeout 5m --traces "$out/traces" --json "$report.json" --html "$report.html" \
+    -b "$@" >"$report.txt" || code=$?
+  if test $code -gt 1 || test ! -s "$report.json" || grep -q '"not_run"' "$report.json"; then
+    echo "$name: incomplete, exit $code"; tail -5 "$report.txt"; exit 1
+  fi
+  echo "$name: $(tail -1 "$report.txt")"
+  touch "$report.done"
 }
 warm_up() { # Kafka makes its coordinators' topics, which takes a busy machine longer than a case waits
   "$oncelog" conformance run -b "127.0.0.1:$PORT" --parallel 1 --traces "" txn/flow group/offset/1 share/join/1 >"$out/warm-up.txt" || true
 }
 for brokers in 1 3; do
+  pending "oncelog, $brokers broker$(test $brokers = 1 || echo s)" "oncelog-$brokers" || continue
   flags=(--brokers "$brokers")
   test $brokers = 1 || flags+=(--racks "a,b,c")
   BROKERS='' start_broker "${flags[@]}"
-  judge "oncelog, $brokers broker$(test $brokers = 1 || echo s)" "oncelog-$brokers" "$B"
+  judge "$B"
   stop_broker; rm -rf "$scratch/data"; B=
 done
-start_broker --user admin:secret --acl --set connections.max.reauth.ms=3600000
-judge "oncelog, with a login" oncelog-login "$B" --command-config "$scratch/data/client.properties"
-stop_broker; rm -rf "$scratch/data"; B=
+if pending "oncelog, with a login" oncelog-login; then
+  BROKERS='' start_broker --user admin:secret --acl --set connections.max.reauth.ms=3600000
+  judge "$B" --command-config "$scratch/data/client.properties"
+  stop_broker; rm -rf "$scratch/data"; B=
+fi
 while read -r version level; do
   test -n "$version" || continue
   features=; case $version in 3.*) level= ;; *) features=transaction.version=$level ;; esac
+  pending "Apache Kafka $version${level:+, transaction.version $level}" "kafka-$version${level:+-tv$level}" || continue
   kafka=$(KAFKA_VERSION=$version KAFKA_FEATURES=$features KAFKA_HEAP_OPTS="${KAFKA_HEAP_OPTS:--Xmx400m}" "$here/kafka/up.sh" "$PORT" "$scratch/kafka-$version-$level")
   warm_up
-  judge "Apache Kafka $version${level:+, transaction.version $level}" "kafka-$version${level:+-tv$level}" "127.0.0.1:$PORT"
+  judge "127.0.0.1:$PORT"
   "$here/kafka/down.sh" "$kafka"; kafka=
 done < <(tr ',' '\n' <<<"$KAFKAS")
-if test -n "$KAFKAS"; then
+if test -n "$KAFKAS" && pending "Apache Kafka 4.4.0, 3 brokers" kafka-cluster; then
   kafka=$(KAFKA_VERSION=4.4.0 "$here/kafka/cluster.sh" "$PORT" "$scratch/kafka-cluster")
   warm_up
-  judge "Apache Kafka 4.4.0, 3 brokers" kafka-cluster "127.0.0.1:$PORT"
+  judge "127.0.0.1:$PORT"
   # shellcheck disable=SC2086 # three pids
   "$here/kafka/down.sh" $kafka; kafka=
-  export -f judge; export oncelog out
-  # shellcheck disable=SC2016 # guarded.sh sets these variables
-  PORT=$PORT "$here/kafka/guarded.sh" bash -ec 'judge "Apache Kafka, with a login" kafka-login "$KAFKA" --command-config "$KAFKA_CLIENT"'
-  columns+=("Apache Kafka 4.3.1, with a login=$out/kafka-login.json")
 fi
-if kfake=$("$here/kfake.sh" "$scratch/kfake"); then
-  judge "kfake" kfake "127.0.0.1:$PORT" --parallel 1 --timeout 1m --start "exec '$kfake' 127.0.0.1:$PORT"
+if test -n "$KAFKAS" && pending "Apache Kafka 4.3.1, with a login" kafka-login; then
+  export -f judge; export oncelog out name report
+  # shellcheck disable=SC2016 # guarded.sh sets these variables
+  PORT=$PORT "$here/kafka/guarded.sh" bash -ec 'judge "$KAFKA" --command-config "$KAFKA_CLIENT"'
+fi
+if pending kfake kfake; then
+  kfake=$("$here/kfake.sh" "$scratch/kfake")
+  judge "127.0.0.1:$PORT" --parallel 1 --timeout 1m --start "exec '$kfake' 127.0.0.1:$PORT"
 fi
 export CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/oncelog-interop
-if "$here/interop/install" python; then
-  judge "librdkafka's mock cluster" librdkafka-mock "127.0.0.1:$PORT" --parallel 1 --timeout 10s --start "exec '$CACHE/python/bin/python' '$here/interop/python/mock_cluster.py' 127.0.0.1:$PORT 2>/dev/null"
+if pending "librdkafka's mock cluster" librdkafka-mock; then
+  "$here/interop/install" python
+  judge "127.0.0.1:$PORT" --parallel 1 --timeout 10s --start "exec '$CACHE/python/bin/python' '$here/interop/python/mock_cluster.py' 127.0.0.1:$PORT 2>/dev/null"
 fi
 { cat <<'HEAD'
 # Which rules each broker keeps
 
-Each row below is one of Kafka's delivery rules, and each column a broker. ✓: the broker keeps the rule. –: the broker does not offer what the rule needs (a version, a feature, a login, a number of brokers, or racks).
+Each row below is one of Kafka's delivery rules, and each column a broker. ✓: the broker keeps the rule. –: the broker does not offer what the rule needs (a version, a feature, a login, a number of brokers, or racks). "setup fails": the broker failed before the case reached its rule.
 
 **Another broker, such as Redpanda or a hosted service?** We have not tested one yet. To see whether yours keeps the rules, run the same cases against it. This takes a few minutes at most, and deletes the topics and groups that it creates:
 
@@ -69,7 +86,7 @@ oncelog conformance run -b HOST:9092 --yes-this-cluster --md result.md   # a bro
 ```
 
 - **If the last line says `0 failed`, the broker keeps the rules of all cases that passed.** Skipped cases need something that it does not offer. Cases that were `not run` say nothing: the broker stopped before them.
-- Each line with `FAIL` is a rule that the broker breaks. `oncelog conformance explain txn/zombie/3` shows what this case sends, and what Apache Kafka answers.
+- Each line with `FAIL` is a rule that the broker breaks, unless the case says that [its setup failed](../reference/conformance.md#a-setup-that-fails). `oncelog conformance explain txn/zombie/3` shows what this case sends, and what Apache Kafka answers.
 - If clients must log in, add `--command-config FILE`, with the same settings as for Kafka's own commands. [`oncelog verify run`](../reference/verify.md) also tests what the broker does when clients are killed or disconnected.
 
 ## Results
