@@ -14,6 +14,7 @@ package conformance
 //
 //	engine_run.go         a whole run; engine_config.go has its settings
 //	engine_judge.go       one case: what it needs, its cleanup and its verdict
+//	engine_setup.go       tells a failed setup from a broken rule
 //	engine_cases.go       puts the lists of all sections in the order of a report
 //	engine_versions.go    repeats the delivery rules with the oldest API versions
 //	engine_life.go        the cases that txn_life.go generates for several sections of txn

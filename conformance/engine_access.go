@@ -80,6 +80,7 @@ type user struct {
 
 // newUser creates a SCRAM-SHA-256 user, which is deleted after the case, and waits until it can log in.
 func (t *T) newUser() *user {
+	defer t.fixture()()
 	name := t.name("user")
 	t.setPassword(name, "first")
 	t.undo = append(t.undo, func(w *T) { w.code("clean up user "+name, w.deleteUser(name), codeNone, codeResourceNotFound) })

@@ -21,6 +21,7 @@ const (
 	kindNoResponse
 	kindValue
 	kindErrorCode
+	kindSetup
 )
 
 var failureHeadings = [...]string{
@@ -31,10 +32,15 @@ var failureHeadings = [...]string{
 	kindNoResponse: "A response or an awaited state did not come",
 	kindValue:      "Another value differs",
 	kindErrorCode:  "Only the error code differs",
+	kindSetup:      "The setup failed, so the rule was not checked",
 }
 
-// deliveryAreas lists the areas whose failures the summary shows first, by rising priority.
-var deliveryAreas = []string{"read", "idempotence", "txn"}
+// deliveryFirst selects the cases whose failures the summary explains: if a broker breaks one of these rules, records
+// can be lost or processed twice.
+var deliveryFirst = slices.Concat(deliveryRules, []string{
+	"topic/delete/2", "topic/delete/3", "group/offset/1", "consumer/offset", "consumer/fence", "consumer/rebalance",
+	"follower/committed", "share/acknowledge", "share/isolation", "share/lock",
+})
 
 const (
 	maxCauseIDs  = 4  // cases that one line of the summary names
@@ -53,6 +59,8 @@ func (c Check) kind() failureKind {
 	switch {
 	case c.isDeath():
 		return kindDied
+	case c.Setup:
+		return kindSetup
 	case codes && c.Got == "NONE", c.Want == "connection closed" && c.Got == "an answer":
 		return kindAccepted
 	case codes && slices.Contains(strings.Split(c.Want, " or "), "NONE"):
@@ -111,11 +119,11 @@ func (c Check) groupKey() difference {
 }
 
 // failureGroups groups the failed cases whose worst check is of the given kind, and counts them.
-// Groups about delivery guarantees come first, then the largest.
-func (r Report) failureGroups(kind failureKind) (groups []failureGroup, cases int) {
-	for _, one := range r.Results {
+// The largest groups come first.
+func failureGroups(failed []Result, kind failureKind) (groups []failureGroup, cases int) {
+	for _, one := range failed {
 		c, found := one.worstCheck()
-		if one.Verdict != Fail || !found || c.kind() != kind {
+		if !found || c.kind() != kind {
 			continue
 		}
 		key := c.groupKey()
@@ -131,18 +139,53 @@ func (r Report) failureGroups(kind failureKind) (groups []failureGroup, cases in
 		groups[i].ids = append(groups[i].ids, one.ID)
 		cases++
 	}
-	slices.SortStableFunc(groups, func(a, b failureGroup) int {
-		return cmp.Or(slices.Index(deliveryAreas, b.area)-slices.Index(deliveryAreas, a.area), len(b.ids)-len(a.ids))
-	})
+	slices.SortStableFunc(groups, func(a, b failureGroup) int { return len(b.ids) - len(a.ids) })
 	return groups, cases
 }
 
+// splitFailures returns the failed cases that the summary explains, and those that it only counts. It explains the
+// rules of delivery and the broker's deaths or, if there are none, all failures.
+func (r Report) splitFailures() (explained, counted []Result) {
+	for _, one := range r.Results {
+		switch {
+		case one.Verdict != Fail:
+		case one.targetDied(), slices.ContainsFunc(deliveryFirst, Case{ID: one.ID}.matches):
+			explained = append(explained, one)
+		default:
+			counted = append(counted, one)
+		}
+	}
+	if len(explained) == 0 {
+		return counted, nil
+	}
+	return explained, counted
+}
+
+// countByArea returns the number of results in each area, such as "topic 3, share 1".
+func countByArea(results []Result) string {
+	var areas []string
+	counts := map[string]int{}
+	for _, one := range results {
+		area, _, _ := strings.Cut(one.ID, "/")
+		if counts[area] == 0 {
+			areas = append(areas, area)
+		}
+		counts[area]++
+	}
+	for i, area := range areas {
+		areas[i] = fmt.Sprintf("%s %d", excerpt(area), counts[area])
+	}
+	return strings.Join(areas, ", ")
+}
+
 // Causes returns a plain-text summary of the failed cases, or "" if there are none. Each case counts once, with its
-// most harmful difference. Equal failures share a line, and the most harmful come first.
+// most harmful difference. Equal failures share a line, and the most harmful come first. If rules of delivery failed,
+// the other cases are only counted.
 func (r Report) Causes() string {
+	explained, counted := r.splitFailures()
 	var b strings.Builder
 	for kind, heading := range failureHeadings {
-		groups, cases := r.failureGroups(failureKind(kind))
+		groups, cases := failureGroups(explained, failureKind(kind))
 		if cases == 0 {
 			continue
 		}
@@ -153,6 +196,9 @@ func (r Report) Causes() string {
 		for _, g := range groups {
 			b.WriteString(g.line())
 		}
+	}
+	if len(counted) > 0 {
+		fmt.Fprintf(&b, "Other failures, by area (%s):\n  %s\n", plural(len(counted), "case"), countByArea(counted))
 	}
 	recorded := func(one Recording) bool { return one.Speaks == r.Target.Speaks }
 	if b.Len() > 0 && r.Target.Speaks != "" && !slices.ContainsFunc(oracle(), recorded) {

@@ -12,12 +12,12 @@ func TestCausesAreGroupedAndOrderedByHarm(t *testing.T) {
 		{ID: "a/3", Verdict: Fail, Checks: []Check{code, accepted, records}},
 		{ID: "a/4", Verdict: Fail, Checks: []Check{code}},
 		{ID: "a/5", Verdict: Fail, Checks: []Check{{What: "write", Want: "NONE", Got: "C (3)"}, records}},
-		{ID: "txn/1", Verdict: Fail, Checks: []Check{{What: "other", Want: "A (1)", Got: "NONE"}}},
+		{ID: "b/1", Verdict: Fail, Checks: []Check{{What: "other", Want: "A (1)", Got: "NONE"}}},
 		{ID: "a/6", Verdict: ExpectedFail, Checks: []Check{accepted}},
 	}}
 	want := `The broker accepted what Kafka rejects (2 cases):
-  txn/1                  other: expected A (1), actual NONE
   a/3                    zombie: expected A (1), actual NONE
+  b/1                    other: expected A (1), actual NONE
 The broker returned other records or offsets (1 case):
   a/2                    values: expected [a], actual [a b]
 The broker rejected what Kafka accepts (1 case):
@@ -30,5 +30,29 @@ Only the error code differs (2 cases):
 	}
 	if !r.Results[0].OnlyErrorCodesDiffer() || r.Results[1].OnlyErrorCodesDiffer() {
 		t.Error("want only error codes to differ in a/1, but not in a/2")
+	}
+}
+
+func TestCausesExplainDeliveryAndCountTheRest(t *testing.T) {
+	accepted := []Check{{What: "empty name", Want: "A (1)", Got: "NONE"}}
+	r := Report{Target: Target{Speaks: oracle()[0].Speaks}, Results: []Result{
+		{ID: "topic/create/2", Verdict: Fail, Checks: accepted},
+		{ID: "topic/create/3", Verdict: Fail, Checks: accepted},
+		{ID: "txn/zombie/5", Verdict: Fail, Checks: []Check{{What: "write", Want: "NONE", Got: "A (1)", Setup: true}}},
+		{ID: "group/offset/4", Verdict: Fail, Checks: []Check{{What: "offset", Want: "30", Got: "10"}}},
+		{ID: "group/join/3", Verdict: Fail, Checks: accepted},
+		{ID: "protocol/close/1", Verdict: Fail, Checks: []Check{{What: targetCheck, Want: "up", Got: "down"}}},
+	}}
+	want := `The broker died (1 case):
+  protocol/close/1       the target: expected up, actual down
+The broker returned other records or offsets (1 case):
+  group/offset/4         offset: expected 30, actual 10
+The setup failed, so the rule was not checked (1 case):
+  txn/zombie/5           write: expected NONE, actual A (1)
+Other failures, by area (3 cases):
+  topic 2, group 1
+`
+	if got := r.Causes(); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }

@@ -157,6 +157,7 @@ func (p *producer) commitOffset(version int16, group string, part partition, off
 // addOffset commits a group's offset within the producer's transaction, after AddOffsetsToTxn if the protocol requires
 // it. It retries while the previous transaction is ending, and ends the case on any other error.
 func (p *producer) addOffset(group string, part partition, offset int64, m *member) {
+	defer p.t.step()()
 	version := p.offsetVersion()
 	if p.tv == 1 {
 		code := p.t.settle("AddOffsetsToTxn", isTransactionEnding, func() int16 { return p.addOffsets(4, group) })

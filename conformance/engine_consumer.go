@@ -113,6 +113,7 @@ func (p partition) String() string { return fmt.Sprintf("%s-%d", p.topic.name, p
 
 // join sends the heartbeat that joins the group, ends the case if it fails, and returns c.
 func (c *consumer) join() *consumer {
+	defer c.t.step()()
 	c.t.mustCode("join of "+c.id, c.send(c.request(joinEpoch)), codeNone)
 	return c
 }
@@ -120,6 +121,7 @@ func (c *consumer) join() *consumer {
 // alone joins as the only member of the group and sends heartbeats until c owns the given number of partitions, because
 // a coordinator may learn of a new topic late. It returns c.
 func (c *consumer) alone(partitions int) *consumer {
+	defer c.t.step()()
 	c.t.balanced(partitions, c.join())
 	return c
 }
@@ -164,6 +166,7 @@ func (c *consumer) as(epoch int32) *member {
 // balanced sends heartbeats for all the consumers until they have the same epoch and every one owns the number of
 // partitions given by each.
 func (t *T) balanced(each int, all ...*consumer) {
+	defer t.step()()
 	t.until(fmt.Sprintf("each consumer has %d partitions", each), func() (string, bool) {
 		var seen []string
 		done := true

@@ -25,11 +25,14 @@ func (t *T) findCoordinator(kind int8, key string) (node int32, code int16) {
 // coordinate finds the coordinator of key, calls once with its node id, and returns the resulting error code. It
 // retries both steps while the code indicates that the coordinator is loading, unavailable or has moved.
 func (t *T) coordinate(kind int8, key string, once func(node int32) int16) int16 {
+	inSetup := t.setup.active
+	defer t.step()() // The wait for a coordinator is setup, even if the request is not.
 	return t.settle("coordinator of "+key, isCoordinatorMoving, func() int16 {
 		node, code := t.findCoordinator(kind, key)
 		if code != codeNone {
 			return code
 		}
+		defer t.markSetup(inSetup)()
 		return once(node)
 	})
 }

@@ -31,6 +31,7 @@ func (t *T) deadLetterTopicName() string {
 
 // deadLetterTopic creates a topic that accepts dead letters. Configs are name, value pairs.
 func (t *T) deadLetterTopic(partitions int32, configs ...string) *topic {
+	defer t.fixture()()
 	tp := &topic{name: t.deadLetterTopicName()}
 	t.makeTopic(tp, partitions, append([]string{deadLetterEnable, "true"}, configs...)...)
 	return tp
@@ -39,6 +40,7 @@ func (t *T) deadLetterTopic(partitions int32, configs ...string) *topic {
 // deadLetterGroup configures a new share group that reads from the beginning and has topic as its dead-letter topic,
 // and returns the group's id. Configs are name, value pairs. It fails the case if the broker rejects one.
 func (t *T) deadLetterGroup(topic string, configs ...string) string {
+	defer t.step()()
 	group := t.shareGroup()
 	configs = append([]string{deadLetterName, topic}, configs...)
 	for i := 0; i+1 < len(configs); i += 2 {

@@ -65,7 +65,7 @@ func (t *T) fetch(p partition, c fetchCall) fetched {
 // readFetch extracts the only partition from a Fetch response and decodes its batches. It ends the case on a top-level
 // error or a malformed batch.
 func (t *T) readFetch(resp *kmsg.FetchResponse) fetched {
-	t.mustCode("Fetch", resp.ErrorCode, codeNone)
+	t.mustRead("Fetch", resp.ErrorCode)
 	topic := single(t, resp.Topics)
 	f := fetched{FetchResponseTopicPartition: single(t, topic.Partitions)}
 	batches, err := readBatches(f.RecordBatches)
@@ -89,7 +89,7 @@ func (t *T) batches(p partition, isolation int8) (all []stored) {
 func (t *T) readAll(p partition, isolation int8, visit func(fetched)) {
 	for next := int64(0); ; {
 		f := t.fetch(p, fetchCall{offset: next, isolation: isolation})
-		t.mustCode(fmt.Sprintf("Fetch from offset %d", next), f.ErrorCode, codeNone)
+		t.mustRead(fmt.Sprintf("Fetch from offset %d", next), f.ErrorCode)
 		if len(f.batches) == 0 {
 			return
 		}

@@ -75,6 +75,7 @@ func (t *T) enforceACLs() {
 
 // grant creates ACLs, which are deleted after the case, and waits until every broker lists them.
 func (t *T) grant(all ...grant) {
+	defer t.step()()
 	for i, code := range t.createACLs(all...) {
 		if code == codeClusterAuthorization {
 			t.skipf("needs a login that may change permissions")

@@ -30,6 +30,7 @@ func (s *suite) judge(ctx context.Context, c Case) (r Result, died bool) {
 	}
 	started, generation := time.Now(), s.target.generation()
 	t := s.newT(ctx, c.ID)
+	t.setup.stepsUnderTest = slices.ContainsFunc(stepsUnderTest, c.matches)
 	panicked := t.runWithin(s.config.Timeout, c.Run)
 	seconds := time.Since(started).Seconds()
 	if panicked != nil {
@@ -55,6 +56,9 @@ func (s *suite) judge(ctx context.Context, c Case) (r Result, died bool) {
 	r = s.result(c, verdict, why)
 	r.Seconds, r.Checks, r.generation = seconds, t.checks, generation
 	r.compareWithBaseline(s.config.Baseline)
+	if r.SetupFailed() {
+		r.Reason = strings.TrimSuffix(setupReason+"; "+r.Reason, "; ")
+	}
 	n := newNormalizer(t.prefix, s.cluster.Load().seeds())
 	if s.recording && !t.raced {
 		r.exchanges, r.looks = n.exchanges(t.wire.Entries()), n.looks(t.checks)

@@ -31,16 +31,16 @@ type life struct {
 func (r lifeRow) run(t *T) {
 	requests := r.lateRequests(t.cluster)
 	logs := int32(len(requests))
+	partitions := logs + 1
 	if r.offsets {
-		logs = 1 // each cell has its own group, and only one writes records
+		logs, partitions = 1, 3 // each cell has its own group, and only one writes records; the last partition is for existingGroup
 	}
-	tp := t.newTopic(logs + 1)
+	tp := t.newTopic(partitions)
 	lives := make([]*life, len(requests))
 	for i, req := range requests {
 		l := &life{t: t, tv: r.tv, txid: t.name("txid"), records: !r.offsets || req.both, log: tp.at(int32(i) % logs), other: tp.at(logs)}
 		if r.offsets {
-			l.group = t.newGroup()
-			t.fetchOffset(l.group, l.log, true) // waits for the group's coordinator before the timeout starts
+			l.group = t.existingGroup(tp.at(partitions - 1)) // also waits for the group's coordinator before the timeout starts
 		}
 		lives[i] = l
 		if r.timesOut {
@@ -48,6 +48,7 @@ func (r lifeRow) run(t *T) {
 		}
 	}
 	for i, l := range lives {
+		t.startOver()
 		t.quietly(func() {
 			if !r.timesOut {
 				l.start(transactionTimeout)
@@ -61,6 +62,7 @@ func (r lifeRow) run(t *T) {
 
 // start opens the first transaction, with a timeout in ms.
 func (l *life) start(timeout int32) {
+	defer l.t.fixture()()
 	l.offsets = map[partition]int64{l.log: -1, l.other: -1}
 	l.current = l.t.producerWith(initCall{txid: l.txid, timeout: timeout}, l.tv)
 	l.write(l.log)
@@ -110,14 +112,14 @@ func (l *life) awaitTimeout() {
 	l.awaitEnd(shortTimeout + waitTime)
 }
 
-// awaitEnd waits until consumers see no open transaction.
+// awaitEnd waits until consumers see no open transaction. It leaves other errors of OffsetFetch to checkVisible.
 func (l *life) awaitEnd(timeout time.Duration) {
 	l.t.untilWithin(timeout, "the transaction ends", func() (string, bool) {
 		if l.records && l.blocksReaders() {
 			return "the last stable offset is below the high watermark", false
 		}
 		for p := range l.pendingOffsets {
-			if code := l.t.fetchOffset(l.group, p, true).code; code != codeNone {
+			if code := l.t.fetchOffset(l.group, p, true).code; code == codeUnstableOffsetCommit {
 				return "OffsetFetch returns " + codeName(code), false
 			}
 		}

@@ -75,6 +75,7 @@ func subscription(note string, topics []string) []byte {
 // identify sends a first JoinGroup to obtain a member id, as a dynamic member must before it joins (KIP-394), and
 // returns m. It does nothing for a static member.
 func (m *member) identify() *member {
+	defer m.t.step()()
 	if m.instance != nil {
 		return m
 	}
@@ -140,6 +141,7 @@ func (m *member) sync(assignments map[string]string) *kmsg.SyncGroupResponse {
 
 // alone joins and syncs m as the only member of its group, and returns m.
 func (m *member) alone() *member {
+	defer m.t.step()()
 	m.identify().join()
 	m.t.mustCode("SyncGroup", m.sync(map[string]string{m.id: "all"}).ErrorCode, codeNone)
 	return m
@@ -171,6 +173,7 @@ func (m *member) leave() int16 {
 
 // pair creates two classic members of group and completes a rebalance with both. It returns the group leader and the other member.
 func (t *T) pair(group string) (leader, follower *member) {
+	defer t.step()()
 	leader, follower = t.newMember(group, "").alone(), t.newMember(group, "").identify()
 	joined := follower.startJoin()
 	t.untilCode("the first member hears of the rebalance", codeRebalanceInProgress, leader.heartbeat)

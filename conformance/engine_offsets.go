@@ -55,14 +55,14 @@ func (t *T) listRequest(version int16, timestamp int64, of *topic, partitions ..
 // highWatermark returns the high watermark of p, from ListOffsets for the latest offset with read_uncommitted.
 func (t *T) highWatermark(p partition) int64 {
 	result := t.listOffset(p, offsetLatest, readUncommitted)
-	t.mustCode("ListOffsets latest, read_uncommitted", result.ErrorCode, codeNone)
+	t.mustRead("ListOffsets latest, read_uncommitted", result.ErrorCode)
 	return result.Offset
 }
 
 // lastStable returns the last stable offset of p, from ListOffsets for the latest offset with read_committed.
 func (t *T) lastStable(p partition) int64 {
 	result := t.listOffset(p, offsetLatest, readCommitted)
-	t.mustCode("ListOffsets latest, read_committed", result.ErrorCode, codeNone)
+	t.mustRead("ListOffsets latest, read_committed", result.ErrorCode)
 	return result.Offset
 }
 

@@ -73,6 +73,7 @@ func (t *T) accepted(what string, resp kmsg.ProduceResponseTopicPartition, baseO
 
 // fill produces n batches of one record each to p, without a producer id. An error ends the case.
 func (t *T) fill(p partition, n int) {
+	defer t.step()()
 	for i := range n {
 		result := t.produce(p, call{}, plain(fmt.Sprintf("plain-%d", i)))
 		t.mustCode("plain produce", result.ErrorCode, codeNone)
@@ -91,6 +92,7 @@ type producer struct {
 
 // idempotent sends InitProducerId and returns a non-transactional producer with the new producer id.
 func (t *T) idempotent() *producer {
+	defer t.fixture()()
 	result := t.initProducerID(initCall{})
 	t.mustCode("InitProducerId", result.ErrorCode, codeNone)
 	return &producer{t: t, id: result.ProducerID, epoch: result.ProducerEpoch, next: map[partition]int32{}}
@@ -129,6 +131,7 @@ func (p *producer) append(to partition, n int) (baseOffset int64) {
 
 // appendBatch is like append, for a batch that the caller has built at the producer's next sequence.
 func (p *producer) appendBatch(to partition, b batch) (baseOffset int64) {
+	defer p.t.step()()
 	seq, n := b.baseSequence, len(b.values)
 	var result kmsg.ProduceResponseTopicPartition
 	code := p.t.settle("Produce", isTransactionEnding, func() int16 {

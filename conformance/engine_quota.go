@@ -8,6 +8,7 @@ func quotas() []Need { return []Need{api(keyAlterQuotas, 0), api(keyDescribeQuot
 // limited sets the named quota to rate for a new client id, waits until the broker reports it, and returns an identity
 // with that client id. The quota is removed after the case.
 func (t *T) limited(quota string, rate float64) *identity {
+	defer t.fixture()()
 	id := t.name("client")
 	t.mustCode("AlterClientQuotas", t.setQuota(id, quota, &rate), codeNone)
 	t.undo = append(t.undo, func(w *T) { w.code("clean up quota of "+id, w.setQuota(id, quota, nil), codeNone) })

@@ -19,6 +19,7 @@ func shareGroups(more ...Need) []Need {
 // shareGroup returns the name of a new share group that is configured to read its topics from the beginning. configs
 // are further name, value pairs; the case is skipped if the broker rejects one as invalid.
 func (t *T) shareGroup(configs ...string) string {
+	defer t.fixture()()
 	group := t.newShareGroup()
 	// Kafka 4.3 waits a second before it reassigns partitions, unless this is set. Older versions do not wait, and reject
 	// the unknown config.
@@ -135,6 +136,7 @@ func (c *shareConsumer) send(req *kmsg.ShareGroupHeartbeatRequest) int16 {
 // join joins the group, waits until the given number of partitions is assigned to c, and returns c. The member leaves
 // after the case.
 func (c *shareConsumer) join(partitions int) *shareConsumer {
+	defer c.t.step()()
 	c.t.mustCode("join", c.send(c.request(joinEpoch)), codeNone)
 	c.t.undo = append(c.t.undo, func(w *T) {
 		if c.epoch > joinEpoch {
@@ -192,6 +194,7 @@ func (c *shareConsumer) leave() int16 { return c.send(c.request(leaveEpoch)) }
 
 // store produces one batch to p for each size, with that many records. Each record's value is its offset.
 func (t *T) store(p partition, sizes ...int) {
+	defer t.step()()
 	for _, size := range sizes {
 		end := t.highWatermark(p)
 		var values []string

@@ -28,6 +28,8 @@ type Check struct {
 	Kafka string `json:"kafka,omitempty"`
 	// Known reports whether the check failed in the same way in Config.Baseline.
 	Known bool `json:"known,omitempty"`
+	// Setup reports whether the check failed, and ended the case, while the case was being set up.
+	Setup bool `json:"setup,omitempty"`
 
 	retried bool // made in an attempt that was retried
 }
@@ -48,6 +50,7 @@ type T struct {
 	consumers []*consumer
 	undo      []func(*T) // run first by the cleanup, newest first
 	checks    []Check
+	setup     setup
 	skipped   string
 	raced     bool           // see races
 	wire      *wire.Recorder // nil records nothing
@@ -65,13 +68,22 @@ func (t *T) name(kind string) string {
 // record adds a check with the given name, outcome, and expected and actual values to the case, and returns ok.
 func (t *T) record(what string, ok bool, want, got string) bool {
 	t.checks = append(t.checks, Check{What: what, Want: want, Got: got, OK: ok})
+	if !t.setup.active {
+		t.setup.over = true
+	}
 	return ok
+}
+
+// failNow ends the case, whose last check has failed.
+func (t *T) failNow() {
+	t.checks[len(t.checks)-1].Setup = t.setup.active
+	runtime.Goexit()
 }
 
 // fatalf records a failed check, with the formatted text as its actual value, and ends the case.
 func (t *T) fatalf(what, want, format string, args ...any) {
 	t.record(what, false, want, fmt.Sprintf(format, args...))
-	runtime.Goexit()
+	t.failNow()
 }
 
 // must records a failed check and ends the case if err is not nil. what names the check, and want describes the expected result.
@@ -98,11 +110,26 @@ func (t *T) code(what string, got int16, want ...int16) bool {
 	return t.record(what, ok, strings.Join(names, " or "), codeName(got))
 }
 
-// mustCode checks that the error code got is one of want. If not, it ends the case as failed, because the remaining
-// steps would be meaningless.
+// mustCode is like requireCode, for a step that may be a part of the case's setup.
 func (t *T) mustCode(what string, got int16, want ...int16) {
+	defer t.step()()
+	t.requireCode(what, got, want...)
+}
+
+// mustRead ends the case as failed if a request that reads the broker's state has an error. A success does not end the
+// setup, which may wait for a state.
+func (t *T) mustRead(what string, got int16) {
+	if got == codeNone {
+		defer t.step()()
+	}
+	t.requireCode(what, got, codeNone)
+}
+
+// requireCode checks that the error code got is one of want. If not, it ends the case as failed, because the remaining
+// steps would be meaningless.
+func (t *T) requireCode(what string, got int16, want ...int16) {
 	if !t.code(what, got, want...) {
-		runtime.Goexit()
+		t.failNow()
 	}
 }
 
@@ -290,6 +317,7 @@ func (t *T) races() { t.raced = true }
 func eachProtocol(run func(t *T, tv int)) func(*T) {
 	return func(t *T) {
 		for _, tv := range t.protocols() {
+			t.startOver()
 			run(t, tv)
 		}
 	}

@@ -30,6 +30,7 @@ func (p partition) leader() int32 { return p.topic.leaders[p.index] }
 // newTopic creates a topic with one replica, and waits until every broker knows its leaders and every leader serves it.
 // Configs are name, value pairs.
 func (t *T) newTopic(partitions int32, configs ...string) *topic {
+	defer t.fixture()()
 	tp := &topic{name: t.name("topic")}
 	t.makeTopic(tp, partitions, configs...)
 	return tp
@@ -41,6 +42,7 @@ func (t *T) oneLog(configs ...string) partition { return t.newTopic(1, configs..
 // makeTopic creates the topic named tp.name with one replica, waits until it is served, and fills in tp's id and
 // leaders. If the broker rejects one replica, the topic gets the default number. Configs are name, value pairs.
 func (t *T) makeTopic(tp *topic, partitions int32, configs ...string) {
+	defer t.step()()
 	if !t.cluster.offers(keyCreateTopics) && len(configs) == 0 {
 		t.autoTopic(tp, int(partitions))
 		return
@@ -110,6 +112,7 @@ func (t *T) together(partitions int) *topic {
 
 // assigned creates a topic with one partition for each list of replicas, and waits until it is served.
 func (t *T) assigned(replicas ...[]int32) *topic {
+	defer t.fixture()()
 	tp := &topic{name: t.name("topic")}
 	t.makeAssigned(tp, replicas...)
 	return tp
@@ -187,6 +190,7 @@ func (t *T) deleteTopic(tp *topic) int16 {
 
 // gone waits until no broker lists the topic.
 func (t *T) gone(tp *topic) {
+	defer t.step()()
 	t.until("metadata forgets "+tp.name, func() (string, bool) {
 		for _, node := range t.cluster.nodes() {
 			if code := t.metadata(node, tp.name).ErrorCode; code != codeUnknownTopicOrPartition {

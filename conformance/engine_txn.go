@@ -76,6 +76,7 @@ func (t *T) initSettled(c initCall) *kmsg.InitProducerIDResponse {
 
 // transactional initializes a producer with a new transactional id that uses version tv (1 or 2) of the transaction protocol.
 func (t *T) transactional(tv int) *producer {
+	defer t.fixture()()
 	return t.producerOf(t.name("txid"), tv)
 }
 
@@ -92,6 +93,7 @@ func (p *producer) resumeCall() initCall {
 
 // producerWith is like producerOf, with the options of InitProducerId.
 func (t *T) producerWith(c initCall, tv int) *producer {
+	defer t.step()()
 	result := t.initSettled(c)
 	t.mustCode("InitProducerId "+c.txid, result.ErrorCode, codeNone)
 	return &producer{t: t, txid: c.txid, id: result.ProducerID, epoch: result.ProducerEpoch, tv: tv, next: map[partition]int32{}}
@@ -122,6 +124,7 @@ func (p *producer) addPartitions(version int16, parts ...partition) int16 {
 // begin starts a transaction on the given partitions and returns p. With transaction protocol 1 it sends
 // AddPartitionsToTxn; with protocol 2 it does nothing, because the first Produce adds a partition.
 func (p *producer) begin(parts ...partition) *producer {
+	defer p.t.step()()
 	if p.tv != 1 {
 		return p
 	}
@@ -177,6 +180,7 @@ func (p *producer) endVersion() int16 {
 // end commits or aborts the transaction, and ends the case if that fails. With protocol 2 the producer adopts the id
 // and epoch from the response and restarts its sequences.
 func (p *producer) end(commit bool) {
+	defer p.t.step()()
 	resp := p.endFinally(commit)
 	p.t.mustCode(fmt.Sprintf("EndTxn commit=%t", commit), resp.ErrorCode, codeNone)
 	if p.tv == 2 {
@@ -202,6 +206,7 @@ func (p *producer) transact(log partition, n int, commit bool) {
 // openTransaction creates a partition and a producer with transaction protocol tv, produces n records, and returns both
 // with the transaction still open.
 func (t *T) openTransaction(tv, n int) (partition, *producer) {
+	defer t.fixture()()
 	log := t.oneLog()
 	p := t.transactional(tv).begin(log)
 	p.append(log, n)

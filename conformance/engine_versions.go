@@ -17,7 +17,7 @@ var firstVersions = map[int16]int16{
 // deliveryRules selects the cases that run with the oldest API versions as well as the newest.
 var deliveryRules = []string{
 	"idempotence", "read", "txn", "produce/acks/1", "produce/acks/2", "fetch/batch", "fetch/limit", "fetch/range",
-	"group/fence", "group/offset/3", "group/offset/4", "group/offset/7", "group/offset/9",
+	"group/fence", "group/offset/3", "group/offset/4", "group/offset/7", "group/offset/9", "topic/delete/4",
 }
 
 // runOnce selects the exceptions from deliveryRules.
@@ -49,6 +49,7 @@ func newestThenOldest(c Case) func(*T) {
 				t.oldest[n.Key] = max(first, n.Version)
 			}
 		}
+		t.startOver()
 		t.labeled("oldest versions", func() { c.Run(t) })
 	}
 }

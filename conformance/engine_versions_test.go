@@ -9,7 +9,7 @@ import (
 )
 
 func TestVersionFiltersSelectCases(t *testing.T) {
-	if _, err := Select(Cases(), slices.Concat(deliveryRules, runOnce)); err != nil {
+	if _, err := Select(Cases(), slices.Concat(deliveryRules, runOnce, stepsUnderTest, deliveryFirst)); err != nil {
 		t.Error(err)
 	}
 }

@@ -10,4 +10,12 @@ var fetchTopicCases = []Case{{
 		t.code("unknown name", t.fetch(ghost.at(0), fetchCall{version: at(12)}).ErrorCode, codeUnknownTopicOrPartition)
 		t.code("unknown id", t.fetch(ghost.at(0), fetchCall{}).ErrorCode, codeUnknownTopicID)
 	},
+}, {
+	ID:          "fetch/topic/2",
+	Title:       "Fetch v12 or older returns UNKNOWN_TOPIC_OR_PARTITION for an unknown topic",
+	Requirement: "KafkaApis.handleFetchRequest",
+	Run: func(t *T) {
+		ghost := &topic{name: t.name("ghost"), leaders: []int32{t.any()}}
+		t.code("unknown name", t.fetch(ghost.at(0), fetchCall{version: at(12)}).ErrorCode, codeUnknownTopicOrPartition)
+	},
 }}

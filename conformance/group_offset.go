@@ -181,4 +181,14 @@ var groupOffsetCases = []Case{{
 			t.equal("offset committed in a transaction", t.settledOffset(group, log), -2)
 		}
 	},
+}, {
+	ID:          "group/offset/10",
+	Title:       "OffsetCommit v9 or older returns UNKNOWN_TOPIC_OR_PARTITION for an unknown topic or partition",
+	Requirement: "KafkaApis.handleOffsetCommitRequest",
+	Run: func(t *T) {
+		group, tp, byName := t.newGroup(), t.newTopic(1), commitCall{version: at(9), offset: 1}
+		ghost := &topic{name: t.name("ghost")}
+		t.code("unknown name", t.commitOffset(group, ghost.at(0), byName), codeUnknownTopicOrPartition)
+		t.code("partition 7 of 1", t.commitOffset(group, tp.at(7), byName), codeUnknownTopicOrPartition)
+	},
 }}

@@ -17,4 +17,15 @@ var produceTopicCases = []Case{{
 		t.code("partition 99 by name", t.produce(wide.at(99), call{version: at(12)}, plain("a")).ErrorCode, codeUnknownTopicOrPartition)
 		t.code("partition 99 by id", t.produce(wide.at(99), call{}, plain("a")).ErrorCode, codeUnknownTopicOrPartition)
 	},
+}, {
+	ID:          "produce/topic/2",
+	Title:       "Produce v12 or older returns UNKNOWN_TOPIC_OR_PARTITION for an unknown topic or partition",
+	Requirement: "KafkaApis.handleProduceRequest",
+	Run: func(t *T) {
+		log, byName := t.oneLog(), call{version: at(12)}
+		ghost := &topic{name: t.name("ghost"), leaders: log.topic.leaders}
+		t.code("unknown name", t.produce(ghost.at(0), byName, plain("a")).ErrorCode, codeUnknownTopicOrPartition)
+		byName.on = t.node(log.leader())
+		t.code("partition 99", t.produce(log.topic.at(99), byName, plain("a")).ErrorCode, codeUnknownTopicOrPartition)
+	},
 }}

@@ -30,7 +30,7 @@ var topicAutoCases = []Case{{
 	Title:       "the Metadata request that auto-creates a topic returns UNKNOWN_TOPIC_OR_PARTITION, also for a topic just deleted",
 	Requirement: "auto.create.topics.enable; AutoTopicCreationManager.createTopics",
 	Level:       Should,
-	Needs:       []Need{api(keyDeleteTopics, 6)},
+	Needs:       []Need{api(keyDeleteTopics, 0)},
 	Run: func(t *T) {
 		tp := t.newTopic(1)
 		t.code("DeleteTopics", t.deleteTopic(tp), codeNone)

@@ -111,6 +111,17 @@ var topicCreateCases = []Case{{
 		t.equal("together", fmt.Sprint(create(name+".a.b", name+"_a_b")), "[0 0]")
 		t.equal("a third one later", fmt.Sprint(create(name+".a_b")), fmt.Sprint([]int16{codeInvalidTopic}))
 	},
+}, {
+	ID:          "topic/create/6",
+	Title:       "CreateTopics returns TOPIC_ALREADY_EXISTS for an existing topic, which keeps its records",
+	Requirement: "ReplicationControlManager.createTopics",
+	Needs:       []Need{api(keyCreateTopics, 0)},
+	Run: func(t *T) {
+		log := t.oneLog()
+		t.fill(log, 1)
+		t.code("CreateTopics once more", t.createTopic(log.topic.name, 1, 1).ErrorCode, codeTopicExists)
+		t.equal("high watermark", t.highWatermark(log), 1)
+	},
 }}
 
 // createPartitions sends CreatePartitions to raise a topic's partition count to count, and returns the error code.

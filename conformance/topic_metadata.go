@@ -24,14 +24,7 @@ var topicMetadataCases = []Case{{
 		if t.equal("topics of an unknown id", len(ghost.Topics), 1) {
 			t.code("its code", ghost.Topics[0].ErrorCode, codeUnknownTopicID)
 		}
-		t.equal("topics of an empty list", len(t.topicsMetadata([]kmsg.MetadataRequestTopic{}).Topics), 0)
-		all := t.topicsMetadata(nil)
-		found := false
-		for _, one := range all.Topics {
-			found = found || text(one.Topic) == tp.name
-		}
-		t.equal("found among all", found, true)
-		t.record("cluster id", text(all.ClusterID) != "", "given", fmt.Sprintf("%q", text(all.ClusterID)))
+		t.checkTopicLists(tp)
 	},
 }, {
 	ID:          "topic/metadata/5",
@@ -129,7 +122,27 @@ var topicMetadataCases = []Case{{
 		req.Topics = []kmsg.DescribeLogDirsRequestTopic{}
 		t.observe("partitions of an empty list", fmt.Sprint(len(t.logDirSizes(tp, req))))
 	},
+}, {
+	ID:          "topic/metadata/6",
+	Title:       "Metadata v2+ returns a cluster_id, no topics for an empty list, and all topics for null",
+	Requirement: "KIP-4, KIP-78; KafkaApis.handleTopicMetadataRequest",
+	Needs:       []Need{api(keyMetadata, 2)},
+	Run: func(t *T) {
+		t.checkTopicLists(t.newTopic(1))
+	},
 }}
+
+// checkTopicLists checks the responses to Metadata requests for no topics and for all topics, of which tp is one.
+func (t *T) checkTopicLists(tp *topic) {
+	t.equal("topics of an empty list", len(t.topicsMetadata([]kmsg.MetadataRequestTopic{}).Topics), 0)
+	all := t.topicsMetadata(nil)
+	found := false
+	for _, one := range all.Topics {
+		found = found || text(one.Topic) == tp.name
+	}
+	t.equal("found among all", found, true)
+	t.record("cluster id", text(all.ClusterID) != "", "given", fmt.Sprintf("%q", text(all.ClusterID)))
+}
 
 // topicsMetadata sends a Metadata request for the given topics, or for all if topics is nil, to any broker and returns
 // the response.

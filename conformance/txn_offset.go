@@ -83,7 +83,7 @@ var txnOffsetCases = []Case{{
 	Requirement: "KIP-447; OffsetMetadataManager.hasPendingTransactionalOffsets",
 	Needs:       []Need{api(keyOffsetFetch, 7)},
 	Run: func(t *T) {
-		tp := t.newTopic(2)
+		tp := t.newTopic(3)
 		shared, own := tp.at(0), tp.at(1)
 		for _, tv := range t.offsetProtocols() {
 			a, b := t.transactional(tv), t.transactional(tv)
@@ -91,7 +91,7 @@ var txnOffsetCases = []Case{{
 				commit      bool
 				own, shared int64
 			}{{true, 5, 5}, {false, -1, 8}} {
-				group, second := t.newGroup(), t.newGroup()
+				group, second := t.existingGroup(tp.at(2)), t.existingGroup(tp.at(2))
 				a.addOffset(group, shared, 5, nil)
 				a.addOffset(group, own, 5, nil)
 				a.addOffset(second, own, 5, nil)
@@ -120,6 +120,21 @@ var txnOffsetCases = []Case{{
 	Needs:       append(newGroups(), api(keyOffsetFetch, 7)),
 	Run: func(t *T) {
 		t.checkCommitsWithoutMember(func(group string, tp *topic) leaver { return t.newConsumer(group, "", tp).alone(1) })
+	},
+}, {
+	ID:          "txn/offset/6",
+	Title:       "TxnOffsetCommit v5 or older returns UNKNOWN_TOPIC_OR_PARTITION for an unknown topic or partition; the others commit",
+	Requirement: "KafkaApis.handleTxnOffsetCommitRequest",
+	Run: func(t *T) {
+		log, ghost := t.oneLog(), &topic{name: t.name("ghost")}
+		for _, tv := range t.offsetProtocols() {
+			group, p := t.newGroup(), t.transactional(tv)
+			p.addOffset(group, log, 5, nil)
+			t.code("unknown name", p.commitOffset(p.offsetVersion(), group, ghost.at(0), 6, nil), codeUnknownTopicOrPartition)
+			t.code("partition 9 of 1", p.commitOffset(p.offsetVersion(), group, log.topic.at(9), 7, nil), codeUnknownTopicOrPartition)
+			p.end(true)
+			t.untilEqual("the committed offset", 5, func() any { return t.settledOffset(group, log) })
+		}
 	},
 }}
 

@@ -33,11 +33,11 @@ func areas(results []conformance.Result) (all []areaCases) {
 	return all
 }
 
-// count returns the number of cases with one of the verdicts, excluding those that were not run.
+// count returns the number of cases with one of the verdicts, excluding those that were not run or not set up.
 func (a areaCases) count(verdicts ...conformance.Verdict) (n int) {
 	for _, r := range a.results {
 		for _, v := range verdicts {
-			if r.Verdict == v && !r.NotRun {
+			if r.Verdict == v && !r.NotRun && !r.SetupFailed() {
 				n++
 			}
 		}

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -20,6 +21,25 @@ func TestPagesWarnOfAZombieOnlyIfItWasAccepted(t *testing.T) {
 			warns := strings.Contains(text, "still commits its records")
 			if warns != (got == "NONE") || !strings.Contains(text, heading) || strings.Contains(text, "<zombie>") {
 				t.Errorf("page for %s:\n%s", got, text)
+			}
+		}
+	}
+}
+
+func TestAFailedSetupIsNoBrokenRule(t *testing.T) {
+	for _, setup := range []bool{false, true} {
+		checks := []conformance.Check{{What: "write", Want: "NONE", Got: "INVALID_TXN_STATE (48)", Setup: setup}}
+		r := conformance.Report{Results: []conformance.Result{{ID: "txn/zombie/3", Verdict: conformance.Fail, Checks: checks}}}
+		var b strings.Builder
+		if err := errors.Join(Markdown(&b, r), JUnit(&b, r), Matrix(&b, []Named{{"mine", r}})); err != nil {
+			t.Fatal(err)
+		}
+		for text, want := range map[string]bool{
+			"still commits its records": !setup, "**fails**": !setup, "| 0 of 1 | 1 |": !setup,
+			"the setup failed: write": setup, "| mine | 0 | 0 | 0 | 0 | 0 | 1 |": setup, "<failure": true,
+		} {
+			if strings.Contains(b.String(), text) != want {
+				t.Errorf("setup %t: the reports have %q: %t", setup, text, !want)
 			}
 		}
 	}

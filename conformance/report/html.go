@@ -51,7 +51,7 @@ func HTML(w io.Writer, r conformance.Report) error {
 // htmlAreas writes an HTML table with the numbers of passed, failed, acceptably differing and untested conformance
 // cases in each area, with links to the differences.
 func htmlAreas(p *page.Writer, all []areaCases) {
-	p.Put("<h2>By area</h2>\n<table class=\"areas\"><thead><tr><th>area</th><th>rules kept</th><th>broken</th><th>differs (allowed)</th><th>not supported or not run</th></tr></thead><tbody>\n")
+	p.Put("<h2>By area</h2>\n<table class=\"areas\"><thead><tr><th>area</th><th>rules kept</th><th>broken</th><th>differs (allowed)</th><th>not checked</th></tr></thead><tbody>\n")
 	for _, a := range all {
 		p.Put(`<tr><td><a href="%s"><b>%s</b></a> <span class="soft">%s</span></td><td>%s of %s</td>`, "#all-"+a.name, a.name, subjects[a.name], fmt.Sprint(a.kept()), fmt.Sprint(a.tested()))
 		for _, n := range []int{a.broken(), a.differs()} {

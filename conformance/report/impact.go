@@ -165,6 +165,9 @@ var impacts = map[string]impact{
 // observedImpact returns what applications notice of the differences in r. A request that is rejected with another
 // error code does not have the consequences of one that is accepted.
 func observedImpact(r conformance.Result) impact {
+	if r.SetupFailed() {
+		return impact{}
+	}
 	effect := impactOf(r.ID)
 	if effect.Notice != "" && r.OnlyErrorCodesDiffer() {
 		effect.Notice = "a request is rejected as by Kafka, but with another error code, which a client may handle differently"

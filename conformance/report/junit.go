@@ -43,9 +43,13 @@ func junitCase(r conformance.Result, brokers []string) junit.Case {
 // firstDifference describes the result's first unexpected difference in one line, or returns its Reason if there is none.
 func firstDifference(r conformance.Result) string {
 	for _, c := range differences(r) {
-		if !c.Known {
-			return fmt.Sprintf("%s: expected %s, actual %s", c.What, c.Want, c.Got)
+		if c.Known {
+			continue
 		}
+		if c.Setup {
+			c.What = "the setup failed: " + c.What
+		}
+		return fmt.Sprintf("%s: expected %s, actual %s", c.What, c.Want, c.Got)
 	}
 	return r.Reason
 }

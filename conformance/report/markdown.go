@@ -54,7 +54,7 @@ func markdownCauses(b *strings.Builder, causes string) {
 // markdownAreas writes a Markdown table with the numbers of passed, failed, acceptably differing and untested
 // conformance cases in each area, with links to the differences.
 func markdownAreas(b *strings.Builder, all []areaCases) {
-	b.WriteString("\n| area | rules kept | broken | differs (allowed) | not supported or not run |\n|---|---|---|---|---|\n")
+	b.WriteString("\n| area | rules kept | broken | differs (allowed) | not checked |\n|---|---|---|---|---|\n")
 	for _, a := range all {
 		name := a.name
 		if len(a.shown()) > 0 {

@@ -24,11 +24,17 @@ var cells = map[conformance.Verdict]string{
 // each broker, and a table with a row for each case and a column for each broker.
 func Matrix(w io.Writer, reports []Named) error {
 	var b strings.Builder
-	b.WriteString("| target | kept | fails | differs (allowed) | not offered | seconds |\n|---|---|---|---|---|---|\n")
+	b.WriteString("| target | kept | fails | differs (allowed) | not offered | seconds | setup fails |\n|---|---|---|---|---|---|---|\n")
 	for _, n := range reports {
 		r := n.Report
-		fmt.Fprintf(&b, "| %s | %d | %d | %d | %d | %.0f |\n", escapeMarkdown(n.Name), r.Count(conformance.Pass)+r.Count(conformance.UnexpectedPass),
-			r.Count(conformance.Fail)+r.Count(conformance.ExpectedFail), r.Count(conformance.Note), r.Count(conformance.Skip)-r.NotRun(), r.Seconds)
+		all, notSetUp := areaCases{results: r.Results}, 0
+		for _, one := range r.Results {
+			if one.SetupFailed() {
+				notSetUp++
+			}
+		}
+		fmt.Fprintf(&b, "| %s | %d | %d | %d | %d | %.0f | %d |\n",
+			escapeMarkdown(n.Name), all.kept(), all.broken(), all.differs(), all.count(conformance.Skip), r.Seconds, notSetUp)
 	}
 	b.WriteString("\n| case | rule | level |")
 	for _, n := range reports {
@@ -38,12 +44,19 @@ func Matrix(w io.Writer, reports []Named) error {
 	for _, row := range rows(reports) {
 		fmt.Fprintf(&b, "| %s | %s | %s |", row[0].ID, escapeMarkdown(row[0].Title), row[0].Level)
 		for _, one := range row[1:] {
-			fmt.Fprintf(&b, " %s |", cells[reached(one)])
+			fmt.Fprintf(&b, " %s |", matrixCell(one))
 		}
 		b.WriteString("\n")
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+func matrixCell(r conformance.Result) string {
+	if r.SetupFailed() {
+		return "setup fails"
+	}
+	return cells[reached(r)]
 }
 
 // reached returns the result's verdict, or "" if the case was not run, just as for a case that is missing from a report.

@@ -295,7 +295,7 @@ func TestMatrixHasARowACase(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		`| one \| two | 2 | 2 | 1 | 1 | 2 |`, `| case | rule | level | one \| two | other |`,
+		`| one \| two | 2 | 2 | 1 | 1 | 2 | 0 |`, `| case | rule | level | one \| two | other |`,
 		"| a/b/1 | a rule &lt;of&gt; Kafka | MUST | ✓ |   |", "| a/b/2 | a rule &lt;of&gt; Kafka | MUST | **fails** | **fails** |", "| e/f/1 | only here | MUST |   | ✓ |",
 	} {
 		if !strings.Contains(b.String(), want+"\n") {
