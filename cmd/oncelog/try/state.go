@@ -112,8 +112,8 @@ func (t *trial) restartAfterCommit(ctx context.Context, _ *program, in *injectio
 	return t.startIfExited()
 }
 
-const freshStateAdvice = "If the program keeps state on disk, each run needs a fresh state directory: use --own-folder with a relative path " +
-	"(state.dir in Kafka Streams), or remove the directory with --before"
+const freshStateAdvice = "If the program keeps state on disk, each run needs a fresh state directory: " +
+	"use --own-folder with a relative path (state.dir in Kafka Streams), or remove the directory with --before"
 
 // changedTotalsError returns an error with advice if the control run r has other totals than the baseline run, or else nil.
 func changedTotalsError(r *verdict.Run, s *config.Settings) error {

@@ -102,7 +102,11 @@ func (e *Observation) addCount(w *Wrong, harm Harm, keys []string) {
 		return
 	}
 	usual, got := CountIn(e.Usual, w.Effect, keys[0]), CountIn(e.Yields, w.Effect, keys[0])
-	if usual > 1 && got > 0 && (harm == Lost && got < usual || harm == Doubled && got > usual) {
+	countShowsHarm := got > usual // Otherwise a value shows it.
+	if harm == Lost {
+		countShowsHarm = 0 < got && got < usual
+	}
+	if usual > 1 && countShowsHarm {
 		w.Values = append(w.Values, Value{Key: keys[0], Harm: harm, Got: protocol.Count(got, "time"), Usual: protocol.Count(usual, "time")})
 	}
 }
@@ -120,7 +124,10 @@ func CountIn(yields []Yield, effect, key string) int {
 // ComparesValues reports whether the texts of the output y are compared with those of the run without failures. source
 // is its --effects, or "" for a topic or a service. Stdout and log lines are only counted.
 func (y *Yield) ComparesValues(source string) bool {
-	return y.Values != nil && source != "stdout" && (source == "" || !(&values.Baseline{Texts: y.Values}).IsLog())
+	if y.Values == nil || source == "stdout" {
+		return false
+	}
+	return source == "" || !(&values.Baseline{Texts: y.Values}).IsLog()
 }
 
 func (e *Observation) compareValues(w *Wrong, want, got *Yield) {
@@ -207,7 +214,8 @@ func (e *Observation) redeliveries() func(key string) bool {
 	delivered, total := map[string]int{}, 0
 	var unnamed, retried bool
 	for _, l := range e.Story {
-		retried = retried || l.Act == fault.LoseAnswer && !l.Hangs || l.Act == fault.Duplicate
+		lostResponse := l.Act == fault.LoseAnswer && !l.Hangs // A program that hangs is killed before it retries.
+		retried = retried || lostResponse || l.Act == fault.Duplicate
 		if l.API == story.APIPost {
 			delivered[l.Record]++
 		}

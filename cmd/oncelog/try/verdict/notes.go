@@ -30,7 +30,7 @@ func Notes(r *Result) (notes []string) {
 	for _, name := range r.Empty {
 		text := "Nothing was written to %s without a failure, so it has no verdict."
 		if slices.Contains(r.Learned.Topics(), name) {
-			text = "No record in %s names an input record, so it has no verdict."
+			text = "No record in %s names an input record, so it has no verdict. If it holds totals, try it as the only --output."
 		}
 		notes = append(notes, fmt.Sprintf(text, protocol.Shorten(name, judge.MaxName)))
 	}
