@@ -133,7 +133,7 @@ func (t *trial) playDuplicates(ctx context.Context, r *verdict.Run) error {
 }
 
 // chooseDuplicates returns copies of up to two input records. Each is the last of its key, so that it overwrites no newer
-// state. withoutResult has a key for each record that has no result; keys with no result at all are the last choice.
+// state. withoutResult has a key for each record that has no result; the program may ignore such keys, so they come last.
 func chooseDuplicates(input []*kgo.Record, withoutResult []string) []*kgo.Record {
 	const wanted = 2
 	records, lacking := map[string]int{}, map[string]int{}
@@ -154,5 +154,7 @@ func chooseDuplicates(input []*kgo.Record, withoutResult []string) []*kgo.Record
 			return lacking[key] == records[key]
 		})
 	}
+	lacks := func(r *kgo.Record) int { return min(lacking[story.Identity(r.Key, r.Value)], 1) }
+	slices.SortStableFunc(last, func(a, b *kgo.Record) int { return lacks(a) - lacks(b) })
 	return last[:min(len(last), wanted)]
 }

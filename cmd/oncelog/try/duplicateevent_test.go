@@ -39,7 +39,7 @@ func TestADuplicateIsTheLastRecordOfAKeyWithResults(t *testing.T) {
 	for _, c := range []struct{ input, withoutResult, want string }{
 		{"a1 b1 c1", "", "c1 b1"},
 		{"a1 b1 c1", "c", "b1 a1"},
-		{"a1 b1 a2 a3", "a a", "a3 b1"},
+		{"a1 b1 a2 a3", "a a", "b1 a3"},
 		{"a1 b1 c1", "a b c", "c1 b1"}, // The only result is a total.
 		{"a1 a2", "", "a2"},
 	} {

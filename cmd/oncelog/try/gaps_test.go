@@ -227,7 +227,7 @@ func TestTwinsWithInputFromTransactions(t *testing.T) {
 				says(t, r, "EFFECTIVELY ONCE", "No harm came from input from transactions")
 				return
 			}
-			says(t, r, "With input from transactions (run ", "4 aborted records reached PAY (order-7,", "read_uncommitted")
+			says(t, r, "With input from transactions", "4 aborted records reached PAY (order-7,", "read_uncommitted")
 			again, err := Again(t.Context(), Options{Store: store}, r, 2)
 			if err != nil || len(again.Wrong("PAY").Aborted) != 4 {
 				t.Errorf("the repetition: %s, %v", again.Result(), err)

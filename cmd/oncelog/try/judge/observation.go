@@ -143,7 +143,7 @@ func onlyDoubled(all []Wrong) (doubled []Wrong) {
 	for _, w := range all {
 		if len(w.Doubled)+len(w.Aborted) > 0 {
 			numbers := slices.DeleteFunc(w.Values, func(v Value) bool { return v.Harm != Doubled })
-			doubled = append(doubled, Wrong{Effect: w.Effect, Doubled: w.Doubled, Aborted: w.Aborted, Values: numbers})
+			doubled = append(doubled, Wrong{Effect: w.Effect, Doubled: w.Doubled, Aborted: w.Aborted, Values: numbers, Calls: w.Calls})
 		}
 	}
 	return doubled
