@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
@@ -145,7 +147,7 @@ func (x *exposure) atFault() Situations {
 		return UncertainWrite.when(lost || hit.Act == fault.Duplicate) | LostAck.when(lost && hit.API == "Produce")
 	}
 	killedWaiting := hit.Hangs && !x.KilledInOutage && x.has(func(l *story.Line) bool { return l.Change == story.Killed })
-	redirected := slices.Contains(hit.Codes, "NOT_LEADER_OR_FOLLOWER")
+	redirected := slices.Contains(hit.Codes, kerr.NotLeaderForPartition.Message)
 	if killedWaiting || redirected {
 		return 0 // The program's own code saw no error.
 	}
