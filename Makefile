@@ -257,6 +257,7 @@ outages: build ## compare with Apache Kafka what Java's client can do when a bro
 interop: build ## run client libraries in several languages, and write docs/results/works-with.md; CELLS=. checks their guarantees
 ifdef CELLS
 	cd tools && $(GO) run ./interop/guarantees -only '$(value CELLS)' $(if $(JOBS),-jobs $(JOBS)) $(if $(V),-v) $(if $(QUICK),-quick) \
+		$(if $(LIBRARY),-library $(LIBRARY)) $(if $(ATTEMPTS),-attempts $(ATTEMPTS)) $(if $(MISSING),-missing) \
 		$(if $(RECORD),-record) $(if $(filter-out file,$(origin BROKERS)),-brokers $(BROKERS))
 else
 	tools/interop/run

@@ -3,23 +3,36 @@ package main
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/oncelog/oncelog/tools/interop/internal/harness"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // partitions is the number of partitions to which the libraries write.
 const partitions = 2
 
-// A cluster has the brokers of all cells. The judge's own clients reach it without a proxy.
+// maxBatchBytes is the topics' max.message.bytes. It is above Java's batch.size, to which that library splits a rejected batch.
+const maxBatchBytes = 17000
+
+// brokerSettings shorten the waits, and save the work of replicas, which clients do not see. Kafka takes the same file.
+//
+//go:embed broker.properties
+var brokerSettings string
+
+// A cluster has the brokers of a library's cells. The judge's own clients reach it without a proxy.
 type cluster struct {
 	bootstrap string
+	ids       []int32         // of the brokers
 	own       *harness.Server // nil with -brokers
 }
 
@@ -27,8 +40,11 @@ type cluster struct {
 func openCluster(bootstrap string) (c *cluster, err error) {
 	c = &cluster{bootstrap: bootstrap}
 	if bootstrap == "" {
-		c.own, err = harness.StartBrokers(*oncelog, "--brokers", "3", "--headless",
-			"--set", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000")
+		flags := []string{"--brokers", "3", "--headless"}
+		for setting := range strings.FieldsSeq(brokerSettings) {
+			flags = append(flags, "--set", setting)
+		}
+		c.own, err = harness.StartBrokers(*oncelog, flags...)
 		if err != nil {
 			return nil, err
 		}
@@ -50,6 +66,7 @@ func (c *cluster) check() error {
 	ctx, cancel := context.WithTimeout(context.Background(), attemptTimeout)
 	defer cancel()
 	listed, err := kadm.NewClient(client).ListBrokers(ctx)
+	c.ids = listed.NodeIDs()
 	if err == nil && len(listed) < 3 {
 		return fmt.Errorf("the cluster must have three brokers, but has %d", len(listed))
 	}
@@ -70,9 +87,23 @@ func (s *scene) connect(options ...kgo.Opt) *kgo.Client {
 func (s *scene) createOutput() { s.createTopic(s.settings.Topic, partitions) }
 func (s *scene) createInput()  { s.createTopic(s.settings.Input, 1) }
 
+// createTopic creates a topic whose partitions have different leaders, unless s.oneLeader is set.
 func (s *scene) createTopic(topic string, partitions int32) {
-	_, err := s.admin.CreateTopic(s.Ctx, partitions, 3, nil, topic)
+	wanted := kmsg.CreateTopicsRequestTopic{Topic: topic, NumPartitions: -1, ReplicationFactor: -1}
+	wanted.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "max.message.bytes", Value: new(strconv.Itoa(maxBatchBytes))}}
+	ring := slices.Repeat(s.cluster.ids[:3], 2)[s.seed%3:]
+	for partition := range partitions {
+		assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: partition, Replicas: ring[:s.replicas]}
+		wanted.ReplicaAssignment = append(wanted.ReplicaAssignment, assignment)
+		if !s.oneLeader {
+			ring = ring[1:]
+		}
+	}
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Topics = append(create.Topics, wanted)
+	created, err := create.RequestWith(s.Ctx, s.client)
 	must("create a topic", err)
+	must("create a topic", kerr.ErrorForCode(created.Topics[0].ErrorCode))
 	s.topics = append(s.topics, topic)
 	s.Retry("wait for the leaders", func() error {
 		listed, err := s.admin.ListEndOffsets(s.Ctx, topic)
@@ -80,9 +111,9 @@ func (s *scene) createTopic(topic string, partitions int32) {
 	})
 }
 
-// moveLeader makes another replica the leader of the output's partition 0.
-func (s *scene) moveLeader() {
-	admin, topic := s.admin, s.settings.Topic
+// moveLeader makes another replica the leader of a topic's partition 0.
+func (s *scene) moveLeader(topic string) {
+	admin := s.admin
 	describe := func() (partition kadm.PartitionDetail) {
 		s.Retry("describe the topic", func() error {
 			listed, err := admin.ListTopics(s.Ctx, topic)
@@ -118,6 +149,17 @@ func (s *scene) committedOffset() int64 {
 	return -1
 }
 
+// awaitState returns when the transactional id has this state.
+func (s *scene) awaitState(id, wanted string) {
+	s.Retry("wait for "+wanted, func() error {
+		described, err := s.admin.DescribeTransactions(s.Ctx, id)
+		if state := described[id].State; err == nil && state != wanted {
+			return fmt.Errorf("the transaction's state is %q", state)
+		}
+		return err
+	})
+}
+
 // fence ends the open transaction of an id, as a new producer does.
 func (s *scene) fence(id string) {
 	client := s.connect(kgo.TransactionalID(id))
@@ -147,6 +189,6 @@ func (s *scene) readOutput() [][]string {
 			}
 		}
 	}
-	s.Note("the output has %v", log)
+	s.Note("the output has %.20s", log)
 	return log
 }

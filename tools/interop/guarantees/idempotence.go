@@ -1,49 +1,131 @@
 package main
 
 import (
+	"crypto/rand"
+	"errors"
 	"fmt"
 )
 
-// loseProduce loses two Produce requests or their responses. The seed selects which.
-func loseProduce(fault string) func(*scene) (verdict, error) {
-	return func(s *scene) (verdict, error) {
-		return s.stream(func(send func()) {
-			s.WithFault(fmt.Sprintf("%s api=Produce nth=%d times=2", fault, 1+s.seed%2), send)
-		})
+// A stream is an idempotent producer with the values that it has sent.
+type stream struct {
+	*program
+	sent []string
+}
+
+// startStream returns a producer that has written to each partition.
+func (s *scene) startStream() *stream {
+	p := s.openStream()
+	p.send(0, p.next(2))
+	p.healthy()
+	return p
+}
+
+func (s *scene) openStream() *stream {
+	s.createOutput()
+	s.settings.OneInFlight = s.workaround == oneInFlight
+	p := &stream{program: s.start()}
+	must("open the producer", p.openProducer())
+	return p
+}
+
+// next returns n new values, which alternate between the partitions.
+func (p *stream) next(n int) []string {
+	for range n {
+		p.sent = append(p.sent, fmt.Sprint("v", len(p.sent)))
 	}
+	return p.sent[len(p.sent)-n:]
+}
+
+// flow sends records while earlier ones are in flight, and then some more. The seed selects their pace.
+func (p *stream) flow() {
+	millis := []int{0, 20, 8, 3}[p.scene.seed%4]
+	p.send(millis, p.next(24))
+	p.send(millis, p.next(6))
+}
+
+// finish sends records that show what the faults have left behind, and judges all.
+func (p *stream) finish() (verdict, error) {
+	p.send(0, p.next(2))
+	if p.retired { // the acknowledgments of its last send are unknown
+		return verdict{}, errors.New("a send has not ended")
+	}
+	return judgeStream(p.sent, p.acked, p.scene.readOutput(), !p.scene.library.unordered)
+}
+
+// disturbStream injects the fault into Produce. In half of the attempts, one request can have both partitions.
+func (s *scene) disturbStream() (verdict, error) {
+	s.oneLeader = s.seed%4 >= 2
+	p, keys := s.startStream(), fmt.Sprint("nth=", 1+s.seed%2)
+	if s.situation.fault.codes == nil {
+		keys += " times=2"
+	}
+	s.inject(s.situation.fault, keys, p.flow)
+	return p.finish()
+}
+
+// loseManyResponses loses the first response of a producer, and then one in four. So faults also meet it while it recovers.
+func (s *scene) loseManyResponses() (verdict, error) {
+	s.oneLeader = s.seed%2 == 0
+	p := s.openStream()
+	s.inject(produce.lostResponse(), "", func() {
+		s.WithFault(fmt.Sprint("lose-answer api=Produce chance=0.25 times=12 seed=", s.seed), func() {
+			for range 4 {
+				p.send(0, p.next(6))
+				p.send(15, p.next(30))
+			}
+		})
+	})
+	return p.finish()
+}
+
+// disturbRetry loses a response, and injects the fault into the partition's next request.
+func (s *scene) disturbRetry() (verdict, error) {
+	p := s.startStream()
+	s.inject(produce.lostResponse(), "partition=0", func() { s.inject(s.situation.fault, "partition=0 nth=2", p.flow) })
+	return p.finish()
+}
+
+// disturbBothPartitions injects the fault into partition 1 while partition 0 loses a response. The request before the fault is
+// slow, so that the following ones are in flight together.
+func (s *scene) disturbBothPartitions() (verdict, error) {
+	p := s.startStream()
+	s.WithFault("delay api=Produce partition=1 for=1s", func() {
+		s.inject(s.situation.fault, "partition=1 nth=2", func() {
+			s.withPendingResponse(func() { p.send(60, p.next(12)) })
+			p.send(0, p.next(4))
+		})
+	})
+	return p.finish()
 }
 
 // changeLeader loses a response, and holds the following requests until another broker leads the partition.
 func (s *scene) changeLeader() (verdict, error) {
-	return s.stream(func(send func()) {
-		s.WithFault("lose-answer api=Produce partition=0", func() {
-			hold := s.AddFault("hold api=Produce partition=0 times=all for=60s")
-			concurrently(send, func() {
-				s.AwaitHit(hold)
-				s.moveLeader()
-				s.EndFault(hold)
-			})
+	s.replicas = 3
+	p := s.startStream()
+	s.inject(produce.lostResponse(), "partition=0", func() {
+		hold := s.AddFault("hold api=Produce partition=0 times=all for=60s")
+		concurrently(p.flow, func() {
+			s.AwaitHit(hold)
+			s.moveLeader(s.settings.Topic)
+			s.EndFault(hold)
 		})
 	})
+	return p.finish()
 }
 
-// stream has an idempotent producer send records before, during and after the faults of disturb.
-func (s *scene) stream(disturb func(send func())) (verdict, error) {
-	s.createOutput()
-	p := s.start()
-	must("open the producer", p.openProducer())
-	var sent []string
-	send := func(n int) {
-		for range n {
-			sent = append(sent, fmt.Sprint("v", len(sent)))
-		}
-		p.send(s.seed%5*3, sent[len(sent)-n:])
+// tooLarge returns a value for partition 1 that the broker rejects, even if it is compressed.
+func tooLarge() (value string) {
+	for len(value) < 2*maxBatchBytes {
+		value += rand.Text()
 	}
-	send(2)
-	disturb(func() {
-		send(24)
-		send(6)
-	})
-	send(2)
-	return judgeStream(sent, p.acked, s.readOutput(), !s.library.unordered)
+	return value + "1"
+}
+
+// rejectInStream sends a record that is too large among others.
+func (s *scene) rejectInStream() (verdict, error) {
+	p := s.startStream()
+	values := p.next(12)
+	values[5] = tooLarge()
+	p.send(s.seed%2*20, values)
+	return requireRejection(p.finish())
 }

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -107,18 +108,15 @@ func readLog(fetchBytes int, inTransaction bool) func(*scene) (verdict, error) {
 		w := s.newLogWriter()
 		defer w.close()
 		w.write(interleave(s.seed) + " P1")
-		stable, start, kind := w.last, int64(-1), "assign"
+		stable, start := w.last, int64(-1)
 		if inTransaction {
 			wanted := []outcome{committed, aborted}[s.seed%2]
 			start = w.middles[slices.IndexFunc(w.middles, func(offset int64) bool { return w.log[offset] == wanted })]
 		}
 		w.write("A1 B2 C1 C+ P1")
-		if s.library.onlyGroups {
-			kind = "classic"
-		}
 		s.settings.FetchBytes = fetchBytes
 		p := s.start()
-		p.openConsumer(kind, start)
+		must("open the consumer", p.assign(start))
 		p.pollTo(stable)
 		p.pollMore()
 		if v, err := judgeRead(w.log, start, p.got); err != nil || v.harm != "" {
@@ -130,25 +128,71 @@ func readLog(fetchBytes int, inTransaction bool) func(*scene) (verdict, error) {
 	}
 }
 
-// shortTransactions is an input in which a marker follows each record.
-var shortTransactions = strings.Repeat("A1 A+ A1 A+ A1 A+ A1 A- ", 3) + "A1 A+"
+// readCommits has a consumer read transactions of which none is aborted.
+func (s *scene) readCommits() (verdict, error) {
+	w := s.newLogWriter()
+	defer w.close()
+	w.write("A2 A+ A1 A+ P1")
+	p := s.start()
+	must("open the consumer", p.assign(-1))
+	p.pollTo(w.last)
+	return judgeRead(w.log, -1, p.got)
+}
 
-// closeConsumer closes a member of a group that has fetched more records than the program has received.
-func closeConsumer(commits string) func(*scene) (verdict, error) {
+// smallFetch is a limit in bytes for about five batches of the input.
+const smallFetch = 400
+
+// writeSeveralFetches writes an input that takes several small fetches, which end within transactions.
+func (w *logWriter) writeSeveralFetches() {
+	if w.scene.library.breaksOnAborts {
+		w.write(strings.Repeat("P2 ", 15))
+	} else {
+		w.write("P2 A2 B2 A1 B1 A2 B1 A- B+ A2 B2 A1 B- A+ P2")
+	}
+}
+
+// disturbRead injects the fault while a consumer reads. keys select the request.
+func disturbRead(keys string) func(*scene) (verdict, error) {
 	return func(s *scene) (verdict, error) {
 		w := s.newLogWriter()
 		defer w.close()
-		w.write(shortTransactions)
-		s.settings.OneByOne, s.settings.Commits, s.settings.StoreOffsets = true, commits, s.workaround == storeOffsets
+		w.writeSeveralFetches()
+		s.settings.FetchBytes = smallFetch
 		p := s.start()
-		p.openConsumer("classic", -1)
-		for next := int64(0); len(p.got) < 2+s.seed%3; next = slices.Max(p.got) + 1 {
-			p.pollTo(next)
-			if commits != "auto" {
-				p.do("commit")
+		s.inject(s.situation.fault, keys, func() {
+			if p.assign(-1) == nil {
+				p.catchUp(w)
+			}
+		})
+		return judgeDisturbedRead(w.log, -1, p.got, p.Failed, s.library.onlyGroups)
+	}
+}
+
+// readFromNewLeader moves the leader twice while the library has fetched more than the program has received. The program goes on
+// while a fetch fails, and while the library validates its position with the new leader.
+func (s *scene) readFromNewLeader() (verdict, error) {
+	s.replicas = 3
+	w := s.newLogWriter()
+	defer w.close()
+	w.writeSeveralFetches()
+	s.settings.FetchBytes, s.settings.OneByOne = smallFetch, true
+	p := s.start()
+	must("open the consumer", p.assign(-1))
+	p.pollTo(0)
+	s.AddFault("delay api=OffsetForLeaderEpoch at=answer for=300ms times=all") // not every library sends it
+	s.WithFault("error api=Fetch partition=0 code="+notLeader, func() {
+		for range 2 {
+			w.write("P3")
+			s.moveLeader(s.settings.Input)
+			w.write("P3 P3")
+			for range 4 * (1 + s.seed%3) {
+				p.try("poll")
+				time.Sleep(100 * time.Millisecond)
 			}
 		}
-		p.close()
-		return judgeShutdown(w.log, p.got, s.committedOffset())
-	}
+		p.catchUp(w)
+		w.write("P1")
+		p.catchUp(w)
+	})
+	return judgeDisturbedRead(w.log, -1, p.got, p.Failed, s.library.onlyGroups)
 }

@@ -5,12 +5,14 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 )
 
 // A verdict is the result of an attempt. The functions that return one return an error if they had too little to compare.
 type verdict struct {
 	harm     string // how the guarantee was broken, or ""
 	reported bool   // the library has reported an error
+	partial  bool   // it has committed a transaction without a record whose failure it had reported
 }
 
 func broken(harm string) (verdict, error) { return verdict{harm: harm}, nil }
@@ -22,6 +24,7 @@ const (
 	undecided outcome = iota // it is open, or its commit has returned an error
 	committed                // its commit has succeeded
 	aborted                  // the program has never tried to commit it
+	withdrawn                // its commit has returned an error, and then its abort has succeeded
 )
 
 // An inputLog maps the offset of each record to the outcome of its transaction. A record without one counts as committed.
@@ -44,6 +47,7 @@ type transaction struct {
 	inputs      []int64 // the offsets of the records whose result it is
 	outcome     outcome
 	failed      bool   // the library has reported an error before its end
+	incomplete  bool   // the program has ignored that a send failed; values lacks that record
 	fenced      bool   // another producer had taken its id before its end
 	groupOffset *int64 // the committed offset after its end, if that was fetched
 }
@@ -99,28 +103,69 @@ func judgeStream(sent []string, acked map[string]bool, log [][]string, ordered b
 	return verdict{reported: len(acked) < len(sent)}, nil
 }
 
-// judgeRead requires that got has exactly the committed records from start to its last one, in order.
+// judgeRead requires that got has exactly the committed records from start to its last one, in order. It names each kind of harm.
 func judgeRead(log inputLog, start int64, got []int64) (verdict, error) {
 	if len(got) == 0 {
 		return verdict{}, errors.New("no record was delivered")
 	}
-	if slices.ContainsFunc(got, func(offset int64) bool { return log[offset] == aborted }) {
-		return broken("an aborted record was delivered")
-	}
+	var harms []string
 	for i, offset := range got {
 		switch how, isRecord := log[offset]; {
 		case !isRecord:
-			return broken("a transaction marker was delivered")
+			harms = append(harms, "a transaction marker was delivered")
+		case how == aborted:
+			harms = append(harms, "an aborted record was delivered")
 		case how == undecided:
-			return broken("a record of an open transaction was delivered")
+			harms = append(harms, "a record of an open transaction was delivered")
 		case offset < start || i > 0 && offset <= got[i-1]:
-			return broken("a record was delivered again or out of order")
+			harms = append(harms, "a record was delivered again or out of order")
 		}
 	}
 	if _, found := log.firstMissing(start, slices.Max(got), got); found {
-		return broken("a committed record was skipped")
+		harms = append(harms, "a committed record was skipped")
 	}
-	return verdict{}, nil
+	slices.Sort(harms)
+	return verdict{harm: strings.Join(slices.Compact(harms), "; ")}, nil
+}
+
+// judgeDisturbedRead is judgeRead after a fault. A library that has reported an error may stop, or deliver records again.
+// A member of a group may also deliver them again without an error, because it has not committed them.
+func judgeDisturbedRead(log inputLog, start int64, got []int64, reported, member bool) (verdict, error) {
+	if reported || member {
+		var first []int64
+		for _, offset := range got {
+			excused := slices.Contains(first, offset) || reported && offset < start
+			if !excused {
+				first = append(first, offset)
+			}
+		}
+		got = first
+	}
+	if reported && len(got) == 0 {
+		return verdict{reported: true}, nil
+	}
+	v, err := judgeRead(log, start, got)
+	v.reported = reported && v.harm == ""
+	return v, err
+}
+
+// judgeCommit requires that the group has the offset that the program has committed, unless the library has reported an error.
+func judgeCommit(wanted, groupOffset int64, reported bool) (verdict, error) {
+	switch {
+	case groupOffset > wanted:
+		return broken("the committed offset is past records that were never delivered")
+	case groupOffset < wanted && !reported:
+		return broken("the commit reported no error, but the offset is not stored")
+	}
+	return verdict{reported: reported}, nil
+}
+
+// requireRejection passes on the verdict of an attempt with a record that is too large, unless that was stored like any other.
+func requireRejection(v verdict, err error) (verdict, error) {
+	if err == nil && v == (verdict{}) {
+		return v, errors.New("the broker has not rejected the record")
+	}
+	return v, err
 }
 
 // judgeShutdown requires that the group's offset is not past a committed record that the program has not received.
@@ -140,13 +185,15 @@ func judgeShutdown(log inputLog, got []int64, groupOffset int64) (verdict, error
 func judgeTransactions(h history, visible []string) (verdict, error) {
 	var sent []string
 	var processed []int64
+	partial := false
 	for _, t := range h.transactions {
 		sent = append(sent, t.values...)
 		n := len(slices.DeleteFunc(slices.Clone(t.values), func(value string) bool { return !slices.Contains(visible, value) }))
 		if harm := t.harm(n); harm != "" {
 			return broken(harm)
 		}
-		if n > 0 {
+		partial = partial || t.incomplete && n > 0
+		if t.tookEffect(n) {
 			processed = append(processed, t.inputs...)
 		}
 	}
@@ -167,7 +214,19 @@ func judgeTransactions(h history, visible []string) (verdict, error) {
 	if _, found := h.input.firstMissing(0, math.MaxInt64, processed); found {
 		return broken("an input has no result")
 	}
-	return verdict{reported: h.reported}, nil
+	return verdict{reported: h.reported, partial: partial}, nil
+}
+
+func (t *transaction) hasOffsets() bool {
+	return t.groupOffset != nil && *t.groupOffset >= t.nextOffset()
+}
+
+// tookEffect reports whether the brokers have committed t, if this many of its records are visible.
+func (t *transaction) tookEffect(visible int) bool {
+	if len(t.values) == 0 {
+		return t.hasOffsets()
+	}
+	return visible > 0
 }
 
 // harm returns what is wrong if this many records of t are visible with read_committed, or "".
@@ -177,11 +236,15 @@ func (t *transaction) harm(visible int) string {
 		return "the commit succeeded, but records are missing"
 	case t.outcome == aborted && visible > 0:
 		return "records are visible that the program never committed"
+	case t.outcome == withdrawn && visible > 0:
+		return "the abort succeeded, but the transaction is committed"
+	case t.outcome == committed && !t.tookEffect(visible):
+		return "the commit succeeded, but the offsets are missing"
 	case t.fenced && visible > 0:
 		return "a fenced producer has committed records"
 	case visible > 0 && visible < len(t.values):
 		return "only a part of a transaction is visible"
-	case t.groupOffset != nil && (visible > 0) != (*t.groupOffset >= t.nextOffset()):
+	case t.groupOffset != nil && t.tookEffect(visible) != t.hasOffsets():
 		return "the records and the offsets of a transaction have different outcomes"
 	}
 	return ""

@@ -1,8 +1,9 @@
 // Command guarantees checks which client library keeps which guarantee, and writes the tables of docs/results/clients.md and
 // of the README. Run it in the directory tools.
 //
-// A cell is one library (libraries.go) in one situation (cells.go). Each attempt of a cell has its own topics (cluster.go), proxy
-// and programs (program.go). judge.go compares what the library has reported with what the brokers have stored.
+// A cell is one library (libraries.go) in one situation (situations.go), most of which have a fault as a parameter (faults.go).
+// Each attempt of a cell has its own topics (cluster.go), proxy and programs (program.go).
+// judge.go compares what the library has reported with what the brokers have stored.
 package main
 
 import (
@@ -10,8 +11,10 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/signal"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -24,7 +27,10 @@ var (
 	brokers = flag.String("brokers", "", "use this cluster of at least three brokers")
 	only    = flag.String("only", "", "run the cells whose names match this regular expression")
 	record  = flag.Bool("record", false, "store the results and write the pages; -brokers must then be Apache Kafka "+kafkaVersion)
-	quick   = flag.Bool("quick", false, "end a cell at its first expected result, and fail only if three attempts have none")
+	quick   = flag.Bool("quick", false, "run only some situations without races, each until its first expected result")
+	missing = flag.Bool("missing", false, "run only cells without a stored verdict; with -brokers, the failures that Kafka has not shown")
+	version = flag.String("library", "", "run only this library, in any version: NAME@VERSION")
+	repeats = flag.Int("attempts", 0, "make at least this many attempts of each cell")
 	jobs    = flag.Int("jobs", 3, "how many cells of each library run concurrently")
 	verbose = flag.Bool("v", false, "print the commands and the output of each attempt that did not keep the guarantee")
 )
@@ -43,51 +49,67 @@ func run() error {
 	if *jobs < 1 {
 		return errors.New("-jobs must be at least 1")
 	}
-	if *quick && *record {
-		return errors.New("-quick cannot be used with -record")
+	if *record && (*quick || *version != "") {
+		return errors.New("-record cannot be used with -quick or -library")
 	}
 	stored, err := load("..")
 	if err != nil {
 		return err
 	}
-	cells, err := selectCells(stored.libraries, *only)
+	cells, err := prepare(ctx, stored)
 	if err != nil {
 		return err
+	}
+	r := &runner{stored: stored, expected: maps.Clone(stored.kafka)}
+	err = r.runAll(ctx, cells)
+	if *record {
+		err = errors.Join(err, writePages(stored.root))
+	}
+	return errors.Join(err, context.Cause(ctx))
+}
+
+// prepare returns the cells that the flags select, and installs their libraries.
+func prepare(ctx context.Context, stored *archive) ([]cell, error) {
+	libraries := stored.libraries
+	if *version != "" {
+		other, err := installVersion(ctx, libraries, *version)
+		if err != nil {
+			return nil, err
+		}
+		libraries = []library{other}
+	}
+	cells, err := selectCells(libraries, *only)
+	if err != nil {
+		return nil, err
+	}
+	if *quick {
+		if cells = slices.DeleteFunc(cells, func(c cell) bool { return !c.situation.quick }); len(cells) == 0 {
+			return nil, errors.New("none of these cells is part of a quick run")
+		}
+	}
+	if *missing {
+		cells = slices.DeleteFunc(cells, func(c cell) bool { return !stored.isMissing(c, *brokers != "") })
 	}
 	var clients []driver.Client
 	for _, c := range cells {
 		clients = append(clients, c.library.Client)
 	}
-	if _, err := driver.Install(ctx, clients); err != nil {
-		return err
-	}
-	measured, err := runAll(ctx, cells, stored.kafka)
-	if err != nil {
-		return err
-	}
-	if *record {
-		if err := stored.save(measured, *brokers != ""); err != nil {
-			return err
-		}
-	}
-	if ctx.Err() != nil { // the finished cells are stored
-		return context.Cause(ctx)
-	}
-	for _, c := range cells {
-		if problem := measured[c.name()].problem(stored.kafka[c.name()], *quick); problem != "" {
-			err = errors.Join(err, fmt.Errorf("%s; repeat it: make interop CELLS=%s V=1", problem, c.name()))
-		}
-	}
-	return err
+	absent, err := driver.Install(ctx, clients)
+	return slices.DeleteFunc(cells, func(c cell) bool { return slices.Contains(absent, c.library.Name) }), err
 }
 
-// runAll runs the cells, and returns their results. Each library has its own queue, so that a few processes serve all its cells.
-func runAll(ctx context.Context, cells []cell, onKafka results) (results, error) {
-	c, err := openCluster(*brokers)
-	if err != nil {
-		return nil, err
-	}
-	defer c.own.Stop()
+// A runner runs cells, and collects their results.
+type runner struct {
+	expected results // those of Kafka before this run
+
+	mu       sync.Mutex // guards the following fields
+	stored   *archive
+	finished int
+	problems []error
+}
+
+// runAll runs the cells of all libraries concurrently, and returns their problems.
+func (r *runner) runAll(ctx context.Context, cells []cell) error {
 	queues := map[string]chan cell{}
 	for _, next := range cells {
 		if queues[next.library.name] == nil {
@@ -95,36 +117,75 @@ func runAll(ctx context.Context, cells []cell, onKafka results) (results, error)
 		}
 		queues[next.library.name] <- next
 	}
-	var running sync.WaitGroup
-	var mu sync.Mutex // guards measured
-	measured, began := results{}, time.Now()
+	began, ended := time.Now(), make(chan error)
 	for _, queue := range queues {
 		close(queue)
-		programs := &driver.Pool{Size: 2 * *jobs}
-		defer programs.Close()
-		for range *jobs {
-			running.Go(func() {
-				for cell := range queue {
-					r := cell.run(ctx, c, programs, onKafka[cell.name()])
-					if ctx.Err() != nil {
-						return
-					}
-					mu.Lock()
-					measured[cell.name()] = r
-					mu.Unlock()
-				}
-			})
-		}
+		go func() { ended <- r.runLibrary(ctx, queue) }()
 	}
-	running.Wait()
-	fmt.Printf("%d cells in %.0f s\n", len(measured), time.Since(began).Seconds())
-	return measured, nil
+	var err error
+	for range queues {
+		err = errors.Join(err, <-ended)
+	}
+	fmt.Printf("%d cells in %.0f s\n", r.finished, time.Since(began).Seconds())
+	return errors.Join(append(r.problems, err)...)
 }
 
-// run makes the attempts of a cell, and prints their result.
-func (c cell) run(ctx context.Context, cluster *cluster, programs *driver.Pool, onKafka result) result {
+// runLibrary runs the cells of one library with a few processes. It has its own brokers, which a busy library cannot slow down.
+func (r *runner) runLibrary(ctx context.Context, queue <-chan cell) error {
+	cluster, err := openCluster(*brokers)
+	if err != nil {
+		return err
+	}
+	defer cluster.own.Stop()
+	programs := &driver.Pool{Size: 2 * *jobs}
+	defer programs.Close()
+	var running sync.WaitGroup
+	for range *jobs {
+		running.Go(func() {
+			for c := range queue {
+				r.runCell(ctx, cluster, programs, c)
+			}
+		})
+	}
+	running.Wait()
+	return nil
+}
+
+// runCell runs a cell, and its workarounds if it fails. It records them right away, so that an interrupted run loses little.
+func (r *runner) runCell(ctx context.Context, cluster *cluster, programs *driver.Pool, c cell) {
+	plain := r.measure(ctx, cluster, programs, c)
+	measured := results{c.name(): plain}
+	if plain.Broken > 0 && !*quick {
+		for _, variant := range c.variants() {
+			measured[variant.name()] = r.measure(ctx, cluster, programs, variant)
+		}
+	}
+	if ctx.Err() != nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.finished++
+	if *record {
+		r.problems = append(r.problems, r.stored.save(measured, *brokers != ""))
+	}
+	if problem := plain.problem(r.stored.kafka[c.name()], *quick); problem != "" {
+		selection := "CELLS=" + c.name()
+		if *version != "" {
+			selection += " LIBRARY=" + *version
+		}
+		r.problems = append(r.problems, fmt.Errorf("%s; repeat it: make interop %s V=1", problem, selection))
+	}
+}
+
+// measure makes the attempts of a cell, and prints their result.
+func (r *runner) measure(ctx context.Context, cluster *cluster, programs *driver.Pool, c cell) result {
 	began := time.Now()
-	r := repeat(c.situation.attempts, *quick, onKafka, func(seed int) (verdict, error) { return attempt(ctx, cluster, programs, c, seed) })
-	fmt.Printf("%s: %s (%.0f s)\n", c.name(), r, time.Since(began).Seconds())
-	return r
+	counted := repeat(max(c.situation.attempts, *repeats), *quick, r.expected[c.name()], func(seed int) (verdict, error) {
+		return attempt(ctx, cluster, programs, c, seed)
+	})
+	if ctx.Err() == nil {
+		fmt.Printf("%s: %s (%.0f s)\n", c.name(), counted, time.Since(began).Seconds())
+	}
+	return counted
 }

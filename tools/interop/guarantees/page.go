@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,12 +13,11 @@ import (
 // kafkaVersion is the version of Apache Kafka whose results kafka.json has.
 const kafkaVersion = "4.4.0"
 
-// columns are the guarantees, with their titles.
+// columns are the guarantees of the short table, with their titles. The result of a late EndTxn follows from the protocol.
 var columns = []struct{ guarantee, title string }{
 	{idempotence, "idempotence"},
 	{isolation, "`read_committed`"},
 	{transactions, "transactions"},
-	{lateRequest, "late EndTxn"},
 	{pipelines, "consume, transform, produce"},
 	{shutdown, "clean shutdown"},
 }
@@ -52,42 +52,83 @@ func header(titles ...string) string {
 	return row(titles...) + strings.Repeat("|---", len(titles)) + "|\n"
 }
 
+// ifYouAbort is the condition of a tick with partial commits.
+const ifYouAbort = "if you abort after a failed send"
+
+// brief returns a cell of the short table: the highest mark of the guarantee's situations, with its condition.
+func (a *archive) brief(l library, guarantee string) string {
+	worst, partial := notOffered, false
+	conditions := map[mark][]string{}
+	for _, c := range cellsOf(l) {
+		if c.situation.guarantee != guarantee {
+			continue
+		}
+		m, own := a.mark(c), a.oncelog[c.name()]
+		worst, partial = max(worst, m), partial || own.Partial > 0
+		wasRun := m == cross || own != result{}
+		if wasRun && !slices.Contains(conditions[m], c.situation.condition) {
+			conditions[m] = append(conditions[m], c.situation.condition)
+		}
+	}
+	text, named := worst.String(), conditions[worst]
+	switch {
+	case worst == tick && partial:
+		return text + " " + ifYouAbort
+	case worst == tick || named == nil:
+		return text
+	}
+	text += " " + named[0]
+	if len(named) > 1 {
+		text += ", and more"
+	}
+	if partial {
+		text += "; you must abort after a failed send"
+	}
+	return text
+}
+
 func (a *archive) summary() string {
 	titles := []string{"library"}
 	for _, column := range columns {
 		titles = append(titles, column.title)
 	}
-	text := header(titles...)
+	text := header(append(titles, "transaction protocol")...)
 	for _, l := range a.libraries {
-		worst := map[string]mark{}
-		for _, s := range situations {
-			worst[s.guarantee] = max(worst[s.guarantee], a.mark(cell{library: l, situation: s}))
-		}
 		texts := []string{l.title + " " + l.Version}
 		for _, column := range columns {
-			texts = append(texts, worst[column.guarantee].String())
+			texts = append(texts, a.brief(l, column.guarantee))
 		}
-		text += row(texts...)
+		text += row(append(texts, strings.ReplaceAll(l.Protocol, "-", "–"))...)
+	}
+	return text
+}
+
+// codes returns the table of the injected error codes.
+func codes() string {
+	list := func(codes []string) string { return cmp.Or(strings.Join(codes, ", "), "–") }
+	text := header("request", "retriable error", "fatal error", "executed, retriable error")
+	for _, r := range requests {
+		text += row(r.api, list(r.retriable), list(r.fatal), list(r.retriableAfter))
 	}
 	return text
 }
 
 func (a *archive) defaults() string {
-	text := header("library", "version", "transaction protocol", "default `acks`", "default idempotence", "default isolation")
+	text := header("library", "version", "default `acks`", "default idempotence", "default isolation")
 	for _, l := range a.libraries {
-		text += row(l.title, l.Version, strings.ReplaceAll(l.Protocol, "-", "–"), l.acks, l.idempotence, "`"+l.isolation+"`")
+		text += row(l.title, l.Version, l.acks, l.idempotence, "`"+l.isolation+"`")
 	}
 	return text
 }
 
-// details returns the table of a guarantee's situations, and that of its failures.
+// details returns the table of a guarantee's situations, and those of its failures and of its cells without a verdict.
 func (a *archive) details(guarantee string) string {
 	titles := []string{"situation", "attempts"}
 	for _, l := range a.libraries {
 		titles = append(titles, l.title)
 	}
 	text := header(titles...)
-	var failures []string
+	var failures, doubts []string
 	for _, s := range situations {
 		if s.guarantee != guarantee {
 			continue
@@ -95,20 +136,39 @@ func (a *archive) details(guarantee string) string {
 		texts := []string{s.name, strconv.Itoa(s.attempts)}
 		for _, l := range a.libraries {
 			c, note := cell{library: l, situation: s}, ""
-			if a.mark(c) == cross {
+			switch m, own := a.mark(c), a.oncelog[c.name()]; {
+			case m == cross:
 				failures = append(failures, a.failure(c))
-			} else if a.mark(c) == tick && a.oncelog[c.name()].Reported > 0 {
+			case m == unknown && own.Broken > 0:
+				doubts = append(doubts, row(c.command(), "seen only on oncelog, in "+own.count()+": "+own.Example))
+			case m == unknown && own.Unfinished:
+				doubts = append(doubts, row(c.command(), "`"+strings.NewReplacer("`", "'", "|", `\|`).Replace(own.Error)+"`"))
+			case m == tick && own.Partial > 0:
+				note = " " + ifYouAbort
+			case m == tick && own.Reported > 0:
 				note = " error"
 			}
 			texts = append(texts, a.mark(c).String()+note)
 		}
 		text += row(texts...)
 	}
-	if len(failures) > 0 {
-		slices.Sort(failures)
-		text += "\n" + header("to repeat a failure", "what happened", "on oncelog", "on Kafka "+kafkaVersion, "tested workaround")
+	text += optionalTable(failures, "to repeat a failure", "what happened", "on oncelog", "on Kafka "+kafkaVersion, "tested workaround")
+	return text + optionalTable(doubts, "no verdict", "reason")
+}
+
+// optionalTable returns a table with the sorted rows, or "" without rows.
+func optionalTable(rows []string, titles ...string) string {
+	if len(rows) == 0 {
+		return ""
 	}
-	return text + strings.Join(failures, "")
+	slices.Sort(rows)
+	return "\n" + header(titles...) + strings.Join(rows, "")
+}
+
+// command returns the command that runs the cell, as Markdown.
+func (c cell) command() string {
+	_, name, _ := strings.Cut(c.name(), "/")
+	return "`make interop CELLS=" + name + "`"
 }
 
 // failure returns the row of a broken cell. It names a workaround only if that kept the guarantee on both brokers.
@@ -120,13 +180,12 @@ func (a *archive) failure(c cell) string {
 		}
 	}
 	own, onKafka := a.oncelog[c.name()], a.kafka[c.name()]
-	_, name, _ := strings.Cut(c.name(), "/")
-	return row("`make interop CELLS="+name+"`", onKafka.Example, own.count(), onKafka.count(), advice)
+	return row(c.command(), onKafka.Example, own.count(), onKafka.count(), advice)
 }
 
 // pages returns the new text of each page by its path.
 func (a *archive) pages() (map[string]string, error) {
-	all := map[string]string{"guarantees": a.summary(), "defaults": a.defaults()}
+	all := map[string]string{"guarantees": a.summary(), "defaults": a.defaults(), "codes": codes(), lateRequest: a.details(lateRequest)}
 	for _, column := range columns {
 		all[column.guarantee] = a.details(column.guarantee)
 	}

@@ -6,25 +6,31 @@ import (
 )
 
 // worker starts a program that consumes, transforms and produces. Each name has its own transactional id, if the library allows it.
-func (s *scene) worker(name string) *program {
-	if s.library.noGroupMetadata {
-		name = "partition-0"
-	}
+// Otherwise the id belongs to the input partition. A member learns its partitions only by joining, so begin opens that producer.
+func (s *scene) worker(name string) (p *program) {
 	s.settings.EarlyMetadata = s.workaround == earlyMetadata
-	p := s.transactor(name)
-	if s.workaround == fenceFirst { // KafkaJS fences the previous owner only with its first transaction
-		p.end(p.begin(), aborted)
+	if s.library.noGroupMetadata {
+		s.settings.TransactionalID = s.id + "-partition-0"
+		p = s.start()
+	} else {
+		p = s.transactor(name)
 	}
-	p.openConsumer("classic", -1)
+	must("open the consumer", p.join())
+	return p
+}
+
+// firstWorker creates the output, and returns a worker that has received the first input.
+func (s *scene) firstWorker(w *logWriter) *program {
+	s.createOutput()
+	w.write("P2")
+	p := s.worker("a")
+	p.pollTo(w.last)
 	return p
 }
 
 // startPipeline returns a worker that has committed one transaction, and has received the input of the next.
 func (s *scene) startPipeline(w *logWriter) *program {
-	s.createOutput()
-	w.write("P2")
-	p := s.worker("a")
-	p.pollTo(w.last)
+	p := s.firstWorker(w)
 	p.commitOne()
 	w.write("P2")
 	p.pollTo(w.last)
@@ -41,26 +47,46 @@ func (s *scene) finishPipeline(w *logWriter, p *program) (verdict, error) {
 	return s.judge()
 }
 
-// loseInPipeline loses a response in a transaction with offsets. After a reported error, a new program replaces the old one.
-func loseInPipeline(api string) func(*scene) (verdict, error) {
-	return func(s *scene) (verdict, error) {
-		w := s.newLogWriter()
-		defer w.close()
-		p := s.startPipeline(w)
-		var t *transaction
-		s.WithFault("lose-answer api="+api, func() {
-			t = p.begin()
-			p.extend(t)
-			p.end(t, committed)
-		})
-		if p.Failed {
-			p.Kill()
-			s.fence(p.settings.TransactionalID)
-			p = s.worker("a")
-		}
-		t.groupOffset = new(s.committedOffset())
-		return s.finishPipeline(w, p)
+// disturbPipeline injects the fault into a transaction with offsets. After a reported error, a new program replaces the old one.
+func (s *scene) disturbPipeline() (verdict, error) {
+	w := s.newLogWriter()
+	defer w.close()
+	p := s.startPipeline(w)
+	t := p.begin()
+	p.healthy()
+	s.inject(s.situation.fault, "", func() { p.end(t, committed) })
+	p = s.replaceIfFailed(p)
+	t.groupOffset = new(s.committedOffset())
+	w.write("P1")
+	p.pollTo(w.last)
+	p.end(p.begin(), committed) // the library may report the fault only now
+	return s.finishPipeline(w, s.replaceIfFailed(p))
+}
+
+// replaceIfFailed returns p, or a new worker if the library of p has reported an error.
+func (s *scene) replaceIfFailed(p *program) *program {
+	if !p.Failed {
+		return p
 	}
+	p.retire()
+	s.fence(p.settings.TransactionalID)
+	return s.worker("a")
+}
+
+// commitOnlyOffsets commits input that has no result, as a filter does. With an even seed, that is the producer's first transaction.
+func (s *scene) commitOnlyOffsets() (verdict, error) {
+	w := s.newLogWriter()
+	defer w.close()
+	start := s.startPipeline
+	if s.seed%2 == 0 {
+		start = s.firstWorker
+	}
+	p := start(w)
+	t := p.beginIn()
+	p.end(t, committed)
+	p.healthy()
+	t.groupOffset = new(s.committedOffset())
+	return s.finishPipeline(w, p)
 }
 
 // rebalanceBeforeOffsets stops a worker in a transaction until another one has processed the same input. Then the first commits.
@@ -93,7 +119,7 @@ func (s *scene) rebalanceBeforeEndTxn() (verdict, error) {
 	first.healthy()
 	hold := s.AddFault("hold api=EndTxn times=1 for=70s")
 	var second *program
-	concurrently(func() { first.end(t, committed) }, func() {
+	concurrently(func() { first.commit(t) }, func() {
 		s.AwaitHit(hold)
 		first.Signal("STOP")
 		request := s.AddFault("delay api=OffsetFetch at=answer for=1ms")

@@ -17,10 +17,12 @@ import (
 type result struct {
 	Kept       int    `json:"kept,omitempty"`
 	Reported   int    `json:"reported,omitempty"` // those of Kept in which the library reported an error
+	Partial    int    `json:"partial,omitempty"`  // those of Kept in which it committed the rest of a transaction after that error
 	Broken     int    `json:"broken,omitempty"`
 	Unchecked  int    `json:"unchecked,omitempty"`  // attempts without a verdict
 	Unfinished bool   `json:"unfinished,omitempty"` // too many attempts had no verdict
 	Example    string `json:"example,omitempty"`    // of the harm
+	Error      string `json:"error,omitempty"`      // why an unfinished cell's last attempt had no verdict
 }
 
 // results maps the names of cells to their results.
@@ -38,7 +40,9 @@ func repeat(n int, quick bool, onKafka result, attempt func(seed int) (verdict, 
 		switch v, err := attempt(r.Kept + r.Broken + 1); {
 		case err != nil:
 			r.Unchecked++
-			r.Unfinished = r.Unchecked == retries
+			if r.Unchecked == retries {
+				r.Unfinished, r.Error = true, fmt.Sprintf("%.400s", strings.Join(strings.Fields(err.Error()), " "))
+			}
 		case v.harm != "":
 			r.Broken++
 			r.Example = cmp.Or(r.Example, v.harm)
@@ -46,6 +50,9 @@ func repeat(n int, quick bool, onKafka result, attempt func(seed int) (verdict, 
 			r.Kept++
 			if v.reported {
 				r.Reported++
+			}
+			if v.partial {
+				r.Partial++
 			}
 		}
 		if quick && r.problem(onKafka, quick) == "" {
@@ -57,6 +64,8 @@ func repeat(n int, quick bool, onKafka result, attempt func(seed int) (verdict, 
 
 func (r result) isTick() bool { return r.Kept > 0 && r.Broken == 0 && !r.Unfinished }
 
+func (r result) hasVerdict() bool { return r.isTick() || r.Broken > 0 }
+
 // problem returns why the result fails the run, or "". A library may break a guarantee that it also breaks on Kafka.
 func (r result) problem(onKafka result, quick bool) string {
 	switch {
@@ -65,7 +74,7 @@ func (r result) problem(onKafka result, quick bool) string {
 	case r.Broken > 0:
 		return "a guarantee was broken, and no such failure is recorded for Kafka"
 	}
-	return "a cell was not checked"
+	return "a cell was not checked: " + r.Error
 }
 
 func (r result) count() string { return fmt.Sprint(r.Broken, " of ", r.Kept+r.Broken) }
@@ -74,10 +83,12 @@ func (r result) String() string {
 	switch {
 	case r.Broken > 0:
 		return "BROKEN in " + r.count() + ": " + r.Example
+	case r.isTick() && r.Partial > 0:
+		return "kept " + ifYouAbort
 	case r.isTick():
 		return fmt.Sprintf("kept in %d of %[1]d, with a reported error in %d", r.Kept, r.Reported)
 	}
-	return "NOT CHECKED"
+	return "NOT CHECKED: " + r.Error
 }
 
 // An archive holds the stored results, from which the pages are written.
@@ -87,14 +98,19 @@ type archive struct {
 	oncelog, kafka results
 }
 
-func (a *archive) files() map[string]results {
+// file returns the results of Kafka or of oncelog, and their path.
+func (a *archive) file(onKafka bool) (results, string) {
 	dir := filepath.Join(a.root, "tools", driver.Dir, "guarantees")
-	return map[string]results{filepath.Join(dir, "oncelog.json"): a.oncelog, filepath.Join(dir, "kafka.json"): a.kafka}
+	if onKafka {
+		return a.kafka, filepath.Join(dir, "kafka.json")
+	}
+	return a.oncelog, filepath.Join(dir, "oncelog.json")
 }
 
 func load(root string) (a *archive, err error) {
 	a = &archive{root: root, oncelog: results{}, kafka: results{}}
-	for path, into := range a.files() {
+	for _, onKafka := range []bool{false, true} {
+		into, path := a.file(onKafka)
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return nil, err
@@ -107,27 +123,48 @@ func load(root string) (a *archive, err error) {
 	return a, err
 }
 
-// save replaces the results of the measured cells, drops those of cells that no longer exist, and writes the pages.
+// isMissing reports whether the pages lack a result of the cell on Kafka or on oncelog. Kafka must only confirm the failures.
+func (a *archive) isMissing(c cell, onKafka bool) bool {
+	own, other := a.oncelog[c.name()], a.kafka[c.name()]
+	switch {
+	case !onKafka:
+		return !own.hasVerdict()
+	case own.Broken > 0:
+		return other.Broken == 0
+	}
+	return own.Partial > 0 && other.Partial == 0
+}
+
+// save replaces the results of the measured cells, and drops those of cells that no longer exist.
 func (a *archive) save(measured results, onKafka bool) error {
-	if onKafka {
-		maps.Copy(a.kafka, measured)
-	} else {
-		maps.Copy(a.oncelog, measured)
-	}
-	texts, err := a.pages()
-	if err != nil {
-		return err
-	}
-	for path, stored := range a.files() {
-		var lines []string
-		for _, c := range cellsOf(a.libraries...) {
+	stored, path := a.file(onKafka)
+	maps.Copy(stored, measured)
+	var lines []string
+	for _, plain := range cellsOf(a.libraries...) {
+		cells := []cell{plain}
+		if stored[plain.name()].Broken > 0 {
+			cells = append(cells, plain.variants()...)
+		}
+		for _, c := range cells {
 			if r, found := stored[c.name()]; found {
 				text, _ := json.Marshal(r) // cannot fail for these types
 				lines = append(lines, fmt.Sprintf("  %q: %s", c.name(), text))
 			}
 		}
-		texts[path] = "{\n" + strings.Join(lines, ",\n") + "\n}\n"
 	}
+	if err := os.WriteFile(path+".new", []byte("{\n"+strings.Join(lines, ",\n")+"\n}\n"), 0o644); err != nil {
+		return err
+	}
+	return os.Rename(path+".new", path)
+}
+
+// writePages writes the pages from the files, of which a run on the other broker may have changed one.
+func writePages(root string) error {
+	a, err := load(root)
+	if err != nil {
+		return err
+	}
+	texts, err := a.pages()
 	for path, text := range texts {
 		err = errors.Join(err, os.WriteFile(path, []byte(text), 0o644))
 	}

@@ -1,10 +1,13 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/tools/interop/internal/harness"
 )
 
 func TestWhichAttemptsPass(t *testing.T) {
@@ -55,10 +58,11 @@ func loadStored(t *testing.T) *archive {
 
 func TestThePageClaimsOnlyWhatWasSeen(t *testing.T) {
 	a := loadStored(t)
-	cells, err := selectCells(a.libraries, "kafkajs.*lost-responses")
+	cells, err := selectCells(a.libraries, "kafkajs.*idempotence/Produce-response-lost")
 	if err != nil {
 		t.Fatal(err)
 	}
+	cells = append(cells, cells[0].variants()...)
 	kept, failed := result{Kept: 2}, result{Kept: 1, Broken: 1}
 	for _, c := range []struct {
 		own, onKafka result
@@ -85,11 +89,6 @@ func TestThePageClaimsOnlyWhatWasSeen(t *testing.T) {
 
 func TestThePagesShowTheStoredResults(t *testing.T) {
 	a := loadStored(t)
-	for _, c := range cellsOf(a.libraries...) {
-		if a.mark(c) == unknown {
-			t.Errorf("%s has no result: run make interop CELLS=%[1]s RECORD=1", c.name())
-		}
-	}
 	pages, err := a.pages()
 	if err != nil {
 		t.Fatal(err)
@@ -97,6 +96,58 @@ func TestThePagesShowTheStoredResults(t *testing.T) {
 	for path, want := range pages {
 		if got, err := os.ReadFile(path); err != nil || string(got) != want {
 			t.Errorf("the tables of %s differ from the stored results (error: %v)", path, err)
+		}
+	}
+}
+
+// allKept returns an archive in which the first library has kept everything.
+func allKept(t *testing.T) *archive {
+	a := &archive{libraries: loadStored(t).libraries[:1], oncelog: results{}, kafka: results{}}
+	for _, c := range cellsOf(a.libraries...) {
+		a.oncelog[c.name()] = result{Kept: 1}
+	}
+	return a
+}
+
+func TestAShortCellCarriesItsCondition(t *testing.T) {
+	failed, partial := result{Broken: 1}, result{Kept: 1, Partial: 1}
+	for _, c := range []struct {
+		own, onKafka                result
+		want                        string
+		missingHere, missingOnKafka bool
+	}{
+		{result{Kept: 1}, result{}, "✓", false, false},
+		{result{}, result{}, "?", true, false},
+		{result{Kept: 1, Unfinished: true}, result{}, "? " + rejection, true, false},
+		{failed, result{Kept: 3}, "? " + rejection, false, true},
+		{failed, failed, "**✗** " + rejection, false, false},
+		{partial, result{}, "✓ " + ifYouAbort, false, true},
+		{partial, partial, "✓ " + ifYouAbort, false, false},
+	} {
+		a := allKept(t)
+		cells, err := selectCells(a.libraries, "transactions/rejected-record")
+		if err != nil {
+			t.Fatal(err)
+		}
+		a.oncelog[cells[0].name()], a.kafka[cells[0].name()] = c.own, c.onKafka
+		if got := a.brief(a.libraries[0], transactions); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+		if here, there := a.isMissing(cells[0], false), a.isMissing(cells[0], true); here != c.missingHere || there != c.missingOnKafka {
+			t.Errorf("%+v: got missing %t on oncelog and %t on Kafka", c, here, there)
+		}
+	}
+}
+
+func TestACellWithoutAVerdictGivesTheErrorOfTheLibrary(t *testing.T) {
+	log := "Error: the send got INVALID_TXN_STATE\n    at a line of the stack trace\n}"
+	s := &scene{programs: []*program{{Program: &harness.Program{Warnings: log}, reported: errors.New("PRODUCER_FENCED")}}}
+	r := repeat(1, false, result{}, func(int) (verdict, error) { return verdict{}, s.withLibraryError(context.DeadlineExceeded) })
+	a := allKept(t)
+	a.oncelog[cellsOf(a.libraries...)[0].name()] = r
+	for _, text := range []string{r.String(), r.problem(result{}, false), a.details(idempotence)} {
+		if !strings.Contains(text, "PRODUCER_FENCED; it logged: Error: the send got INVALID_TXN_STATE") {
+			t.Errorf("the errors are missing in %s", text)
 		}
 	}
 }

@@ -22,10 +22,17 @@ func (p *program) beginIn(partitions ...int) *transaction {
 	if len(slices.Compact(slices.Sorted(slices.Values(p.got)))) < len(p.got) { // a real program would have dropped its buffered input
 		must("begin a transaction", errors.New("the consumer has rewound, as after a rebalance that was not planned"))
 	}
-	h := &p.scene.history
+	h, isFirst := &p.scene.history, p.processed == 0
 	t := &transaction{number: len(h.transactions) + 1, inputs: slices.Clone(p.got[p.processed:])}
 	p.processed, h.transactions = len(p.got), append(h.transactions, t)
+	if !p.hasProducer {
+		must("open the producer", p.openProducer())
+	}
 	t.failed = !p.try("begin")
+	if isFirst && p.scene.workaround == fetchAgain {
+		next := p.scene.committedOffset()
+		t.inputs = slices.DeleteFunc(t.inputs, func(offset int64) bool { return offset < next })
+	}
 	p.extendIn(t, partitions...)
 	return t
 }
@@ -34,7 +41,7 @@ func (p *program) beginIn(partitions ...int) *transaction {
 func (p *program) extend(t *transaction) { p.extendIn(t, 0, 1) }
 
 func (p *program) extendIn(t *transaction, partitions ...int) {
-	if t.failed {
+	if t.failed || len(partitions) == 0 {
 		return
 	}
 	before := len(t.values)
@@ -44,24 +51,32 @@ func (p *program) extendIn(t *transaction, partitions ...int) {
 	t.failed = !p.send(0, t.values[before:])
 }
 
-// end commits or aborts a transaction; a failed one is aborted. It reports whether the library has accepted that.
-func (p *program) end(t *transaction, how outcome) bool {
-	if t.failed || how == aborted {
-		t.outcome = aborted
-		return p.try("abort")
-	}
+// commit commits a transaction, and reports whether that has succeeded.
+func (p *program) commit(t *transaction) bool {
 	if p.try("commit-transaction", t.nextOffset()) {
 		t.outcome = committed
 	}
 	return t.outcome == committed
 }
 
-// healthy ends the attempt if the library has reported an error although no fault has affected it.
-func (p *program) healthy() {
-	if p.Failed {
-		must("a transaction without a fault", errors.New("the library reported an error"))
+// end commits or aborts a transaction. It aborts after any error, also of the commit. It reports whether the library has accepted
+// either, so that the producer is still usable.
+func (p *program) end(t *transaction, how outcome) bool {
+	if t.failed || how == aborted {
+		t.outcome = aborted
+		return p.try("abort")
 	}
+	if !p.commit(t) && p.try("abort") {
+		t.outcome = withdrawn
+	}
+	return t.outcome != undecided
 }
+
+// healthy ends the attempt if the library has reported an error although no fault has affected it.
+func (p *program) healthy() { must("a step without a fault", p.reported) }
+
+// settle waits for the markers of the last commit. Until then, a fault would hit a request that the coordinator rejects anyway.
+func (p *program) settle() { p.scene.awaitState(p.settings.TransactionalID, "CompleteCommit") }
 
 // commitOne commits a transaction that no fault affects.
 func (p *program) commitOne() {
@@ -76,7 +91,7 @@ func (s *scene) finish(p *program, usable bool) (verdict, error) {
 		p.end(p.begin(), committed)
 	}
 	if p.Failed {
-		p.Kill()
+		p.retire()
 		s.transactor("a").commitOne()
 	}
 	return s.judge()
@@ -86,22 +101,20 @@ func (s *scene) judge() (verdict, error) {
 	for _, p := range s.programs {
 		if p.Failed {
 			s.history.reported = true
-			p.Kill()
+			p.retire()
 			s.fence(p.settings.TransactionalID)
 		}
 	}
 	return judgeTransactions(s.history, slices.Concat(s.readOutput()...))
 }
 
-// loseAtStart loses the response to a request with which a producer starts.
-func loseAtStart(api string) func(*scene) (verdict, error) {
-	return func(s *scene) (verdict, error) {
-		s.createOutput()
-		s.settings.TransactionalID = s.id + "-a"
-		p, usable := s.start(), false
-		s.WithFault("lose-answer api="+api, func() { usable = p.openProducer() == nil && p.end(p.begin(), committed) })
-		return s.finish(p, usable)
-	}
+// disturbStart injects the fault while a producer starts.
+func (s *scene) disturbStart() (verdict, error) {
+	s.createOutput()
+	s.settings.TransactionalID = s.id + "-a"
+	p, usable := s.start(), false
+	s.inject(s.situation.fault, "", func() { usable = p.openProducer() == nil && p.end(p.begin(), committed) })
+	return s.finish(p, usable)
 }
 
 // warmTransactor creates the output, and returns a program that has committed a transaction.
@@ -109,22 +122,52 @@ func (s *scene) warmTransactor() *program {
 	s.createOutput()
 	p := s.transactor("a")
 	p.commitOne()
+	p.settle()
 	return p
 }
 
 // loseOneOfTwoResponses loses the Produce response of one partition, while that of the other is slow.
 func (s *scene) loseOneOfTwoResponses() (verdict, error) {
 	p, usable := s.warmTransactor(), false
-	s.WithFault("lose-answer api=Produce partition=0", func() {
+	s.inject(produce.lostResponse(), "partition=0", func() {
 		s.WithFault("delay api=Produce partition=1 at=answer for=2s times=all", func() { usable = p.end(p.begin(), committed) })
 	})
 	return s.finish(p, usable)
 }
 
-func (s *scene) loseAbort() (verdict, error) {
-	p, usable := s.warmTransactor(), false
-	s.WithFault("lose-answer api=EndTxn", func() { usable = p.end(p.begin(), aborted) })
-	return s.finish(p, usable)
+// disturbTransaction injects the fault into a transaction that the program tries to end in this way.
+func disturbTransaction(how outcome) func(*scene) (verdict, error) {
+	return func(s *scene) (verdict, error) {
+		p, usable := s.warmTransactor(), false
+		s.inject(s.situation.fault, "", func() {
+			t := p.begin()
+			p.extend(t)
+			usable = p.end(t, how)
+		})
+		return s.finish(p, usable)
+	}
+}
+
+// disturbBothInTransaction injects the fault into partition 1 while partition 0 loses a response.
+func (s *scene) disturbBothInTransaction() (verdict, error) {
+	p := s.warmTransactor()
+	t := p.begin()
+	p.healthy()
+	s.inject(s.situation.fault, "partition=1", func() { s.withPendingResponse(func() { p.extend(t) }) })
+	return s.finish(p, p.end(t, committed))
+}
+
+// rejectInTransaction commits although the broker has rejected a record, as a program does that ignores the results of its sends.
+func (s *scene) rejectInTransaction() (verdict, error) {
+	p := s.warmTransactor()
+	t := p.begin()
+	p.healthy()
+	if large := tooLarge(); p.send(0, []string{large}) {
+		t.values = append(t.values, large)
+	} else {
+		t.incomplete = true
+	}
+	return requireRejection(s.finish(p, p.end(t, committed)))
 }
 
 // timeOut commits after the coordinator has aborted the transaction. With an odd seed, it sends more records first.
@@ -133,13 +176,7 @@ func (s *scene) timeOut() (verdict, error) {
 	p := s.warmTransactor()
 	t, id := p.begin(), p.settings.TransactionalID
 	p.healthy()
-	s.Retry("wait for the timeout", func() error {
-		described, err := s.admin.DescribeTransactions(s.Ctx, id)
-		if state := described[id].State; err == nil && state != "CompleteAbort" {
-			return fmt.Errorf("the transaction's state is %q", state)
-		}
-		return err
-	})
+	s.awaitState(id, "CompleteAbort")
 	if s.seed%2 == 1 {
 		p.extend(t)
 	}

@@ -1,17 +1,23 @@
 package harness
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/oncelog/oncelog/tools/interop/internal/driver"
 )
 
 // A Program is a running instance of a client.
 type Program struct {
-	Failed bool // the library has reported an error
+	Failed   bool          // the library has reported an error
+	Warnings string        // the end of its standard error, after Kill
+	Limit    time.Duration // unless it is 0, a command that takes longer ends the process
 
 	attempt *Attempt
 	number  int
@@ -53,15 +59,18 @@ func (p *Program) Try(words ...any) (out Output, err error) {
 	if command == "producer" || command == "consumer" || command == "admin" {
 		p.closers = append(p.closers, "close-"+command)
 	}
-	lines, err := p.process.Do(p.attempt.Ctx, words...)
+	ctx, cancel := context.WithTimeout(p.attempt.Ctx, cmp.Or(p.Limit, math.MaxInt64))
+	defer cancel()
+	lines, err := p.process.Do(ctx, words...)
 	if len(lines) > 0 || err != nil || command != "poll" {
 		p.attempt.Note("program %d: %.500s: %.1000s (error: %v)", p.number, fmt.Sprint(words), strings.Join(lines, ", "), err)
 	}
-	if !errors.Is(err, driver.ErrReported) {
-		Must("the command "+command, err)
-	}
 	for _, line := range lines {
 		Must("read the line "+line, out.add(line))
+	}
+	p.Failed = p.Failed || len(out.Failed) > 0
+	if !errors.Is(err, driver.ErrReported) {
+		Must("the command "+command, err)
 	}
 	if err == nil && len(out.Failed) > 0 {
 		err = fmt.Errorf("%w that %.20s was not sent", driver.ErrReported, out.Failed[0])
@@ -122,7 +131,8 @@ func (p *Program) Release() {
 func (p *Program) Kill() {
 	if p.process != nil {
 		p.process.Kill()
-		p.attempt.Note("program %d is killed; its last warnings: %s", p.number, p.process.LastWarnings())
+		p.Warnings = p.process.LastWarnings()
+		p.attempt.Note("program %d is killed; its last warnings: %s", p.number, p.Warnings)
 		p.process = nil
 	}
 }

@@ -103,6 +103,20 @@ func (a *Attempt) HasHit(id string) bool {
 	return len(listed.Hits) > 0
 }
 
+// Outcomes returns what has happened to each request that a rule has hit, also after the end of the rule.
+func (a *Attempt) Outcomes(id string) (outcomes []string) {
+	var listed struct {
+		Hits []struct{ Rule, Outcome string }
+	}
+	Must("read the hits", json.Unmarshal(a.Request(http.MethodGet, "http://"+a.Server.Control+"/api/hits", ""), &listed))
+	for _, hit := range listed.Hits {
+		if hit.Rule == id {
+			outcomes = append(outcomes, hit.Outcome)
+		}
+	}
+	return outcomes
+}
+
 // AwaitHit returns when the fault of a rule has happened.
 func (a *Attempt) AwaitHit(id string) {
 	a.control(http.MethodGet, "/"+id+"/hits?wait=1&timeout=30s", "", new(any))

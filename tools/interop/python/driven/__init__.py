@@ -24,6 +24,7 @@ class Settings(NamedTuple):
     oneByOne: bool = False
     commits: str = ""
     storeOffsets: bool = False
+    oneInFlight: bool = False
     earlyMetadata: bool = False
     acks: str = ""
     commitMillis: int = 0

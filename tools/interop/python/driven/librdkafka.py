@@ -19,6 +19,8 @@ class Producer:
         if settings.transactionalId:
             config["transactional.id"] = settings.transactionalId
             config["transaction.timeout.ms"] = settings.transactionMillis
+        if settings.oneInFlight:
+            config["max.in.flight"] = 1
         if settings.acks:
             config["acks"] = settings.acks
         if settings.deliveryMillis:
