@@ -49,7 +49,7 @@ func (p *stream) finish() (verdict, error) {
 	if p.retired { // the acknowledgments of its last send are unknown
 		return verdict{}, errors.New("a send has not ended")
 	}
-	return judgeStream(p.sent, p.acked, p.scene.readOutput(), !p.scene.library.unordered)
+	return judgeStream(p.sent, p.acked, p.scene.readOutput(), !p.scene.library.Has("unordered"))
 }
 
 // disturbStream injects the fault into Produce. In half of the attempts, one request can have both partitions.

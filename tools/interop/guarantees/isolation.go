@@ -144,7 +144,7 @@ const smallFetch = 400
 
 // writeSeveralFetches writes an input that takes several small fetches, which end within transactions.
 func (w *logWriter) writeSeveralFetches() {
-	if w.scene.library.breaksOnAborts {
+	if w.scene.library.Has("breaks-on-aborts") {
 		w.write(strings.Repeat("P2 ", 15))
 	} else {
 		w.write("P2 A2 B2 A1 B1 A2 B1 A- B+ A2 B2 A1 B- A+ P2")
@@ -164,7 +164,7 @@ func disturbRead(keys string) func(*scene) (verdict, error) {
 				p.catchUp(w)
 			}
 		})
-		return judgeDisturbedRead(w.log, -1, p.got, p.Failed, s.library.onlyGroups)
+		return judgeDisturbedRead(w.log, -1, p.got, p.Failed, s.library.Has("only-groups"))
 	}
 }
 
@@ -194,5 +194,5 @@ func (s *scene) readFromNewLeader() (verdict, error) {
 		w.write("P1")
 		p.catchUp(w)
 	})
-	return judgeDisturbedRead(w.log, -1, p.got, p.Failed, s.library.onlyGroups)
+	return judgeDisturbedRead(w.log, -1, p.got, p.Failed, s.library.Has("only-groups"))
 }

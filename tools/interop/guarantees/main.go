@@ -31,6 +31,7 @@ var (
 	missing = flag.Bool("missing", false, "run only cells without a stored verdict; with -brokers, the failures that Kafka has not shown")
 	version = flag.String("library", "", "run only this library, in any version: NAME@VERSION")
 	repeats = flag.Int("attempts", 0, "make at least this many attempts of each cell")
+	pages   = flag.Bool("pages", false, "only write the pages from the stored results")
 	jobs    = flag.Int("jobs", 3, "how many cells of each library run concurrently")
 	verbose = flag.Bool("v", false, "print the commands and the output of each attempt that did not keep the guarantee")
 )
@@ -51,6 +52,9 @@ func run() error {
 	}
 	if *record && (*quick || *version != "") {
 		return errors.New("-record cannot be used with -quick or -library")
+	}
+	if *pages {
+		return writePages("..")
 	}
 	stored, err := load("..")
 	if err != nil {
@@ -112,10 +116,10 @@ type runner struct {
 func (r *runner) runAll(ctx context.Context, cells []cell) error {
 	queues := map[string]chan cell{}
 	for _, next := range cells {
-		if queues[next.library.name] == nil {
-			queues[next.library.name] = make(chan cell, len(cells))
+		if queues[next.library.Name] == nil {
+			queues[next.library.Name] = make(chan cell, len(cells))
 		}
-		queues[next.library.name] <- next
+		queues[next.library.Name] <- next
 	}
 	began, ended := time.Now(), make(chan error)
 	for _, queue := range queues {

@@ -94,7 +94,7 @@ func (a *archive) summary() string {
 	}
 	text := header(append(titles, "transaction protocol")...)
 	for _, l := range a.libraries {
-		texts := []string{l.title + " " + l.Version}
+		texts := []string{l.Facts["title"] + " " + l.Version}
 		for _, column := range columns {
 			texts = append(texts, a.brief(l, column.guarantee))
 		}
@@ -116,7 +116,7 @@ func codes() string {
 func (a *archive) defaults() string {
 	text := header("library", "version", "default `acks`", "default idempotence", "default isolation")
 	for _, l := range a.libraries {
-		text += row(l.title, l.Version, l.acks, l.idempotence, "`"+l.isolation+"`")
+		text += row(l.Facts["title"], l.Version, l.Facts["acks"], l.Facts["idempotence"], "`"+l.Facts["isolation"]+"`")
 	}
 	return text
 }
@@ -125,7 +125,7 @@ func (a *archive) defaults() string {
 func (a *archive) details(guarantee string) string {
 	titles := []string{"situation", "attempts"}
 	for _, l := range a.libraries {
-		titles = append(titles, l.title)
+		titles = append(titles, l.Facts["title"])
 	}
 	text := header(titles...)
 	var failures, doubts []string

@@ -9,7 +9,7 @@ import (
 // Otherwise the id belongs to the input partition. A member learns its partitions only by joining, so begin opens that producer.
 func (s *scene) worker(name string) (p *program) {
 	s.settings.EarlyMetadata = s.workaround == earlyMetadata
-	if s.library.noGroupMetadata {
+	if s.library.Has("no-group-metadata") {
 		s.settings.TransactionalID = s.id + "-partition-0"
 		p = s.start()
 	} else {

@@ -95,7 +95,7 @@ func (p *program) join() error {
 
 // assign opens a consumer without a group, if the library allows that. It starts at offset, unless that is -1.
 func (p *program) assign(offset int64) error {
-	if p.scene.library.onlyGroups {
+	if p.scene.library.Has("only-groups") {
 		return p.openConsumer("classic", offset)
 	}
 	return p.openConsumer("assign", offset)

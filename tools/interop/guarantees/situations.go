@@ -29,15 +29,15 @@ type situation struct {
 }
 
 func usesTV1(l library) bool         { return l.Protocol == "TV1" }
-func commitsItself(l library) bool   { return !l.noAutoCommit }
-func commitsOnRevoke(l library) bool { return !l.noRevokeCommit }
+func commitsItself(l library) bool   { return !l.Has("no-auto-commit") }
+func commitsOnRevoke(l library) bool { return !l.Has("no-revoke-commit") }
 
 func (s situation) applies(l library) bool {
 	produces := s.guarantee != isolation && s.guarantee != shutdown
-	if produces && l.noIdempotence {
+	if produces && l.Has("no-idempotence") {
 		return false
 	}
-	if s.newGroups && !l.hasNewGroups {
+	if s.newGroups && !l.Has("new-groups") {
 		return false
 	}
 	return s.needs == nil || s.needs(l)

@@ -49,7 +49,9 @@ class Consumer extends api.Consumer {
       'isolation.level': settings.uncommitted ? 'read_uncommitted' : 'read_committed',
       'fetch.wait.max.ms': 100,
       'max.partition.fetch.bytes': settings.fetchBytes,
-      ...(settings.kind === 'consumer' ? { 'group.protocol': 'consumer' } : { 'heartbeat.interval.ms': 500, 'session.timeout.ms': settings.sessionMillis }),
+      ...(settings.kind === 'consumer'
+        ? { 'group.protocol': 'consumer' }
+        : { 'heartbeat.interval.ms': 500, 'session.timeout.ms': settings.sessionMillis }),
     }
     await this.connect(new Kafka().consumer(config(settings.bootstrap, properties)), settings)
     await this.client.subscribe({ topics: this.topics() })

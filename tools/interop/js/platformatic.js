@@ -47,7 +47,9 @@ class Consumer {
     const { READ_COMMITTED, READ_UNCOMMITTED } = kafka.FetchIsolationLevels
     this.client = new kafka.Consumer({
       ...options(settings.bootstrap),
-      ...(settings.kind === 'consumer' ? { groupProtocol: 'consumer' } : { sessionTimeout: settings.sessionMillis, heartbeatInterval: 500 }),
+      ...(settings.kind === 'consumer'
+        ? { groupProtocol: 'consumer' }
+        : { sessionTimeout: settings.sessionMillis, heartbeatInterval: 500 }),
       ...(settings.safest && { retries: 100 }),
       groupId: settings.groupId,
     })
