@@ -24,6 +24,9 @@ func errorResponse(request kmsg.Request, code int16) (kmsg.Response, error) {
 	setDefault(v)
 	response.SetVersion(request.GetVersion())
 	copyElements(reflect.ValueOf(request).Elem(), v)
+	if fetch, ok := response.(*kmsg.FetchResponse); ok {
+		setNoRecords(fetch)
+	}
 	plain, err := protocol.Encode(nil, response)
 	if err != nil {
 		return nil, err
@@ -32,6 +35,16 @@ func errorResponse(request kmsg.Request, code int16) (kmsg.Response, error) {
 		return nil, fmt.Errorf("an answer to %s v%d cannot contain an error code", kmsg.NameForKey(request.Key()), request.GetVersion())
 	}
 	return response, nil
+}
+
+// setNoRecords gives each partition empty records and an unknown high watermark, as Kafka does with an error.
+// librdkafka cannot parse null records, and would never see the code.
+func setNoRecords(response *kmsg.FetchResponse) {
+	for _, topic := range response.Topics {
+		for i := range topic.Partitions {
+			topic.Partitions[i].RecordBatches, topic.Partitions[i].HighWatermark = []byte{}, -1
+		}
+	}
 }
 
 func setDefault(v reflect.Value) {
