@@ -63,12 +63,12 @@ func (s *scene) disturbStream() (verdict, error) {
 	return p.finish()
 }
 
-// loseManyResponses loses the first response of a producer, and then one in four. So faults also meet it while it recovers.
+// loseManyResponses loses the first response of a producer, and one in four of the next. So faults also meet it while it recovers.
 func (s *scene) loseManyResponses() (verdict, error) {
 	s.oneLeader = s.seed%2 == 0
 	p := s.openStream()
 	s.inject(produce.lostResponse(), "", func() {
-		s.WithFault(fmt.Sprint("lose-answer api=Produce chance=0.25 times=12 seed=", s.seed), func() {
+		s.WithFault(fmt.Sprint("lose-answer api=Produce chance=0.25 times=40 seed=", s.seed), func() {
 			for range 4 {
 				p.send(0, p.next(6))
 				p.send(15, p.next(30))

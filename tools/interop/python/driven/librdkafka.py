@@ -74,7 +74,8 @@ def records(messages: list[Any]) -> Iterator[Record]:
         if m.error():
             raise kafka.KafkaException(m.error())
         contents = m.timestamp()[1], m.key(), m.value(), m.headers() or []
-        yield Record(m.partition(), *contents, m.offset(), m.delivery_count() or 0)
+        count = m.delivery_count() if hasattr(m, "delivery_count") else 0
+        yield Record(m.partition(), *contents, m.offset(), count or 0)
 
 
 def consumer_config(wanted: Subscription) -> dict[str, object]:
