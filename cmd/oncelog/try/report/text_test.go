@@ -36,7 +36,8 @@ func TestAVerdictThatWasCutShort(t *testing.T) {
 			"AT LEAST ONCE SO FAR   records were duplicated in 1 of 1 run\n", verdict.AtLeastOnce,
 		},
 		"neither": {
-			3, []verdict.Run{judged(1, verdict.Kept, 0, 0)}, "EFFECTIVELY ONCE SO FAR   no record was lost or duplicated in 1 run\n", verdict.AtMostOnce,
+			3, []verdict.Run{judged(1, verdict.Kept, 0, 0)}, "EFFECTIVELY ONCE SO FAR   no record was lost or duplicated in 1 run\n",
+			verdict.AtMostOnce,
 		},
 		"both": {
 			3, []verdict.Run{judged(1, verdict.Broken, 1, 1)},
