@@ -9,7 +9,8 @@ import (
 
 func TestAnInjectedFetchErrorHasEmptyRecords(t *testing.T) {
 	topic := kmsg.FetchRequestTopic{Topic: "orders", Partitions: []kmsg.FetchRequestTopicPartition{{}}}
-	response, err := errorResponse(&kmsg.FetchRequest{Version: 11, Topics: []kmsg.FetchRequestTopic{topic}}, kerr.NotLeaderForPartition.Code)
+	request := &kmsg.FetchRequest{Version: 11, Topics: []kmsg.FetchRequestTopic{topic}}
+	response, err := errorResponse(request, kerr.NotLeaderForPartition.Code)
 	if err != nil {
 		t.Fatal(err)
 	}

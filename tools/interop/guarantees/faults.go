@@ -61,7 +61,7 @@ type fault struct {
 }
 
 func (r request) lostResponse() fault {
-	return fault{"response lost", "after a lost response", "lose-answer api=" + r.api, true, nil}
+	return fault{"response lost", responseLoss, "lose-answer api=" + r.api, true, nil}
 }
 
 // errors returns a retriable and a fatal error, before and after the broker has executed the request.

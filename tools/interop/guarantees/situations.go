@@ -75,6 +75,7 @@ func table(guarantee string, rows ...[]situation) []situation {
 
 // The conditions that several situations share.
 const (
+	responseLoss       = "after a lost response"
 	twoFaults          = "after two faults at once"
 	transactionalInput = "on input from transactions"
 	abortedInput       = "on aborted input"
@@ -87,7 +88,7 @@ var situations = slices.Concat(
 	table(idempotence,
 		situation{name: "Produce", attempts: 4, play: (*scene).disturbStream}.with(produce.faults()),
 		[]situation{
-			{name: "many lost responses", condition: "after a lost response", attempts: 4, play: (*scene).loseManyResponses},
+			{name: "many lost responses", condition: responseLoss, attempts: 4, play: (*scene).loseManyResponses},
 			{name: "new leader", condition: leaderChange, attempts: 3, quick: true, play: (*scene).changeLeader},
 		},
 		situation{name: "pair", condition: twoFaults, attempts: 2, play: (*scene).disturbBothPartitions}.with(produce.errors()),
@@ -107,10 +108,11 @@ var situations = slices.Concat(
 	),
 	table(transactions,
 		situation{name: "Produce", quick: true, play: disturbTransaction(committed)}.with(produce.faults()),
-		[]situation{{name: "lost and slow response", condition: "after a lost response", attempts: 3, play: (*scene).loseOneOfTwoResponses}},
+		[]situation{{name: "lost and slow response", condition: responseLoss, attempts: 3, play: (*scene).loseOneOfTwoResponses}},
 		situation{name: "FindCoordinator", play: (*scene).disturbStart}.with(findCoordinator.faults()),
 		situation{name: "InitProducerId", quick: true, play: (*scene).disturbStart}.with(initProducerID.faults()),
-		situation{name: "AddPartitionsToTxn", quick: true, needs: usesTV1, play: disturbTransaction(committed)}.with(addPartitions.faults()),
+		situation{name: "AddPartitionsToTxn", quick: true, needs: usesTV1,
+			play: disturbTransaction(committed)}.with(addPartitions.faults()),
 		situation{name: "commit", quick: true, play: disturbTransaction(committed)}.with(endTxn.faults()),
 		situation{name: "abort", quick: true, play: disturbTransaction(aborted)}.with(endTxn.faults()),
 		situation{name: "pair", condition: twoFaults, play: (*scene).disturbBothInTransaction}.with(produce.errors()),
