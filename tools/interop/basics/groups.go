@@ -3,27 +3,32 @@ package main
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/oncelog/oncelog/tools/interop/internal/driver"
 	"github.com/oncelog/oncelog/tools/interop/internal/harness"
 )
 
-// balance polls until each member has this number of partitions.
-func balance(partitions int, members ...*program) {
-	for slices.ContainsFunc(members, func(m *program) bool { return m.expect(partitions, "assigned") != nil }) {
-		for _, m := range members {
-			m.do("poll")
+// balance polls until both members have three partitions. They poll concurrently, because kafka-python misses the end of a join
+// between two polls.
+func balance(first, second *program) {
+	var ready [2]atomic.Bool
+	poll := func(member *program, own *atomic.Bool) {
+		for !ready[0].Load() || !ready[1].Load() {
+			member.do("poll")
+			own.Store(member.expect(3, "assigned") == nil)
 		}
 	}
+	harness.Concurrently(func() { poll(first, &ready[0]) }, func() { poll(second, &ready[1]) })
 }
 
 // group has two members share six partitions and commit. One leaves, and a third resumes from the committed offsets.
 func (s *scene) group() {
 	l := s.createTopic("", 6)
-	older := s.start(driver.Settings{Input: l.topic}).join()
+	older := s.start(driver.Settings{Input: l.topic, Safest: true}).join()
 	for range 2 {
-		newer := s.start(driver.Settings{Input: l.topic}).join()
-		balance(3, older, newer)
+		newer := s.start(driver.Settings{Input: l.topic, Safest: true}).join()
+		balance(older, newer)
 		written := s.fill(l, 300)
 		must("read a half each", sameRecords(append(receive(150, older), receive(150, newer)...), written))
 		older.do("commit")
@@ -40,11 +45,11 @@ func (s *scene) handOver() {
 	l := s.createTopic("", 6)
 	settings := driver.Settings{Input: l.topic, OneByOne: true, Commits: "revoke"}
 	first, second := s.start(settings).join(), s.start(settings).join()
-	balance(3, first, second)
+	balance(first, second)
 	s.fill(l, 60)
 	got := receive(20, first, second)
 	second.do("close-consumer")
-	balance(3, first, second.join())
+	balance(first, second.join())
 	s.fill(l, 60)
 	got = append(got, receive(len(l.records)-len(got), first, second)...)
 	must("read", sameInAnyOrder(got, l.records))
@@ -59,7 +64,7 @@ func (s *scene) pattern() {
 	s.fill(s.createTopic("-out", 1), 10)
 	member := s.start(driver.Settings{Input: "^" + s.id + "-in-.*", Safest: true}).join()
 	must("read", sameInAnyOrder(receive(len(want), member), want))
-	balance(2, member)
+	must("the assignment", member.expect(2, "assigned"))
 	member.Release()
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/tools/interop/internal/driver"
+	"github.com/oncelog/oncelog/tools/interop/internal/harness"
 )
 
 // oddTimeout is how long a library may take to read one odd batch. Some neither return it nor report an error.
@@ -53,6 +54,7 @@ func (s *scene) readToEnd(topic string) string {
 			}
 		}
 		if err != nil {
+			_ = harness.Catch(p.Release) // if the consumer cannot close, its process is killed
 			return unreadable + err.Error()
 		}
 	}

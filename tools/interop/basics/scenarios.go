@@ -23,7 +23,7 @@ var scenarios = []scenario{
 	{name: "handover", play: (*scene).handOver, groups: true, needs: isJava},
 	{name: "pattern", play: (*scene).pattern, groups: true, needs: func(c driver.Client) bool { return !c.Has("no-patterns") }},
 	{name: "txn", play: (*scene).transactions, needs: hasTransactions},
-	{name: "etl", play: (*scene).pipeline, groups: true, needs: hasTransactions},
+	{name: "etl", play: (*scene).pipeline, groups: true, needs: hasPipelines},
 	{name: "share", play: (*scene).shareImplicitly, needs: hasShareGroups},
 	{name: "share-explicit", play: (*scene).shareExplicitly, needs: hasShareGroups},
 	{name: "odd", play: (*scene).readOdd, extraTime: 6 * oddTimeout},
@@ -36,6 +36,13 @@ func isJava(c driver.Client) bool          { return c.Name == "java" }
 func isNewestJava(c driver.Client) bool    { return isJava(c) && c.Has("new-groups") }
 func hasTransactions(c driver.Client) bool { return !c.Has("no-idempotence") }
 func hasShareGroups(c driver.Client) bool  { return c.Has("share-groups") }
+
+func hasPipelines(c driver.Client) bool {
+	if c.NewGroups && c.Has("classic-pipelines") {
+		return false
+	}
+	return hasTransactions(c)
+}
 
 func (s scenario) applies(c driver.Client) bool {
 	if c.NewGroups && !s.groups {

@@ -6,7 +6,7 @@ const api = require('./kafkajs-api')
 
 // The default logger writes to standard output.
 const ignore = () => {}
-const warn = (message) => console.error(message)
+const warn = (message) => console.error(message.split('\n')[0]) // without the stack
 const logger = { error: warn, warn, info: ignore, debug: ignore, setLogLevel: ignore, namespace: () => logger }
 
 const defined = (config) => Object.fromEntries(Object.entries(config).filter(([, value]) => value !== undefined))

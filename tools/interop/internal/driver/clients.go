@@ -38,6 +38,7 @@ var knownFacts = []string{
 	"no-revoke-commit",  // a rebalance listener cannot commit the position of a closing consumer and wait for that
 	"no-auto-commit",    // it cannot commit automatically after a record is processed
 	"unordered",         // concurrent sends are independent calls, which have no order
+	"classic-pipelines", // its offsets in transactions fail in a KIP-848 group, also on Kafka
 	"rewinds",           // after an abort, its consumer returns to the committed offsets
 	"breaks-on-aborts",  // it fails on aborted input without a fault, which would hide the effect of a fault
 	"no-explanations",   // ../../explanations does not run it
