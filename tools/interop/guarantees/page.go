@@ -56,10 +56,12 @@ func header(titles ...string) string {
 const ifYouAbort = "if you abort after a failed send"
 
 // brief returns a cell of the short table: the highest mark of the guarantee's situations, with its condition.
-func (a *archive) brief(l library, guarantee string) string {
+func (a *archive) brief(l library, guarantee string) string { return a.briefOf(cellsOf(l), guarantee) }
+
+func (a *archive) briefOf(cells []cell, guarantee string) string {
 	worst, partial := notOffered, false
 	conditions := map[mark][]string{}
-	for _, c := range cellsOf(l) {
+	for _, c := range cells {
 		if c.situation.guarantee != guarantee {
 			continue
 		}
@@ -190,7 +192,13 @@ func (a *archive) pages() (map[string]string, error) {
 		all[column.guarantee] = a.details(column.guarantee)
 	}
 	texts := map[string]string{}
-	for page, tables := range map[string]map[string]string{"README.md": {"guarantees": a.summary()}, "docs/results/clients.md": all} {
+	worksWith, err := a.worksWith()
+	if err != nil {
+		return nil, err
+	}
+	for page, tables := range map[string]map[string]string{
+		"README.md": {"guarantees": a.summary()}, "docs/results/clients.md": all, "docs/results/works-with.md": {"clients": worksWith},
+	} {
 		path := filepath.Join(a.root, page)
 		old, err := os.ReadFile(path)
 		if err != nil {
