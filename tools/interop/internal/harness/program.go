@@ -63,7 +63,8 @@ func (p *Program) Try(words ...any) (out Output, err error) {
 	defer cancel()
 	lines, err := p.process.Do(ctx, words...)
 	if len(lines) > 0 || err != nil || command != "poll" {
-		p.attempt.Note("program %d: %.500s: %.1000s (error: %v)", p.number, fmt.Sprint(words), strings.Join(lines, ", "), err)
+		sent := strings.TrimSpace(fmt.Sprintln(words...))
+		p.attempt.Note("program %d: %.500s: %.1000s (error: %v)", p.number, sent, strings.Join(lines, ", "), err)
 	}
 	for _, line := range lines {
 		Must("read the line "+line, out.add(line))
