@@ -185,13 +185,33 @@ func (t *trial) committedAll(ctx context.Context) (bool, error) {
 
 // silence returns for how long a program that has not shown that it is done must be quiet. yields are its results.
 func (t *trial) silence(yields []judge.Yield) time.Duration {
-	pause := t.usualPause()
+	pause := max(t.usualPause(), t.timeToCommit())
 	missing := slices.ContainsFunc(judge.Compare(t.learned.Yields, yields), func(w judge.Wrong) bool { return len(w.Lost) > 0 })
 	hasTimer := t.learned.Pause > 2*t.settings.Quiet.Seconds() // whose period may be longer than the pause that was seen
 	if t.learned.CommitsLast && t.phase != rechecking || !t.learned.CommitsLast && hasTimer && missing {
 		return max(pause, t.settings.Patience())
 	}
 	return pause
+}
+
+// timeToCommit returns for how long a running instance may be silent before it ends its open transaction, or 0 if none has one.
+// An engine ends it by a timer, and an abort before that would be a failure that the run has not planned.
+func (t *trial) timeToCommit() time.Duration {
+	lines := t.cluster.traffic.story()
+	if slices.ContainsFunc(t.programs, func(p *program) bool { return !p.paused && holdsTransaction(lines, p.number) }) {
+		return t.settings.Patience()
+	}
+	return 0
+}
+
+// holdsTransaction reports whether the last transactional request of an instance is a write that succeeded.
+func holdsTransaction(lines []story.Line, instance int) bool {
+	for _, l := range slices.Backward(lines) {
+		if l.Program == instance && l.Txid != "" {
+			return l.API == "Produce" && len(l.Codes) == 0
+		}
+	}
+	return false
 }
 
 // usualPause returns for how long the program may be silent amid its work, with a margin. It is 0 in the baseline run,

@@ -140,3 +140,21 @@ func TestTimeWithoutAProcessorIsNotIdleTime(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyAnInstanceThatCanStillCommitHoldsATransaction(t *testing.T) {
+	write := story.Line{Program: 2, API: "Produce", Txid: "bank"}
+	for name, c := range map[string]struct {
+		next story.Line
+		want bool
+	}{
+		"it polls":             {story.Line{Program: 2, API: "Fetch"}, true},
+		"another one commits":  {story.Line{Program: 1, API: "EndTxn", Txid: "other"}, true},
+		"it commits":           {story.Line{Program: 2, API: "EndTxn", Txid: "bank"}, false},
+		"it starts a producer": {story.Line{Program: 2, API: "InitProducerID", Txid: "new"}, false},
+		"it is fenced":         {story.Line{Program: 2, API: "Produce", Txid: "bank", Codes: []string{"INVALID_PRODUCER_EPOCH"}}, false},
+	} {
+		if got := holdsTransaction([]story.Line{write, c.next}, 2); got != c.want {
+			t.Errorf("after a write, %s: got %v, want %v", name, got, c.want)
+		}
+	}
+}

@@ -212,7 +212,8 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 		quiet := t.cluster.traffic.quiet()
 		// An instance that is still starting is not blocked, and may yet commit such a transaction, as Flink does.
 		blocked := t.connected() && quiet > max(2*t.settings.Quiet, t.usualPause())
-		if !cleaned && t.learned != nil && blocked {
+		mayClean := !cleaned && t.learned != nil && blocked
+		if mayClean && quiet > t.timeToCommit() {
 			cleaned = true
 			err := errors.Join(t.cluster.abortOpen(ctx), t.cluster.removeMembers(ctx, t.cluster.traffic.staleMembers()))
 			if err != nil {
