@@ -15,16 +15,17 @@ type workaround struct {
 
 var (
 	oneSend = &workaround{"one-send", "One record in each `send`, and wait for it",
-		"kafkajs.*/(idempotence/|transactions/(Produce|lost|pair))"}
+		"(kafkajs|platformatic).*/idempotence/|kafkajs.*/transactions/(Produce|lost|pair)"}
 	earlyMetadata = &workaround{"early-metadata", "Call `group_metadata()` right after `poll`", "kafka-python.*/rebalance-before-the"}
 	newProducer   = &workaround{"new-producer", "A new producer for each transaction", "/late-EndTxn/"}
-	oneInFlight   = &workaround{"one-in-flight", "`max.in.flight=1`", "^python/confluent-kafka.*/idempotence/"}
+	oneInFlight   = &workaround{"one-in-flight", "`max.in.flight=1`", "/confluent-.*/idempotence/"}
 	fetchAgain    = &workaround{"fetch-again", "After the first `begin`, fetch the committed offset again, and skip the input before it",
 		"(aiokafka|kafkajs).*/rebalance-before-EndTxn"}
 	storeOffsets = &workaround{"store-offsets", "`enable.auto.offset.store=false`, and `store_offsets` after each record",
 		"^python/confluent-kafka.*/shutdown/(automatic|commit)"}
+	autoCommit = &workaround{"auto-commit", "Leave `AutoCommit.Enable` on, which commits only marked offsets", "sarama.*/OffsetCommit"}
 
-	workarounds = []*workaround{oneSend, oneInFlight, earlyMetadata, newProducer, fetchAgain, storeOffsets}
+	workarounds = []*workaround{oneSend, oneInFlight, earlyMetadata, newProducer, fetchAgain, storeOffsets, autoCommit}
 )
 
 // A cell is one library in one situation.

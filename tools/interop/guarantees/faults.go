@@ -12,6 +12,7 @@ import (
 // Sources in Kafka: KafkaApis checks the authorization first, and returns UNKNOWN_SERVER_ERROR for an unexpected exception at any
 // point. Partition and DelayedProduce have the codes of a write before and after the append. The coordinators turn those into
 // COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR (TransactionStateManager, CoordinatorOperationExceptionHelper).
+// A code must be possible in each version: TxnOffsetCommit has COORDINATOR_LOAD_IN_PROGRESS only from version 2 on.
 type request struct {
 	api              string
 	retriable, fatal []string // before the broker has executed the request
@@ -38,7 +39,7 @@ var (
 	initProducerID  = request{"InitProducerId", []string{loading}, []string{idDenied}, []string{notCoordinator}}
 	addPartitions   = request{"AddPartitionsToTxn", []string{"CONCURRENT_TRANSACTIONS"}, []string{topicDenied}, []string{notCoordinator}}
 	addOffsets      = request{"AddOffsetsToTxn", []string{loading}, []string{groupDenied}, []string{notCoordinator}}
-	txnOffsetCommit = request{"TxnOffsetCommit", []string{loading}, []string{groupDenied}, []string{noCoordinator}}
+	txnOffsetCommit = request{"TxnOffsetCommit", []string{noCoordinator}, []string{groupDenied}, []string{noCoordinator}}
 	endTxn          = request{"EndTxn", []string{notCoordinator}, []string{unexpected}, []string{noCoordinator}}
 	offsetCommit    = request{"OffsetCommit", []string{notCoordinator}, []string{groupDenied}, []string{noCoordinator}}
 

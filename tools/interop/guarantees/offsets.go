@@ -35,13 +35,18 @@ func (s *scene) disturbCommit() (verdict, error) {
 	w := s.newLogWriter()
 	defer w.close()
 	w.write("P3")
+	if s.workaround == autoCommit {
+		s.settings.Commits = "auto"
+	}
 	p := s.start()
 	must("open the consumer", p.join())
 	p.pollTo(w.last)
-	s.inject(s.situation.fault, "", func() { p.try("commit") })
-	for range 5 {
-		p.try("poll") // a library may report the error only here
-	}
+	s.inject(s.situation.fault, "", func() {
+		p.try("commit")
+		for range 5 {
+			p.try("poll") // a library may send the request, or report the error, only here
+		}
+	})
 	if !p.Failed {
 		p.try("close-consumer")
 	}

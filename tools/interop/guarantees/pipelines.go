@@ -93,6 +93,7 @@ func (s *scene) commitOnlyOffsets() (verdict, error) {
 func (s *scene) rebalanceBeforeOffsets() (verdict, error) {
 	w := s.newLogWriter()
 	defer w.close()
+	s.settings.InHandler = true // a library must be able to tell that the program is still at work
 	first := s.startPipeline(w)
 	t := first.begin()
 	first.healthy()

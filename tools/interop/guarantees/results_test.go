@@ -89,6 +89,11 @@ func TestThePageClaimsOnlyWhatWasSeen(t *testing.T) {
 
 func TestThePagesShowTheStoredResults(t *testing.T) {
 	a := loadStored(t)
+	for _, c := range cellsOf(a.libraries...) {
+		if r := a.oncelog[c.name()]; !r.hasVerdict() && r.Error == "" {
+			t.Errorf("%s has no result: run make interop CELLS=%[1]s RECORD=1", c.name())
+		}
+	}
 	pages, err := a.pages()
 	if err != nil {
 		t.Fatal(err)

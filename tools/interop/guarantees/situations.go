@@ -40,6 +40,9 @@ func (s situation) applies(l library) bool {
 	if s.newGroups && !l.Has("new-groups") {
 		return false
 	}
+	if s.newGroups && s.guarantee == pipelines && l.Has("classic-pipelines") {
+		return false
+	}
 	return s.needs == nil || s.needs(l)
 }
 
@@ -147,7 +150,7 @@ var situations = slices.Concat(
 			{name: "commit on revoke", condition: transactionalInput, attempts: 6, needs: commitsOnRevoke,
 				play: closeConsumer("revoke", shortTransactions)},
 		},
-		situation{name: "OffsetCommit", condition: "if the last commit fails", play: (*scene).disturbCommit}.with(offsetCommit.faults()),
+		situation{name: "OffsetCommit", condition: "if an explicit commit fails", play: (*scene).disturbCommit}.with(offsetCommit.faults()),
 		situation{name: "OffsetFetch", play: (*scene).disturbResume}.with(offsetFetch.faults()),
 	))),
 )

@@ -150,6 +150,7 @@ func disturbTransaction(how outcome) func(*scene) (verdict, error) {
 
 // disturbBothInTransaction injects the fault into partition 1 while partition 0 loses a response.
 func (s *scene) disturbBothInTransaction() (verdict, error) {
+	s.settings.FailFast = true
 	p := s.warmTransactor()
 	t := p.begin()
 	p.healthy()

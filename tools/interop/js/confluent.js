@@ -11,10 +11,10 @@ const logger = { error: warn, warn, info: ignore, debug: ignore, setLogLevel: ig
 
 const defined = (config) => Object.fromEntries(Object.entries(config).filter(([, value]) => value !== undefined))
 
-function config(bootstrap, properties) {
+function config(bootstrap, properties, logError = warn) {
   const { tls, sasl } = login()
   return defined({
-    kafkaJS: { brokers: [bootstrap], logger },
+    kafkaJS: { brokers: [bootstrap], logger: { ...logger, error: logError } },
     'security.protocol': tls && (sasl ? 'sasl_ssl' : 'ssl'),
     'ssl.ca.pem': tls?.ca,
     'ssl.certificate.pem': tls?.cert,
@@ -34,7 +34,10 @@ class Producer extends api.Producer {
       'transactional.id': settings.transactionalId,
       'transaction.timeout.ms': settings.transactionMillis,
       'socket.timeout.ms': settings.transactionalId && Math.min(settings.transactionMillis, 30000), // it must not exceed the former
+      'max.in.flight': settings.oneInFlight && 1,
       retries: settings.safest && 2 ** 31 - 1, // librdkafka's default, which the block kafkaJS lowers to 5
+      'retry.backoff.max.ms': settings.safest && 1000, // that block raises both limits to 30 s
+      'reconnect.backoff.max.ms': settings.safest && 1000,
     }
     return this.connect(new Kafka().producer(config(settings.bootstrap, properties)), settings)
   }
@@ -53,10 +56,27 @@ class Consumer extends api.Consumer {
         ? { 'group.protocol': 'consumer' }
         : { 'heartbeat.interval.ms': 500, 'session.timeout.ms': settings.sessionMillis }),
     }
-    await this.connect(new Kafka().consumer(config(settings.bootstrap, properties)), settings)
+    await this.connect(new Kafka().consumer(config(settings.bootstrap, properties, this.logError)), settings)
     await this.client.subscribe({ topics: this.topics() })
     if (settings.offset) this.seek(settings.offset)
-    await this.client.run({ eachMessage: this.eachMessage })
+    await this.client.run({ eachMessage: this.handle })
+  }
+
+  // The library reports the errors of a running consumer only to its logger.
+  logError = (message) => {
+    warn(message)
+    if (this.settings?.safest && message.includes('error while consuming')) this.failure = new Error(message.split('\n')[0])
+  }
+
+  handle = async (payload) => {
+    await this.eachMessage(payload)
+    if (this.settings.inHandler) await new Promise((resolve) => (this.leaveHandler = resolve))
+  }
+
+  close = () => {
+    this.settings.inHandler = false
+    this.leaveHandler?.()
+    return this.client.disconnect()
   }
 
   assigned = () => this.client.assignment().length

@@ -92,6 +92,7 @@ const commands = {
     return consumer.open({ ...settings, bootstrap, kind, groupId, reset, offset: offset === '-1' ? undefined : offset })
   },
   async poll() {
+    consumer.leaveHandler?.()
     await sleep(100)
     if (consumer.failure) throw consumer.failure
   },
@@ -113,6 +114,7 @@ const commands = {
  */
 async function drive(adapter) {
   library = adapter
+  require('node:module').flushCompileCache?.() // otherwise only an exit writes it, and the harness kills its programs
   for await (const line of readline.createInterface({ input: process.stdin })) {
     const [command, ...args] = line.split(' ')
     try {

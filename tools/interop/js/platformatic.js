@@ -12,6 +12,7 @@ class Producer {
     this.client = new kafka.Producer({
       ...options(bootstrap),
       ...(transactionalId && { transactionalId, timeout: transactionMillis }), // it has no separate timeout for transactions
+      ...(transactionalId && { producerId: -1n, producerEpoch: -1 }), // with the defaults, 0, it cannot take over a used id
       idempotent,
       acks: kafka.ProduceAcks.ALL,
       serializers: { headerKey: (key) => Buffer.from(key) },

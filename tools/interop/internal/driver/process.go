@@ -58,8 +58,10 @@ type Settings struct {
 	OneByOne          bool   `json:"oneByOne,omitempty"`          // a poll takes one record; KafkaJS takes one in 200 ms
 	Commits           string `json:"commits,omitempty"`           // auto: automatic commits; revoke: a commit in the rebalance listener
 	StoreOffsets      bool   `json:"storeOffsets,omitempty"`      // with librdkafka and OneByOne, the program stores the offsets
-	OneInFlight       bool   `json:"oneInFlight,omitempty"`       // with confluent-kafka, max.in.flight=1
+	OneInFlight       bool   `json:"oneInFlight,omitempty"`       // with librdkafka, max.in.flight=1
 	EarlyMetadata     bool   `json:"earlyMetadata,omitempty"`     // with kafka-python, the group metadata is that of the last poll
+	InHandler         bool   `json:"inHandler,omitempty"`         // with confluent-js, eachMessage returns only at the next poll
+	FailFast          bool   `json:"failFast,omitempty"`          // with confluent-kafka, send returns at the first failure
 
 	SessionMillis  int    `json:"sessionMillis"`            // the session timeout in a classic group; 0 means 6 s
 	Contents       bool   `json:"contents,omitempty"`       // each "got" ends with the delivery count, or 0, and CONTENTS

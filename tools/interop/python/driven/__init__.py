@@ -25,6 +25,8 @@ class Settings(NamedTuple):
     commits: str = ""
     storeOffsets: bool = False
     oneInFlight: bool = False
+    inHandler: bool = False
+    failFast: bool = False
     earlyMetadata: bool = False
     acks: str = ""
     commitMillis: int = 0

@@ -30,6 +30,14 @@ class Producer:
             self.producer.init_transactions()
 
     def send(self, sends: Sends, pause: float) -> None:
+        failed = returned = False
+
+        def delivered(word: str, error: Any) -> None:
+            nonlocal failed
+            failed = failed or error is not None
+            if not returned:
+                report(word, error)
+
         for word, r in sends:
             self.producer.produce(
                 self.settings.topic,
@@ -38,10 +46,15 @@ class Producer:
                 r.partition,
                 timestamp=r.timestamp or 0,
                 headers=r.headers,
-                on_delivery=lambda error, _, word=word: report(word, error),
+                on_delivery=lambda error, _, word=word: delivered(word, error),
             )
             time.sleep(pause)
-        self.producer.flush()
+        if not self.settings.failFast:
+            self.producer.flush()
+            return
+        while len(self.producer) > 0 and not failed:
+            self.producer.poll(0.1)
+        returned = True
 
     def begin(self) -> None:
         self.producer.begin_transaction()
