@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/conformance/wire"
@@ -98,9 +99,19 @@ func setField(to, from reflect.Value) {
 	}
 }
 
+// topicErrors are the codes that Kafka's Metadata response has for a whole topic, which then has no partitions.
+var topicErrors = []int16{
+	kerr.UnknownTopicOrPartition.Code, kerr.UnknownTopicID.Code, kerr.InvalidTopicException.Code, kerr.TopicAuthorizationFailed.Code,
+}
+
 // setErrorCodes sets code on the innermost elements of a response, such as its partitions, or on the response itself if
 // no element has an error code. It reports whether it set any.
 func setErrorCodes(response kmsg.Response, code int16) bool {
+	if metadata, ok := response.(*kmsg.MetadataResponse); ok && slices.Contains(topicErrors, code) {
+		for i := range metadata.Topics {
+			metadata.Topics[i].Partitions = nil
+		}
+	}
 	v := reflect.ValueOf(response).Elem()
 	within := false
 	for i := range v.NumField() {
