@@ -24,8 +24,9 @@ var (
 	storeOffsets = &workaround{"store-offsets", "`enable.auto.offset.store=false`, and `store_offsets` after each record",
 		"^python/confluent-kafka.*/shutdown/(automatic|commit)"}
 	autoCommit = &workaround{"auto-commit", "Leave `AutoCommit.Enable` on, which commits only marked offsets", "sarama.*/OffsetCommit"}
+	ownCommits = &workaround{"own-commits", "`autocommit: false`, and `message.commit()`", "platformatic.*/shutdown/(plain|automatic)"}
 
-	workarounds = []*workaround{oneSend, oneInFlight, earlyMetadata, newProducer, fetchAgain, storeOffsets, autoCommit}
+	workarounds = []*workaround{oneSend, oneInFlight, earlyMetadata, newProducer, fetchAgain, storeOffsets, autoCommit, ownCommits}
 )
 
 // A cell is one library in one situation.

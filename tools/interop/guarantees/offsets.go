@@ -17,11 +17,14 @@ func closeConsumer(commits, input string) func(*scene) (verdict, error) {
 		defer w.close()
 		w.write(input)
 		s.settings.OneByOne, s.settings.Commits, s.settings.StoreOffsets = true, commits, s.workaround == storeOffsets
+		if s.workaround == ownCommits {
+			s.settings.Commits = ""
+		}
 		p := s.start()
 		must("open the consumer", p.join())
 		for next := int64(0); len(p.got) < 2+s.seed%3; next = slices.Max(p.got) + 1 {
 			p.pollTo(next)
-			if commits != "auto" {
+			if s.settings.Commits != "auto" {
 				p.do("commit")
 			}
 		}
