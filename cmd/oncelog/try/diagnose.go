@@ -139,6 +139,8 @@ func (t *trial) whyLate() string {
 	busy, last := busyWith(traffic.story())
 	inputs := strings.Join(t.settings.Inputs, " and ")
 	switch {
+	case t.learned != nil && !t.connected(): // The baseline run has shown that the address and the login are right.
+		return fmt.Sprintf("an instance was still starting after %v, and had not connected yet. If it needs longer, use --timeout", within)
 	case t.settings.On() && !traffic.any((*story.Line).Served):
 		return fmt.Sprintf("it did not get in within %v: it must connect with security.protocol=%s%s. "+
 			"oncelog tells it all settings in KAFKA_SECURITY_PROTOCOL and similar variables",

@@ -172,3 +172,17 @@ func TestAdviceForAProgramThatCouldNotShutDown(t *testing.T) {
 		t.Errorf("without signals, the advice is %q", advice)
 	}
 }
+
+// A program that has connected in the baseline run knows the address, so a later instance that is late needs more time.
+func TestASlowStartIsNotBlamedOnTheAddress(t *testing.T) {
+	for _, inputs := range [][]string{nil, {"orders"}} {
+		run := &trial{settings: &config.Settings{Inputs: inputs}, cluster: &cluster{traffic: newTraffic()}, programs: []*program{{number: 1}}}
+		if got := run.whyLate(); !strings.Contains(got, "KAFKA_BOOTSTRAP_SERVERS") {
+			t.Errorf("inputs %v, baseline run: got %q, want advice on the address", inputs, got)
+		}
+		run.learned = new(plan.Learned)
+		if got := run.whyLate(); !strings.Contains(got, "--timeout") || strings.Contains(got, "KAFKA_BOOTSTRAP_SERVERS") {
+			t.Errorf("inputs %v, later run: got %q, want advice on the timeout alone", inputs, got)
+		}
+	}
+}
