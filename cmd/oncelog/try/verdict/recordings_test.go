@@ -134,12 +134,16 @@ func rejudge(t *testing.T, name string) *Result {
 
 // check returns an error unless r is a whole try with the guarantee of w, and with no other finding.
 func (w twin) check(r *Result) error {
+	withAborts := Kept
+	if w == versionedUpsert { // All its keys repeat, so a try writes no aborted record, and must say so.
+		withAborts = Untried
+	}
 	switch e := r.Effects[0]; {
 	case e.Guarantee != w.guarantee || e.Stops+e.Differs+len(e.Conditions) > 0:
 		return fmt.Errorf("the verdict is %+v, want %s", e, w.guarantee)
 	case len(r.UntriedKinds) > 0:
 		return fmt.Errorf("never tried: %v", r.UntriedKinds)
-	case r.Transactions.Outcome != Kept:
+	case r.Transactions.Outcome != withAborts:
 		return fmt.Errorf("with input from transactions: %s", r.Transactions.What)
 	}
 	return onlyCauses(r, w.causes)
