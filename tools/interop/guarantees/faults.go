@@ -65,9 +65,11 @@ func (r request) lostResponse() fault {
 	return fault{"response lost", responseLoss, "lose-answer api=" + r.api, true, nil}
 }
 
+// The conditions of errors.
+const retriable, fatal = "after a retriable error", "after a fatal error"
+
 // errors returns a retriable and a fatal error, before and after the broker has executed the request.
 func (r request) errors() []fault {
-	const retriable, fatal = "after a retriable error", "after a fatal error"
 	before, after := "error api="+r.api, "error at=answer api="+r.api
 	if r.api == findCoordinator.api {
 		before = after // the proxy's own response would lack the keys
@@ -80,9 +82,18 @@ func (r request) errors() []fault {
 	return slices.DeleteFunc(all, func(f fault) bool { return f.codes == nil })
 }
 
+func (r request) retriableErrors() []fault {
+	return slices.DeleteFunc(r.errors(), func(f fault) bool { return f.condition != retriable })
+}
+
 // faults returns all faults of the request.
 func (r request) faults() []fault {
 	return append([]fault{r.lostResponse(), {"lost", "after a lost request", "drop api=" + r.api, false, nil}}, r.errors()...)
+}
+
+// lookupFaults returns the faults of a request for a consumer's position. One is a response that outlasts each adapter's poll.
+func (r request) lookupFaults() []fault {
+	return append(r.faults(), fault{"slow response", "after a slow response", "delay at=answer for=12s api=" + r.api, false, nil})
 }
 
 // code returns the error code of the attempt with this seed, or "".

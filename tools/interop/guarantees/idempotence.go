@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // A stream is an idempotent producer with the values that it has sent.
@@ -95,6 +96,30 @@ func (s *scene) disturbBothPartitions() (verdict, error) {
 			p.send(0, p.next(4))
 		})
 	})
+	return p.finish()
+}
+
+// hideTopic injects the fault, after which the topic is unknown for three seconds, as on a broker whose metadata is behind.
+// A library may give up records then, but must not use their sequences again. Each batch has one record, so that the broker would
+// take such a batch for a duplicate.
+func (s *scene) hideTopic() (verdict, error) {
+	const unknown = "error code=UNKNOWN_TOPIC_OR_PARTITION times=all "
+	s.oneLeader = true
+	p := s.startStream()
+	s.inject(s.situation.fault, "", func() {
+		writes, metadata := s.AddFault(unknown+"api=Produce"), s.AddFault(unknown+"api=Metadata at=answer")
+		concurrently(func() { p.send(0, p.next(1)) }, func() {
+			s.AwaitHit(metadata)
+			time.Sleep(3 * time.Second)
+			s.RemoveFault(writes)
+			s.EndFault(metadata)
+		})
+	})
+	for range 5 {
+		if !p.send(0, p.next(2)) {
+			time.Sleep(time.Second) // until the library has found the topic again
+		}
+	}
 	return p.finish()
 }
 

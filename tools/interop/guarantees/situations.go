@@ -29,6 +29,8 @@ type situation struct {
 }
 
 func usesTV1(l library) bool         { return l.Protocol == "TV1" }
+func canSeek(l library) bool         { return !l.Has("no-seek") }
+func canPause(l library) bool        { return !l.Has("no-pause") }
 func commitsItself(l library) bool   { return !l.Has("no-auto-commit") }
 func commitsOnRevoke(l library) bool { return !l.Has("no-revoke-commit") }
 
@@ -96,6 +98,7 @@ var situations = slices.Concat(
 		},
 		situation{name: "pair", condition: twoFaults, attempts: 2, play: (*scene).disturbBothPartitions}.with(produce.errors()),
 		situation{name: "retry", condition: twoFaults, play: (*scene).disturbRetry}.with(produce.errors()),
+		situation{name: "unknown topic", condition: "after stale metadata", play: (*scene).hideTopic}.with(produce.retriableErrors()),
 		[]situation{{name: "rejected record", condition: rejection, attempts: 2, play: (*scene).rejectInStream}},
 	),
 	table(isolation,
@@ -105,9 +108,11 @@ var situations = slices.Concat(
 			{name: "small fetches", condition: abortedInput, attempts: 3, quick: true, play: readLog(smallFetch, false)},
 			{name: "start in a transaction", condition: abortedInput, attempts: 4, quick: true, play: readLog(0, true)},
 			{name: "new leader", condition: leaderChange, attempts: 3, play: (*scene).readFromNewLeader},
+			{name: "seek", condition: "after a seek", attempts: 2, needs: canSeek, play: (*scene).seekBack},
+			{name: "pause and resume", condition: "after a pause", attempts: 2, needs: canPause, play: (*scene).pauseAndResume},
 		},
 		situation{name: "Fetch", play: disturbRead("partition=0 nth=2")}.with(fetch.faults()),
-		situation{name: "ListOffsets", play: disturbRead("")}.with(listOffsets.faults()),
+		situation{name: "ListOffsets", play: disturbRead("")}.with(listOffsets.lookupFaults()),
 	),
 	table(transactions,
 		situation{name: "Produce", quick: true, play: disturbTransaction(committed)}.with(produce.faults()),
@@ -151,6 +156,6 @@ var situations = slices.Concat(
 				play: closeConsumer("revoke", shortTransactions)},
 		},
 		situation{name: "OffsetCommit", condition: "if an explicit commit fails", play: (*scene).disturbCommit}.with(offsetCommit.faults()),
-		situation{name: "OffsetFetch", play: (*scene).disturbResume}.with(offsetFetch.faults()),
+		situation{name: "OffsetFetch", play: (*scene).disturbResume}.with(offsetFetch.lookupFaults()),
 	))),
 )

@@ -69,7 +69,9 @@ public class Driven {
       case "poll" -> consumer.poll(POLL_TIME).forEach(r -> print(r, 0));
       case "assigned" -> System.out.println("result " + consumer.assignment().size());
       case "commit" -> consumer.commitSync();
-      case "seek" -> consumer.seek(input, Long.parseLong(words[1]));
+      case "seek" -> seek(args);
+      case "pause" -> consumer.pause(consumer.assignment());
+      case "resume" -> consumer.resume(consumer.assignment());
       case "close-consumer" -> consumer.close();
       default -> admin.execute(words);
     }
@@ -100,6 +102,13 @@ public class Driven {
       group = new ConsumerGroupMetadata(group.groupId());
     }
     producer.sendOffsetsToTransaction(offsets, group);
+  }
+
+  private void seek(List<String> offsets) {
+    for (int partition = 0; partition < offsets.size(); partition++) {
+      long offset = Long.parseLong(offsets.get(partition));
+      consumer.seek(new TopicPartition(input.topic(), partition), offset);
+    }
   }
 
   void print(ConsumerRecord<byte[], byte[]> r, int deliveries) {

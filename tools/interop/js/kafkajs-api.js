@@ -48,7 +48,9 @@ class Consumer extends Client {
     }
   }
 
-  seek = (offset) => this.client.seek({ topic: this.settings.input, partition: 0, offset })
+  seek = (offset, partition = 0) => this.client.seek({ topic: this.settings.input, partition, offset })
+  pause = () => this.client.pause([{ topic: this.settings.input }])
+  resume = () => this.client.resume([{ topic: this.settings.input }])
 }
 
 const offsetOf = (listed, partition) => listed.find((entry) => entry.partition === partition)?.offset

@@ -75,8 +75,14 @@ type Consumer interface {
 	// Poll calls Got for the records that arrive within PollTime.
 	Poll() error
 	Commit() error
-	SeekTo(offset int64) error
+	SeekTo(offsets map[int32]int64) error
 	Close() error
+}
+
+// A Pauser is a Consumer that can pause its partitions.
+type Pauser interface {
+	Pause()
+	Resume()
 }
 
 // A Member is a Consumer in a consumer group.
@@ -157,7 +163,13 @@ func (s *session) execute(command string, args []string) (err error) {
 	case "commit":
 		return s.consumer.Commit()
 	case "seek":
-		return s.consumer.SeekTo(number(args[0]))
+		return s.consumer.SeekTo(offsets(args))
+	case "pause":
+		s.consumer.(Pauser).Pause()
+		return nil
+	case "resume":
+		s.consumer.(Pauser).Resume()
+		return nil
 	case "close-consumer":
 		return s.consumer.Close()
 	}

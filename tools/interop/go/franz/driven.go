@@ -190,12 +190,19 @@ func (d drivenClient) Commit() error {
 	return d.client.CommitUncommittedOffsets(context.Background())
 }
 
+func (d drivenClient) Pause()  { d.client.PauseFetchTopics(d.Input) }
+func (d drivenClient) Resume() { d.client.ResumeFetchTopics(d.Input) }
+
 // SeekTo pauses fetching until one poll after the seek. SetOffsets closes the connection of a waiting fetch in the background.
 // If the next fetch is written to that connection, the broker sends records that the client never reads, and so cannot print.
-func (d drivenClient) SeekTo(offset int64) error {
-	d.client.PauseFetchTopics(d.Input)
-	defer d.client.ResumeFetchTopics(d.Input)
-	d.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{d.Input: {0: {Epoch: -1, Offset: offset}}})
+func (d drivenClient) SeekTo(offsets map[int32]int64) error {
+	d.Pause()
+	defer d.Resume()
+	targets := map[int32]kgo.EpochOffset{}
+	for partition, offset := range offsets {
+		targets[partition] = kgo.EpochOffset{Epoch: -1, Offset: offset}
+	}
+	d.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{d.Input: targets})
 	return d.Poll()
 }
 

@@ -89,9 +89,9 @@ func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 	c.Reader = kafka.NewReader(config)
 	switch {
 	case s.Offset >= 0:
-		return c, c.SeekTo(s.Offset)
+		return c, c.SetOffset(s.Offset)
 	case s.Kind == "assign":
-		return c, c.SeekTo(config.StartOffset)
+		return c, c.SetOffset(config.StartOffset)
 	}
 	return c, nil
 }
@@ -124,4 +124,4 @@ func (c *drivenConsumer) Commit() error {
 	return c.CommitMessages(context.Background(), polled...)
 }
 
-func (c *drivenConsumer) SeekTo(offset int64) error { return c.SetOffset(offset) }
+func (c *drivenConsumer) SeekTo(offsets map[int32]int64) error { return c.SetOffset(offsets[0]) }

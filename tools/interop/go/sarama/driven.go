@@ -131,9 +131,9 @@ func (d *drivenMember) Poll() error {
 	return err
 }
 
-func (d *drivenMember) Commit() error      { return d.member.Commit() }
-func (d *drivenMember) Assigned() int      { return int(d.member.assigned.Load()) }
-func (d *drivenMember) SeekTo(int64) error { return errors.ErrUnsupported }
+func (d *drivenMember) Commit() error                { return d.member.Commit() }
+func (d *drivenMember) Assigned() int                { return int(d.member.assigned.Load()) }
+func (d *drivenMember) SeekTo(map[int32]int64) error { return errors.ErrUnsupported }
 
 func (d *drivenMember) Close() error {
 	d.member.Close()
@@ -161,13 +161,15 @@ func (d *drivenPartition) Poll() error {
 	}
 }
 
-func (d *drivenPartition) SeekTo(offset int64) (err error) {
+func (d *drivenPartition) SeekTo(offsets map[int32]int64) (err error) {
 	if err := d.partition.Close(); err != nil {
 		return err
 	}
-	d.partition, err = d.consumer.ConsumePartition(d.Input, d.InputPartition, offset)
+	d.partition, err = d.consumer.ConsumePartition(d.Input, d.InputPartition, offsets[0])
 	return err
 }
 
+func (d *drivenPartition) Pause()        { d.partition.Pause() }
+func (d *drivenPartition) Resume()       { d.partition.Resume() }
 func (d *drivenPartition) Commit() error { return errors.ErrUnsupported }
 func (d *drivenPartition) Close() error  { return errors.Join(d.partition.Close(), d.consumer.Close()) }

@@ -33,6 +33,8 @@ var knownFacts = []string{
 	"share-groups",      // it has the groups of KIP-932
 	"only-groups",       // it cannot read without a group
 	"no-patterns",       // it cannot subscribe with a regular expression
+	"no-seek",           // a member of a group cannot seek
+	"no-pause",          // it cannot pause partitions
 	"no-idempotence",    // nor has it transactions
 	"no-group-metadata", // a transaction's offsets do not name the member (KIP-447), so it needs an id for each input partition
 	"no-revoke-commit",  // a rebalance listener cannot commit the position of a closing consumer and wait for that

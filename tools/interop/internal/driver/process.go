@@ -15,7 +15,8 @@
 //	assigned                        prints "result N" with the number of the member's partitions
 //	acknowledge TYPE...             takes ACCEPT, RELEASE or REJECT for each record of a share group's last poll
 //	commit                          commits or accepts all that it has printed
-//	seek OFFSET                     seeks in partition 0
+//	seek OFFSET...                  seeks in the partitions from 0 on
+//	pause, resume                   pauses or resumes all partitions of the consumer
 //	close-producer, close-consumer  closes it, with a commit only if Settings.Commits is set
 //	begin, abort                    begins or aborts a transaction
 //	commit-transaction OFFSET...    commits it, with the consumer's offsets of the partitions from 0 on, except those that are -1

@@ -125,6 +125,11 @@ func (a *Attempt) AwaitHit(id string) {
 // EndFault removes a rule, whose fault must have happened.
 func (a *Attempt) EndFault(id string) { a.control(http.MethodPost, "/"+id+"/end", "{}", new(any)) }
 
+// RemoveFault removes a rule, whether or not its fault has happened.
+func (a *Attempt) RemoveFault(id string) {
+	a.Request(http.MethodDelete, "http://"+a.Server.Control+"/api/faults/"+id, "")
+}
+
 // WithFault calls steps while a rule is in effect, whose fault must happen.
 func (a *Attempt) WithFault(rule string, steps func()) {
 	id := a.AddFault(rule)

@@ -151,8 +151,13 @@ class Session:
                 self.consumer.acknowledge(types)
             case ["commit"]:
                 self.consumer.commit()
-            case ["seek", target]:
-                self.consumer.seek(int(target))
+            case ["seek", *targets]:
+                for partition, target in enumerate(targets):
+                    self.consumer.seek(partition, int(target))
+            case ["pause"]:
+                self.consumer.pause()
+            case ["resume"]:
+                self.consumer.resume()
             case ["close-consumer"]:
                 self.consumer.close()
             case ["begin"]:

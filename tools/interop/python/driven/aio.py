@@ -122,8 +122,15 @@ class Consumer(aiokafka.ConsumerRebalanceListener):
     def commit(self) -> None:
         wait(self.consumer.commit())
 
-    def seek(self, offset: int) -> None:
-        loop.call_soon_threadsafe(self.consumer.seek, self.first, offset)
+    def seek(self, partition: int, offset: int) -> None:
+        at = self.first._replace(partition=partition)
+        loop.call_soon_threadsafe(self.consumer.seek, at, offset)
+
+    def pause(self) -> None:
+        loop.call_soon_threadsafe(self.consumer.pause, *self.consumer.assignment())
+
+    def resume(self) -> None:
+        loop.call_soon_threadsafe(self.consumer.resume, *self.consumer.assignment())
 
     def close(self) -> None:
         wait(self.consumer.stop())

@@ -95,7 +95,7 @@ class Consumer(kafka.AsyncConsumerRebalanceListener):
 
     def _seek_to_start(self) -> None:
         if self.wanted.offset >= 0:
-            self.seek(self.wanted.offset)
+            self.consumer.seek(self.first, self.wanted.offset)
 
     async def on_partitions_revoked(self, revoked: object) -> None:
         if revoked and self.wanted.settings.commits == "revoke":
@@ -112,8 +112,14 @@ class Consumer(kafka.AsyncConsumerRebalanceListener):
         self.metadata = self.consumer.group_metadata()
         return records_of(polled)
 
-    def seek(self, offset: int) -> None:
-        self.consumer.seek(self.first, offset)
+    def seek(self, partition: int, offset: int) -> None:
+        self.consumer.seek(self.first._replace(partition=partition), offset)
+
+    def pause(self) -> None:
+        self.consumer.pause(*self.consumer.assignment())
+
+    def resume(self) -> None:
+        self.consumer.resume(*self.consumer.assignment())
 
 
 class Admin:

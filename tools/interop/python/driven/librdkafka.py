@@ -158,8 +158,14 @@ class Consumer:
     def commit(self) -> None:
         self.consumer.commit(asynchronous=False)
 
-    def seek(self, offset: int) -> None:
-        self.consumer.seek(kafka.TopicPartition(self.settings.input, 0, offset))
+    def seek(self, partition: int, offset: int) -> None:
+        self.consumer.seek(kafka.TopicPartition(self.settings.input, partition, offset))
+
+    def pause(self) -> None:
+        self.consumer.pause(self.consumer.assignment())
+
+    def resume(self) -> None:
+        self.consumer.resume(self.consumer.assignment())
 
 
 class Worker:
