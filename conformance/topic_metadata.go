@@ -132,7 +132,7 @@ var topicMetadataCases = []Case{{
 	},
 }}
 
-// checkTopicLists checks the responses to Metadata requests for no topics and for all topics, of which tp is one.
+// checkTopicLists checks the responses to Metadata requests for no topics and for all topics. The topic tp must exist.
 func (t *T) checkTopicLists(tp *topic) {
 	t.equal("topics of an empty list", len(t.topicsMetadata([]kmsg.MetadataRequestTopic{}).Topics), 0)
 	all := t.topicsMetadata(nil)

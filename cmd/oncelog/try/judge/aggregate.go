@@ -82,7 +82,7 @@ func (e *Observation) compared(yields []Yield) []Yield {
 	return yields
 }
 
-// baseline returns the values of want, an output of the run without failures, and those of got to compare with them.
+// baseline returns the expected values, from the run without failures, and the actual values of this run.
 func (e *Observation) baseline(want, got *Yield) (*values.Baseline, values.Texts) {
 	b := &values.Baseline{Texts: want.Values, Initial: want.Initial, Ignore: e.Ignore, Inputs: e.inputValues}
 	b.LastValues = want.OwnKeys || slices.Contains(e.Aggregates, want.Effect)
@@ -90,7 +90,7 @@ func (e *Observation) baseline(want, got *Yield) (*values.Baseline, values.Texts
 		return b, got.Values
 	}
 	// A new key gets records from several partitions, in any order. So either its results are the same, or they are running
-	// totals, of which only the last one is.
+	// totals. Then only the last total is the same in each run.
 	usual, last := want.lastValues(), got.lastValues()
 	for key := range usual {
 		countDecides := got.Counts[key] != want.Counts[key]

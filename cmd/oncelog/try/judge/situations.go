@@ -22,7 +22,7 @@ const (
 	CrashBeforeEndTxn                         // a transaction had writes, and its commit did not arrive
 	CrashAfterEndTxn                          // the commit of a transaction arrived, and its response did not
 	RestartAfterCommit                        // the successor had to find its position
-	RestartWithinKey                          // it had to continue a key of which some records were committed
+	RestartWithinKey                          // the restart came between two records with the same key
 	OtherBatches                              // after CrashAfterWrite, it got more records of a partition than its predecessor
 	FailedWrite                               // an error left a write undone
 	RejectedWrite                             // that error came from the broker, and clients do not retry it
@@ -47,7 +47,7 @@ func (s Situations) when(seen bool) Situations {
 	return 0
 }
 
-// unseenWorkMs is the time after a delivery by which a program is taken to have made a write that no request shows.
+// unseenWorkMs is the assumed time from a delivery to a write that oncelog cannot observe, such as one to a file.
 const unseenWorkMs = 50
 
 // Situations returns the situations that the run has put each output in, by the name of the output.

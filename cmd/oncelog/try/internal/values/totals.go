@@ -58,8 +58,8 @@ func (b *Baseline) differencesIn(again Texts, selected func(label string) bool) 
 	return all
 }
 
-// StartedOver reports whether the total got, in the last of a key's results, falls short of want by exactly the value that the same
-// field had in an earlier result.
+// StartedOver reports whether a total restarted from zero. That is the case if the expected total (want) minus the
+// actual one (got) equals the value of the same field in an earlier result of the key.
 func StartedOver(results []string, got, want string) bool {
 	now, isNumber := number(got)
 	usual, _ := number(want)
