@@ -67,6 +67,7 @@ func TestLargeBatchesCountAgainstTheBudget(t *testing.T) {
 		if len(got.Topics[0].Partitions[0].RecordBatches) < size {
 			t.Error("the batch was not sent")
 		}
+		synctest.Wait() // the broker releases that response after the client has read it
 		if held := b.server.Writing.Load(); held > 1000 {
 			t.Errorf("an unread ShareFetch response still holds %d bytes", held)
 		}
