@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/readers"
 )
 
 // commits returns the commits of a group in this partition.
@@ -78,6 +79,32 @@ var defaultClientIDs = []string{"", "rdkafka", "kgo", "kafkajs", "sarama"}
 func (p *readership) mayBeOtherProgram(t *history.Transaction) bool {
 	isDefault := slices.Contains(defaultClientIDs, t.Begin.Client) || strings.HasPrefix(t.Begin.Client, "aiokafka-")
 	return isDefault && !p.history.SendsOffsets(t.ID)
+}
+
+// isOfOtherMember reports whether the transactional id of t sends offsets for a member that was still in the group when t ended,
+// and never for the member of r. Only this shows whose work a transaction without offsets was.
+func (p *readership) isOfOtherMember(t *history.Transaction, r *readers.Range) bool {
+	if r.Member == "" {
+		return false
+	}
+	group, members := p.history.Group(r.Group), map[string]bool{}
+	for _, commits := range group.Commits {
+		for _, c := range commits {
+			if c.TransactionalID == t.ID && c.Member == r.Member {
+				return false
+			}
+			if c.TransactionalID == t.ID && c.Member != "" && c.Before(t.End) {
+				members[c.Member] = true
+			}
+		}
+	}
+	for _, e := range history.Before(group.Changes, t.End) {
+		delete(members, e.Replaces)
+		if e.Action != "" {
+			delete(members, e.Member)
+		}
+	}
+	return len(members) > 0
 }
 
 // producerOf returns the id of a transaction from workOf, with the evidence for its connection with the group if that is weak.

@@ -147,6 +147,7 @@ func (p *readership) byTransactions(f readers.Finding) (why reason, found bool) 
 		case len(t.Offsets) > 0 || byOther:
 		case p.mayBeOtherProgram(t) && p.mayBeFetchedAhead(f): // such as an outbox relay beside a consumer
 		case t.Aborted && t.End.At > f.After.Began.At && f.After.Member != f.Before.Member: // the partition had moved before
+		case t.Aborted && p.isOfOtherMember(t, f.Before):
 		case t.Aborted:
 			why = reason{AttemptAborted, "a transaction of " + p.producerOf(t) + " was aborted before it had offsets", onlyOutside, evidence{t.End}}
 		case len(t.Outputs) == 0 || t.Begin.Before(last.Event):

@@ -137,6 +137,40 @@ func TestAnAbortWithoutARebalanceGetsAnEntry(t *testing.T) {
 	}
 }
 
+// Anna discards records that she has fetched ahead, after Ben has aborted a transaction that had no offsets yet.
+func TestTheAbortOfAnotherMemberExplainsNoRepeat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPipeline(t, 1, false)
+		p.play("commit")
+		anna, ben := p.workers[0], p.workers[1]
+		p.start(ben)
+		time.Sleep(time.Minute)
+		p.workers = [2]*txnWorker{ben, anna} // so that his offsets name his member id
+		p.process(ben, []int64{0}, kgo.TryCommit)
+		p.work(ben, []int64{0})
+		p.finish(ben, kgo.TryAbort)
+		p.workers = [2]*txnWorker{anna, ben}
+		anna.seek(1)
+		p.play("commit")
+		summary, text := p.summary(p.ring.Kept(), 5)
+		for _, entry := range summary.Entries {
+			if entry[0].Problem == explain.Redelivered {
+				t.Error(text)
+			}
+		}
+		wantPhrases(t, text, "Consumers fetch ahead")
+	})
+}
+
+// After a restart, the earlier offsets of the transactional id name a member that is gone.
+func TestTheFirstAbortAfterARestartGetsAnEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPipeline(t, 1, false)
+		p.play("commit commit commit restart early-abort commit")
+		p.wantRepeat(explain.AttemptAborted)
+	})
+}
+
 // A member commits past a record that only another reader seems to have fetched. With its client id, that reader may be the member.
 func TestASkipThatANamesakeMayHaveRead(t *testing.T) {
 	for other, skips := range map[string]int{"kgo": 0, "mailer": 1} {
