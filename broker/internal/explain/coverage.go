@@ -108,6 +108,8 @@ func (c *coverage) compareAborted(commits []*history.Commit) {
 		case len(t.Offsets) > 0:
 		case c.hasRewound(source.Member, t.Begin, passed.Event), c.hasHandedOver(source, t, passed): // its input was in another partition
 			continue
+		case c.hasRefetchedBefore(source, t):
+			continue
 		case passed.Is(reported): // nothing shows where the input of one transaction ends and the next begins
 			previous := len(c.found) - 1
 			first, c.found = c.found[previous].First, c.found[:previous]
@@ -185,6 +187,19 @@ func (c *coverage) hasRewound(member string, from, to *history.Event) bool {
 	return slices.ContainsFunc(c.rewinds, func(r *readers.Range) bool {
 		inTime := from.At <= r.Began.At && r.Began.At <= to.At
 		return r.Member == member && inTime && !slices.Contains(c.reader.Ranges, r)
+	})
+}
+
+// hasRefetchedBefore reports whether the member of source has aborted t for a rebalance that had already made it fetch records again.
+// A transaction begins with its first write, so the member can have polled its input at any time since the previous one.
+func (c *coverage) hasRefetchedBefore(source *readers.Range, t *history.Transaction) bool {
+	since := int64(0)
+	if t.Previous != nil {
+		since = t.Previous.Begin.At
+	}
+	return c.isAbortForRebalance(source, t.End) && slices.ContainsFunc(c.rewinds, func(r *readers.Range) bool {
+		inTime := since < r.Began.At && r.Began.At <= t.Begin.At
+		return r.Member == source.Member && r.Reassigned && inTime
 	})
 }
 

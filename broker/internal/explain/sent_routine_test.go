@@ -162,6 +162,28 @@ func TestTheAbortOfAnotherMemberExplainsNoRepeat(t *testing.T) {
 	})
 }
 
+// The broker sees a transaction only from its first write. Here a rebalance comes between the poll and that write.
+func TestAnAbortOfInputFromBeforeARebalance(t *testing.T) {
+	for script, wantEntry := range map[string]bool{"": false, "commit early-no-seek": true} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPipeline(t, 1, false)
+			w := p.workers[0]
+			w.consumer.Close()
+			w.consumer = p.connect(w.name, kgo.ConsumerGroup("g"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(), eager)
+			p.play("write commit")
+			input := p.poll()
+			w.consumer.ForceRebalance()
+			time.Sleep(time.Second)
+			p.work(w, input)
+			p.finish(w, kgo.TryAbort)
+			p.play(script + " commit")
+			if _, text := p.summary(p.ring.Kept(), 5); strings.Contains(text, "not fetched again") != wantEntry {
+				t.Errorf("after %q:\n%s", script, text)
+			}
+		})
+	}
+}
+
 // After a restart, the earlier offsets of the transactional id name a member that is gone.
 func TestTheFirstAbortAfterARestartGetsAnEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
