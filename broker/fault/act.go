@@ -16,7 +16,7 @@ type Act string
 const (
 	// Drop loses the request before it reaches the broker.
 	Drop Act = "drop"
-	// LoseAnswer lets the broker handle the request, and discards its response.
+	// LoseAnswer lets the broker handle the request, and discards its response. Rules may also name it lose-response.
 	LoseAnswer Act = "lose-answer"
 	// Duplicate sends the same bytes once more, later and on a new connection.
 	Duplicate Act = "duplicate"
@@ -94,15 +94,25 @@ func (a Act) Apart() bool { return kinds[a].apart }
 // Inside reports whether the fault action a requires access to the internals of an oncelog broker.
 func (a Act) Inside() bool { return kinds[a].inside }
 
+// loseResponse is the name that the manual and messages use for LoseAnswer.
+const loseResponse = "lose-response"
+
+// actOf returns the act with the given name, or an error that suggests valid names.
 func actOf(name string) (Act, error) {
+	if name == loseResponse {
+		return LoseAnswer, nil
+	}
 	if _, ok := kinds[Act(name)]; ok {
 		return Act(name), nil
 	}
 	var all []string
 	for _, a := range slices.Sorted(maps.Keys(kinds)) {
+		if a == LoseAnswer {
+			a = loseResponse
+		}
 		all = append(all, string(a))
 	}
-	if meant := spelling.Nearest(name, slices.Values(all)); meant != "" {
+	if meant := spelling.Nearest(name, slices.Values(append(all, string(LoseAnswer)))); meant != "" {
 		return "", fmt.Errorf("unknown fault %q; did you mean %s?", shorten(name), meant)
 	}
 	return "", fmt.Errorf("unknown fault %q; the faults are %s", shorten(name), strings.Join(all, ", "))

@@ -21,10 +21,20 @@ func parse(t *testing.T, line string) Rule {
 	return r
 }
 
+func TestFilesAcceptLoseResponse(t *testing.T) {
+	for _, content := range []string{"lose-response\n", `[{"act": "lose-response"}]`} {
+		if rules, err := ParseFile([]byte(content)); err != nil || len(rules) != 1 || rules[0].Act != LoseAnswer {
+			t.Errorf("%s: %v, %v; want one rule with %s", content, rules, err, LoseAnswer)
+		}
+	}
+}
+
 func TestARuleIsReadAsItIsWritten(t *testing.T) {
 	for line, want := range map[string]string{
 		"drop":                              "drop times=1",
 		"  lose-answer   api=produce ":      "lose-answer api=Produce times=1",
+		"lose-response then=hang":           "lose-answer times=1 then=hang",
+		"close at=response":                 "close times=1 at=answer",
 		"lose-answer api=Produce,endtxn":    "lose-answer api=Produce,EndTxn times=1",
 		`drop client="my app" topic=a*`:     `drop client="my app" topic=a* times=1`,
 		"delay for=2s at=answer times=all":  "delay times=all for=2s at=answer",
@@ -57,6 +67,9 @@ func TestAWrongRuleIsToldWhatIsWanted(t *testing.T) {
 	for line, want := range map[string]string{
 		"":                                     "the faults are bump-epoch, clock, close",
 		"lose":                                 `unknown fault "lose"; did you mean close?`,
+		"lose-respons":                         "did you mean lose-response?",
+		"close at=reply":                       "at must be request or response",
+		"latency 500ms":                        `unknown fault "latency"`,
 		"lose-anser":                           `unknown fault "lose-anser"; did you mean lose-answer?`,
 		"drop api=Produze":                     "must be names of APIs",
 		"drop nth=0":                           "must be a number from 1 on",

@@ -26,7 +26,11 @@ func Parse(line string) (Rule, error) {
 	if err := checkLine(line); err != nil {
 		return Rule{}, err
 	}
-	act, rest := cutWord(strings.TrimSpace(line))
+	name, rest := cutWord(strings.TrimSpace(line))
+	act, err := actOf(name)
+	if err != nil {
+		return Rule{}, err
+	}
 	pairs, err := pairsOf(rest)
 	if err != nil {
 		return Rule{}, err
@@ -48,7 +52,7 @@ func ParseMatch(line string) (Match, error) {
 			return Match{}, fmt.Errorf("unknown key %q; the keys are %s", shorten(p[0]), strings.Join(matching, ", "))
 		}
 	}
-	r, err := build(string(Drop), pairs)
+	r, err := build(Drop, pairs)
 	return r.Match, err
 }
 
@@ -156,13 +160,13 @@ func parseJSON(content []byte) ([]Rule, error) {
 }
 
 func parseObject(o map[string]any) (Rule, error) {
-	act := ""
+	actName := ""
 	var pairs [][2]string
 	for name, value := range o {
 		switch v := value.(type) {
 		case string:
 			if name == "act" {
-				act = v
+				actName = v
 				continue
 			}
 			pairs = append(pairs, [2]string{name, v})
@@ -172,18 +176,17 @@ func parseObject(o map[string]any) (Rule, error) {
 			return Rule{}, fmt.Errorf("%q must be a string or a number, not %v", shorten(name), value)
 		}
 	}
+	act, err := actOf(actName)
+	if err != nil {
+		return Rule{}, err
+	}
 	// Sort, so that the same one of several errors is reported each time.
 	slices.SortFunc(pairs, func(a, b [2]string) int { return strings.Compare(a[0], b[0]) })
 	return build(act, pairs)
 }
 
-// build returns the validated fault rule with the action name, such as "drop", and the key-value pairs, with defaults
-// for the missing keys.
-func build(name string, pairs [][2]string) (Rule, error) {
-	act, err := actOf(name)
-	if err != nil {
-		return Rule{}, err
-	}
+// build returns the validated fault rule with the given action and key-value pairs, with defaults for the missing keys.
+func build(act Act, pairs [][2]string) (Rule, error) {
 	r := Rule{Act: act, Nth: 1, Times: 1, Per: "all", Behind: 1, At: "request", Then: "close", As: "broken"}
 	given := map[string]bool{}
 	for _, p := range pairs {

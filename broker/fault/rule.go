@@ -156,7 +156,7 @@ var keys = [...]key{
 	durationKey("for", func(r *Rule) *time.Duration { return &r.For }),
 	durationKey("after", func(r *Rule) *time.Duration { return &r.After }),
 	durationKey("by", func(r *Rule) *time.Duration { return &r.By }),
-	choiceKey("at", false, func(r *Rule) *string { return &r.At }, "request", "answer"),
+	valueKey("at", false, "request or response", func(r *Rule) *string { return &r.At }, "request", parseAt),
 	choiceKey("then", false, func(r *Rule) *string { return &r.Then }, "close", "hang"),
 	choiceKey("as", false, func(r *Rule) *string { return &r.As }, "broken", "full"),
 	countKey("behind", false, func(r *Rule) *int64 { return &r.Behind }),
@@ -222,6 +222,14 @@ func durationKey(name string, at func(*Rule) *time.Duration) key {
 		d, err := time.ParseDuration(text)
 		return d, err == nil && d >= 0 && d <= maxDuration
 	})
+}
+
+// parseAt returns the value of Rule.At for text. A rule may write "response" for "answer".
+func parseAt(text string) (string, bool) {
+	if text == "response" {
+		return "answer", true
+	}
+	return text, text == "request" || text == "answer"
 }
 
 func parseChance(text string) (float64, bool) {
