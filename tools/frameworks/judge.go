@@ -67,7 +67,7 @@ func (f *framework) build() (dir string, err error) {
 		return "", err
 	}
 	if out, err := exec.Command("cp", "-R", f.dir+"/.", dir).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("copy the folder: %w: %s", err, out)
+		return "", fmt.Errorf("copy the directory: %w: %s", err, out)
 	}
 	fmt.Printf("%s: building it\n", f.Folder)
 	cmd := exec.Command("sh", "-c", f.Build)

@@ -21,8 +21,8 @@ import (
 var now = flag.Bool("now", false, "do not wait for an idle machine; runs may then time out")
 
 func main() {
-	root := flag.String("root", "..", "the folder of the repository")
-	again := flag.String("again", "", "judge these anew, and no others: folders, separated by commas, or all")
+	root := flag.String("root", "..", "the directory of the repository")
+	again := flag.String("again", "", "judge these anew, and no others: directories, separated by commas, or all")
 	flag.Parse()
 	if err := run(*root, strings.FieldsFunc(*again, func(r rune) bool { return r == ',' })); err != nil {
 		fmt.Fprintln(os.Stderr, "frameworks:", err)

@@ -157,7 +157,7 @@ func guaranteeOf(v verdict) string {
 func (j judged) Takes() string {
 	var all []string
 	for _, harm := range []struct{ what, failure string }{
-		{"lost", j.failures.Lost}, {"doubled", j.failures.Doubled}, {"stops", j.failures.Stops}, {"differs", j.failures.Differs},
+		{"lost", j.failures.Lost}, {"duplicated", j.failures.Doubled}, {"stops", j.failures.Stops}, {"differs", j.failures.Differs},
 	} {
 		if harm.failure != "" {
 			all = append(all, fmt.Sprintf("%s: %s", harm.what, harm.failure))

@@ -65,7 +65,7 @@ func newRow(p pattern, all []verdict) row {
 		tries = append(tries, v.Conditions)
 		r.Verdict = v.Verdict
 		r.Runs += v.Runs
-		for _, harm := range [][2]string{{"lost: ", v.Lost}, {"twice: ", v.Doubled}, {"", v.Stops}} {
+		for _, harm := range [][2]string{{"lost: ", v.Lost}, {"duplicated: ", v.Doubled}, {"", v.Stops}} {
 			if harm[1] != "" {
 				failures = append(failures, harm[0]+harm[1])
 			}
