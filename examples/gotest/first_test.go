@@ -33,7 +33,7 @@ func TestBillsEachOrderOnce(t *testing.T) {
 	if err := server.ResetTo(t.Context(), "../testing/shop.jsonl"); err != nil {
 		t.Fatal(err)
 	}
-	server.Fault(t, "lose-answer api=Produce topic=receipts")
+	server.Fault(t, "lose-response api=Produce topic=receipts")
 	defer startBilling(t, server)()
 	if err := server.WaitFor(t.Context(), "billing", "orders"); err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func TestPageShowsTheFirstTest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const fault = "server.Fault(t, \"lose-answer api=Produce topic=receipts\")\n"
+	const fault = "server.Fault(t, \"lose-response api=Produce topic=receipts\")\n"
 	withFault := "func TestBillsEachOrderOnce" + strings.Replace(body, "defer ", fault+"\tdefer ", 1)
 	if !strings.Contains(string(page), "```go\n"+fault+"```\n") || !strings.Contains(string(source), withFault) {
 		t.Error("docs/guides/faults.md does not show how TestBillsEachOrderOnce differs from TestBillsEachOrder")
