@@ -1,5 +1,5 @@
 #!/bin/bash
-# wine.sh [FLAGS OF GO TEST]: builds the program for Windows, and runs the tests of docs/results/platforms.md under Wine. It downloads nothing.
+# wine.sh [FLAGS OF GO TEST]: builds the program for Windows, and runs the tests of docs/reference/platforms.md under Wine. It downloads nothing.
 # Wine keeps its files in bin/wine. Environment: GO.
 set -euo pipefail
 cd "$(dirname "$0")/.."
