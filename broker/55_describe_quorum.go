@@ -67,7 +67,7 @@ func (b *Broker) quorum(ctx context.Context) (quorumState, error) {
 	}
 	if err != nil {
 		// The cause is not wrapped, or its own error code would be returned.
-		return state, fmt.Errorf("the leader of the metadata does not answer (%v): %w", err, kerr.NotLeaderForPartition)
+		return state, fmt.Errorf("the leader of the metadata does not respond (%v): %w", err, kerr.NotLeaderForPartition)
 	}
 	if state.Leader < 0 {
 		return state, fmt.Errorf("the metadata has no leader: %w", kerr.NotLeaderForPartition)

@@ -291,7 +291,8 @@ func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 		return err
 	}
 	if want, is := b.settings().ClusterID, b.ClusterID(); b.plan.Joins && is != want {
-		return fmt.Errorf("the folder belongs to cluster.id %q, not %q: set that cluster.id, or name another folder: %w", is, want, ErrConfig)
+		return fmt.Errorf("the directory belongs to cluster.id %q, not %q: set that cluster.id, or use another directory: %w",
+			is, want, ErrConfig)
 	}
 	for name, level := range b.cfg.Features {
 		err := b.metadata.SetFeature(ctx, name, level)

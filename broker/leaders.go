@@ -60,7 +60,7 @@ func (b *Broker) askStates(ctx context.Context, queries map[int32][]replication.
 		}
 		results, err := askPeer[[]replication.PartitionID, []peerState](ctx, b, node, peerStates, ids)
 		if err == nil && len(results) != len(ids) {
-			err = fmt.Errorf("%d answers for %d partitions", len(results), len(ids))
+			err = fmt.Errorf("the response has %d results for %d partitions", len(results), len(ids))
 		}
 		return results, err
 	})
@@ -139,7 +139,7 @@ func askLeaders[Q any](
 		if node == b.nodeID() {
 			out = local(ctx, all)
 		} else if out, err = askPeer[[]Q, []kafkaerr.Remote](ctx, b, node, what, all); err == nil && len(out) != len(all) {
-			err = fmt.Errorf("%d answers to %d questions: %w", len(out), len(all), kerr.NetworkException)
+			err = fmt.Errorf("the response has %d results instead of %d: %w", len(out), len(all), kerr.NetworkException)
 		}
 		each := make([]error, len(all))
 		for i := range each {

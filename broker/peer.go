@@ -177,7 +177,7 @@ func askNodes[A any](
 	return gather(nodes, func(node int32) (A, bool) {
 		result, err := ask(ctx, node)
 		if err != nil {
-			b.logger.Debug("a broker did not answer", "peer", node, "about", about, "error", err)
+			b.logger.Debug("a broker did not respond", "peer", node, "about", about, "error", err)
 		}
 		return result, err == nil
 	})

@@ -30,7 +30,7 @@ func (b *Broker) ExchangeSchemas(ctx context.Context, r registrystore.Request) (
 			return result, nil
 		}
 		if !sleep.For(ctx, coordinatorRetry) {
-			return result, fmt.Errorf("the leader of %s gave no answer in time (%v): %w", registrystore.Topic, err, kerr.CoordinatorNotAvailable)
+			return result, fmt.Errorf("the leader of %s did not respond in time (%v): %w", registrystore.Topic, err, kerr.CoordinatorNotAvailable)
 		}
 	}
 }

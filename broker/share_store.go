@@ -109,7 +109,7 @@ func (s shareStore) ask(ctx context.Context, r sharestore.Request) (delivery.Sna
 			return result, err
 		}
 		if !sleep.For(bounded, coordinatorRetry) {
-			return delivery.Snapshot{}, fmt.Errorf("the share coordinator of %s gave no answer in time (%v): %w",
+			return delivery.Snapshot{}, fmt.Errorf("the share coordinator of %s did not respond in time (%v): %w",
 				r.Key, err, kerr.CoordinatorNotAvailable)
 		}
 	}

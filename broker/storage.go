@@ -22,7 +22,7 @@ func (b *Broker) openStorage(ctx context.Context, s *settings.Broker) error {
 	}
 	lock, err := b.cfg.FS.Lock(filepath.Join(dir, lockName))
 	if err != nil {
-		return fmt.Errorf("log.dirs: folder %s: %w", dir, err)
+		return fmt.Errorf("log.dirs: directory %s: %w", dir, err)
 	}
 	b.lock = lock
 	b.dir = dir
@@ -93,7 +93,7 @@ func (b *Broker) openMetadata(ctx context.Context, s *settings.Broker, isNew boo
 	if err := b.metadata.CatchUp(ctx); err == nil {
 		b.caughtUp = true
 	} else {
-		b.logger.Warn("the controller does not answer; starting with the metadata that this broker has", "error", err)
+		b.logger.Warn("the controller does not respond; starting with the metadata that this broker has", "error", err)
 	}
 	return nil
 }

@@ -156,7 +156,7 @@ func (b *Broker) addOrVerifyAt(ctx context.Context, node int32, r txn.AddOrVerif
 	}
 	results, err := askPeer[addOrVerifyCall, []kafkaerr.Remote](ctx, b, node, peerEnsure, call)
 	if err == nil && len(results) != len(r.Participants) {
-		err = fmt.Errorf("node %d answered for %d of %d partitions: %w", node, len(results), len(r.Participants), kerr.UnknownServerError)
+		err = fmt.Errorf("node %d returned results for %d of %d partitions: %w", node, len(results), len(r.Participants), kerr.UnknownServerError)
 	}
 	errs = make([]error, len(r.Participants))
 	for i := range errs {

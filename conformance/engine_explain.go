@@ -77,7 +77,7 @@ func (e Explanation) WriteText(w io.Writer) error {
 	}
 	fmt.Fprintf(&b, "  oracle      %s\n", oracleLine(e.Recorded))
 	if e.From != "" {
-		fmt.Fprintf(&b, "\n  What is sent, and what %s answers. Each exchange is shown once; what was asked again until it settled is not.\n", e.From)
+		fmt.Fprintf(&b, "\n  The requests, and the responses of %s. Each exchange is shown once, without retries and polling.\n", e.From)
 		for _, line := range e.Exchanges {
 			request, result, _ := strings.Cut(line, exchangeSeparator)
 			fmt.Fprintf(&b, "    > %s\n    < %s\n", request, result)

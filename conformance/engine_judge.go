@@ -45,9 +45,9 @@ func (s *suite) judge(ctx context.Context, c Case) (r Result, died bool) {
 		died, lost = s.revive(ctx, generation) // also after a pass: a crash looks like a connection that was rightly closed
 	}
 	if lost != nil {
-		t.record(targetCheck, false, "goes on answering", lost.Error())
+		t.record(targetCheck, false, "keeps responding", lost.Error())
 	} else if died {
-		t.record(targetCheck, false, "goes on answering", "it died and was started anew")
+		t.record(targetCheck, false, "keeps responding", "it died and was started anew")
 	}
 	if t.failed() && ctx.Err() != nil {
 		return s.notRun(c, "the run was stopped during the case"), false // the stop alone may have caused the failure

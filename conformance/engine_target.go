@@ -61,7 +61,7 @@ func (s *suite) revive(ctx context.Context, generation int) (died bool, err erro
 		return false, nil
 	}
 	if tg.dead {
-		return false, errors.New("it no longer answers")
+		return false, errors.New("it no longer responds")
 	}
 	if tg.starts != generation {
 		return true, nil
@@ -74,7 +74,7 @@ func (s *suite) revive(ctx context.Context, generation int) (died bool, err erro
 	}
 	if tg.command == "" {
 		tg.dead = true
-		return false, fmt.Errorf("it no longer answers: %w", err)
+		return false, fmt.Errorf("it no longer responds: %w", err)
 	}
 	c, err := tg.restart(ctx, s.config)
 	if err != nil {
@@ -142,7 +142,7 @@ func awaitTarget(ctx context.Context, config Config, ended <-chan struct{}) (*cl
 				err = errors.Join(errors.New("its command has ended"), err)
 			default:
 			}
-			return nil, fmt.Errorf("the target was started and does not answer: %w", errors.Join(context.Cause(ctx), err))
+			return nil, fmt.Errorf("the target was started but does not respond: %w", errors.Join(context.Cause(ctx), err))
 		}
 	}
 }

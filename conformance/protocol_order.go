@@ -26,7 +26,7 @@ var protocolOrderCases = []Case{{
 }, {
 	ID:          "protocol/order/2",
 	Title:       "a waiting Fetch delays later responses on its own connection, but not on other connections",
-	Requirement: "SocketServer mutes a connection until its request is answered",
+	Requirement: "SocketServer mutes a connection until the response to its request is sent",
 	Run: func(t *T) {
 		log := t.oneLog()
 		c := t.dialNode(log.leader())

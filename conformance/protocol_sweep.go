@@ -44,7 +44,7 @@ var protocolSweepCases = []Case{{
 }, {
 	ID:          "protocol/sweep/2",
 	Title:       "a request version above the advertised max_version closes the connection, except for ApiVersions",
-	Requirement: "RequestContext.parseRequest; ApiVersions alone is answered",
+	Requirement: "RequestContext.parseRequest; only ApiVersions gets a response",
 	Run: func(t *T) {
 		for _, key := range clientKeys() {
 			own, ok := t.cluster.apis[key]

@@ -34,7 +34,7 @@ var readControlCases = []Case{{
 }, {
 	ID:          "read/control/2",
 	Title:       "each partition of a transaction gets exactly one commit or abort marker",
-	Requirement: "KIP-98; TransactionMarkerChannelManager (Kafka may repeat a marker after a lost answer)",
+	Requirement: "KIP-98; TransactionMarkerChannelManager (Kafka may repeat a marker after a lost response)",
 	Level:       Should,
 	Run: eachProtocol(func(t *T, tv int) {
 		tp := t.newTopic(3)

@@ -63,7 +63,7 @@ func On[Q, R any, PQ interface {
 }](lowest, highest int16, handle func(context.Context, PQ, PR) error) API {
 	a := newAPI(PQ(new(Q)), func() kmsg.Request { return PQ(new(Q)) }, lowest, highest)
 	if want := a.newResponse(); reflect.TypeOf(want) != reflect.TypeFor[PR]() {
-		panic(fmt.Sprintf("protocol: %T is answered by %T, not %T", PQ(new(Q)), want, PR(new(R))))
+		panic(fmt.Sprintf("protocol: the response to %T must be %T, not %T", PQ(new(Q)), want, PR(new(R))))
 	}
 	shared, path := holdsBytes(reflect.TypeFor[Q]()), errorPathOf(reflect.TypeFor[R]())
 	a.serve = func(ctx context.Context, version int16, body, dst []byte) ([]byte, error) {

@@ -18,7 +18,7 @@ func TestFuzzFindsFaults(t *testing.T) {
 		"stale commands are stored":             storeStale,
 		"batches are checked outside the round": checkOutside,
 		"a duplicate is answered at once":       answerDuplicates,
-		"acks=all is answered when stored":      answerStored,
+		"acks=all is acknowledged when stored":  answerStored,
 		"the high watermark is the log end":     commitStored,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -153,4 +153,4 @@ func (p *Partition) ConfirmFenced(ctx context.Context) bool {
 	return true
 }
 
-var errFenced = errors.New("too few replicas have answered recently")
+var errFenced = errors.New("too few replicas have responded recently")

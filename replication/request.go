@@ -67,7 +67,7 @@ func sendRequest[R any](t *groupTransport, id raft.ServerID, args any, done func
 	t.links.send(node, t.id, t.recovery.Generation, args, func(response any, err error) {
 		out, ok := response.(*R)
 		if err == nil && !ok {
-			err = fmt.Errorf("answer is a %T", response)
+			err = fmt.Errorf("unexpected response of type %T", response)
 		}
 		done(out, err)
 	})

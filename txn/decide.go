@@ -28,7 +28,7 @@ const (
 	whyFirst    moveReason = "its first producer began"
 	whyAnew     moveReason = "another instance began"
 	whyBump     moveReason = "its producer asked for a new epoch"
-	whyRepeated moveReason = "its producer asked again: the answer was lost"
+	whyRepeated moveReason = "its producer asked again: the response was lost"
 	whyAdded    moveReason = "its producer writes there"
 	whyCommit   moveReason = "its producer committed"
 	whyAbort    moveReason = "its producer aborted"

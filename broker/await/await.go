@@ -169,7 +169,7 @@ func (c *Cluster) until(
 		return ctx.Err()
 	}
 	if lastErr != nil {
-		return fmt.Errorf("the cluster did not answer in time: %w", oneLineError{lastErr})
+		return fmt.Errorf("the cluster did not respond in time: %w", oneLineError{lastErr})
 	}
 	if silent := time.Since(lastSuccess); !lastSuccess.IsZero() && silent > staleTime {
 		return &MissingError{fmt.Sprintf("%s; that was %s ago, and a request has been waiting since", missing(ctx), diagnosis.Seconds(silent))}

@@ -107,7 +107,7 @@ func (v *survey) addGroups(groups []Group, logs map[TopicAndPart]*led) {
 		case g.code != 0:
 			one.Error = kerr.ErrorForCode(g.code).Error()
 		case free <= 0:
-			one.Error = fmt.Sprintf("the groups before it have reached the page's limit of %d partitions", maxGroupPartitions)
+			one.Error = fmt.Sprintf("the groups before it have reached the console's limit of %d partitions", maxGroupPartitions)
 		default:
 			one.Offsets = v.partitionsOf(&g, logs)
 			free -= len(one.Offsets)

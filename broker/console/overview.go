@@ -24,7 +24,7 @@ type Overview struct {
 	Subjects  []SubjectOverview `json:"subjects"`
 	AllGroups bool              `json:"all_groups"` // false: some groups may be missing, because of a broker or a permission
 	Registry  string            `json:"registry"`   // "ok", "none" if no schema registry is configured, or "failed"
-	Changes   bool              `json:"changes"`    // the page may change topics, records and offsets
+	Changes   bool              `json:"changes"`    // the console may change topics, records and offsets
 	Warnings  []string          `json:"warnings"`   // failed queries, with their errors
 }
 
@@ -138,7 +138,7 @@ func (s *Server) topicWithGroups(ctx context.Context, name string) (*TopicOvervi
 		return nil, err
 	}
 	if found.topic(name) == nil {
-		return nil, notFound{fmt.Errorf("topic %s does not exist, or the page has no permission to describe it", name)}
+		return nil, notFound{fmt.Errorf("topic %s does not exist, or the console has no permission to describe it", name)}
 	}
 	t := *found.topic(name)
 	t.AllGroups = found.allGroups
@@ -243,9 +243,9 @@ func (s *Server) groupOverview(r *http.Request) (any, error) {
 	case found.group(name) != nil:
 		return found.group(name), nil
 	case !found.allGroups:
-		return nil, fmt.Errorf("group %s was not found, but the page cannot list all groups", name)
+		return nil, fmt.Errorf("group %s was not found, but the console cannot list all groups", name)
 	}
-	return nil, notFound{fmt.Errorf("group %s does not exist, or the page has no permission to describe it", name)}
+	return nil, notFound{fmt.Errorf("group %s does not exist, or the console has no permission to describe it", name)}
 }
 
 func (s *Server) history(r *http.Request) (any, error) {

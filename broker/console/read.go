@@ -117,7 +117,7 @@ var errReadingEnded = errors.New("this reader has ended: start another")
 // other errors unchanged.
 func readError(err error) error {
 	if errors.As(err, new(*kgo.ErrDecompressTooLarge)) {
-		return fmt.Errorf("a batch is larger than the page's limit of %d MiB after decompression; use oncelog consume", maxReadBatch>>20)
+		return fmt.Errorf("a batch is larger than the console's limit of %d MiB after decompression; use oncelog consume", maxReadBatch>>20)
 	}
 	return err
 }

@@ -428,7 +428,7 @@ func TestAProducerGivesUp(t *testing.T) {
 		}
 		d.breaks("drop api=Produce times=all")
 		began := time.Now()
-		if told := sendOne(page); !strings.Contains(told, "no answer arrived in time") || time.Since(began) != 2*time.Minute {
+		if told := sendOne(page); !strings.Contains(told, "no response arrived in time") || time.Since(began) != 2*time.Minute {
 			t.Errorf("after %v: %s", time.Since(began), told)
 		}
 		if err := faults.End(t.Context()); err != nil {

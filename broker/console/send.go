@@ -216,13 +216,13 @@ func (p *producer) send(ctx context.Context, records []*kgo.Record) (sent []Sent
 // "abort", or "open" to leave the transaction open. If a record failed, it always aborts.
 func (p *producer) sendInTransaction(ctx context.Context, records []*kgo.Record, end string) (sent Sent, err error) {
 	if err := p.txnMu.LockContext(ctx); err != nil {
-		return Sent{}, errors.New("the transaction still waits for an answer to an earlier request: try again later")
+		return Sent{}, errors.New("the transaction is still waiting for the response to an earlier request: try again later")
 	}
 	defer p.txnMu.Unlock()
 	begins := !p.open
 	if begins {
 		if len(records) == 0 {
-			return Sent{}, fmt.Errorf("the page has no open transaction to %s: it may have timed out", end)
+			return Sent{}, fmt.Errorf("the console has no open transaction to %s: it may have timed out", end)
 		}
 		if err := p.client.BeginTransaction(); err != nil {
 			p.drop()
@@ -254,7 +254,7 @@ func (p *producer) sendInTransaction(ctx context.Context, records []*kgo.Record,
 func explain(err error, r *kgo.Record) string {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrClientClosed):
-		return "no answer arrived in time, so the client gave up. The broker may have stored the record all the same"
+		return "no response arrived in time, so the client gave up. The broker may have stored the record all the same"
 	case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch), errors.Is(err, kerr.InvalidTxnState), errors.Is(err, kerr.InvalidProducerIDMapping):
 		return fmt.Sprintf("%v The transaction timed out, or a newer producer has taken its place. Send again to start another", err)
 	case r != nil && strings.HasPrefix(err.Error(), "invalid record partitioning choice"):

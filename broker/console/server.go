@@ -145,14 +145,14 @@ func New(cfg Config) *Server {
 		records = s.clients.handler()
 	}
 	for _, path := range []string{"/api/records", "/api/records/", "/api/topics"} {
-		s.mux.Handle(path, orNone(records, "the page cannot send or read records here: start a broker with oncelog dev"))
+		s.mux.Handle(path, orNone(records, "the console cannot send or read records here: start a broker with oncelog dev"))
 	}
 	for _, route := range []string{"DELETE /api/topic", "DELETE /api/topic/records", "POST /api/record", "POST /api/group/offsets"} {
-		s.mux.Handle(route, orNone(cfg.Changes, "the page only reads here: start a broker with oncelog dev"))
+		s.mux.Handle(route, orNone(cfg.Changes, "the console is read-only here: start a broker with oncelog dev"))
 	}
 	s.mux.Handle("POST /api/fixture", orNone(cfg.Fixture, "records cannot be copied here: use oncelog save"))
 	s.mux.Handle("/api/why", orNone(cfg.Why, "nothing is explained here"))
-	s.mux.Handle("GET /api/problems", orNone(cfg.Problems, "problems cannot be listed here: this page has no events of the brokers"))
+	s.mux.Handle("GET /api/problems", orNone(cfg.Problems, "problems cannot be listed here: this console gets no events from the brokers"))
 	s.mux.Handle("/api/wait/", orNone(cfg.Wait, "nobody can wait for anything here"))
 	s.mux.Handle("/api/cluster", orNone(cfg.Commands, noCommands))
 	s.mux.Handle("/api/reset", orNone(cfg.Reset, noReset))
@@ -208,7 +208,7 @@ func (s *Server) Close() {
 func (s *Server) serveState(w http.ResponseWriter, r *http.Request) {
 	state, err := s.state(r.Context())
 	if err != nil {
-		fail(w, http.StatusBadGateway, fmt.Sprintf("the cluster did not answer: %v", err))
+		fail(w, http.StatusBadGateway, fmt.Sprintf("the cluster did not respond: %v", err))
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

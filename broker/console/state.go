@@ -73,7 +73,7 @@ type Batch struct {
 	Records       []Record `json:"records,omitempty"` // the first few, shortened
 
 	Copies   []Repeat `json:"copies,omitempty"`   // its records that a retry has stored again
-	Checked  bool     `json:"checked,omitempty"`  // the events show that it has no other copies than these
+	Checked  bool     `json:"checked,omitempty"`  // the events show that it has no other duplicates than these
 	Mistaken int      `json:"mistaken,omitempty"` // how many other batches are lost, because they were taken for its retries
 }
 

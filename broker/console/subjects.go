@@ -100,7 +100,7 @@ func (s *Server) subjectOverview(r *http.Request) (any, error) {
 		return nil, badRequest{fmt.Errorf("%q is not the name of a subject", name)}
 	}
 	if s.cfg.Registry == nil {
-		return nil, notFound{errors.New("the page has no schema registry: start oncelog with --schema-registry")}
+		return nil, notFound{errors.New("the console has no schema registry: start oncelog with --schema-registry")}
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), queryTimeout)
 	defer cancel()

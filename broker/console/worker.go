@@ -210,12 +210,12 @@ func (o *worker) acknowledge(ctx context.Context, how kgo.AckStatus) error {
 	defer cancel()
 	r.Ack(how)
 	if err := o.client.FlushAcks(ctx); err != nil {
-		return fmt.Errorf("the broker has not answered: %w", err)
+		return fmt.Errorf("the broker has not responded: %w", err)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if errors.Is(o.ackErr, kerr.InvalidRecordState) {
-		return errors.New("too late: the lock had expired, so the broker did not take the answer")
+		return errors.New("too late: the lock had expired, so the broker rejected the acknowledgement")
 	}
 	return o.ackErr
 }

@@ -68,14 +68,14 @@ type actKind struct {
 
 var kinds = map[Act]actKind{
 	Drop:            {keys: []string{"then"}, does: "does not reach the broker"},
-	LoseAnswer:      {keys: []string{"then"}, does: "loses its answer"},
+	LoseAnswer:      {keys: []string{"then"}, does: "loses its response"},
 	Duplicate:       {keys: []string{"after"}, does: "is sent twice"},
 	Delay:           {keys: []string{"for", "at"}, does: "is delayed"},
 	Reorder:         {keys: []string{"behind", "for"}, does: "waits until others overtake it"},
 	Close:           {keys: []string{"at"}, does: "loses its connection"},
 	Hold:            {keys: []string{"for"}, does: "waits until it is released"},
 	Error:           {keys: []string{"code", "at"}, does: "gets an error"},
-	UnknownID:       {does: "for a schema by its id gets the answer that there is none"},
+	UnknownID:       {does: "for a schema by its id gets the response that the schema does not exist"},
 	HoldCoordinator: {apart: true, inside: true, keys: []string{"for", "at"}},
 	HoldMarkers:     {apart: true, inside: true, keys: []string{"for", "at"}},
 	SlowDisk:        {apart: true, inside: true, keys: []string{"by", "for", "at"}},

@@ -420,7 +420,7 @@ func FuzzParseFile(f *testing.F) {
 
 func TestARuleIsASentence(t *testing.T) {
 	for line, want := range map[string]string{
-		"lose-answer api=Produce":                  "the next Produce request loses its answer",
+		"lose-answer api=Produce":                  "the next Produce request loses its response",
 		"error code=1 api=Fetch,Produce times=all": "each Fetch or Produce request gets an error",
 		"drop topic=orders partition=0":            "the next request with topic=orders with partition=0 does not reach the broker",
 		"drop api=Produce nth=2":                   "drop api=Produce nth=2 times=1",

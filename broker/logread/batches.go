@@ -164,7 +164,7 @@ func fetchOnce(
 		return nil, err
 	}
 	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-		return nil, fmt.Errorf("the leader answered for %d topics, want 1", len(response.Topics))
+		return nil, fmt.Errorf("the leader's response has %d topics instead of 1", len(response.Topics))
 	}
 	return response, nil
 }

@@ -176,7 +176,7 @@ func (p *Proxy) roundTrip(up *side, r protocol.Request, frame []byte) (kmsg.Resp
 	up.within = true // applies the read timeout, in case the broker never responds
 	size, _, err := up.beginFrame(minResponse, p.config.MaxFrame)
 	if err != nil {
-		return nil, fmt.Errorf("no answer: %w", noEOF(err))
+		return nil, fmt.Errorf("no response: %w", noEOF(err))
 	}
 	release, err := p.reserveMemory(p.ctx, size)
 	if err != nil {

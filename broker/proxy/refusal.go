@@ -33,7 +33,7 @@ func errorResponse(request kmsg.Request, code int16) (kmsg.Response, error) {
 		return nil, err
 	}
 	if !setErrorCodes(response, code) || bytes.Equal(plain, response.AppendTo(nil)) {
-		return nil, fmt.Errorf("an answer to %s v%d cannot contain an error code", kmsg.NameForKey(request.Key()), request.GetVersion())
+		return nil, fmt.Errorf("a response to %s v%d cannot contain an error code", kmsg.NameForKey(request.Key()), request.GetVersion())
 	}
 	return response, nil
 }

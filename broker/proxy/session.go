@@ -396,6 +396,6 @@ func (s *session) nextExchange(ctx context.Context, arrived *bool) (*exchange, e
 	case e := <-s.queue:
 		return e, nil
 	default:
-		return nil, fmt.Errorf("the broker sent an answer without a request: %w", protocol.ErrClose)
+		return nil, fmt.Errorf("the broker sent a response without a request: %w", protocol.ErrClose)
 	}
 }

@@ -162,7 +162,7 @@ func TestConsumeSaysWhyRecordsAreNotDecoded(t *testing.T) {
 	}
 	const shown = "the value at orders-0 offset %d is shown as bytes: schema %d: "
 	unknown := fmt.Sprintf(shown, 3, 7) + "the schema registry at " + strings.TrimPrefix(w.p.SchemaRegistry, "http://") +
-		" answers: Schema 7 not found"
+		" responded: Schema 7 not found"
 	mismatch := fmt.Sprintf(shown, 5, 1) + "the bytes do not fit the schema: 1 bytes are left"
 	if out, want := check("--format %v", unknown, mismatch), strings.Join(values[:7], "")+`{"id":1}`; out != want {
 		t.Errorf("got %q, want %q", out, want)
@@ -174,7 +174,7 @@ func TestConsumeSaysWhyRecordsAreNotDecoded(t *testing.T) {
 	check("--schema-registry none")
 	broken := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer broken.Close()
-	check("--schema-registry "+broken.URL, fmt.Sprintf(shown, 3, 7)+"the schema registry does not answer")
+	check("--schema-registry "+broken.URL, fmt.Sprintf(shown, 3, 7)+"the schema registry does not respond")
 	t.Setenv(cli.RegistryVariable, "none")
 	check("")
 	t.Setenv(cli.RegistryVariable, "mock://x")

@@ -67,7 +67,7 @@ func TestWhyARecordIsDuplicatedOrLost(t *testing.T) {
 		{lost, "orders-0: records of oncelog are lost"},
 		{lost, "the request never reached the broker"},
 		{duplicated, "orders-0: the record at offset 1 is a duplicate"},
-		{duplicated, "the answer was lost, and the client sent the batch again"},
+		{duplicated, "the response was lost, and the client sent the batch again"},
 		{duplicated, "enable.idempotence=true"},
 	} {
 		if code != cli.ExitOK || !strings.Contains(c.got, c.want) {
@@ -79,8 +79,8 @@ func TestWhyARecordIsDuplicatedOrLost(t *testing.T) {
 		code      int
 		out, talk string
 	}{
-		{"orders:0@1", cli.ExitOK, "A copy of offset 0. The broker's answer was lost (injected fault 1, ", ""},
-		{"orders:0@1 -o json", cli.ExitOK, `{"about":"orders:0@1","text":"A copy of offset 0. `, ""},
+		{"orders:0@1", cli.ExitOK, "A duplicate of offset 0. The broker's response was lost (injected fault 1, ", ""},
+		{"orders:0@1 -o json", cli.ExitOK, `{"about":"orders:0@1","text":"A duplicate of offset 0. `, ""},
 		{"orders:0@9", cli.ExitFailed, "", "orders-0 has no offset 9 yet: the next record gets offset 2"},
 		{"orders:7@0", cli.ExitFailed, "", "topic orders has no partition 7 (it has only partition 0)"},
 		{"other:0@0", cli.ExitFailed, "", "topic other does not exist"},

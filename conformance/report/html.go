@@ -41,7 +41,7 @@ func HTML(w io.Writer, r conformance.Report) error {
 		p.Put("<p>None.</p>\n")
 	}
 	p.Put("<h2>All cases</h2>\n")
-	p.Put(`<p class="soft">Each case tests one rule: it sends requests and compares the answers with those of Apache Kafka. MUST: a difference is a failure. SHOULD: clients can cope with a difference. OBSERVED: Kafka does this, but does not promise it. Recorded: Apache Kafka was tested and keeps the rule. Argued: the rule comes from Kafka's documents or code only.</p>` + "\n")
+	p.Put(`<p class="soft">Each case tests one rule: it sends requests and compares the responses with those of Apache Kafka. MUST: a difference is a failure. SHOULD: clients can cope with a difference. OBSERVED: Kafka does this, but does not promise it. Recorded: Apache Kafka was tested and keeps the rule. Argued: the rule comes from Kafka's documents or code only.</p>` + "\n")
 	for _, a := range all {
 		htmlArea(p, a)
 	}
@@ -106,7 +106,7 @@ func htmlDifference(p *page.Writer, r conformance.Result, addresses []string) {
 	}
 	p.Put("</tbody></table>\n<p>")
 	if r.Trace != "" {
-		p.Put(`<a href="%s">every request and answer</a>, <a href="%s">as lines of JSON</a><br>`, traceURL(r.Trace, conformance.TimelineFile), traceURL(r.Trace, conformance.WireFile))
+		p.Put(`<a href="%s">every request and response</a>, <a href="%s">as lines of JSON</a><br>`, traceURL(r.Trace, conformance.TimelineFile), traceURL(r.Trace, conformance.WireFile))
 	}
 	p.Put("rerun <code>%s</code></p>\n</article>\n", r.Rerun(addresses))
 }

@@ -33,12 +33,12 @@ const (
 // over that for its section.
 var impacts = map[string]impact{
 	"protocol/versions":   {"new and old clients cannot agree on a version, and fail to connect or do without features", everyClient},
-	"protocol/versions/4": {"some client versions reject the answer to ApiVersions, and cannot connect; others use a transaction protocol that the broker does not have", everyClient},
-	"protocol/order":      {"answers are matched to the wrong requests, or one slow request blocks other connections", everyClient},
+	"protocol/versions/4": {"some client versions reject the response to ApiVersions, and cannot connect; others use a transaction protocol that the broker does not have", everyClient},
+	"protocol/order":      {"responses are matched to the wrong requests, or one slow request blocks other connections", everyClient},
 	"protocol/tags":       {"newer clients cannot talk to the broker", "clients that are newer than the broker"},
 	"protocol/sasl":       {"a client with SASL settings gets a confusing error from a broker without SASL", "clients with SASL"},
 	"protocol/sweep":      {"some client versions fail with errors that nobody can decode", everyClient},
-	"protocol/close":      {"a client waits for an answer that never comes, or one bad client disturbs others", "clients with bugs, and port scanners"},
+	"protocol/close":      {"a client waits for a response that never comes, or one bad client disturbs others", "clients with bugs, and port scanners"},
 
 	"idempotence/window":   {"a retry stores records twice, or is rejected although its records are safe", idempotent},
 	"idempotence/sequence": {"records are lost or change places without an error", idempotent},
@@ -144,7 +144,7 @@ var impacts = map[string]impact{
 	"txn/timeout":  {"the transaction of a crashed application blocks readers forever", transactional},
 	"txn/describe": {"tools cannot find the transaction that blocks readers", adminTools},
 	"txn/empty":    {"an application fails when it ends a transaction without records", transactional},
-	"txn/retry":    {"an application that lost an answer cannot find out whether its transaction was committed", transactional},
+	"txn/retry":    {"an application that lost a response cannot find out whether its transaction was committed", transactional},
 	"txn/overflow": {"an application fails after about 32,000 transactions or restarts with one transactional id", transactional},
 
 	"login/order":     {"somebody without a login can use the broker, or clients cannot find out which versions it has", loggedIn},

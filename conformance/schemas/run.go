@@ -163,7 +163,7 @@ func (c *Config) do(ctx context.Context, method, path string, body any) (*reply,
 	}
 	response, err := c.HTTP.Do(r)
 	if err != nil {
-		return nil, fmt.Errorf("the schema registry does not answer: %w", err)
+		return nil, fmt.Errorf("the schema registry does not respond: %w", err)
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(response.Body, maxReply))

@@ -45,7 +45,7 @@ func (x *index) lateEnd(t *transaction, commit bool) string {
 			if commit {
 				how = "commit"
 			}
-			return fmt.Sprintf("; after it had begun, a late copy of the request to %s %s arrived (event %d)", how, name, i)
+			return fmt.Sprintf("; after it had begun, a late duplicate of the request to %s %s arrived (event %d)", how, name, i)
 		}
 	}
 	return ""

@@ -218,7 +218,7 @@ func TestViewOfRegisters(t *testing.T) {
 		long = long.then(i + 10)
 	}
 	page.Reset()
-	if drawn, err := ViewRegisters(&page, long.then(5, 3, -5, 99999)); err != nil || drawn != "group g, t-0, without the first 4 commits and answers" ||
+	if drawn, err := ViewRegisters(&page, long.then(5, 3, -5, 99999)); err != nil || drawn != "group g, t-0, without the first 4 commits and responses" ||
 		!strings.Contains(page.String(), "fetch: 5") || strings.Contains(page.String(), "commit 99999") {
 		t.Errorf("%q, %v, want the last operations before the answer that no order explains", drawn, err)
 	}
@@ -308,7 +308,7 @@ func TestFloorsOfWorkloads(t *testing.T) {
 	}
 	v := Judge(History{{Kind: Round}}, FloorsOf(Workloads(), Mishaps{Lifetime: time.Second, Zombies: 0.1, Late: 0.1, Lost: 0.1, Cut: 0.1}, 1))
 	for _, what := range []string{"acknowledged records", "ended transactions", "committed transactions", "aborted", "pipeline", "read while", "commits of groups", "producer ids", "killed clients",
-		"zombies", "late copies", "lost answers", "connections cut", "transfers", "read in transactions"} {
+		"zombies", "late duplicates", "lost responses", "connections cut", "transfers", "read in transactions"} {
 		if !slices.ContainsFunc(v.Missed, func(m string) bool { return strings.Contains(m, what) }) {
 			t.Errorf("nothing says that there were too few %s: %q", what, v.Missed)
 		}
@@ -323,7 +323,7 @@ func TestALateEndIsNamed(t *testing.T) {
 	came := Event{Kind: Mishap, Value: LateCopy, Request: "EndTxn", Process: "t/0", Since: second}
 	named := func(h History) bool {
 		return slices.ContainsFunc(Check(h), func(a Anomaly) bool {
-			return a.Name == "G1a-aborted-read" && strings.Contains(a.Detail, fmt.Sprintf("a late copy of the request to commit t/0/0 arrived (event %d)", second+2))
+			return a.Name == "G1a-aborted-read" && strings.Contains(a.Detail, fmt.Sprintf("a late duplicate of the request to commit t/0/0 arrived (event %d)", second+2))
 		})
 	}
 	if !named(h.insert(second+2, came)) {
@@ -354,7 +354,7 @@ func TestALateEndIsNamedForEarlyCommits(t *testing.T) {
 			t.Fatalf("late %s: found %v, want precommitted-read and zombie-commit", request, found)
 		}
 		for _, a := range found {
-			if strings.Contains(a.Detail, "a late copy of the request to commit t/0/0 arrived (event 2)") != named {
+			if strings.Contains(a.Detail, "a late duplicate of the request to commit t/0/0 arrived (event 2)") != named {
 				t.Errorf("late %s: %v; want the copy named: %v", request, a, named)
 			}
 		}
@@ -374,7 +374,7 @@ func TestALateAbortIsNamedForMissingRecords(t *testing.T) {
 		{Kind: End, Process: "t/0", Txn: "t/0/2", Commit: true},
 		{Kind: Ended, Process: "t/0", Txn: "t/0/2", Commit: true},
 	}).run(transactions)
-	if len(found) != 1 || !strings.HasSuffix(found[0].Detail, "a late copy of the request to abort t/0/1 arrived (event 5)") {
+	if len(found) != 1 || !strings.HasSuffix(found[0].Detail, "a late duplicate of the request to abort t/0/1 arrived (event 5)") {
 		t.Errorf("found %v, want a torn transaction with the late abort of t/0/1", found)
 	}
 }

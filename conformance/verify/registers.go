@@ -91,11 +91,13 @@ func registers(x *index) {
 		}
 		switch {
 		case !known:
-			x.report(operations[0].call, NotJudged, "whether one order explains the %d commits and answers of group %s for %s: too many happened at the same time",
+			x.report(operations[0].call, NotJudged,
+				"whether one order explains the %d commits and responses of group %s for %s: too many happened at the same time",
 				len(operations), p.group, p.partition)
 		case unexplained >= 0:
 			answer := operations[unexplained]
-			x.report(answer.returned, "group-offset-nonlinearizable", "no order of the %d commits and answers explains what group %s was told of %s: offset %d",
+			x.report(answer.returned, "group-offset-nonlinearizable",
+				"no order of the %d commits and responses explains what group %s was told of %s: offset %d",
 				len(operations), p.group, p.partition, answer.offset)
 		}
 	}

@@ -196,7 +196,7 @@ func TestWhatAShareGroupMayDo(t *testing.T) {
 			q.gives("b", 0, 1)
 			q.takes("b", accept, 0, 1)
 		},
-		"the answer is lost": func(q *queue) {
+		"the response is lost": func(q *queue) {
 			q.gives("a", 0, 1)
 			q.add(Acknowledge, "a", 0, 1, accept)
 		},

@@ -400,7 +400,7 @@ func TestBentHistoriesOfZombies(t *testing.T) {
 func TestFloorsOfMishaps(t *testing.T) {
 	h := append(sound(), Event{Kind: Mishap, Value: ClientKill}, Event{Kind: Mishap, Value: LateCopy}, Event{Kind: Mishap, Value: LostAnswer}, Event{Kind: Zombie})
 	v := Judge(h, Floors{ClientKills: 1, Zombies: 1, LateCopies: 2, AllFaults: 1, Transactions: 99})
-	want := []string{"3 ended transactions, at least 99 needed", "0 faults, at least 1 needed", "1 late copies, at least 2 needed"}
+	want := []string{"3 ended transactions, at least 99 needed", "0 faults, at least 1 needed", "1 late duplicates, at least 2 needed"}
 	if !slices.Equal(v.Missed, want) || v.Figures.LostAnswers != 1 {
 		t.Errorf("missed %q of %+v, want %q", v.Missed, v.Figures, want)
 	}

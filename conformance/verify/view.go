@@ -70,7 +70,7 @@ func ViewRegisters(w io.Writer, h History) (string, error) {
 	}
 	what, model := fmt.Sprintf("group %s, %s", best.group, best.partition), register
 	if before := len(drawn) - drawnOperations; before > 0 {
-		what += fmt.Sprintf(", without the first %d commits and answers", before)
+		what += fmt.Sprintf(", without the first %d commits and responses", before)
 		drawn, model.Init = drawn[before:], func() any { return int64(unknown) }
 	}
 	_, info := porcupine.CheckOperationsVerbose(model, porcupineOperations(drawn), drawTime)

@@ -24,7 +24,7 @@ func (r *Recorder) Timeline(w io.Writer, title string, facts []Fact) error {
 	for _, f := range facts {
 		p.Put("<dt>%s</dt><dd>%s</dd>", f.Name, f.Value)
 	}
-	p.Put("</dl>\n<p class=\"soft\">Each request (→) and answer (←) in order. Pale lines belong to an attempt that was made again.</p>\n")
+	p.Put("</dl>\n<p class=\"soft\">Each request (→) and response (←) in order. Pale lines belong to an attempt that was repeated.</p>\n")
 	p.Put("<table><thead><tr><th>ms</th><th>connection</th><th>what</th><th>error codes</th></tr></thead><tbody>\n")
 	for _, e := range r.Entries() {
 		e.row(p)

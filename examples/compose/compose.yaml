@@ -1,5 +1,5 @@
 # One broker, and a client that writes ten records and reads them:  docker compose up
-# Clients on this machine connect to localhost:9092. The log of the broker has the address of the console page.
+# Clients on this machine connect to localhost:9092. The log of the broker has the address of the web console.
 services:
   kafka:
     image: ghcr.io/oncelog/oncelog

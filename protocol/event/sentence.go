@@ -16,7 +16,7 @@ func (e *Event) String() string {
 	switch e.Kind {
 	case Request:
 		if e.Code != 0 {
-			return fmt.Sprintf("Broker %d answered %s with %s", e.Node, e.requestFor(), e.codeAndReason())
+			return fmt.Sprintf("Broker %d responded to %s with %s", e.Node, e.requestFor(), e.codeAndReason())
 		}
 		if e.Action == Disconnect {
 			return fmt.Sprintf("Broker %d carried out %s, but the client had closed the connection", e.Node, e.request())
@@ -41,7 +41,7 @@ func (e *Event) String() string {
 		}
 		return fmt.Sprintf("%s stored %s marker at offset %d", e.Place(), Article(e.State), e.Offset)
 	case Truncate:
-		return fmt.Sprintf("Broker %d removed %s from its copy of %s, because the new leader does not have %s",
+		return fmt.Sprintf("Broker %d removed %s from its replica of %s, because the new leader does not have %s",
 			e.Node, Offsets(e.Offset, e.LastOffset), e.Place(), Pronoun(e.Offset, e.LastOffset))
 	case Group:
 		if e.From == e.State {

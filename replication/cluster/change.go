@@ -128,10 +128,10 @@ func (m *Metadata) forward(ctx context.Context, leader int32, c change) (out out
 	}
 	response, err := m.cfg.Forward(ctx, leader, request)
 	if err != nil {
-		return out, fmt.Errorf("metadata: node %d, which leads, does not answer: %w: %w", leader, err, kerr.RequestTimedOut)
+		return out, fmt.Errorf("metadata: the leader, node %d, does not respond: %w: %w", leader, err, kerr.RequestTimedOut)
 	}
 	if err := json.Unmarshal(response, &out); err != nil {
-		return out, fmt.Errorf("metadata: answer of node %d: %w", leader, err)
+		return out, fmt.Errorf("metadata: response from node %d: %w", leader, err)
 	}
 	return out, out.err()
 }

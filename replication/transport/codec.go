@@ -187,7 +187,7 @@ func encodeResponse(response any) ([]byte, error) {
 	case *raft.InstallSnapshotResponse:
 		return putBool(be.AppendUint64(nil, a.Term), a.Success), nil
 	default:
-		return nil, fmt.Errorf("transport: no frame for an answer %T", response)
+		return nil, fmt.Errorf("transport: no frame for a response of type %T", response)
 	}
 }
 
@@ -202,16 +202,16 @@ func decodeResponse(k kind, from int32, body []byte) (any, error) {
 			LastLog:        r.uint64(),
 			Success:        r.byte() == 1,
 			NoRetryBackoff: r.byte() == 1,
-		}, r.end("answer to an append")
+		}, r.end("response to an append")
 	case kindVote:
-		return &raft.RequestVoteResponse{RPCHeader: h, Term: r.uint64(), Granted: r.byte() == 1}, r.end("answer to a vote")
+		return &raft.RequestVoteResponse{RPCHeader: h, Term: r.uint64(), Granted: r.byte() == 1}, r.end("response to a vote")
 	case kindPreVote:
-		return &raft.RequestPreVoteResponse{RPCHeader: h, Term: r.uint64(), Granted: r.byte() == 1}, r.end("answer to a pre-vote")
+		return &raft.RequestPreVoteResponse{RPCHeader: h, Term: r.uint64(), Granted: r.byte() == 1}, r.end("response to a pre-vote")
 	case kindTimeoutNow:
-		return &raft.TimeoutNowResponse{RPCHeader: h}, r.end("answer to timeout-now")
+		return &raft.TimeoutNowResponse{RPCHeader: h}, r.end("response to timeout-now")
 	case kindInstall:
-		return &raft.InstallSnapshotResponse{RPCHeader: h, Term: r.uint64(), Success: r.byte() == 1}, r.end("answer to a snapshot")
+		return &raft.InstallSnapshotResponse{RPCHeader: h, Term: r.uint64(), Success: r.byte() == 1}, r.end("response to a snapshot")
 	default:
-		return nil, fmt.Errorf("transport: no answer has kind %d", k)
+		return nil, fmt.Errorf("transport: unknown response kind %d", k)
 	}
 }

@@ -156,7 +156,7 @@ func (m *Mesh) checkHello(h hello) error {
 	case h.from == m.cfg.NodeID || h.from < 0:
 		return fmt.Errorf("a node says that it is node %d, as this one: node.id must differ", h.from)
 	case m.isDuplicateNodeID(h):
-		return fmt.Errorf("another node with node.id %d is running and answers; that of %s must have an id of its own, or "+
+		return fmt.Errorf("another node with node.id %d is running and responding; the node at %s must use a different id, or "+
 			"wait until the other has ended", h.from, h.address)
 	}
 	return nil
@@ -181,7 +181,7 @@ func (m *Mesh) isDuplicateNodeID(h hello) bool {
 var (
 	errProof = errors.New("the nodes have no shared secret: username and password in sasl.jaas.config, and cluster.id, " +
 		"must be the same on all brokers")
-	errNoResponse = errors.New("the node closed the connection without an answer; its log says why")
+	errNoResponse = errors.New("the node closed the connection without a response; its log says why")
 	errNoSecond   = errors.New("it proves the password or certificate of a second listener, which this broker does not require")
 	errEarlier    = errors.New("it did not prove that it knows the password in sasl.jaas.config: it has none, or it runs an " +
 		"earlier release and this broker has not reached it yet")

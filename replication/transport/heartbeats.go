@@ -131,7 +131,7 @@ func (b *heartbeatBatch) send(batch []heartbeat) {
 	}
 	b.peer.links[control].send(kindHeartbeats, Group{}, [][]byte{out}, func(_ any, body []byte, err error) {
 		if err == nil && len(body) != len(batch)*heartbeatResponseSize {
-			err = fmt.Errorf("node %d answered %d heartbeats with %d bytes", b.peer.node, len(batch), len(body))
+			err = fmt.Errorf("node %d responded to %d heartbeats with %d bytes", b.peer.node, len(batch), len(body))
 		}
 		for i, one := range batch {
 			if err != nil {
@@ -145,7 +145,7 @@ func (b *heartbeatBatch) send(batch []heartbeat) {
 
 func decodeHeartbeatResponse(node int32, b []byte) (any, error) {
 	if b[0] == 0 {
-		return nil, fmt.Errorf("node %d has no answer to a heartbeat of this group", node)
+		return nil, fmt.Errorf("node %d sent no response to a heartbeat of this group", node)
 	}
 	return decodeResponse(kindHeartbeats, node, b[1:])
 }

@@ -296,7 +296,7 @@ func (l *link) finishRequest(q *request, h header, body []byte) {
 	case h.kind == kindNotOpen:
 		q.done(nil, nil, fmt.Errorf("node %d: %w", l.peer.node, ErrNotOpen))
 	case h.kind != kindResponse:
-		q.done(nil, nil, fmt.Errorf("node %d answered with a frame of kind %d", l.peer.node, h.kind))
+		q.done(nil, nil, fmt.Errorf("node %d responded with a frame of kind %d", l.peer.node, h.kind))
 	case q.kind == kindCall || q.kind == kindPing || q.kind == kindHeartbeats:
 		q.done(nil, body, nil)
 	default:

@@ -21,7 +21,7 @@ func (p *Peer) updateAlive() {
 		return
 	}
 	if alive {
-		p.mesh.cfg.Logger.Info("node answers", "peer", p.node)
+		p.mesh.cfg.Logger.Info("node is responding", "peer", p.node)
 	} else {
 		age, _ := p.LastContact()
 		p.mesh.cfg.Logger.Warn("node is silent",

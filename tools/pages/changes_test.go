@@ -213,7 +213,7 @@ func TestAConsoleBesideABrokerChangesNothing(t *testing.T) {
 		"POST api/group/offsets"} {
 		method, target, _ := strings.Cut(request, " ")
 		got := await[string](t, tb, fmt.Sprintf(`fetch(%q, { method: %q }).then(response => response.text())`, target, method))
-		if !strings.Contains(got, "the page only reads here") {
+		if !strings.Contains(got, "the console is read-only here") {
 			t.Errorf("%s: %s", request, got)
 		}
 	}

@@ -34,7 +34,7 @@ func TestACopyInAnotherBatchAndTimeZone(t *testing.T) {
 		.then(([fault]) => new Date(Date.parse(fault.at) + 330 * 60000).toISOString().slice(11, 19))`)
 	tb.until(t, soon, "the time of the fault", `[...document.querySelectorAll('time')].some(e => e.textContent === '`+local+`')`)
 	tb.click(t, `[data-twin="0"]`)
-	tb.saysSame(t, b, "A copy of offset 0. The answer was INVALID_RECORD (injected fault 1, "+local+")")
+	tb.saysSame(t, b, "A duplicate of offset 0. The response was INVALID_RECORD (injected fault 1, "+local+")")
 	tb.keep(t, filepath.Join(pictures(t), "copy-in-logs.png"))
 
 	eval[string](t, tb, `location.hash = 'view=records&topic=orders&record=orders:0@2'`)

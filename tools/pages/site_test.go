@@ -50,7 +50,7 @@ func TestThePlaygroundLosesAnAnswer(t *testing.T) {
 	tb.told(t, "order-2: the broker responded “stored in orders-0 at offset 2”.")
 	tb.until(t, patience, "two copies", `document.querySelector('[data-offset="2"][data-twin="1"]') && document.querySelector('[data-doubled="1"][data-lost="0"]')`)
 	tb.click(t, `.batch[data-offset="2"]`)
-	tb.until(t, patience, "why", `document.getElementById('why')?.innerText.includes('The broker\'s answer was lost')`)
+	tb.until(t, patience, "why", `document.getElementById('why')?.innerText.includes('The broker\'s response was lost')`)
 	tb.keep(t, filepath.Join(pictures(t), "playground.png"))
 	tb.quiet(t)
 }

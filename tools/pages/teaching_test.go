@@ -71,13 +71,13 @@ func TestACopyIsNews(t *testing.T) {
 	tb.hit(t, "#send-idempotent")
 	tb.press(t, "Lose its response")
 	tb.until(t, soon, "the rule in words", `document.querySelector('[data-rule]')
-		?.innerText.includes('The next Produce request loses its answer')`)
+		?.innerText.includes('The next Produce request loses its response')`)
 	tb.press(t, "Send")
 	tb.until(t, soon, "the copy", `document.querySelector('.told-copy')
 		?.innerText.includes('order-1 is now stored twice in orders-0: at offset 0, and again at 1')`)
 	tb.until(t, soon, "the headline", `document.querySelector('.verdict').innerText === '1 record is stored twice'`)
 	tb.click(t, ".told-copy button")
-	tb.until(t, soon, "why", `document.querySelector('#details').innerText.includes('copy of offset 0')`)
+	tb.until(t, soon, "why", `document.querySelector('#details').innerText.includes('duplicate of offset 0')`)
 }
 
 // When a lesson that needs three brokers is opened with only one, the console page says how many it needs, and does not

@@ -50,7 +50,7 @@ func TestAClickSaysWhy(t *testing.T) {
 	send(tb.ctx, t, producer(t, b, "kiosk", kgo.DisableIdempotentWrite()), "twice")
 
 	tb.click(t, `[data-twin]`)
-	tb.saysSame(t, b, "A copy of offset 1. The broker's answer was lost (injected fault 1, ")
+	tb.saysSame(t, b, "A duplicate of offset 1. The broker's response was lost (injected fault 1, ")
 	tb.saysSame(t, b, "and without a producer id the broker cannot recognize it")
 	tb.until(t, soon, "folded fields", `document.querySelector('#details details:not([open]) dl')`)
 	tb.click(t, `[data-lost="answer"]`)

@@ -9,7 +9,7 @@ var Bugs = slices.Concat(brokerBugs, boundaryBugs, replicationBugs, returnBugs)
 // because no client of the simulation uses the features that they break.
 var brokerBugs = []Bug{
 	{
-		Name: "ack-before-commit", Does: "acks=all is answered when the leader has stored the batch", Simulated: true,
+		Name: "ack-before-commit", Does: "acks=all is acknowledged when the leader has stored the batch", Simulated: true,
 		Edits: []Edit{
 			{File: "broker/00_produce.go", Is: `	for attempt := 1; ; attempt++ {`,
 				Becomes: `	if BUG {
@@ -141,14 +141,14 @@ var brokerBugs = []Bug{
 		},
 	},
 	{
-		Name: "fsync-skipped", Does: "fsync=always answers before it has synced", Simulated: true,
+		Name: "fsync-skipped", Does: "fsync=always responds before it has synced", Simulated: true,
 		Edits: []Edit{
 			{File: "replication/sync_due.go", Is: `	if s.syncAlways {`,
 				Becomes: `	if s.syncAlways && !BUG {`},
 		},
 	},
 	{
-		Name: "fence-ignored", Does: "a leader without a majority answers as if it had one", Simulated: true,
+		Name: "fence-ignored", Does: "a leader without a majority responds as if it had one", Simulated: true,
 		Edits: []Edit{
 			{File: "replication/links.go", Is: `	if p.Leadership().Stranded {`,
 				Becomes: `	if BUG {
@@ -203,7 +203,7 @@ var brokerBugs = []Bug{
 		},
 	},
 	{
-		Name: "duplicate-moved", Does: "a duplicate is answered with the offset that a new batch would get",
+		Name: "duplicate-moved", Does: "the response to a duplicate has the offset that a new batch would get",
 		Edits: []Edit{
 			{File: "replication/check.go", Is: `		if result.Pending {`,
 				Becomes: `		if BUG {
@@ -365,7 +365,7 @@ var brokerBugs = []Bug{
 		},
 	},
 	{
-		Name: "session-tells-all", Does: "in a fetch session every partition is answered",
+		Name: "session-tells-all", Does: "each response in a fetch session includes every partition",
 		Edits: []Edit{
 			{File: "broker/fetch_encode.go", Is: `		if news || !r.plan.incremental {`,
 				Becomes: `		if news || !r.plan.incremental || BUG {`},
@@ -379,7 +379,7 @@ var brokerBugs = []Bug{
 		},
 	},
 	{
-		Name: "null-configs", Does: "CreateTopics answers null for the configs of a topic",
+		Name: "null-configs", Does: "CreateTopics returns null for the configs of a topic",
 		Edits: []Edit{
 			{File: "broker/19_create_topics.go", Is: `	}
 }`,

@@ -67,7 +67,7 @@ func Beyond(t *protocol.Table) []Case {
 func (c Case) CheckUnsupported(reply []byte) error {
 	c.Request = kmsg.NewPtrApiVersionsRequest()
 	if len(reply) < 8 || int32(binary.BigEndian.Uint32(reply[4:])) != Correlation(c.Key, c.Version) {
-		return fmt.Errorf("answer of %d bytes has not our correlation id", len(reply))
+		return fmt.Errorf("the response of %d bytes has the wrong correlation id", len(reply))
 	}
 	plain := append([]byte(nil), reply...)
 	binary.BigEndian.PutUint32(plain[4:], uint32(Correlation(c.Key, 0)))
@@ -120,7 +120,7 @@ func Correlation(key, version int16) int32 { return int32(key)<<16 | int32(versi
 // over.
 func (c Case) Check(reply []byte) (kmsg.Response, error) {
 	if len(reply) < 8 {
-		return nil, fmt.Errorf("answer of %d bytes", len(reply))
+		return nil, fmt.Errorf("response of %d bytes", len(reply))
 	}
 	if size := int(binary.BigEndian.Uint32(reply)); size != len(reply)-4 {
 		return nil, fmt.Errorf("length %d, but %d bytes follow", size, len(reply)-4)

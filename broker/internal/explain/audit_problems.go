@@ -37,7 +37,7 @@ func (c *Copy) advice() string {
 	case first.TransactionalID != "":
 		return CommitRepeated.Do()
 	case first.ProducerID != second.ProducerID:
-		return "idempotence cannot prevent a copy from a new producer: " + ownKeys
+		return "idempotence cannot prevent a duplicate from a new producer: " + ownKeys
 	case first.ProducerEpoch != second.ProducerEpoch:
 		return "the producer sent it again in a new epoch, as some do after a record has timed out. Raise delivery.timeout.ms, and " + ownKeys
 	}

@@ -104,7 +104,7 @@ var retryTriggers = map[Cause]string{
 // briefRetry returns the cause and the advice for a duplicate.
 func (x *Explanation) briefRetry() (cause, do string) {
 	trigger, isRetry := retryTriggers[x.Cause]
-	cause, do = cmp.Or(trigger, string(x.Cause)), x.Do
+	cause, do = cmp.Or(trigger, x.Cause.text()), x.Do
 	if e := x.copy.evidence; e != nil && e.Rule != "" {
 		cause += " (your fault rule)"
 	}

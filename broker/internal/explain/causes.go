@@ -1,5 +1,7 @@
 package explain
 
+import "cmp"
+
 // A Cause is a short reason why something went wrong. Programs compare causes, so their texts must not change. There
 // are two tables: verdicts has the causes that follow from the error code alone, and meanings has those that are found
 // in the history.
@@ -70,10 +72,11 @@ const ifRetries = "Most clients retry until their timeout: check that yours repo
 const ifRetried = "check whether the application sent both. If it did not, " + noID
 
 // noID is the advice for a retry that the broker cannot recognize.
-const noID = "turn on idempotence (enable.idempotence=true, and acks=all): each batch then has a producer id and a sequence number, and the broker recognizes a copy"
+const noID = "turn on idempotence (enable.idempotence=true, and acks=all): each batch then has a producer id and a sequence number, " +
+	"and the broker recognizes a duplicate"
 
 // A meaning holds the advice for a cause and, if the cause is not self-explanatory, an explanation. text, if set, is printed
-// in place of the cause of a rejection, or of a range of records.
+// in place of the cause.
 type meaning struct{ do, means, text string }
 
 // meanings has the advice for the causes above. MissingPermission has no entry, because its advice depends on the permission.
@@ -176,15 +179,18 @@ var meanings = map[Cause]meaning{
 
 	ForbiddenByACL: {do: "if the client should be allowed to do this, find the ACL with oncelog acl list, and remove it with oncelog acl remove ... --deny"},
 
-	AnswerLost:       {do: noID},
+	AnswerLost:       {do: noID, text: "the response was lost, and the client sent the batch again"},
 	DeliveredTwice:   {do: noID},
 	SentAgain:        {do: noID},
-	GaveUp:           {do: noID},
+	GaveUp:           {do: noID, text: "the response did not come in time, and the client sent the batch again"},
 	ErrorAfterAppend: {do: noID},
-	BrokerFailed:     {do: noID},
+	BrokerFailed:     {do: noID, text: "the broker failed before it responded, and the client sent the batch again"},
 	Forgotten:        {do: "keep producer.id.expiration.ms and the topic's retention longer than the producer's delivery.timeout.ms"},
-	Reconnected:      {do: ifRetried},
-	Delayed:          {do: ifRetried},
+	Reconnected: {
+		text: "equal records came on a new connection, and the events do not show whether the first response arrived",
+		do:   ifRetried,
+	},
+	Delayed: {do: ifRetried},
 
 	UncleanElection: {do: "send the records again, and keep unclean.leader.election.enable=false: acks=all does not protect against this. " +
 		"If it was false, an operator forced the election, or a majority of the replicas lost their data"},
@@ -204,10 +210,15 @@ var meanings = map[Cause]meaning{
 	OffsetsPending: {do: "the consumer can start when that transaction ends. If its producer is gone, use oncelog txn abort. " +
 		"To shorten the wait after a crash, restart with the same transactional.id, or lower transaction.timeout.ms"},
 
-	NoDeadLetter:   {do: repairLetters},
-	LeaderReplaced: {do: "use acks=all, the default since Kafka 3.0: the broker then answers only when the in-sync replicas have the records"},
-	NeverArrived:   {do: "let the client retry (acks=all, retries, delivery.timeout.ms), and handle the error that it reports. With acks=0 a client does not notice the loss"},
+	NoDeadLetter: {do: repairLetters},
+	LeaderReplaced: {
+		do: "use acks=all, the default since Kafka 3.0: the broker then responds only when the in-sync replicas have the records",
+	},
+	NeverArrived: {do: "let the client retry (acks=all, retries, delivery.timeout.ms), and handle the error that it reports. With acks=0 a client does not notice the loss"},
 }
 
 // Do returns the advice for a cause that was found in the history, or "" if there is none.
 func (c Cause) Do() string { return meanings[c].do }
+
+// text returns the cause in words for people.
+func (c Cause) text() string { return cmp.Or(meanings[c].text, string(c)) }

@@ -82,7 +82,7 @@ func (s *stage) wantCopies(want []string, cause explain.Cause) {
 	for offset := range logs[0].HighWatermark {
 		isCopy, hasCopy := slices.Contains(want, fmt.Sprint("0@", offset)), slices.Contains(originals, fmt.Sprint("0@", offset))
 		text, history := s.ask(offset, true).Text, s.historyOf(offset, s.ring).Copies
-		if strings.HasPrefix(text, "A copy") != isCopy || strings.Contains(text, "and again at") != hasCopy {
+		if strings.HasPrefix(text, "A duplicate") != isCopy || strings.Contains(text, "and again at") != hasCopy {
 			s.t.Errorf("offset %d: %s", offset, text)
 		}
 		if (history.Cause == "retry") != (isCopy || hasCopy) || isCopy && history.Role != "copy" || hasCopy && history.Role != "original" {
@@ -147,7 +147,7 @@ func TestACopyOfAForgottenProducer(t *testing.T) {
 		if found, _ := s.problems(s.events()); len(found) != 1 || found[0].Cause != explain.Forgotten {
 			t.Errorf("%+v", found)
 		}
-		if got := s.ask(1, false).Text; !strings.HasPrefix(got, "A copy of offset 0") {
+		if got := s.ask(1, false).Text; !strings.HasPrefix(got, "A duplicate of offset 0") {
 			t.Error(got)
 		}
 	})

@@ -137,21 +137,21 @@ func (n *narrator) consequence(fault, batch *history.Event) {
 	case fault.Code != 0:
 		n.addf("%s", meanings[Injected].means)
 	case fault.Forwarded == event.Dropped:
-		n.addf("The client gets no answer. The request is lost unless the client sends it again.")
+		n.addf("The client gets no response. The request is lost unless the client sends it again.")
 	case fault.Delivered == event.Dropped:
 		n.addf("The client cannot know whether its request was carried out, so it may send it again.")
 		switch {
 		case batch == nil:
 		case batch.ProducerID < 0:
-			n.addf("Without a producer id, the broker would store the copy too.")
+			n.addf("Without a producer id, the broker would store the duplicate too.")
 			n.advise(noID)
 		default:
-			n.addf("The broker can recognize a copy by its producer id and sequence number.")
+			n.addf("The broker can recognize a duplicate by its producer id and sequence number.")
 		}
 	case fault.Forwarded == event.Repeated:
 		n.addf("The broker gets the same request twice, as after a retry.")
 	case fault.Forwarded == event.Delayed && fault.Lasting:
-		n.addf("It waits until you let it go, with Next on the page or with oncelog fault next %s.", fault.Rule)
+		n.addf("It waits until you let it go, with Next in the console or with oncelog fault next %s.", fault.Rule)
 	}
 }
 

@@ -129,11 +129,8 @@ func (x *Explanation) text() string {
 
 // causeText returns the cause in words for people, which may be more specific than x.Cause.
 func (x *Explanation) causeText() string {
-	if x.Range != nil {
-		return cmp.Or(meanings[x.Cause].text, string(x.Cause))
-	}
-	if x.Refused == nil {
-		return string(x.Cause)
+	if x.Range != nil || x.Refused == nil {
+		return x.Cause.text()
 	}
 	return rejectionText(x.Refused, x.Cause)
 }

@@ -74,7 +74,7 @@ func (s *Step) write(w io.Writer) {
 		}
 	}
 	more("fenced: ", s.Fences)
-	cause := string(s.Cause)
+	cause := s.Cause.text()
 	if s.Since != nil {
 		cause += fmt.Sprintf(", at %s", s.Since.At.Format(clock))
 		if s.Since.Client != "" {

@@ -134,7 +134,7 @@ func (t OpenTransaction) Abort(ctx context.Context, admin *kadm.Client) error {
 	}
 	result, ok := results[t.ProducerID].Topics[t.Topic].Partitions[t.Partition]
 	if !ok {
-		return fmt.Errorf("%s-%d: the broker's answer does not include it", t.Topic, t.Partition)
+		return fmt.Errorf("%s-%d: the broker's response does not include it", t.Topic, t.Partition)
 	}
 	return result.Err
 }

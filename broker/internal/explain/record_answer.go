@@ -24,7 +24,7 @@ type recordNarrator struct {
 func (s *Stretch) Record(h *history.History, offset int64) (Answer, error) {
 	answer, err := s.explainRecord(h, offset)
 	if err == nil && s.silent {
-		answer.Text += fmt.Sprintf(" The leader of %s-%d does not answer: this is what the brokers' events show.", s.topic, s.partition)
+		answer.Text += fmt.Sprintf(" The leader of %s-%d does not respond: this is what the brokers' events show.", s.topic, s.partition)
 	}
 	return answer, err
 }
@@ -200,7 +200,7 @@ func (s *Stretch) missing(h *history.History, offset int64) (Answer, error) {
 		n.addf("No longer stored: retention or a DeleteRecords request has deleted the records before offset %d of %s.", s.LogStart, name)
 		return n.answer(), nil
 	case offset < s.HighWatermark && s.silent:
-		return Answer{}, fmt.Errorf("the leader of %s does not answer, and the brokers no longer have the events of offset %d", name, offset)
+		return Answer{}, fmt.Errorf("the leader of %s does not respond, and the brokers no longer have the events of offset %d", name, offset)
 	case offset < s.HighWatermark:
 		n.addf("No longer stored: compaction has removed the record. It keeps only the newest record of each key.")
 		return n.answer(), nil

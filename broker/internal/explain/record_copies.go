@@ -27,7 +27,7 @@ type recordCopies struct {
 	// Role is "copy" if an earlier record of the topic has the same key and value, and "original" if only later ones do. Otherwise
 	// it is "single" if the whole topic was compared, and "unknown" if not.
 	Role string `json:"role"`
-	// Cause is "retry" if the record is a copy or has one. Other records are only equal: "application" if they cannot be retries,
+	// Cause is "retry" if the record is a duplicate or has one. Other records are only equal: "application" if they cannot be retries,
 	// "producers" if several wrote them, and otherwise "unknown". It is "aborted" only if at most one of them is not aborted.
 	Cause    string        `json:"cause,omitempty"`
 	Text     string        `json:"text"`
@@ -116,10 +116,10 @@ func (h *historian) copies(ctx context.Context) *recordCopies {
 		n.addf("No other record in this topic has the same key and value.")
 	default:
 		found.Role = "unknown"
-		n.addf("No copy was found, but only a part of the topic was compared.")
+		n.addf("No duplicate was found, but only a part of the topic was compared.")
 	}
 	if found.Cause == "aborted" && !found.Complete {
-		n.addf("Only a part of the topic was compared, so it may have other copies.")
+		n.addf("Only a part of the topic was compared, so the record may have other duplicates.")
 	}
 	n.recognized()
 	for _, t := range c.twins {

@@ -116,7 +116,7 @@ func (h *historian) writer(ctx context.Context, hasEvents bool) recordWriter {
 	case hasEvents:
 		w.Unknown = "The client is no longer known. Only the broker's events name it: it keeps the newest, and none across a restart."
 	default:
-		w.Unknown = "The client and its user are not known. A Kafka log does not store them, and this page gets no events from the broker."
+		w.Unknown = "The client and its user are not known. A Kafka log does not store them, and this console gets no events from the broker."
 	}
 	if h.b.transactional && w.TransactionalID == "" {
 		w.TransactionalID = h.transactionalID()

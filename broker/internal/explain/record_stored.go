@@ -85,7 +85,7 @@ func (n *recordNarrator) record(offset int64) {
 		n.recognized()
 		return
 	case links[0].isCopy:
-		n.addf("A copy of %s.", where[0])
+		n.addf("A duplicate of %s.", where[0])
 	default:
 		n.addf("%s, stored here and again at %s.", text, someOf(where))
 	}
@@ -214,7 +214,7 @@ func (n *recordNarrator) whyUnknown(offset int64) string {
 		_, later := c.originalOf(recordPlace{n.partition, offset})
 		_, earlier := c.copyOf(recordPlace{n.partition, offset})
 		if later || earlier {
-			return string(c.Cause)
+			return c.Cause.text()
 		}
 	}
 	return n.audit.Unchecked[n.topic]
@@ -251,11 +251,11 @@ func whyAgain(cause Cause, e *history.Event, it string) string {
 		when = fmt.Sprintf("(injected fault %s, %s)", e.Rule, timeOf(e.Event))
 	}
 	return cmp.Or(map[Cause]string{
-		AnswerLost:       fmt.Sprintf("The broker's answer was lost %s, %s", when, again),
+		AnswerLost:       fmt.Sprintf("The broker's response was lost %s, %s", when, again),
 		DeliveredTwice:   "The request reached the broker twice " + when,
-		ErrorAfterAppend: fmt.Sprintf("The answer was %s %s although the broker had stored %s, %s", e.CodeName(), when, it, again),
-		GaveUp:           fmt.Sprintf("The answer did not come in time %s, %s", when, again),
-		BrokerFailed:     fmt.Sprintf("Broker %d failed before it answered %s, %s", e.Node, when, again),
+		ErrorAfterAppend: fmt.Sprintf("The response was %s %s although the broker had stored %s, %s", e.CodeName(), when, it, again),
+		GaveUp:           fmt.Sprintf("The response did not come in time %s, %s", when, again),
+		BrokerFailed:     fmt.Sprintf("Broker %d failed before it responded %s, %s", e.Node, when, again),
 		SentAgain:        fmt.Sprintf("The connection was interrupted %s, %s", when, again),
 	}[cause], capital(again))
 }

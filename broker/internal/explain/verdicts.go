@@ -300,5 +300,5 @@ func rejectionText(e *event.Event, cause Cause) string {
 	if string(cause) == e.Reason {
 		return ""
 	}
-	return cmp.Or(meanings[cause].text, string(cause))
+	return cause.text()
 }

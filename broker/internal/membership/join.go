@@ -169,7 +169,7 @@ func (m *Member) requestJoinAt(ctx context.Context, address string, request []by
 	}
 	var response JoinResponse
 	if err := json.Unmarshal(body, &response); err != nil {
-		return nil, fmt.Errorf("answer of %s: %w", address, err)
+		return nil, fmt.Errorf("response from %s: %w", address, err)
 	}
 	if err := response.Error.Err(-1); err != nil {
 		return nil, fmt.Errorf("%s: %w", address, err)

@@ -22,7 +22,7 @@ const (
 )
 
 // ErrNewerFormat is returned if the data directory was written by a newer release.
-var ErrNewerFormat = errors.New("broker: folder written by a newer version of oncelog")
+var ErrNewerFormat = errors.New("broker: directory written by a newer version of oncelog")
 
 // A format is the content of the format file, which identifies the owner of a data directory. The file is described in
 // docs/internals/format/folder.md.
@@ -87,11 +87,11 @@ func (f format) mismatch(dir string, want format) error {
 	case f.NodeID != want.NodeID:
 		return fmt.Errorf("%s belongs to node.id %d, not %d", dir, f.NodeID, want.NodeID)
 	case f.ClusterID == "":
-		return fmt.Errorf("%s belongs to a single broker; a broker of cluster.id %q needs an empty folder, or its own", dir, want.ClusterID)
+		return fmt.Errorf("%s belongs to a single broker; a broker of cluster.id %q needs an empty directory, or its own", dir, want.ClusterID)
 	case want.ClusterID == "":
 		return fmt.Errorf("%s belongs to a node of cluster.id %q: controller.quorum.voters must name the nodes of that cluster", dir, f.ClusterID)
 	}
-	return fmt.Errorf("%s belongs to cluster.id %q, not %q: set that cluster.id, or name another folder", dir, f.ClusterID, want.ClusterID)
+	return fmt.Errorf("%s belongs to cluster.id %q, not %q: set that cluster.id, or use another directory", dir, f.ClusterID, want.ClusterID)
 }
 
 // rememberNodes stores the addresses of the cluster's nodes in the format file of dir, if that exists.

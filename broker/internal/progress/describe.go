@@ -153,7 +153,7 @@ func describeShare(ctx context.Context, admin *kadm.Client, group string) (g Gro
 }
 
 // errGroupOmitted is the retriable error for a response that lacks the requested group.
-var errGroupOmitted = fmt.Errorf("the answer lacks the group: %w", kerr.CoordinatorNotAvailable)
+var errGroupOmitted = fmt.Errorf("the response does not include the group: %w", kerr.CoordinatorNotAvailable)
 
 // existsWithType interprets the result of a describe request for one group type, and reports whether the group exists
 // with that type. listed reports whether the response had the group. A permanent error means false, because brokers

@@ -29,7 +29,7 @@ func (es *Endpoints) fetchKeys(ctx context.Context, from *url.URL, secure *tls.C
 	}
 	defer func() { err = errors.Join(err, response.Body.Close()) }()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the server answers %s", response.Status)
+		return nil, fmt.Errorf("the server responded with %s", response.Status)
 	}
 	return io.ReadAll(io.LimitReader(response.Body, settings.MaxFile))
 }

@@ -233,7 +233,7 @@ var brokerKeys = newKeyTable(slices.Concat(securityKeys, shareKeys, shareCoordin
 	{name: "log.dir", typ: typeList, def: "/tmp/kafka-logs", bind: func(s *Broker) any { return &s.logDir },
 		doc: "The older name of log.dirs."},
 	{name: "log.dirs", typ: typeList, null: true, bind: func(s *Broker) any { return &s.LogDirs },
-		doc: "The folder for all data. Only one folder is supported."},
+		doc: "The directory for all data. Only one directory is supported."},
 	{name: "log.flush.interval.messages", typ: typeLong, def: maxLong, dynamic: true, check: atLeast(1),
 		doc: "The default of flush.messages for topics."},
 	{name: "log.flush.interval.ms", typ: typeLong, null: true, dynamic: true, doc: "The default of flush.ms for topics."},

@@ -32,7 +32,7 @@ const (
 // Errors for a key or value that begins with a schema id but cannot be decoded.
 var (
 	ErrNoRegistry = errors.New("no schema registry was found")
-	ErrNoAnswer   = errors.New("the schema registry does not answer")
+	ErrNoAnswer   = errors.New("the schema registry does not respond")
 	ErrMismatch   = errors.New("the bytes do not fit the schema")
 )
 
@@ -128,7 +128,7 @@ func (c *Client) do(ctx context.Context, method, path string, body, into any) er
 	if json.Unmarshal(text, &refusal) != nil || refusal.Message == "" {
 		refusal.Message = response.Status
 	}
-	return Refusal{fmt.Errorf("the schema registry at %s answers: %s", request.URL.Host, refusal.Message), response.StatusCode}
+	return Refusal{fmt.Errorf("the schema registry at %s responded: %s", request.URL.Host, refusal.Message), response.StatusCode}
 }
 
 // Get sends a GET request to the registry and decodes the JSON of the response. The path must be escaped.

@@ -146,9 +146,6 @@ func (sc *Scene) Fault(line string) (id string) {
 	return id
 }
 
-// kafkaWords rewrites the outcome of a fault, whose text is part of the proxy's JSON, in the words that demos teach.
-var kafkaWords = strings.NewReplacer("answered", "responded with", "the answer", "the response")
-
 // reportHits adds each request that the fault rule with the given id affects to the demo's narration, until the rule is
 // removed or the scene ends. With Plan.Quiet, it adds only the first.
 func (sc *Scene) reportHits(id string) {
@@ -156,7 +153,7 @@ func (sc *Scene) reportHits(id string) {
 		err := sc.stage.faults.Wait(sc.ctx, id, int64(reported+1))
 		for _, hit := range sc.stage.faults.Hits(id)[reported:] {
 			if reported++; reported == 1 || !sc.plan.Quiet {
-				sc.Breaks("network", "%s request from %s: %s", hit.API, hit.Event.ClientID, kafkaWords.Replace(hit.Outcome))
+				sc.Breaks("network", "%s request from %s: %s", hit.API, hit.Event.ClientID, hit.Outcome)
 			}
 		}
 		if err != nil {

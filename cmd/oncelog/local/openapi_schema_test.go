@@ -59,7 +59,7 @@ func describe(t *testing.T) []byte {
 	encoder.SetIndent("", "  ")
 	err := encoder.Encode(object{
 		"openapi":    "3.1.0",
-		"info":       object{"title": "oncelog", "version": "1", "description": "The HTTP API of the console page. docs/reference/api.md explains it."},
+		"info":       object{"title": "oncelog", "version": "1", "description": "The HTTP API of the web console. docs/reference/api.md explains it."},
 		"servers":    []any{object{"url": "http://localhost:10092"}},
 		"paths":      paths,
 		"components": object{"schemas": s.all},

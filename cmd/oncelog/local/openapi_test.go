@@ -89,7 +89,7 @@ var operations = []operation{
 		"/api/topic?name=orders", ""},
 	{"GET /api/group", "Returns a group with its members, and its lag in each partition.", "name*", nil, console.GroupOverview{}, "", ""},
 	{"GET /api/subject", "Returns the versions of a subject, and the schema of one.", "name* version", nil, console.SubjectOverview{}, "", ""},
-	{"GET /api/history", "Returns who wrote a record, its copies, its transaction, and which groups have committed past it.",
+	{"GET /api/history", "Returns who wrote a record, its duplicates, its transaction, and which groups have committed past it.",
 		"topic* partition* offset* copies", nil, why.RecordHistory{}, "/api/history?topic=orders&partition=0&offset=0", ""},
 	{"GET /api/events", "Returns what happens, as a stream or, with follow=false, as a JSON array.",
 		"after kind txid topic client group pid node follow", nil, stream, "", ""},

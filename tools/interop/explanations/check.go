@@ -114,7 +114,7 @@ func (c *checker) storage(a answer) {
 	c.onlyIf(!retried, "stored once|no retry|The application sent it|Two (clients|producers) sent", text)
 	c.onlyIf(c.faulty, "was lost|recognized the retry", text)
 	if a.source != fromHistory {
-		c.exactlyIf(c.isDuplicate(a.at), "A copy of", text)
+		c.exactlyIf(c.isDuplicate(a.at), "A duplicate of", text)
 		c.exactlyIf(retried && !c.repeats(a.at), "stored here and again", text)
 		return
 	}

@@ -131,7 +131,7 @@ func (c *hazardChecker) answer(a answer, r stored) {
 	c.require(a.Error == "", "fails: %s", a.Error)
 	text := a.Text + a.Copies.Text
 	c.onlyIf(len(c.counting(r.value)) < 2, "stored once", text)
-	c.onlyIf(c.hasEqual(r), "A copy of|stored here and again|are equal to", text)
+	c.onlyIf(c.hasEqual(r), "A duplicate of|stored here and again|are equal to", text)
 	c.onlyIf(!c.isRetried(r), "no retry|The application sent it|Two (clients|producers) sent", text)
 	if a.source == fromHistory {
 		c.require(a.Transaction.State == r.state, "calls the transaction %q, not %q", a.Transaction.State, r.state)

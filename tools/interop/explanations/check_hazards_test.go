@@ -78,7 +78,7 @@ func TestWrongStatementsAboutAHazardFail(t *testing.T) {
 		"fails: timeout":                 func(e *hazardExample) { e.answers[0].Error = "timeout" },
 		`falsely says "Every consumer`:   func(e *hazardExample) { e.answers[3].Text = e.answers[2].Text },
 		`falsely says "It was aborted`:   func(e *hazardExample) { e.answers[2].Text = e.answers[3].Text },
-		`falsely says "A copy`:           func(e *hazardExample) { e.answers[2].Text = "A copy of offset 0" },
+		`falsely says "A duplicate`:      func(e *hazardExample) { e.answers[2].Text = "A duplicate of offset 0" },
 		`falsely says "stored once`:      func(e *hazardExample) { e.log[1].value = "v0" },
 		`the transaction "committed"`:    func(e *hazardExample) { e.answers[11].Transaction.State = committed },
 		`the role "copy"`:                func(e *hazardExample) { e.answers[11].Copies.Role = "copy" },

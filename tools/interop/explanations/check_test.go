@@ -25,7 +25,7 @@ func example() (truth, statements) {
 			reader            reader
 		}{
 			{"stored here and again", "original", "retry", reader{Group: billing, State: "never", Text: "Never sent", Times: 0}},
-			{"A copy of offset 0", "copy", "retry", reader{Group: billing, State: "again", Text: "Sent, and again", Times: 2}},
+			{"A duplicate of offset 0", "copy", "retry", reader{Group: billing, State: "again", Text: "Sent, and again", Times: 2}},
 			{"stored once", "original", "unknown", reader{Group: billing, State: "once", Text: "Sent", Times: 1}},
 			{"stored once", "copy", "unknown", reader{Group: billing, State: "not-yet", Text: "Not sent yet", Times: 0}},
 		} {
@@ -64,8 +64,8 @@ func TestWrongStatementsFail(t *testing.T) {
 		"reports the problem":                        func(s *statements) { s.problems[0].Problem = "fenced" },
 		`falsely says "Found no`:                     func(s *statements) { s.text += "\nFound no lost, duplicated or rejected record" },
 		`falsely says "stored once`:                  func(s *statements) { s.answers[0].Text = "stored once" },
-		`falsely says "A copy`:                       func(s *statements) { s.answers[3].Text = "A copy of offset 2" },
-		`does not say "A copy`:                       func(s *statements) { s.answers[1].Text = "One record" },
+		`falsely says "A duplicate`:                  func(s *statements) { s.answers[3].Text = "A duplicate of offset 2" },
+		`does not say "A duplicate`:                  func(s *statements) { s.answers[1].Text = "One record" },
 		`falsely says "Never sent`:                   func(s *statements) { s.answers[2].Sent.Readers[0].Text = "Never sent" },
 		`the cause "application"`:                    func(s *statements) { s.answers[history].Copies.Cause = "application" },
 		`the cause "retry"`:                          func(s *statements) { s.answers[history+3].Copies.Cause = "retry" },

@@ -26,7 +26,7 @@ export function cleanUpTimeout(console: string): number {
 export async function ask(
   console: string, method: string, path: string, query: Partial<Record<string, string | number>>, body?: Buffer | string, timeout = 0
 ): Promise<string> {
-  if (console === '') throw new Error("sends, waits, resets and faults need the broker's page: start it without --headless")
+  if (console === '') throw new Error("sends, waits, resets and faults need the web console: start the broker without --headless")
   const url = new URL(path, console)
   for (const [name, value] of Object.entries(query)) if (value !== undefined) url.searchParams.set(name, String(value))
   const token = new URL(console).searchParams.get('token') // if clients must log in

@@ -28,7 +28,7 @@ export interface Patience {
 export interface Broker {
   /** Where clients connect: host:port, or for a cluster several of these with commas. KafkaJS needs `bootstrap.split(',')`. */
   readonly bootstrap: string
-  /** The web page that shows its records, groups and transactions. It is empty with `--headless`. */
+  /** The address of the web console, which shows its records, groups and transactions. It is empty with `--headless`. */
   readonly console: string
   /** The URL of the schema registry, which the flag `--schema-registry` starts. Without that flag, reading it throws an error. */
   readonly schemaRegistry: string

@@ -19,7 +19,7 @@ func main() {
 
 func run(args []string) error {
 	if len(args) != 1 {
-		return fmt.Errorf("usage: overlay FOLDER")
+		return fmt.Errorf("usage: overlay DIRECTORY")
 	}
 	root, err := os.Getwd()
 	if err != nil {

@@ -34,7 +34,7 @@ type stage struct {
 // A Demo is a demo as the page lists it.
 type Demo struct {
 	demo.Demo
-	Here bool `json:"here"` // it plays on the brokers that the page shows
+	Here bool `json:"here"` // it plays on the brokers that the console shows
 }
 
 // Handler returns the HTTP handler that lists, plays and controls the demos, on the given brokers where possible:

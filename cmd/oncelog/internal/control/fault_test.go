@@ -28,7 +28,7 @@ func TestANewRuleIsToldToWhomItConcerns(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if want := "rule 1: the next Produce request loses its answer\n"; screen.String() != want || pipe.String() != "1\n" {
+	if want := "rule 1: the next Produce request loses its response\n"; screen.String() != want || pipe.String() != "1\n" {
 		t.Errorf("on a terminal %q, want %q; in a pipe %q, want 1", screen.String(), want, pipe.String())
 	}
 }

@@ -188,7 +188,7 @@ func lockDir(dir string) (io.Closer, error) {
 	}
 	held, err := vfs.OS.Lock(filepath.Join(dir, ".lock"))
 	if err != nil {
-		return nil, fmt.Errorf("log.dirs: folder %s: %w", dir, err)
+		return nil, fmt.Errorf("log.dirs: directory %s: %w", dir, err)
 	}
 	return held, nil
 }

@@ -50,7 +50,7 @@ def ask(
     """
     __tracebackhide__ = True
     if not console:
-        raise RuntimeError("sends, waits, resets and faults need the broker's page: start it without --headless")
+        raise RuntimeError("sends, waits, resets and faults need the web console: start the broker without --headless")
     page = urlsplit(console)
     query = {name: value for name, value in query.items() if value is not None}
     if method == "GET" and socket_timeout is None:
