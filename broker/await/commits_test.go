@@ -51,7 +51,7 @@ func TestAWaitLastsUntilTheClientHasItsResponse(t *testing.T) {
 		note        string
 	}{
 		{"lose-answer", time.Second, time.Second, ""},
-		{"lose-answer", never, 2 * time.Second, "client kgo has seen a failure of its OffsetCommit request, which rule 1 (lose-answer) has hit"},
+		{"lose-answer", never, 2 * time.Second, "client kgo has seen a failure of its OffsetCommit request, which rule 1 (lose-response) has hit"},
 		{"lose-answer times=2", time.Second, 3 * time.Second, unrepeated},
 		{"lose-answer then=hang", 3 * time.Second, 3 * time.Second, ""},
 		{"lose-answer then=hang", never, 4500 * time.Millisecond, "is still waiting for the response"},

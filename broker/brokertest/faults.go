@@ -22,7 +22,7 @@ import (
 // faultTime bounds how long it may take to start or to end a fault.
 const faultTime = 30 * time.Second
 
-// Fault injects a fault into the requests of clients until the test t ends, such as "lose-answer api=Produce
+// Fault injects a fault into the requests of clients until the test t ends, such as "lose-response api=Produce
 // topic=receipts". It fails the test if the fault has not happened by then. It also affects clients that are connected
 // already and, in a cluster, the requests to all brokers. A reset removes the rule.
 //

@@ -97,6 +97,14 @@ func (a Act) Inside() bool { return kinds[a].inside }
 // loseResponse is the name that the manual and messages use for LoseAnswer.
 const loseResponse = "lose-response"
 
+// Name returns the name of a in texts for people. It differs from the value in JSON only for LoseAnswer.
+func (a Act) Name() string {
+	if a == LoseAnswer {
+		return loseResponse
+	}
+	return string(a)
+}
+
 // actOf returns the act with the given name, or an error that suggests valid names.
 func actOf(name string) (Act, error) {
 	if name == loseResponse {
@@ -107,10 +115,7 @@ func actOf(name string) (Act, error) {
 	}
 	var all []string
 	for _, a := range slices.Sorted(maps.Keys(kinds)) {
-		if a == LoseAnswer {
-			a = loseResponse
-		}
-		all = append(all, string(a))
+		all = append(all, a.Name())
 	}
 	if meant := spelling.Nearest(name, slices.Values(append(all, string(LoseAnswer)))); meant != "" {
 		return "", fmt.Errorf("unknown fault %q; did you mean %s?", shorten(name), meant)

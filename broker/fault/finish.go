@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 )
 
@@ -27,7 +28,7 @@ func (s *Set) Finish(ctx context.Context, id string) error {
 		select {
 		case <-moved:
 		case <-ctx.Done():
-			return fmt.Errorf("the fault %q has not ended yet: %w", r.Line, ctx.Err())
+			return fmt.Errorf("the fault %q has not ended yet: %w", r.Rule.text(), ctx.Err())
 		}
 	}
 }
@@ -63,7 +64,7 @@ func (r *activeRule) checkHappened(wasActive bool) error {
 	var reason string
 	switch happened := r.Hits - r.failed; {
 	case happened > 0 && happened < r.Rule.Times && r.Rule.Chance == 0:
-		return fmt.Errorf("the fault %q happened only %d of %d times. For any number of times, write times=all", r.Line, happened, r.Rule.Times)
+		return fmt.Errorf("the fault %q happened only %d of %d times. For any number of times, write times=all", r.Rule.text(), happened, r.Rule.Times)
 	case happened > 0:
 		return nil
 	case r.failed > 0:
@@ -76,7 +77,7 @@ func (r *activeRule) checkHappened(wasActive bool) error {
 	default:
 		reason = "no request matched the rule. Check its names, and add it before the client sends the request"
 	}
-	return fmt.Errorf("the fault %q never happened: %s", r.Line, reason)
+	return fmt.Errorf("the fault %q never happened: %s", r.Rule.text(), reason)
 }
 
 // Finished returns a channel that is closed when Set.Finish or Set.End ends the rule of h. A fault that waits for a time stops
@@ -102,4 +103,10 @@ func (h *Hit) HoldBack() (executed func()) {
 	}
 	add(1)
 	return sync.OnceFunc(func() { add(-1) })
+}
+
+// text returns the line of r in the spelling of the manual.
+func (r Rule) text() string {
+	keys := strings.TrimPrefix(r.String(), string(r.Act))
+	return r.Act.Name() + strings.Replace(keys, " at=answer", " at=response", 1)
 }

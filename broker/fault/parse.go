@@ -211,7 +211,7 @@ func (r *Rule) set(name, value string) error {
 	}
 	k := &keys[at]
 	if !k.anywhere && !slices.Contains(kinds[r.Act].keys, name) {
-		return fmt.Errorf("%s has no effect on %s; its keys are %s", name, r.Act, strings.Join(r.allowedKeys(), ", "))
+		return fmt.Errorf("%s has no effect on %s; its keys are %s", name, r.Act.Name(), strings.Join(r.allowedKeys(), ", "))
 	}
 	if len(value) > MaxRule || !k.set(r, value) {
 		return fmt.Errorf("%s must be %s, not %s", name, k.want, strconv.Quote(shorten(value)))

@@ -405,7 +405,7 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 		e.hit.Delivered = event.Delayed
 		outcome += ", which was " + delayed
 	case fault.Error:
-		outcome += ", which was made " + wire.CodeName(rule.Code)
+		outcome += ", which was replaced with " + wire.CodeName(rule.Code)
 		if !setErrorCodes(response, rule.Code) {
 			e.takeHit().Fail(fmt.Errorf("a response to %s v%d cannot contain an error", e.event.API(), e.request.Version))
 			_, err := s.client.Write(frame)

@@ -156,9 +156,10 @@ func (h handler) end(w http.ResponseWriter, r *http.Request) {
 	default:
 		if hits := h.faults.Hits(id); len(hits) > 0 && slices.Contains(outages, hits[0].Act) {
 			if _, last := commits.Of(h.faults).Progress.Steps(); unused {
-				w.Header().Add("Oncelog-Note", fmt.Sprintf("rule %s (%s) has tested nothing: %s", id, hits[0].Act, noClient))
+				w.Header().Add("Oncelog-Note", fmt.Sprintf("rule %s (%s) has tested nothing: %s", id, hits[0].Act.Name(), noClient))
 			} else if last.Before(hits[0].At) {
-				w.Header().Add("Oncelog-Note", fmt.Sprintf("rule %s (%s) may have tested nothing: %s", id, hits[0].Act, commits.NoProgress))
+				note := fmt.Sprintf("rule %s (%s) may have tested nothing: %s", id, hits[0].Act.Name(), commits.NoProgress)
+				w.Header().Add("Oncelog-Note", note)
 			}
 		}
 		h.list(w, r)

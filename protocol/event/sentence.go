@@ -72,7 +72,8 @@ func (e *Event) String() string {
 		if e.Code != 0 { // like a rejection
 			request = e.requestFor()
 		}
-		return fmt.Sprintf("Fault %s (%s) hit %s: %s", e.Rule, e.State, request, e.Outcome)
+		action := strings.Replace(e.State, "lose-answer", "lose-response", 1) // as the manual spells it
+		return fmt.Sprintf("Fault %s (%s) hit %s: %s", e.Rule, action, request, e.Outcome)
 	case Delivery:
 		return e.delivery()
 	case Reader:

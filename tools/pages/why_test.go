@@ -54,7 +54,7 @@ func TestAClickSaysWhy(t *testing.T) {
 	tb.saysSame(t, b, "and without a producer id the broker cannot recognize it")
 	tb.until(t, soon, "folded fields", `document.querySelector('#details details:not([open]) dl')`)
 	tb.click(t, `[data-lost="answer"]`)
-	tb.saysSame(t, b, "Fault 1 (lose-answer) hit the Produce request of kiosk")
+	tb.saysSame(t, b, "Fault 1 (lose-response) hit the Produce request of kiosk")
 
 	older := producer(t, b, "older", kgo.TransactionalID("pay-1"))
 	begin(tb.ctx, t, older, "paid")

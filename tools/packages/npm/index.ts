@@ -59,7 +59,7 @@ export interface Broker {
    */
   records(topic: string, count?: number, patience?: Patience): Promise<StoredRecord[]>
   /**
-   * Injects a fault, such as `lose-answer api=Produce topic=receipts`, until the test ends. The test fails if the fault has not
+   * Injects a fault, such as `lose-response api=Produce topic=receipts`, until the test ends. The test fails if the fault has not
    * happened by then. With a test runner other than Node's, Vitest, Jest and Mocha, call `endFaults` or `stop` after each test.
    */
   fault(rule: string): Promise<void>

@@ -80,7 +80,7 @@ class Broker:
         ask(self.console, "POST", "/api/send", _send.body_of(shared, values))
 
     def fault(self, rule: str) -> None:
-        """Inject a fault, such as ``lose-answer api=Produce topic=receipts``, until the test ends.
+        """Inject a fault, such as ``lose-response api=Produce topic=receipts``, until the test ends.
 
         The test fails if the fault has not happened by then. Without pytest, the end of ``oncelog.start`` checks that.
         """

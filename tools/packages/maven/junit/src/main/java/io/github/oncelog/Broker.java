@@ -75,7 +75,7 @@ public final class Broker {
     }
 
     /**
-     * Injects a fault, such as {@code lose-answer api=Produce topic=receipts}. docs/reference/faults.md describes the rules.
+     * Injects a fault, such as {@code lose-response api=Produce topic=receipts}. docs/reference/faults.md describes the rules.
      *
      * <p>The rule ends with the running test, and fails the test if the fault never happened. A rule from {@code @BeforeAll} ends
      * with the class. It affects all clients of the broker, so tests that run in parallel must name their own topics or clients.
