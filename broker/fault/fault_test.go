@@ -70,6 +70,7 @@ func TestAWrongRuleIsToldWhatIsWanted(t *testing.T) {
 		"lose-respons":                         "did you mean lose-response?",
 		"close at=reply":                       "at must be request or response",
 		"latency 500ms":                        `unknown fault "latency"`,
+		"delay 500ms api=Produce":              `"500ms" must be key=value`,
 		"lose-anser":                           `unknown fault "lose-anser"; did you mean lose-answer?`,
 		"drop api=Produze":                     "must be names of APIs",
 		"drop nth=0":                           "must be a number from 1 on",

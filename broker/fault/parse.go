@@ -71,7 +71,8 @@ func pairsOf(rest string) (pairs [][2]string, err error) {
 	for rest = strings.TrimSpace(rest); rest != ""; rest = strings.TrimSpace(rest) {
 		name, value, found := strings.Cut(rest, "=")
 		if !found || strings.ContainsAny(name, " \t\"") {
-			return nil, fmt.Errorf("%q must be key=value", shorten(rest))
+			word, _ := cutWord(rest)
+			return nil, fmt.Errorf("%q must be key=value", shorten(word))
 		}
 		if value, rest, err = valueOf(value); err != nil {
 			return nil, fmt.Errorf("%s=%w", name, err)

@@ -46,6 +46,13 @@ func TestHelpFitsATerminal(t *testing.T) {
 	}
 }
 
+func TestHelpBeginsWithDev(t *testing.T) {
+	t.Parallel()
+	if _, help, _ := execute(t, "", "--help"); !strings.Contains(help, "Begin here:\n  dev ") {
+		t.Errorf("the first command is not dev:\n%s", help)
+	}
+}
+
 // No command sets a cobra template for help, usage or the version. That would link text/template, which
 // makes the linker keep every method of every type.
 func TestHelpNeedsNoTemplates(t *testing.T) {

@@ -57,10 +57,7 @@ func main() {
 // run executes one command line and returns its exit code.
 func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer) int {
 	a := &cli.App{In: in, Out: cli.ForPeople(out), Err: errOut, Args: args}
-	root := rootFor(a, args)
-	root.SetArgs(args)
-	err := root.ExecuteContext(ctx)
-	return a.Report(ctx, err)
+	return a.Report(ctx, cli.Execute(ctx, rootFor(a, args), args))
 }
 
 // rootFor returns the root command for the given command line. For serve it omits all other subcommands, because
@@ -95,6 +92,7 @@ func program(a *cli.App) *cobra.Command {
 
 func rootCommand(a *cli.App) *cobra.Command {
 	root := program(a)
+	var order []*cobra.Command
 	for _, group := range []struct {
 		title    string
 		commands []*cobra.Command
@@ -113,6 +111,7 @@ func rootCommand(a *cli.App) *cobra.Command {
 			serve.Command(a), admin.ClusterCommand(a), admin.UserCommand(a), admin.ACLCommand(a), serve.HealthCommand(a),
 		}},
 	} {
+		order = append(order, group.commands...)
 		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
 		for _, command := range group.commands {
 			command.GroupID = group.title
@@ -120,7 +119,7 @@ func rootCommand(a *cli.App) *cobra.Command {
 		}
 	}
 	root.AddCommand(versionCommand(a), a.ConnectionHelp())
-	cli.HelpOn(root)
+	cli.HelpOn(root, order...)
 	cli.ArgumentsOn(root)
 	cli.DefaultBrokersOn(root)
 	for _, family := range root.Commands() {

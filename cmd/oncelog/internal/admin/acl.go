@@ -102,7 +102,8 @@ func (f *aclFlags) on(cmd *cobra.Command) *cobra.Command {
 func aclAdd(a *cli.App) *cobra.Command {
 	var f aclFlags
 	return f.on(&cobra.Command{
-		Use: "add USER OPERATION[,OPERATION...] RESOURCE...", Short: "Allow a user to do something", Args: cobra.MinimumNArgs(3),
+		Use: "add USER OPERATION[,OPERATION...] RESOURCE...", Short: "Allow a user to do something",
+		Args: cli.AtLeast("USER", "OPERATION", "RESOURCE"),
 		Long: `Allow a user to do something. The user * stands for everybody.
 
 Operations on topics: read, write, create, delete, alter, describe, alter-configs, describe-configs.
@@ -140,7 +141,8 @@ Who may read, write, delete or alter may also describe.`,
 func aclRemove(a *cli.App) *cobra.Command {
 	var f aclFlags
 	return f.on(&cobra.Command{
-		Use: "remove USER OPERATION[,OPERATION...] RESOURCE...", Short: "Remove permissions, named as in add", Args: cobra.MinimumNArgs(3),
+		Use: "remove USER OPERATION[,OPERATION...] RESOURCE...", Short: "Remove permissions, named as in add",
+		Args: cli.AtLeast("USER", "OPERATION", "RESOURCE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			rules, err := f.rules(args)
 			if err != nil {

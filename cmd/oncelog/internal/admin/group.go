@@ -16,7 +16,8 @@ import (
 
 // GroupCommand returns the command "oncelog group".
 func GroupCommand(a *cli.App) *cobra.Command {
-	return a.CommandGroup(&cobra.Command{Use: "group", Short: "List, describe, move and delete consumer groups and share groups"},
+	cmd := &cobra.Command{Use: "group", Aliases: []string{"groups"}, Short: "List, describe, move and delete consumer groups and share groups"}
+	return a.CommandGroup(cmd,
 		groupList(a), groupDescribe(a), groupMembersCommand(a), groupSeek(a), groupDelete(a))
 }
 

@@ -17,7 +17,8 @@ import (
 
 // TopicCommand returns the command "oncelog topic".
 func TopicCommand(a *cli.App) *cobra.Command {
-	return a.CommandGroup(&cobra.Command{Use: "topic", Short: "List, create, describe, change and delete topics"},
+	cmd := &cobra.Command{Use: "topic", Aliases: []string{"topics"}, Short: "List, create, describe, change and delete topics"}
+	return a.CommandGroup(cmd,
 		topicList(a), topicCreate(a), topicDescribe(a), topicDelete(a), topicConfig(a), topicAddPartitions(a), topicTrim(a))
 }
 

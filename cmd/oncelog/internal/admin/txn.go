@@ -14,7 +14,7 @@ import (
 
 // TxnCommand returns the command "oncelog txn".
 func TxnCommand(a *cli.App) *cobra.Command {
-	return a.CommandGroup(&cobra.Command{Use: "txn", Short: "Show, explain and end transactions"},
+	return a.CommandGroup(&cobra.Command{Use: "txn", SuggestFor: []string{"transactions"}, Short: "Show, explain and end transactions"},
 		txnList(a), txnDescribe(a), txnExplain(a), txnFindHanging(a), txnAbort(a), txnExpire(a), txnProducers(a))
 }
 

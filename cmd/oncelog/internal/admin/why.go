@@ -47,7 +47,7 @@ The command reads the events of oncelog brokers. oncelog dev keeps them; oncelog
 keeps them with the setting oncelog.events. One record is explained without them too,
 by what the log shows.`,
 		Example: "  oncelog why\n  oncelog why orders:0@6\n  oncelog why --topic orders -n 1\n  oncelog why --txid pay-1 -o json",
-		Args:    cobra.MaximumNArgs(1),
+		Args:    cli.AtMostOne("TOPIC:PARTITION@OFFSET"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				return whyOne(a, cmd, args[0], &f.events)

@@ -6,6 +6,7 @@ import (
 	"unicode"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // BrokersVariable names the environment variable with the default of -b.
@@ -16,12 +17,25 @@ func DefaultBrokers() []string {
 	return strings.FieldsFunc(os.Getenv(BrokersVariable), func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
-// DefaultBrokersOn makes all subcommands of parent call applyDefaultBrokers before they run.
+// DefaultBrokersOn makes all subcommands of parent call applyDefaultBrokers before they run, and accept
+// --bootstrap-server for -b.
 func DefaultBrokersOn(parent *cobra.Command) {
 	for _, below := range parent.Commands() {
 		DefaultBrokersOn(below)
+		acceptBootstrapServer(below.Flags())
 		below.PreRunE = func(cmd *cobra.Command, _ []string) error { return applyDefaultBrokers(cmd) }
 	}
+}
+
+// acceptBootstrapServer makes --bootstrap-server an alias of -b, if flags has that when it is parsed. Other aliases stay.
+func acceptBootstrapServer(flags *pflag.FlagSet) {
+	normalize := flags.GetNormalizeFunc()
+	flags.SetNormalizeFunc(func(f *pflag.FlagSet, name string) pflag.NormalizedName {
+		if b := f.ShorthandLookup("b"); b != nil && name == "bootstrap-server" {
+			name = b.Name
+		}
+		return normalize(f, name)
+	})
 }
 
 // applyDefaultBrokers sets the flag -b of cmd from BrokersVariable, unless it was given. Commands that start their own

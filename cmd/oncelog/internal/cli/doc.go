@@ -10,11 +10,12 @@
 //	access_hint.go       advice for errors of TLS and logins
 //	advertised.go        advice for an advertised address that does not respond
 //	help.go              the layout of --help
-//	mistakes.go          checks arguments, and suggests commands and flags
+//	mistakes.go          checks arguments, and suggests flags
+//	subcommands.go       runs a command line, and suggests commands
 //	completion.go        shell completion
 //	version.go           the version of the program
 //	client.go            the connection flags, and Kafka clients made from them
-//	default_brokers.go   ONCELOG_BROKERS
+//	default_brokers.go   ONCELOG_BROKERS and --bootstrap-server
 //	retry.go             repeats reads during a failover
 //	timeouts.go          the timeouts for guessed and for known servers
 //	topics.go            topics in arguments and errors, and settings that their brokers report

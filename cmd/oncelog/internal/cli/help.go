@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -31,8 +32,9 @@ func (a *App) ConnectionHelp() *cobra.Command {
 }
 
 // HelpOn installs help and usage functions on root and its subcommands that wrap the text to the terminal width.
-func HelpOn(root *cobra.Command) {
-	root.SetUsageFunc(writeUsage)
+// The help lists the commands of order in that order, and others by name.
+func HelpOn(root *cobra.Command, order ...*cobra.Command) {
+	root.SetUsageFunc(func(cmd *cobra.Command) error { return writeUsage(cmd, order) })
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
 		text := cmd.Long
 		if text == "" {
@@ -42,7 +44,7 @@ func HelpOn(root *cobra.Command) {
 	})
 }
 
-func writeUsage(cmd *cobra.Command) error {
+func writeUsage(cmd *cobra.Command, order []*cobra.Command) error {
 	w := cmd.OutOrStderr()
 	if cmd.Runnable() || cmd.HasSubCommands() {
 		fmt.Fprint(w, "Usage:\n")
@@ -59,7 +61,7 @@ func writeUsage(cmd *cobra.Command) error {
 	if cmd.HasExample() {
 		fmt.Fprintf(w, "\nExamples:\n%s\n", cmd.Example)
 	}
-	writeCommands(w, cmd)
+	writeCommands(w, cmd, order)
 	secure := writeFlags(w, "Flags:", cmd.LocalFlags())
 	secure = writeFlags(w, "Global Flags:", cmd.InheritedFlags()) || secure
 	if secure {
@@ -72,14 +74,16 @@ func writeUsage(cmd *cobra.Command) error {
 }
 
 // writeCommands prints the subcommands of cmd, by group if it has groups.
-func writeCommands(w io.Writer, cmd *cobra.Command) {
+func writeCommands(w io.Writer, cmd *cobra.Command, order []*cobra.Command) {
+	commands := slices.Clone(cmd.Commands())
+	slices.SortStableFunc(commands, func(a, b *cobra.Command) int { return slices.Index(order, a) - slices.Index(order, b) })
 	groups := append(cmd.Groups(), &cobra.Group{Title: "Available Commands:"})
 	if len(groups) > 1 {
 		groups[len(groups)-1].Title = "Additional Commands:"
 	}
 	for _, group := range groups {
 		title := "\n" + group.Title + "\n"
-		for _, below := range cmd.Commands() {
+		for _, below := range commands {
 			if below.GroupID == group.ID && (below.IsAvailableCommand() || below.Name() == "help") {
 				fmt.Fprintf(w, "%s  %-*s %s\n", title, below.NamePadding(), below.Name(), below.Short)
 				title = ""

@@ -13,19 +13,6 @@ import (
 	"github.com/oncelog/oncelog/protocol/spelling"
 )
 
-// HelpOrMistake is the RunE of a command that only has subcommands. It prints the help if there are no arguments, and
-// otherwise returns an "unknown command" error with a suggestion.
-func HelpOrMistake(cmd *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return cmd.Help()
-	}
-	cmd.SuggestionsMinimumDistance = 2
-	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
-		return Usage("unknown command %q for %q; did you mean %s?", args[0], cmd.CommandPath(), near[0])
-	}
-	return Usage("unknown command %q for %q: see %s --help", args[0], cmd.CommandPath(), cmd.CommandPath())
-}
-
 // ArgumentsOn installs argument validation on all subcommands of cmd, derived from the arguments in their usage lines.
 // It skips commands that set their own Args, and those with [NAME...], which accept any number.
 func ArgumentsOn(cmd *cobra.Command) {
@@ -87,6 +74,23 @@ func CheckPartitionsExist(topic string, count int, chosen []int32) error {
 	return nil
 }
 
+// AtLeast is like Exactly, but allows more arguments of the last kind.
+func AtLeast(names ...string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		return Exactly(names...)(cmd, args[:min(len(args), len(names))])
+	}
+}
+
+// AtMostOne returns a validator that allows one optional argument, called name in its error.
+func AtMostOne(name string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) <= 1 {
+			return nil
+		}
+		return tooManyArguments(cmd, []string{name}, len(args)-1)
+	}
+}
+
 // AtLeastOne returns a validator that requires at least one positional argument, called name in its error.
 func AtLeastOne(name string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
@@ -97,14 +101,30 @@ func AtLeastOne(name string) cobra.PositionalArgs {
 	}
 }
 
-// kafkaFlagHints maps flags of Kafka's own tools to advice on what to use instead.
-var kafkaFlagHints = map[string]string{
-	"from-beginning":   "consume starts at the beginning already",
-	"bootstrap-server": "use --brokers",
-	"max-messages":     "use --count",
-	"topic":            "name the topic without a flag",
-	"for":              "use --duration",
-	"output":           "use --json",
+// flagSynonyms maps flags of other tools and commands to the flag with the same meaning.
+var flagSynonyms = map[string]string{"max-messages": "count", "for": "duration", "output": "json"}
+
+// flagHint returns advice on what to use instead of the unknown flag name, or "" if none applies to cmd.
+func flagHint(cmd *cobra.Command, name string) string {
+	var known []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			known = append(known, f.Name)
+		}
+	})
+	topicIsArgument := strings.Contains(cmd.Use, "TOPIC") && !slices.Contains(known, "topic")
+	switch {
+	case slices.Contains(known, flagSynonyms[name]):
+		return "use --" + flagSynonyms[name]
+	case name == "from-beginning" && cmd.Name() == "consume":
+		return "consume starts at the beginning already"
+	case (name == "topic" || name == "t") && topicIsArgument:
+		return "name the topic without a flag"
+	}
+	if nearest := spelling.Nearest(name, slices.Values(known)); nearest != "" {
+		return "did you mean --" + nearest + "?"
+	}
+	return ""
 }
 
 // NoSuch returns the message that a topic or a group (kind) does not exist. It suggests the closest of the known names,
@@ -123,25 +143,21 @@ func NoSuch(kind, name string, known []string) string {
 	return text + "; these exist: " + strings.Join(known, ", ")
 }
 
-// FlagMistake converts a flag parsing error into a usage error. For an unknown flag, it suggests the one that was probably meant.
+// FlagMistake converts a flag parsing error into a usage error. It reports an unknown subcommand before the flags that
+// follow it. For an unknown flag, it suggests the one that was probably meant.
 func FlagMistake(cmd *cobra.Command, err error) error {
+	if before := cmd.Flags().Args(); needsSubcommand(cmd) && len(before) > 0 {
+		return unknownCommand(cmd, before[0])
+	}
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
 		return Usage("%w", err)
 	}
-	name := unknown.GetSpecifiedName()
-	if how := kafkaFlagHints[name]; how != "" {
-		return Usage("%w; %s", err, how)
+	if hint := flagHint(cmd, unknown.GetSpecifiedName()); hint != "" {
+		return Usage("%w; %s", err, hint)
 	}
-	var known []string
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden {
-			known = append(known, f.Name)
-		}
-	})
-	nearest := spelling.Nearest(name, slices.Values(known))
-	if nearest != "" {
-		return Usage("%w; did you mean --%s?", err, nearest)
+	if needsSubcommand(cmd) {
+		return Usage("%s needs a command before its flags; %s", cmd.CommandPath(), commandsHint(cmd))
 	}
 	return Usage("%w: see %s --help", err, cmd.CommandPath())
 }

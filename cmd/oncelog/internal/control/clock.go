@@ -29,7 +29,7 @@ oncelog serve refuses this, unless it is started with oncelog.reset.enable=true 
 
 A program can send POST /api/clock with {"by": "1h"} to the page's port instead.`,
 		Example: "  oncelog clock +1h\n  oncelog clock +8d -b localhost:9192\n  oncelog clock",
-		Args:    cobra.MaximumNArgs(1),
+		Args:    cli.AtMostOne("+TIME"),
 		RunE:    func(cmd *cobra.Command, args []string) error { return clock(cmd.Context(), a, &f, args) },
 	}
 	cmd.Flags().StringVarP(&f.Address, "console", "b", cli.DefaultConsole, "address of the page or of the broker, host:port")

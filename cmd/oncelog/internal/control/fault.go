@@ -101,7 +101,7 @@ func hitsCommand(a *cli.App, f *cli.ControlFlags) *cobra.Command {
 	var wait int64
 	var timeout time.Duration
 	cmd := &cobra.Command{
-		Use: "hits [ID]", Short: "Show which requests the rules have hit, and the results", Args: cobra.MaximumNArgs(1),
+		Use: "hits [ID]", Short: "Show which requests the rules have hit, and the results", Args: cli.AtMostOne("ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path := "/api/hits"
 			if len(args) == 1 {

@@ -57,8 +57,9 @@ const foundingWait = "oncelog.founding.wait.ms"
 func DevCommand(a *cli.App) *cobra.Command {
 	f := devFlags{brokerFlags: brokerFlags{troubles: true}}
 	cmd := &cobra.Command{
-		Use:   "dev",
-		Short: "Run a development broker that needs no configuration",
+		Use:        "dev",
+		SuggestFor: []string{"start"},
+		Short:      "Run a development broker that needs no configuration",
 		Long: `Run a development broker on localhost. It deletes its data when it ends, unless you pass
 --log-dirs. It has Kafka's default settings, with three exceptions: the first member of a
 group does not wait for others (group.initial.rebalance.delay.ms=0), the broker keeps its
