@@ -230,7 +230,7 @@ func TestFaultsSayWhatIsWrong(t *testing.T) {
 		{"resume 1", cli.ExitOK, ""},
 		{"cut 1 1", cli.ExitFailed, "no link from node 1 to node 1"},
 		{"cut 1", cli.ExitUsage, "needs BROKER and BROKER"},
-		{"kill 1 --dir " + empty, cli.ExitUsage, "--dir is not the folder of a running cluster"},
+		{"kill 1 --dir " + empty, cli.ExitUsage, "--dir is not the directory of a running cluster"},
 	} {
 		args := strings.Fields("cluster " + test.args)
 		if !strings.Contains(test.args, "--dir") {

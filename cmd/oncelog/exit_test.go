@@ -18,7 +18,7 @@ func TestThePageIsNoBroker(t *testing.T) {
 	page := strings.TrimPrefix(p.HTTP, "http://")
 	for _, command := range []string{"conformance run fetch/limit", "verify run --duration 1s", "topic list --timeout 1s"} {
 		code, _, errOut := execute(t, "", append(strings.Fields(command), "-b", page)...)
-		if code != cli.ExitUnreachable || !strings.Contains(errOut, page+" is the page of oncelog dev, not its broker") {
+		if code != cli.ExitUnreachable || !strings.Contains(errOut, page+" is the console of oncelog dev, not its broker") {
 			t.Errorf("%s: exit %d, %s", command, code, errOut)
 		}
 	}

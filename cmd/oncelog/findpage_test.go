@@ -364,7 +364,7 @@ func TestCommandsWithoutACertificate(t *testing.T) {
 	}
 	t.Setenv("TMPDIR", t.TempDir())
 	code, _, errOut := execute(t, "", "reset", "-b", p.Bootstrap)
-	if code != cli.ExitUnreachable || !strings.Contains(errOut, "address of its page") || strings.Contains(errOut, "--tls-cert") {
+	if code != cli.ExitUnreachable || !strings.Contains(errOut, "address of its console") || strings.Contains(errOut, "--tls-cert") {
 		t.Errorf("another user: exit %d, %s", code, errOut)
 	}
 }

@@ -53,6 +53,22 @@ func TestHelpBeginsWithDev(t *testing.T) {
 	}
 }
 
+// The help says response, directory, duplicate and console.
+func TestHelpUsesStandardWords(t *testing.T) {
+	t.Parallel()
+	avoided := regexp.MustCompile(`(?i).{0,30}\b((un)?answer\w*|folders?|cop(y|ies)|doubled?|pages?)\b.{0,30}`)
+	allowed := regexp.MustCompile(strings.Join([]string{
+		"--own-folder", "--min-late-copies", // released names
+		"question that each answers",
+		"produce copy", "copies of the (directories|records)", // real copying
+		"HTML page", "written as a web page", "The page is one file", "do not open the page", // saved reports
+	}, "|"))
+	help := strings.Join(strings.Fields(strings.TrimPrefix(commandReference(), commandReferenceHead)), " ")
+	for _, found := range avoided.FindAllString(allowed.ReplaceAllString(help, ""), -1) {
+		t.Errorf("the help has %q; write response, directory, duplicate or console", found)
+	}
+}
+
 // No command sets a cobra template for help, usage or the version. That would link text/template, which
 // makes the linker keep every method of every type.
 func TestHelpNeedsNoTemplates(t *testing.T) {

@@ -126,7 +126,7 @@ func TestProduceSaysHowItsTransactionEnded(t *testing.T) {
 		{"error api=EndTxn code=TRANSACTION_ABORTABLE txid=refused", "--txn refused",
 			"oncelog: commit transaction refused: TRANSACTION_ABORTABLE: ", cli.ExitFailed, "x"},
 		{"lose-answer api=EndTxn txid=never times=all", "--txn never --timeout 3s", "oncelog: " +
-			"commit transaction never (see oncelog txn describe never): no answer, so it may have happened or not: ", cli.ExitUnreachable, "xx"},
+			"commit transaction never (see oncelog txn describe never): no response, so it may have happened or not: ", cli.ExitUnreachable, "xx"},
 	} {
 		if code, _, errOut := execute(t, "", "fault", "add", c.rule, "--control", strings.TrimPrefix(p.HTTP, "http://")); code != cli.ExitOK {
 			t.Fatal(errOut)

@@ -165,7 +165,7 @@ func (r *run) checkSent() {
 	}
 	if wrong > 0 {
 		c.OutOfOrder += wrong
-		c.problemf("%d records were answered with an offset that is not above that of the record before", wrong)
+		c.problemf("%d records were acknowledged with an offset that is not above that of the record before", wrong)
 	}
 }
 

@@ -81,10 +81,10 @@ var latencyNames = []struct{ name, means string }{
 	{"ack", "due to acknowledged"},
 	{"e2e", "due to read"},
 	{"first_record", "start to first record"},
-	{"fetch", "a fetch request to its answer"},
+	{"fetch", "a fetch request to its response"},
 	{"commit", "transaction due to committed"},
 	{"abort", "transaction due to aborted"},
-	{"end_txn", "EndTransaction to its answer"},
+	{"end_txn", "EndTransaction to its response"},
 	{"visible", "transaction due to read committed"},
 }
 

@@ -157,7 +157,7 @@ func (s *sender) open(ctx context.Context) error {
 // flush waits until all buffered records have been acknowledged or have failed.
 func (s *sender) flush(ctx context.Context) error {
 	if err := s.client.Flush(ctx); err != nil {
-		return fmt.Errorf("wait for the answers: %w", err)
+		return fmt.Errorf("wait for the responses: %w", err)
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ type boundedText struct{ written strings.Builder }
 
 func (b *boundedText) Write(p []byte) (int, error) {
 	if b.written.Len()+len(p) > maxCopiedSize {
-		return 0, fmt.Errorf("the page copies at most %d MB; choose fewer records, or use oncelog save", maxCopiedSize>>20)
+		return 0, fmt.Errorf("the console copies at most %d MB; choose fewer records, or use oncelog save", maxCopiedSize>>20)
 	}
 	return b.written.Write(p)
 }

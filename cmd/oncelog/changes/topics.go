@@ -24,7 +24,7 @@ func userTopic(ctx context.Context, admin *kadm.Client, name string) (kadm.Topic
 		return topic, err
 	}
 	if topic.IsInternal || name == store.Topic {
-		return topic, fmt.Errorf("the page does not change topic %s, because it holds the cluster's own state", name)
+		return topic, fmt.Errorf("the console does not change topic %s, because it holds the cluster's own state", name)
 	}
 	return topic, nil
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // ErrUnknown reports that no response arrived, so the transaction may or may not have ended. The client can then only be closed.
-var ErrUnknown = errors.New("no answer, so it may have happened or not")
+var ErrUnknown = errors.New("no response, so it may have happened or not")
 
 // retryDelay is how long EndTransaction waits before it retries.
 const retryDelay = 100 * time.Millisecond

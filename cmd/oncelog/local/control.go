@@ -150,7 +150,7 @@ const ClusterParameter = "cluster_id"
 func (c *Cluster) Commands() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if id := r.URL.Query().Get(ClusterParameter); id != "" && id != c.ID {
-			http.Error(w, "the cluster of this folder is not running: its port now belongs to the cluster in "+c.Dir, http.StatusConflict)
+			http.Error(w, "the cluster of this directory is not running: its port now belongs to the cluster in "+c.Dir, http.StatusConflict)
 			return
 		}
 		warning := ""

@@ -272,7 +272,7 @@ func (p *Brokers) reset(ctx context.Context, query string, fixture []byte) error
 		response, err := sendRequest(ctx, http.MethodPost, one.URL()+"/api/reset"+query, p.Token, fixture)
 		var unanswered *url.Error
 		if errors.As(err, &unanswered) {
-			return fmt.Errorf("broker %d did not answer, so the reset may be incomplete; run it again: %w", one.ID, err)
+			return fmt.Errorf("broker %d did not respond, so the reset may be incomplete; run it again: %w", one.ID, err)
 		}
 		if err != nil {
 			return fmt.Errorf("broker %d cannot reset the cluster: %w", one.ID, err)

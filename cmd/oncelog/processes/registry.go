@@ -18,11 +18,11 @@ func (p *Brokers) SchemaRegistry(logger *slog.Logger) http.Handler {
 			r.SetURL(&url.URL{Scheme: "http", Host: p.registry()})
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			logger.Info("no broker has answered for the schema registry", "error", err)
+			logger.Info("no broker has responded to a request for the schema registry", "error", err)
 			w.Header().Set("Content-Type", "application/vnd.schemaregistry.v1+json")
 			w.WriteHeader(http.StatusInternalServerError)
 			// fails only if the client has disconnected
-			_, _ = fmt.Fprint(w, `{"error_code":50003,"message":"No broker answers for the schema registry"}`)
+			_, _ = fmt.Fprint(w, `{"error_code":50003,"message":"No broker responds to requests for the schema registry"}`)
 		},
 	}
 }

@@ -54,7 +54,7 @@ New topics get replicas on it. Move existing ones with kafka-reassign-partitions
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&j.Host, "host", "localhost", "host name at which clients and other brokers reach the new broker")
-	flags.StringVar(&j.dir, "log-dirs", "data", "folder for its data")
+	flags.StringVar(&j.dir, "log-dirs", "data", "directory for its data")
 	flags.Int32Var(&j.ID, "node-id", -1, "node id of the new broker; -1: the first free one")
 	flags.IntVar(&j.Port, "port", 0, "client port; brokers connect to the next port; 0: the first free ports after those of the other brokers")
 	return cmd
@@ -134,7 +134,7 @@ func describeQuorum(ctx context.Context, client *kgo.Client) (*kmsg.DescribeQuor
 		return nil, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, fmt.Errorf("the answer to DescribeQuorum has %d topics, want one topic with one partition", len(resp.Topics))
+		return nil, fmt.Errorf("the response to DescribeQuorum has %d topics, want one topic with one partition", len(resp.Topics))
 	}
 	return resp, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }

@@ -57,7 +57,7 @@ func faultCommand(a *cli.App, cmd *cobra.Command, act func(nodes []int32) local.
 		}
 		return applyAct(cmd.Context(), a, dir, act(nodes))
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "folder of the cluster's data (default: the running cluster with a temporary folder)")
+	cmd.Flags().StringVar(&dir, "dir", "", "directory of the cluster's data (default: the running cluster with a temporary directory)")
 	return cmd
 }
 
@@ -102,7 +102,7 @@ func printNow(a *cli.App, now local.Now) error {
 	if now.Warning != "" {
 		fmt.Fprintf(a.Err, "oncelog: warning: %s\n", now.Warning)
 	}
-	if err := a.Print(now, []string{"BROKER", "ADDRESS", "PROCESS", "PID", "FOLDER"}, rows); err != nil || a.Format == "json" ||
+	if err := a.Print(now, []string{"BROKER", "ADDRESS", "PROCESS", "PID", "DIRECTORY"}, rows); err != nil || a.Format == "json" ||
 		len(now.Links) == 0 {
 		return err
 	}
@@ -132,6 +132,6 @@ func dirOfBrokers(addresses []string) (dir string, err error) {
 			}
 		}
 	}
-	return "", cli.Usage("found no cluster at %s whose brokers can be killed or paused; if it has --log-dirs, pass that folder with --dir",
+	return "", cli.Usage("found no cluster at %s whose brokers can be killed or paused; if it has --log-dirs, pass that directory with --dir",
 		strings.Join(addresses, ","))
 }

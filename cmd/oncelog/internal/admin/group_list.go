@@ -30,7 +30,7 @@ func groupList(a *cli.App) *cobra.Command {
 	var withLag bool
 	cmd := &cobra.Command{
 		Use: "list", Short: "List groups",
-		Long: `List groups. LAG is at most how many records follow the committed offsets, as on the page.
+		Long: `List groups. LAG is at most how many records follow the committed offsets, as in the console.
 A + means that other partitions have records but no commit. A dash means that the group has
 no commits, and ? that its lag is not known.`,
 	}

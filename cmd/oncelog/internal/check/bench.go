@@ -28,10 +28,10 @@ while the broker stalls. Without --rate, clients send as fast as they can, and l
 includes the time in their full buffers.
 
 Exit codes: 0: measured, and the data is correct. 1: an error, or wrong data. 2: the
-command line is wrong. 3: no broker answered. 130: you interrupted the run; it prints
+command line is wrong. 3: no broker responded. 130: you interrupted the run; it prints
 the figures up to then.`,
 	},
-		benchRun(a, bench.Produce, "Measure writing, from the time a record is due to its answer",
+		benchRun(a, bench.Produce, "Measure writing, from the time a record is due to its response",
 			"  oncelog bench produce --duration 30s --size 1024 --acks all\n  oncelog bench produce --rate 5000 --partitions 1 -o json > before.json"),
 		benchRun(a, bench.Consume, "Measure reading of records that the run writes first",
 			"  oncelog bench consume --records 1000000 --consumers 2\n  oncelog bench consume --duration 30s      # again and again\n  oncelog bench consume --topic orders --records 0   # what is there"),

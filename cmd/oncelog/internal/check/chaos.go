@@ -45,9 +45,9 @@ transactional clients. Meanwhile the brokers are killed, paused, slowed down and
 partitioned from each other. At the end, everything that the clients were told is
 compared with the logs, and the replicas of each partition with each other.
 
-Exit codes: 0: no guarantee was broken. 1: one was; the folder with the brokers' data,
+Exit codes: 0: no guarantee was broken. 1: one was; the directory with the brokers' data,
 their logs and the history is kept. 4: not proven, because too little happened, or
-because a check was given up; in that case the folder is kept.`,
+because a check was given up; in that case the directory is kept.`,
 		Example: "  oncelog verify chaos\n  oncelog verify chaos --duration 10m --seed 7\n  oncelog verify chaos --fault kill-leader --fault isolate-leader\n  oncelog verify chaos --moves --duration 3m\n  oncelog verify chaos --groups --duration 3m --every 10s" +
 			"\n  oncelog verify chaos --shares --duration 3m --every 10s",
 		RunE: func(cmd *cobra.Command, _ []string) error { return chaos(cmd.Context(), a, &f) },
@@ -55,8 +55,8 @@ because a check was given up; in that case the folder is kept.`,
 	flags := cmd.Flags()
 	durationOn(flags, &f.time, "how long faults go on; each comes at least once")
 	flags.Uint64Var(&f.seed, "seed", 0, "seed for what clients and faults do; 0 chooses one and prints it")
-	flags.StringVar(&f.dir, "dir", "", "folder for the run (default: a temporary one)")
-	flags.BoolVar(&f.keep, "keep", false, "keep the folder even if the run passes")
+	flags.StringVar(&f.dir, "dir", "", "directory for the run (default: a temporary one)")
+	flags.BoolVar(&f.keep, "keep", false, "keep the directory even if the run passes")
 	flags.IntVar(&f.transactors, "transactors", 12, "how many additional transactional producers")
 	flags.IntVar(&f.least.Transactions, "min-txns", 0, "exit with code 4 if fewer transactions ended")
 	flags.IntVar(&f.least.AllFaults, "min-faults", 0, "exit with code 4 after fewer faults of brokers")
@@ -134,18 +134,18 @@ func chaos(ctx context.Context, a *cli.App, f *chaosFlags) (err error) {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(a.Err, "seed %d, folder %s\n", f.seed, f.dir)
+	fmt.Fprintf(a.Err, "seed %d, directory %s\n", f.seed, f.dir)
 	recorder := verify.NewRecorder()
 	rounds, skipped, err := chaosRun(ctx, a, f, recorder)
 	history := recorder.History()
 	if err != nil {
-		return cli.Failed(cli.ExitFailed, "%w\nthe brokers' folders, their logs and the history are in %s",
+		return cli.Failed(cli.ExitFailed, "%w\nthe brokers' directories, their logs and the history are in %s",
 			errors.Join(err, saveHistory(f.dir, history)), f.dir)
 	}
 	verdict := verify.Judge(history, f.floors(rounds, skipped))
 	replicas, err := CompareReplicas(ctx, f.dir)
 	if err != nil {
-		return cli.Failed(cli.ExitFailed, "compare the replicas: %w\nthe brokers' folders, their logs and the history are in %s",
+		return cli.Failed(cli.ExitFailed, "compare the replicas: %w\nthe brokers' directories, their logs and the history are in %s",
 			errors.Join(err, saveHistory(f.dir, history)), f.dir)
 	}
 	for _, d := range replicas.Differences {

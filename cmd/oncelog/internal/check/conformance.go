@@ -22,7 +22,7 @@ import (
 func ConformanceCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "conformance",
-		Short: "Check whether a broker answers as Apache Kafka does",
+		Short: "Check whether a broker responds as Apache Kafka does",
 	}
 	a.FormatFlag(cmd)
 	cmd.AddCommand(conformanceList(a), conformanceRun(a), conformanceReport(a), conformanceDiff(a), conformanceExplain(a),
@@ -86,7 +86,7 @@ that newly differs fails the run.
 
 Exit codes: 0: every case passed or was skipped. 1: the broker died, or a case failed, or
 passed although it was listed as failing. 2: the command line is wrong. 3: no broker
-answered. 4: a case did not run, or a case was skipped and you passed --strict-skip.
+responded. 4: a case did not run, or a case was skipped and you passed --strict-skip.
 130: you interrupted the run.`,
 		Example: `  oncelog conformance run -b localhost:9092 idempotence txn/fencing
   oncelog conformance run --destructive --start 'my-broker --port 9092'
@@ -105,7 +105,8 @@ answered. 4: a case did not run, or a case was skipped and you passed --strict-s
 	flags.StringSliceVar(&f.filter, "filter", nil, "run only the cases whose ids begin like this, as the arguments do")
 	flags.StringVar(&f.shard, "shard", "", "run one part of the cases: 2/4 is the second of four")
 	flags.BoolVar(&f.Destructive, "destructive", false, "also run the cases that can crash a weak broker, last and one by one")
-	flags.StringVar(&f.Start, "start", "", "shell command that starts the broker if none answers, and again if it dies; it is stopped at the end")
+	flags.StringVar(&f.Start, "start", "",
+		"shell command that starts the broker if none responds, and again if it dies; it is stopped at the end")
 	flags.BoolVar(&f.Strict, "strict", false, "fail if a SHOULD case differs")
 	flags.BoolVar(&f.strictSkip, "strict-skip", false, "exit with code 4 if a case is skipped")
 	flags.StringVar(&f.expect, "expect", "",
@@ -121,7 +122,8 @@ answered. 4: a case did not run, or a case was skipped and you passed --strict-s
 		"markdown": flags.String("md", "", "also write it as Markdown"),
 		"html":     flags.String("html", "", "also write it as one HTML page"),
 	}
-	flags.StringVar(&f.Traces, "traces", filepath.Join(".oncelog", "runs"), "folder for the requests and answers of each case that differs; empty: none")
+	flags.StringVar(&f.Traces, "traces", filepath.Join(".oncelog", "runs"),
+		"directory for the requests and responses of each case that differs; empty: none")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "only show which cases would run, and why others would not")
 	return cmd
 }

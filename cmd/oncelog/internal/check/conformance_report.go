@@ -157,11 +157,11 @@ func conformanceRecord(a *cli.App) *cobra.Command {
 	var rounds int
 	cmd := &cobra.Command{
 		Use:   "record NAME",
-		Short: "Record what a broker answers, to compare other brokers with it",
-		Long: `Run every case several times, and write what the broker answered each time to
-FOLDER/NAME.json, without names, ids, ports and times. Recordings in
+		Short: "Record a broker's responses, to compare other brokers with it",
+		Long: `Run every case several times, and write the broker's responses to
+DIR/NAME.json, without names, ids, ports and times. Recordings in
 conformance/oracle are built into the program: explain and run use them to show
-what Apache Kafka answers. If FOLDER/NAME.json exists, it keeps the cases that did
+how Apache Kafka responds. If DIR/NAME.json exists, it keeps the cases that did
 not run this time: those that --filter leaves out, and those that need more brokers.
 
 Exit code 1: the broker broke a rule; the recording says which.`,
@@ -191,8 +191,8 @@ Exit code 1: the broker broke a rule; the recording says which.`,
 	a.Client.SecureOn(flags)
 	flags.StringSliceVar(&config.Filter, "filter", nil, "run only the cases whose ids begin like this (repeat); default: all")
 	flags.BoolVar(&config.AllowRemote, "yes-this-cluster", false, "allow a broker on another machine")
-	flags.StringVar(&to, "to", filepath.Join("conformance", "oracle"), "folder for the recording")
-	flags.IntVar(&rounds, "rounds", 3, "how often each case runs; answers that differ between rounds are not recorded")
+	flags.StringVar(&to, "to", filepath.Join("conformance", "oracle"), "directory for the recording")
+	flags.IntVar(&rounds, "rounds", 3, "how often each case runs; responses that differ between rounds are not recorded")
 	return cmd
 }
 

@@ -191,7 +191,7 @@ func printVerdict(a *cli.App, r VerdictReport) {
 	if len(r.Skipped) > 0 {
 		fmt.Fprintf(a.Out, "skipped    %s: the brokers do not offer it\n", strings.Join(r.Skipped, ", "))
 	}
-	fmt.Fprintf(a.Out, "clients    %d killed, %d zombies, %d late copies of requests, %d lost answers, %d connections cut\n",
+	fmt.Fprintf(a.Out, "clients    %d killed, %d zombies, %d late duplicates of requests, %d lost responses, %d connections cut\n",
 		f.ClientKills, f.Zombies, f.LateCopies, f.LostAnswers, f.Cuts)
 	if total > 0 {
 		fmt.Fprintf(a.Out, "recovery   %v at most from everything well to the next acknowledgement, %v to that of the last partition\n",
@@ -218,7 +218,7 @@ func printVerdict(a *cli.App, r VerdictReport) {
 		fmt.Fprintln(a.Out, "anomalies  0")
 	}
 	if r.Folder != "" {
-		fmt.Fprintf(a.Out, "folder     %s\n", r.Folder)
+		fmt.Fprintf(a.Out, "directory  %s\n", r.Folder)
 	}
 	if r.History != "" {
 		fmt.Fprintf(a.Out, "history    %s\n", r.History)

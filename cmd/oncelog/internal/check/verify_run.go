@@ -45,7 +45,7 @@ func verifyRun(a *cli.App) *cobra.Command {
 		Short: "Load any broker, disturb its clients, and check the data",
 		Long: `Load any Kafka-compatible broker with idempotent and transactional clients, and
 disturb them: clients are killed, or paused until another one has taken their place;
-connections break; answers get lost; requests arrive a second time, late. The broker
+connections break; responses get lost; requests arrive a second time, late. The broker
 itself is left alone. At the end, everything that the clients were told is compared
 with the logs.
 
@@ -57,7 +57,7 @@ and go), upgrade (five members of a group change to the new group protocol and b
 by one), share (ten workers of a share group; some are slow, and some records always fail).
 
 Exit codes: 0: no guarantee was broken. 1: one was; the history is kept. 2: the command
-line is wrong. 3: no broker answered. 4: not proven, because too little happened, or
+line is wrong. 3: no broker responded. 4: not proven, because too little happened, or
 because a check was given up; in that case the history is kept.`,
 		Example: "  oncelog verify run -b localhost:9092 --duration 60s\n  oncelog verify run --workload bank,fence --late 0.3 --history h.jsonl\n  oncelog verify check h.jsonl --view offsets.html",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -74,7 +74,7 @@ because a check was given up; in that case the history is kept.`,
 	flags.DurationVar(&f.Lifetime, "lifetime", 8*time.Second, "kill each client after about this time; 0: never")
 	flags.Float64Var(&f.Zombies, "zombies", 0.02, "share of the transactions that are paused until another client has taken over the transactional id")
 	flags.Float64Var(&f.Late, "late", 0.05, "share of a producer's requests that arrive a second time, up to 4 s later, on another connection")
-	flags.Float64Var(&f.Lost, "lost", 0.005, "share of these requests whose answer is lost")
+	flags.Float64Var(&f.Lost, "lost", 0.005, "share of these requests whose response is lost")
 	flags.Float64Var(&f.Cut, "cut", 0.005, "share of these requests that are cut off in the middle")
 	flags.DurationVar(&f.settle, "settle", ChaosSettle,
 		"how long after its timeout an abandoned transaction may stay open; Apache Kafka looks every 10 s")
@@ -201,7 +201,7 @@ func (f *runFlags) notJudged(history verify.History) error {
 	if err := f.write(history); err != nil {
 		return fmt.Errorf("keep the history: %w", err)
 	}
-	return cli.Failed(cli.ExitIncomplete, "not judged: the broker stopped answering before its logs were read; "+
+	return cli.Failed(cli.ExitIncomplete, "not judged: the broker stopped responding before its logs were read; "+
 		"the history up to there is in %s, and the topics oncelog-verify-%x-... may still exist", f.history, f.seed)
 }
 

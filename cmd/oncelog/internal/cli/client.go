@@ -48,7 +48,7 @@ func (a *App) ClientFlagsOn(cmd *cobra.Command) *cobra.Command {
 	f, c := cmd.PersistentFlags(), &a.Client
 	c.FlagSets = append(c.FlagSets, f)
 	f.StringSliceVarP(&c.Brokers, "brokers", "b", []string{"localhost:9092"}, "bootstrap brokers, host:port; or set "+BrokersVariable)
-	f.DurationVar(&c.Timeout, "timeout", 15*time.Second, "give up if the cluster does not answer for this long")
+	f.DurationVar(&c.Timeout, "timeout", 15*time.Second, "give up if the cluster does not respond for this long")
 	c.SecureOn(f)
 	return cmd
 }
@@ -91,7 +91,7 @@ func (c *ClientFlags) Options() ([]kgo.Opt, error) {
 	}
 	for _, broker := range c.Brokers {
 		if strings.HasPrefix(broker, "http://") || strings.HasPrefix(broker, "https://") {
-			return nil, Usage("%s is the address of a page; this command needs that of a broker, host:port", broker)
+			return nil, Usage("%s is the address of a console; this command needs that of a broker, host:port", broker)
 		}
 	}
 	opts := []kgo.Opt{

@@ -74,7 +74,7 @@ func (a *App) Report(ctx context.Context, err error) int {
 		fmt.Fprintf(a.Err, "  %s\n", hint)
 	case code != ExitUnreachable, hasAdvice:
 	case len(a.Client.Brokers) > 0 && (Page{Address: a.Client.Brokers[0]}).HasDemos(context.WithoutCancel(ctx)):
-		fmt.Fprintf(a.Err, "  %s is the page of oncelog dev, not its broker; pass the address that it prints after \"Kafka\"\n",
+		fmt.Fprintf(a.Err, "  %s is the console of oncelog dev, not its broker; pass the address that it prints after \"Kafka\"\n",
 			a.Client.Brokers[0])
 	default:
 		fmt.Fprintf(a.Err, "  tried %s; is a broker running there? Start one with: oncelog dev\n", strings.Join(a.Client.Brokers, ","))

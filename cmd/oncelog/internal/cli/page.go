@@ -50,10 +50,10 @@ func (p Page) Get(ctx context.Context, path string, into any) error {
 		return err
 	}
 	if err := responseError(response); err != nil {
-		return fmt.Errorf("the console at %s answers %s: %w", p.Address, response.Status, err)
+		return fmt.Errorf("the console at %s returned %s: %w", p.Address, response.Status, err)
 	}
 	if err := DecodeResponse(response, into); err != nil {
-		return fmt.Errorf("the answer of %s: %w", p.Address, err)
+		return fmt.Errorf("the response from %s: %w", p.Address, err)
 	}
 	return nil
 }

@@ -27,19 +27,19 @@ func SendAct(ctx context.Context, file local.Control, act local.Act) (now local.
 	}
 	if file.PageID != "" { // a killed process leaves its file behind, and another process may have its port now
 		if err := confirmID(ctx, file.Control, file.PageID); errors.Is(err, errNoPage) {
-			return now, Failed(ExitUnreachable, "process %d of oncelog dev does not answer: %w", file.PID, err)
+			return now, Failed(ExitUnreachable, "process %d of oncelog dev does not respond: %w", file.PID, err)
 		} else if err != nil {
-			return now, Failed(ExitFailed, "the cluster of this folder is not running: %w", err)
+			return now, Failed(ExitFailed, "the cluster of this directory is not running: %w", err)
 		}
 	}
 	target := "?" + url.Values{local.ClusterParameter: {file.ClusterID}}.Encode()
 	response, err := Page{Address: file.Control, Token: file.Token}.Do(ctx, method, target, body)
 	if err != nil {
-		return now, Failed(ExitUnreachable, "process %d of oncelog dev does not answer: %w", file.PID, err)
+		return now, Failed(ExitUnreachable, "process %d of oncelog dev does not respond: %w", file.PID, err)
 	}
 	if response.StatusCode == http.StatusUnauthorized {
 		defer response.Body.Close()
-		return now, Failed(ExitFailed, "the cluster of this folder is not running: "+
+		return now, Failed(ExitFailed, "the cluster of this directory is not running: "+
 			"its port now belongs to a process that refuses the token in %s", local.ControlFile)
 	}
 	if err := responseError(response); err != nil {
@@ -61,7 +61,7 @@ func ReadClusterFile(dir string) (f local.Control, err error) {
 	switch {
 	case len(found) == 0:
 		return f, Usage("found no running cluster whose brokers can be killed or paused. " +
-			"Start one with oncelog dev --brokers 3, and --faults or --processes, or pass the folder of its data with --dir")
+			"Start one with oncelog dev --brokers 3, and --faults or --processes, or pass the directory of its data with --dir")
 	case len(found) > 1:
 		var dirs []string
 		for _, file := range found {
@@ -71,7 +71,7 @@ func ReadClusterFile(dir string) (f local.Control, err error) {
 	}
 	text, err := os.ReadFile(found[0])
 	if err != nil {
-		return f, Usage("--dir is not the folder of a running cluster whose brokers can be killed or paused: "+
+		return f, Usage("--dir is not the directory of a running cluster whose brokers can be killed or paused: "+
 			"oncelog dev needs --faults or --processes for that: %w", err)
 	}
 	if err := json.Unmarshal(text, &f); err != nil {

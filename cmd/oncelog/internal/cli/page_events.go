@@ -52,7 +52,7 @@ func (f *EventFlags) Read(ctx context.Context, client *kgo.Client, query url.Val
 		return all, err
 	}
 	if len(missing) > 0 {
-		all.Silent = []string{strings.Join(missing, "; ") + "; pass the address of a page with --console"}
+		all.Silent = []string{strings.Join(missing, "; ") + "; pass the address of a console with --console"}
 	}
 	token, err := f.Token()
 	if err != nil {

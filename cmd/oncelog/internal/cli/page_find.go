@@ -57,7 +57,7 @@ func requestPages(ctx context.Context, address string, broker kmsg.Requestor) (*
 	request := kmsg.NewPtrMetadataRequest()
 	request.Version, request.Topics = 4, []kmsg.MetadataRequestTopic{}
 	if b.metadata, err = request.RequestWith(ctx, broker); err != nil && len(b.control) == 0 {
-		return nil, fmt.Errorf("it does not report the address of its page, and its cluster id is unknown: %w", err)
+		return nil, fmt.Errorf("it does not report the address of its console, and its cluster id is unknown: %w", err)
 	}
 	return b, nil
 }
@@ -107,7 +107,7 @@ func (b *brokerPages) locate(ctx context.Context, page pages.Page, guess time.Du
 		failures = append(failures, err.Error())
 	}
 	if page.ID == "" {
-		failures = slices.Insert(failures, 0, "the broker does not report the address of its page")
+		failures = slices.Insert(failures, 0, "the broker does not report the address of its console")
 	}
 	return "", errors.New(strings.Join(failures, "; "))
 }
@@ -125,7 +125,7 @@ func (b *brokerPages) confirm(ctx context.Context, page pages.Page, address stri
 		return err
 	}
 	if !showsCluster(&state, b.metadata) {
-		return fmt.Errorf("the page at %s shows another cluster", address)
+		return fmt.Errorf("the console at %s shows another cluster", address)
 	}
 	return nil
 }
@@ -137,7 +137,7 @@ func confirmID(ctx context.Context, address, id string) error {
 		return err
 	}
 	if found.ID == "" || found.ID != id {
-		return fmt.Errorf("the page at %s belongs to another broker", address)
+		return fmt.Errorf("the console at %s belongs to another broker", address)
 	}
 	return nil
 }
@@ -161,7 +161,7 @@ func showsCluster(state *console.State, metadata *kmsg.MetadataResponse) bool {
 }
 
 // errNoPage reports that no HTTP server has responded.
-var errNoPage = errors.New("no page")
+var errNoPage = errors.New("no console")
 
 // probes is an HTTP client that follows no redirects, because the target's identity proves nothing about the redirecting server.
 var probes = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
@@ -184,12 +184,12 @@ func getWithoutToken(ctx context.Context, address, path string, into any) error 
 	defer response.Body.Close()
 	switch {
 	case response.StatusCode == http.StatusUnauthorized:
-		return fmt.Errorf("the page at %s does not say without a token to which broker it belongs", address)
+		return fmt.Errorf("the console at %s requires a token to identify its broker", address)
 	case response.StatusCode != http.StatusOK:
-		return fmt.Errorf("the server at %s is not the broker's page: it answers %s", address, response.Status)
+		return fmt.Errorf("the server at %s is not the broker's console: it returned %s", address, response.Status)
 	}
 	if err := DecodeResponse(response, into); err != nil {
-		return fmt.Errorf("the server at %s is not the broker's page: %w", address, err)
+		return fmt.Errorf("the server at %s is not the broker's console: %w", address, err)
 	}
 	return nil
 }
@@ -211,7 +211,7 @@ func FindPage(ctx context.Context, address string, control bool) (string, error)
 	b, err := requestPages(requestCtx, named.Host, anonymousClient(named.Host))
 	switch {
 	case err != nil && len(recorded) == 0:
-		return "", fmt.Errorf("ask the broker at %s for its page: %w", named.Host, err)
+		return "", fmt.Errorf("ask the broker at %s for its console: %w", named.Host, err)
 	case err != nil:
 		b = &brokerPages{address: named.Host, pages: recorded}
 	}
@@ -220,7 +220,7 @@ func FindPage(ctx context.Context, address string, control bool) (string, error)
 		wanted = b.control
 	}
 	if len(wanted) == 0 {
-		return "", fmt.Errorf("the broker at %s serves no page", named.Host)
+		return "", fmt.Errorf("the broker at %s serves no console", named.Host)
 	}
 	return b.locate(ctx, wanted[0], FindTime)
 }
@@ -252,10 +252,10 @@ func pagesOfMember(ctx context.Context, address string, broker kmsg.Requestor, a
 	defer cancel()
 	b, err := requestPages(requestCtx, address, broker)
 	if err != nil {
-		return nil, []string{fmt.Sprintf("ask the broker at %s for its page: %v", address, err)}
+		return nil, []string{fmt.Sprintf("ask the broker at %s for its console: %v", address, err)}
 	}
 	if len(b.wanted()) == 0 {
-		return nil, []string{fmt.Sprintf("the broker at %s serves no page", address)}
+		return nil, []string{fmt.Sprintf("the broker at %s serves no console", address)}
 	}
 	for _, page := range b.wanted() {
 		if at, err := b.locate(ctx, page, GuessTime); err != nil {

@@ -36,7 +36,7 @@ const TokenOfControl = "of --control"
 func (f *ControlFlags) On(cmd *cobra.Command) {
 	flags := cmd.PersistentFlags()
 	flags.StringVarP(&f.Address, "control", "b", "", "where to send rules: a proxy or its --control, "+
-		"or a broker of oncelog dev --faults or its page (default: "+DefaultControl+", then "+DefaultConsole+")")
+		"or a broker of oncelog dev --faults or its console (default: "+DefaultControl+", then "+DefaultConsole+")")
 	f.TokenFlag.On(cmd, TokenOfControl)
 }
 
@@ -77,7 +77,7 @@ func (f *ControlFlags) Open(ctx context.Context, method, path string, body []byt
 		return nil, fmt.Errorf("--control: %w", err)
 	case err != nil:
 		return nil, Failed(ExitUnreachable, "no fault-control endpoint at %s: start oncelog dev --faults or oncelog proxy --control %s, "+
-			"or pass the address of the page with -b: %w", strings.Join(addresses, " or "), DefaultControl, err)
+			"or pass the address of the console with -b: %w", strings.Join(addresses, " or "), DefaultControl, err)
 	}
 	return response, responseError(response)
 }
@@ -124,7 +124,7 @@ func (f *ControlFlags) RequestPage(ctx context.Context, method, path string, bod
 	case errors.As(err, &wrong):
 		return nil, fmt.Errorf("--console: %w", err)
 	case err != nil:
-		return nil, Failed(ExitUnreachable, "found no page for %s: start oncelog dev, or pass the address of its page with -b: %w",
+		return nil, Failed(ExitUnreachable, "found no console for %s: start oncelog dev, or pass the address of its console with -b: %w",
 			f.Address, err)
 	}
 	if response.StatusCode == http.StatusNotFound && !strings.HasPrefix(response.Header.Get("Content-Type"), "application/json") {

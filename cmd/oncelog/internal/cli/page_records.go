@@ -35,7 +35,7 @@ type PageRecord struct {
 func RecordPage(page PageRecord) (remove func() error, err error) {
 	dir, removeDir, err := tempdir.Create(pagePrefix)
 	if err != nil {
-		return nil, fmt.Errorf("keep the token of the page for other commands: %w", err)
+		return nil, fmt.Errorf("keep the token of the console for other commands: %w", err)
 	}
 	held, err := tempdir.Lock(dir)
 	if err != nil {

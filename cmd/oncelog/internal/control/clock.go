@@ -27,13 +27,13 @@ Without TIME, it prints how far the clock is ahead. oncelog reset sets it back.
 
 oncelog serve refuses this, unless it is started with oncelog.reset.enable=true and --http.
 
-A program can send POST /api/clock with {"by": "1h"} to the page's port instead.`,
+A program can send POST /api/clock with {"by": "1h"} to the console's port instead.`,
 		Example: "  oncelog clock +1h\n  oncelog clock +8d -b localhost:9192\n  oncelog clock",
 		Args:    cli.AtMostOne("+TIME"),
 		RunE:    func(cmd *cobra.Command, args []string) error { return clock(cmd.Context(), a, &f, args) },
 	}
-	cmd.Flags().StringVarP(&f.Address, "console", "b", cli.DefaultConsole, "address of the page or of the broker, host:port")
-	f.TokenFlag.On(cmd, "that the page needs beyond its own machine")
+	cmd.Flags().StringVarP(&f.Address, "console", "b", cli.DefaultConsole, "address of the console or of the broker, host:port")
+	f.TokenFlag.On(cmd, "that the console needs beyond its own machine")
 	return cmd
 }
 
@@ -54,11 +54,11 @@ func clock(ctx context.Context, a *cli.App, f *cli.ControlFlags, args []string) 
 	}
 	var clock local.Clock
 	if err := cli.DecodeResponse(response, &clock); err != nil {
-		return fmt.Errorf("the answer of %s: %w", f.Address, err)
+		return fmt.Errorf("the response from %s: %w", f.Address, err)
 	}
 	ahead, err := time.ParseDuration(clock.Ahead)
 	if err != nil {
-		return fmt.Errorf("the answer of %s: %w", f.Address, err)
+		return fmt.Errorf("the response from %s: %w", f.Address, err)
 	}
 	if ahead == 0 {
 		_, err = fmt.Fprintln(a.Out, "The clock is not ahead.")

@@ -56,7 +56,7 @@ func addFaultCommand(a *cli.App, f *cli.ControlFlags) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use: "add RULE...", Short: "Add a rule, or the rules of a file, and print their ids", Args: cobra.ArbitraryArgs,
-		Example: "  oncelog fault add lose-answer api=Produce topic=orders\n  oncelog fault add --file rules.txt",
+		Example: "  oncelog fault add lose-response api=Produce topic=orders\n  oncelog fault add --file rules.txt",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (len(args) == 0) == (file == "") {
 				return cli.Usage("pass either a rule or --file; see oncelog fault --help")

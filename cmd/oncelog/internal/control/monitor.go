@@ -57,8 +57,8 @@ func MonitorCommand(a *cli.App) *cobra.Command {
 	var control cli.ControlFlags
 	cmd := &cobra.Command{
 		Use:   "monitor",
-		Short: "Show requests and answers live, decoded and without secrets",
-		Long: `Show requests and answers as they pass a proxy, decoded and without secrets. Use the
+		Short: "Show requests and responses live, decoded and without secrets",
+		Long: `Show requests and responses as they pass a proxy, decoded and without secrets. Use the
 proxy of oncelog dev --faults, or one that runs with --control. With --upstream, the
 command runs its own proxy.
 

@@ -42,7 +42,7 @@ newest record is from now. If there is a mistake in the file, nothing is deleted
 
 oncelog serve refuses this, unless it is started with oncelog.reset.enable=true and --http.
 
-A program can send POST /api/reset to the page's port instead.`,
+A program can send POST /api/reset to the console's port instead.`,
 		Example: "  oncelog reset\n  oncelog reset --fixture shop.jsonl\n  oncelog reset -b localhost:9192",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("fixture") && f.fixture == "" {
@@ -51,10 +51,10 @@ A program can send POST /api/reset to the page's port instead.`,
 			return reset(cmd.Context(), a, &f)
 		},
 	}
-	cmd.Flags().StringVarP(&f.Address, "console", "b", cli.DefaultConsole, "address of the page or of the broker, host:port")
+	cmd.Flags().StringVarP(&f.Address, "console", "b", cli.DefaultConsole, "address of the console or of the broker, host:port")
 	cmd.Flags().StringVar(&f.fixture, "fixture", "", "start from this file, or from one that the broker was started with, by its name")
 	cmd.Flags().BoolVar(&f.keepTimes, "keep-times", false, "with --fixture: leave the times of records as they are")
-	f.TokenFlag.On(cmd, "that the page needs beyond its own machine")
+	f.TokenFlag.On(cmd, "that the console needs beyond its own machine")
 	return cmd
 }
 
@@ -73,7 +73,7 @@ func reset(ctx context.Context, a *cli.App, f *resetFlags) error {
 		return err
 	}
 	if response.StatusCode != http.StatusNoContent {
-		return cli.Failed(cli.ExitFailed, "nothing was deleted: the program at %s is not a broker's page; it answered %s",
+		return cli.Failed(cli.ExitFailed, "nothing was deleted: the program at %s is not a broker's console; it returned %s",
 			response.Request.URL.Host, response.Status)
 	}
 	done := "Deleted all topics, groups, transactions and faults."

@@ -25,7 +25,7 @@ type Comparison struct {
 // prints the result for each partition. It returns an error if replicas differ.
 func compareDirs(ctx context.Context, a *cli.App, dirs []string) error {
 	if len(dirs) < 2 {
-		return cli.Usage("--compare needs at least two folders, one for each replica")
+		return cli.Usage("--compare needs at least two directories, one for each replica")
 	}
 	partitions, different, entries := 0, 0, 0
 	err := CompareAll(ctx, dirs, func(c Comparison) error {
@@ -87,7 +87,7 @@ func partitionsOf(dirs []string) (all []string, err error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, cli.Usage("%v contain no partition; pass data folders, or folders of one partition", dirs)
+		return nil, cli.Usage("%v contain no partition; pass data directories, or directories of one partition", dirs)
 	}
 	slices.Sort(all)
 	return slices.Compact(all), nil

@@ -35,25 +35,25 @@ type dumpFlags struct {
 func logDump(a *cli.App) *cobra.Command {
 	var f dumpFlags
 	cmd := &cobra.Command{
-		Use:   "dump FOLDER|FILE|TOPIC:PARTITION",
+		Use:   "dump DIR|FILE|TOPIC:PARTITION",
 		Short: "Show the batches of a log, from its files or from a broker",
-		Long: `Show the batches of a log: from a partition's folder or one .log file on disk,
+		Long: `Show the batches of a log: from a partition's directory or one .log file on disk,
 without a broker, or from a running broker by TOPIC:PARTITION.
 
 The records of __consumer_offsets, __transaction_state and __share_group_state are decoded. For files,
-choose the decoder with --decode, because folders have the topic's id as their name.
+choose the decoder with --decode, because directories have the topic's id as their name.
 The cluster's metadata is decoded without passwords.
 
-With --compare, compare the replicas of a partition: name the folders of one
-partition, or the data folders of stopped brokers. Replicas must be equal byte for
+With --compare, compare the replicas of a partition: name the directories of one
+partition, or the data directories of stopped brokers. Replicas must be equal byte for
 byte; where the log is compacted, the newest record of each key must be equal. The
-command works on copies of the folders. Exit code 1: the replicas differ.`,
+command works on copies of the directories. Exit code 1: the replicas differ.`,
 		Example: "  oncelog log dump orders:0 --deep\n  oncelog log dump /var/lib/oncelog/0123...-0 --decode transactions\n  oncelog log dump --verify --compare node1/data node2/data node3/data",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if f.other {
 				return nil
 			}
-			return cli.Exactly("FOLDER|FILE|TOPIC:PARTITION")(cmd, args)
+			return cli.Exactly("DIR|FILE|TOPIC:PARTITION")(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.other {
@@ -79,7 +79,7 @@ command works on copies of the folders. Exit code 1: the replicas differ.`,
 	cmd.Flags().BoolVar(&f.deep, "deep", false, "also show the records of each batch")
 	cmd.Flags().StringVar(&f.decode, "decode", "auto", "auto (by topic name), none, offsets, transactions, shares or metadata")
 	cmd.Flags().BoolVar(&f.verify, "verify", false, "has no effect: --compare always verifies")
-	cmd.Flags().BoolVar(&f.other, "compare", false, "compare replicas: FOLDER FOLDER...")
+	cmd.Flags().BoolVar(&f.other, "compare", false, "compare replicas: DIR DIR...")
 	cmd.Flags().Int64Var(&f.from, "from", 0, "start at the batch with this offset")
 	return cmd
 }
@@ -141,7 +141,7 @@ func (d *dumper) files(path string) error {
 			return err
 		}
 		if len(names) == 0 {
-			return cli.Usage("%s has no .log file; name the folder of a partition", path)
+			return cli.Usage("%s has no .log file; name the directory of a partition", path)
 		}
 		slices.Sort(names)
 	}

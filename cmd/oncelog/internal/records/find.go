@@ -42,7 +42,7 @@ The field can be at any depth or in an array; customer.id=42 names its parent to
 key=VALUE compares the whole key, and value=null finds tombstones. With several terms, as in
 'customer.id=42 gift=true', a record must have all of them.
 
-On a terminal, integers, escapes, dates and compressed values are printed as the page shows
+On a terminal, integers, escapes, dates and compressed values are printed as the console shows
 them. A pipe, --format and --json get them as consume prints them.
 
 Records of aborted and open transactions are printed with a mark; --committed omits them.

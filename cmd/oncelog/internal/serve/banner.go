@@ -101,7 +101,8 @@ func (s *localBrokers) writeBanner(title string, took time.Duration, security *d
 		if control != cli.DefaultConsole {
 			where = " --control " + control
 		}
-		fmt.Fprintf(out, "  Faults     on the page, or: %s fault add lose-answer api=Produce topic=orders%s\n", commandName(os.Args[0]), where)
+		fmt.Fprintf(out, "  Faults     in the console, or: %s fault add lose-response api=Produce topic=orders%s\n",
+			commandName(os.Args[0]), where)
 	}
 	for _, n := range s.cluster.Nodes {
 		if url := n.URL(); url != "" {

@@ -27,7 +27,7 @@ type consoleFlags struct {
 	cli.TokenFlag
 }
 
-const tokenOfPage = "that the page needs beyond this machine, or with TLS, logins or permissions (default: a new one at each start)"
+const tokenOfPage = "that the console needs beyond this machine, or with TLS, logins or permissions (default: a new one at each start)"
 
 // ConsoleCommand returns the command "oncelog console".
 func ConsoleCommand(a *cli.App) *cobra.Command {
@@ -35,16 +35,16 @@ func ConsoleCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "console",
 		Short: "Show any Kafka-compatible cluster in a browser, read-only",
-		Long: `Serve a page that shows the topics, newest batches, transactions, producers and groups
-of any Kafka-compatible cluster. The page only reads, and sends requests only while it
-is open in a browser. oncelog dev already serves this page, with more detail.
+		Long: `Serve the web console, which shows the topics, newest batches, transactions, producers and groups
+of any Kafka-compatible cluster. The console only reads, and sends requests only while it
+is open in a browser. oncelog dev already serves the console, with more detail.
 
-The page needs a token if other machines can reach it, if it has a login or a certificate,
+The console needs a token if other machines can reach it, if it has a login or a certificate,
 or if the cluster has permissions. The printed address contains the token.`,
 		Example: "  oncelog console -b localhost:9092\n  oncelog console -b kafka-1:9092 --listen :10092",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runConsole(cmd.Context(), a, &f) },
 	}
-	cmd.Flags().StringVar(&f.listen, "listen", "localhost:10092", "address of the page, host:port; port 0: any free port")
+	cmd.Flags().StringVar(&f.listen, "listen", "localhost:10092", "address of the console, host:port; port 0: any free port")
 	f.registry.On(cmd.Flags())
 	f.TokenFlag.On(cmd, tokenOfPage)
 	a.FormatFlag(cmd)
@@ -73,7 +73,7 @@ func runConsole(ctx context.Context, a *cli.App, f *consoleFlags) (err error) {
 	}
 	l, err := protocol.Listen(freeport.ListenAt, f.listen)
 	if err != nil {
-		return listenError("serve the page", err, "--listen")
+		return listenError("serve the console", err, "--listen")
 	}
 	server.Address = l.Addr()
 	token, err := tokenFor(&f.TokenFlag, server)

@@ -63,7 +63,7 @@ func DevCommand(a *cli.App) *cobra.Command {
 		Long: `Run a development broker on localhost. It deletes its data when it ends, unless you pass
 --log-dirs. It has Kafka's default settings, with three exceptions: the first member of a
 group does not wait for others (group.initial.rebalance.delay.ms=0), the broker keeps its
-events for oncelog why and the console (oncelog.events), and oncelog reset may delete all
+events for oncelog why and the web console (oncelog.events), and oncelog reset may delete all
 topics (oncelog.reset.enable).
 
 Data that will be deleted is never synced to the disk, unless you set oncelog.fsync.
@@ -73,7 +73,7 @@ groups, unless the broker has topics already, as it has with --log-dirs at the n
 oncelog save writes such files.
 
 --brokers 3 starts a cluster of three brokers in one process. Each has its own port and
-folder, and topics have three replicas (default.replication.factor=3). With --processes,
+directory, and topics have three replicas (default.replication.factor=3). With --processes,
 each broker is a separate process. A broker that ends is not restarted.
 
 --racks a,b,c puts each broker into a rack, and lets consumers with client.rack read from the
@@ -87,7 +87,7 @@ packages pass, those that set an address or a directory, or that a broker would 
 skipped with a warning: they are probably meant for your application or for another broker.
 
 With --faults, a proxy in front of the brokers injects faults into requests,
-transactions, disks and brokers. Control it with oncelog fault, or on the page.
+transactions, disks and brokers. Control it with oncelog fault, or in the console.
 
 With --faults or --processes, oncelog cluster can kill, pause, restart and partition the
 brokers.
@@ -122,15 +122,15 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 	flags.IntVar(&f.brokers, "brokers", 1, "run a cluster of 3 or 5 brokers in this process")
 	flags.StringSliceVar(&f.racks, "racks", nil, "the rack of each broker, such as a,b,c; consumers with client.rack read from their rack")
 	flags.BoolVar(&f.processes, "processes", false, "run each broker in its own process, for oncelog cluster")
-	flags.BoolVar(&f.faults, "faults", false, "allow fault injection, by oncelog fault and on the page")
+	flags.BoolVar(&f.faults, "faults", false, "allow fault injection, by oncelog fault and in the console")
 	flags.BoolVar(&f.security.TLS, "tls", false, "accept only TLS, with certificates of a new CA")
 	flags.StringArrayVar(&f.security.users, "user", nil, "accept only clients that log in; a user as NAME:PASSWORD (repeat)")
 	flags.BoolVar(&f.security.acl, "acl", false, "ask clients for permissions; the first --user may do everything, the others nothing yet")
 	flags.IntVar(&f.port, "port", 9092, "client port of the first broker; the others use the next ports; 0: any free ports")
 	flags.IntVar(&f.httpPort, "console-port", 10092,
-		"port for the page and, without --processes, for /metrics, /healthz and /readyz; by default 1000 above --port")
-	flags.BoolVar(&f.headless, "headless", false, "do not serve HTTP: no page, no metrics")
-	flags.StringVar(&f.logDirs, "log-dirs", "", "keep the data in this folder")
+		"port for the web console and, without --processes, for /metrics, /healthz and /readyz; by default 1000 above --port")
+	flags.BoolVar(&f.headless, "headless", false, "do not serve HTTP: no console, no metrics")
+	flags.StringVar(&f.logDirs, "log-dirs", "", "keep the data in this directory")
 	flags.BoolVar(&f.tethered, untilEOF, false, "end when standard input ends, as it does when the program that started this one dies")
 	flags.BoolVar(&f.isolated, "isolated", false, "skip KAFKA_* variables that set addresses or directories, or are invalid for a broker")
 	a.FormatFlag(cmd)
@@ -166,7 +166,7 @@ func dev(ctx context.Context, a *cli.App, f *devFlags, portGiven bool) error {
 		}
 		defer func() {
 			if err := remove(); err != nil {
-				fmt.Fprintf(a.Err, "oncelog: remove the temporary folder: %v\n", err)
+				fmt.Fprintf(a.Err, "oncelog: remove the temporary directory: %v\n", err)
 			}
 		}()
 	}

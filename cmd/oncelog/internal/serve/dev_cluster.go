@@ -111,7 +111,7 @@ func clusterIn(dir string, n int) (clusterID string, err error) {
 	if _, found, err := broker.ReadFolder(dir); err != nil {
 		return "", err
 	} else if found {
-		return "", cli.Usage("%s holds the data of one broker: use --brokers 1, or another folder", dir)
+		return "", cli.Usage("%s holds the data of one broker: use --brokers 1, or another directory", dir)
 	}
 	stored, err := readCluster(dir)
 	switch {
@@ -122,7 +122,7 @@ func clusterIn(dir string, n int) (clusterID string, err error) {
 	case stored.size == n, len(stored.dirs) == n && slices.Max(stored.dirs) == n: // further brokers may have joined with oncelog serve
 		return stored.id, nil
 	}
-	return "", cli.Usage("%s holds the data of %d brokers, not %d: use --brokers %d, or another folder", dir, stored.size, n, stored.size)
+	return "", cli.Usage("%s holds the data of %d brokers, not %d: use --brokers %d, or another directory", dir, stored.size, n, stored.size)
 }
 
 // refuseCluster returns a usage error if dir holds the data directories of a cluster, where a single broker must not start.
@@ -131,7 +131,7 @@ func refuseCluster(dir string) error {
 	if err != nil || len(stored.dirs) == 0 {
 		return err
 	}
-	return cli.Usage("%s holds the data of %d brokers: use --brokers %d, or another folder", dir, stored.size, stored.size)
+	return cli.Usage("%s holds the data of %d brokers: use --brokers %d, or another directory", dir, stored.size, stored.size)
 }
 
 // A storedCluster is what an earlier run of dev with several brokers has left in its directory.
@@ -154,7 +154,7 @@ func readCluster(dir string) (storedCluster, error) {
 			continue
 		}
 		if len(stored.dirs) > 0 && owner.ClusterID != stored.id {
-			return stored, cli.Usage("the folders %d and %d in %s belong to different clusters: remove one of them", stored.dirs[0], node, dir)
+			return stored, cli.Usage("the directories %d and %d in %s belong to different clusters: remove one of them", stored.dirs[0], node, dir)
 		}
 		peers, err := peersOf(own)
 		if err != nil {

@@ -47,7 +47,7 @@ func runProcesses(
 	if !f.headless { // the pages of all brokers have the same token, if they need one
 		f.page.File = filepath.Join(dir, "page.token")
 		if err := os.WriteFile(f.page.File, []byte(rand.Text()), 0o600); err != nil {
-			return fmt.Errorf("write the token of the pages: %w", err)
+			return fmt.Errorf("write the token of the consoles: %w", err)
 		}
 		defer func() { err = errors.Join(err, os.Remove(f.page.File)) }()
 	}
@@ -146,7 +146,7 @@ func (s *localBrokers) openProcesses(f *devFlags, brokers *processes.Brokers) er
 			config.Consoles[n.ID] = n.URL()
 			own = append(own, n.URL()) // without the token, which Save would write to its file; the browser has it in a cookie
 		}
-		config.Notes = []string{"Each broker is a process of its own: what it alone knows of its replicas is on its own page, " + strings.Join(own, ", ")}
+		config.Notes = []string{"Each broker is a separate process. Its own console has details of its replicas: " + strings.Join(own, ", ")}
 	}
 	if err := s.serve(config, true, true); err != nil {
 		return err

@@ -23,8 +23,9 @@ func HealthCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "health",
 		Short: "Check that a broker is ready, for health checks of containers",
-		Long:  "Ask a broker whether it is ready, by /readyz on its HTTP port. The exit code is 0 if it is, 1 if it is not, and 3 if nothing answers.",
-		RunE:  func(cmd *cobra.Command, _ []string) error { return checkHealth(cmd.Context(), a, address, timeout) },
+		Long: "Ask a broker whether it is ready, by /readyz on its HTTP port. " +
+			"The exit code is 0 if it is, 1 if it is not, and 3 if nothing responds.",
+		RunE: func(cmd *cobra.Command, _ []string) error { return checkHealth(cmd.Context(), a, address, timeout) },
 	}
 	cmd.Flags().StringVar(&address, "http", "localhost:10092", "HTTP address of the broker, host:port")
 	cmd.Flags().DurationVar(&timeout, "timeout", healthTimeout, "give up after this time")
@@ -43,13 +44,13 @@ func checkHealth(ctx context.Context, a *cli.App, address string, timeout time.D
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return cli.Failed(cli.ExitUnreachable, "no broker answers: %w", err)
+		return cli.Failed(cli.ExitUnreachable, "no broker responds: %w", err)
 	}
 	defer resp.Body.Close()
 	const enough = 1 << 10
 	body, err := io.ReadAll(io.LimitReader(resp.Body, enough))
 	if err != nil {
-		return cli.Failed(cli.ExitUnreachable, "no broker answers: %w", err)
+		return cli.Failed(cli.ExitUnreachable, "no broker responds: %w", err)
 	}
 	if resp.StatusCode != http.StatusOK {
 		return cli.Failed(cli.ExitFailed, "the broker at %s is not ready: %s", address, strings.TrimSpace(string(body)))

@@ -53,7 +53,7 @@ func nameControllers(properties map[string]string, list string) error {
 	for one := range strings.SplitSeq(list, ",") {
 		at := strings.LastIndex(one, ":")
 		if strings.Count(one, ":") < 2 || !strings.Contains(one, "@") {
-			return cli.Usage("--initial-controllers: %q must be ID@HOST:PORT:FOLDER_ID", one)
+			return cli.Usage("--initial-controllers: %q must be ID@HOST:PORT:DIRECTORY_ID", one)
 		}
 		voters = append(voters, strings.TrimSpace(one[:at]))
 	}

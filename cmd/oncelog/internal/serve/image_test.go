@@ -68,7 +68,7 @@ func TestFormatArguments(t *testing.T) {
 	if err := f.applyFormatArguments("--add-scram SCRAM-SHA-256=[name=a,password=b s3cret]", properties); err == nil || strings.Contains(err.Error(), "s3cret") {
 		t.Errorf("a space without quotation marks: %v", err)
 	}
-	for text, want := range map[string]string{"--release-version 4.0": "--release-version is not supported", "--initial-controllers 1": "must be ID@HOST:PORT:FOLDER_ID"} {
+	for text, want := range map[string]string{"--release-version 4.0": "--release-version is not supported", "--initial-controllers 1": "must be ID@HOST:PORT:DIRECTORY_ID"} {
 		if err := f.applyFormatArguments(text, properties); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", text, err, want)
 		}

@@ -164,7 +164,7 @@ func (s *localBrokers) configs(f *brokerFlags) (all []broker.Config, err error) 
 func (s *localBrokers) listen(address string, own http.Handler, flag *cli.TokenFlag, page httpaccess.Server) (string, error) {
 	l, err := protocol.Listen(freeport.ListenAt, address)
 	if err != nil {
-		return "", listenError("serve the page", err, "--console-port or --http")
+		return "", listenError("serve the console", err, "--console-port or --http")
 	}
 	s.servers = append(s.servers, &server{address: address, listener: l, own: own})
 	if s.cluster.PageID == "" {
@@ -225,7 +225,7 @@ func (s *localBrokers) recordPages(names []string) {
 		err = s.record(cli.PageRecord{Addresses: names, Token: s.token})
 	}
 	if err != nil {
-		s.logger.Info("oncelog reset and other commands need --token-file if the page has a token", "error", err)
+		s.logger.Info("oncelog reset and other commands need --token-file if the console has a token", "error", err)
 	}
 }
 

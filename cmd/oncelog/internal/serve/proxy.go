@@ -37,7 +37,7 @@ func (f *ProxyFlags) On(cmd *cobra.Command) {
 	flags.StringVar(&f.advertised, "advertised-host", "", "host name that clients get for the proxy (default: the one that they connected to)")
 	flags.StringVar(&f.cert, "listen-cert", "", "accept clients with TLS: file with the certificate of the proxy (PEM)")
 	flags.StringVar(&f.key, "listen-key", "", "file with its key (PEM)")
-	flags.StringArrayVar(&f.rules, "fault", nil, `a fault rule, such as "lose-answer api=Produce topic=orders" (repeat)`)
+	flags.StringArrayVar(&f.rules, "fault", nil, `a fault rule, such as "lose-response api=Produce topic=orders" (repeat)`)
 	flags.StringVar(&f.file, "faults", "", "file of fault rules, one a line, or a JSON array of objects")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "log connections and faults to standard error")
 }
@@ -45,18 +45,18 @@ func (f *ProxyFlags) On(cmd *cobra.Command) {
 // RulesHelp describes the syntax of fault rules; docs/reference/faults.md has the same content.
 const RulesHelp = `A rule is a fault, then key=value in any order. Faults of requests:
   drop          the request does not reach the broker       then=close|hang
-  lose-answer   the broker executes the request; its answer is lost
+  lose-response the broker executes the request; its response is lost
                                                             then=close|hang
   duplicate     the request is sent again, on a new connection
                                                             after=1s
-  delay         the request or its answer comes late        for=2s
+  delay         the request or its response comes late      for=2s
   reorder       the request waits until others overtake it  behind=1 for=10s
-  close         the connection ends after the request, or within the answer
+  close         the connection ends after the request, or within the response
   hold          the request waits: oncelog fault next ID    for=10s
   error         the client gets an error                    code=NAME
-  delay, close and error also take at=request|answer.
+  delay, close and error also take at=request|response.
   unknown-id    a schema registry does not have the schema of a record
-  drop, lose-answer, delay and hold can affect a registry: api=SchemaRegistry.
+  drop, lose-response, delay and hold can affect a registry: api=SchemaRegistry.
 
 Which requests, where a name may end in *:
   api=Produce,EndTxn client= topic= partition= group= txid= pid= seq= node=
@@ -68,7 +68,7 @@ How many of them, by default only the first:
   chance=0.1 seed=7   select one in ten at random
 
 Faults of brokers and transactions start at once. With api= they start when such
-a request comes, with at=answer when it was answered. A lasting fault ends after
+a request arrives or, with at=response, when the broker has responded. A lasting fault ends after
 for=10s, or when you remove its rule.
   kill, pause, isolate             a broker: node=, or topic= for the leader
   slow-disk, fail-disk             its disk: by=200ms, as=broken|full
@@ -93,8 +93,9 @@ certificate (--listen-cert), and --tls to connect to the brokers with TLS, too. 
 same rules hit the same requests when the clients repeat their work.
 
 ` + RulesHelp,
-		Example: "  oncelog proxy --upstream localhost:9092 --fault 'lose-answer api=Produce topic=orders'\n  oncelog proxy --upstream localhost:9092 --faults rules.txt -v",
-		Args:    cli.Exactly(),
+		Example: "  oncelog proxy --upstream localhost:9092 --fault 'lose-response api=Produce topic=orders'\n" +
+			"  oncelog proxy --upstream localhost:9092 --faults rules.txt -v",
+		Args: cli.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return runProxy(cmd.Context(), a, &f, &control)
 		},
@@ -103,7 +104,7 @@ same rules hit the same requests when the clients repeat their work.
 	f.On(cmd)
 	cmd.Flags().StringVar(&control.Address, "control", "",
 		"serve oncelog fault and oncelog monitor here, such as "+cli.DefaultControl+" (default: not served)")
-	control.TokenFlag.On(cmd, cli.TokenOfControl+" (default: a new one, where the page would need one)")
+	control.TokenFlag.On(cmd, cli.TokenOfControl+" (default: a new one, where the console would need one)")
 	a.FormatFlag(cmd)
 	return cmd
 }

@@ -145,7 +145,7 @@ func Command(a *cli.App) *cobra.Command {
 		Use:   "serve",
 		Short: "Run a durable broker from an explicit configuration",
 		Long: `Run a durable broker. log.dirs must be given: by a properties file (--config),
-an environment variable (KAFKA_LOG_DIRS) or --set log.dirs=FOLDER.
+an environment variable (KAFKA_LOG_DIRS) or --set log.dirs=DIR.
 
 To form a cluster, give all brokers the same cluster.id and the same list of brokers:
 
@@ -162,7 +162,7 @@ A broker serves once a majority of them is there.`,
 	cmd.Flags().BoolVar(&f.inImage, "container", false, "use the defaults of the container image: data in "+imageLogDirs+", every interface, --http "+imageHTTP)
 	cmd.Flags().StringArrayVar(&f.scram, "add-scram", nil, "create a user if it does not exist, as kafka-storage format does (repeat): 'SCRAM-SHA-512=[name=alice,password=...]'")
 	cmd.Flags().BoolVar(&f.tethered, untilEOF, false, "end when standard input ends")
-	cmd.Flags().Func(clusterPageFlag, "the page of all brokers, as JSON", func(text string) error {
+	cmd.Flags().Func(clusterPageFlag, "the console of all brokers, as JSON", func(text string) error {
 		return json.Unmarshal([]byte(text), &f.clusterPage)
 	})
 	cmd.Flags().BoolVar(&f.troubles, troublesFlag, false, "log the troubles of clients, as dev does")
@@ -201,7 +201,7 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 	}
 	dirs := cmp.Or(properties["log.dirs"], properties["log.dir"])
 	if dirs == "" {
-		return cli.Usage("serve needs log.dirs, the folder for the data; for a temporary broker use: oncelog dev")
+		return cli.Usage("serve needs log.dirs, the directory for the data; for a temporary broker use: oncelog dev")
 	}
 	if f.tethered {
 		ctx = cancelAtEOF(ctx, a)

@@ -42,7 +42,7 @@ func TryCommand(a *cli.App) *cobra.Command {
 		Use:   "try [flags] -- PROGRAM [ARGUMENT...]",
 		Short: "Find out which delivery guarantee your own program has",
 		Long: `Run your own program while the broker, its database and the services that it calls fail on
-purpose, at each step that the program takes. The answer is one of: no guarantee, at most
+purpose, at each step that the program takes. The verdict is one of: no guarantee, at most
 once, at least once, effectively once; or that the program stops, or that a value differs.
 It comes with the run that proves it, the cause, and what was not checked.
 

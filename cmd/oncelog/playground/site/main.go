@@ -30,7 +30,7 @@ var own embed.FS
 
 func main() {
 	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: site FOLDER")
+		fmt.Fprintln(os.Stderr, "usage: site DIR")
 		os.Exit(2)
 	}
 	if err := build(os.Args[1]); err != nil {
@@ -141,7 +141,7 @@ func withPolicy(index []byte) []byte {
 	policy := strings.Replace(page.Policy, "script-src 'self'", "script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'", 1)
 	for old, with := range map[string]string{
 		`<meta charset="utf-8">`: `<meta charset="utf-8">` + "\n" + `<meta http-equiv="Content-Security-Policy" content="` + policy + `">`,
-		`<div id="place"></div>`: `<div id="place">Loading… If this text stays, open the page from a web server, with JavaScript.</div>`,
+		`<div id="place"></div>`: `<div id="place">Loading… If this text stays, open the console from a web server, with JavaScript.</div>`,
 	} {
 		if !bytes.Contains(index, []byte(old)) {
 			panic("index.html has no " + old)

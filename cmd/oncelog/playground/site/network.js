@@ -44,7 +44,7 @@ const ready = new Promise((done, fail) => {
 })
 ready.catch(() => {}) // each request fails
 
-// request is fetch, answered by the worker. A demo first deletes the topics of earlier ones,
+// request is fetch, handled by the worker. A demo first deletes the topics of earlier ones,
 // which would fill the memory of the tab.
 export async function request(path, options = {}) {
   await ready
@@ -89,9 +89,9 @@ async function deliver(source, path, signal) {
     source[`on${event.type}`]?.(event)
     source.dispatchEvent(event)
   }
-  const answer = await request(path, { signal })
+  const response = await request(path, { signal })
   tell(new Event('open'))
-  for await (const { type, data } of messages(answer.body)) if (data && !signal.aborted) tell(new MessageEvent(type, { data }))
+  for await (const { type, data } of messages(response.body)) if (data && !signal.aborted) tell(new MessageEvent(type, { data }))
 }
 
 // place is what the head of the page says of where the brokers run.

@@ -1,12 +1,12 @@
 // Loads the program with the brokers, and tells the page how far it is. From then on the
-// program itself answers the page.
+// program itself responds to the page.
 importScripts('wasm_exec.js') // of the Go distribution
 
 onmessage = async ({ data: { code, data, bytes, brokers } }) => {
   let loaded = 0
   const load = async url => {
-    const answer = await fetch(url)
-    if (!answer.ok) throw new Error(`${url}: the server answered ${answer.status}`)
+    const response = await fetch(url)
+    if (!response.ok) throw new Error(`${url}: the server returned ${response.status}`)
     const counted = new TransformStream({
       transform(piece, out) {
         loaded += piece.length
@@ -14,7 +14,7 @@ onmessage = async ({ data: { code, data, bytes, brokers } }) => {
         out.enqueue(piece)
       },
     })
-    return answer.body.pipeThrough(counted)
+    return response.body.pipeThrough(counted)
   }
   const unpack = packed => packed.pipeThrough(new DecompressionStream('gzip'))
   try {

@@ -149,7 +149,7 @@ func marks(r *verdict.Result, run *verdict.Run, snap *verdict.Snapshot, lines []
 				if i < usual {
 					add(f.Effect, at, key, "", " This was the first.")
 				} else {
-					add(f.Effect, at, key, again, " This is the copy.")
+					add(f.Effect, at, key, again, " This is the duplicate.")
 				}
 			}
 		}

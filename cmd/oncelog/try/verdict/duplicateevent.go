@@ -13,7 +13,7 @@ func (r *Run) ApplyDuplicates(e *judge.Observation) {
 	if r.Outcome == Broken {
 		r.Causes = []judge.Cause{{
 			Name: "repeated-event", Run: r.N,
-			What:   "The copy of an event has another offset, and the program did not skip it.",
+			What:   "The duplicate of an event has another offset, and the program did not skip it.",
 			Advice: "To prevent that, skip duplicates by event id, not offset.",
 		}}
 	}
