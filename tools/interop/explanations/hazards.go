@@ -31,6 +31,7 @@ const (
 	crashed        = "timed out before it committed|was not committed"
 	rewound        = "first attempt was aborted|transaction with the offset was aborted"
 	newLeader      = "another broker leads|knows an older leader|not known to be safe|no answer in time|NOT_AVAILABLE|no leader"
+	lostResponse   = "(answer|response) was lost" // in JSON, and in the text
 )
 
 var hazards = []hazard{
@@ -43,11 +44,11 @@ var hazards = []hazard{
 	{name: "unclean election", play: (*scene).electUncleanly, harm: loss, clients: allThree,
 		says: "an unclean election", advice: "unclean.leader.election.enable=false", causes: newLeader},
 	{name: "retry", play: (*scene).retry, harm: duplicate, clients: allThree,
-		says: "answer was lost", advice: "enable.idempotence=true"},
+		says: lostResponse, advice: "enable.idempotence=true"},
 	{name: "restarted producer", play: (*scene).restartProducer, harm: duplicate, clients: allThree, noTwin: allThree,
-		says: "answer was lost", advice: "give each record an id", noRepair: "[Ii]dempotence (cannot|does not)"},
+		says: lostResponse, advice: "give each record an id", noRepair: "[Ii]dempotence (cannot|does not)"},
 	{name: "reused sequence", play: (*scene).reuseSequence, harm: loss, clients: []string{"kafkajs"},
-		says: reusedSequence, advice: "wait for each send", causes: "answer was lost"},
+		says: reusedSequence, advice: "wait for each send", causes: lostResponse},
 	{name: "epoch bump", play: (*scene).bumpEpoch, harm: duplicate, clients: []string{confluent, java}, immune: []string{java},
 		says: "got an error although the batch was stored", advice: "new epoch.*delivery.timeout.ms", causes: "^a fault rule$"},
 
