@@ -137,16 +137,27 @@ func (s *scene) moveLeader(topic string) {
 }
 
 // committedOffset returns the group's offset of the input, or -1. It waits for pending transactions.
-func (s *scene) committedOffset() int64 {
-	var fetched kadm.OffsetResponses
-	s.Retry("fetch the group's offset", func() (err error) {
-		fetched, err = s.admin.FetchOffsets(kadm.RequireStable(s.Ctx), s.id)
-		return cmp.Or(err, fetched.Error())
+// The request names the partition, because a response for all partitions omits one whose first offset is still pending.
+func (s *scene) committedOffset() (offset int64) {
+	s.Retry("fetch the group's offset", func() error {
+		request := kmsg.NewPtrOffsetFetchRequest()
+		request.Group, request.RequireStable = s.id, true
+		request.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: s.settings.Input, Partitions: []int32{0}}}
+		response, err := request.RequestWith(s.Ctx, s.client)
+		if err != nil {
+			return err
+		}
+		if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
+			return err
+		}
+		if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
+			return errors.New("the response lacks the partition")
+		}
+		fetched := response.Topics[0].Partitions[0]
+		offset = fetched.Offset
+		return kerr.ErrorForCode(fetched.ErrorCode)
 	})
-	if offset, found := fetched.Lookup(s.settings.Input, 0); found {
-		return offset.At
-	}
-	return -1
+	return offset
 }
 
 // awaitState returns when the transactional id has this state.
