@@ -220,7 +220,7 @@ flood: ## send each array of each request with 100,000 elements to a broker that
 bench: ## run the micro-benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./protocol/... ./log/... ./replication/... ./txn/... ./broker/...
 
-figures: build ## measure oncelog beside Apache Kafka and kfake; write the figures of README.md and docs/results/performance.md
+figures: build ## measure oncelog beside Apache Kafka and kfake; write the figures of docs/results/performance.md
 	$(GO) run -C tools ./figures $(if $(QUICK),-quick) $(if $(WARMUPS),-warmups $(WARMUPS))
 
 failover: ## kill the leader KILLS times, and measure how long writes fail

@@ -34,12 +34,21 @@ func block(t *testing.T, root, name, marker string) string {
 
 func TestReadmeAgreesWithTheResults(t *testing.T) {
 	const root = "../.."
-	if got, want := block(t, root, readme, summaryMarker), block(t, root, resultsPage, summaryMarker); got != want {
-		t.Errorf("run make figures, because %s has\n%s\n\nbut %s has\n%s", readme, got, resultsPage, want)
+	readme := read(t, root, "README.md")
+	_, figures, _ := strings.Cut(readme, "\n## Figures\n")
+	rows := regexp.MustCompile(`(?m)^\| .* \| [\d,]+ \| [\d,]+ \|$`).FindAllString(figures, -1)
+	if len(rows) == 0 {
+		t.Fatal("the README has no figures")
 	}
-	rules := regexp.MustCompile(`keep all (\d+) \[delivery rules`).FindStringSubmatch(read(t, root, readme))
+	medians := regexp.MustCompile(`\*\*| \([\d,]+ to [\d,]+\)`).ReplaceAllString(block(t, root, resultsPage, summaryMarker), "")
+	for _, row := range rows {
+		if !strings.Contains(medians, row) {
+			t.Errorf("the README has %q, but %s has\n%s", row, resultsPage, medians)
+		}
+	}
+	rules := regexp.MustCompile(`pass all (\d+) \[conformance cases`).FindStringSubmatch(readme)
 	if rules == nil {
-		t.Fatal("the README lacks the number of delivery rules")
+		t.Fatal("the README lacks the number of conformance cases")
 	}
 	for _, name := range []string{"oncelog, 1 broker", string(kafka) + ", transaction.version 2"} {
 		if row := "| " + name + " | " + rules[1] + " | 0 | 0 |"; !strings.Contains(read(t, root, "docs/results/conformance-matrix.md"), row) {
@@ -48,25 +57,22 @@ func TestReadmeAgreesWithTheResults(t *testing.T) {
 	}
 }
 
-func TestWritePages(t *testing.T) {
+func TestWritePage(t *testing.T) {
 	root := t.TempDir()
-	must(t, os.MkdirAll(filepath.Join(root, filepath.Dir(resultsPage)), 0o755))
-	for _, name := range []string{readme, resultsPage} {
-		must(t, os.WriteFile(filepath.Join(root, name), []byte(read(t, "../..", name)), 0o644))
+	file, page := filepath.Join(root, resultsPage), read(t, "../..", resultsPage)
+	must(t, os.MkdirAll(filepath.Dir(file), 0o755))
+	must(t, os.WriteFile(file, []byte(page), 0o644))
+	must(t, writePage(root, "SUMMARY\n", "DETAILS\n"))
+	want := strings.Replace(page, block(t, "../..", resultsPage, summaryMarker), "SUMMARY", 1)
+	want = strings.Replace(want, block(t, "../..", resultsPage, detailsMarker), "DETAILS", 1)
+	if got := read(t, root, resultsPage); got != want {
+		t.Errorf("the page must change between its markers, and only there:\n%s", got)
 	}
-	must(t, writePages(root, "SUMMARY\n", "DETAILS\n"))
-	for _, name := range []string{readme, resultsPage} {
-		want := strings.Replace(read(t, "../..", name), block(t, "../..", name, summaryMarker), "SUMMARY", 1)
-		want = strings.Replace(want, block(t, "../..", resultsPage, detailsMarker), "DETAILS", 1)
-		if got := read(t, root, name); got != want {
-			t.Errorf("%s must change between its markers, and only there:\n%s", name, got)
-		}
-	}
-	page := read(t, root, resultsPage)
 	for _, marker := range []string{summaryMarker, detailsMarker, endMarker} {
-		must(t, os.WriteFile(filepath.Join(root, resultsPage), []byte(strings.Replace(page, marker, "", 1)), 0o644))
-		if err := writePages(root, "new\n", "new\n"); err == nil || block(t, root, readme, summaryMarker) != "SUMMARY" {
-			t.Errorf("without %q: error %v; want an error and an unchanged README", marker, err)
+		broken := strings.Replace(page, marker, "", 1)
+		must(t, os.WriteFile(file, []byte(broken), 0o644))
+		if err := writePage(root, "new\n", "new\n"); err == nil || read(t, root, resultsPage) != broken {
+			t.Errorf("without %q: error %v; want an error and an unchanged page", marker, err)
 		}
 	}
 }

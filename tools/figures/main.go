@@ -1,5 +1,5 @@
-// Figures measures oncelog beside Apache Kafka and kfake, and writes the tables of README.md and
-// docs/results/performance.md, which also describes the method. If any measurement fails, it changes no page.
+// Figures measures oncelog beside Apache Kafka and kfake, and writes the tables of
+// docs/results/performance.md, which also describes the method. If any measurement fails, it changes nothing.
 //
 // Run it with make figures. It needs Linux, Java and Maven.
 package main
@@ -58,7 +58,7 @@ func run(quick bool) error {
 	if err := os.Chdir(".."); err != nil {
 		return err
 	}
-	if _, err := fillPages(".", "", ""); err != nil { // a missing marker must not cost a whole run
+	if _, err := fillPage(".", "", ""); err != nil { // a missing marker must not cost a whole run
 		return err
 	}
 	s := &session{plan: fullPlan, measured: results{}, warmUp: results{}}
@@ -77,7 +77,7 @@ func run(quick bool) error {
 		fmt.Println("\nThis was a quick run. Kafka had not warmed up, so do not quote its figures. No page was changed.")
 		return nil
 	}
-	return writePages(".", summary, details)
+	return writePage(".", summary, details)
 }
 
 // A session is one run of the comparison.

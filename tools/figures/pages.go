@@ -8,7 +8,6 @@ import (
 )
 
 const (
-	readme      = "README.md"
 	resultsPage = "docs/results/performance.md"
 
 	summaryMarker = "<!-- summary: make figures writes this -->\n"
@@ -26,39 +25,28 @@ func split(page, marker string) (before, block, after string, err error) {
 	return before, block, after, nil
 }
 
-// fillPages returns the pages below root, by file name, with the given texts between their markers.
-func fillPages(root, summary, details string) (map[string]string, error) {
-	pages := map[string]string{}
-	for name, blocks := range map[string]map[string]string{
-		readme:      {summaryMarker: summary},
-		resultsPage: {summaryMarker: summary, detailsMarker: details},
-	} {
-		content, err := os.ReadFile(filepath.Join(root, name))
-		if err != nil {
-			return nil, err
-		}
-		pages[name] = string(content)
-		for marker, block := range blocks {
-			before, _, after, err := split(pages[name], marker)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", name, err)
-			}
-			pages[name] = before + marker + "\n" + block + "\n" + endMarker + after
-		}
+// fillPage returns the page of results below root, with the given texts between its markers.
+func fillPage(root, summary, details string) (string, error) {
+	content, err := os.ReadFile(filepath.Join(root, resultsPage))
+	if err != nil {
+		return "", err
 	}
-	return pages, nil
+	page := string(content)
+	for marker, block := range map[string]string{summaryMarker: summary, detailsMarker: details} {
+		before, _, after, err := split(page, marker)
+		if err != nil {
+			return "", fmt.Errorf("%s: %w", resultsPage, err)
+		}
+		page = before + marker + "\n" + block + "\n" + endMarker + after
+	}
+	return page, nil
 }
 
-// writePages replaces the texts between the markers. If a page lacks a marker, it changes neither page.
-func writePages(root, summary, details string) error {
-	pages, err := fillPages(root, summary, details)
+// writePage replaces the texts between the markers. If the page lacks a marker, it changes nothing.
+func writePage(root, summary, details string) error {
+	page, err := fillPage(root, summary, details)
 	if err != nil {
 		return err
 	}
-	for name, page := range pages {
-		if err := os.WriteFile(filepath.Join(root, name), []byte(page), 0o644); err != nil {
-			return err
-		}
-	}
-	return nil
+	return os.WriteFile(filepath.Join(root, resultsPage), []byte(page), 0o644)
 }

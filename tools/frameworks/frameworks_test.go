@@ -3,8 +3,6 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 )
 
@@ -57,8 +55,7 @@ func TestAProgramThatStopsHasChanged(t *testing.T) {
 	}
 }
 
-// TestThePageIsOfTheseVerdicts checks that docs/results/frameworks.md and the README's table of frameworks match the stored
-// results of oncelog try.
+// TestThePageIsOfTheseVerdicts checks that docs/results/frameworks.md matches the stored results of oncelog try.
 func TestThePageIsOfTheseVerdicts(t *testing.T) {
 	root := filepath.Join("..", "..")
 	all, err := readFrameworks(root)
@@ -72,20 +69,6 @@ func TestThePageIsOfTheseVerdicts(t *testing.T) {
 	got, err := os.ReadFile(filepath.Join(root, "docs", "results", "frameworks.md"))
 	if err != nil || string(got) != want {
 		t.Errorf("docs/results/frameworks.md is not what make frameworks writes (%v)", err)
-	}
-	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, table, found := strings.Cut(string(readme), "| framework | by default | with one change |\n|---|---|---|\n")
-	table, _, _ = strings.Cut(table, "\n\n")
-	if !found {
-		t.Fatal("the README has no table of frameworks")
-	}
-	for line := range strings.SplitSeq(table, "\n") {
-		if !slices.ContainsFunc(rowsOf(all), func(r row) bool { return r.short() == line }) {
-			t.Errorf("the README says %q, and docs/results/frameworks.md does not", line)
-		}
 	}
 }
 

@@ -5,11 +5,10 @@
 //	main.go       goes through the programs
 //	framework.go  one framework: its hand-written framework.json, and verdicts.json
 //	judge.go      builds a program, waits until the machine is idle, and runs oncelog try on it
-//	page.go       writes the table, and its rows in the README
+//	page.go       writes the table
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -62,7 +61,7 @@ func run(root string, again []string) error {
 			failed = append(failed, f.Folder)
 		}
 	}
-	if err := errors.Join(writePage(root, all), updateReadme(root, all)); err != nil {
+	if err := writePage(root, all); err != nil {
 		return err
 	}
 	if len(failed) > 0 {

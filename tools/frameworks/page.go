@@ -30,12 +30,6 @@ func (r row) Helps() bool {
 	return slices.Index(worstFirst, r.Safe.Guarantee) > slices.Index(worstFirst, r.Default.Guarantee)
 }
 
-// short formats the framework's name and delivery guarantees as a row of the README's Markdown table.
-func (r row) short() string {
-	return fmt.Sprintf("| %s | %s | %s: %s |",
-		r.Name, r.Default.Verdict()+r.Conditions("default"), r.Change, r.Safe.Verdict()+r.Conditions("safe"))
-}
-
 // Conditions returns the text that follows the verdict of a program ("default" or "safe").
 func (r row) Conditions(program string) string {
 	var tries []*conditions.Set
@@ -45,28 +39,6 @@ func (r row) Conditions(program string) string {
 		}
 	}
 	return conditions.Describe(tries, r.Known[program])
-}
-
-// updateReadme rewrites the rows of the frameworks that the README's table has.
-func updateReadme(root string, all []*framework) error {
-	file := filepath.Join(root, "README.md")
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	lines := strings.Split(string(text), "\n")
-	header := slices.Index(lines, "| framework | by default | with one change |")
-	if header < 0 {
-		return fmt.Errorf("%s has no table of frameworks", file)
-	}
-	for i := header; i < len(lines) && lines[i] != ""; i++ {
-		for _, r := range rowsOf(all) {
-			if strings.HasPrefix(lines[i], "| "+r.Name+" |") && r.Safe.Tries > 0 {
-				lines[i] = r.short()
-			}
-		}
-	}
-	return os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o644)
 }
 
 // judged combines all verdicts on one program: a failure that happened once can happen.

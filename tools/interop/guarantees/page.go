@@ -197,7 +197,7 @@ func (a *archive) pages() (map[string]string, error) {
 		return nil, err
 	}
 	for page, tables := range map[string]map[string]string{
-		"README.md": {"guarantees": a.summary()}, "docs/results/clients.md": all, "docs/results/works-with.md": {"clients": worksWith},
+		"docs/results/clients.md": all, "docs/results/works-with.md": {"clients": worksWith},
 	} {
 		path := filepath.Join(a.root, page)
 		old, err := os.ReadFile(path)

@@ -7,9 +7,9 @@ here=$PWD
 export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1
 tools=$CACHE/python
 "$tools/bin/pip" install -r requirements.txt
-"$tools/bin/ruff" check --no-cache --config pyproject.toml . "$examples"
-"$tools/bin/ruff" format --no-cache --config pyproject.toml --check . "$examples"
-"$tools/bin/mypy" --cache-dir "$scratch/mypy" oncelog hatch_build.py
+"$tools/bin/ruff" check --no-cache --config pyproject.toml . "$examples" "$root/examples/shipping"
+"$tools/bin/ruff" format --no-cache --config pyproject.toml --check . "$examples" "$root/examples/shipping"
+"$tools/bin/mypy" --cache-dir "$scratch/mypy" oncelog hatch_build.py "$root/examples/shipping/shipping.py"
 
 grep '==' requirements.txt >"$scratch/constraints"
 export PIP_CONSTRAINT=$scratch/constraints
@@ -45,7 +45,9 @@ fi
 
 "${wheel[@]}"
 "$works"
-pip install pytest-xdist
+pip install pytest-xdist confluent-kafka
+"$here/readme.sh" & # it waits most of the time
+readme=$!
 cp "$here"/tests/*.py "$examples/test_again.py" .
 { grep '^import' test_billing.py; snippet python Python faults.md; } >test_lost_response.py
 { snippet python Python switch.md; echo 'def test_has_an_address(bootstrap_servers): assert ":" in bootstrap_servers'; } >test_session.py
@@ -65,3 +67,4 @@ grep -q 'receipts-0.*duplicate' "$scratch/failed.log"
 cp "$examples/billing.py" .
 sed -i.old 's/topic=receipts/topic=reciepts/' test_lost_response.py
 fails 'never happened: no request matched' pytest test_lost_response.py
+wait "$readme"

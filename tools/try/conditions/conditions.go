@@ -1,5 +1,5 @@
 // Package conditions reads the conditions of a verdict from the JSON of oncelog try, and words them for the tables of
-// docs/results and the README.
+// docs/results.
 package conditions
 
 import (
