@@ -61,7 +61,7 @@ func (b *Broker) retryWhileDiskFull(ctx context.Context, isNew bool, step func()
 		}
 		if time.Since(lastWarning) >= time.Minute {
 			lastWarning = time.Now()
-			b.logger.Warn("the disk is full: the broker starts as soon as there is room", "directory", b.dir, "error", err)
+			b.logger.Warn("the disk is full: the broker starts as soon as there is room", "folder", b.dir, "error", err)
 		}
 		if !sleep.For(ctx, diskFullRetry) {
 			return err

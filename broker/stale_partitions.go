@@ -28,7 +28,7 @@ func (b *Broker) removeStalePartitions(ctx context.Context, dir string) error {
 		id, ok := parsePartitionDir(name)
 		if ok && removed {
 			if err := b.cfg.FS.RemoveAll(filepath.Join(dir, entry.Name())); err != nil {
-				b.logger.Warn("could not delete the rest of a removed replica", "directory", entry.Name(), "error", err)
+				b.logger.Warn("could not delete the rest of a removed replica", "folder", entry.Name(), "error", err)
 			}
 		}
 		if !ok || !entry.IsDir() || id.TopicID == cluster.MetadataTopicID {
@@ -39,16 +39,16 @@ func (b *Broker) removeStalePartitions(ctx context.Context, dir string) error {
 				continue
 			}
 			if err := b.removePartition(ctx, id, b.node.RemoveReplica); err != nil {
-				b.logger.Warn("could not delete the files of a replica that has moved", "directory", entry.Name(), "error", err)
+				b.logger.Warn("could not delete the files of a replica that has moved", "folder", entry.Name(), "error", err)
 			}
 			continue
 		}
 		if _, dead := image.Dead(id.TopicID); !dead {
-			b.logger.Warn("a partition directory belongs to no topic; it is not deleted", "directory", entry.Name())
+			b.logger.Warn("a partition directory belongs to no topic; it is not deleted", "folder", entry.Name())
 			continue
 		}
 		if err := b.removePartition(ctx, id, b.node.DeletePartition); err != nil {
-			b.logger.Warn("could not delete the files of a deleted partition", "directory", entry.Name(), "error", err)
+			b.logger.Warn("could not delete the files of a deleted partition", "folder", entry.Name(), "error", err)
 		}
 	}
 	b.forgetTerms(func(id [16]byte) bool {
