@@ -27,8 +27,8 @@ judge() { # ADDRESS [FLAG...]: tests the target of the last column; a broker tha
   echo "$name: $(tail -1 "$report.txt")"
   touch "$report.done"
 }
-warm_up() { # Kafka makes its coordinators' topics, which takes a busy machine longer than a case waits
-  "$oncelog" conformance run -b "127.0.0.1:$PORT" --parallel 1 --traces "" txn/flow group/offset/1 share/join/1 >"$out/warm-up.txt" || true
+warm_up() { # ADDRESS [FLAG...]: Kafka creates its coordinators' topics, which takes a busy machine longer than a case waits
+  "$oncelog" conformance run -b "$@" --parallel 1 --traces "" txn/flow group/offset/1 share/join/1 >"$out/warm-up.txt" || true
 }
 for brokers in 1 3; do
   pending "oncelog, $brokers broker$(test $brokers = 1 || echo s)" "oncelog-$brokers" || continue
@@ -48,21 +48,21 @@ while read -r version level; do
   features=; case $version in 3.*) level= ;; *) features=transaction.version=$level ;; esac
   pending "Apache Kafka $version${level:+, transaction.version $level}" "kafka-$version${level:+-tv$level}" || continue
   kafka=$(KAFKA_VERSION=$version KAFKA_FEATURES=$features KAFKA_HEAP_OPTS="${KAFKA_HEAP_OPTS:--Xmx400m}" "$here/kafka/up.sh" "$PORT" "$scratch/kafka-$version-$level")
-  warm_up
+  warm_up "127.0.0.1:$PORT"
   judge "127.0.0.1:$PORT"
   "$here/kafka/down.sh" "$kafka"; kafka=
 done < <(tr ',' '\n' <<<"$KAFKAS")
 if test -n "$KAFKAS" && pending "Apache Kafka 4.4.0, 3 brokers" kafka-cluster; then
   kafka=$(KAFKA_VERSION=4.4.0 "$here/kafka/cluster.sh" "$PORT" "$scratch/kafka-cluster")
-  warm_up
+  warm_up "127.0.0.1:$PORT"
   judge "127.0.0.1:$PORT"
   # shellcheck disable=SC2086 # three pids
   "$here/kafka/down.sh" $kafka; kafka=
 fi
 if test -n "$KAFKAS" && pending "Apache Kafka 4.3.1, with a login" kafka-login; then
-  export -f judge; export oncelog out name report
+  export -f warm_up judge; export oncelog out name report
   # shellcheck disable=SC2016 # guarded.sh sets these variables
-  PORT=$PORT "$here/kafka/guarded.sh" bash -ec 'judge "$KAFKA" --command-config "$KAFKA_CLIENT"'
+  PORT=$PORT "$here/kafka/guarded.sh" bash -ec 'for step in warm_up judge; do $step "$KAFKA" --command-config "$KAFKA_CLIENT"; done'
 fi
 if pending kfake kfake; then
   kfake=$("$here/kfake.sh" "$scratch/kfake")
@@ -86,7 +86,7 @@ oncelog conformance run -b HOST:9092 --yes-this-cluster --md result.md   # a bro
 ```
 
 - **If the last line says `0 failed`, the broker keeps the rules of all cases that passed.** Skipped cases need something that it does not offer. Cases that were `not run` say nothing: the broker stopped before them.
-- Each line with `FAIL` is a rule that the broker breaks, unless the case says that [its setup failed](../reference/conformance.md#a-setup-that-fails). `oncelog conformance explain txn/zombie/3` shows what this case sends, and what Apache Kafka answers.
+- Each line with `FAIL` is a rule that the broker breaks, unless the case says that [its setup failed](../reference/conformance.md#a-setup-that-fails). `oncelog conformance explain txn/zombie/3` shows what this case sends, and what Apache Kafka returns.
 - If clients must log in, add `--command-config FILE`, with the same settings as for Kafka's own commands. [`oncelog verify run`](../reference/verify.md) also tests what the broker does when clients are killed or disconnected.
 
 ## Results
