@@ -25,6 +25,7 @@ type Overview struct {
 	AllGroups bool              `json:"all_groups"` // false: some groups may be missing, because of a broker or a permission
 	Registry  string            `json:"registry"`   // "ok", "none" if no schema registry is configured, or "failed"
 	Changes   bool              `json:"changes"`    // the console may change topics, records and offsets
+	Problems  bool              `json:"problems"`   // /api/problems is served
 	Warnings  []string          `json:"warnings"`   // failed queries, with their errors
 }
 
@@ -115,7 +116,7 @@ func (s *Server) Overview(ctx context.Context) (*Overview, error) {
 	o := &Overview{
 		Topics: make([]TopicOverview, len(found.topics)), Groups: make([]GroupOverview, len(found.groups)),
 		Subjects: found.subjects.all, Registry: found.subjects.status, AllGroups: found.allGroups,
-		Changes: s.cfg.Records != nil, Warnings: append([]string{}, found.warnings...),
+		Changes: s.cfg.Records != nil, Problems: s.cfg.Problems != nil, Warnings: append([]string{}, found.warnings...),
 	}
 	if err := found.subjects.err; err != nil {
 		o.Warnings = append(o.Warnings, "schemas: "+err.Error())

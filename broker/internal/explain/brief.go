@@ -59,10 +59,9 @@ func fit(blocks [][]string, limit int) (lines []string) {
 	return append(lines, fmt.Sprintf("Not shown: %s.", protocol.Count(len(blocks), "more finding")))
 }
 
-// briefEntry returns the lines for the newest problem of an entry.
-func briefEntry(entry []Explanation) []string {
-	x := &entry[0]
-	title, cause, do := x.subject(), x.causeText(), x.Do
+// brief returns the problem, its cause and the advice in one line each. The last two may be empty.
+func (x *Explanation) brief() (title, cause, do string) {
+	title, cause, do = x.subject(), x.causeText(), x.Do
 	switch {
 	case x.Problem == Duplicated:
 		title += " of " + x.copy.original()
@@ -75,6 +74,13 @@ func briefEntry(entry []Explanation) []string {
 	case x.Range != nil:
 		cause = cmp.Or(x.Range.reason, x.Range.Text)
 	}
+	return title, cause, do
+}
+
+// briefEntry returns the lines for the newest problem of an entry.
+func briefEntry(entry []Explanation) []string {
+	x := &entry[0]
+	title, cause, do := x.brief()
 	if len(entry) > 1 {
 		title += fmt.Sprintf(" (and %d more like this)", len(entry)-1)
 	}

@@ -23,15 +23,21 @@ const maxListed = 100
 
 // A ProblemList is the response to GET /api/problems.
 type ProblemList struct {
-	Problems []listedProblem `json:"problems"` // the worst first, at most 100
-	Present  []string        `json:"present"`  // what groups and readers are waiting for now
-	Unknown  []string        `json:"unknown"`  // what could not be checked
+	Problems []listedProblem `json:"problems"`       // the worst first, at most 100
+	Present  []string        `json:"present"`        // what groups and readers are waiting for now
+	Unknown  []string        `json:"unknown"`        // what could not be checked
+	Since    time.Time       `json:"since,omitzero"` // from when on the writes are known
+	Text     string          `json:"text"`           // the standard output of oncelog why
 }
 
 type listedProblem struct {
 	Title  string      `json:"title"`
 	Count  int         `json:"count"` // of the problems with this cause
 	Newest Explanation `json:"newest"`
+	Reason string      `json:"reason,omitempty"` // the cause in one line
+	Advice string      `json:"advice,omitempty"`
+	// OftenHarmless is true for what correct programs cause too, such as equal records or a group that begins at the end.
+	OftenHarmless bool `json:"often_harmless"`
 }
 
 // ProblemsHandler returns the handler for GET /api/problems, or nil if events is nil. options configure the connection to the cluster.
@@ -101,9 +107,16 @@ func parseQuery(values url.Values) (Query, error) {
 }
 
 func listOf(s *Summary) ProblemList {
-	list := ProblemList{[]listedProblem{}, append([]string{}, s.Present...), append([]string{}, s.Unknown...)}
+	list := ProblemList{
+		Problems: []listedProblem{}, Present: append([]string{}, s.Present...), Unknown: append([]string{}, s.Unknown...),
+		Since: s.Since.UTC(), Text: s.text(maxListed),
+	}
 	for _, entry := range s.Entries[:min(len(s.Entries), maxListed)] {
-		list.Problems = append(list.Problems, listedProblem{entry[0].subject(), len(entry), entry[0]})
+		x := entry[0]
+		_, reason, advice := x.brief()
+		list.Problems = append(list.Problems, listedProblem{
+			Title: x.subject(), Count: len(entry), Newest: x, Reason: reason, Advice: advice, OftenHarmless: x.severity() == oftenIntended,
+		})
 	}
 	return list
 }

@@ -122,6 +122,11 @@ func (x *Explanation) severity() int {
 
 // Write writes the first limit entries to w, then the lines in s.Present, and last what it has left out.
 func (s *Summary) Write(w io.Writer, limit int) error {
+	_, err := io.WriteString(w, s.text(limit))
+	return err
+}
+
+func (s *Summary) text(limit int) string {
 	var blocks []string
 	for _, entry := range s.Entries[:min(max(limit, 0), len(s.Entries))] {
 		blocks = append(blocks, entryText(entry))
@@ -143,8 +148,7 @@ func (s *Summary) Write(w io.Writer, limit int) error {
 	if len(lines) > 0 {
 		blocks = append(blocks, strings.Join(lines, "\n")+"\n")
 	}
-	_, err := io.WriteString(w, strings.Join(blocks, "\n"))
-	return err
+	return strings.Join(blocks, "\n")
 }
 
 // entryText explains the first problem of an entry, and counts all by whom they concern.
