@@ -89,6 +89,7 @@ func TestGroupListHasTheLagOfThePage(t *testing.T) {
 	if got := c.run("", "group", "list", "--lag"); !strings.HasSuffix(got, " 3+\n") {
 		t.Errorf("three records follow the commit, and a partition has no commit:\n%s", got)
 	}
+	mustMatch(t, c.run("", "group", "describe", "billing"), `orders\s+1\s+-\s+[1-9]\s+-\s`) // no lag without a commit
 	if got := c.run("", "group", "list", "--lag", "-o", "json"); !strings.Contains(got, `"lag":3,"progress":"behind"`) {
 		t.Errorf("as JSON: %s", got)
 	}

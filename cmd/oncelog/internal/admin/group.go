@@ -89,6 +89,9 @@ func printLags(a *cli.App, rows []LagRow) error {
 	found := cli.NewListing("GROUP", "STATE", "TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "CLIENT", "HOST", "MOVES-TO")
 	for _, r := range rows {
 		committed, lag := r.Committed, r.Lag
+		if committed < 0 { // as in the console and in Kafka's tool: where the group begins depends on auto.offset.reset
+			lag = -1
+		}
 		if r.InFlight != nil && (lag < 0 || r.InFlight.Start > committed) { // the leader is ahead of the share coordinator
 			committed, lag = r.InFlight.Start, r.InFlight.Lag
 		}
