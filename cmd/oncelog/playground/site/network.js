@@ -7,7 +7,8 @@ const root = document.documentElement
 
 // How many brokers run: ?brokers=3 or #brokers=3.
 const counts = [1, 3]
-const wanted = () => Number(new URLSearchParams(location.hash.slice(1)).get('brokers') ?? new URLSearchParams(location.search).get('brokers'))
+const wanted = () =>
+  Number(new URLSearchParams(location.hash.slice(1)).get('brokers') ?? new URLSearchParams(location.search).get('brokers'))
 const brokers = counts.includes(wanted()) ? wanted() : counts[0]
 addEventListener('hashchange', () => { if (counts.includes(wanted()) && wanted() !== brokers) location.reload() })
 
@@ -99,7 +100,9 @@ export function place(of) {
   store = of
   if (failed) return h('span', { class: 'bad' }, `✕ The brokers do not run: ${failed}`)
   if (root.dataset.broker === 'ready') return h('span', { class: 'soft' }, 'In this tab: ', counts.map(choice))
-  if (loaded < 1) return h('label', { class: 'soft' }, `Loading the broker (${(bytes / 1e6).toFixed(1)} MB) `, h('progress', { value: loaded }))
+  if (loaded < 1) {
+    return h('label', { class: 'soft' }, `Loading the broker (${(bytes / 1e6).toFixed(1)} MB) `, h('progress', { value: loaded }))
+  }
   return h('span', { class: 'soft' }, 'Starting the broker…')
 }
 
