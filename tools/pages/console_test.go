@@ -27,7 +27,7 @@ func watch(t *testing.T, args ...string) (*tab, broker) {
 	t.Helper()
 	browser := browse(t)
 	b := dev(t, append([]string{"--topic", topic + ":1"}, args...)...)
-	tb := open(t, browser, b.Console, looks[2])
+	tb := open(t, browser, b.Console+"#view=logs", looks[2])
 	tb.until(t, patience, `the topic`, `document.querySelector('[data-partition="orders-0"]')`)
 	return tb, b
 }
@@ -134,7 +134,7 @@ func TestEventsLeadToTheState(t *testing.T) {
 	b := dev(t, "--faults", "--topic", topic+":2")
 	everything(t, b)
 	deliver(t, b)
-	tb := open(t, browse(t), b.HTTP, looks[0])
+	tb := open(t, browse(t), b.HTTP+"#view=logs", looks[0])
 	if sides := await[[]string](t, tb, agree); sides[0] != sides[1] {
 		t.Errorf("the events lead to\n%s\nthe brokers hold\n%s", sides[0], sides[1])
 	}
@@ -206,10 +206,10 @@ func TestTheReaderGoesBack(t *testing.T) {
 // that the page draws, and the latter as oncelog console shows it from outside.
 func consolePages(t *testing.T) []page {
 	t.Helper()
-	empty, full := dev(t, "--topic", topic+":1"), dev(t, "--faults", "--brokers", "3", "--topic", topic+":2")
+	empty, full := dev(t), dev(t, "--faults", "--brokers", "3", "--topic", topic+":2")
 	everything(t, full)
 	outside := start(t, "console", "-b", full.Bootstrap, "--listen", "127.0.0.1:0")
-	return []page{{"console-empty", empty.HTTP}, {"console", full.HTTP}, {"console-outside", outside.Console}}
+	return []page{{"console-start", empty.HTTP}, {"console", full.HTTP + "#view=logs"}, {"console-outside", outside.Console + "#view=logs"}}
 }
 
 // everything runs clients against b to cause a sample of all events: transactions commit, abort and stay open, an older

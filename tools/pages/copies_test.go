@@ -38,7 +38,7 @@ func TestACopyInAnotherBatchAndTimeZone(t *testing.T) {
 	tb.keep(t, filepath.Join(pictures(t), "copy-in-logs.png"))
 
 	eval[string](t, tb, `location.hash = 'view=records&topic=orders&record=orders:0@2'`)
-	tb.untilText(t, `[data-history=copies]`, "This is a repeat.")
+	tb.untilText(t, `[data-history=copies]`, "This is a duplicate.")
 	tb.untilText(t, `[data-history=copies]`, "(injected fault 1, "+local+")")
 	tb.keep(t, filepath.Join(pictures(t), "copy-in-records.png"))
 	tb.quiet(t)

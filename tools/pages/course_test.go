@@ -319,7 +319,7 @@ func TestALessonInAnotherPage(t *testing.T) {
 		t.Errorf("beside the lesson there are %s", got)
 	}
 	tb.press(t, "See it in slow motion")
-	tb.until(t, patience, "the demo", `document.querySelector('.headline[data-demo="lost-answer"]') && !document.querySelector('.lesson').checkVisibility()`)
+	tb.untilText(t, "#stage .headline p", "lost-answer")
 	tb.hit(t, `[data-do="leave"]`)
 	tb.until(t, patience, "the lesson again", `document.querySelector('[data-lesson="duplicates"]').checkVisibility()`)
 	lessons[3].do(learner{t, tb})
@@ -329,12 +329,16 @@ func TestALessonInAnotherPage(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestANewVisitorIsInvited checks that the console page invites a new visitor to its course of lessons until they
-// decline, and offers to resume the course where they stopped.
+// An empty broker offers its address, the demos and the course, which continues where the visitor has stopped.
 func TestANewVisitorIsInvited(t *testing.T) {
 	t.Parallel()
-	tb := open(t, browse(t), dev(t).HTTP, looks[2])
-	tb.keep(t, filepath.Join(pictures(t), "course-invitation.png"))
+	b := dev(t)
+	tb := open(t, browse(t), b.HTTP, looks[2])
+	tb.untilText(t, "#start .address", strings.TrimPrefix(b.Bootstrap, "localhost"))
+	tb.hit(t, `#start [data-arg="lost-answer"]`)
+	tb.untilText(t, "#stage .headline p", "lost-answer")
+	tb.hit(t, `[data-do="leave"]`)
+	tb.untilView(t, "start")
 	tb.hit(t, `//a[.="Start the course"]`)
 	tb.until(t, lessonTime, "the first lesson", `document.querySelector('[data-lesson="partitions"]')`)
 	l := learner{t, tb}
@@ -343,14 +347,12 @@ func TestANewVisitorIsInvited(t *testing.T) {
 	tb.hit(t, `//a[.="Next: Consumer groups"]`)
 	tb.until(t, lessonTime, "the second lesson, at its name", `document.activeElement === document.querySelector('[data-lesson="groups"] h2')`)
 	tb.hit(t, `//a[.="Leave the course"]`)
-	tb.until(t, lessonTime, "where to go on", `document.querySelector('.invitation')?.innerText.includes('You have done 1 of 10 lessons. Continue with “Consumer groups”')`)
-	tb.press(t, "Not now")
-	tb.until(t, lessonTime, "the page without an invitation", `!document.querySelector('.invitation')`)
+	tb.untilText(t, "#start", "You have done 1 of 10 lessons.")
+	tb.untilText(t, "#start", "Continue with “Consumer groups”")
+	tb.do(t, chromedp.Reload())
+	tb.untilView(t, "start") // the topics of demos and lessons are not the user's
 	tb.do(t, chromedp.Navigate(eval[string](t, tb, `location.origin + '/#lesson=failures'`)), chromedp.Reload())
 	tb.until(t, lessonTime, "what the lesson needs", `document.querySelector('.lacks')?.innerText.includes('oncelog dev --brokers 3 --faults')`)
-	if eval[bool](t, tb, `Boolean(document.querySelector('.invitation'))`) {
-		t.Error("the page has forgotten that it was told not now")
-	}
 	tb.judge(t)
 }
 
@@ -373,7 +375,7 @@ func TestLessonsLeaveNoTopics(t *testing.T) {
 	tb.until(t, lessonTime, "people's own topic first", topics+` === 'orders-0,lesson-partitions-0' && document.querySelector('#lanes').innerText.includes('1 topic of earlier demos and lessons is not shown')`)
 	tb.click(t, `[data-do="clean"]`)
 	tb.until(t, lessonTime, "the open lesson without the other", topics+` === 'orders-0,lesson-transactions-0'`)
-	eval[any](t, tb, `location.hash = '', 0`)
+	eval[any](t, tb, `location.hash = 'view=logs', 0`)
 	tb.until(t, lessonTime, "the page without a lesson", `!document.querySelector('[data-lesson]')`)
 	tb.click(t, `[data-do="clean"]`)
 	tb.until(t, lessonTime, "people's own topic alone", topics+` === 'orders-0' && !document.querySelector('[data-do="clean"]')`)

@@ -1,12 +1,8 @@
 package pages
 
 import (
-	"errors"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -101,58 +97,48 @@ func TestARequestWaitsForNext(t *testing.T) {
 	}
 }
 
-// The Go test that the console page generates from an injected fault (a lost response) reproduces it against the same
-// broker: it fails with a duplicate if the affected producer was not idempotent, and passes otherwise.
-func TestACopiedTestSeesTheSame(t *testing.T) {
+// A fault button spares the topics that are not chosen, and its rule can be copied. Records then shows the duplicate above its table.
+func TestAFaultHitsTheChosenTopic(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		name string
-		opts []kgo.Opt
-		want string
-		met  string // what the page draws on the test's batch
-	}{
-		{"without idempotence", []kgo.Opt{kgo.DisableIdempotentWrite()}, "the record is stored 2 times, want once", `[data-twin]`},
-		{"with idempotence", nil, "PASS: TestDelivery", `[data-resent="1"]`},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			tb, b := watch(t, "--faults")
-			tb.press(t, "Lose its response")
-			tb.until(t, soon, "the button", `document.querySelector('[data-do="copy"]')`)
-			send(tb.ctx, t, producer(t, b, "shop", c.opts...), "hit")
-			tb.hit(t, `[data-do="copy"]`)
-			tb.until(t, soon, "the test", `document.querySelector('#test pre')`)
-			tb.judge(t)
-			content := eval[string](t, tb, `document.querySelector('#test pre').textContent`)
-			if out := runCopied(t, tb, content); !strings.Contains(out, c.want) {
-				t.Errorf("want %q\n%s\n%s", c.want, out, content)
-			}
-			tb.until(t, soon, "the fault that it met", fmt.Sprintf(`document.querySelectorAll('%s').length === 2`, c.met))
-		})
+	tb, b := watch(t, "--faults", "--topic", "labels:1")
+	tb.choose(t, "topic", "labels")
+	tb.untilText(t, "#faults", "The next produce request to labels")
+	tb.press(t, "Lose its response")
+	tb.press(t, "Copy as test (1 fault)")
+	tb.untilText(t, "#test pre", `kafka.fault("lose-response api=Produce topic=labels")`)
+	tb.judge(t)
+
+	client := producer(t, b, "shop", kgo.DisableIdempotentWrite())
+	send(tb.ctx, t, client, "input")
+	tb.hit(t, "#to-records")
+	tb.untilText(t, "#problems [data-tone=quiet]", "Found no lost or duplicated record")
+	tb.produce(t, client, &kgo.Record{Topic: "labels", Value: []byte("output")})
+	tb.press(t, "Check again")
+	tb.untilText(t, "#problems [data-tone=problem]", "labels-0: the record at offset 1 is a duplicate")
+	tb.untilText(t, "#problems dl", "set enable.idempotence=true")
+	tb.judge(t)
+	want, err := exec.CommandContext(tb.ctx, oncelog(t), "why", "-b", b.Bootstrap).Output()
+	if got := eval[string](t, tb, `document.querySelector('#problems pre').textContent`); err != nil || got != string(want) {
+		t.Errorf("the console shows\n%s\noncelog why prints (%v)\n%s", got, err, want)
 	}
+	tb.hit(t, "#problems a")
+	tb.untilText(t, "#opened", "This is a duplicate.")
+	checkIncompleteAnalyses(t, tb)
+	tb.quiet(t)
 }
 
-// runCopied runs go test on the Go source content, with the module files of this directory, and returns its output
-// whether it passes or fails.
-func runCopied(t *testing.T, tb *tab, content string) string {
+// checkIncompleteAnalyses replaces the response of /api/problems, and checks that the console does not report a success.
+func checkIncompleteAnalyses(t *testing.T, tb *tab) {
 	t.Helper()
-	dir := t.TempDir()
-	files := map[string][]byte{"delivery_test.go": []byte(content)}
-	for _, name := range []string{"go.mod", "go.sum"} {
-		var err error
-		if files[name], err = os.ReadFile(name); err != nil {
-			t.Fatal(err)
-		}
+	const list = `Response.json({ problems: [], present: [], text: '', %s })`
+	for _, c := range []struct{ response, want string }{
+		{`new Response('no broker', { status: 502 })`, "The check for problems failed: no broker"},
+		{fmt.Sprintf(list, `unknown: ['A gap.'], since: new Date()`), "Not everything could be checked"},
+		{fmt.Sprintf(list, `unknown: []`), "No writes were checked"},
+	} {
+		const replace = `(real => window.fetch = async (path, options) => path === 'api/problems' ? %s : real(path, options))(fetch), 0`
+		eval[any](t, tb, fmt.Sprintf(replace, c.response))
+		tb.press(t, "Check again")
+		tb.untilText(t, "#problems [role=status]", c.want)
 	}
-	for name, content := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), content, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	cmd := exec.CommandContext(tb.ctx, "go", "test", "-v", ".")
-	cmd.Dir = dir
-	out, err := cmd.CombinedOutput()
-	if failed := new(exec.ExitError); err != nil && !errors.As(err, &failed) {
-		t.Fatal(err)
-	}
-	return string(out)
 }

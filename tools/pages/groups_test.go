@@ -32,7 +32,7 @@ func beat(t *testing.T, tb *tab, b broker, name string, epoch int32) int32 {
 func TestAGroupShowsWhoWaitsForWhom(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--topic", topic+":2", "--set", "group.consumer.assignment.interval.ms=0")
-	tb := open(t, browse(t), b.HTTP, looks[2])
+	tb := open(t, browse(t), b.HTTP+"#view=logs", looks[2])
 	epoch := beat(t, tb, b, "billing-1", 0)
 	tb.until(t, patience, "epoch", `document.querySelector('[data-group="billing"]')?.innerText.includes('Stable, epoch 2')`)
 	beat(t, tb, b, "billing-2", 0)

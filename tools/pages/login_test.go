@@ -74,7 +74,7 @@ func TestThePageSaysNothingOfLoginsWithoutOne(t *testing.T) {
 	tb.until(t, patience, "the requests and the group", `document.querySelector('#wire .exchange') && document.querySelector('#groups .tag')`)
 	tb.click(t, "#lanes .batch")
 	tb.until(t, patience, "what the batch is", `document.querySelector('#details #why')`)
-	if text := eval[string](t, tb, `document.querySelector('main').textContent`); strings.Contains(text, "User:") || strings.Contains(text, "logged in") {
+	if text := eval[string](t, tb, `document.querySelector('#logs').textContent`); strings.Contains(text, "User:") || strings.Contains(text, "logged in") {
 		t.Errorf("the page speaks of a login: %s", text)
 	}
 	tb.quiet(t)

@@ -80,7 +80,7 @@ func TestADemoDrawsTheBrokersState(t *testing.T) {
 	} {
 		t.Run(demo, func(t *testing.T) {
 			t.Parallel()
-			tb := openFor(t, 2*patience, browse(t), dev(t, "--faults").HTTP, look{1280, false})
+			tb := openFor(t, 2*patience, browse(t), dev(t, "--faults").HTTP+"#view=logs", look{1280, false})
 			tb.do(t, chromedp.EmulateViewport(1280, 720))
 			pictures, text := tb.walk(t, demo)
 			for _, want := range numbers {

@@ -78,7 +78,7 @@ func TestThePageShowsWhoWaitsForATransactionAndWhoGotItsAbortedRecord(t *testing
 func TestTheInvoiceThatWasChargedTwiceShowsBothDeliveries(t *testing.T) {
 	t.Parallel()
 	b, browser := dev(t), browse(t)
-	open(t, browser, b.HTTP, looks[2]).run(t, "billing", true)
+	open(t, browser, b.HTTP+"#view=logs", looks[2]).run(t, "billing", true)
 	tb := open(t, browser, b.Console+"/#view=records&q=invoice-3", looks[2])
 	tb.until(t, patience, "an invoice of each scene", `document.querySelectorAll('#rows td.key').length === 3`)
 	tb.hit(t, `//*[@id="rows"]/descendant::td[contains(@class, "key")][2]`)

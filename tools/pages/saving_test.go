@@ -43,7 +43,7 @@ func TestASavedSessionNeedsNoServer(t *testing.T) {
 	dir, file, said := t.TempDir(), "", ""
 	t.Run("save", func(t *testing.T) {
 		b := dev(t, "--faults", "--topic", topic+":1")
-		tb := open(t, chromium, b.HTTP, looks[2])
+		tb := open(t, chromium, b.HTTP+"#view=logs", looks[2])
 		tb.run(t, "lost-answer", true)
 		tb.hit(t, `[data-do="leave"]`)
 		client := producer(t, b, "shop", kgo.DisableIdempotentWrite())
@@ -121,7 +121,7 @@ const bounded = `(async () => {
 // oldest events, and that the rest can be replayed.
 func TestASavedSessionIsBounded(t *testing.T) {
 	t.Parallel()
-	tb := open(t, browse(t), dev(t).HTTP, looks[2])
+	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", looks[2])
 	if got := await[string](t, tb, bounded); got != "true,true,true,true,true,true" {
 		t.Errorf("cut, small, without the oldest, replayed, with the newest, whole if there is room: %s", got)
 	}

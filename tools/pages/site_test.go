@@ -40,7 +40,7 @@ const inServer = `const { ask, stream } = await import(new URL('server.js', docu
 // shows the duplicate and its cause.
 func TestThePlaygroundLosesAnAnswer(t *testing.T) {
 	t.Parallel()
-	tb := play(t, patience, "")
+	tb := play(t, patience, "#view=logs")
 	tb.hit(t, "#send-idempotent")
 	tb.press(t, "Send")
 	tb.told(t, "order-1: the broker responded “stored in orders-0 at offset 0”.")
@@ -56,23 +56,18 @@ func TestThePlaygroundLosesAnAnswer(t *testing.T) {
 }
 
 // TestThePlaygroundSuggestsWhatWorks checks that the in-browser playground suggests no terminal commands, which could
-// not reach its brokers, and that a test copied from it targets a local oncelog dev.
+// not reach its brokers, and that a copied rule without a topic comes with a warning.
 func TestThePlaygroundSuggestsWhatWorks(t *testing.T) {
 	t.Parallel()
 	tb := play(t, patience, "")
+	tb.hit(t, `//a[.="Send records and inject faults"]`)
 	tb.until(t, patience, "first steps", `document.querySelector('#welcome').innerText.includes('press “Send” below')`)
 	for _, command := range eval[[]string](t, tb, `[...document.querySelectorAll('main code')].map(e => e.innerText).filter(text => text.includes('oncelog'))`) {
 		t.Errorf("the page suggests %q", command)
 	}
 	tb.press(t, "Lose its response")
 	tb.press(t, "Copy as test (1 fault)")
-	tb.until(t, patience, "the test", `document.querySelector('#test').innerText.includes('So first start oncelog dev --faults')`)
-	content := eval[string](t, tb, `document.querySelector('#test pre').textContent`)
-	for _, want := range []string{`kgo.SeedBrokers("localhost:9092")`, `"http://localhost:10092/api/faults"`} {
-		if !strings.Contains(content, want) {
-			t.Errorf("the copied test has no %s:\n%s", want, content)
-		}
-	}
+	tb.untilText(t, "#test", "Add topic=, or the fault can hit the input")
 	tb.quiet(t)
 }
 
@@ -80,7 +75,7 @@ func TestThePlaygroundSuggestsWhatWorks(t *testing.T) {
 // lost record, and the broker catches up after its restart.
 func TestThePlaygroundElectsALeader(t *testing.T) {
 	t.Parallel()
-	tb := play(t, patience, "?brokers=3")
+	tb := play(t, patience, "?brokers=3#view=logs")
 	tb.press(t, "Send")
 	tb.told(t, "order-1: the broker responded")
 	leader := tb.fail(t, "Kill", "Start again")

@@ -23,7 +23,7 @@ func TestThePlaygroundStaysSmall(t *testing.T) {
 	if *soak == 0 {
 		t.Skip("it takes minutes: make soak")
 	}
-	tb := play(t, *soak+2*time.Minute, "?brokers=3")
+	tb := play(t, *soak+2*time.Minute, "?brokers=3#view=logs")
 	eval[bool](t, tb, `window.rounds = 0, (async () => {
 		`+inServer+`
 		const demos = await ask('GET', 'api/demos')

@@ -45,7 +45,7 @@ const counted = `[...document.querySelectorAll('.steps [data-counted]')].map(e =
 func TestEachLessonIsInSight(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--brokers", "3", "--faults")
-	tb := openFor(t, 3*patience, browse(t), b.HTTP, looks[2])
+	tb := openFor(t, 3*patience, browse(t), b.HTTP+"#view=logs", looks[2])
 	tb.until(t, patience, "choice of demos", `document.getElementById('demo')`)
 	demos := eval[[]string](t, tb, `[...document.getElementById('demo').options].map(o => o.value)`)
 	if len(demos) < 20 {
@@ -96,7 +96,7 @@ func TestALostRecordLeavesAGhost(t *testing.T) {
 // resumes, and runs to its end without noticeable layout shifts.
 func TestADemoIsPaced(t *testing.T) {
 	t.Parallel()
-	tb := open(t, browse(t), dev(t).HTTP, looks[2])
+	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", looks[2])
 	eval[any](t, tb, `window.jumped = 0; new PerformanceObserver(list => {
 		for (const shift of list.getEntries()) if (!shift.hadRecentInput) jumped += shift.value
 	}).observe({ type: 'layout-shift' })`)
@@ -142,7 +142,7 @@ func TestADemoRunsBesideADeadBroker(t *testing.T) {
 // After the user leaves a running demo on the console page, another demo can start immediately and run without an error.
 func TestADemoIsStopped(t *testing.T) {
 	t.Parallel()
-	tb := open(t, browse(t), dev(t).HTTP, looks[2])
+	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", looks[2])
 	tb.run(t, "lost-answer", false)
 	tb.hit(t, `[data-do="again"]`)
 	tb.until(t, patience, "question", `document.querySelector('.question')`)
@@ -157,7 +157,7 @@ func TestADemoIsStopped(t *testing.T) {
 // without scrolling sideways.
 func TestAPhoneShowsAllOfADemo(t *testing.T) {
 	t.Parallel()
-	tb := open(t, browse(t), dev(t).HTTP, look{390, false})
+	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", look{390, false})
 	tb.until(t, patience, "button that runs the demo", `document.querySelector('[data-do="demo"]')?.getBoundingClientRect().bottom < innerHeight`)
 	tb.judge(t)
 	tb.run(t, "payments", false)
@@ -192,7 +192,7 @@ func TestAClientKeepsItsColor(t *testing.T) {
 	browser := browse(t)
 	var all map[string]string
 	for _, l := range []look{{1440, false}, {1920, true}} {
-		tb := open(t, browser, b.HTTP, l)
+		tb := open(t, browser, b.HTTP+"#view=logs", l)
 		tb.until(t, soon, "all batches by name", fmt.Sprintf(`Object.keys(%s).filter(name => name.includes('of')).length === %d`, looksOf, 2*clients))
 		got := eval[map[string]string](t, tb, looksOf)
 		if all == nil {

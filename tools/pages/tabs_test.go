@@ -12,7 +12,7 @@ func TestManyTabs(t *testing.T) {
 	b, browser := dev(t, "--topic", topic+":1"), browse(t)
 	var tabs []*tab
 	for range 8 {
-		tb := open(t, browser, b.HTTP, looks[2])
+		tb := open(t, browser, b.HTTP+"#view=logs", looks[2])
 		tb.until(t, patience, `the topic`, `document.querySelector('[data-partition="orders-0"]')`)
 		tb.hide(t, true)
 		tabs = append(tabs, tb)

@@ -10,7 +10,7 @@ import (
 // producer instance that committed, after another was fenced.
 func TestASuccessorHasItsOwnMarker(t *testing.T) {
 	t.Parallel()
-	tb := open(t, browse(t), dev(t).HTTP, looks[2])
+	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", looks[2])
 	tb.run(t, "zombie", true)
 	tb.until(t, soon, "the successor's commit marker", `document.querySelector('[data-scene="4"] [data-control="commit"] title')
 		?.textContent.includes('COMMIT marker of successor')`)
@@ -26,7 +26,7 @@ func TestASuccessorHasItsOwnMarker(t *testing.T) {
 // When the user answers a demo's last question correctly, the console page still says so after the demo has ended.
 func TestTheLastGuessIsJudged(t *testing.T) {
 	t.Parallel()
-	tb := open(t, browse(t), dev(t).HTTP, looks[2])
+	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", looks[2])
 	tb.run(t, "lost-answer", false)
 	for range 3 { // to the highest speed
 		tb.hit(t, `[data-do="pace"][data-arg="1"]`)
@@ -44,7 +44,7 @@ func TestTheLastGuessIsJudged(t *testing.T) {
 // demo failed because its brokers were too slow.
 func TestADemoThatFailsTeachesNothing(t *testing.T) {
 	t.Parallel()
-	tb := open(t, browse(t), dev(t).HTTP, looks[2])
+	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", looks[2])
 	tb.until(t, patience, "the demos", `document.getElementById('demo')`)
 	shown := await[string](t, tb, `(async () => {
 		const load = name => import(new URL(name, document.querySelector('script[type=module]').src))
@@ -87,7 +87,7 @@ func TestALessonWithoutItsBrokersSaysWhatToDo(t *testing.T) {
 	b := dev(t, "--faults")
 	tb := open(t, browse(t), b.HTTP+"#lesson=failures", looks[2])
 	tb.until(t, patience, "what the lesson needs", `document.querySelector('.lacks')?.innerText.includes('This lesson needs 3 brokers')`)
-	if text := eval[string](t, tb, `document.querySelector('main').innerText`); strings.Contains(text, "Choose another one") {
+	if text := eval[string](t, tb, `document.querySelector('#logs').innerText`); strings.Contains(text, "Choose another one") {
 		t.Errorf("the lesson says %s", text)
 	}
 }

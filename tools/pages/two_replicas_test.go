@@ -17,7 +17,7 @@ func TestThePageWarnsOfTwoReplicas(t *testing.T) {
 	tb.judge(t)
 	tb.keep(t, filepath.Join(pictures(t), "two-replicas.png"))
 
-	tb = open(t, browser, b.Console, looks[2])
+	tb = open(t, browser, b.Console+"#view=logs", looks[2])
 	tb.leader(t)
 	tb.on(t, 3, "Kill")
 	tb.untilText(t, `.effect`, "needs both of its replicas, and broker 3 is down")

@@ -5,9 +5,10 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// untilView waits until the named view of the console page, "records" or "logs", is the only one that is visible.
+// untilView waits until the named view of the console page, "start", "records" or "logs", is the only one that is visible.
 func (tb *tab) untilView(t *testing.T, name string) {
 	t.Helper()
 	const visible = `[...document.querySelectorAll('main')].filter(main => main.checkVisibility()).map(main => main.id).join()`
@@ -16,16 +17,16 @@ func (tb *tab) untilView(t *testing.T, name string) {
 
 func TestWhichViewOpens(t *testing.T) {
 	t.Parallel()
-	b, client := filled(t, 10)
-	browser := browse(t)
+	b, browser := dev(t), browse(t)
 	early := open(t, browser, b.HTTP, looks[2])
-	early.untilView(t, "logs")
-	early.produce(t, client, numbered(250)...)
-	early.untilText(t, "#counts", "260")
-	early.untilView(t, "logs")
+	early.untilView(t, "start")
+	send(early.ctx, t, producer(t, b, "shop", kgo.AllowAutoTopicCreation()), "first")
+	early.untilText(t, "#start", "Show the records of 1 topic")
+	early.untilView(t, "start")
 
 	for address, view := range map[string]string{
 		"": "records", "#topic=orders": "logs", "?demo=lost-answer": "logs", "#faults=drop": "logs", "#lesson=acks": "logs", "#view=logs": "logs",
+		"#record=orders:0@0": "logs",
 	} {
 		t.Run(address, func(t *testing.T) {
 			tb := open(t, browser, b.HTTP+"/"+address, looks[2])
@@ -102,6 +103,9 @@ func TestOnlyWhatIsSeenIsFollowed(t *testing.T) {
 
 	tb.hit(t, "#to-logs")
 	tb.untilText(t, "#counts", "252")
+	if n := between.requests("/api/problems"); n > 2 {
+		t.Errorf("the view of records was opened twice, and checked for problems %d times", n)
+	}
 	tb.quiet(t)
 }
 
@@ -121,11 +125,19 @@ func TestTheRecordsOfAnotherBrokerAreReadOnly(t *testing.T) {
 		t.Errorf("a read-only page has the buttons %q", buttons)
 	}
 	tb.quiet(t)
+
+	// The broker's own console does not draw the requests of either console. The last record's events follow theirs.
+	tb.do(t, chromedp.Navigate(b.HTTP))
+	tb.untilText(t, "#problems", "Found no lost or duplicated record")
+	tb.hit(t, "#to-logs")
+	send(tb.ctx, t, producer(t, b, "last"), "end")
+	tb.until(t, patience, "only the applications' clients",
+		`[...document.querySelectorAll('#wire .life .name')].map(e => e.textContent).join() === 'shop,last,broker 1'`)
 }
 
 func TestThePlaygroundFindsARecord(t *testing.T) {
 	t.Parallel()
-	tb := play(t, patience, "")
+	tb := play(t, patience, "#view=logs")
 	tb.untilView(t, "logs")
 	tb.press(t, "Send")
 	tb.until(t, patience, "the batch", `document.querySelector('.batch')`)

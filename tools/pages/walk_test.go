@@ -15,7 +15,7 @@ import (
 func TestTheFirstWalk(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--faults")
-	tb := open(t, browse(t), b.HTTP, looks[2])
+	tb := open(t, browse(t), b.HTTP+"#view=logs", looks[2])
 	tb.run(t, "one-message", true)
 	tb.keepWindow(t, "first-demo.png")
 	tb.hit(t, `[data-do="leave"]`)

@@ -24,4 +24,7 @@ export function makerOf(name) {
   return makers.get(name)
 }
 
+// isUserTopic reports whether a topic belongs neither to the brokers nor to a demo or a lesson.
+export const isUserTopic = ({ name, internal }) => !internal && name !== '_schemas' && !makerOf(name)
+
 const makers = new Map() // a cache by name: each redraw looks up every event

@@ -3,10 +3,10 @@ const place = 'oncelog-course'
 
 export function kept() {
   try {
-    const { done, hidden } = JSON.parse(localStorage.getItem(place)) ?? {}
-    return { done: Array.isArray(done) ? done : [], hidden: hidden === true }
+    const { done } = JSON.parse(localStorage.getItem(place)) ?? {}
+    return { done: Array.isArray(done) ? done : [] }
   } catch {
-    return { done: [], hidden: false }
+    return { done: [] }
   }
 }
 

@@ -1,4 +1,4 @@
-// linked returns the choices in a link, such as #demo=lost-answer&topic=orders&faults=lose-answer%20api%3DProduce, or the same after a
+// linked returns the choices in a link, such as #demo=lost-answer&topic=orders&faults=lose-response%20api%3DProduce, or the same after a
 // question mark. faults may be repeated; they are offered, not injected. #lesson=acks opens a lesson, and with &only hides everything
 // else. #record=orders:0@12 selects the batch with that record.
 export function linked(location) {

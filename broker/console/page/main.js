@@ -1,5 +1,5 @@
 // The page's entry point: a store that follows the cluster, the panels that are drawn from it, and the click handlers.
-import { asTest } from './copytest.js'
+import { copy } from './clipboard.js'
 import { h, show } from './dom.js'
 import { follow } from './feed.js'
 import { ask, place } from './server.js'
@@ -7,7 +7,7 @@ import * as cluster from './panels/cluster.js'
 import { counts } from './panels/counts.js'
 import * as course from './panels/course.js'
 import { demos } from './panels/demos.js'
-import { faults, fill, test } from './panels/faults.js'
+import { asTest, faults, fill, stepping, test } from './panels/faults.js'
 import { finding, followed } from './panels/finding.js'
 import { groups } from './panels/groups.js'
 import { lanes } from './panels/lanes.js'
@@ -18,6 +18,7 @@ import * as sending from './panels/sending.js'
 import { details, story } from './panels/story.js'
 import { past } from './panels/past.js'
 import { stage } from './panels/stage.js'
+import { start } from './panels/start.js'
 import { offered, status, topicChoice, welcome } from './panels/top.js'
 import { transactions } from './panels/transactions.js'
 import { views } from './panels/views.js'
@@ -25,11 +26,10 @@ import { held, wire } from './panels/wire.js'
 import { announce } from './announce.js'
 import { hasLocks } from './deliveries.js'
 import { linked, remember } from './link.js'
-import { bootstrap, reach } from './reach.js'
 import { parseRecord, showsRecords } from './records/address.js'
 import { Run } from './run.js'
 import { Store } from './store.js'
-import { chooseFirstView, showView } from './tabs.js'
+import { chooseFirstView, showsStart, showView } from './tabs.js'
 import { View } from './view.js'
 
 const store = new Store()
@@ -60,7 +60,8 @@ function draw() {
   document.body.classList.toggle('folded', Boolean(run) && !page.unfolded)
   course.arrange(document.body, page)
   drawStage(run)
-  if (!run || page.unfolded) drawPanels(view)
+  if (showsStart()) show(byId('start'), start(store, page.demos))
+  else if (!run || page.unfolded) drawPanels(view)
   show(byId('place'), place(store))
   show(byId('status'), status(view, run))
   show(byId('topics'), topicChoice(view))
@@ -80,7 +81,7 @@ function draw() {
   if (heir && heir !== document.activeElement) heir.focus({ preventScroll: true })
 }
 
-// drawAroundRecords draws what the two views share. The view of records draws itself.
+// drawAroundRecords draws what all views share. The view of records draws itself.
 function drawAroundRecords() {
   document.body.classList.remove('staged', 'folded', 'taught', 'alone')
   show(byId('place'), place(store))
@@ -112,7 +113,7 @@ function drawPanels(view) {
   show(byId('faults'), store.live.faults && faults(view, page.rules, page.clicks))
   show(byId('held'), held(view))
   show(byId('offered'), offered(view, page.offered))
-  show(byId('test'), test(page.test, page.copied, reach(store)))
+  show(byId('test'), test(page.test, page.copied))
   show(byId('welcome'), welcome(view, page))
   show(byId('finding'), finding(view))
   show(byId('followed'), followed(view))
@@ -153,8 +154,8 @@ const does = {
   now() { store.seek(null) },
   fault(rule) { return does.inject(fill(rule)) },
   async inject(rule) {
-    const { id } = await ask('POST', 'api/faults', { rule })
-    page.clicks.push({ rule, id })
+    await ask('POST', 'api/faults', { rule })
+    if (rule !== stepping) page.clicks.push(rule) // a test cannot press Next
     await askFaults()
   },
   decline() { page.offered = [] },
@@ -164,23 +165,26 @@ const does = {
   },
   async next(id) { await ask('POST', `api/faults/${id}/next`) },
   async copy() {
-    const view = new View(store, page.topic)
-    const { hits } = await ask('GET', 'api/hits')
-    // For the playground, use the default addresses of oncelog dev.
-    const [address, origin] = reach(store) === 'tab' ? ['localhost:9092', 'http://localhost:10092'] : [bootstrap(store.live).address, location.origin]
-    page.test = asTest(page.clicks, hits, view.anyTopic(), address, `${origin}/`)
-    page.copied = await navigator.clipboard?.writeText(page.test).then(() => true, () => false)
+    page.test = asTest(page.clicks)
+    page.copied = await copy(page.test)
   },
   forgetTest() { [page.test, page.clicks] = ['', []] },
   demo(name) { return begin(page.demos.find(d => d.name === (name || byId('demo').value))) },
+  // watch runs a demo from the start, to which Close and the browser's Back return.
+  watch(name) {
+    history.pushState({ fromStart: true }, '', `#demo=${name}`)
+    showView()
+    byId('demo').value = name
+    return does.demo(name)
+  },
   again() {
     const { demo } = page.running
-    does.leave()
+    closeDemo()
     return begin(demo)
   },
   leave() {
-    Object.assign(page, { closing: page.running.close(), running: null, unfolded: false })
-    store.seek(null)
+    closeDemo()
+    if (history.state?.fromStart) history.back()
   },
   pause() { page.running.paused ? page.running.resume() : page.running.pause() },
   forward() { page.running.forward() },
@@ -197,6 +201,11 @@ const does = {
   scene(end) { page.running.rewind(Number(end)) },
   tab(id) { Object.assign(page.running, { tab: id, seen: null }) },
   unfold() { page.unfolded = !page.unfolded },
+}
+
+function closeDemo() {
+  Object.assign(page, { closing: page.running.close(), running: null, unfolded: false })
+  store.seek(null)
 }
 
 // begin runs a demo on the stage, where it stays until the user leaves it.
@@ -281,6 +290,7 @@ function beside(element, way) {
 function chooseTopic(topic) {
   page.topic = topic
   remember('topic', topic)
+  if (showsStart()) remember('view', 'logs') // the topic was all that the address selected
   sending.aim(topic)
 }
 
@@ -302,8 +312,9 @@ addEventListener('hashchange', () => {
   const { demo, topic, faults, lesson, only, record } = linked(location)
   Object.assign(page, { topic, offered: faults, lesson, only, sought: parseRecord(record) })
   sending.aim(topic)
-  if ((lesson || record) && page.running) does.leave()
-  if (record) store.seek(null)
+  const replacesDemo = lesson || record || showsStart()
+  if (replacesDemo && page.running) closeDemo()
+  if (record || showsStart()) store.seek(null)
   if (started) attempt(() => course.open(page, store))
   else startLogs()
   if (demo && byId('demo')) byId('demo').value = demo
@@ -313,7 +324,7 @@ addEventListener('hashchange', () => {
 
 let started = false
 
-// startLogs starts following the cluster. It is called when the view of logs is first shown.
+// startLogs starts following the cluster. It is called when the start or the view of logs is first shown.
 async function startLogs() {
   started = true
   await follow(store)

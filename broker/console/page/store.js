@@ -93,7 +93,7 @@ export class Store {
   // add stores an event, and returns true if it is newer than the state. It ignores events of Kafka's internal topics, which snapshots
   // cover, and of the server's own requests for this page: there are so many that they would bury the rest.
   add(event) {
-    if (isInternal(event.topic) || event.client === 'oncelog-console') return false
+    if (isInternal(event.topic) || isBackground(event)) return false
     if (event.n <= (this.events.at(-1)?.n ?? 0)) return false
     this.events.push(event)
     meet(event)
@@ -174,3 +174,9 @@ export class Store {
 
 // exact returns a timestamp in fractional seconds. Events of one request are microseconds apart, which Date would drop.
 export const exact = at => Math.floor(Date.parse(at) / 1000) + Number(/\.\d+/.exec(at)?.[0] ?? 0)
+
+// observers has the client ids with which the console and oncelog's commands only look at the brokers.
+const observers = ['oncelog-console', 'oncelog-wait', 'oncelog-find-page']
+
+// isBackground reports whether an event belongs to an observer. A fault that one of them has used up is still shown.
+const isBackground = event => observers.includes(event.client) && event.kind !== 'fault'

@@ -1,34 +1,35 @@
-// The page has two views: the records, and the logs with their requests and faults. The address selects one.
-import { makerOf } from './demotopics.js'
+// The console has three views: the start, the records, and the logs with their requests and faults. The address selects one.
+import { isUserTopic } from './demotopics.js'
 import { href, place, showsRecords } from './records/address.js'
 import { showRecords } from './records/view.js'
 import { ask } from './server.js'
 
-// many is the number of records from which an address that selects nothing opens the records.
-const many = 200
-
 const byId = id => document.getElementById(id)
+const isSaved = () => document.body.classList.contains('saved')
+const selectsNothing = () => !/[#?&](view|topic|demo|faults|lesson|record)=/.test(location.search + location.hash)
 
 let stopRecords = null
 
-// chooseFirstView adds the view of records to an address that selects nothing, if the brokers have many records.
-// Later records never change the view. The playground starts empty, and a saved session has only the logs.
+// showsStart reports whether the address selects the start. A saved session has only the logs.
+export const showsStart = () => !isSaved() && (selectsNothing() || new URLSearchParams(location.hash.slice(1)).get('view') === 'start')
+
+// chooseFirstView adds the view of records to an address that selects nothing, if the user has topics.
+// Later topics never change the view. The playground starts empty.
 export async function chooseFirstView() {
-  const selects = () => /[#?&](view|topic|demo|faults|lesson)=/.test(location.search + location.hash)
-  if (selects() || document.documentElement.dataset.broker || document.body.classList.contains('saved')) return
-  const { topics } = await ask('GET', 'api/overview').catch(() => ({})) // the view of logs reports a server that fails
-  const records = (topics ?? []).filter(t => !t.internal && !makerOf(t.name)).reduce((sum, t) => sum + t.records, 0)
-  if (records >= many && !selects()) history.replaceState(history.state, '', href({}))
+  if (!selectsNothing() || document.documentElement.dataset.broker || isSaved()) return
+  const { topics } = await ask('GET', 'api/overview').catch(() => ({})) // the header reports a server that fails
+  if (topics?.some(isUserTopic) && selectsNothing()) history.replaceState(history.state, '', href({}))
 }
 
-// showView shows the view that the address selects, and stops the view of records if that is the other one.
+// showView shows the view that the address selects, and stops the view of records if that is another one.
 export function showView() {
-  const records = showsRecords()
+  const records = showsRecords(), start = showsStart()
   document.body.classList.toggle('browsing', records)
-  byId('records').hidden = !records
-  byId('logs').hidden = records
-  byId('to-records').setAttribute('aria-current', records && 'page')
-  byId('to-logs').setAttribute('aria-current', !records && 'page')
+  document.body.classList.toggle('starting', start)
+  for (const [id, shown] of Object.entries({ start, records, logs: !start && !records })) {
+    byId(id).hidden = !shown
+    byId(`to-${id}`).setAttribute('aria-current', shown && 'page')
+  }
   if (records) {
     byId('to-records').href = location.hash // the tab leads back to this place
     byId('to-logs').href = `#${new URLSearchParams({ view: 'logs', ...place().topic && { topic: place().topic } })}`

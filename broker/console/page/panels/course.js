@@ -31,10 +31,6 @@ export const actions = {
     const left = store.live.topics.filter(t => lessonOf(t.name) && lessonOf(t.name) !== current?.lesson)
     return ask('DELETE', `api/demos/topics?${new URLSearchParams(left.map(t => ['lesson', t.name.replace('lesson-', '')]))}`)
   },
-  notNow() {
-    progress.hidden = true
-    keep(progress)
-  },
 }
 
 // open starts the lesson that the page's address names, or closes the open one.
@@ -89,7 +85,7 @@ function noteOn(view, b) {
 }
 
 export function draw(view, page) {
-  if (!current) return invitation(view, page)
+  if (!current) return null
   if (current.lesson === ending) return repairs(view, page)
   const { lesson } = current, lacks = lack(lesson, view.store.live), number = lessons.indexOf(lesson) + 1
   const facts = !lacks && view.topic === topicOf(lesson) && view.partitions().length > 0
@@ -171,13 +167,14 @@ const contents = lesson => h('nav', { 'aria-label': 'Lessons' }, h('ol', {}, pag
     done ? '✓' : l === ending ? '★' : i + 1))
 })))
 
-// invitation returns the link to start or continue the course, or null once the user has finished or declined it.
-function invitation(view, page) {
-  if (progress.hidden || !view.store.live.records || progress.done.length === lessons.length) return null
-  const begun = progress.done.length > 0
-  return h('p', { class: 'invitation' }, begun ? `You have done ${progress.done.length} of ${plural(lessons.length, 'lesson')}. ` : 'New here? ',
-    h('a', { href: '#lesson=next' }, begun ? `Continue with “${next().name}”` : 'Start the course'), !begun && ` (${lessons.length} short lessons, 30 minutes)`,
-    h('button', { type: 'button', class: 'plain', 'data-do': 'notNow' }, 'Not now'))
+// invitation returns what the course is or how far the user has come, and the link to start or continue it.
+export function invitation() {
+  const done = progress.done.length, continues = done > 0 && done < lessons.length
+  return [
+    h('p', {}, done > 0 ? `You have done ${done} of ${plural(lessons.length, 'lesson')}.`
+      : `Learn how records are lost and duplicated, and what prevents it. The ${lessons.length} lessons take about 30 minutes.`),
+    h('p', {}, h('a', { class: 'button', href: '#lesson=next' }, continues ? `Continue with “${next().name}”` : 'Start the course')),
+  ]
 }
 
 // lack returns a message about what a lesson needs and how to get it, or null if nothing is missing.

@@ -1,15 +1,22 @@
 // The fault bar: each button adds a rule, in the syntax of `oncelog fault add`.
 import { h } from '../dom.js'
-import { plural } from '../words.js'
+import { plural, short } from '../words.js'
 
-// buttons lists the faults of the bar. Brokers have their own buttons (cluster.js).
-const buttons = [
-  { title: 'The next produce request', actions: [
-    ['Lose its response', 'lose-answer api=Produce', 'The broker stores the records, but the client gets no response and retries.'],
-    ['Lose it', 'drop api=Produce', 'The records never reach the broker.'],
-    ['Send it twice', 'duplicate api=Produce', 'The broker gets the same request again, on another connection.'],
-    ['Delay it 2 s', 'delay api=Produce for=2s', 'The broker gets the request 2 s later.'],
-  ] },
+const longestTopic = 28 // characters in a legend
+
+const produceFaults = [
+  ['Lose its response', 'lose-response api=Produce', 'The broker stores the records, but the client gets no response and retries.'],
+  ['Lose it', 'drop api=Produce', 'The records never reach the broker.'],
+  ['Send it twice', 'duplicate api=Produce', 'The broker gets the same request again, on another connection.'],
+  ['Delay it 2 s', 'delay api=Produce for=2s', 'The broker gets the request 2 s later.'],
+]
+
+// buttons returns the faults of the bar for the chosen topic, or for all if topic is ''. Brokers have their own buttons (cluster.js).
+const buttons = topic => [
+  {
+    title: `The next produce request to ${topic ? short(topic, longestTopic) : 'any topic'}`,
+    actions: produceFaults.map(([name, rule, what]) => [name, topic ? `${rule} topic=${quoted(topic)}` : rule, what]),
+  },
   { title: 'Transaction', actions: [
     ['Expire', 'expire txid={txid}', 'The transaction times out now, and the coordinator aborts it.'],
     ['Bump epoch', 'bump-epoch txid={txid}', 'As if another instance had started: the current producer is fenced.'],
@@ -24,7 +31,7 @@ export function faults(view, rules, clicked) {
   const step = rules.find(isStep)
   const due = rules.filter(r => !isStep(r) && (r.lasting > 0 ? !ofBroker.test(r.rule) : !spent(r)))
   return [
-    h('div', { class: 'bar' }, buttons.map((group, i) => h('fieldset', { 'data-key': group.title, class: i > 0 && 'more' },
+    h('div', { class: 'bar' }, buttons(view.topic).map((group, i) => h('fieldset', { 'data-key': group.title, class: i > 0 && 'more' },
       h('legend', {}, group.title),
       group.title === 'Transaction' && choice(view.state.transactions),
       group.actions.map(([name, rule, what]) => h('button', { type: 'button', title: `${what}\n${rule}`, 'data-do': 'fault', 'data-arg': rule, 'aria-disabled': group.title === 'Transaction' && view.state.transactions.length === 0 }, name)))),
@@ -62,19 +69,24 @@ function spent(r) {
 const choice = transactions => h('select', { id: 'choose-txid', 'aria-label': 'Which transactional id' },
   transactions.length ? transactions.map(t => h('option', { value: t.id }, t.id)) : h('option', { value: '' }, 'none yet'))
 
-// fill inserts the selected transactional id into a rule.
-export function fill(rule) {
-  const id = document.getElementById('choose-txid').value
-  return rule.replace('{txid}', /^[\w.-]+$/.test(id) ? id : JSON.stringify(id))
-}
+const quoted = value => /^[\w.-]+$/.test(value) ? value : JSON.stringify(value)
 
-// test shows the copied test, so that the user can read it first.
-export function test(text, copied, reached) {
+// fill inserts the selected transactional id into a rule.
+export const fill = rule => rule.replace('{txid}', () => quoted(document.getElementById('choose-txid').value))
+
+// asTest returns, for each rule, the line that adds it in a test.
+export const asTest = rules => rules.map(rule => `kafka.fault(${JSON.stringify(rule)})`).join('\n')
+
+// test shows the copied lines, and how to use them.
+export function test(text, copied) {
+  const hitsAnyTopic = text.split('\n').some(line => line.includes('api=Produce') && !line.includes('topic='))
   return text && [
-    h('h2', {}, 'Your faults as a test'),
-    h('p', { class: 'what' }, 'This Go test injects the faults that you clicked. ', copied ? 'It is in your clipboard.' : 'The browser did not let this page copy it: select the text and copy it yourself.'),
-    reached === 'tab' && h('p', { class: 'what' }, 'No other program reaches the brokers in this tab. So first start ', h('code', {}, 'oncelog dev --faults'), ' on your machine.'),
-    h('pre', { tabindex: 0, 'aria-label': 'Go test' }, text),
+    h('h2', {}, 'Your faults in a test'),
+    h('p', { class: 'what' }, copied ? 'This is in your clipboard.' : 'The browser did not allow copying. Select the text, and copy it.'),
+    h('pre', { tabindex: 0, 'aria-label': 'Lines for a test' }, text),
+    h('p', { class: 'what' }, 'Paste it into a test that uses oncelog’s package for Python or Java. In JavaScript, add ',
+      h('code', {}, 'await'), '. In Go, pass the rule to ', h('code', {}, 'server.Fault'), '.'),
+    hitsAnyTopic && h('p', { class: 'what' }, 'Add ', h('code', {}, 'topic='), ', or the fault can hit the input that your test writes.'),
     h('button', { type: 'button', 'data-do': 'forgetTest' }, 'Close and start over'),
   ]
 }

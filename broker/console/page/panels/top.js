@@ -50,7 +50,7 @@ export function welcome(view, page) {
   const written = view.state.topics.some(t => !t.internal && t.partitions.some(p => p.leo > 0))
   if (!view.store.loaded || reached === 'nobody' || written || view.exchanges().length > 0) return null
   return [
-    h('p', {}, 'This page shows what happens to each record: where it is stored, which consumers can read it, and what a failure does to it. To begin:'),
+    h('p', {}, 'This view shows what happens to each record: where it is stored, which consumers can read it, and what a failure does to it. To begin:'),
     h('ul', {},
       page.demos.length > 0 && h('li', {}, 'choose a demo above and press “Run it”, or'),
       view.store.live.records && h('li', {}, 'press “Send” below', reached === 'terminal' && ', or'),

@@ -30,11 +30,14 @@ export function wire(view, full, all = view.exchanges(), { rows = view.scene ? l
       s('line', { x1: x(end), x2: x(end), y1: head - 8, y2: height }),
       view.run && typeof end === 'string' && s('rect', { class: `underline ${lookOfClient(end, runOf(view))}`, x: x(end) - 24, width: 48, y: 18, height: 4, rx: 2 }),
       s('text', { class: 'name', x: x(end), y: 14 },
-        typeof end !== 'number' ? shortName(end, column / 8.8) : column < 70 ? `br. ${end}` : `broker ${end}`),
+        typeof end !== 'number' ? shortName(labelOf(end), column / 8.8) : column < 70 ? `br. ${end}` : `broker ${end}`),
       users.get(end) && s('text', { class: 'user', x: x(end), y: 14 + userHeight }, short(users.get(end), column / 7)))),
     exchanges.map((e, i) => e.crash ? crash(e, x(e.client), head + i * row)
       : exchange(view, e, x(e.client), x(e.node), head + i * row, e === exchanges.findLast(one => !one.crash), width)))
 }
+
+// labelOf returns the heading of a client's line. The client id of oncelog's commands alone would look like the name of the broker.
+const labelOf = client => client === 'oncelog' ? 'oncelog CLI' : client
 
 // rowsOf returns the exchanges that a scene is about, with its crashes between them.
 function rowsOf(scene, all) {

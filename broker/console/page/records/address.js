@@ -1,5 +1,5 @@
 // The addresses of the view of records, such as #view=records&topic=orders&q=order-7&record=orders:0@12.
-// An address without view=records belongs to the view of logs (../link.js).
+// An address without view=records belongs to another view (../tabs.js).
 
 const given = () => new URLSearchParams(location.hash.slice(1))
 

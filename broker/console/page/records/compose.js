@@ -54,8 +54,8 @@ async function fillFromNewest(select, key, value) {
 
 function compose(title, cluster, first, record, notes, isDeadLetter) {
   const topics = cluster.topics.filter(one => !one.internal && one.name !== '_schemas'), subjects = cluster.subjects ?? []
-  if (!topics.some(one => one.name === first)) throw new Error(`The page cannot send to ${first}.`)
-  if (record?.more_headers || record?.headers?.length > maxHeaders) throw new Error(`The page sends at most ${maxHeaders} headers.`)
+  if (!topics.some(one => one.name === first)) throw new Error(`The console cannot send to ${first}.`)
+  if (record?.more_headers || record?.headers?.length > maxHeaders) throw new Error(`The console sends at most ${maxHeaders} headers.`)
   const topic = choice(topics.map(one => [one.name, one.name]), first)
   const key = partEditor('Key', record && (record.key ?? null), subjects, first)
   const value = partEditor('Value', record && (record.value ?? null), subjects, first)

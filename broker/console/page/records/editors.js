@@ -7,7 +7,7 @@ import { indented } from './text.js'
 const hasSchema = part => ['avro', 'protobuf', 'json-schema'].includes(part?.format)
 
 function stored(part) {
-  if (part && atob(part.base64 ?? '').length !== part.size) throw new Error('The record is too large to send from the page.')
+  if (part && atob(part.base64 ?? '').length !== part.size) throw new Error('The record is too large to send from the console.')
   return part ? { base64: part.base64 ?? '' } : undefined
 }
 

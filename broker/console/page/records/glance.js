@@ -68,7 +68,7 @@ export function progress(group, error) {
   const [style, text, title] = {
     current: ['soft', 'up to date', 'No record is left after its committed offsets.'],
     behind: ['note behind',
-      `${group.uncommitted ? `${number(group.lag)}+ offsets` : atMost(group.lag)} behind${missed && `, ${missed}`}`,
+      [`${atMost(group.lag)} behind`, uncommitted && 'partly committed', missed].filter(Boolean).join(', '),
       `${deleted}${byOffsets} ${uncommitted}`],
     missed: ['note', missed, `${deleted}${byOffsets} ${uncommitted}`],
     partial: ['note', 'partly committed', uncommitted],

@@ -123,7 +123,7 @@ function duplicates(record, copies) {
   const links = others.map((o, i) => [i > 0 && ', ', linkTo({ topic: record.topic, ...o }, name(o))])
   const retry = copies.cause === 'retry', times = count === 1 ? 'twice' : `${number(count + 1)} times`
   const title = count === 0 ? 'Duplicates' : retry ? `Why it is here ${times}` : 'Equal records'
-  const verdict = copies.role === 'copy' ? 'This is a repeat.' : 'This is the first.'
+  const verdict = copies.role === 'copy' ? 'This is a duplicate.' : 'This is the first.'
   return section('copies', title,
     count > 0 && h('p', {}, retry && h('span', { class: 'note verdict-word' }, verdict),
       ' The same key and value are at ', links, count > others.length && ` and ${number(count - others.length)} more`, '.'),

@@ -115,7 +115,7 @@ export function describeReaders(history, overview) {
     all.length > 0 && h('ul', {}, all.slice(0, maxReaders).map(line)),
     all.length > maxReaders && h('p', { class: 'note' }, `${counted(all.length - maxReaders, 'more reader')} not shown.`),
     history.sent?.text && h('p', { class: history.sent.complete ? '' : 'note' }, history.sent.text),
-    !history.all_groups ? h('p', { class: 'note' }, 'Some groups may be missing: a broker is down, or the page lacks a permission.')
+    !history.all_groups ? h('p', { class: 'note' }, 'Some groups may be missing: a broker is down, or the console lacks a permission.')
       : !all.length && h('p', {}, 'No group has offsets or members in this topic.'),
     others.length > 0 && h('p', { class: 'soft' }, `No offsets in this topic: ${others.slice(0, 5).join(', ')}`,
       others.length > 5 ? ` and ${counted(others.length - 5, 'more group')}.` : '.'),

@@ -1,4 +1,5 @@
 // The opened record: its key, value and headers, with its history below.
+import { copy } from '../clipboard.js'
 import { h, make, show } from '../dom.js'
 import { ask } from '../server.js'
 import { href, hrefInLog, place, showsRecords } from './address.js'
@@ -151,15 +152,4 @@ function textOf(record, name, inHex) {
   const part = record[name]
   return inHex || part.format === 'bytes' ? hexOf(atob(part.base64 ?? ''))
     : part.cut ? new TextDecoder().decode(Uint8Array.from(atob(part.base64 ?? ''), c => c.charCodeAt(0))) : part.text
-}
-
-// copy copies text to the clipboard and reports whether that worked. A page that is served over HTTP to another machine has no
-// navigator.clipboard.
-async function copy(text) {
-  if (navigator.clipboard) return navigator.clipboard.writeText(text).then(() => true, () => false)
-  document.addEventListener('copy', event => {
-    event.clipboardData.setData('text/plain', text)
-    event.preventDefault()
-  }, { once: true })
-  return document.execCommand('copy')
 }

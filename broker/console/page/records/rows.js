@@ -49,7 +49,8 @@ export const marks = ({ state, value }) => [
 ]
 
 function same(record, twin) {
-  const title = `It has the same key and value as partition ${twin.partition}, offset ${twin.offset}. Open it to see whether it is a copy.`
+  const title = `It has the same key and value as partition ${twin.partition}, offset ${twin.offset}. ` +
+    'Open it to see whether it is a duplicate.'
   return badge('note same', title, `same as ${twin.partition === record.partition ? '' : `${twin.partition} @ `}${twin.offset}`)
 }
 

@@ -18,7 +18,7 @@ export function showSearch(element) {
     show(element, h('form', { role: 'search' },
       h('input', {
         type: 'search', name: 'q', id: 'q', 'aria-label': 'Search records', autocomplete: 'off', spellcheck: 'false',
-        placeholder: 'Search keys, values and headers: text, or field=value',
+        placeholder: 'Search records by text or field=value',
       }),
       h('select', { name: 'scope', 'aria-label': 'Where to search', hidden: !topic },
         topic && h('option', { value: topic }, `in ${topic}`), h('option', { value: '' }, 'in all topics')),

@@ -4,6 +4,7 @@ import { go, place, recordName, showsRecords } from './address.js'
 import { newTopicButton } from './changes.js'
 import { showGroup } from './group.js'
 import { showNav } from './nav.js'
+import { showProblems } from './problems.js'
 import { showRecord } from './record.js'
 import { showSearch } from './search.js'
 import { showSubject } from './subject.js'
@@ -17,6 +18,7 @@ export function showRecords(element, head) {
   const nav = make(h('nav', { id: 'nav', 'aria-label': 'Topics, groups and schemas' }))
   const middle = make(h('div', { id: 'middle' }))
   const aside = make(h('aside', { id: 'opened', 'aria-label': 'The opened record' }))
+  const problems = middle.appendChild(make(h('section', { id: 'problems', 'aria-label': 'Problems' })))
   element.replaceChildren(skipLink(middle), menu, nav, middle, aside)
   const main = slot(middle), side = slot(aside), stopped = new AbortController(), { signal } = stopped
   const unfold = open => menu.setAttribute('aria-expanded', open)
@@ -28,6 +30,7 @@ export function showRecords(element, head) {
     else if (subject) main.fill(`subject ${subject}`, into => showSubject(into, subject))
     else main.fill(`topic ${topic}`, into => showTopicAndTable(into, topic))
     side.fill(record && recordName(record), into => showRecord(into, record))
+    problems.hidden = Boolean(q || group || subject)
     unfold(false)
     document.title = [q, group || subject || topic, 'oncelog'].filter(Boolean).join(' · ')
     if (focused.checkVisibility() && focused !== document.body) return
@@ -39,7 +42,7 @@ export function showRecords(element, head) {
   addEventListener('keydown', closeOnEscape, { signal })
   menu.addEventListener('click', () => unfold(menu.getAttribute('aria-expanded') !== 'true'))
   nav.addEventListener('click', click => click.target.closest('a') && unfold(false))
-  const stops = [main.clear, side.clear, showNav(nav, newTopicButton()), showSearch(head), () => stopped.abort()]
+  const stops = [main.clear, side.clear, showNav(nav, newTopicButton()), showSearch(head), showProblems(problems), () => stopped.abort()]
   follow()
   return () => {
     for (const stop of stops) stop()
@@ -56,7 +59,7 @@ function closeOnEscape(key) {
 // skipLink returns a button that takes the keyboard past the list of topics.
 function skipLink(middle) {
   const button = make(h('button', { type: 'button', id: 'skip' }, 'Skip the list of topics'))
-  const first = () => middle.querySelector('#rows [tabindex="0"]') ?? middle.querySelector('a, button, input')
+  const first = () => middle.querySelector('#rows [tabindex="0"]') ?? middle.querySelector('.pane :is(a, button, input)')
   button.addEventListener('click', () => first()?.focus())
   return button
 }
@@ -75,7 +78,7 @@ function slot(parent) {
   function fill(key, start) {
     if (key === shown) return
     stop?.()
-    parent.replaceChildren()
+    parent.querySelector(':scope > .pane')?.remove()
     parent.scrollTop = 0
     shown = key
     stop = key && start(parent.appendChild(make(h('div', { class: 'pane' }))))

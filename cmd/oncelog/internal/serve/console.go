@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/console"
@@ -82,6 +83,7 @@ func runConsole(ctx context.Context, a *cli.App, f *consoleFlags) (err error) {
 	}
 	forget := shareToken(newLogger(a, false), f.listen, l.Addr().String(), token)
 	defer func() { err = errors.Join(err, forget()) }()
+	options = append(options, kgo.ClientID(console.ClientID)) // so that its requests are neither drawn nor listed as problems
 	config := console.Config{
 		Client: options, Command: commandName(os.Args[0]), Wait: await.Handler(options, nil), Token: token,
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
@@ -83,7 +84,8 @@ func probeAccess(ctx context.Context, c *cli.ClientFlags, extra ...kgo.Opt) (bro
 		return accessUnknown, err
 	}
 	var responded responseHook
-	client, err := kgo.NewClient(slices.Concat(options, extra, []kgo.Opt{kgo.RequestRetries(0), kgo.WithHooks(&responded)})...)
+	own := []kgo.Opt{kgo.ClientID(console.ClientID), kgo.RequestRetries(0), kgo.WithHooks(&responded)}
+	client, err := kgo.NewClient(slices.Concat(options, extra, own)...)
 	if err != nil {
 		return accessUnknown, cli.Usage("%w", err)
 	}
