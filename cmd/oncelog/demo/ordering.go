@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,11 +32,11 @@ var ordering = Demo{
 	Code:  []string{"fiveAtOnce", "oneAtATime", "idempotent"},
 	Scenes: []Plan{
 		{Name: "five requests in flight, without idempotence", Doubled: Some,
-			Code: []string{"fiveAtOnce"}, Play: with(overtake, fiveAtOnce())},
+			Code: []string{"fiveAtOnce"}, Play: overtaking(5, fiveAtOnce())},
 		{Name: "one request in flight, without idempotence",
-			Code: []string{"oneAtATime"}, Play: with(overtake, oneAtATime())},
+			Code: []string{"oneAtATime"}, Play: overtaking(1, oneAtATime())},
 		{Name: "five requests in flight, with idempotence",
-			About: producerState, Code: []string{"idempotent"}, Play: with(overtake, idempotent())},
+			About: producerState, Code: []string{"idempotent"}, Play: overtaking(5, idempotent())},
 		{Name: "two partitions", Partitions: 2,
 			Code: []string{"idempotent"}, Play: playTwoPartitions},
 		{Name: "the cost of waiting, with brokers 30 ms away", Away: 30 * time.Millisecond, Quiet: true, Play: playWaiting},
@@ -66,28 +67,51 @@ func single(how []kgo.Opt) []kgo.Opt {
 	return append(how, kgo.ProducerBatchMaxBytes(512), kgo.ProducerBatchCompression(kgo.NoCompression()))
 }
 
-// steps sends n records with the keys what-1 to what-n, each of which fills a batch, and waits for their results.
-func (c *Client) steps(ctx context.Context, what string, n int) {
-	for i := range n {
-		c.Produce(ctx, &kgo.Record{Key: fmt.Append(nil, what, "-", i+1), Value: make([]byte, 400)}, nil)
+// steps sends the records with the keys what-first to what-last, each of which fills a batch, and waits for their results.
+func (c *Client) steps(ctx context.Context, what string, first, last int) {
+	for i := first; i <= last; i++ {
+		c.Produce(ctx, &kgo.Record{Key: fmt.Append(nil, what, "-", i), Value: make([]byte, 400)}, nil)
 	}
 	c.scene.must(c.Flush(ctx))
 }
 
-// overtake runs the demo scene in which the second of six Produce requests fails once, while the response to the first
-// is delayed so that the maximum number of requests is in flight. It checks that the log is out of order exactly if the
-// scene expects duplicates.
-func overtake(ctx context.Context, sc *Scene, how []kgo.Opt) {
+// A responseGate is a client hook that holds back Produce responses until the client has written a number of requests.
+type responseGate struct {
+	missing atomic.Int32 // the requests still to be written; set it once, while none is in flight
+	opened  <-chan struct{}
+	open    func()
+}
+
+func (g *responseGate) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	if key == kmsg.Produce.Int16() && (g.missing.Add(-1) == 0 || err != nil) {
+		g.open()
+	}
+}
+
+func (g *responseGate) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == kmsg.Produce.Int16() && g.missing.Load() > 0 {
+		<-g.opened
+	}
+}
+
+// overtaking returns the Plan.Play function for a producer with the options how, which allow depth requests in flight.
+func overtaking(depth int32, how []kgo.Opt) func(context.Context, *Scene) {
+	return func(ctx context.Context, sc *Scene) { overtake(ctx, sc, depth, how) }
+}
+
+// overtake runs the demo scene in which the second of six Produce requests fails once. The producer gets the error when
+// depth requests are in flight. It checks that the log is out of order exactly if the scene expects duplicates.
+func overtake(ctx context.Context, sc *Scene, depth int32, how []kgo.Opt) {
 	sc.Ask("step-3", "The broker rejects the second request once, as it does when the leader changes. It accepts the other requests that are in flight.")
 	ordered := sc.plan.Doubled == 0
-	late := 50 * time.Millisecond
-	if !ordered {
-		late = 300 * time.Millisecond // long enough for a busy machine to send all five
-	}
-	sc.Fault(fmt.Sprintf("delay at=answer for=%v api=Produce topic=%s", late, sc.Topic))
-	rule := sc.Fault("error code=NOT_LEADER_FOR_PARTITION api=Produce nth=2 topic=" + sc.Topic)
-	producer := sc.Producer("producer", single(how)...)
-	producer.steps(ctx, "step", 6)
+	held, release := context.WithCancel(ctx)
+	defer release()
+	gate := &responseGate{opened: held.Done(), open: release}
+	producer := sc.Producer("producer", append(single(how), kgo.WithHooks(gate))...)
+	producer.steps(ctx, "step", 1, 1) // franz-go sends one request at a time until one has succeeded
+	rule := sc.Fault("error code=NOT_LEADER_FOR_PARTITION api=Produce topic=" + sc.Topic)
+	gate.missing.Store(depth)
+	producer.steps(ctx, "step", 2, 6)
 	sc.Struck(ctx, rule)
 	log := sc.Log(ctx)
 	sc.Check(slices.IsSorted(log[0]) == ordered, "the log holds %v", log[0])
@@ -166,9 +190,9 @@ func playWaiting(ctx context.Context, sc *Scene) {
 	}{{"one-at-a-time", oneAtATime()}, {"five-at-once", fiveAtOnce()}, {"idempotent", idempotent()}} {
 		requests := new(inFlight)
 		producer := sc.Producer(way.name, append(single(way.how), kgo.WithHooks(requests))...)
-		producer.steps(ctx, "first-"+way.name, 1) // warm-up: connects to the brokers
+		producer.steps(ctx, "first-"+way.name, 1, 1) // warm-up: connects to the brokers
 		began := time.Now()
-		producer.steps(ctx, way.name, batches)
+		producer.steps(ctx, way.name, 1, batches)
 		took := time.Since(began).Round(time.Millisecond)
 		times = append(times, fmt.Sprint(way.name, " ", took))
 		sc.Does(way.name, "", "%d requests in %v", batches, took)
