@@ -68,6 +68,9 @@ func (r *fetchReply) Outcome() protocol.Outcome {
 func (r *produceReply) clientEvent(ctx context.Context) event.Event {
 	e := protocol.RequestFrom(ctx).Event(event.Append)
 	e.TransactionalID = protocol.ValueOr(r.req.TransactionID, "")
+	if r.req.Acks == 0 {
+		e.Action = event.NoResponse
+	}
 	return e
 }
 

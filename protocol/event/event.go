@@ -118,7 +118,7 @@ const (
 	DeadLetter = "dead-letter"
 )
 
-// NoResponse is the action of a Fault event whose request is due no response: a Produce with acks=0.
+// NoResponse is the action of a Fault, Append or Refused event whose request is due no response: a Produce with acks=0.
 const NoResponse = "no-response"
 
 // A Transit is what became of a request or a response in a proxy. It is empty if there is no such message yet.

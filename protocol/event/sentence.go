@@ -96,7 +96,7 @@ func (e *Event) readable() string {
 }
 
 func (e *Event) refusal() string {
-	if e.Action != "" && e.Code == kerr.UnknownServerError.Code {
+	if e.Action != "" && e.Action != NoResponse && e.Code == kerr.UnknownServerError.Code {
 		return fmt.Sprintf("Broker %d closed the connection of %s: %s", e.Node, e.Who(), e.Reason)
 	}
 	return fmt.Sprintf("Broker %d rejected %s%s with %s", e.Node, e.requestFor(), e.sequences(), e.codeAndReason())
