@@ -107,8 +107,13 @@ var lessons = []struct {
 		l.hint("The group is empty")
 		l.press("Start a consumer", "Start another consumer")
 		l.steps(2)
-		l.choose("send-count", 9)
-		l.press("Send")
+		for _, partition := range []string{"0", "1", "2"} {
+			l.steps(2)
+			l.choose("send-partition", partition)
+			l.press("Send")
+			l.shows(l.T, `[data-partition="lesson-groups-`+partition+`"]`, "committed offset 1")
+		}
+		l.steps(3)
 		l.press("Stop")
 	}},
 	{"acks", func(l learner) {
@@ -150,6 +155,11 @@ var lessons = []struct {
 		l.choose("send-idempotent", true)
 		l.lose("Lose its response")
 		l.press("Send")
+		const limit = `document.querySelector('.lesson').innerText.includes('KafkaJS')`
+		l.hit(l.T, ".limits summary")
+		l.until(l.T, lessonTime, "the limits", limit)
+		l.hit(l.T, ".limits summary")
+		l.until(l.T, lessonTime, "the lesson without them", "!"+limit)
 	}},
 	{"transactions", func(l learner) {
 		// until EndTxn arrives, the transaction looks as if it was left open
@@ -231,12 +241,14 @@ var lessons = []struct {
 		leader := l.leader(l.T)
 		follower := leader%3 + 1
 		l.on(l.T, follower, "Kill")
-		l.hint("only had a copy")
+		l.hint("was only a follower")
 		l.on(l.T, follower, "Start again")
 		l.until(l.T, lessonTime, "the follower", fmt.Sprintf(`document.querySelector('[data-node="%d"][data-state="up"] [data-lag="0"]')`, follower))
 		l.on(l.T, leader, "Kill")
 		l.steps(2)
 		l.press("Send")
+		l.steps(3)
+		l.on(l.T, leader, "Start again")
 	}},
 }
 

@@ -73,7 +73,11 @@ func (tb *tab) stepTo(t *testing.T, n int) {
 func TestADemoDrawsTheBrokersState(t *testing.T) {
 	t.Parallel()
 	for demo, numbers := range map[string][]string{
-		"one-message": {"committed 3 when consumer-1 crashed", "committed 2 when consumer-1 crashed", "OffsetCommit: offset 3", "processed twice"},
+		"one-message": {
+			"committed 3 when consumer-1 crashed", "committed 2 when consumer-1 crashed", "processed twice",
+			"broker 1\nOffsetCommit: offset 3\nok\n✕ crashes",
+			"broker 1\nprocesses message-3\n✕ crashes\nprocesses message-3\nOffsetCommit: offset 3",
+		},
 		"idempotence": {"1 retry dropped", "epoch 0, sequence 1", "already stored, offset 1", "last sequence"},
 		"zombie":      {"current epoch 3", "EndTxn: commit", "EndTxn: epoch 0", "INVALID_PRODUCER_EPOCH"},
 		"hanging":     {"read_committed waits here", "transaction open"},

@@ -53,6 +53,10 @@ func TestEachLessonIsInSight(t *testing.T) {
 	}
 	for _, demo := range demos {
 		tb.run(t, demo, true)
+		if demo == "acks" {
+			tb.shows(t, `[data-scene="2"] .replica-logs`, "20 records+ 20 only here cut off", "20 records ♛ leader")
+			tb.shows(t, "#requests", "No response (acks=0)")
+		}
 		for _, line := range eval[[]string](t, tb, unread) {
 			t.Errorf("%s: its reader does not see %q", demo, line)
 		}
@@ -77,9 +81,11 @@ func TestALostRecordLeavesAGhost(t *testing.T) {
 	tb.until(t, patience, "the demo of the link", `document.getElementById('demo')?.value === 'lost-answer'`)
 	tb.run(t, "lost-answer", true)
 	tb.until(t, soon, "the record that was lost", `document.querySelector('[data-scene="1"] [data-ghost="order-2"]')`)
-	tb.until(t, soon, "the record that is stored twice", `document.querySelector('[data-scene="4"] [data-twin="1"]')?.textContent.includes('duplicate of 1')`)
+	tb.until(t, soon, "the record that is stored twice",
+		`document.querySelector('[data-scene="4"] [data-twin="1"]')?.textContent.includes('duplicate of offset 1')`)
 	tb.until(t, soon, "the answer that was lost", `document.querySelector('#requests [data-lost="answer"]')`)
 	tb.keep(t, filepath.Join(pictures(t), "demo.png"))
+	tb.keepForReadme(t)
 	tb.hit(t, `[data-scene="4"] [data-twin]`)
 	tb.until(t, soon, "details", `document.querySelector('#details').checkVisibility() && document.querySelector('#details').innerText.includes('order-2')`)
 	tb.judge(t)
@@ -126,15 +132,22 @@ func TestADemoIsPaced(t *testing.T) {
 	tb.quiet(t)
 }
 
-// A demo runs although a broker was killed after the page had listed the demos.
+// A demo runs although a broker was killed after the page had listed the demos. The console draws no log for it, and offers
+// to restart the broker.
 func TestADemoRunsBesideADeadBroker(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t, "--brokers", "3", "--faults")
 	tb.until(t, patience, "choice of demos", `document.getElementById('demo')`)
 	tb.on(t, 2, "Kill")
 	tb.until(t, patience, "the dead broker", `document.querySelector('[data-node="2"]:not([data-state="up"])')`)
-	tb.run(t, "min-insync", true)
-	tb.until(t, soon, "a log", `document.querySelector('.scene .batch')`)
+	tb.run(t, "zombie", true)
+	tb.shows(t, ".elsewhere", "Your broker 2 is down")
+	if eval[bool](t, tb, `Boolean(document.querySelector('.scene .batch'))`) {
+		t.Error("the console draws a log that it cannot read")
+	}
+	tb.press(t, "Restart it and repeat the demo")
+	tb.until(t, patience, "the aborted debit", `document.querySelector('.scene .batch.aborted')`)
+	tb.ended(t, "zombie")
 	tb.press(t, "← Back")
 	tb.until(t, soon, "the last scene alone", `document.querySelectorAll('.scene').length === 1`)
 }

@@ -25,6 +25,8 @@ export function factsOf(view, since, answers, reader, crashes) {
       .map(b => ({ at: `offset ${view.twin(p, b).at}`, of: `offset ${view.twin(p, b).of}` }))),
     open: passing.includes(answers[0]?.transaction) ? [] : openOf(partitions),
     shares: sharesOf(view),
+    consumed: partitions.filter(p => stored.some(e => e.partition === p.partition && e.offset < committedIn(view, p))),
+    allUp: view.state.nodes.every(n => n.state === 'up'),
     takeover: failed.length > 0 ? own.find(e => e.kind === 'leader' && e.leader >= 0 && e.leader_epoch > stored[0]?.leader_epoch) ?? null : null,
     keys: () => keysOf(stored),
     reads: batch => Boolean(reader?.topic === view.topic && reader.records.some(r => r.partition === batch.partition && r.offset === batch.base)),
@@ -66,6 +68,10 @@ const openOf = partitions => partitions.flatMap(p => {
   const open = p.batches.filter(b => b.outcome === 'open')
   return open.length > 0 ? [{ topic: p.topic, partition: p.partition, base: open[0].base, records: open.length }] : []
 })
+
+// committedIn returns the offset that the topic's group has committed for a partition, or -1.
+const committedIn = (view, p) =>
+  view.state.groups.find(g => g.id === view.topic)?.offsets.find(o => partitionName(o) === p.name)?.committed ?? -1
 
 // sharesOf returns the number of partitions assigned to each member of the topic's group.
 function sharesOf(view) {

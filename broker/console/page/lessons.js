@@ -5,7 +5,7 @@ import { partitionName, range } from './words.js'
 const leftOpen = '*Leave open* is a choice of the field *Transaction*.'
 
 // shows lists the panels that a lesson needs beside the logs, and the fields of the form. about selects the marks and numbers of
-// its picture, as in the scene of a demo.
+// its picture, as in the scene of a demo. limits has the exceptions for libraries and protocols, which a link at the end opens.
 export const lessons = [{
   id: 'partitions', name: 'Partitions and offsets', partitions: 3, shows: ['send', 'key'],
   text: 'A topic holds records. It is split into partitions, and each partition is a log: a new record always goes to its end. The position of a record in its partition is its offset: 0, 1, 2, and so on.',
@@ -23,7 +23,7 @@ export const lessons = [{
   insight: 'Most producers send records with the same key to the same partition, as long as the number of partitions stays the same. ' +
     'Consumers read a partition in the order of its offsets. Between partitions, there is no order.',
 }, {
-  id: 'groups', name: 'Consumer groups', partitions: 3, shows: ['send', 'count'], consumers: true, demo: 'rebalance',
+  id: 'groups', name: 'Consumer groups', partitions: 3, shows: ['send', 'partition'], consumers: true, demo: 'rebalance',
   about: { group: true },
   text: 'A consumer reads the records of a topic. ' +
     'Consumers in the same group share the work: each partition belongs to one of them. ' +
@@ -31,14 +31,19 @@ export const lessons = [{
   steps: [{
     do: 'Press *Start a consumer*.',
     done: f => f.shares.length === 1 && f.shares[0] === f.partitions.length,
-    then: () => 'It is alone in its group, so it reads all partitions. Send a few records to see the committed offsets move.',
+    then: () => 'It is alone in its group, so it reads all partitions.',
   }, {
     do: 'Start a second consumer.',
     done: f => f.shares.filter(n => n > 0).length > 1,
     then: () => 'Both consumers now have partitions of their own.',
     hint: f => f.shares.length === 0 && 'The group is empty, because your consumer has stopped. Start one, and keep it running while you start another.',
   }, {
-    do: 'Stop one of them.',
+    do: 'Send a record to each *Partition*: 0, 1 and 2.',
+    done: f => f.consumed.length === f.partitions.length && f.shares.length > 1,
+    then: () => 'Each record went to one consumer, which then committed the next offset.',
+    hint: f => f.shares.length < 2 && 'Keep two consumers running, to see how they share the records.',
+  }, {
+    do: 'Stop one of the consumers.',
     done: f => f.shares.length === 1 && f.shares[0] === f.partitions.length,
     then: () => 'The other one took over its partitions.',
     hint: f => f.shares.length === 0 ? 'Nobody reads any more. Start two consumers, and stop only one.' : f.shares.length > f.partitions.length && 'One consumer has nothing to do: there are only three partitions, and each belongs to one consumer.',
@@ -61,8 +66,9 @@ export const lessons = [{
     then: () => 'The producer got no response and sent the record again. Now the log has it.',
     hint: f => f.sent.at(-1)?.acks === 'all' && !f.sent.at(-1).lost && 'This request was not lost. Click *Lose it* before you press *Send*.',
   }],
-  insight: 'Use `acks=all`, Java’s default since Kafka 3.0. Kafka then responds when all in-sync replicas have the record, ' +
+  insight: 'Use `acks=all`. Kafka then responds when all in-sync replicas have the record, ' +
     'and oncelog when a majority of the replicas has it. With `acks=1`, only the leader must have it.',
+  limits: '`acks=all` is the default of the Java producer since Kafka 3.0.',
 }, {
   id: 'duplicates', name: 'Retries and duplicates', partitions: 1, shows: ['send', 'idempotent', 'faults', 'wire'], demo: 'lost-answer',
   about: { producer: true },
@@ -89,8 +95,8 @@ export const lessons = [{
     hint: f => f.copies.length > 0 ? 'You sent it without idempotence, so it is stored twice. Switch *Idempotent* on, and try again.'
       : noResponseLost(f),
   }],
-  insight: 'Current Java producers are idempotent by default; those of librdkafka and KafkaJS are not. ' +
-    'Only retries of the client library are recognized: if your program sends a record twice, it is stored twice. ' +
+  insight: 'Only retries of the client library are recognized: if your program sends a record twice, it is stored twice.',
+  limits: 'Current Java producers are idempotent by default; those of librdkafka and KafkaJS are not. ' +
     'In KafkaJS 2.2.4, concurrent idempotent sends can lose records.',
 }, {
   id: 'transactions', name: 'Transactions', partitions: 2, shows: ['send', 'partition', 'transaction', 'wire'], demo: 'zombie',
@@ -113,8 +119,8 @@ export const lessons = [{
     then: f => f.markers.at(-1).state === 'abort' ? 'Both partitions got an abort marker (✕): neither record counts.' : 'Both partitions got a commit marker (✓): both records count.',
   }],
   insight: 'If a producer crashes before it commits, the broker aborts its transaction after a timeout. ' +
-    'Each transaction here has a new *epoch*, and the broker rejects requests with an older one. ' +
-    'Many clients use the older transaction protocol, which keeps the epoch: there, a late request can commit or abort ' +
+    'Each transaction here has a new *epoch*, and the broker rejects requests with an older one.',
+  limits: 'Many clients use the older transaction protocol, which keeps the epoch: there, a late request can commit or abort ' +
     'a part of the next transaction.',
 }, {
   id: 'read_committed', name: 'read_committed', partitions: 1, shows: ['send', 'transaction', 'read'], demo: 'isolation',
@@ -140,7 +146,8 @@ export const lessons = [{
       : (f.reader?.isolation !== 'read_committed' || f.reader.ended) &&
         'You have committed, but no `read_committed` consumer is running. Stop any other, choose `read_committed`, and press *Read*.'),
   }],
-  insight: 'Keep transactions short: later records wait, too. kafka-go and KafkaJS can deliver aborted records despite this setting.',
+  insight: 'Keep transactions short: later records wait, too.',
+  limits: 'kafka-go and KafkaJS can deliver aborted records despite `read_committed`.',
 }, {
   id: 'guarantees', name: 'The three guarantees', partitions: 1, shows: ['send', 'wire'], processor: true, demo: 'one-message',
   about: { group: true, transaction: true },
@@ -166,8 +173,8 @@ export const lessons = [{
     hint: f => f.crashes.at(-1)?.passed && f.crashes.at(-1).aborted + f.crashes.at(-1).transactional > 0 &&
       'Only one of the two consumers used transactions. Both need *Start with transactions*.',
   }],
-  insight: 'It holds for results in Kafka that are read with `read_committed`, and not for an e-mail or a database. ' +
-    'With the older transaction protocol, a late request can break it.',
+  insight: 'It holds for results in Kafka that are read with `read_committed`, and not for an e-mail or a database.',
+  limits: 'With the older transaction protocol, a late request can break exactly once.',
 }, {
   id: 'share', name: 'Share groups', partitions: 1, shows: ['send'], workers: true, demo: 'share-group',
   text: 'In a share group, workers take single records, as from a queue. The broker locks a record for its worker, ' +
@@ -198,7 +205,8 @@ export const lessons = [{
     'can renew its lock.',
 }, {
   id: 'failures', name: 'When a broker fails', partitions: 1, shows: ['cluster', 'send'], brokers: 3, demo: 'min-insync',
-  text: 'Each partition has copies on several brokers, its replicas. One of them is the leader (♛): producers write to it, and the others copy its log.',
+  text: 'Each partition is stored on several brokers, its replicas. ' +
+    'One of them is the leader (♛): producers write to it, and the others copy its log.',
   steps: [{
     do: 'Press *Send*.',
     done: f => f.stored.length > 0,
@@ -207,11 +215,16 @@ export const lessons = [{
     do: 'Press *Kill* on the card with the crown ♛.',
     done: f => f.takeover !== null,
     then: f => `Broker ${f.takeover.leader} is the new leader.`,
-    hint: f => f.failed.length > 0 && f.partitions[0].leader >= 0 && !f.failed.includes(f.partitions[0].leader) && `Broker ${f.failed.at(-1)} only had a copy, so nothing changed for producers. Start it again, and kill the one with the crown.`,
+    hint: f => f.failed.length > 0 && f.partitions[0].leader >= 0 && !f.failed.includes(f.partitions[0].leader) &&
+      `Broker ${f.failed.at(-1)} was only a follower, so nothing changed for producers. Start it again, and kill the one with the crown.`,
   }, {
     do: 'Press *Send* again.',
     done: f => f.takeover !== null && f.stored.some(r => r.leader_epoch >= f.takeover.leader_epoch),
-    then: () => 'The new leader continues the log. Press *Start again*, and the killed broker catches up.',
+    then: () => 'The new leader continues the log.',
+  }, {
+    do: 'Press *Start again* on the killed broker.',
+    done: f => f.allUp,
+    then: () => 'The broker is back, and copies the records that it has missed.',
   }],
   insight: 'With `acks=all`, these brokers acknowledge a record when a majority has it, so the next leader has it, too. ' +
     'Kafka waits for the in-sync replicas instead, which can be the leader alone: there, also set `min.insync.replicas=2`.',

@@ -17,7 +17,7 @@ import * as saving from './panels/saving.js'
 import * as sending from './panels/sending.js'
 import { details, story } from './panels/story.js'
 import { past } from './panels/past.js'
-import { stage } from './panels/stage.js'
+import { outages, stage } from './panels/stage.js'
 import { start } from './panels/start.js'
 import { offered, status, topicChoice, welcome } from './panels/top.js'
 import { transactions } from './panels/transactions.js'
@@ -130,9 +130,9 @@ function drawStage(run) {
     height: byId('requests')?.clientHeight ?? 0,
   })
   const view = run && new View(store, '', page.chosen, run), sizes = run && measure()
-  show(byId('stage'), run && stage(view, sizes))
+  show(byId('stage'), run && stage(view, sizes, page.rules))
   if (run && JSON.stringify(measure()) !== JSON.stringify(sizes)) {
-    show(byId('stage'), stage(view, measure())) // again in the same frame, now that its columns have their size
+    show(byId('stage'), stage(view, measure(), page.rules)) // again in the same frame, now that its columns have their size
     store.changed() // the rest of the page can still change their height
   }
   if (!run || run.seen === run.shown) return
@@ -181,6 +181,11 @@ const does = {
     const { demo } = page.running
     closeDemo()
     return begin(demo)
+  },
+  async recover() {
+    await Promise.all(outages(page.rules).map(rule => ask('POST', `api/faults/${rule.id}/end`))) // waits for the brokers
+    await askFaults()
+    if (page.running) await does.again()
   },
   leave() {
     closeDemo()

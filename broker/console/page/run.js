@@ -88,10 +88,11 @@ export class Run {
   #show(step) {
     this.#reached = Math.max(this.#reached, ++this.shown)
     if (step.kind === 'scene') {
-      const { what: name, topic = '', about = {}, code = '' } = step
-      this.scenes.push({ name, topic, about, code, began: exact(step.time), crashes: [] })
+      const { what: name, topic = '', about = {}, code = '', record: follows } = step
+      this.scenes.push({ name, topic, about, code, follows, began: exact(step.time), steps: [], crashes: [] })
     }
     const scene = this.scenes.at(-1)
+    scene?.steps.push(step)
     if (step.kind === 'break' && step.what === 'crashes') scene.crashes.push(step)
     // No event of the brokers reports these deletions.
     if (step.kind === 'break' && step.who === 'group') scene.groupDeleted = step.time

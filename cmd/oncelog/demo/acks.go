@@ -67,6 +67,7 @@ func replaceLeader(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	leader := sc.Leader(ctx, 0)
 	sc.stream(ctx, producer, "before", cutOffRecords)
 	sc.Reaches(ctx, 0, cutOffRecords)
+	sc.awaitReplication(ctx)
 	sc.Ask("cut-off-1", "Broker %d is the leader. It loses contact with its followers, but does not notice yet. The producer sends it %d more records, from cut-off-1.", leader, cutOffRecords)
 	sc.Part(ctx, leader)
 	sc.stream(ctx, producer, "cut-off", cutOffRecords)
@@ -76,10 +77,13 @@ func replaceLeader(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	sc.Does(producer.Name, "", "has sent %d records and got %d acknowledgments", 2*cutOffRecords, sc.ledger.acked())
 	next := sc.Leader(ctx, 0)
 	sc.Does(hostName(next), "", "is elected by the other brokers, and is the new leader")
+	sc.reportReplicas("after the election", next)
 	sc.Heal(ctx, leader)
 	sc.Agreed(ctx)
 	sc.must(producer.Flush(ctx))
+	sc.awaitReplication(ctx)
 	sc.Does(hostName(leader), "", "becomes a follower, and deletes the records that only it had")
+	sc.reportReplicas("at the end", sc.Leader(ctx, 0))
 }
 
 // stream sends n records with the keys when-1, when-2 and so on, without waiting for responses. The client's hooks

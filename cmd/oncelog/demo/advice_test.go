@@ -19,7 +19,7 @@ func playAdvice(t *testing.T) {
 		Plan{Name: "zombie: repeat only the commit", Effect: "booked", Play: with(loseCommitResponse, false)},
 		Plan{Name: "idempotence: a transaction alone does not help", Effect: "booked", Doubled: 1, Play: with(loseCommitResponse, true)},
 		Plan{Name: "ordering: one request in flight can duplicate", Doubled: 1, Play: func(ctx context.Context, sc *Scene) {
-			sc.lose(ctx, "lose-answer", oneAtATime, "")
+			sc.lose(ctx, "lose-response", oneAtATime, "")
 		}},
 		Plan{Name: "missed: none reports a missing offset", Play: func(ctx context.Context, sc *Scene) {
 			sc.Send(ctx, "letter", 1)
@@ -37,7 +37,7 @@ func playAdvice(t *testing.T) {
 // loseCommitResponse lets a producer give up on a commit that has succeeded. It then repeats the commit or, if restart
 // is set, a new producer repeats the transaction.
 func loseCommitResponse(ctx context.Context, sc *Scene, restart bool) {
-	rule := sc.Fault("lose-answer api=EndTxn then=hang")
+	rule := sc.Fault("lose-response api=EndTxn then=hang")
 	bank := sc.Transactor("bank", "1")
 	waiting, giveUp := context.WithCancel(ctx)
 	defer giveUp()

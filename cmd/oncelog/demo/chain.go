@@ -23,12 +23,12 @@ var chain = Demo{
 	Code:  []string{"commitThenCharge", "chargeThenCommit", "workInTransaction", "seeCommitted"},
 	About: committedOffset,
 	Scenes: []Plan{
-		{Name: "exactly once, exactly once, exactly once", Effect: "delivered",
+		{Name: "exactly once, exactly once, exactly once", Effect: "in the results",
 			Code: []string{"workInTransaction", "seeCommitted"}, Play: with(link, []delivery{exactlyOnce, exactlyOnce, exactlyOnce})},
-		{Name: "exactly once, at least once, exactly once", Effect: "delivered", Doubled: 1,
+		{Name: "exactly once, at least once, exactly once", Effect: "in the results", Doubled: 1,
 			Code: []string{"workInTransaction", "chargeThenCommit", "seeCommitted"},
 			Play: with(link, []delivery{exactlyOnce, atLeastOnce, exactlyOnce})},
-		{Name: "at least once, exactly once, at most once", Effect: "delivered", Doubled: 1, Lost: 1,
+		{Name: "at least once, exactly once, at most once", Effect: "in the results", Doubled: 1, Lost: 1,
 			Play: with(link, []delivery{atLeastOnce, exactlyOnce, atMostOnce})},
 	},
 }

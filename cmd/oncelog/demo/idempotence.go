@@ -27,7 +27,7 @@ var idempotence = Demo{
 	Scenes: []Plan{
 		{Name: "the response is lost, and the library retries",
 			Code: []string{"idempotent"}, Play: func(ctx context.Context, sc *Scene) {
-				sc.lose(ctx, "lose-answer", idempotent,
+				sc.lose(ctx, "lose-response", idempotent,
 					"The broker stores order-2, but its response is lost. This producer is idempotent: it has a producer id, and numbers "+
 						"its batches.")
 				sc.EndsWell("retry recognized, no duplicate", "The retry had the same sequence number, so order-2 was stored once")
@@ -73,7 +73,7 @@ func (c *Client) requestID(ctx context.Context) int64 {
 
 func playNewSession(ctx context.Context, sc *Scene) {
 	sc.Ask("order-1", "order-1 is stored, but the producer is killed before it gets the response. The next producer sends the order again.")
-	rule := sc.Fault("lose-answer api=Produce then=hang topic=" + sc.Topic)
+	rule := sc.Fault("lose-response api=Produce then=hang topic=" + sc.Topic)
 	var ids [2]int64
 	for instance := range ids {
 		producer := sc.Producer(fmt.Sprint("producer-", instance+1), idempotent()...)

@@ -27,7 +27,7 @@ var lostAnswer = Demo{
 			}},
 		{Name: "the response is lost, and the producer gives up",
 			Code: []string{"tryOnce"}, Play: func(ctx context.Context, sc *Scene) {
-				sc.lose(ctx, "lose-answer", tryOnce, "The broker stores order-2, but its response is lost. The producer gets the same "+
+				sc.lose(ctx, "lose-response", tryOnce, "The broker stores order-2, but its response is lost. The producer gets the same "+
 					"error as before.")
 			}},
 		{Name: "the request is lost, and the producer retries",
@@ -38,7 +38,7 @@ var lostAnswer = Demo{
 			}},
 		{Name: "the response is lost, and the producer retries", Doubled: 1,
 			Code: []string{"tryAgain"}, Play: func(ctx context.Context, sc *Scene) {
-				sc.lose(ctx, "lose-answer", tryAgain,
+				sc.lose(ctx, "lose-response", tryAgain,
 					"The broker stores order-2, but its response is lost. So the producer sends the order again.")
 			}},
 	},

@@ -100,7 +100,7 @@ func playExactlyOnce(ctx context.Context, sc *Scene) {
 		return c, func() error {
 			return one(func(r *kgo.Record) error {
 				worked[keyOf(r)]++
-				sc.Does(name, keyOf(r), "processes %s", r.Key)
+				sc.works(name, keyOf(r), "processes %s", r.Key)
 				c.send(ctx, &kgo.Record{Topic: results, Key: r.Key})
 				return crashAt(first, r, followed)
 			})

@@ -27,6 +27,7 @@ func TestScenesStateTheirOwnOutcome(t *testing.T) {
 		{"isolation", 0, "1 shipped although aborted", false, ""},
 		{"isolation", 1, "only committed records shipped", true, ""},
 		{"one-message", 2, "processed twice, 1 result committed", true, ""},
+		{"pipeline", 1, "1 committed result per order", true, ""},
 	} {
 		result, _ := playVirtually(t, c.demo, 0)
 		got := result.Scenes[c.scene]
@@ -59,7 +60,7 @@ func TestAnUnmetExpectationOverridesAGoodOutcome(t *testing.T) {
 	}
 }
 
-var guaranteeName = regexp.MustCompile(`(?i)(exactly|at most|at least)[ -]once`)
+var guaranteeName = regexp.MustCompile(`(?i)(exactly|at most|at least|delivered)[ -]once`)
 
 // checkStep checks what must hold for the steps of all demos.
 func checkStep(t *testing.T, s *Step) {
@@ -72,6 +73,32 @@ func checkStep(t *testing.T, s *Step) {
 	}
 	if strings.Contains(s.What, "cannot decode") {
 		t.Errorf("%s: %s %s", s.Scene, s.Who, s.What)
+	}
+}
+
+// With acks=1, only the former leader has the lost records. With acks=all, each replica has them in the end.
+func TestAcksReportsItsReplicas(t *testing.T) {
+	_, steps := playVirtually(t, "acks", 0)
+	ends := map[string][]int64{}
+	for _, s := range steps {
+		setting, _, _ := strings.Cut(s.Scene, ",")
+		for _, r := range s.Replicas {
+			key := setting + " " + s.Moment
+			if r.CutOff {
+				key += ", cut off"
+			}
+			ends[key] = append(ends[key], r.LogEndOffset)
+		}
+	}
+	for key, want := range map[string][]int64{
+		"acks=1 after the election, cut off": {40},
+		"acks=1 after the election":          {20, 20},
+		"acks=1 at the end":                  {20, 20, 20},
+		"acks=all at the end":                {40, 40, 40},
+	} {
+		if !slices.Equal(ends[key], want) {
+			t.Errorf("%s: the logs end at %v, want %v", key, ends[key], want)
+		}
 	}
 }
 

@@ -69,7 +69,7 @@ func playPayments(ctx context.Context, sc *Scene) {
 }
 
 func playDoubledPayment(ctx context.Context, sc *Scene) {
-	sc.lose(ctx, "lose-answer", tryAgain, "No consumer is killed. But the producer is not idempotent, and the broker's "+
+	sc.lose(ctx, "lose-response", tryAgain, "No consumer is killed. But the producer is not idempotent, and the broker's "+
 		"response to order-2 is lost.")
 	sc.Restarted(ctx, func(c *Client, _ bool) error {
 		return commitThenCharge(ctx, c.Client, c.work)

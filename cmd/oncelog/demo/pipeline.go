@@ -24,9 +24,9 @@ var pipeline = Demo{
 	Code:  []string{"chargeThenCommit", "workInTransaction"},
 	About: committedOffset,
 	Scenes: []Plan{
-		{Name: "results first, then the offset", Effect: "delivered", Doubled: 1,
+		{Name: "results first, then the offset", Effect: "in the results", Doubled: 1,
 			Code: []string{"chargeThenCommit"}, Play: playLoosePipeline},
-		{Name: "results and offset in one transaction", Effect: "delivered",
+		{Name: "results and offset in one transaction", Effect: "in the results",
 			About: transactionState, Code: []string{"workInTransaction"}, Play: playPipeline},
 	},
 }
@@ -42,9 +42,9 @@ func (sc *Scene) crashPoints(out, commit string) []crashPoint {
 	return []crashPoint{
 		{"after it has read order-1", ""},
 		{"while its result is on the way to the broker", "drop then=hang api=Produce topic=" + out},
-		{"after its result is stored, but before it gets the response", "lose-answer then=hang api=Produce topic=" + out},
+		{"after its result is stored, but before it gets the response", "lose-response then=hang api=Produce topic=" + out},
 		{"while its offset is on the way to the broker", "drop then=hang api=" + commit + " group=" + sc.Group},
-		{"after its offset is stored, but before it gets the response", "lose-answer then=hang api=" + commit + " group=" + sc.Group},
+		{"after its offset is stored, but before it gets the response", "lose-response then=hang api=" + commit + " group=" + sc.Group},
 	}
 }
 
@@ -93,7 +93,8 @@ func playPipeline(ctx context.Context, sc *Scene) {
 	points := append(sc.crashPoints(out, "TxnOffsetCommit"),
 		crashPoint{"while its commit is on the way to the broker", "drop then=hang api=EndTxn txid=" + sc.Group},
 		crashPoint{"after its transaction is committed, but before it gets the response",
-			"lose-answer then=hang api=EndTxn txid=" + sc.Group},
+			"lose-response then=hang api=EndTxn txid=" + sc.Group},
 	)
 	sc.crashEach(ctx, out, points, func(name string) (*Client, worker) { return sc.newStageWorker(ctx, name, exactlyOnce) })
+	sc.EndsWell("1 committed result per order", "order-1 was read several times, but each order has one committed result")
 }

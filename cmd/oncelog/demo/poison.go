@@ -94,7 +94,7 @@ func playPoison(ctx context.Context, sc *Scene, fail func(*kgo.Record, error) (*
 		sc.EndsBadly("3 blocked", "No record is lost, but the committed offset stays at 2, before order-3")
 	}
 	for _, topic := range topics {
-		sc.must(sc.ReadCommitted(ctx, topic, func(r *kgo.Record) { sc.Processed(topic, r, "contains %s: %s", r.Key, r.Value) }))
+		sc.must(sc.ReadCommitted(ctx, topic, func(r *kgo.Record) { sc.found(topic, r, "contains %s: %s", r.Key, r.Value) }))
 	}
 }
 

@@ -141,7 +141,7 @@ func (sc *Scene) Fault(line string) (id string) {
 	sc.must(err)
 	id, err = sc.stage.faults.Add(rule)
 	sc.must(err)
-	sc.Breaks("network", "%s", rule)
+	sc.Breaks("network", "%s", strings.Replace(rule.String(), string(rule.Act), rule.Act.Name(), 1))
 	sc.working.Go(func() { sc.reportHits(id) })
 	return id
 }
@@ -168,6 +168,14 @@ func (sc *Scene) Struck(ctx context.Context, id string) { sc.must(sc.stage.fault
 // Processed counts r as processed once more in the demo's table of outcomes. Unless Plan.Quiet is set, it also adds the
 // formatted text to the narration as an action of who.
 func (sc *Scene) Processed(who string, r *kgo.Record, format string, args ...any) {
+	sc.ledger.count(keyOf(r), func(row *Row) { row.Processed++ })
+	if !sc.plan.Quiet {
+		sc.works(who, keyOf(r), format, args...)
+	}
+}
+
+// found is like Processed, for a result that is read from a topic after the processing has ended.
+func (sc *Scene) found(who string, r *kgo.Record, format string, args ...any) {
 	sc.ledger.count(keyOf(r), func(row *Row) { row.Processed++ })
 	if !sc.plan.Quiet {
 		sc.Does(who, keyOf(r), format, args...)
@@ -212,7 +220,7 @@ func (sc *Scene) Log(ctx context.Context) map[int32][]string {
 // Collect reads all committed records of a topic and counts each as processed by who. format gives the text for the
 // demo's narration, with the record's key as its argument.
 func (sc *Scene) Collect(ctx context.Context, who, topic, format string) {
-	sc.must(sc.ReadCommitted(ctx, topic, func(r *kgo.Record) { sc.Processed(who, r, format, r.Key) }))
+	sc.must(sc.ReadCommitted(ctx, topic, func(r *kgo.Record) { sc.found(who, r, format, r.Key) }))
 }
 
 // ReadCommitted waits until no transaction is open in a topic, and then calls each for all its committed records. The

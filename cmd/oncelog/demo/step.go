@@ -30,13 +30,18 @@ type Step struct {
 	Who    string    `json:"who,omitempty"` // the client id, "network" or "broker 2"
 	What   string    `json:"what"`
 	Detail string    `json:"detail,omitempty"`
-	Record string    `json:"record,omitempty"` // the key of the record that it is about
+	Record string    `json:"record,omitempty"` // the key of the record that it is about; for Begins, Plan.Follow
 	// for Explains: a question about the record, for the user to guess before the scene continues
 	Ask    string       `json:"ask,omitempty"`
 	Topic  string       `json:"topic,omitempty"`  // for Begins: the scene's topic; its other topics start with this name and "-"
 	Result *SceneResult `json:"result,omitempty"` // for Counts
 	Code   string       `json:"code,omitempty"`   // for Begins: the source text of the scene's client code
 	About  *About       `json:"about,omitempty"`  // for Begins
+
+	Event    uint64    `json:"event,omitempty"`    // the number of the newest event in Options.Events
+	Effect   bool      `json:"effect,omitempty"`   // for Does: the application processes the record
+	Replicas []Replica `json:"replicas,omitempty"` // for Does: the replicas of the scene's partition
+	Moment   string    `json:"moment,omitempty"`   // when Replicas was measured, such as "at the end"
 }
 
 // About names the parts of the brokers' state that explain the outcome of a scene.
@@ -72,6 +77,9 @@ func (s *Stage) emit(step Step) {
 	defer s.stepsMu.Unlock()
 	s.steps++
 	step.N, step.Time, step.Demo = s.steps, time.Now(), s.demo.Name
+	if s.options.Events != nil {
+		step.Event = s.options.Events.Last()
+	}
 	if s.options.Steps != nil {
 		s.options.Steps(step)
 	}
@@ -80,10 +88,20 @@ func (s *Stage) emit(step Step) {
 // Does adds the formatted text to the demo's narration as an action of who. record is the key of the record concerned,
 // or "". If Plan.Follow names one record, actions about other records are dropped.
 func (sc *Scene) Does(who, record, format string, args ...any) {
-	if sc.plan.Follow != "" && record != "" && record != sc.plan.Follow {
+	sc.narrate(Step{Who: who, Record: record, What: fmt.Sprintf(format, args...)})
+}
+
+// works is like Does, for the processing of a record, which the console draws between the requests.
+func (sc *Scene) works(who, record, format string, args ...any) {
+	sc.narrate(Step{Who: who, Record: record, What: fmt.Sprintf(format, args...), Effect: true})
+}
+
+func (sc *Scene) narrate(step Step) {
+	if sc.plan.Follow != "" && step.Record != "" && step.Record != sc.plan.Follow {
 		return
 	}
-	sc.stage.emit(Step{Scene: sc.plan.Name, Kind: Does, Who: who, What: fmt.Sprintf(format, args...), Record: record})
+	step.Scene, step.Kind = sc.plan.Name, Does
+	sc.stage.emit(step)
 }
 
 // Breaks adds the formatted text to the demo's narration as a fault or a crash of who.

@@ -103,6 +103,7 @@ export function draw(view, page) {
       lesson.processor && processor(topicOf(lesson)),
       lesson.workers && workers(view, topicOf(lesson)),
       h('div', { class: 'feedback', role: 'status' }, feedback(lesson, facts, done)),
+      done && lesson.limits && h('details', { class: 'limits' }, h('summary', {}, 'Versions and limits'), marked(lesson.limits)),
     ],
     h('div', { class: 'onward' }, onward(lesson, page, done)))
 }
@@ -181,9 +182,10 @@ export function invitation() {
 function lack(lesson, state) {
   const faults = lesson.shows.some(panel => ['faults', 'cluster'].includes(panel)), brokers = lesson.brokers ?? 1
   if (state.records && (!faults || state.faults) && state.nodes.length >= brokers) return null
-  const what = state.nodes.length < brokers ? plural(brokers, 'broker') : faults ? 'faults' : 'a broker that this page can write to'
+  const what = state.nodes.length < brokers ? plural(brokers, 'broker') : faults ? 'faults' : 'a broker that the console can write to'
   if (reach({ live: state }) === 'tab') return h('p', {}, `This lesson needs ${what}. `, inTab(brokers))
-  return [h('p', {}, `This lesson needs ${what}. Start them in a terminal, and open this page again:`), h('p', {}, h('code', {}, `${program({ live: state })} dev --brokers 3 --faults`))]
+  return [h('p', {}, `This lesson needs ${what}. Start them in a terminal, and open the console again:`),
+    h('p', {}, h('code', {}, `${program({ live: state })} dev --brokers 3 --faults`))]
 }
 
 // marked renders *buttons* in bold, and `typed text` as code.

@@ -9,7 +9,8 @@ import { lineHeight, marksOf, ruler } from './marks.js'
 import { remembered } from './remembered.js'
 import { below, cellOf, hasAccepted, widthOfNames, rowHeight, rowsOf, widthOfCell } from './shares.js'
 
-const gap = 6, top = 18, height = 48, diamond = 34
+const gap = 6, top = 18, diamond = 34
+const plainHeight = 48, stampHeight = 14 // of a box, and of its line with a sequence number or an epoch
 const maxLanes = 12, maxOfTopic = 100
 const side = 130, wideEnough = 800 // pixels: a title is placed beside its log if the panel is wide enough
 export const longestUser = 40 // a certificate's subject may be longer
@@ -83,7 +84,8 @@ export function lane(view, p, width, stage = null) {
   const zoom = stage?.zoom ?? 1
   const whole = 12 + names + all.reduce((sum, b) => sum + b.width + gap, 0)
   const span = stage ? Math.min(width / zoom / smallest, Math.max(width / zoom, whole)) : width
-  const boxes = place(all, span - names), bottom = top + height + shared.length * rowHeight
+  const height = plainHeight + (all.some(b => b.stamp) ? stampHeight : 0)
+  const boxes = place(all.map(b => ({ ...b, height })), span - names), bottom = top + height + shared.length * rowHeight
   const rows = ruler(marksOf(view, p, scene), offset => edge(boxes, offset), { width: span, top, bottom })
   const full = bottom + 8 + rows.count * lineHeight + 2
   const newest = boxes.findLast(b => !b.ghost)
@@ -126,7 +128,7 @@ function place(boxes, width) {
   return placed
 }
 
-// measured returns a duplicate of a batch with its labels and its width.
+// measured returns a copy of a batch with its labels and its width.
 function measured(view, p, b, shared, scene) {
   if (b.control) return { ...b, at: b.base, width: diamond }
   const again = view.resent(p, b), twin = view.twin(p, b)
@@ -160,7 +162,7 @@ const meaning = {
 }
 
 function box(view, p, b, last) {
-  const state = stateOf(p, b)
+  const state = stateOf(p, b), { height } = b
   const sequence = b.pid >= 0 ? `producer ${b.pid} epoch ${b.epoch}, sequence ${range(b.seq, b.last_seq)}` : 'no producer id'
   const label = `${b.name}, ${b.place}, from ${writerOf(p, b) || 'an unknown client'}${as(userOf(p, b))} (${sequence}): ${meaning[state]}` +
     (b.again ? `, sent again ${plural(b.again, 'time')} but stored once` : '') + (b.twin ? `, ${b.twin.whole ? '' : 'with '}a duplicate of offset ${b.twin.of}` : '') +
@@ -173,16 +175,16 @@ function box(view, p, b, last) {
     s('rect', { class: 'body', width: b.width, height, rx: 4 }),
     state === 'aborted' && s('rect', { class: 'hatch', width: b.width, height, rx: 4 }),
     bands(b.width, height),
-    s('text', { class: 'name', x: b.width / 2, y: b.stamp ? 19 : 25 }, b.name),
-    s('text', { class: 'small', x: b.width / 2, y: b.stamp ? 32 : 39 }, b.place),
-    b.stamp && s('text', { class: 'stamp', x: b.width / 2, y: 44 }, b.stamp),
+    s('text', { class: 'name', x: b.width / 2, y: 25 }, b.name),
+    s('text', { class: 'small', x: b.width / 2, y: 39 }, b.place),
+    b.stamp && s('text', { class: 'stamp', x: b.width / 2, y: 52 }, b.stamp),
     b.again > 0 && s('rect', { class: 'flying', 'data-key': `again${b.again}`, width: b.width, height, rx: 4 }),
     b.note && s('g', { class: `remark ${b.note.class}` }, s('rect', { width: b.width, height, rx: 4 }), s('text', { x: b.width / 2, y: -5 }, b.note.text)))
 }
 
 // ghost draws a lost record at the position where it would be.
 const ghost = g => s('g', { class: g.why === 'deleted' ? 'ghost deleted' : 'ghost', 'data-key': `ghost ${g.key}`, 'data-ghost': g.name, role: 'img', 'aria-label': `${g.name}: ${g.why ?? 'lost'}`, transform: `translate(${g.x} ${top})` },
-  s('rect', { width: g.width, height, rx: 4 }),
+  s('rect', { width: g.width, height: g.height, rx: 4 }),
   s('text', { class: 'name', x: g.width / 2, y: 22 }, g.name),
   s('text', { x: g.width / 2, y: 38 }, g.why ?? 'lost'))
 
@@ -191,7 +193,7 @@ function marker(view, p, b, last) {
   const half = diamond / 2
   return s('g', {
     class: `marker ${b.control} ${lookOf(p, b)}`, 'data-key': `${p.name}/${b.base}`, 'data-offset': b.base, 'data-control': b.control,
-    transform: `translate(${b.x} ${top + 7})`, ...pressable(view, p, b, last),
+    transform: `translate(${b.x} ${top + (b.height - diamond) / 2})`, ...pressable(view, p, b, last),
   },
     s('title', {}, label),
     s('path', { class: 'body', d: `M${half} 0L${diamond} ${half}L${half} ${diamond}L0 ${half}Z` }),
@@ -217,7 +219,7 @@ function edge(boxes, offset) {
 function noteOf(view, p, b, scene) {
   const mark = view.mark(p, b), twin = view.twin(p, b), equal = view.equal(p, b), again = view.resent(p, b)
   if (mark) return { class: 'twin', text: mark }
-  if (twin) return { class: 'twin', text: `${twin.whole ? '' : `${twin.at}: `}duplicate of ${twin.of}` }
+  if (twin) return { class: 'twin', text: `${twin.whole ? '' : `${twin.at}: `}duplicate of offset ${twin.of}` }
   if (b.mistaken) return { class: 'twin', text: 'id used twice' }
   if (equal) return { class: 'bounced', text: `equal to ${range(equal.base, equal.last)}` }
   return again > 0 ? { class: 'bounced', text: `↺ ${scene ? `${plural(again, 'retry', 'retries')} dropped` : `${again}×`}` } : null

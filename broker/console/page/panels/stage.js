@@ -10,6 +10,7 @@ import { guesses, judge, moodOf, totals } from '../verdict.js'
 import { firstOf, plural } from '../words.js'
 import { lane, legend } from './lanes.js'
 import { remembered } from './remembered.js'
+import { replicas } from './replicas.js'
 import { rowsIn, wire } from './wire.js'
 
 const mostRows = 12, mostWrong = 5 // rows of a ledger, as on a terminal
@@ -19,8 +20,9 @@ const largest = 1.5, crowded = 0.8 // scale factors
 // zoomIn returns the scale factor of a drawing in a wide column.
 const zoomIn = (width, usual) => Math.min(largest, Math.max(1, width / usual))
 
-// stage draws a run. The widths are those of the columns of logs and requests, and the height is that of the requests.
-export function stage(view, widths) {
+// stage draws a run. The widths are those of the columns of logs and requests, and the height is that of the requests. rules are
+// the active fault rules.
+export function stage(view, widths, rules = []) {
   const { run } = view
   return [
     h('div', { class: 'act' }, headline(run), controls(run)),
@@ -28,6 +30,7 @@ export function stage(view, widths) {
     h('div', { class: 'scenery' },
       h('div', { class: 'column' },
         h('div', { class: 'row' }, h('h3', {}, 'Logs'), legend(view.partitions().filter(p => run.done || isOf(view.scene, p)))),
+        !run.demo.here && elsewhere(view, rules),
         h('div', { class: 'scroll', id: 'scenes', tabindex: 0, 'aria-label': 'Logs' }, scenes(view, widths.logs))),
       beside(view, widths)),
   ]
@@ -165,19 +168,20 @@ function scenes(view, width) {
     h('span', { class: `outcome ${moodOf(scene.result)}` }, scene.result.outcome))
   return run.scenes.map((scene, i) => (run.done || scene === view.scene) &&
     h('section', { class: 'scene', 'data-key': `scene ${i}`, 'data-scene': i + 1 },
-      run.done && scene.result && title(scene, i), logsOf(view, scene, width)))
+      run.done && scene.result && title(scene, i),
+      run.demo.here ? logsOf(view, scene, width) : run.done && scene.result && h('p', {}, `${scene.result.verdict}.`),
+      replicas(scene.steps.filter(step => step.replicas))))
 }
 
 const isOf = (scene, p) => p.topic === scene.topic || p.topic.startsWith(`${scene.topic}-`)
 
 function logsOf(view, scene, width) {
   const here = view.partitions().filter(p => isOf(scene, p)).sort((a, b) => a.topic.length - b.topic.length || (a.name < b.name ? -1 : 1))
-  const logs = view.run.demo.here ? here.map(p => scene.recordsDeleted ? retained(view, p) : p) : scene.result ? [asCounted(scene)] : []
-  if (logs.length === 0) return h('p', { class: 'soft' }, view.run.demo.here ? scene.result ? 'Its topics were deleted.' : 'No topic yet.' : 'This demo plays on brokers of its own. Its log is drawn when the scene has ended.')
+  const logs = here.map(p => scene.recordsDeleted ? retained(view, p) : p)
+  if (logs.length === 0) return h('p', { class: 'soft' }, scene.result ? 'Its topics were deleted.' : 'No topic yet.')
   const shown = logs.filter(p => p.topic === scene.topic || p.leo > 0)
   const zoom = shown.length > 3 ? crowded : zoomIn(width, view.run.done || shown.length > 2 ? comfortable * 1.3 : comfortable)
-  // The state of a demo's own brokers is not known.
-  const drawn = { ...scene, about: view.run.demo.here ? scene.about : {}, noteOn: (p, b) => noteOn(scene, p, b) }
+  const drawn = { ...scene, noteOn: (p, b) => noteOn(scene, p, b) }
   return [shown.map(p => lane(view, p, width, {
     zoom, scene: drawn, ghosts: ghostsIn(scene, p, logs), title: logs.length > 1 && h('p', { class: 'soft' }, titleOf(scene, p, logs)),
   })), remembered(view, shown, drawn)]
@@ -194,23 +198,6 @@ function titleOf(scene, p, logs) {
   const partition = `partition ${p.partition}`
   if (logs.every(q => q.topic === p.topic)) return partition
   return logs.some(q => q !== p && q.topic === p.topic) ? `${topic}, ${partition}` : topic
-}
-
-// asCounted rebuilds a log from a scene's ledger, for a demo on brokers that the page cannot reach. In a long log, adjacent records of
-// one kind form one batch.
-function asCounted(scene) {
-  const stored = scene.result.rows.flatMap(row => (row.offsets ?? []).map(offset => ({ offset, key: row.record, aborted: row.aborted,
-    kind: row.record.replace(/-\d+$/, '') }))).sort((a, b) => a.offset - b.offset)
-  const many = stored.length > 8, batches = []
-  for (const r of stored) {
-    const last = batches.at(-1)
-    if (many && last?.kind === r.kind && last.last === r.offset - 1) last.last = r.offset
-    else batches.push({ base: r.offset, last: r.offset, kind: r.kind, pid: -1, epoch: -1, seq: -1, last_seq: -1,
-      outcome: r.aborted ? 'aborted' : 'plain', records: [{ offset: r.offset, key: r.key, value: '' }] })
-  }
-  const end = (stored.at(-1)?.offset ?? -1) + 1
-  return { name: `${scene.name}-0`, topic: scene.topic, partition: 0, leader: -1, start: 0, lso: end, hw: end, leo: end, batches,
-    counted: true }
 }
 
 // ghostsIn returns ghosts for the ledger's records that are missing from a log, each placed after the record sent before it.
@@ -246,26 +233,40 @@ function noteOn(scene, p, b) {
   if (!row) return null
   if (row.mark && b.base === row.offsets?.[0]) return { class: 'fate-marked', text: row.mark }
   if (scene.result.effect && row.fate) return { class: `fate-${row.fate}`, text: effectOn(scene.result, row) }
-  if (p.counted && !row.fate) return null // a ledger does not show whether an earlier copy was aborted
   const first = row.offsets?.[0], original = p.batches.find(x => x.base === first)
-  return row.stored > 1 && b.base > first && original?.outcome !== 'aborted' ? { class: 'twin', text: `duplicate of ${first}` } : null
+  return row.stored > 1 && b.base > first && original?.outcome !== 'aborted' ? { class: 'twin', text: `duplicate of offset ${first}` } : null
 }
 
 // effectOn describes how often a record had its effect.
 const effectOn = ({ effect }, row) => row.fate === 'lost' ? `never ${effect}`
   : row.fate === 'doubled' ? `${effect} ${row.often === 2 ? 'twice' : `${row.often} times`}` : row.words
 
-// elsewhere explains why the requests of a demo are not shown, and how to see them.
-function elsewhere({ store, run: { demo } }) {
-  const brokers = demo.needs.brokers
-  const howTo = { terminal: [' To watch them, start ', h('code', {}, `${program(store)} dev --brokers 3 --faults`), '.'], tab: [' To watch them: ', inTab(3, `#demo=${demo.name}`), '.'] }
-  return h('p', { class: 'soft' }, `This demo plays on ${plural(brokers, 'broker')} of its own, whose requests this page does not see.`,
-    store.live.nodes.some(n => n.state !== 'up') ? ' One of this page’s brokers is not running.' : brokers <= 3 && howTo[reach(store)])
+// elsewhere explains why the logs of a demo are not shown, and how to see them.
+function elsewhere({ store, run: { demo } }, rules) {
+  const own = `This demo runs on ${plural(demo.needs.brokers, 'broker')} of its own, whose logs the console cannot show. `
+  return h('p', { class: 'hint elsewhere' }, own, !demo.needs.users && howToWatch(store, demo, rules))
+}
+
+// outages returns the fault rules that keep a broker down, paused or isolated.
+export const outages = rules => rules.filter(r => r.lasting > 0 && /^(kill|pause|isolate) /.test(r.rule))
+
+function howToWatch(store, demo, rules) {
+  const { nodes, faults } = store.live, { brokers, inside } = demo.needs
+  if (reach(store) === 'nobody') return null
+  if (nodes.length < brokers || inside && !faults) {
+    if (reach(store) === 'tab') return brokers <= 3 && ['To watch them: ', inTab(3, `#demo=${demo.name}`), '.']
+    return ['To watch them, start ', h('code', {}, `${program(store)} dev --brokers ${brokers} --faults`), '.']
+  }
+  const failed = nodes.filter(n => n.state !== 'up')
+  if (failed.length === 0) return 'To watch them, run it again.'
+  const verb = failed.every(n => n.state === 'down') ? 'Restart' : 'Restore', them = failed.length > 1 ? 'them' : 'it'
+  return [failed.map(n => `Your broker ${n.id} is ${n.state}. `), outages(rules).length > 0 &&
+    h('button', { type: 'button', class: 'main', 'data-do': 'recover' }, `${verb} ${them} and repeat the demo`)]
 }
 
 // requests draws the requests of the current scene.
 function requests(view, { wire: width, height }) {
-  if (!view.run.demo.here) return elsewhere(view)
-  const zoom = zoomIn(width, 470)
+  if (!view.run.demo.here) return h('p', { class: 'soft' }, 'The console cannot show the requests to a demo’s own brokers.')
+  const zoom = Math.min(zoomIn(width, 470), zoomIn(height, 340))
   return wire(view, width, view.exchanges().filter(x => exact(x.at) >= view.scene?.began), { zoom, rows: rowsIn(height / zoom) })
 }

@@ -58,7 +58,7 @@ function batch(view, p, b) {
 // short returns the page's own text for a batch, which matches the start of the server's explanation.
 function short(view, p, b) {
   const twin = view.twin(p, b)
-  if (twin) return `A copy of offset ${twin.of}`
+  if (twin) return `A duplicate of offset ${twin.of}`
   if (b.control) return `The marker of ${view.state.transactions.find(t => t.pid === b.pid)?.id ?? `producer ${b.pid}`}'s ${b.control}`
   const client = view.events.findLast(e => e.kind === 'append' && e.offset === b.base && e.topic === p.topic && e.partition === p.partition)?.client
   const text = `${records(b.base, b.last)}${client ? ` from ${client}` : ''}`

@@ -5,7 +5,7 @@ import { brokersUp } from '../failure.js'
 import { bootstrap, command, program, reach } from '../reach.js'
 import { isInternal } from '../words.js'
 
-// status draws the cluster's status. It omits the current event while a demo is on the stage, since that changes constantly. In the
+// status draws the cluster's status. It omits the current event and warnings during a demo, since they change constantly. In the
 // playground, the header already shows the number of brokers, and their addresses are unusable.
 export function status(view, staged) {
   const { state, store } = view
@@ -16,7 +16,7 @@ export function status(view, staged) {
     store.at !== null && !staged && h('span', { class: 'note then' }, `as of event ${store.at}`),
     !(inTab && brokers.ok) && h('span', { class: brokers.ok ? null : 'bad down', title: state.software }, brokers.text),
     !inTab && broker?.state === 'up' && h('code', {}, broker.address),
-    (state.warnings ?? []).map(w => h('span', { class: 'note' }, `! ${w}`)),
+    !staged && (state.warnings ?? []).map(w => h('span', { class: 'note' }, `! ${w}`)),
   ]
 }
 

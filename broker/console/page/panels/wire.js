@@ -4,18 +4,27 @@ import { demoOf } from '../demotopics.js'
 import { h, s, widthOf } from '../dom.js'
 import { requestOf, responseOf } from '../labels.js'
 import { lookOfClient } from '../producers.js'
-import { exact } from '../store.js'
-import { apiName, as, clock, short, shortName } from '../words.js'
+import { rowsOf } from '../timeline.js'
+import { as, clock, short, shortName } from '../words.js'
 
-const row = 42, headHeight = 30, userHeight = 14, timeWidth = 92
-
-// rowsIn returns the number of requests that fit in a height.
-export const rowsIn = height => Math.max(5, Math.floor((height - headHeight - 8) / row))
+const row = 42, actionRow = 26, headHeight = 30, userHeight = 14, timeWidth = 92
 const maxRows = 14, lessonRows = 3
 
-// wire draws the newest exchanges. A scene or a lesson has only those that it is about, and the crashes of its clients.
+// rowsIn returns the number of requests that fit in a height.
+export const rowsIn = height => Math.max(5, (height - headHeight - 8) / row)
+
+const heightOf = rows => rows.reduce((sum, e) => sum + (e.action ? actionRow : row), 0)
+
+// newest returns the last rows that fit in a height.
+function newest(rows, height) {
+  const last = rows.slice(-Math.ceil(height / actionRow))
+  while (heightOf(last) > height) last.shift()
+  return last
+}
+
+// wire draws the newest exchanges. A scene or a lesson has only those that it is about, and what its clients do between them.
 export function wire(view, full, all = view.exchanges(), { rows = view.scene ? lessonRows : maxRows, zoom = 1 } = {}) {
-  const exchanges = (view.scene ? rowsOf(view.scene, all) : all).slice(-rows), width = full / zoom
+  const exchanges = newest(view.scene ? rowsOf(view.scene, all) : all, rows * row), width = full / zoom
   if (exchanges.length === 0) return h('p', { class: 'soft' }, 'No requests yet. Successful fetches are not shown.')
   const clients = [...new Set([...all, ...exchanges].map(x => x.client))].filter(client => exchanges.some(x => x.client === client))
   const ends = [...clients, ...[...new Set(exchanges.flatMap(x => x.node ?? []))].sort((a, b) => a - b)]
@@ -24,7 +33,7 @@ export function wire(view, full, all = view.exchanges(), { rows = view.scene ? l
   const x = end => times + column * (ends.indexOf(end) + 0.5)
   const users = new Map(view.run ? [] : ends.map(end => [end, view.userOf(end)])) // a demo's clients are all one user
   const head = headHeight + ([...users.values()].some(Boolean) ? userHeight : 0)
-  const height = head + exchanges.length * row + 6
+  const y = i => head + heightOf(exchanges.slice(0, i)), height = y(exchanges.length) + 6
   return s('svg', { width: full, height: height * zoom, viewBox: `0 0 ${width} ${height}`, role: 'group', 'aria-label': 'requests and responses, newest last' },
     ends.map(end => s('g', { class: 'life', 'data-key': `life ${end}` },
       s('line', { x1: x(end), x2: x(end), y1: head - 8, y2: height }),
@@ -32,35 +41,16 @@ export function wire(view, full, all = view.exchanges(), { rows = view.scene ? l
       s('text', { class: 'name', x: x(end), y: 14 },
         typeof end !== 'number' ? shortName(labelOf(end), column / 8.8) : column < 70 ? `br. ${end}` : `broker ${end}`),
       users.get(end) && s('text', { class: 'user', x: x(end), y: 14 + userHeight }, short(users.get(end), column / 7)))),
-    exchanges.map((e, i) => e.crash ? crash(e, x(e.client), head + i * row)
-      : exchange(view, e, x(e.client), x(e.node), head + i * row, e === exchanges.findLast(one => !one.crash), width)))
+    exchanges.map((e, i) => e.action ? action(e, x(e.client), y(i), width)
+      : exchange(view, e, x(e.client), x(e.node), y(i), e === exchanges.findLast(one => !one.action), width)))
 }
 
 // labelOf returns the heading of a client's line. The client id of oncelog's commands alone would look like the name of the broker.
 const labelOf = client => client === 'oncelog' ? 'oncelog CLI' : client
 
-// rowsOf returns the exchanges that a scene is about, with its crashes between them.
-function rowsOf(scene, all) {
-  const hit = new Set(all.filter(x => x.fault).map(x => x.client))
-  const rows = all.filter(x => matters(scene, x) || x.batch && hit.has(x.client))
-  const began = x => exact(x.at) - (x.events?.[0].took_us ?? 0) / 1e6
-  for (const { who, time } of scene.crashes ?? []) {
-    const before = rows.findLastIndex(x => began(x) <= exact(time))
-    rows.splice(before + 1, 0, { crash: true, key: `${who} ${time}`, client: who, at: time })
-  }
-  return rows
-}
-
-// matters reports whether a scene shows an exchange. It omits routine requests, and those that only fill a consumer's input topic.
-function matters({ about, topic }, x) {
-  const api = apiName(x.api)
-  if (x.fault || x.code && !/^(Metadata|FindCoordinator|CreateTopics)$/.test(api)) return true
-  if (api === 'Produce') return !about.group || about.producer || x.batch?.topic !== topic
-  if (/^InitProducer/.test(api)) return about.transaction && x.events.some(e => e.txid)
-  return /OffsetCommit|EndTxn|ShareAcknowledge/.test(api) || /Group/.test(api) && Object.keys(about).length === 0
-}
-
-const crash = (e, x, y) => s('text', { class: 'crashed', 'data-key': e.key, 'data-crashed': e.client, x, y: y + 26 }, '✕ crashes')
+// action draws a crash, or the processing of a record, on its client's line.
+const action = (e, x, y, width) => s('g', { class: e.crash ? 'action crashed' : 'action', 'data-key': e.key },
+  caption(x, y + 17, e.action, [2, width - 2]))
 
 const runOf = view => demoOf(view.run.scenes[0]?.topic)?.run
 
