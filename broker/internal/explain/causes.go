@@ -214,7 +214,8 @@ var meanings = map[Cause]meaning{
 	LeaderReplaced: {
 		do: "use acks=all, the default since Kafka 3.0: the broker then responds only when the in-sync replicas have the records",
 	},
-	NeverArrived: {do: "let the client retry (acks=all, retries, delivery.timeout.ms), and handle the error that it reports. With acks=0 a client does not notice the loss"},
+	NeverArrived: {do: "wait for the result of each send, and handle its error before you commit the input. " +
+		"Let the client retry, with acks=all and idempotence; with acks=0, it cannot notice a loss"},
 }
 
 // Do returns the advice for a cause that was found in the history, or "" if there is none.

@@ -37,6 +37,9 @@ func (t *trial) describe(err error) error {
 		return err
 	}
 	advice := t.missedTopic()
+	if own != nil && t.failedOnGeneratedInput() {
+		advice = strings.TrimSuffix("It got generated records. If it needs other ones, use --data FILE. "+advice, ". ")
+	}
 	if other != "" {
 		advice = report.Capital(other)
 	}
@@ -90,6 +93,14 @@ func withPrinted(why, dir, advice string) string {
 		return why + ". " + advice
 	}
 	return why + printed + "\n" + advice
+}
+
+// failedOnGeneratedInput reports whether the program has fetched records that oncelog made up, and has written none.
+func (t *trial) failedOnGeneratedInput() bool {
+	if t.cluster == nil || t.settings.Data != "" || len(t.settings.Inputs) == 0 {
+		return false
+	}
+	return t.cluster.traffic.any((*story.Line).HasRecords) && t.cluster.traffic.wrote() == 0
 }
 
 // missedTopic returns advice on creating a topic that the program seems to need, or "" if there is no sign of that.

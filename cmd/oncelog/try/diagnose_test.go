@@ -67,9 +67,14 @@ func TestTheProgramsOwnErrorComesFirst(t *testing.T) {
 	}
 	want := "the program must do its work once without a failure, but it ended by itself with exit code 1\n" +
 		"It printed to stderr:\n  ValueError\n" +
+		"It got generated records. If it needs other ones, use --data FILE. " +
 		"If its client does not create the topic that it writes to, use --output receipts"
 	if got := failed.describe(&programError{"it ended by itself with exit code 1"}).Error(); got != want {
 		t.Errorf("%q, want %q", got, want)
+	}
+	failed.settings.Data = "orders.jsonl"
+	if got := failed.describe(&programError{"it ended"}).Error(); strings.Contains(got, "--data") {
+		t.Errorf("with the user's own records: %q", got)
 	}
 }
 

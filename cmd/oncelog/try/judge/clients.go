@@ -43,7 +43,7 @@ var knownClients = []knownClient{
 		useIdempotence: "Set spring.cloud.stream.kafka.binder.producerProperties.enable.idempotence=true " +
 			"and spring.cloud.stream.kafka.binder.requiredAcks=all.",
 		useTransaction: "Set spring.cloud.stream.kafka.binder.transaction.transactionIdPrefix to a value that no other instance has. " +
-			"Or make the write idempotent.",
+			"Or make duplicates harmless.",
 		readOnlyCommitted: "Set spring.cloud.stream.kafka.binder.consumerProperties.isolation.level=read_committed.",
 	}},
 	{"Spring Kafka", `KafkaMessageListenerContainer|spring-kafka-\d`, words{
@@ -59,7 +59,7 @@ var knownClients = []knownClient{
 		useIdempotence:   "Set spring.kafka.producer.properties.enable.idempotence=true and spring.kafka.producer.acks=all.",
 		useTransaction: "Set spring.kafka.producer.transaction-id-prefix, or the transactionIdPrefix of your own ProducerFactory, " +
 			"to a value that no other instance has. " +
-			"Or make the write idempotent.",
+			"Or make duplicates harmless.",
 		readOnlyCommitted: "Set spring.kafka.consumer.isolation-level=read_committed.",
 	}},
 	{"Quarkus", `^client\.id kafka-(?:consumer|producer)-|\bSRMSG18\d{3}\b`, words{
@@ -73,7 +73,7 @@ var knownClients = []knownClient{
 		startAtBeginning: "Set mp.messaging.incoming.CHANNEL.auto.offset.reset=earliest.",
 		useIdempotence: "Set mp.messaging.outgoing.CHANNEL.enable.idempotence=true and mp.messaging.outgoing.CHANNEL.acks=all: " +
 			"the default of Quarkus is acks=1.",
-		useTransaction:    "Write with KafkaTransactions.withTransactionAndAck(message, ...), or make the write idempotent.",
+		useTransaction:    "Write with KafkaTransactions.withTransactionAndAck(message, ...), or make duplicates harmless.",
 		readOnlyCommitted: "Set mp.messaging.incoming.CHANNEL.isolation.level=read_committed.",
 	}},
 	{"Micronaut", `\bMicronaut \(v([\w.-]+)\)|\bio\.micronaut\.|micronaut-kafka-\d`, words{
@@ -84,7 +84,7 @@ var knownClients = []knownClient{
 			"by default, a record whose listener failed is skipped.",
 		waitForAcks:      "Use @KafkaClient(acks = KafkaClient.Acknowledge.ALL).",
 		startAtBeginning: "Use @KafkaListener(offsetReset = OffsetReset.EARLIEST).",
-		useTransaction: "Make the write idempotent: with OffsetStrategy.SEND_TO_TRANSACTION, " +
+		useTransaction: "Make duplicates harmless: with OffsetStrategy.SEND_TO_TRANSACTION, " +
 			"the first result commits the offsets of all records of a poll.",
 		readOnlyCommitted: "Use @KafkaListener(isolation = IsolationLevel.READ_COMMITTED).",
 	}},
@@ -92,7 +92,7 @@ var knownClients = []knownClient{
 		waitForWork: "Read with Consumer.committableSource, and end the stream with " +
 			"<Producer.committableSink: it commits the offset after the result is stored|Committer.sink, after the work>.",
 		commitOffsets:  "Read with Consumer.committableSource, and end the stream with <Producer.committableSink|Committer.sink>.",
-		useTransaction: "Use Transactional.source and Transactional.sink, or make the write idempotent.",
+		useTransaction: "Use Transactional.source and Transactional.sink, or make duplicates harmless.",
 	}},
 	{"Vert.x", `\bvert\.x-kafka-consumer-thread-`, words{
 		waitForWork: "Read with consumer.poll(...), and call consumer.commit() " +
@@ -100,7 +100,7 @@ var knownClients = []knownClient{
 			"with enable.auto.commit=false.",
 		commitOffsets:  "Call consumer.commit() when the work on all records of a poll is done.",
 		checkSends:     "Check the future of producer.send(...). " + ifItFailed,
-		useTransaction: "Make the write idempotent: the Vert.x client commits no offsets in a transaction.",
+		useTransaction: "Make duplicates harmless: the Vert.x client commits no offsets in a transaction.",
 	}},
 	{"apache-kafka-java", `^software apache-kafka-java (\S*)`, nil},
 
@@ -122,7 +122,7 @@ var knownClients = []knownClient{
 		joinGroup:         `Use @broker.subscriber(..., group_id="...", auto_offset_reset="earliest").`,
 		startAtBeginning:  `Use @broker.subscriber(..., auto_offset_reset="earliest").`,
 		useIdempotence:    "Use KafkaBroker(enable_idempotence=True).",
-		useTransaction:    "Make the write idempotent: FastStream commits no offsets in a transaction.",
+		useTransaction:    "Make duplicates harmless: FastStream commits no offsets in a transaction.",
 		readOnlyCommitted: `Use @broker.subscriber(..., isolation_level="read_committed").`,
 	}},
 	{"confluent-kafka-python", `^software confluent-kafka-python (\S*)`, words{
@@ -130,7 +130,7 @@ var knownClients = []knownClient{
 			`with "enable.auto.commit": False.`,
 		commitOffsets:  "Call consumer.commit(message) <after producer.flush()|when the work on the message is done>.",
 		checkSends:     "Check the error that the delivery callback of produce() gets. " + ifItFailed,
-		useTransaction: "Use a transaction (transactional.id, send_offsets_to_transaction), or make the write idempotent.",
+		useTransaction: "Use a transaction (transactional.id, send_offsets_to_transaction), or make duplicates harmless.",
 		addOffsets:     "Add the offsets to the transaction (send_offsets_to_transaction).",
 	}},
 	{"confluent-kafka-go", `^software confluent-kafka-go (\S*)`, words{
@@ -139,7 +139,7 @@ var knownClients = []knownClient{
 			"with enable.auto.commit=false.",
 		commitOffsets:  "Call consumer.CommitMessage(message) when the work on the message is done.",
 		checkSends:     "Check TopicPartition.Error of each delivery report. " + ifItFailed,
-		useTransaction: "Use a transaction (transactional.id, SendOffsetsToTransaction), or make the write idempotent.",
+		useTransaction: "Use a transaction (transactional.id, SendOffsetsToTransaction), or make duplicates harmless.",
 		addOffsets:     "Add the offsets to the transaction (SendOffsetsToTransaction).",
 	}},
 	{"confluent-kafka-dotnet", `^software confluent-kafka-dotnet (\S*)`, words{
@@ -151,7 +151,7 @@ var knownClients = []knownClient{
 		startAtBeginning:  "Set AutoOffsetReset = AutoOffsetReset.Earliest.",
 		useIdempotence:    "Set EnableIdempotence = true.",
 		joinGroup:         "Set GroupId, and AutoOffsetReset = AutoOffsetReset.Earliest.",
-		useTransaction:    "Use a transaction (TransactionalId, SendOffsetsToTransaction), or make the write idempotent.",
+		useTransaction:    "Use a transaction (TransactionalId, SendOffsetsToTransaction), or make duplicates harmless.",
 		addOffsets:        "Add the offsets to the transaction (SendOffsetsToTransaction).",
 		readOnlyCommitted: "Set IsolationLevel = IsolationLevel.ReadCommitted.",
 	}},
@@ -164,7 +164,7 @@ var knownClients = []knownClient{
 		waitForAcks:      "Create the producer with kafkaJS: { acks: -1 }.",
 		startAtBeginning: "Create the consumer with kafkaJS: { fromBeginning: true }.",
 		useIdempotence:   "Create the producer with kafkaJS: { idempotent: true }.",
-		useTransaction:   "Use a transaction (transactionalId, transaction.sendOffsets), or make the write idempotent.",
+		useTransaction:   "Use a transaction (transactionalId, transaction.sendOffsets), or make duplicates harmless.",
 		addOffsets:       "Add the offsets to the transaction (transaction.sendOffsets).",
 	}},
 	{"librdkafka", `^software librdkafka (\S*)`, words{
@@ -173,7 +173,7 @@ var knownClients = []knownClient{
 			"with enable.auto.commit=false.",
 		commitOffsets:  "Commit the offset of a record when the work on it is done (rd_kafka_commit_message).",
 		checkSends:     "Check the error of each delivery report. " + ifItFailed,
-		useTransaction: "Use a transaction (transactional.id, rd_kafka_send_offsets_to_transaction), or make the write idempotent.",
+		useTransaction: "Use a transaction (transactional.id, rd_kafka_send_offsets_to_transaction), or make duplicates harmless.",
 		addOffsets:     "Add the offsets to the transaction (rd_kafka_send_offsets_to_transaction).",
 	}},
 
@@ -186,7 +186,7 @@ var knownClients = []knownClient{
 		waitForAcks:       "Use faust.App(..., producer_acks=-1).",
 		startAtBeginning:  `Use faust.App(..., consumer_auto_offset_reset="earliest").`,
 		useIdempotence:    `Use faust.App(..., processing_guarantee="exactly_once").`,
-		useTransaction:    "Make the write idempotent: the transactions of Faust do not keep results from being stored twice.",
+		useTransaction:    "Make duplicates harmless: the transactions of Faust do not keep results from being stored twice.",
 		readOnlyCommitted: `Use faust.App(..., processing_guarantee="exactly_once").`,
 	}},
 	{"aiokafka", `^client\.id aiokafka-(\d\S*)`, words{
@@ -199,7 +199,7 @@ var knownClients = []knownClient{
 		joinGroup:         `Set group_id="..." and auto_offset_reset="earliest".`,
 		startAtBeginning:  `Set auto_offset_reset="earliest".`,
 		useIdempotence:    "Set enable_idempotence=True.",
-		useTransaction:    "Use a transaction (transactional_id, send_offsets_to_transaction), or make the write idempotent.",
+		useTransaction:    "Use a transaction (transactional_id, send_offsets_to_transaction), or make duplicates harmless.",
 		addOffsets:        "Add the offsets to the transaction (send_offsets_to_transaction).",
 		readOnlyCommitted: `Set isolation_level="read_committed".`,
 	}},
@@ -213,7 +213,7 @@ var knownClients = []knownClient{
 		joinGroup:         `Set group_id="..." and auto_offset_reset="earliest".`,
 		startAtBeginning:  `Set auto_offset_reset="earliest".`,
 		useIdempotence:    "Set enable_idempotence=True.",
-		useTransaction:    "Use a transaction (transactional_id, send_offsets_to_transaction), or make the write idempotent.",
+		useTransaction:    "Use a transaction (transactional_id, send_offsets_to_transaction), or make duplicates harmless.",
 		addOffsets:        "Add the offsets to the transaction (send_offsets_to_transaction).",
 		readOnlyCommitted: `Set isolation_level="read_committed".`,
 	}},
@@ -225,7 +225,7 @@ var knownClients = []knownClient{
 		waitForAcks:      "Set send: { acks: -1 } in the options of the client.",
 		startAtBeginning: "Set subscribe: { fromBeginning: true } in the options of the server.",
 		useIdempotence:   "Set producer: { idempotent: true, maxInFlightRequests: 1 } in the options of the client.",
-		useTransaction:   "Make the write idempotent: NestJS commits no offsets in a transaction.",
+		useTransaction:   "Make duplicates harmless: NestJS commits no offsets in a transaction.",
 	}},
 	{"kafkajs", `^client\.id kafkajs$|^assignor RoundRobinAssigner$|"logger":"kafkajs"`, words{
 		waitForWork: "Use await <producer.send(...)|for the work> in eachMessage: the offset is committed after eachMessage has returned. " +
@@ -237,7 +237,7 @@ var knownClients = []knownClient{
 		waitForAcks:      "Use producer.send({ acks: -1, ... }).",
 		startAtBeginning: "Use consumer.subscribe({ fromBeginning: true, ... }).",
 		useIdempotence:   "Create the producer with idempotent: true and maxInFlightRequests: 1.",
-		useTransaction:   "Use a transaction (transactionalId, transaction.sendOffsets), or make the write idempotent.",
+		useTransaction:   "Use a transaction (transactionalId, transaction.sendOffsets), or make duplicates harmless.",
 		addOffsets:       "Add the offsets to the transaction (transaction.sendOffsets).",
 		finishRevoked:    "In eachBatch, use await heartbeat() before each record, and let its error leave eachBatch. Or use transactions.",
 	}},
@@ -250,8 +250,8 @@ var knownClients = []knownClient{
 		joinGroup:        "Set GroupID and StartOffset: kafka.FirstOffset for the Reader.",
 		startAtBeginning: "Set StartOffset: kafka.FirstOffset for the Reader.",
 		useIdempotence:   "kafka-go has no idempotent writer: let readers drop duplicates by their key, or use another client.",
-		useTransaction:   "Make the write idempotent: the Reader and the Writer of kafka-go have no transactions.",
-		finishRevoked:    "Make the write idempotent: the Reader of kafka-go does not report revoked partitions.",
+		useTransaction:   "Make duplicates harmless: the Reader and the Writer of kafka-go have no transactions.",
+		finishRevoked:    "Make duplicates harmless: the Reader of kafka-go does not report revoked partitions.",
 	}},
 	{"Watermill", `^library github\.com/ThreeDotsLabs/watermill-kafka(?:/v\d+)? v(\S+)`, words{
 		waitForWork: "<Return the result from the handler, or call Publish before it returns|Finish the work before the handler returns>: " +
@@ -265,7 +265,7 @@ var knownClients = []knownClient{
 		useIdempotence: "Set Producer.Idempotent = true, Producer.RequiredAcks = sarama.WaitForAll and Net.MaxOpenRequests = 1 " +
 			"in a copy of kafka.DefaultSaramaSyncPublisherConfig(), and make that the OverwriteSaramaConfig of the publisher. " + NewerSarama,
 		updateClient:      NewerSarama,
-		useTransaction:    "Make the write idempotent: Watermill commits no offsets in a transaction.",
+		useTransaction:    "Make duplicates harmless: Watermill commits no offsets in a transaction.",
 		readOnlyCommitted: "Set Consumer.IsolationLevel = sarama.ReadCommitted in OverwriteSaramaConfig of the subscriber.",
 	}},
 	{"Watermill", `^client\.id watermill$`, nil},
@@ -284,7 +284,7 @@ var knownClients = []knownClient{
 		useIdempotence: "Set Producer.Idempotent = true, Producer.RequiredAcks = sarama.WaitForAll and Net.MaxOpenRequests = 1. " +
 			NewerSarama,
 		updateClient:      NewerSarama,
-		useTransaction:    "Use a transaction (Producer.Transaction.ID, AddMessageToTxnWithGroupMetadata), or make the write idempotent.",
+		useTransaction:    "Use a transaction (Producer.Transaction.ID, AddMessageToTxnWithGroupMetadata), or make duplicates harmless.",
 		addOffsets:        "Add the offsets to the transaction (AddMessageToTxnWithGroupMetadata).",
 		readOnlyCommitted: "Set Consumer.IsolationLevel = sarama.ReadCommitted.",
 		finishRevoked:     "Return from ConsumeClaim when session.Context() is done or claim.Messages() is closed. Or use transactions.",
@@ -298,7 +298,7 @@ var knownClients = []knownClient{
 		joinGroup:         "Use kgo.ConsumerGroup(...).",
 		startAtBeginning:  "Use kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()).",
 		useIdempotence:    "Remove kgo.DisableIdempotentWrite().",
-		useTransaction:    "Use a transaction (kgo.NewGroupTransactSession), or make the write idempotent.",
+		useTransaction:    "Use a transaction (kgo.NewGroupTransactSession), or make duplicates harmless.",
 		addOffsets:        "Use kgo.NewGroupTransactSession, which adds the offsets to the transaction.",
 		readOnlyCommitted: "Use kgo.FetchIsolationLevel(kgo.ReadCommitted()).",
 		finishRevoked:     "Use kgo.BlockRebalanceOnPoll(), and call AllowRebalance when the work on the polled records is done.",
@@ -306,7 +306,7 @@ var knownClients = []knownClient{
 			"and poll again only then: the next poll accepts all records that are not acknowledged.",
 		releaseFailed: "Use kgo.AckReject only for records that nobody can process, and kgo.AckRelease for the others: " +
 			"then the group delivers them again.",
-		renewLocks: "Make the write idempotent. Locks last longer with share.record.lock.duration.ms, " +
+		renewLocks: "Make duplicates harmless. Locks last longer with share.record.lock.duration.ms, " +
 			"or if the program renews them with kgo.AckRenew.",
 	}},
 }

@@ -59,7 +59,7 @@ var mistakes = map[string]mistake{
 	"sent-as-new": {
 		"After an error or a lost response, the program or its client sent a record again with a new sequence number or producer id. " +
 			"So the broker could not see that it was the same one.",
-		"Leave retries to the client. If it was the client, try a newer version of it. Or make the write idempotent.", 0,
+		"Leave retries to the client. If it was the client, try a newer version of it. Or make duplicates harmless.", 0,
 	},
 	"offset-outside-transaction": {
 		"The output is written in a transaction, but the offset is not part of it.",
@@ -118,7 +118,7 @@ var mistakes = map[string]mistake{
 	},
 	"output-and-offset-apart": {
 		"The output and the offset are committed separately.",
-		"Use a transaction (transactional.id, sendOffsetsToTransaction), or make the write idempotent.", useTransaction,
+		"Use a transaction (transactional.id, sendOffsetsToTransaction), or make duplicates harmless.", useTransaction,
 	},
 	"never-commits": {
 		"The program never commits its offsets, so every restart begins again.",
@@ -153,12 +153,12 @@ var mistakes = map[string]mistake{
 	},
 	"locks-expired": {
 		"The locks of the records had expired before the program acknowledged them, so the group delivered them again.",
-		"Make the write idempotent. Locks last longer with share.record.lock.duration.ms, or if the program renews them (AcknowledgeType.RENEW).",
+		"Make duplicates harmless. Locks last longer with share.record.lock.duration.ms, or if the program renews them (AcknowledgeType.RENEW).",
 		renewLocks,
 	},
 	"output-and-acknowledgement-apart": {
 		"The output and the acknowledgement are stored separately.",
-		"Make the write idempotent, or let readers drop duplicates by their key: share groups have no transactions.", 0,
+		"Make duplicates harmless, or let readers drop duplicates by their key: share groups have no transactions.", 0,
 	},
 	"effect-and-acknowledgement-apart": {
 		"The effect happens outside the brokers, and the record is acknowledged separately.",

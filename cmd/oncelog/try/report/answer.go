@@ -97,7 +97,7 @@ func besideVerdict(r *verdict.Result) (lines []string) {
 	switch t := r.Transactions; {
 	case t == nil:
 	case t.Outcome == verdict.Kept:
-		harmless = append(harmless, "input from transactions")
+		harmless = append(harmless, "input written in transactions")
 	case t.Outcome == verdict.Broken, r.Settings.TransactionalInput:
 		lines = transactionLines(r)
 	}

@@ -203,5 +203,8 @@ func TestOnlyItsOwnCauseReplacesTheStepsOfADuplicate(t *testing.T) {
 		if AddSteps(r, nil); (len(r.Effects[0].Steps) > 0) != want {
 			t.Errorf("with a cause of the harm %q, the steps are %q", harm, r.Effects[0].Steps)
 		}
+		if text := strings.Join(r.Effects[0].Steps, " "); strings.Contains(text, "do not show why") != (harm == judge.Lost) {
+			t.Errorf("with a cause of the harm %q, the steps end wrongly: %s", harm, text)
+		}
 	}
 }

@@ -90,6 +90,10 @@ func follow(lines []story.Line, incidents []judge.Incident) (all []followed) {
 // AddSteps stores in r what happened to a record, for each harm that has no cause. It omits the middle of a long timeline.
 func AddSteps(r *verdict.Run, lines []story.Line) {
 	const half = 7
+	noCause := "The requests do not show why."
+	if slices.ContainsFunc(r.Causes, func(c judge.Cause) bool { return c.Harm == judge.Aborted }) {
+		noCause = "The aborted records that the program processed may have caused this."
+	}
 	for i := range r.Effects {
 		w := &r.Effects[i]
 		unexplained := slices.DeleteFunc(judge.Incidents(*w), func(f judge.Incident) bool {
@@ -110,7 +114,7 @@ func AddSteps(r *verdict.Run, lines []story.Line) {
 				w.Steps = append(w.Steps, story.InLine(m.Text)+".")
 			}
 			if w.Broken() {
-				w.Steps = append(w.Steps, "In the end, "+f.Came+". The requests do not show why.")
+				w.Steps = append(w.Steps, "In the end, "+f.Came+". "+noCause)
 			}
 		}
 	}

@@ -39,7 +39,7 @@ class Broker:
     bootstrap: str
     """Where clients connect: host:port, or for a cluster several of these, separated by commas."""
     console: str
-    """The address of the web console, which shows its records, groups and transactions. It is empty with ``--headless``."""
+    """The address of its web console. It is empty with ``--headless``."""
     pid: int
     """Its process id."""
     _registry: str | None = field(default=None, repr=False)
