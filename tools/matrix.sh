@@ -94,6 +94,7 @@ oncelog conformance run -b HOST:9092 --yes-this-cluster --md result.md   # a bro
 `make matrix` writes this page. It tests the brokers on one machine, one after the other, and runs four cases at the same time. Clusters of three brokers have three racks and the rack-aware replica selector.
 kfake and librdkafka's mock cluster get one case at a time, because some cases make them stop.
 The mock cluster supports only a few requests, and accepts any sequence number. The times in seconds were measured on a busy machine with two cores. They do not show how fast a broker is.
+The rules `txn/overflow/*` are also marked – if a broker did not use up the epochs of a producer within five minutes.
 
 HEAD
   "$oncelog" conformance matrix "${columns[@]}"; } >"$scratch/matrix.md"
