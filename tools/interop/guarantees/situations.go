@@ -31,7 +31,6 @@ type situation struct {
 func usesTV1(l library) bool         { return l.Protocol == "TV1" }
 func canSeek(l library) bool         { return !l.Has("no-seek") }
 func canPause(l library) bool        { return !l.Has("no-pause") }
-func commitsItself(l library) bool   { return !l.Has("no-auto-commit") }
 func commitsOnRevoke(l library) bool { return !l.Has("no-revoke-commit") }
 
 func (s situation) applies(l library) bool {
@@ -147,10 +146,10 @@ var situations = slices.Concat(
 	),
 	table(shutdown, inBothProtocols(slices.Concat(
 		[]situation{
-			{name: "plain input", condition: "with automatic commits", attempts: 3, needs: commitsItself,
+			{name: "plain input", condition: "with automatic commits", attempts: 3,
 				play: closeConsumer("auto", strings.Repeat("P1 ", 13))},
 			{name: "explicit commits", condition: transactionalInput, attempts: 2, quick: true, play: closeConsumer("", shortTransactions)},
-			{name: "automatic commits", condition: transactionalInput, attempts: 6, needs: commitsItself,
+			{name: "automatic commits", condition: transactionalInput, attempts: 6,
 				play: closeConsumer("auto", shortTransactions)},
 			{name: "commit on revoke", condition: transactionalInput, attempts: 6, needs: commitsOnRevoke,
 				play: closeConsumer("revoke", shortTransactions)},

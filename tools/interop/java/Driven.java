@@ -7,6 +7,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.regex.Pattern;
 import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
@@ -169,16 +170,35 @@ public class Driven {
     }
   }
 
+  private record Result(String value, Exception error) {}
+
   private void send(long pause, List<String> values) throws InterruptedException {
     int partitions = Integer.parseInt(settings.get("partitions"));
-    for (String value : values) {
-      int partition = value.charAt(value.length() - 1) % partitions;
-      producer.send(
-          new ProducerRecord<>(settings.get("topic"), partition, "k".getBytes(), value.getBytes()),
-          (at, error) -> report(value, error));
-      Thread.sleep(pause);
+    String topic = settings.get("topic");
+    var results = new LinkedBlockingQueue<Result>();
+    int pending = 0;
+    try {
+      for (String value : values) {
+        int partition = value.charAt(value.length() - 1) % partitions;
+        producer.send(
+            new ProducerRecord<>(topic, partition, "k".getBytes(), value.getBytes()),
+            (at, error) -> results.add(new Result(value, error)));
+        pending++;
+        Thread.sleep(pause);
+      }
+    } finally { // if a send throws, the earlier ones still have results
+      boolean failFast = settings.containsKey("failFast");
+      if (!failFast) {
+        producer.flush();
+      }
+      for (; pending > 0; pending--) {
+        var result = results.take();
+        report(result.value(), result.error());
+        if (result.error() != null && failFast) {
+          break;
+        }
+      }
     }
-    producer.flush();
   }
 
   private void sendRecords(List<String> words) {

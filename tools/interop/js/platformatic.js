@@ -77,6 +77,8 @@ class Consumer {
   }
 
   assigned = () => (this.client.assignments ?? []).flatMap(({ partitions }) => partitions).length
+  pause = async () => (await this.stream).pause()
+  resume = async () => (await this.stream).resume()
 
   async commit() {
     const newest = new Map(this.messages.splice(0).map((message) => [message.partition, message]))

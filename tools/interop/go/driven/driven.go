@@ -8,7 +8,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -24,7 +23,7 @@ type Settings struct {
 	Partitions, TransactionMillis, FetchBytes    int32
 	CommitMillis, SessionMillis, InputPartition  int32
 	Safest, OneByOne, OwnOffsets                 bool
-	Contents, DefaultVersion                     bool
+	Contents, DefaultVersion, FailFast           bool
 }
 
 // TransactionTimeout returns TransactionMillis as a duration.
@@ -197,20 +196,26 @@ func offsets(args []string) map[int32]int64 {
 }
 
 func (s *session) send(pause time.Duration, values []string, parse func(string) Record) error {
-	var pending sync.WaitGroup
+	type result struct {
+		value string
+		err   error
+	}
+	results := make(chan result, len(values))
 	for _, value := range values {
-		pending.Add(1)
-		s.producer.Send(parse(value), func(err error) {
-			defer pending.Done()
-			if err != nil {
-				fmt.Fprintln(os.Stderr, err)
-				fmt.Println("failed", value)
-			} else {
-				fmt.Println("acked", value)
-			}
-		})
+		s.producer.Send(parse(value), func(err error) { results <- result{value, err} })
 		time.Sleep(pause)
 	}
-	pending.Wait()
+	for range values {
+		r := <-results
+		if r.err == nil {
+			fmt.Println("acked", r.value)
+			continue
+		}
+		fmt.Fprintln(os.Stderr, r.err)
+		fmt.Println("failed", r.value)
+		if s.settings.FailFast {
+			break
+		}
+	}
 	return nil
 }

@@ -144,6 +144,9 @@ func (d drivenClient) Send(r driven.Record, done func(error)) {
 
 func (d drivenClient) Begin() error { return d.client.BeginTransaction() }
 func (d drivenClient) Abort() error {
+	if err := d.client.AbortBufferedRecords(context.Background()); err != nil {
+		return err
+	}
 	return d.client.EndTransaction(context.Background(), kgo.TryAbort)
 }
 
@@ -195,9 +198,12 @@ func (d drivenClient) Resume() { d.client.ResumeFetchTopics(d.Input) }
 
 // SeekTo pauses fetching until one poll after the seek. SetOffsets closes the connection of a waiting fetch in the background.
 // If the next fetch is written to that connection, the broker sends records that the client never reads, and so cannot print.
+// With Safest, the seek itself is under test, so nothing is paused.
 func (d drivenClient) SeekTo(offsets map[int32]int64) error {
-	d.Pause()
-	defer d.Resume()
+	if !d.Safest {
+		d.Pause()
+		defer d.Resume()
+	}
 	targets := map[int32]kgo.EpochOffset{}
 	for partition, offset := range offsets {
 		targets[partition] = kgo.EpochOffset{Epoch: -1, Offset: offset}

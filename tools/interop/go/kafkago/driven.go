@@ -96,11 +96,20 @@ func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 	return c, nil
 }
 
+// next returns the next record. With automatic commits it ignores the deadline, so those need OneByOne and enough input:
+// if the context ends during the commit, ReadMessage returns an error in place of the record.
+func (c *drivenConsumer) next(ctx context.Context) (kafka.Message, error) {
+	if c.settings.Commits == "auto" {
+		return c.ReadMessage(context.WithoutCancel(ctx))
+	}
+	return c.FetchMessage(ctx)
+}
+
 func (c *drivenConsumer) Poll() error {
 	ctx, cancel := context.WithTimeout(context.Background(), driven.PollTime)
 	defer cancel()
 	for {
-		m, err := c.FetchMessage(ctx)
+		m, err := c.next(ctx)
 		if errors.Is(err, context.DeadlineExceeded) {
 			return nil
 		} else if err != nil {

@@ -153,6 +153,9 @@ func (d *drivenPartition) Poll() error {
 		select {
 		case message := <-d.partition.Messages():
 			d.Got(incoming(message))
+			if d.OneByOne {
+				return nil
+			}
 		case err := <-d.partition.Errors():
 			return err
 		case <-enough:

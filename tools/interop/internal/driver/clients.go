@@ -34,11 +34,10 @@ var knownFacts = []string{
 	"only-groups",       // it cannot read without a group
 	"no-patterns",       // it cannot subscribe with a regular expression
 	"no-seek",           // a member of a group cannot seek
-	"no-pause",          // it cannot pause partitions
+	"no-pause",          // it cannot pause fetching
 	"no-idempotence",    // nor has it transactions
 	"no-group-metadata", // a transaction's offsets do not name the member (KIP-447), so it needs an id for each input partition
 	"no-revoke-commit",  // a rebalance listener cannot commit the position of a closing consumer and wait for that
-	"no-auto-commit",    // it cannot commit automatically after a record is processed
 	"unordered",         // concurrent sends are independent calls, which have no order
 	"classic-pipelines", // its offsets in transactions fail in a KIP-848 group, also on Kafka
 	"rewinds",           // after an abort, its consumer returns to the committed offsets

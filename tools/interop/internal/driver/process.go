@@ -62,7 +62,7 @@ type Settings struct {
 	OneInFlight       bool   `json:"oneInFlight,omitempty"`       // with librdkafka, max.in.flight=1
 	EarlyMetadata     bool   `json:"earlyMetadata,omitempty"`     // with kafka-python, the group metadata is that of the last poll
 	InHandler         bool   `json:"inHandler,omitempty"`         // with confluent-js, eachMessage returns only at the next poll
-	FailFast          bool   `json:"failFast,omitempty"`          // with confluent-kafka, send returns at the first failure
+	FailFast          bool   `json:"failFast,omitempty"`          // send returns at the first failure; JavaScript always does in a transaction
 
 	SessionMillis  int    `json:"sessionMillis"`            // the session timeout in a classic group; 0 means 6 s
 	Contents       bool   `json:"contents,omitempty"`       // each "got" ends with the delivery count, or 0, and CONTENTS

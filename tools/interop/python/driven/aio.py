@@ -3,7 +3,7 @@
 import asyncio
 import gzip
 import threading
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from typing import Any
 
 import aiokafka
@@ -15,6 +15,7 @@ from . import Record, Sends, Settings, Subscription, login, records_of, report
 ERRORS = (
     aiokafka.errors.KafkaError,
     aiokafka.errors.IllegalOperation,
+    AssertionError,  # it rejects a commit or an abort in this way after a fatal error
     gzip.BadGzipFile,
 )
 loop = asyncio.new_event_loop()
@@ -31,6 +32,15 @@ LOGIN = login.arguments(Tokens())
 
 def wait(coroutine: Coroutine[Any, Any, Any]) -> Any:
     return asyncio.run_coroutine_threadsafe(coroutine, loop).result()
+
+
+def call(function: Callable[..., None], *args: object) -> None:
+    """Calls a function in the event loop, and raises its exception."""
+
+    async def run() -> None:
+        function(*args)
+
+    wait(run())
 
 
 class Producer:
@@ -53,22 +63,25 @@ class Producer:
         wait(self._send(sends, pause))
 
     async def _send(self, sends: Sends, pause: float) -> None:
-        futures = []
-        for _, r in sends:
-            futures.append(
-                await self.producer.send(
-                    self.settings.topic,
-                    r.value,
-                    r.key,
-                    r.partition,
-                    r.timestamp,
-                    r.headers,
+        topic, words = self.settings.topic, {}
+        try:
+            for word, r in sends:
+                future = await self.producer.send(
+                    topic, r.value, r.key, r.partition, r.timestamp, r.headers
                 )
-            )
-            await asyncio.sleep(pause)
-        await asyncio.wait(futures)
-        for (value, _), future in zip(sends, futures, strict=True):
-            report(value, future.exception())
+                words[future] = word
+                await asyncio.sleep(pause)
+        finally:  # if a send raises, the earlier ones still have results
+            if words:
+                await self._report(words)
+
+    async def _report(self, words: dict[asyncio.Future[Any], str]) -> None:
+        fast = self.settings.failFast
+        until = asyncio.FIRST_EXCEPTION if fast else asyncio.ALL_COMPLETED
+        await asyncio.wait(words, return_when=until)
+        for future, word in words.items():
+            if future.done():
+                report(word, future.exception())
 
     def begin(self) -> None:
         wait(self.producer.begin_transaction())
@@ -106,9 +119,8 @@ class Consumer(aiokafka.ConsumerRebalanceListener):
         else:
             self.consumer.subscribe([self.first.topic], listener=self)
 
-    async def on_partitions_revoked(self, revoked: object) -> None:
-        if revoked and self.wanted.settings.commits == "revoke":
-            await self.consumer.commit()
+    def on_partitions_revoked(self, revoked: object) -> None:
+        """Does not commit, because a consumer that stops does not call this."""
 
     def on_partitions_assigned(self, assigned: object) -> None:
         if assigned and self.wanted.offset >= 0:
@@ -124,13 +136,13 @@ class Consumer(aiokafka.ConsumerRebalanceListener):
 
     def seek(self, partition: int, offset: int) -> None:
         at = self.first._replace(partition=partition)
-        loop.call_soon_threadsafe(self.consumer.seek, at, offset)
+        call(self.consumer.seek, at, offset)
 
     def pause(self) -> None:
-        loop.call_soon_threadsafe(self.consumer.pause, *self.consumer.assignment())
+        call(self.consumer.pause, *self.consumer.assignment())
 
     def resume(self) -> None:
-        loop.call_soon_threadsafe(self.consumer.resume, *self.consumer.assignment())
+        call(self.consumer.resume, *self.consumer.assignment())
 
     def close(self) -> None:
         wait(self.consumer.stop())

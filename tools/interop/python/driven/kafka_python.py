@@ -2,6 +2,7 @@
 
 import gzip
 import logging
+import queue
 import time
 
 import kafka
@@ -9,6 +10,7 @@ from kafka.net.sasl.oauth import AbstractTokenProvider
 
 from . import Record, Sends, Settings, Subscription, login, records_of, report
 
+Results = queue.SimpleQueue[tuple[str, Exception | None]]
 ERRORS = (kafka.errors.KafkaError, gzip.BadGzipFile)
 logging.getLogger("kafka.net.selector").setLevel(logging.ERROR)  # warns if CPU is short
 
@@ -42,27 +44,26 @@ class Producer:
         self.close = self.producer.close
 
     def send(self, sends: Sends, pause: float) -> None:
-        futures = []
-        for _, r in sends:
-            futures.append(
-                self.producer.send(
-                    self.settings.topic,
-                    r.value,
-                    r.key,
-                    r.headers,
-                    r.partition,
-                    r.timestamp,
+        results: Results = queue.SimpleQueue()
+        topic, count = self.settings.topic, 0
+        try:
+            for word, r in sends:
+                future = self.producer.send(
+                    topic, r.value, r.key, r.headers, r.partition, r.timestamp
                 )
-            )
-            time.sleep(pause)
-        for (value, _), future in zip(sends, futures, strict=True):
-            try:
-                future.get()
-                report(value, None)
-            except kafka.errors.KafkaError as error:
-                report(value, error)
-                if self.settings.transactionalId:
-                    raise  # the other futures may not end before the abort
+                future.add_callback(lambda _, word=word: results.put((word, None)))
+                future.add_errback(lambda error, word=word: results.put((word, error)))
+                count += 1
+                time.sleep(pause)
+        finally:  # if a send raises, the earlier ones still have results
+            self._report(results, count)
+
+    def _report(self, results: Results, count: int) -> None:
+        for _ in range(count):
+            word, error = results.get()
+            report(word, error)
+            if error and self.settings.transactionalId:
+                raise error  # the other futures may not end before the abort
 
     def send_offsets(self, source: "Consumer", ends: dict[int, int]) -> None:
         offsets = {

@@ -156,7 +156,9 @@ class Consumer:
                 self.consumer.store_offsets(message)
 
     def commit(self) -> None:
-        self.consumer.commit(asynchronous=False)
+        for partition in self.consumer.commit(asynchronous=False):
+            if partition.error:
+                raise kafka.KafkaException(partition.error)
 
     def seek(self, partition: int, offset: int) -> None:
         self.consumer.seek(kafka.TopicPartition(self.settings.input, partition, offset))
