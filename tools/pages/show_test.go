@@ -49,7 +49,7 @@ func TestARunOfATryIsShown(t *testing.T) {
 			if name == "doubled" {
 				tb.until(t, patience, "the step that wrote the copy", `document.querySelector("#followed [aria-pressed=true]").innerText.includes("again")`)
 			}
-			tb.keepUntil(t, "#details", filepath.Join(pictures(t), "try-show-"+name+".png"))
+			tb.keep(t, filepath.Join(pictures(t), "try-show-"+name+".png"))
 			if unknown := await[[]string](t, tb, unexplained); len(unknown) > 0 {
 				t.Errorf("the page has no sentence of the brokers for %q", unknown)
 			}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp"
 	"github.com/oncelog/oncelog/tools/pages/shop"
 )
 
@@ -40,6 +41,7 @@ func TestEverydayTasks(t *testing.T) {
 			tb.untilText(t, `[data-history="key"]`, "shop.payments")
 			tb.untilText(t, `[data-history="groups"]`, "billing")
 			tb.judge(t)
+			tb.do(t, chromedp.EmulateViewport(l.width, 1200)) // for all details of the record
 			tb.keep(t, filepath.Join(pictures(t), "records-"+l.String()+".png"))
 			tb.quiet(t)
 		})

@@ -60,7 +60,7 @@ export function ruler(marks, xOf, { width, top, bottom }) {
   const ends = []
   const drawn = marks.toSorted((a, b) => a.offset - b.offset).map(m => {
     const x = xOf(m.offset), wide = m.text.length * letterWidth + 10
-    const left = Math.max(2, Math.min(m.name === 'crash' ? x - wide / 2 : x - 2, width - wide))
+    const left = Math.max(2, Math.min(m.name === 'crash' ? x - wide + 16 : x - 2, width - wide))
     let row = ends.findIndex(end => end < left)
     if (row < 0) row = ends.length
     ends[row] = left + wide
