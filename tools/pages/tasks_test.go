@@ -41,7 +41,7 @@ func TestEverydayTasks(t *testing.T) {
 			tb.untilText(t, `[data-history="key"]`, "shop.payments")
 			tb.untilText(t, `[data-history="groups"]`, "billing")
 			tb.judge(t)
-			tb.do(t, chromedp.EmulateViewport(l.width, 1200)) // for all details of the record
+			tb.do(t, chromedp.EmulateViewport(l.width, 955)) // down to the end of the explanation
 			tb.keep(t, filepath.Join(pictures(t), "records-"+l.String()+".png"))
 			tb.quiet(t)
 		})
