@@ -412,6 +412,8 @@ func TestTheCourseInThePlayground(t *testing.T) {
 	}
 	tb.shows(t, `[data-lesson="repair"]`, "--expect")
 	tb.hit(t, `//a[.="Leave the course"]`)
+	tb.untilText(t, "#start", "You have done 10 of 10 lessons.")
+	tb.hit(t, "#to-logs")
 	tb.until(t, lessonTime, "the whole page", `document.querySelector('[data-do="save"]')?.checkVisibility()`)
 	saved := open(t, browse(t), fileURL(tb.save(t, t.TempDir())), looks[2])
 	saved.until(t, patience, "the logs of the lessons", `document.querySelector('[data-partition="lesson-failures-0"] .batch')`)
