@@ -184,7 +184,7 @@ function lack(lesson, state) {
   if (state.records && (!faults || state.faults) && state.nodes.length >= brokers) return null
   const what = state.nodes.length < brokers ? plural(brokers, 'broker') : faults ? 'faults' : 'a broker that the console can write to'
   if (reach({ live: state }) === 'tab') return h('p', {}, `This lesson needs ${what}. `, inTab(brokers))
-  return [h('p', {}, `This lesson needs ${what}. Start them in a terminal, and open the console again:`),
+  return [h('p', {}, `This lesson needs ${what}. Run this in a terminal, and open the console again:`),
     h('p', {}, h('code', {}, `${program({ live: state })} dev --brokers 3 --faults`))]
 }
 
