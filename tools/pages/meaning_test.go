@@ -124,6 +124,7 @@ func TestAPartitionWithoutACommitIsSkippedOnlyOnRequest(t *testing.T) {
 	tb.dialogSays(t, "Undo")
 
 	tb = open(t, browser, b.Console+"/#view=records&group=billing", look{390, true})
+	tb.untilText(t, "#middle", "behind, plus 2 partitions without a commit")
 	tb.press(t, "Read again or skip")
 	tb.dialogSays(t, "New offset")
 	tb.fillIn(t, "What to do", "time")

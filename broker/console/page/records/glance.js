@@ -63,12 +63,13 @@ export const atMost = offsets => `${offsets > 0 ? '≤\u202f' : ''}${number(offs
 export function progress(group, error) {
   if (error) return h('span', { class: 'note', title: error }, 'lag unknown')
   const uncommitted = group.uncommitted ? `No committed offset in ${counted(group.uncommitted, 'partition')} with records.` : ''
+  const uncounted = uncommitted && `plus ${counted(group.uncommitted, 'partition')} without a commit` // not in the lag
   const missed = group.deleted ? `missed up to ${number(group.deleted)}` : ''
   const deleted = missed && `${counted(group.deleted, 'offset')} after its commits ${group.deleted === 1 ? 'was' : 'were'} deleted. `
   const [style, text, title] = {
     current: ['soft', 'up to date', 'No record is left after its committed offsets.'],
     behind: ['note behind',
-      [`${atMost(group.lag)} behind`, uncommitted && 'partly committed', missed].filter(Boolean).join(', '),
+      [`${atMost(group.lag)} behind`, uncounted, missed].filter(Boolean).join(', '),
       `${deleted}${byOffsets} ${uncommitted}`],
     missed: ['note', missed, `${deleted}${byOffsets} ${uncommitted}`],
     partial: ['note', 'partly committed', uncommitted],
