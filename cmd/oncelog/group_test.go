@@ -58,8 +58,8 @@ func TestGroupShowsWhoWaitsForWhom(t *testing.T) {
 	}
 	if out := run("describe", "billing"); strings.Count(out, "billing-1") != 2 {
 		t.Errorf("billing-1 is alone, and must have both partitions:\n%s", out)
-	} else if strings.Contains(out, " -1 ") || strings.Count(out, " - ") != 2 {
-		t.Errorf("the group has committed nothing, which must be a dash:\n%s", out)
+	} else if strings.Contains(out, " -1 ") || strings.Count(out, " - ") != 4 {
+		t.Errorf("the group has committed nothing, so each offset and lag must be a dash:\n%s", out)
 	}
 	beat(t, p.Bootstrap, "billing-2", 0)
 	beat(t, p.Bootstrap, "billing-1", epoch)
