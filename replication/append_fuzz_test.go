@@ -255,7 +255,11 @@ func (f *fuzz) recover(producers *sync.WaitGroup, patience int) {
 	case <-time.After(10 * time.Second): // for the last election
 		f.violation("a producer is stuck: %s\n%s", f.describe(), raftStacks())
 		close(f.over)
-		<-done
+		select {
+		case <-done:
+		case <-time.After(time.Minute): // the bubble cannot end, and its timers would run until the test times out
+			panic(fmt.Sprintf("seed %d: an append never returns: %s", f.seed, f.describe()))
+		}
 	}
 	for range 100 {
 		if f.level() {

@@ -155,6 +155,9 @@ func (o *proposer) propose(lead *leaderTerm, proposals []*proposal) bool {
 		}
 	}
 	if len(r.entries) == 0 {
+		for _, q := range r.duplicates { // there are none unless a bug has changed the log during the check
+			o.completeLocked(q, errNotLeader)
+		}
 		o.mu.Unlock()
 		return false
 	}

@@ -73,6 +73,19 @@ func TestBatchesAfterARefusedOneAreRefused(t *testing.T) {
 	}
 }
 
+// If the log grows during a check, a duplicate of a stored batch looks like one of a batch in its own round. Only a bug can cause
+// that, such as one in TestFuzzFindsFaults, but the append must still end.
+func TestADuplicateWithoutItsOriginalFails(t *testing.T) {
+	o, q := proposer{lead: &leaderTerm{term: 4}}, newTestProposal()
+	q.phase, q.outcome = checking, duplicateInRound
+	if o.propose(o.lead, []*proposal{q}) {
+		t.Error("a round without entries has started")
+	}
+	if q.phase != completed || !errors.Is(q.err, kerr.NotLeaderForPartition) {
+		t.Errorf("phase %d, %v", q.phase, q.err)
+	}
+}
+
 func newTestProposal() *proposal {
 	return &proposal{kind: log.KindBatch, data: plainBatch(1), wake: make(chan struct{}, 1)}
 }
