@@ -205,7 +205,7 @@ func TestManualRunnerEndsAHangingCommand(t *testing.T) {
 
 func TestReadmeShowsTheMakeTargets(t *testing.T) {
 	t.Parallel()
-	for file, format := range map[string]string{"README.md": "\nmake %s ", "Makefile": "\n%s:"} {
+	for file, format := range map[string]string{"README.md": "\nmake %s\n", "Makefile": "\n%s:"} {
 		text, err := os.ReadFile("../../" + file)
 		if err != nil {
 			t.Fatal(err)

@@ -134,7 +134,7 @@ func describeQuorum(ctx context.Context, client *kgo.Client) (*kmsg.DescribeQuor
 		return nil, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, fmt.Errorf("the response to DescribeQuorum has %d topics, want one topic with one partition", len(resp.Topics))
+		return nil, fmt.Errorf("the response to DescribeQuorum must have one topic with one partition, but has %d topics", len(resp.Topics))
 	}
 	return resp, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
