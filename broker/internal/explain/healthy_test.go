@@ -135,7 +135,7 @@ func (m *healthyRun) startInstance(name string, number int, balancer kgo.Opt) (s
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond))
 	if p.changelog != "" {
 		m.ensure(m.client("kgo"), p.changelog)
-		m.fetchFrom("kgo", p.changelog, 0)
+		m.fetchFrom("kgo", p.changelog, 0, true)
 	}
 	if p.commits == "transaction" { // without BlockRebalanceOnPoll, because End can wait for a revocation
 		session, err := kgo.NewGroupTransactSession(append(options, kgo.TransactionalID(fmt.Sprint(name, number)))...)

@@ -98,13 +98,16 @@ func (c *consumer) seek(offset int64) {
 func (c *consumer) commit() error { return c.CommitUncommittedOffsets(context.Background()) }
 
 // fetchAt sends one Fetch as the named client, which gets one batch.
-func (s *stage) fetchAt(client string, offset int64) { s.fetchFrom(client, topic, offset) }
+func (s *stage) fetchAt(client string, offset int64) { s.fetchFrom(client, topic, offset, false) }
 
-func (s *stage) fetchFrom(client, topic string, offset int64) {
+func (s *stage) fetchFrom(client, topic string, offset int64, committed bool) {
 	topics, err := kadm.NewClient(s.client(client)).ListTopics(s.t.Context(), topic)
 	s.must(err)
 	r, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
 	p.FetchOffset, p.PartitionMaxBytes = offset, 1
+	if committed {
+		r.IsolationLevel = 1
+	}
 	r.Topics = []kmsg.FetchRequestTopic{{Topic: topic, TopicID: topics[topic].ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
 	ask[*kmsg.FetchResponse](s, client, s.leader(), r)
 }
