@@ -259,7 +259,7 @@ func (p *Proxy) resend(r protocol.Request, frame []byte, node int32, answered bo
 	if err != nil {
 		return "", err
 	}
-	return "sent again; the broker responded with " + outcomeOf(response), nil
+	return "sent again; the broker answered " + outcomeOf(response), nil
 }
 
 // injectError carries out an Error rule: it queues an error response instead of forwarding the request or, with
@@ -303,14 +303,14 @@ func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 		s.notifyWatchers(e, e.local)
 		if e.hit != nil {
 			e.hit.Delivered = event.Replaced
-			e.hit.Done("responded with " + wire.CodeName(e.hit.Rule.Code))
+			e.hit.Done("answered " + wire.CodeName(e.hit.Rule.Code))
 		}
 		s.p.countResponse(e.event)
 		return nil
 	}
 	outcome := "dropped before it reached the broker"
 	if rule := e.hit.Rule; rule.Act == fault.Close || rule.Act == fault.LoseAnswer || rule.At == "answer" {
-		outcome = "sent to the broker, without waiting for the response"
+		outcome = "sent to the broker, without waiting for the answer"
 	}
 	return s.closeClient(ctx, e, outcome)
 }
@@ -389,13 +389,13 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 	if err != nil {
 		return err
 	}
-	outcome := "the broker responded with " + outcomeOf(response)
+	outcome := "the broker answered " + outcomeOf(response)
 	switch rule := e.hit.Rule; rule.Act {
 	case fault.LoseAnswer:
-		return s.closeClient(ctx, e, outcome+", but the response was lost")
+		return s.closeClient(ctx, e, outcome+", but the answer was lost")
 	case fault.Close:
 		_, err := s.client.Write(frame[:len(frame)/2])
-		return errors.Join(s.closeClient(ctx, e, outcome+", but only half of the response was sent"), err)
+		return errors.Join(s.closeClient(ctx, e, outcome+", but only half of the answer was sent"), err)
 	case fault.Delay:
 		delayed, err := delay(ctx, e.hit)
 		if err != nil {
@@ -405,7 +405,7 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 		e.hit.Delivered = event.Delayed
 		outcome += ", which was " + delayed
 	case fault.Error:
-		outcome += ", which was replaced with " + wire.CodeName(rule.Code)
+		outcome += ", which was made " + wire.CodeName(rule.Code)
 		if !setErrorCodes(response, rule.Code) {
 			e.takeHit().Fail(fmt.Errorf("a response to %s v%d cannot contain an error", e.event.API(), e.request.Version))
 			_, err := s.client.Write(frame)

@@ -80,7 +80,7 @@ func TestDevFaults(t *testing.T) {
 			f.produce("a")
 			var hits proxy.Hits
 			f.fault(&hits, "hits", rule.ID, "--wait", "1")
-			if len(hits.Hits) != 1 || hits.Hits[0].Outcome != "the broker responded with ok, but the response was lost" {
+			if len(hits.Hits) != 1 || hits.Hits[0].Outcome != "the broker answered ok, but the answer was lost" {
 				t.Errorf("%+v, want one lost answer", hits)
 			}
 			f.fault(&rule, "add", "kill", "topic=orders", "for=1s")

@@ -66,14 +66,14 @@ func (e *Event) String() string {
 		return fmt.Sprintf("Broker %d %s", e.Node, e.brokerState())
 	case Fault:
 		if e.API < 0 {
-			return fmt.Sprintf("Fault %s (%s): %s", e.Rule, e.State, e.Outcome)
+			return fmt.Sprintf("Fault %s (%s): %s", e.Rule, e.State, OutcomeText(e.Outcome))
 		}
 		request := e.request()
 		if e.Code != 0 { // like a rejection
 			request = e.requestFor()
 		}
 		action := strings.Replace(e.State, "lose-answer", "lose-response", 1) // as the manual spells it
-		return fmt.Sprintf("Fault %s (%s) hit %s: %s", e.Rule, action, request, e.Outcome)
+		return fmt.Sprintf("Fault %s (%s) hit %s: %s", e.Rule, action, request, OutcomeText(e.Outcome))
 	case Delivery:
 		return e.delivery()
 	case Reader:
@@ -338,3 +338,10 @@ func Article(name string) string {
 	}
 	return "a " + name
 }
+
+var outcomeWords = strings.NewReplacer(
+	"answered that", "responded that", "answered", "responded with", "the answer", "the response", "which was made", "which was replaced with",
+)
+
+// OutcomeText returns the outcome of a fault in the words of the manual. JSON keeps its own words, because programs compare them.
+func OutcomeText(outcome string) string { return outcomeWords.Replace(outcome) }

@@ -31,7 +31,7 @@ func TestTheHandlerOrdersEventsByTime(t *testing.T) {
 	if err := json.NewDecoder(w.Body).Decode(&got); err != nil || len(got) != 2 {
 		t.Fatalf("%v, %+v", err, got)
 	}
-	stored, lost := strings.Index(got[0].Text, "offset 4"), strings.Index(got[0].Text, "the answer was lost")
+	stored, lost := strings.Index(got[0].Text, "offset 4"), strings.Index(got[0].Text, "the response was lost")
 	if stored < 0 || lost < stored {
 		t.Errorf("got %s", got[0].Text)
 	}

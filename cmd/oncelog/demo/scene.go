@@ -19,6 +19,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/clients"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // A Plan defines one scene: its setup, the function that plays it, and its expected outcome.
@@ -153,7 +154,7 @@ func (sc *Scene) reportHits(id string) {
 		err := sc.stage.faults.Wait(sc.ctx, id, int64(reported+1))
 		for _, hit := range sc.stage.faults.Hits(id)[reported:] {
 			if reported++; reported == 1 || !sc.plan.Quiet {
-				sc.Breaks("network", "%s request from %s: %s", hit.API, hit.Event.ClientID, hit.Outcome)
+				sc.Breaks("network", "%s request from %s: %s", hit.API, hit.Event.ClientID, event.OutcomeText(hit.Outcome))
 			}
 		}
 		if err != nil {

@@ -106,7 +106,7 @@ func (f fault) code(seed int) string {
 
 // check returns an error unless the outcomes of the proxy's hits show that the fault was the one in its name.
 func (f fault) check(outcomes []string) error {
-	succeeded := func(outcome string) bool { return strings.HasPrefix(outcome, "the broker responded with ok") }
+	succeeded := func(outcome string) bool { return strings.HasPrefix(outcome, "the broker answered ok") }
 	if f.executed && !slices.ContainsFunc(outcomes, succeeded) {
 		return fmt.Errorf("the broker has not executed the request: %q", outcomes)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // FaultCommand returns the command "oncelog fault".
@@ -160,7 +161,7 @@ func printHits(ctx context.Context, a *cli.App, f *cli.ControlFlags, path string
 	rows := make([][]string, 0, len(all.Hits))
 	for _, h := range all.Hits {
 		rows = append(rows, cli.Cells(h.N, h.At.Format("15:04:05.000"), h.RuleID, h.Act, h.Matched, h.API, topicsOf(h.Event),
-			h.Event.ClientID, h.Event.Node, h.Outcome))
+			h.Event.ClientID, h.Event.Node, event.OutcomeText(h.Outcome)))
 	}
 	return a.Print(all, []string{"HIT", "TIME", "RULE", "ACT", "MATCH", "API", "TOPIC", "CLIENT", "NODE", "OUTCOME"}, rows)
 }
