@@ -4,22 +4,9 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"time"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/logread"
-)
-
-// startTime is how soon a consumer normally sends its first fetch. A later one may be that of another program.
-const startTime = int64(30 * time.Second)
-
-// A fit is the strength of the evidence that a range belongs to an owner with the same client id.
-type fit int
-
-const (
-	excluded fit = iota
-	possible     // nothing shows it, and nothing rules it out
-	seeking      // the owner is about to begin or to continue, though not at this offset, or not on this connection
-	expected     // the owner is about to begin or to continue at this offset
 )
 
 // An attribution finds the groups of a partition's ranges.
@@ -32,36 +19,31 @@ type attribution struct {
 // byOwners gives each range to the owner that fits best, unless one of another group fits as well.
 func (a *attribution) byOwners() {
 	ofConnection := map[[2]int64]*owner{}
-	for _, r := range a.ranges {
+	for i := 0; i < len(a.ranges); i++ { // a split adds a later range
+		r := a.ranges[i]
 		if r.Share {
 			continue
 		}
 		connection := [2]int64{int64(r.Node), r.Conn}
 		o, fitting := a.choose(r, ofConnection[connection])
-		if o == nil {
-			for _, o := range fitting {
-				r.Candidates = append(r.Candidates, o.Group)
-			}
-			r.Candidates = slices.Compact(slices.Sorted(slices.Values(r.Candidates)))
+		if o != nil {
+			r.owner, r.Group, r.Member = o, o.Group, o.Member
+			ofConnection[connection] = o
+			a.splitAtReturn(r)
+			o.current = lastFetched(o.current, r)
 			continue
 		}
-		r.Group, r.Member = o.Group, o.Member
-		r.Reassigned = o.isReassignedBefore(r)
-		r.GroupOffset, r.LookedUp = a.lookupBefore(o, r)
-		ofConnection[connection] = o
-		if o.current != nil && o.current.End == r.First && !r.LookedUp {
-			r.origin = o.current.Origin()
+		for _, o := range fitting {
+			r.Candidates = append(r.Candidates, o.Group)
 		}
-		if o.current == nil || r.Last.After(o.current.Last) {
-			o.current = r
-		}
+		r.Candidates = slices.Compact(slices.Sorted(slices.Values(r.Candidates)))
 	}
 }
 
 // choose returns the owner of r or, if that is not known, those that may be. earlier had a range on the same connection.
 func (a *attribution) choose(r *Range, earlier *owner) (chosen *owner, fitting []*owner) {
-	if earlier != nil && earlier.ownsAt(&r.FetchEntry) {
-		return earlier, nil
+	if o := earlier.termAt(r); o != nil {
+		return o, nil
 	}
 	best := possible
 	for _, o := range a.owners[r.Client] {
@@ -75,96 +57,13 @@ func (a *attribution) choose(r *Range, earlier *owner) (chosen *owner, fitting [
 		return earlier, fitting
 	}
 	newest := fitting[len(fitting)-1]
-	if !newest.ambiguous && !slices.ContainsFunc(fitting, func(o *owner) bool { return o.Group != newest.Group }) {
+	if len(newest.doubtful) == 0 && !slices.ContainsFunc(fitting, func(o *owner) bool { return o.Group != newest.Group }) {
 		return newest, nil
 	}
 	for _, o := range fitting {
-		o.ambiguous = true
+		o.addDoubtful(r)
 	}
 	return nil, fitting
-}
-
-func (a *attribution) fit(o *owner, r *Range) fit {
-	isNear := max(r.Began.At-o.Began.At, o.Began.At-r.Last.At) < startTime
-	if !o.ownsAt(&r.FetchEntry) {
-		if o.current == nil && isNear && r.Began.After(o.Began) { // its first fetch came late
-			return possible
-		}
-		return excluded
-	}
-	if c := o.current; c != nil {
-		continues := c.Position <= r.First && r.First <= c.End
-		reconnects := continues && o.Member != "" && r.Replaces(c) // a member that exits leaves its group
-		isBusy := c.Last.After(r.Began)                            // a consumer fetches a partition on one connection at a time
-		isInterrupted := !isBusy && !o.isReassignedBefore(r)
-		switch {
-		case isInterrupted && o.mayHaveEndedBefore(r) && !reconnects:
-			return possible
-		case continues && isInterrupted && c.staysOpenBeside(r): // it has only paused, so it needs no new connection
-			return seeking
-		case continues && (!isBusy || c.Node != r.Node):
-			return expected
-		case isBusy && (!continues || c.Last.After(r.Last)):
-			return excluded
-		case isInterrupted && r.Replaces(c):
-			return seeking
-		case isBusy, isInterrupted:
-			return possible
-		}
-	} else if !isNear {
-		return possible
-	}
-	switch offset, known := a.lookupBefore(o, r); {
-	case !known || offset < r.LogStart || offset == r.First:
-		return expected
-	case o.Member == "":
-		return possible
-	}
-	return seeking
-}
-
-// staysOpenBeside reports whether the connection of r was still open well after o began on the same broker.
-func (r *Range) staysOpenBeside(o *Range) bool {
-	return r.Node == o.Node && (r.Closed == 0 || time.Duration(r.Closed-o.Began.At) > reconnectTime)
-}
-
-// mayHaveEndedBefore reports whether o's program seems to have ended before r: the connection of its current range was
-// closed long ago, or together with that to its coordinator.
-func (o *owner) mayHaveEndedBefore(r *Range) bool {
-	closed, coordinator := o.current.Closed, o.Closed
-	if n := len(o.assignments); n > 0 {
-		coordinator = o.assignments[n-1].Closed
-	}
-	together := coordinator != 0 && coordinator <= r.Began.At && time.Duration(coordinator-closed).Abs() < reconnectTime
-	return closed != 0 && (together || r.Began.At-closed > startTime)
-}
-
-// isReassignedBefore reports whether o was assigned the partition again between its current range and r.
-func (o *owner) isReassignedBefore(r *Range) bool {
-	return o.current != nil && slices.ContainsFunc(o.assignments, func(e logread.FetchEntry) bool {
-		return r.Began.After(e.Began) && e.Began.After(o.current.Last)
-	})
-}
-
-// lookupBefore returns the newest committed offset that o's client looked up before r, and after its previous range began.
-func (a *attribution) lookupBefore(o *owner, r *Range) (offset int64, known bool) {
-	newest := o.Began
-	if o.current != nil {
-		newest = o.current.Began
-	}
-	for i := range a.lookups {
-		e := &a.lookups[i]
-		at, result := e.Last, e.End
-		if at.After(r.Began) {
-			at, result = e.Began, e.First
-		}
-		isOwn := e.Group == o.Group && e.Client == o.Client
-		if isOwn && !newest.After(at) && r.Began.After(at) {
-			newest = at
-			offset, known = result, true
-		}
-	}
-	return offset, known
 }
 
 // byCommits gives a range without a group to the group for which its client has committed, if no other range explains
@@ -193,6 +92,9 @@ func (a *attribution) byCommits() {
 		if c != nil {
 			r.Group, r.Member = c.Group, c.Member
 			r.Candidates = nil
+			r.owner = history.Last(a.owners[r.Client], func(o *owner) bool {
+				return o.Group == c.Group && o.Member == c.Member && o.ownsAt(&r.FetchEntry)
+			})
 		}
 	}
 }

@@ -16,14 +16,45 @@ type owner struct {
 	removed     int64                // when the member was removed from the group, in Unix nanoseconds
 	successor   *owner
 
-	current   *Range // the one with the newest fetch, of those that were attributed to it so far
-	ambiguous bool   // a range may have been this owner's or another's, so current proves nothing
+	current  *Range   // the one with the newest fetch, of those that were attributed to it so far
+	doubtful []*Range // the newest ranges that may be this owner's or another's; if there are any, current proves nothing
 }
 
 // ownsAt reports whether o had the partition when e began.
 func (o *owner) ownsAt(e *logread.FetchEntry) bool {
 	isReplaced := o.successor != nil && !o.successor.Began.After(e.Began)
 	return e.Began.After(o.Began) && e.Began.At <= o.removed && !isReplaced
+}
+
+// nextTerm returns the owner that stands for o's member when it gets the partition back from another member, or nil.
+func (o *owner) nextTerm() *owner {
+	next := o.successor
+	for next != nil && next.Member != o.Member {
+		next = next.successor
+	}
+	return next
+}
+
+// termAt returns the owner that stands for o's member when r began, or nil if it did not have the partition then. o may be nil.
+func (o *owner) termAt(r *Range) *owner {
+	for o != nil && !o.ownsAt(&r.FetchEntry) {
+		o = o.nextTerm()
+	}
+	return o
+}
+
+// maxDoubtful limits the connections that are followed for one owner, and so the time that each range takes.
+const maxDoubtful = 8
+
+// addDoubtful notes that r may belong to o. It replaces the earlier range of its connection.
+func (o *owner) addDoubtful(r *Range) {
+	o.doubtful = append(slices.DeleteFunc(o.doubtful, r.SameConnection), r)
+	o.doubtful = o.doubtful[max(0, len(o.doubtful)-maxDoubtful):]
+}
+
+// hasSent reports whether a lookup has the group and the client id of o.
+func (o *owner) hasSent(lookup *logread.FetchEntry) bool {
+	return lookup.Group == o.Group && lookup.Client == o.Client
 }
 
 // findOwners returns the owners of a partition by client id, oldest first.

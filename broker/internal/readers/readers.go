@@ -2,7 +2,9 @@
 // history of fetches and of their events. A Fetch names no group, so decision 0512 explains how the group is found.
 //
 //	owners.go     who had the partition, and when
-//	attribute.go  which owner a range of fetches belongs to
+//	fit.go        how well a range of fetches fits an owner
+//	attribute.go  which owner a range belongs to
+//	starts.go     what that owner did before the range began
 //	readers.go    the result: what each reader was sent, sent again, or skipped
 package readers
 
@@ -29,6 +31,7 @@ type Range struct {
 	LookedUp    bool
 	GroupOffset int64
 
+	owner  *owner // nil if it is not known
 	origin *Range // nil if it continues no other range
 }
 
@@ -67,9 +70,10 @@ func Of(fetches *logread.FetchHistory, topic string, partition int32, h *history
 	for _, e := range slices.Concat(shareStarts(topic, partition, h), p.Ranges) {
 		a.ranges = append(a.ranges, &Range{FetchEntry: e, Share: e.Group != ""})
 	}
-	slices.SortStableFunc(a.ranges, func(x, y *Range) int { return x.Began.Compare(y.Began) })
+	slices.SortStableFunc(a.ranges, byBeginning)
 	a.byOwners()
 	a.byCommits()
+	a.describeStarts()
 	return a.readers(fetches.Missing == "")
 }
 
