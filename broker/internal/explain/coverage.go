@@ -198,24 +198,21 @@ func (c *coverage) hasRefetchedBefore(source *readers.Range, t *history.Transact
 		since = t.Previous.Begin.At
 	}
 	return c.isAbortForRebalance(source, t.End) && slices.ContainsFunc(c.rewinds, func(r *readers.Range) bool {
-		inTime := since < r.Began.At && r.Began.At <= t.Begin.At
+		inTime := since <= r.Began.At && r.Began.At <= t.Begin.At
 		return r.Member == source.Member && r.Reassigned && inTime
 	})
 }
 
 // hasHandedOver reports whether the member of source has aborted t for a rebalance, in which it gave up uncommitted records of
-// another partition. Their next owner can begin long after the commit passed.
+// another partition. Their next owner can begin before the abort, or long after the commit passed.
 func (c *coverage) hasHandedOver(source *readers.Range, t *history.Transaction, passed *history.Commit) bool {
 	return c.isAbortForRebalance(source, t.End) && slices.ContainsFunc(c.inputs, func(other *coverage) bool {
 		commits, position := other.commits(source.Group), int64(0)
 		if previous := history.Last(history.Before(commits, t.End), (*history.Commit).TookEffect); previous != nil {
 			position = previous.Offset
 		}
-		held := history.Newest(other.sentBy(position, t.End))
-		if other == c || held == nil {
-			return false
-		}
-		return held.Member == source.Member && held.Last.At <= passed.At
+		held := history.Last(other.sentBy(position, t.End), func(r *readers.Range) bool { return r.Member == source.Member })
+		return other != c && held != nil && held.Last.At <= passed.At
 	})
 }
 

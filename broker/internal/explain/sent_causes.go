@@ -224,7 +224,8 @@ func (p *readership) isOneShort(f readers.Finding) bool {
 	// The group has got the record again, and still stays at its last record.
 	sent := f.After.SentAt(newest.Offset).To
 	hasSettled := newest.Offset == f.First || f.After.Last.At-sent > settleTime
-	return hasSettled && len(history.During(commits, sent, newest.At)) > 0
+	isOfPredecessor := newest.Member != f.After.Member && newest.Member == f.Before.Member
+	return hasSettled && !isOfPredecessor && len(history.During(commits, sent, newest.At)) > 0
 }
 
 // whyResumed returns the reason for a repeat by a consumer that began at the group's committed offset.

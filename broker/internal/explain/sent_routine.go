@@ -95,13 +95,13 @@ func (p *readership) mayBeFetchedAhead(f readers.Finding) bool {
 	if p.hadCommitted(f) {
 		return true
 	}
-	// A member that has only just got the partition can lose it again, or be closed.
+	// A member that has only just got the partition can seek, lose it again, or be closed.
 	hadNoTime := f.Before.Last.At-f.Before.SentAt(f.First).From < handOverTime
 	if !hadNoTime {
 		return false
 	}
-	if p.removalOf(f) == nil {
-		return p.commitsUntil(f.Before, math.MaxInt64)
+	if p.removalOf(f) == nil && p.commitsUntil(f.Before, math.MaxInt64) {
+		return true
 	}
 	// Only its other instances can then show that the program commits.
 	return p.anyCommit(f.Before.Group, 0, f.Before.Last.At, func(c *history.Commit) bool { return c.Client == f.Before.Client })

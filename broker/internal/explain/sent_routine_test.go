@@ -64,6 +64,19 @@ func TestWhichRepeatsGetAnEntry(t *testing.T) {
 		"a rebalance":              {do: func(s *stage) { s.resumeAndCommit(1, eager); s.consume("g", "kgo", eager) }},
 		"a seek to the commit":     {do: func(s *stage) { s.resumeAndCommit(1).seek(1) }},
 
+		"one ahead, replaced at once": {do: func(s *stage) {
+			c := s.consume("g", "kgo")
+			s.must(c.CommitRecords(s.t.Context(), &kgo.Record{Topic: topic, Offset: 1, LeaderEpoch: -1}))
+			c.Close()
+			s.consume("g", "kgo")
+		}},
+		"a seek just after its start": {do: func(s *stage) {
+			s.resumeAndCommit(3).Close()
+			s.writeOne()
+			c := s.startConsumer("g", "kgo")
+			time.Sleep(500 * time.Millisecond)
+			c.seek(3)
+		}},
 		"closed just after its start": {do: func(s *stage) {
 			s.resumeAndCommit(3).Close()
 			s.writeOne()
@@ -179,6 +192,32 @@ func TestAnAbortOfInputFromBeforeARebalance(t *testing.T) {
 			p.play(script + " commit")
 			if _, text := p.summary(p.ring.Kept(), 5); strings.Contains(text, "not fetched again") != wantEntry {
 				t.Errorf("after %q:\n%s", script, text)
+			}
+		})
+	}
+}
+
+// Anna aborts her work on a record of another topic. If Ben has taken that over, she has skipped nothing.
+func TestAnAbortAfterTheNextOwnerHasBegun(t *testing.T) {
+	for input, wantEntry := range map[string]bool{"more": false, "out": true} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPipeline(t, 1, false)
+			p.must(p.servers[0].EnsureTopic(t.Context(), "more", 1))
+			p.produce(p.connect("shop"), "more", "a")
+			anna := p.workers[0]
+			anna.consumer.AddConsumeTopics("more")
+			for polled := 0; polled < 4; {
+				polled += anna.consumer.PollFetches(t.Context()).NumRecords()
+			}
+			p.process(anna, []int64{0}, kgo.TryCommit)
+			p.connect("ben", kgo.ConsumerGroup("g"), kgo.ConsumeTopics(input), kgo.DisableAutoCommit())
+			time.Sleep(8 * time.Second)
+			p.work(anna, []int64{0})
+			p.finish(anna, kgo.TryAbort)
+			p.process(anna, []int64{2}, kgo.TryCommit)
+			time.Sleep(10 * time.Second)
+			if _, text := p.summary(p.ring.Kept(), 5); strings.Contains(text, "not fetched again") != wantEntry {
+				t.Errorf("Ben reads %s:\n%s", input, text)
 			}
 		})
 	}

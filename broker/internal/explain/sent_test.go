@@ -121,6 +121,7 @@ func (s *stage) lookUp(client, group string) {
 }
 
 func (s *stage) writeOne() {
+	tick() // or the record could be sent to a consumer that has just been closed
 	s.must(s.send(sending{id: -1, epoch: -1, first: -1, node: s.leader(), value: time.Now().String()}))
 	time.Sleep(time.Second)
 }
