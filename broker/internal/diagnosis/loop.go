@@ -123,13 +123,29 @@ func (f *facts) loopIn(p progress.Place) *Loop {
 		First: time.Unix(0, first.SentAt(d.record).From), Last: time.Unix(0, last.SentAt(d.record).From),
 	}
 	// A consumer that works on other partitions discards what it has fetched ahead of this one whenever it pauses or restarts.
-	// One that reads a retry topic goes back until the record is due.
-	waitsUntilDue := l.Cause == seeksBack && readers.IsRetryTopic(p.Topic)
+	// One that reads a retry topic goes back until the record is due, and can discard the records of its other topics each time.
+	waitsUntilDue := l.Cause == seeksBack && f.seeksInRetryTopic(d.repeats[len(d.repeats)-minFailures], last)
 	l.isStuck = sinceProgress >= minFailures && !waitsUntilDue
 	if !l.isStuck && l.Cause == restarts {
 		return nil
 	}
 	return l
+}
+
+// seeksInRetryTopic reports whether the consumer of last has gone back in a retry topic since the range from began.
+func (f *facts) seeksInRetryTopic(from, last *readers.Range) bool {
+	for p, d := range f.deliveries {
+		if !readers.IsRetryTopic(p.Topic) {
+			continue
+		}
+		for i := 1; i < len(d.ranges); i++ {
+			r := d.ranges[i]
+			if r.Member == last.Member && r.Began.After(from.Began) && r.First < d.ranges[i-1].End {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // mostFrequent returns the newest failure with the most frequent cause. The last one is often that a person stopped the program.
