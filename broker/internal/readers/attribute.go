@@ -11,9 +11,9 @@ import (
 
 // An attribution finds the groups of a partition's ranges.
 type attribution struct {
-	ranges           []*Range // oldest first
-	owners           map[string][]*owner
-	lookups, commits []logread.FetchEntry
+	ranges  []*Range // oldest first
+	owners  map[string][]*owner
+	commits []logread.FetchEntry
 }
 
 // byOwners gives each range to the owner that fits best, unless one of another group fits as well.
@@ -24,11 +24,10 @@ func (a *attribution) byOwners() {
 		if r.Share {
 			continue
 		}
-		connection := [2]int64{int64(r.Node), r.Conn}
-		o, fitting := a.choose(r, ofConnection[connection])
+		o, fitting := a.choose(r, ofConnection[r.connection()])
 		if o != nil {
-			r.owner, r.Group, r.Member = o, o.Group, o.Member
-			ofConnection[connection] = o
+			r.attributeTo(&o.FetchEntry, o)
+			ofConnection[r.connection()] = o
 			a.splitAtReturn(r)
 			o.current = lastFetched(o.current, r)
 			continue
@@ -47,7 +46,7 @@ func (a *attribution) choose(r *Range, earlier *owner) (chosen *owner, fitting [
 	}
 	best := possible
 	for _, o := range a.owners[r.Client] {
-		if f := a.fit(o, r); f > best {
+		if f := o.fit(r); f > best {
 			best, fitting = f, []*owner{o}
 		} else if f == best {
 			fitting = append(fitting, o)
@@ -80,7 +79,7 @@ func (a *attribution) byCommits() {
 				explaining = append(explaining, r)
 			}
 		}
-		if len(explaining) != 1 || explaining[0].Group != "" {
+		if len(explaining) != 1 || explaining[0].Group != "" || a.isUnchanged(c) {
 			continue
 		}
 		if other, claimed := claims[explaining[0]]; claimed && (other == nil || other.Group != c.Group) {
@@ -90,14 +89,52 @@ func (a *attribution) byCommits() {
 	}
 	for r, c := range claims {
 		if c != nil {
-			r.Group, r.Member = c.Group, c.Member
-			r.Candidates = nil
-			r.owner = history.Last(a.owners[r.Client], func(o *owner) bool {
-				return o.Group == c.Group && o.Member == c.Member && o.ownsAt(&r.FetchEntry)
-			})
+			r.attributeTo(c, a.committerOf(c, r))
 		}
 	}
 }
+
+// committerOf returns the owner that has sent the commit c, and had the partition when r began, or nil.
+func (a *attribution) committerOf(c *logread.FetchEntry, r *Range) *owner {
+	return history.Last(a.owners[c.Client], func(o *owner) bool { return o.hasSent(c) && o.ownsAt(&r.FetchEntry) })
+}
+
+// isUnchanged reports whether c only repeats the offset that its member has looked up, as a commit by a timer does before any fetch.
+func (a *attribution) isUnchanged(c *logread.FetchEntry) bool {
+	o := history.Last(a.owners[c.Client], func(o *owner) bool { return o.hasSent(c) && c.Began.After(o.Began) })
+	if o == nil || o.Member == "" {
+		return false
+	}
+	lookup := o.firstLookup()
+	return lookup != nil && c.Began.After(lookup.Began) && lookup.First == c.End
+}
+
+// byConnections gives a range without a group to the owner that has the other ranges of its connection, if it had the partition then.
+func (a *attribution) byConnections() {
+	first, isShared := map[[2]int64]*owner{}, map[[2]int64]bool{}
+	for _, r := range a.ranges {
+		if id := r.connection(); r.owner != nil {
+			first[id] = cmp.Or(first[id], r.owner)
+			isShared[id] = isShared[id] || first[id].Group != r.Group
+		}
+	}
+	for _, r := range a.ranges {
+		if r.Group != "" || isShared[r.connection()] {
+			continue
+		}
+		if o := first[r.connection()].termAt(r); o != nil && slices.Contains(r.Candidates, o.Group) {
+			r.attributeTo(&o.FetchEntry, o)
+		}
+	}
+}
+
+// attributeTo gives r the group and the member of e. o may be nil.
+func (r *Range) attributeTo(e *logread.FetchEntry, o *owner) {
+	r.Group, r.Member = e.Group, e.Member
+	r.owner, r.Candidates = o, nil
+}
+
+func (r *Range) connection() [2]int64 { return [2]int64{int64(r.Node), r.Conn} }
 
 // explains reports whether r was sent the record before the newest offset that its client id has committed in c.
 func (r *Range) explains(c *logread.FetchEntry) bool {

@@ -87,6 +87,23 @@ var attributions = map[string]struct {
 		s.fetch(3, 10, 12, 10, 14)
 		add(&s.Partition(0).Commits, 13, "a2", 14)
 	}, "a2 10-14 @10"},
+	"a commit shows the group of the whole connection": {func(s *script) {
+		s.twoGroups()
+		s.fetch(3, 10, 12, 10, 14)
+		s.fetch(3, 13, 15, 5, 20)
+		add(&s.Partition(0).Commits, 16, "b1", 20)
+	}, "b1 10-14, b1 5-20"},
+	"a commit of the unchanged offset shows nothing": {func(s *script) {
+		s.twoGroups()
+		s.fetch(3, 10, 22, 10, 14)
+		s.start(20, "c1", 12)
+		add(&s.Partition(0).Commits, 21, "c1", 12)
+	}, "a|b 10-14"},
+	"one begins with a seek before the other has looked up its offset": {func(s *script) {
+		s.start(9.9, "a1", 20)
+		s.start(10, "b1", 20)
+		s.fetch(1, 10.005, 12, 13, 30)
+	}, "a|b 13-30"},
 	"a member gets the partition back where it had stopped": {func(s *script) {
 		s.start(10, "a1", 0)
 		s.fetch(1, 10.1, 30, 0, 20)

@@ -16,7 +16,7 @@ const (
 )
 
 // fit returns the best fit of r after any range that may be the newest of o.
-func (a *attribution) fit(o *owner, r *Range) fit {
+func (o *owner) fit(r *Range) fit {
 	isNear := max(r.Began.At-o.Began.At, o.Began.At-r.Last.At) < startTime
 	if !o.ownsAt(&r.FetchEntry) {
 		if o.current == nil && isNear && r.Began.After(o.Began) { // its first fetch came late
@@ -26,18 +26,18 @@ func (a *attribution) fit(o *owner, r *Range) fit {
 	}
 	best := possible
 	if o.current != nil {
-		best = a.fitAfter(o, o.current, r)
+		best = o.fitAfter(o.current, r)
 	} else if isNear {
-		best = a.fitAtStart(o, nil, r)
+		best = o.fitAtStart(nil, r)
 	}
 	for _, c := range o.doubtful {
-		best = max(best, a.fitAfter(o, c, r))
+		best = max(best, o.fitAfter(c, r))
 	}
 	return best
 }
 
 // fitAfter returns the fit of r if c is the newest range of o.
-func (a *attribution) fitAfter(o *owner, c, r *Range) fit {
+func (o *owner) fitAfter(c, r *Range) fit {
 	continues := c.Position <= r.First && r.First <= c.End
 	switch isBusy := c.Last.After(r.Began); { // a consumer fetches a partition on one connection at a time
 	case c.SameConnection(r), isBusy && continues && c.Node != r.Node:
@@ -54,7 +54,7 @@ func (a *attribution) fitAfter(o *owner, c, r *Range) fit {
 	reconnects := continues && o.Member != "" && r.Replaces(c) // a member that exits leaves its group
 	switch isReassigned := o.isReassignedBetween(c, r); {
 	case isReassigned && !continues:
-		return min(best, a.fitAtStart(o, c, r))
+		return min(best, o.fitAtStart(c, r))
 	case isReassigned:
 		return best
 	case c.Node == r.Node && c.WasShutDown(), o.mayHaveEndedBetween(c, r) && !reconnects:
@@ -68,9 +68,11 @@ func (a *attribution) fitAfter(o *owner, c, r *Range) fit {
 }
 
 // fitAtStart returns the fit of r if o has just been assigned the partition. previous is its newest range, or nil.
-func (a *attribution) fitAtStart(o *owner, previous, r *Range) fit {
-	switch offset, known := a.lookupBetween(o, previous, r); {
+func (o *owner) fitAtStart(previous, r *Range) fit {
+	switch offset, known := o.lookupBetween(previous, r); {
 	case !known && previous != nil: // it has kept the partition and its position
+		return seeking
+	case !known && o.Member != "" && o.firstLookup() != nil: // it has yet to learn where to begin
 		return seeking
 	case !known || offset < r.LogStart || offset == r.First:
 		return expected

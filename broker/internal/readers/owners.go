@@ -12,8 +12,9 @@ import (
 // assign(), which has no Member and has looked up the group's offset. The entry is that assignment or lookup.
 type owner struct {
 	logread.FetchEntry
-	assignments []logread.FetchEntry // a rebalance can confirm the first
-	removed     int64                // when the member was removed from the group, in Unix nanoseconds
+	assignments []logread.FetchEntry  // a rebalance can confirm the first
+	lookups     []*logread.FetchEntry // all with its group and client id, oldest first
+	removed     int64                 // when the member was removed from the group, in Unix nanoseconds
 	successor   *owner
 
 	current  *Range   // the one with the newest fetch, of those that were attributed to it so far
@@ -52,16 +53,25 @@ func (o *owner) addDoubtful(r *Range) {
 	o.doubtful = o.doubtful[max(0, len(o.doubtful)-maxDoubtful):]
 }
 
-// hasSent reports whether a lookup has the group and the client id of o.
-func (o *owner) hasSent(lookup *logread.FetchEntry) bool {
-	return lookup.Group == o.Group && lookup.Client == o.Client
+// hasSent reports whether a commit names the group and the member of o.
+func (o *owner) hasSent(c *logread.FetchEntry) bool {
+	return c.Group == o.Group && c.Member == o.Member
 }
+
+// firstLookup returns the first lookup of o's client while o had the partition, or nil.
+func (o *owner) firstLookup() *logread.FetchEntry { return history.First(o.lookups, o.ownsAt) }
 
 // findOwners returns the owners of a partition by client id, oldest first.
 func findOwners(assignments, lookups []logread.FetchEntry, h *history.History) map[string][]*owner {
 	entries := slices.Concat(assignments, lookups)
 	slices.SortFunc(entries, func(a, b logread.FetchEntry) int { return a.Began.Compare(b.Began) })
 	owners, members := map[string][]*owner{}, map[string]*owner{} // the latter has the newest of each group
+	ownLookups := map[[2]string][]*logread.FetchEntry{}
+	for i, e := range entries {
+		if key := [2]string{e.Group, e.Client}; e.Member == "" {
+			ownLookups[key] = append(ownLookups[key], &entries[i])
+		}
+	}
 	for _, e := range entries {
 		last := members[e.Group]
 		if last != nil && last.ownsAt(&e) {
@@ -73,7 +83,7 @@ func findOwners(assignments, lookups []logread.FetchEntry, h *history.History) m
 				continue // the member's own lookup
 			}
 		}
-		o := &owner{FetchEntry: e, removed: math.MaxInt64}
+		o := &owner{FetchEntry: e, lookups: ownLookups[[2]string{e.Group, e.Client}], removed: math.MaxInt64}
 		owners[e.Client] = append(owners[e.Client], o)
 		if e.Member == "" {
 			continue

@@ -66,13 +66,14 @@ type Reader struct {
 // Of returns the readers of a partition: groups by name, then other clients by id. h may be empty.
 func Of(fetches *logread.FetchHistory, topic string, partition int32, h *history.History) []*Reader {
 	p := fetches.Partition(partition)
-	a := attribution{lookups: p.Lookups, commits: p.Commits, owners: findOwners(p.Assignments, p.Lookups, h)}
+	a := attribution{commits: p.Commits, owners: findOwners(p.Assignments, p.Lookups, h)}
 	for _, e := range slices.Concat(shareStarts(topic, partition, h), p.Ranges) {
 		a.ranges = append(a.ranges, &Range{FetchEntry: e, Share: e.Group != ""})
 	}
 	slices.SortStableFunc(a.ranges, byBeginning)
 	a.byOwners()
 	a.byCommits()
+	a.byConnections()
 	a.describeStarts()
 	return a.readers(fetches.Missing == "")
 }

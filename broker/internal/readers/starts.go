@@ -15,7 +15,7 @@ func (a *attribution) describeStarts() {
 		}
 		previous := newest[r.owner]
 		r.Reassigned = previous != nil && r.owner.isReassignedBetween(previous, r)
-		r.GroupOffset, r.LookedUp = a.lookupBetween(r.owner, previous, r)
+		r.GroupOffset, r.LookedUp = r.owner.lookupBetween(previous, r)
 		if previous != nil && previous.End == r.First && !r.LookedUp {
 			r.origin = previous.Origin()
 		}
@@ -39,18 +39,17 @@ func (o *owner) isReassignedBetween(previous, r *Range) bool {
 }
 
 // lookupBetween returns the newest committed offset that o's client looked up before r, and after previous began, which may be nil.
-func (a *attribution) lookupBetween(o *owner, previous, r *Range) (offset int64, known bool) {
+func (o *owner) lookupBetween(previous, r *Range) (offset int64, known bool) {
 	newest := o.Began
 	if previous != nil {
 		newest = previous.Began
 	}
-	for i := range a.lookups {
-		e := &a.lookups[i]
+	for _, e := range o.lookups {
 		at, result := e.Last, e.End
 		if at.After(r.Began) {
 			at, result = e.Began, e.First
 		}
-		if o.hasSent(e) && !newest.After(at) && r.Began.After(at) {
+		if !newest.After(at) && r.Began.After(at) {
 			newest = at
 			offset, known = result, true
 		}
@@ -65,11 +64,11 @@ func (a *attribution) splitAtReturn(r *Range) {
 	if next == nil || r.Began.After(next.Began) {
 		return
 	}
-	n := slices.IndexFunc(a.lookups, func(e logread.FetchEntry) bool { return next.hasSent(&e) && e.Began.After(next.Began) })
-	if n < 0 || !r.resumesAfter(&a.lookups[n]) {
+	lookup := next.firstLookup()
+	if lookup == nil || !r.resumesAfter(lookup) {
 		return
 	}
-	rest := r.splitAt(&a.lookups[n])
+	rest := r.splitAt(lookup)
 	i, _ := slices.BinarySearchFunc(a.ranges, rest, byBeginning)
 	a.ranges = slices.Insert(a.ranges, i, rest)
 }
