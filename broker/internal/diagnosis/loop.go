@@ -124,7 +124,7 @@ func (f *facts) loopIn(p progress.Place) *Loop {
 	}
 	// A consumer that works on other partitions discards what it has fetched ahead of this one whenever it pauses or restarts.
 	// One that reads a retry topic goes back until the record is due, and can discard the records of its other topics each time.
-	waitsUntilDue := l.Cause == seeksBack && f.seeksInRetryTopic(d.repeats[len(d.repeats)-minFailures], last)
+	waitsUntilDue := l.Cause == seeksBack && (readers.IsRetryTopic(p.Topic) || f.discardsForRetry(d.repeats[len(d.repeats)-minFailures:]))
 	l.isStuck = sinceProgress >= minFailures && !waitsUntilDue
 	if !l.isStuck && l.Cause == restarts {
 		return nil
@@ -132,8 +132,12 @@ func (f *facts) loopIn(p progress.Place) *Loop {
 	return l
 }
 
-// seeksInRetryTopic reports whether the consumer of last has gone back in a retry topic since the range from began.
-func (f *facts) seeksInRetryTopic(from, last *readers.Range) bool {
+// discardsForRetry reports whether a consumer can have discarded the given ranges unread, because it went back in a retry topic.
+func (f *facts) discardsForRetry(ranges []*readers.Range) bool {
+	from, last := ranges[0], history.Newest(ranges)
+	if from.Position > from.First { // it has fetched on, which such a client does only when its program has the records
+		return false
+	}
 	for p, d := range f.deliveries {
 		if !readers.IsRetryTopic(p.Topic) {
 			continue

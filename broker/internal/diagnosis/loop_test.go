@@ -102,19 +102,21 @@ func TestRepeatsThatAreNoLoop(t *testing.T) {
 		s.retry(s.join("classic", "worker", kgo.ConsumeTopics("orders-retry")), "orders-retry", 0, 5)
 		s.want("!stuck", "was sent offset 0 of orders-retry-0 6 times")
 	})
-	withEvents(t, "its other input is discarded meanwhile", func(s stage) {
-		s.fill("orders-retry", 1)
-		c := s.join("classic", "worker", kgo.ConsumeTopics("orders", "orders-retry"))
-		for range 5 {
-			c.PollFetches(s.Context())
-			time.Sleep(time.Second)
-			c.SetOffsets(map[string]map[int32]kgo.EpochOffset{"orders": {0: {Epoch: -1}}, "orders-retry": {0: {Epoch: -1}}})
-			time.Sleep(time.Second)
-		}
-		s.want("!stuck", "6 times")
-		s.retry(c, "orders", 0, 4)
-		s.want("stuck at offset 0 of orders-0")
-	})
+	for want, isRead := range map[string]bool{"!stuck": false, "stuck at offset 0 of orders-0": true} {
+		withEvents(t, "beside a retry topic, "+want, func(s stage) {
+			s.fill("orders-retry", 1)
+			c := s.join("classic", "worker", kgo.ConsumeTopics("orders", "orders-retry"))
+			for range 5 {
+				if c.PollRecords(s.Context(), 1); isRead {
+					c.PollFetches(s.Context())
+				}
+				time.Sleep(time.Second)
+				c.SetOffsets(map[string]map[int32]kgo.EpochOffset{"orders": {0: {Epoch: -1}}, "orders-retry": {0: {Epoch: -1}}})
+				time.Sleep(time.Second)
+			}
+			s.want(want, "6 times")
+		})
+	}
 	withEvents(t, "the group is moved back for each run", func(s stage) {
 		start := kadm.Offsets{}
 		start.AddOffset("orders", 0, 0, -1)
