@@ -17,6 +17,8 @@ type coverage struct {
 	rewinds []*readers.Range // the ranges of all partitions in which the group was sent records again
 	inputs  []*coverage      // of all partitions of the group
 	found   []*candidate
+	// unchecked holds the aborts that may have skipped input, but whose events a healthy program causes too.
+	unchecked []*candidate
 }
 
 // mismatches returns the results of all comparisons.
@@ -106,9 +108,10 @@ func (c *coverage) compareAborted(commits []*history.Commit) {
 		}
 		switch {
 		case len(t.Offsets) > 0:
-		case c.hasRewound(source.Member, t.Begin, passed.Event), c.hasHandedOver(source, t, passed): // its input was in another partition
+		case c.hasRewound(source.Member, t.Begin, passed.Event): // its input was in another partition
 			continue
-		case c.hasRefetchedBefore(source, t):
+		case c.hasHandedOver(source, t, passed), c.hasRefetchedBefore(source, t):
+			c.unchecked = append(c.unchecked, c.candidate(InputPassed, readers.Finding{After: source}, c.reader, passed.At))
 			continue
 		case passed.Is(reported): // nothing shows where the input of one transaction ends and the next begins
 			previous := len(c.found) - 1
@@ -203,17 +206,24 @@ func (c *coverage) hasRefetchedBefore(source *readers.Range, t *history.Transact
 	})
 }
 
-// hasHandedOver reports whether the member of source has aborted t for a rebalance, in which it gave up uncommitted records of
-// another partition. Their next owner can begin before the abort, or long after the commit passed.
+// unknownInput is the reason why the aborts in coverage.unchecked were not checked.
+const unknownInput = "a transaction was aborted during a rebalance before it had offsets, so the events do not show its input"
+
+// hasHandedOver reports whether the member of source has aborted t for a rebalance, in which it gave up enough uncommitted records of
+// other partitions for the results of t. Their next owner can begin before the abort, or long after the commit passed.
 func (c *coverage) hasHandedOver(source *readers.Range, t *history.Transaction, passed *history.Commit) bool {
-	return c.isAbortForRebalance(source, t.End) && slices.ContainsFunc(c.inputs, func(other *coverage) bool {
-		commits, position := other.commits(source.Group), int64(0)
-		if previous := history.Last(history.Before(commits, t.End), (*history.Commit).TookEffect); previous != nil {
+	var records int64
+	for _, other := range c.inputs {
+		position := int64(0)
+		if previous := history.Last(history.Before(other.commits(source.Group), t.Begin), (*history.Commit).TookEffect); previous != nil {
 			position = previous.Offset
 		}
 		held := history.Last(other.sentBy(position, t.End), func(r *readers.Range) bool { return r.Member == source.Member })
-		return other != c && held != nil && held.Last.At <= passed.At
-	})
+		if other != c && held != nil && held.Last.At <= passed.At {
+			records += held.End - position
+		}
+	}
+	return records > 0 && c.isAbortForRebalance(source, t.End) && resultsOf(t) <= records*c.fanOut(source.Group)
 }
 
 func (c *coverage) whyPassed(t *history.Transaction, passed *history.Commit) reason {

@@ -214,12 +214,16 @@ func (m *healthyRun) wantNoEntry(meanwhile func(), seen map[string]int) {
 		m.t.Error(text)
 	}
 	for _, note := range summary.Unknown {
-		if !strings.Contains(note, "do not show their group") {
+		switch {
+		case strings.Contains(note, "do not show their group"):
+			seen["with an unknown group"]++
+		case strings.Contains(note, "do not show its input"):
+			seen["with an unknown input"]++
+		default:
 			m.t.Error(note)
 		}
 	}
 	seen["answers"]++
-	seen["with an unknown group"] += len(summary.Unknown)
 	seen["with records fetched ahead"] += strings.Count(text, "Consumers fetch ahead")
 }
 

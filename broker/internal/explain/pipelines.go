@@ -46,6 +46,17 @@ func (p *readership) hasExtraResults(c *history.Commit) bool {
 	return 2*alike <= others
 }
 
+// fanOut returns the most results for one record of input that a committed transaction of a group shows, and at least 1.
+func (p *readership) fanOut(group string) int64 {
+	most := int64(1)
+	for _, t := range p.workOf(group) {
+		if t.Committed && t.Distance > 0 {
+			most = max(most, (resultsOf(t)+t.Distance-1)/t.Distance)
+		}
+	}
+	return most
+}
+
 // workOf returns the ended transactions whose input a group may read here: those of the transactional ids that send its offsets.
 // A producer that never sends offsets counts if it writes to other topics, and has the client id of a consumer: that of a commit,
 // or one of fetchers. A client id with which another producer sends offsets is shared by several programs, and shows nothing.

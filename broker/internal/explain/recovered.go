@@ -2,11 +2,13 @@ package explain
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // passing lists the errors that Kafka does not call retriable, but after which clients go on by themselves.
@@ -29,6 +31,8 @@ func (a *Audit) recovered(r *history.Rejection) bool {
 		return false
 	case code == kerr.TopicAlreadyExists: // programs create their topics at each start
 		return true
+	case a.followsLeave(r):
+		return true
 	case r.Reset != nil:
 		return a.survivedReset(r)
 	case r.API == kmsg.Produce.Int16():
@@ -44,4 +48,17 @@ func (a *Audit) recovered(r *history.Rejection) bool {
 		return false
 	}
 	return a.history.SucceededAfter(r)
+}
+
+// followsLeave reports whether r has only ended the rebalance of a member that was being closed.
+func (a *Audit) followsLeave(r *history.Rejection) bool {
+	isJoining := r.API == kmsg.JoinGroup.Int16() || r.API == kmsg.SyncGroup.Int16()
+	if !isJoining || r.Err() != kerr.UnknownMemberID {
+		return false
+	}
+	removals := history.During(a.history.Group(r.Group).Removals, r.At-closeTime, r.At+closeTime)
+	return slices.ContainsFunc(removals, func(e *history.Event) bool {
+		hasLeft := e.Action == event.Leave && e.Member == r.Member && e.Client == r.Client
+		return hasLeft && !strings.Contains(e.ClientReason, "poll")
+	})
 }

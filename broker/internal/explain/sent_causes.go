@@ -164,8 +164,8 @@ func (p *readership) byTransactions(f readers.Finding) (why reason, found bool) 
 func (p *readership) whyNotCommitted(f readers.Finding) (why reason, found bool) {
 	sent := f.Before.SentAt(f.First).From
 	commits := between(p.commits(f.After.Group), sent, f)
-	last := history.Newest(commits)
-	if passed := history.Last(commits, func(c *history.Commit) bool { return c.Offset > f.First }); passed != nil {
+	last := history.Last(commits, (*history.Commit).TookEffect)
+	if passed := history.Last(commits, func(c *history.Commit) bool { return c.Offset > f.First && c.TookEffect() }); passed != nil {
 		if passed == last {
 			return reason{cause: Unexplained, do: safeToRepeat}, true
 		}

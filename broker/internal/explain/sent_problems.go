@@ -135,6 +135,9 @@ func (h fetchHistories) candidates(all *history.History, wanted func(*event.Even
 	for _, c := range coverages {
 		c.rewinds, c.inputs = rewinds[c.reader.Group], inputs[c.reader.Group]
 		found = append(found, c.mismatches()...)
+		if slices.ContainsFunc(c.unchecked, func(one *candidate) bool { return wanted(&one.subject) }) {
+			gaps[unknownInput] = slices.Compact(append(gaps[unknownInput], c.topic))
+		}
 	}
 	return slices.DeleteFunc(found, func(c *candidate) bool { return !wanted(&c.subject) }), describeGaps(gaps)
 }

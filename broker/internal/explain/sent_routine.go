@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -32,6 +33,8 @@ const (
 	closeTime = int64(5 * time.Second)
 	// handOverTime is how long a member can have records without a chance to process and commit one.
 	handOverTime = int64(time.Second)
+	// stopTime is like handOverTime, but includes the time that the member takes to stop.
+	stopTime = 2 * handOverTime
 	// noticeTime is how long a member can take to notice a rebalance: a heartbeat interval, and its current work.
 	noticeTime = int64(10 * time.Second)
 )
@@ -95,13 +98,26 @@ func (p *readership) mayBeFetchedAhead(f readers.Finding) bool {
 	if p.hadCommitted(f) {
 		return true
 	}
-	// A member that has only just got the partition can seek, lose it again, or be closed.
-	hadNoTime := f.Before.Last.At-f.Before.SentAt(f.First).From < handOverTime
-	if !hadNoTime {
+	return p.hadNoTimeToCommit(f)
+}
+
+// hadNoTimeToCommit reports whether the consumer of f.Before belongs to a program that commits, and had only just got the records when
+// it sought, lost the partition, or was closed.
+func (p *readership) hadNoTimeToCommit(f readers.Finding) bool {
+	before := f.Before
+	sent := before.SentAt(f.First).From
+	if before.Last.At-sent >= handOverTime {
 		return false
 	}
-	if p.removalOf(f) == nil && p.commitsUntil(f.Before, math.MaxInt64) {
+	if staysMember := before.Member != "" && p.removalOf(f) == nil; staysMember && p.commitsUntil(before, math.MaxInt64) {
 		return true
+	}
+	// Many clients do not fetch while their program works.
+	if heldUntil := min(f.After.Began.At, cmp.Or(before.Closed, math.MaxInt64)); heldUntil-sent >= stopTime {
+		return false
+	}
+	if before.Member == "" {
+		return p.commitsUntil(before, math.MaxInt64)
 	}
 	// Only its other instances can then show that the program commits.
 	return p.anyCommit(f.Before.Group, 0, f.Before.Last.At, func(c *history.Commit) bool { return c.Client == f.Before.Client })
@@ -179,7 +195,7 @@ func (p *readership) gaveUpInOrder(f readers.Finding) bool {
 
 // rebalanceOf returns the newest start of a rebalance that can have ended f.Before, or nil.
 func (p *readership) rebalanceOf(f readers.Finding) *history.Event {
-	return history.Newest(between(p.history.Group(f.Before.Group).Rebalances, f.Before.Origin().Began.At-noticeTime, f))
+	return p.history.Group(f.Before.Group).RebalanceDuring(f.Before.Origin().Began.At-noticeTime, f.After.Began.At)
 }
 
 // isAbortForRebalance reports whether the member of r itself has aborted a transaction with the event end while its group rebalanced.
@@ -196,7 +212,7 @@ func (p *readership) isAbortForRebalance(r *readers.Range, end *history.Event) b
 	// With KIP-848, members can come and go without the group becoming stable in between.
 	ofOther := func(e *history.Event) bool { return e.Member != "" && e.Member != r.Member }
 	othersChanged := slices.ContainsFunc(history.During(group.Changes, from, end.At), ofOther)
-	return end.API == kmsg.EndTxn.Int16() && (othersChanged || len(history.During(group.Rebalances, from, end.At)) > 0)
+	return end.API == kmsg.EndTxn.Int16() && (othersChanged || group.RebalanceDuring(from, end.At) != nil)
 }
 
 // rejectedCommit returns the newest rejection of a commit of the consumer of f.Before, unless a later commit has made up for it.

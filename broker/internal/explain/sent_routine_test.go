@@ -51,6 +51,22 @@ func leaveEarly(s *stage) {
 	time.Sleep(10 * time.Second)
 }
 
+// closeAfter has the second of three members work for some time, without fetching on, and end without a commit.
+func closeAfter(work time.Duration) func(*stage) {
+	return func(s *stage) {
+		s.resumeAndCommit(3).Close()
+		s.writeOne()
+		s.writeOne()
+		c, err := kgo.NewClient(s.optionsFor("kgo", kgo.ConsumerGroup("g"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())...)
+		s.must(err)
+		s.must(c.PollRecords(s.t.Context(), 1).Err())
+		time.Sleep(work)
+		c.Close()
+		tick()
+		s.resumeAndCommit(5)
+	}
+}
+
 // Each case begins with the offsets 0 to 2. Without a cause, its repeat must only be counted.
 func TestWhichRepeatsGetAnEntry(t *testing.T) {
 	static := kgo.InstanceID("one")
@@ -77,16 +93,8 @@ func TestWhichRepeatsGetAnEntry(t *testing.T) {
 			time.Sleep(500 * time.Millisecond)
 			c.seek(3)
 		}},
-		"closed just after its start": {do: func(s *stage) {
-			s.resumeAndCommit(3).Close()
-			s.writeOne()
-			c, err := kgo.NewClient(s.optionsFor("kgo", kgo.ConsumerGroup("g"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())...)
-			s.must(err)
-			s.must(c.PollFetches(s.t.Context()).Err())
-			c.Close()
-			tick()
-			s.resumeAndCommit(4)
-		}},
+		"closed just after its start":       {do: closeAfter(0)},
+		"closed after work without fetches": {closeAfter(3 * time.Second), explain.LeftUncommitted},
 
 		"a seek before the commit": {func(s *stage) { s.resumeAndCommit(2).seek(1) }, explain.Repositioned},
 		"one short":                {func(s *stage) { s.resumeAndCommit(2).Close(); s.resumeAndCommit(2) }, explain.LastNotNext},
@@ -197,9 +205,17 @@ func TestAnAbortOfInputFromBeforeARebalance(t *testing.T) {
 	}
 }
 
-// Anna aborts her work on a record of another topic. If Ben has taken that over, she has skipped nothing.
+// Anna aborts a transaction without offsets. If Ben has taken over enough records for its results, she may have skipped nothing.
 func TestAnAbortAfterTheNextOwnerHasBegun(t *testing.T) {
-	for input, wantEntry := range map[string]bool{"more": false, "out": true} {
+	for _, c := range []struct {
+		input   string // of Ben
+		results []int64
+		want    string
+	}{
+		{"more", []int64{0}, "the events do not show its input"},
+		{"more", []int64{0, 1}, "not fetched again"},
+		{"out", []int64{0}, "not fetched again"},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := newPipeline(t, 1, false)
 			p.must(p.servers[0].EnsureTopic(t.Context(), "more", 1))
@@ -210,15 +226,14 @@ func TestAnAbortAfterTheNextOwnerHasBegun(t *testing.T) {
 				polled += anna.consumer.PollFetches(t.Context()).NumRecords()
 			}
 			p.process(anna, []int64{0}, kgo.TryCommit)
-			p.connect("ben", kgo.ConsumerGroup("g"), kgo.ConsumeTopics(input), kgo.DisableAutoCommit())
+			p.connect("ben", kgo.ConsumerGroup("g"), kgo.ConsumeTopics(c.input), kgo.DisableAutoCommit())
 			time.Sleep(8 * time.Second)
-			p.work(anna, []int64{0})
+			p.work(anna, c.results)
 			p.finish(anna, kgo.TryAbort)
 			p.process(anna, []int64{2}, kgo.TryCommit)
 			time.Sleep(10 * time.Second)
-			if _, text := p.summary(p.ring.Kept(), 5); strings.Contains(text, "not fetched again") != wantEntry {
-				t.Errorf("Ben reads %s:\n%s", input, text)
-			}
+			summary, text := p.summary(p.ring.Kept(), 5)
+			wantPhrases(t, text+strings.Join(summary.Unknown, " "), c.want)
 		})
 	}
 }
@@ -245,6 +260,34 @@ func TestASkipThatANamesakeMayHaveRead(t *testing.T) {
 			s.resumeAndCommit(5)
 			if found, unknown := s.readingProblems(); len(found) != skips || len(unknown) != 1-skips {
 				t.Errorf("beside %s: %s%q", other, textOf(t, found...), unknown)
+			}
+		})
+	}
+}
+
+func TestAnAbortedOffsetIsNotMovedBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPipeline(t, 1, false)
+		w := p.workers[0]
+		p.poll()
+		p.process(w, []int64{0, 1, 2}, kgo.TryAbort)
+		p.process(w, []int64{0}, kgo.TryCommit)
+		p.play("restart commit")
+		p.wantRepeat("")
+	})
+}
+
+func TestAMemberThatIsClosedDuringARebalance(t *testing.T) {
+	for delay, entries := range map[time.Duration]int{0: 0, time.Minute: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, 1, keepForever)
+			c, request := s.consume("g", "kgo"), &kmsg.SyncGroupRequest{Group: "g", ProtocolType: new("consumer"), Protocol: new("cooperative-sticky")}
+			request.MemberID, request.Generation = c.GroupMetadata()
+			c.Close()
+			time.Sleep(delay)
+			code := ask[*kmsg.SyncGroupResponse](s, "kgo", 1, request).ErrorCode
+			if summary, text := s.summary(s.ring.Kept(), 5); len(summary.Entries) != entries || code != kerr.UnknownMemberID.Code {
+				t.Errorf("error %d after %v:\n%s", code, delay, text)
 			}
 		})
 	}

@@ -35,6 +35,15 @@ func (h *History) Group(name string) *Group {
 	return g
 }
 
+// RebalanceDuring returns the newest start of a rebalance between two times, or nil. With KIP-848, one can follow another without the
+// group becoming stable in between. A new target assignment then shows it, or a member that begins to reconcile.
+func (g *Group) RebalanceDuring(from, to int64) *Event {
+	if start := Newest(During(g.Rebalances, from, to)); start != nil {
+		return start
+	}
+	return Last(During(g.Changes, from, to), func(e *Event) bool { return e.State == "Reconciling" && e.Action == "" })
+}
+
 // ExpiredLockBefore returns the newest event before e in which a lock of e's client on records of a share group expired, or nil.
 func (h *History) ExpiredLockBefore(e *Event) (newest *Event) {
 	for _, p := range h.partitions {
