@@ -27,6 +27,7 @@ type Check struct {
 	OK    bool
 	Kafka string
 	Known bool
+	Setup bool
 	_     struct{}
 }
 type Config struct {
@@ -179,6 +180,7 @@ func (Result) OracleLine() string                            { panic(0) }
 func (Result) Label() string                                 { panic(0) }
 func (Result) Text(brokers []string) string                  { panic(0) }
 func (Result) Rerun(brokers []string) string                 { panic(0) }
+func (Result) SetupFailed() bool                             { panic(0) }
 func Run(ctx context.Context, config Config) (Report, error) { panic(0) }
 
 const SchemaVersion = 1

@@ -185,6 +185,9 @@ type Marker struct {
 }
 
 const MaxPiece = 262144
+
+func NewPermits() Permits { panic(0) }
+
 const Nothing = -2
 
 func Open(dir string, cfg Config, opts Options) (*Log, error) { panic(0) }
@@ -194,6 +197,7 @@ type Options struct {
 	Logger          *slog.Logger
 	RewriteUnsynced bool
 	OnlyMember      string
+	Permits         Permits
 }
 type OutOfOrder struct {
 	error
@@ -202,6 +206,9 @@ type OutOfOrder struct {
 
 func (*OutOfOrder) Unwrap() error { panic(0) }
 
+type Permits struct {
+	_ struct{}
+}
 type Piece struct {
 	Index    uint64
 	Term     uint64

@@ -75,7 +75,9 @@ func FreePages(b []byte) { panic(0) }
 
 type Grow func(old []byte, size int) ([]byte, error)
 
+func IsChangelog(topic string) bool              { panic(0) }
 func IsLocal(hostPort string) bool               { panic(0) }
+func IsRepartition(topic string) bool            { panic(0) }
 func LargeFrameReader(c net.Conn) io.Reader      { panic(0) }
 func LeaseFrom(ctx context.Context) *lease.Lease { panic(0) }
 func Listen(listen func(network string, address string) (net.Listener, error), address string) (net.Listener, error) {
@@ -117,6 +119,8 @@ func ParseResponse(key int16, version int16, frame []byte) (correlationID int32,
 	panic(0)
 }
 func PortOf(a net.Addr) int32                                                          { panic(0) }
+func Printable(s string) string                                                        { panic(0) }
+func PrintableLines(s string) string                                                   { panic(0) }
 func ReadBody(r *bufio.Reader, size int, buf []byte, grow Grow) (_ []byte, err error)  { panic(0) }
 func ReadFrame(r *bufio.Reader, maxBytes int32, buf []byte, grow Grow) ([]byte, error) { panic(0) }
 

@@ -33,12 +33,15 @@ func (*Cluster) WaitForTransaction(ctx context.Context, id string) (committed bo
 func (*Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.Record, error) {
 	panic(0)
 }
-func (*Cluster) Faults(node int32) *vfs.Err                        { panic(0) }
-func (*Cluster) Crash(node int32, mode vfs.CrashMode, seed uint64) { panic(0) }
-func (*Cluster) Wipe(node int32)                                   { panic(0) }
-func (*Cluster) Fault(t testing.TB, rule string)                   { panic(0) }
-func HostName(node int32) string                                   { panic(0) }
-func Open(ctx context.Context, options Options) (*Server, error)   { panic(0) }
+func (*Cluster) Faults(node int32) *vfs.Err                                             { panic(0) }
+func (*Cluster) Crash(node int32, mode vfs.CrashMode, seed uint64)                      { panic(0) }
+func (*Cluster) Wipe(node int32)                                                        { panic(0) }
+func (*Cluster) Explain(t testing.TB)                                                   { panic(0) }
+func (*Cluster) Fault(t testing.TB, rule string)                                        { panic(0) }
+func (*Cluster) Send(ctx context.Context, topic string, values ...string) error         { panic(0) }
+func (*Cluster) SendRecords(ctx context.Context, topic string, records ...Record) error { panic(0) }
+func HostName(node int32) string                                                        { panic(0) }
+func Open(ctx context.Context, options Options) (*Server, error)                        { panic(0) }
 
 type Options struct {
 	Properties      map[string]string
@@ -53,6 +56,15 @@ type Options struct {
 	Events          *event.Ring
 	HoldTransaction func(ctx context.Context, transactionalID string, topic string, partition int32)
 }
+type Record struct {
+	Key       []byte
+	Value     []byte
+	KeyJSON   any
+	ValueJSON any
+	Headers   []kgo.RecordHeader
+	Partition *int32
+	Timestamp time.Time
+}
 type Server struct {
 	*broker.Broker
 	FS      vfs.FS
@@ -64,8 +76,11 @@ func (*Server) Address() string                                                 
 func (*Server) Dial(ctx context.Context, network string, address string) (net.Conn, error) { panic(0) }
 func (*Server) Stop() error                                                                { panic(0) }
 func (*Server) Reset(ctx context.Context) error                                            { panic(0) }
+func (*Server) Explain(t testing.TB)                                                       { panic(0) }
 func (*Server) Fault(t testing.TB, rule string)                                            { panic(0) }
 func (*Server) Close(ctx context.Context) error                                            { panic(0) }
+func (*Server) Send(ctx context.Context, topic string, values ...string) error             { panic(0) }
+func (*Server) SendRecords(ctx context.Context, topic string, records ...Record) error     { panic(0) }
 func (*Server) WaitFor(ctx context.Context, group string, topics ...string) error          { panic(0) }
 func (*Server) WaitForMembers(ctx context.Context, group string, members int) error        { panic(0) }
 func (*Server) WaitForTransaction(ctx context.Context, id string) (committed bool, err error) {

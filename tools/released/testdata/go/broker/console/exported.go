@@ -47,11 +47,13 @@ type Config struct {
 	Deserialize logread.Deserializer
 	Decode      logread.Decoder
 	Why         http.Handler
+	Problems    http.Handler
 	History     func(ctx context.Context, topic *TopicOverview, partition int32, offset int64, copies bool) (any, error)
 	Copies      func(ctx context.Context, client *kgo.Client, s *State)
 	Registry    func(ctx context.Context, path string, into any) error
 	Wait        http.Handler
 	Reset       http.Handler
+	Send        http.Handler
 	Clock       http.Handler
 	Commands    http.Handler
 	Changes     http.Handler
@@ -113,6 +115,7 @@ type Member struct {
 	Target     []TopicAndPart
 	GivesUp    []TopicAndPart
 	WaitsFor   []Wait
+	_          [0]func()
 }
 
 func New(cfg Config) *Server { panic(0) }
@@ -145,6 +148,7 @@ type Overview struct {
 	AllGroups bool
 	Registry  string
 	Changes   bool
+	Problems  bool
 	Warnings  []string
 }
 type Partition struct {

@@ -10,6 +10,7 @@ type Act string
 
 func (Act) Apart() bool  { panic(0) }
 func (Act) Inside() bool { panic(0) }
+func (Act) Name() string { panic(0) }
 
 const BumpEpoch Act = "bump-epoch"
 const Clock Act = "clock"
@@ -47,19 +48,21 @@ const Expire Act = "expire"
 const FailDisk Act = "fail-disk"
 
 type Hit struct {
-	N       int64
-	At      time.Time
-	RuleID  string
-	Rule    Rule
-	Act     Act
-	API     string
-	Matched int64
-	Event   Event
-	Outcome string
-	Failed  bool
-	Digests string
-	Action  string
-	_       struct{}
+	N         int64
+	At        time.Time
+	RuleID    string
+	Rule      Rule
+	Act       Act
+	API       string
+	Matched   int64
+	Event     Event
+	Outcome   string
+	Failed    bool
+	Digests   string
+	Action    string
+	Forwarded event.Transit
+	Delivered event.Transit
+	_         struct{}
 }
 
 func (*Hit) Finished() <-chan struct{}      { panic(0) }

@@ -1,6 +1,7 @@
 package proxy
 
 import context "context"
+import event "github.com/oncelog/oncelog/protocol/event"
 import fault "github.com/oncelog/oncelog/broker/fault"
 import http "net/http"
 import kmsg "github.com/twmb/franz-go/pkg/kmsg"
@@ -8,6 +9,7 @@ import net "net"
 import sasl "github.com/twmb/franz-go/pkg/sasl"
 import slog "log/slog"
 import time "time"
+import tls "crypto/tls"
 import wire "github.com/oncelog/oncelog/conformance/wire"
 
 func BeforeRegistry(faults *fault.Set, registry http.Handler) http.Handler { panic(0) }
@@ -25,6 +27,8 @@ type Config struct {
 	Logger    *slog.Logger
 	Observe   func(m Message)
 	Login     sasl.Mechanism
+	TLS       *tls.Config
+	Events    *event.Ring
 	Listener  func(network string, address string) (net.Listener, error)
 	Dial      func(ctx context.Context, network string, address string) (net.Conn, error)
 }

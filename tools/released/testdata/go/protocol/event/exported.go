@@ -15,8 +15,10 @@ const Broker Kind = 13
 const Commit Kind = 11
 const DeadLetter = "dead-letter"
 const DefaultSize = 16384
+const Delayed Transit = "late"
 const Delivery Kind = 15
 const Disconnect = "disconnect"
+const Dropped Transit = "no"
 const Duplicate Kind = 4
 
 type Event struct {
@@ -66,10 +68,13 @@ type Event struct {
 	Rule                string
 	Outcome             string
 	Lasting             bool
+	Forwarded           Transit
+	Delivered           Transit
 	Digests             string
 	From                string
 	State               string
 	Reason              string
+	ClientReason        string
 }
 
 func (*Event) RequestID() (id RequestID, ok bool) { panic(0) }
@@ -108,6 +113,10 @@ const NoResponse = "no-response"
 
 func Of(kind Kind) Event                     { panic(0) }
 func Offsets(first int64, last int64) string { panic(0) }
+func OutcomeText(outcome string) string      { panic(0) }
+
+const Passed Transit = "yes"
+
 func Pronoun(first int64, last int64) string { panic(0) }
 
 const Reader Kind = 16
@@ -119,6 +128,8 @@ const Refused Kind = 5
 const Reject = "reject"
 const Release = "release"
 const Renew = "renew"
+const Repeated Transit = "twice"
+const Replaced Transit = "replaced"
 const Request Kind = 1
 
 type RequestID struct {
@@ -150,6 +161,9 @@ func (Sink) On() bool     { panic(0) }
 func (Sink) Add(e *Event) { panic(0) }
 
 const Transaction Kind = 6
+
+type Transit string
+
 const Truncate Kind = 9
 
 func Upgrade(all []Event) { panic(0) }

@@ -3,8 +3,9 @@ package freeport
 import context "context"
 import net "net"
 
-func Address() (string, error)            { panic(0) }
-func Listen() (l net.Listener, err error) { panic(0) }
+func Address() (string, error)                                      { panic(0) }
+func Listen() (l net.Listener, err error)                           { panic(0) }
+func ListenAt(network string, address string) (net.Listener, error) { panic(0) }
 
 type Reservation struct {
 	_ [0]func()

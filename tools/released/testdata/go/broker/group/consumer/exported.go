@@ -197,6 +197,7 @@ type Outcome struct {
 	Reason         string
 	Removed        map[string]string
 	TopicsCompared bool
+	ClientReasons  map[string]string
 }
 type Partition struct {
 	Topic TopicID

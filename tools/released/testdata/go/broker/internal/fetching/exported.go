@@ -1,5 +1,7 @@
 package fetching
 
+import time "time"
+
 type Claim struct {
 	Group      string
 	Member     string
@@ -8,22 +10,24 @@ type Claim struct {
 	Gone       bool
 	Joined     Stamp
 	Partitions []Partition
+	Session    Session
 }
 type Entry struct {
-	Node      int32
-	Conn      int64
-	Client    string
-	Group     string
-	Member    string
-	Began     Stamp
-	Last      Stamp
-	First     int64
-	End       int64
-	Closed    int64
-	Position  int64
-	LogStart  int64
-	Committed bool
-	Spans     []Span
+	Node         int32
+	Conn         int64
+	Client       string
+	Group        string
+	Member       string
+	Began        Stamp
+	Last         Stamp
+	First        int64
+	End          int64
+	Closed       int64
+	Position     int64
+	LogStart     int64
+	Committed    bool
+	Spans        []Span
+	SessionEnded bool
 }
 
 func (*Entry) Contains(offset int64) bool { panic(0) }
@@ -49,6 +53,14 @@ func (Stamp) After(o Stamp) bool  { panic(0) }
 type Partition struct {
 	Topic string
 	Index int32
+}
+type Session struct {
+	Closed        bool
+	Timeout       time.Duration
+	Left          time.Duration
+	Silent        time.Duration
+	Awaited       time.Duration
+	RebalanceLeft time.Duration
 }
 type Span struct {
 	First int64

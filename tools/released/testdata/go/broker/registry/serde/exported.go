@@ -24,8 +24,11 @@ func (*Client) Resolve(ctx context.Context, at Place, named []byte, b []byte) (f
 }
 func (*Client) Decode(at Place, b []byte) (json []byte, err error)                         { panic(0) }
 func (*Client) DecodeWithHeader(at Place, named []byte, b []byte) (json []byte, err error) { panic(0) }
-func (*Client) Encode(ctx context.Context, at Place, id int, json []byte) ([]byte, error)  { panic(0) }
-func Encode(known *schema.Schema, id int, json []byte) ([]byte, error)                     { panic(0) }
+func (*Client) DecodeContext(ctx context.Context, at Place, named []byte, b []byte) (json []byte, err error) {
+	panic(0)
+}
+func (*Client) Encode(ctx context.Context, at Place, id int, json []byte) ([]byte, error) { panic(0) }
+func Encode(known *schema.Schema, id int, json []byte) ([]byte, error)                    { panic(0) }
 
 var ErrMismatch error
 var ErrNoAnswer error
