@@ -1,20 +1,18 @@
 package broker_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/broker/internal/readtest"
 )
 
 // A judge compares a restarted broker with a history.
@@ -125,29 +123,15 @@ func (j *judge) read(name string) map[int64]*kgo.Record {
 		j.t.Errorf("%s: last stable offset %d, high watermark %d: a transaction hangs (%v, %v)", name, o.Offset, end.Offset, o.Err, end.Err)
 	}
 	seen := map[int64]*kgo.Record{}
-	c := client(j.t, j.s, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{name: {0: kgo.NewOffset().AtStart()}}),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(100*time.Millisecond), kgo.KeepControlRecords())
+	c, last := client(j.t, j.s), int64(-1)
 	defer c.Close()
-	for next := int64(-1); ; {
-		ctx, cancel := context.WithTimeout(j.t.Context(), 300*time.Millisecond)
-		f := c.PollFetches(ctx)
-		cancel()
-		if err := f.Err(); err != nil && !errors.Is(err, context.DeadlineExceeded) {
-			j.t.Fatalf("read %s: %v", name, err)
+	for _, r := range readtest.ToEnd(j.t, c, kgo.ReadCommitted(), name) {
+		if r.Offset <= last {
+			j.t.Errorf("%s: offset %d behind %d", name, r.Offset, last)
 		}
-		if f.NumRecords() == 0 {
-			return seen
-		}
-		f.EachRecord(func(r *kgo.Record) {
-			if r.Offset <= next {
-				j.t.Errorf("%s: offset %d behind %d", name, r.Offset, next)
-			}
-			next = r.Offset
-			if !r.Attrs.IsControl() {
-				seen[r.Offset] = r
-			}
-		})
+		last, seen[r.Offset] = r.Offset, r
 	}
+	return seen
 }
 
 // records asserts that seen, the records read from a topic after the crash, were all written before it and have their

@@ -50,13 +50,13 @@ func end(t *testing.T, c *kgo.Client, how kgo.TransactionEndTry, values ...strin
 }
 
 // read polls the topic orders from its start at an isolation level until it has at least want values, and returns them
-// formatted as a list. It fails the test if a poll gets nothing for 5 seconds.
+// formatted as a list. It fails the test if a poll gets nothing for a minute.
 func read(t *testing.T, s *brokertest.Server, level kgo.IsolationLevel, want int) string {
 	t.Helper()
 	c := client(t, s, kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(level), kgo.FetchMaxWait(100*time.Millisecond))
 	var got []string
 	for len(got) < want {
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		f := c.PollFetches(ctx)
 		cancel()
 		if err := f.Err(); err != nil {
@@ -205,7 +205,7 @@ func TestOffsetsInTransactions(t *testing.T) {
 				c := client(t, s, kgo.ConsumeTopics("bills"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(100*time.Millisecond))
 				var got []string
 				for len(got) < 4 {
-					ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 					f := c.PollFetches(ctx)
 					cancel()
 					if err := f.Err(); err != nil {

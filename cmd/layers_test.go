@@ -94,6 +94,7 @@ var layers = map[string][]string{
 	"broker/internal/connfail": {"protocol"},
 	"broker/internal/kafkaerr": {"protocol"},
 	"broker/internal/testutil": {"protocol"},
+	"broker/internal/readtest": {},
 	"broker/internal/settings": slices.Concat(belowParts, []string{"replication", "broker/quota", "broker/share", "broker/group/consumer"}),
 	"broker/internal/access":   slices.Concat(belowParts, []string{"broker/internal/settings"}),
 	"broker/internal/server":   slices.Concat(belowParts, []string{"broker/internal/settings", "broker/internal/connfail", "broker/quota"}),
@@ -135,7 +136,7 @@ var forTests = map[string][]string{
 	"replication":            {"broker/brokertest/planted"}, // it imports nothing of the project
 	"broker/proxy":           {"broker", "log/vfs"},
 	"broker/console":         {"broker/proxy"},
-	"broker/internal/search": {"broker/brokertest", "broker/fault", "broker/proxy"},
+	"broker/internal/search": {"broker/brokertest", "broker/fault", "broker/proxy", "broker/internal/readtest"},
 	"broker/group/consumer":  {"protocol/scenario"},
 	"broker/share/delivery":  {"protocol"},
 	"broker/registry":        {"protocol/scenario", "replication/shard/shardtest"},
@@ -145,6 +146,7 @@ var forTests = map[string][]string{
 var clients = []string{
 	"conformance", "cmd", "broker/console", "broker/logread", "broker/internal/search", "broker/fixture", "broker/await", "broker/brokertest",
 	"broker/internal/logfetch", "broker/internal/explain", "broker/why", "broker/internal/progress", "broker/internal/diagnosis",
+	"broker/internal/readtest",
 }
 
 // banned lists imports that only the named parts may have.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/broker/internal/readtest"
 )
 
 // A notebook is a test that keeps the notes that brokertest logs.
@@ -123,7 +124,7 @@ func (c cell) play(s stage, notes *notebook) (verdict string) {
 		s.Fatal(err)
 	}
 	seen, want := s.keys("receipts", 0), "012"[:c.orders]
-	truth, noted := s.consumeFor("receipts", 10*time.Second), notes.take()
+	truth, noted := s.keysAfter("receipts", 10*time.Second), notes.take()
 	if seen == want && truth != want || c.flaw == correct && seen != want {
 		s.Errorf("the test sees the receipts %q, the log has %q, and %q is right; notes: %s", seen, truth, want, noted)
 	}
@@ -151,13 +152,11 @@ func (s stage) keys(topic string, count int) (keys string) {
 	return keys
 }
 
-// consumeFor returns the keys that a read_committed consumer receives in the given time.
-func (s stage) consumeFor(topic string, d time.Duration) (keys string) {
-	ctx, cancel := context.WithTimeout(s.Context(), d)
-	defer cancel()
-	consumer := s.client(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	for ctx.Err() == nil {
-		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { keys += string(r.Key) })
+// keysAfter returns the keys that a read_committed consumer receives when the given virtual time has passed.
+func (s stage) keysAfter(topic string, d time.Duration) (keys string) {
+	time.Sleep(d)
+	for _, r := range readtest.ToEnd(s.T, s.client(), kgo.ReadCommitted(), topic) {
+		keys += string(r.Key)
 	}
 	return keys
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -87,17 +87,20 @@ func configureGroup(ctx context.Context, client *kgo.Client) error {
 	return kerr.ErrorForCode(response.Resources[0].ErrorCode)
 }
 
-// readAll returns the records that a client gets until none has come for ten seconds.
+// readAll returns the records of the dead-letter topic, which the client consumes, up to its current end.
 func readAll(ctx context.Context, client *kgo.Client) (records []*kgo.Record, err error) {
-	for {
-		quiet, cancel := context.WithTimeout(ctx, 10*time.Second)
-		fetches := client.PollFetches(quiet)
-		cancel()
-		records = append(records, fetches.Records()...)
-		if err := fetches.Err(); errors.Is(err, context.DeadlineExceeded) {
-			return records, nil
-		} else if err != nil {
+	ctx, cancel := context.WithTimeout(ctx, *stepTimeout)
+	defer cancel()
+	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, deadTopic)
+	if err = errors.Join(err, ends.Error()); err != nil {
+		return nil, err
+	}
+	for int64(len(records)) < ends[deadTopic][0].Offset {
+		fetches := client.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
 			return nil, err
 		}
+		records = append(records, fetches.Records()...)
 	}
+	return records, nil
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/explain"
+	"github.com/oncelog/oncelog/broker/internal/readtest"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -124,14 +125,12 @@ func (w *pairWriter) send(node int32, values map[int32]string) (accepted []int32
 
 // harm returns how many records the logs show as lost and as duplicated.
 func (w *pairWriter) harm() map[explain.Problem]int {
-	reader, err := kgo.NewClient(w.optionsFor("asks", kgo.ConsumeTopics(pairsTopic))...)
+	reader, err := kgo.NewClient(w.optionsFor("asks")...)
 	w.must(err)
 	defer reader.Close()
-	ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Second)
-	defer cancel()
 	stored, harm := map[string]int{}, map[explain.Problem]int{}
-	for ctx.Err() == nil {
-		reader.PollFetches(ctx).EachRecord(func(r *kgo.Record) { stored[string(r.Value)]++ })
+	for _, r := range readtest.ToEnd(w.t, reader, kgo.ReadUncommitted(), pairsTopic) {
+		stored[string(r.Value)]++
 	}
 	for value := range w.accepted {
 		if n := stored[value]; n == 0 {
@@ -226,11 +225,11 @@ func TestEachFaultOfAFetch(t *testing.T) {
 				p.must(p.network.add(form + " api=Fetch"))
 				consumer := p.connect("anna", kgo.ConsumerGroup("g"), kgo.ConsumeTopics(topic),
 					kgo.FetchMaxWait(500*time.Millisecond), kgo.RequestTimeoutOverhead(time.Second))
-				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+				got := len(p.pollThrough(consumer, 2))
+				idle, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 				defer cancel()
-				got := 0
-				for ctx.Err() == nil {
-					got += consumer.PollFetches(ctx).NumRecords()
+				for idle.Err() == nil { // the consumer goes on fetching, and must get nothing more
+					got += consumer.PollFetches(idle).NumRecords()
 				}
 				found, _ := p.readingProblems()
 				if sent := p.ask(0, true).Sent.Readers[0]; got != 3 || len(found) != sent.Times-1 {

@@ -2,6 +2,7 @@ package explain_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/broker/internal/explain"
+	"github.com/oncelog/oncelog/broker/internal/readtest"
 )
 
 // A pipeline has two workers in the group g. They read the test topic, and write each record's offset to the topic out.
@@ -285,14 +287,31 @@ func (p *pipeline) restartBroker() {
 
 // read returns the records that a group gets from a topic, and commits them.
 func (p *pipeline) read(group, name string, level kgo.IsolationLevel) (got []*kgo.Record) {
+	probe := p.connect("asks")
+	defer probe.Close()
+	stored := readtest.ToEnd(p.t, probe, level, name)
 	c := p.connect(group, kgo.ConsumerGroup(group), kgo.ConsumeTopics(name), kgo.FetchIsolationLevel(level), kgo.DisableAutoCommit())
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(p.t.Context(), 2*time.Second)
-	defer cancel()
-	for ctx.Err() == nil {
-		got = append(got, c.PollFetches(ctx).Records()...)
+	offsets, err := kadm.NewClient(probe).FetchOffsets(p.t.Context(), group)
+	if !errors.Is(err, kerr.GroupIDNotFound) {
+		p.must(err)
+	}
+	if len(stored) > 0 && stored[len(stored)-1].Offset >= offsets[name][0].At {
+		got = p.pollThrough(c, stored[len(stored)-1].Offset)
 	}
 	p.must(c.CommitUncommittedOffsets(p.t.Context()))
+	return got
+}
+
+// pollThrough returns the records that the consumer of one partition gets until it has the one at offset last.
+func (p *pipeline) pollThrough(c *kgo.Client, last int64) (got []*kgo.Record) {
+	ctx, cancel := context.WithTimeout(p.t.Context(), 2*time.Minute)
+	defer cancel()
+	for len(got) == 0 || got[len(got)-1].Offset < last {
+		if got = append(got, c.PollFetches(ctx).Records()...); ctx.Err() != nil {
+			p.t.Fatalf("the consumer got %d records, but not the one at offset %d", len(got), last)
+		}
+	}
 	return got
 }
 

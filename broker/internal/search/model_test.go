@@ -2,7 +2,6 @@ package search_test
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker/internal/readtest"
 	. "github.com/oncelog/oncelog/broker/internal/search"
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
@@ -106,23 +106,15 @@ func (h *history) fill() {
 
 // read returns the rows of each partition in the order of their offsets, as an ordinary consumer gets them.
 func (h *history) read() map[partitionName][]row {
-	// A partition whose offset arrives late is fetched only after the pending fetch, which must end before the poll does.
-	consumer := h.newClient(kgo.ConsumeTopics(modelTopics...), kgo.FetchMaxWait(50*time.Millisecond))
+	consumer := h.newClient()
 	defer consumer.Close()
 	logs := map[partitionName][]row{}
-	for {
-		ctx, cancel := context.WithTimeout(h.Context(), 200*time.Millisecond)
-		records := consumer.PollFetches(ctx).Records()
-		cancel()
-		if len(records) == 0 {
-			return logs
-		}
-		for _, r := range records {
-			state := *h.states[string(r.Headers[0].Value)]
-			one := row{r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli(), string(r.Key), state, string(r.Value)}
-			logs[one.place()] = append(logs[one.place()], one)
-		}
+	for _, r := range readtest.ToEnd(h.T, consumer, kgo.ReadUncommitted(), modelTopics...) {
+		state := *h.states[string(r.Headers[0].Value)]
+		one := row{r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli(), string(r.Key), state, string(r.Value)}
+		logs[one.place()] = append(logs[one.place()], one)
 	}
+	return logs
 }
 
 // merge returns the search results that the model expects: it repeatedly takes the newest of the partitions' last
