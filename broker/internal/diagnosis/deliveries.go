@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
@@ -20,10 +21,21 @@ func (x *Examiner) readFetches(ctx context.Context, topics []string) {
 	}
 	ctx, cancel := withExtraTime(ctx)
 	defer cancel()
+	now := time.Now()
 	histories, _ := logread.FetchHistories(ctx, x.client, topics...) // without them, the rules claim nothing about deliveries
 	for _, topic := range topics {
-		x.fetches[topic] = histories[topic]
+		x.fetches[topic], x.readAt[topic] = histories[topic], now
 	}
+}
+
+// readersOf returns the readers of a partition whose history of fetches was read. It computes them only once.
+func (x *Examiner) readersOf(p progress.Place) []*readers.Reader {
+	all, known := x.readers[p]
+	if !known {
+		all = readers.Of(x.fetches[p.Topic], p.Topic, p.Partition, x.history, x.readAt[p.Topic])
+		x.readers[p] = all
+	}
+	return all
 }
 
 // assigneesOf returns the existing groups that were assigned a partition of f.topics, sorted.
@@ -68,7 +80,7 @@ func (x *Examiner) addDeliveries(ctx context.Context, f *facts, r *progress.Read
 				f.assignments = append(f.assignments, a)
 			}
 		}
-		d := f.deliveriesOf(p, readers.Of(fetches, p.Topic, p.Partition, x.history), fetches.Missing == "")
+		d := f.deliveriesOf(p, x.readersOf(p), fetches.Missing == "")
 		if repeats := sameStart(d.ranges); len(repeats) >= minFailures && slices.Contains(f.Unread, p) {
 			if d.record, err = r.FirstRecord(ctx, p, repeats[0].First); err != nil {
 				return err

@@ -15,6 +15,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/protocol"
 )
@@ -28,11 +29,16 @@ type Examiner struct {
 	admin   *kadm.Client
 	history *history.History
 	fetches map[string]*logread.FetchHistory // by topic; nil if the brokers returned none
+	readAt  map[string]time.Time             // when they were requested
+	readers map[progress.Place][]*readers.Reader
 }
 
 // NewExaminer returns an Examiner for the cluster of client. h may be empty.
 func NewExaminer(client *kgo.Client, h *history.History) *Examiner {
-	return &Examiner{client: client, admin: kadm.NewClient(client), history: h, fetches: map[string]*logread.FetchHistory{}}
+	return &Examiner{
+		client: client, admin: kadm.NewClient(client), history: h,
+		fetches: map[string]*logread.FetchHistory{}, readAt: map[string]time.Time{}, readers: map[progress.Place][]*readers.Reader{},
+	}
 }
 
 // facts holds all that the rules may use.

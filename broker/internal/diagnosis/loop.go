@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,7 +11,6 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // minFailures is how many attempts at one record must have ended without progress for a loop. One or two are an ordinary
@@ -170,9 +168,12 @@ func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
 	if next != nil {
 		until = next.Began.At
 	}
-	removal := history.Last(history.During(f.removals, from, until), func(e *history.Event) bool { return e.Member == r.Member })
-	if removal != nil {
-		return f.removalFailure(r, next, removal)
+	ending := r.Ending
+	if next != nil {
+		ending = readers.Finding{Before: r, After: next}.Ending()
+	}
+	if ending.Removal != nil && ending.Removal.Action != "" {
+		return f.removalFailure(r, ending)
 	}
 	if next == nil {
 		return Failure{}
@@ -182,8 +183,6 @@ func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
 		return e.Client == r.Client && e.Code != kerr.RebalanceInProgress.Code
 	})
 	pending := history.Last(history.During(f.ineffective[p], from, until), func(e *history.Event) bool { return e.Offset > r.First })
-	hasClosed := r.Closed != 0 && r.Closed <= until
-	isSameMember := r.Member != "" && next.Member == r.Member
 	switch {
 	case rejection != nil:
 		text := fmt.Sprintf("the commit of %s was rejected with %s", who, rejection.CodeName())
@@ -191,44 +190,15 @@ func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
 	case pending != nil:
 		const do = "if the transactions time out, raise transaction.timeout.ms or put fewer records in each; " + setAside
 		return Failure{aborted, "the transaction of " + pending.TransactionalID + " with its offset did not commit", do, pending}
-	case next.Reassigned:
-		return Failure{}
-	case next.SameConnection(r) && next.Member == r.Member, isSameMember && r.Position > r.First: // the records had arrived
+	case ending.Kind == readers.Sought:
 		return Failure{seeksBack, who + " asked for it again, as after a seek", setAside, nil}
-	case hasClosed && !isSameMember && !f.hasMember(r.Member): // a static member, or a consumer that uses assign()
+	case ending.Kind == readers.CleanStop, ending.Kind == readers.Disconnected: // a static member, or a consumer that uses assign()
 		return Failure{restarts, who + " disconnected before it committed", setAside + commitNext, nil}
 	}
 	return Failure{}
 }
 
 const commitNext = ". If it does process the record, let it commit that offset plus 1 before it exits"
-
-func (f *facts) hasMember(id string) bool {
-	return slices.ContainsFunc(f.Members, func(m progress.Member) bool { return m.ID == id })
-}
-
-// removalFailure distinguishes a consumer that is too slow from one that has ended. Only some clients give a reason, but
-// all that are too slow keep their connection.
-func (f *facts) removalFailure(r, next *readers.Range, removal *history.Event) Failure {
-	const closeTime = time.Second // a program that exits closes its connections sooner
-	connected := f.since(removal.At)
-	if r.Closed != 0 {
-		connected = time.Duration(r.Closed - removal.At)
-	}
-	keptRunning := connected > closeTime || next != nil && next.SameConnection(r)
-	after := Seconds(time.Duration(removal.At - r.SentAt(r.First).From))
-	text := fmt.Sprintf("%s left the group %s after a delivery%s", removal.Who(), after, reasonText(removal))
-	if removal.Action == event.Expire {
-		text = fmt.Sprintf("%s timed out %s after a delivery", removal.Who(), after)
-	}
-	switch {
-	case strings.Contains(removal.ClientReason, "poll"):
-		return Failure{tooSlow, text, pollSooner, removal}
-	case !keptRunning:
-		return Failure{restarts, text, setAside + commitNext, removal}
-	}
-	return Failure{tooSlow, text + ", but stayed connected", f.stayInGroup(removal), removal}
-}
 
 func stuck(f *facts) finding {
 	l := f.loop

@@ -8,10 +8,15 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-const shorterHeartbeats = "keep heartbeat.interval.ms below a third of session.timeout.ms"
+const (
+	shorterHeartbeats  = "keep heartbeat.interval.ms below a third of session.timeout.ms"
+	unlessUnsubscribed = "unless the program unsubscribes by itself, " + pollSooner
+	stayedConnected    = ", but stayed connected"
+)
 
 // repeatedRemovals finds a running consumer that loses its place again and again. That needs no loop: it may be idle, or
 // commit a little each time. A program that restarts has a new connection each time, and is not counted.
@@ -59,10 +64,38 @@ func (f *facts) removalsOnConnection(e *history.Event) (same []*history.Event) {
 	return same
 }
 
+// removalFailure returns the failure of a consumer that has left or timed out after it was sent r.
+func (f *facts) removalFailure(r *readers.Range, ending readers.Ending) Failure {
+	removal, sent := ending.Removal, r.SentAt(r.First).From
+	switch ending.Kind {
+	case readers.TooSlow:
+		return SlowFailure(removal, sent)
+	case readers.TimedOut:
+		return Failure{tooSlow, removalText(removal, sent) + stayedConnected, f.stayInGroup(removal), removal}
+	}
+	return Failure{restarts, removalText(removal, sent), setAside + commitNext, removal}
+}
+
+// SlowFailure describes the leave of a member whose ending is readers.TooSlow. sent is the time of a delivery, in Unix nanoseconds.
+func SlowFailure(leave *history.Event, sent int64) Failure {
+	if readers.ReportsPollTimeout(leave.Event) {
+		return Failure{tooSlow, removalText(leave, sent), pollSooner, leave}
+	}
+	return Failure{tooSlow, removalText(leave, sent) + stayedConnected, unlessUnsubscribed, leave}
+}
+
+func removalText(removal *history.Event, sent int64) string {
+	after := Seconds(time.Duration(max(removal.At-sent, 0)))
+	if removal.Action == event.Expire {
+		return fmt.Sprintf("%s timed out %s after a delivery", removal.Who(), after)
+	}
+	return fmt.Sprintf("%s left the group %s after a delivery%s", removal.Who(), after, reasonText(removal))
+}
+
 // stayInGroup returns the advice for a consumer that kept running after its removal.
 func (f *facts) stayInGroup(removal *history.Event) string {
 	if removal.Action == event.Leave {
-		return "unless the program unsubscribes by itself, " + pollSooner
+		return unlessUnsubscribed
 	}
 	do := "if the work blocks the heartbeats, send them during the work or raise " + sessionSettings[f.Type] + "; otherwise " + pollSooner
 	if f.Type != progress.Classic { // the broker sets the interval

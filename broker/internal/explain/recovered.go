@@ -2,13 +2,13 @@ package explain
 
 import (
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
-	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/broker/internal/readers"
 )
 
 // passing lists the errors that Kafka does not call retriable, but after which clients go on by themselves.
@@ -50,15 +50,17 @@ func (a *Audit) recovered(r *history.Rejection) bool {
 	return a.history.SucceededAfter(r)
 }
 
+// leaveWindow is how far from the leave of a member, in nanoseconds, the broker can respond to its last request.
+const leaveWindow = int64(5 * time.Second)
+
 // followsLeave reports whether r has only ended the rebalance of a member that was being closed.
 func (a *Audit) followsLeave(r *history.Rejection) bool {
 	isJoining := r.API == kmsg.JoinGroup.Int16() || r.API == kmsg.SyncGroup.Int16()
 	if !isJoining || r.Err() != kerr.UnknownMemberID {
 		return false
 	}
-	removals := history.During(a.history.Group(r.Group).Removals, r.At-closeTime, r.At+closeTime)
+	removals := history.During(a.history.Group(r.Group).Removals, r.At-leaveWindow, r.At+leaveWindow)
 	return slices.ContainsFunc(removals, func(e *history.Event) bool {
-		hasLeft := e.Action == event.Leave && e.Member == r.Member && e.Client == r.Client
-		return hasLeft && !strings.Contains(e.ClientReason, "poll")
+		return e.Member == r.Member && e.Client == r.Client && readers.EndingOf(a.history, e).Kind == readers.CleanStop
 	})
 }

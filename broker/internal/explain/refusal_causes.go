@@ -41,6 +41,9 @@ func (p *past) findCause() (cause Cause, do string) {
 	case kerr.UnknownMemberID, kerr.IllegalGeneration, kerr.FencedInstanceID, kerr.RebalanceInProgress,
 		kerr.FencedMemberEpoch, kerr.StaleMemberEpoch, kerr.UnreleasedInstanceID:
 		p.group()
+		if removal := history.Last(p.h.Group(e.Group).Removals, e.IsCommitAfter); removal != nil && removal.Action == event.Leave {
+			return verdictOf(e.Event.Event).cause, "commit before the consumer unsubscribes or closes. If its work took too long, " + pollSooner
+		}
 	case kerr.InvalidRecordState:
 		p.show(p.h.ExpiredLockBefore(e.Event))
 	case kerr.UnknownTopicOrPartition:

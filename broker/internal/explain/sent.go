@@ -83,12 +83,14 @@ func (s *Sent) write(b *strings.Builder, given string) {
 type fetchHistories struct {
 	topics map[string]*logread.FetchHistory
 	err    error
+	readAt time.Time
 	since  time.Time // earlier gaps are not mentioned
 }
 
 func readFetchHistories(ctx context.Context, client *kgo.Client, topics ...string) (h fetchHistories) {
 	ctx, cancel := step(ctx, fetchHistoryTime)
 	defer cancel()
+	h.readAt = time.Now()
 	h.topics, h.err = logread.FetchHistories(ctx, client, topics...)
 	return h
 }
@@ -113,7 +115,7 @@ func (h fetchHistories) of(topic string, partition int32, all *history.History) 
 	if h.err != nil {
 		p.missing = h.err.Error()
 	} else {
-		p.missing, p.readers = p.fetches.Missing, readers.Of(p.fetches, topic, partition, all)
+		p.missing, p.readers = p.fetches.Missing, readers.Of(p.fetches, topic, partition, all, h.readAt)
 	}
 	return p
 }

@@ -230,23 +230,22 @@ func (p *readership) isOneShort(f readers.Finding) bool {
 
 // whyResumed returns the reason for a repeat by a consumer that began at the group's committed offset.
 func (p *readership) whyResumed(f readers.Finding) reason {
-	before, who := f.Before, clientOf(f.Before)
+	who := clientOf(f.Before)
 	if slices.ContainsFunc(p.fetches.Partition(p.partition).Commits, f.WasCommittedBy) { // its event is gone
 		return reason{cause: Unexplained, do: safeToRepeat}
 	}
 	if why, found := p.byLowOffset(f); found {
 		return why
 	}
-	removed, rebalanced := p.removalOf(f), p.rebalanceOf(f)
-	switch {
+	ending := f.Ending()
+	switch removed := ending.Removal; {
 	case removed != nil && removed.Action == event.Leave:
 		return reason{LeftUncommitted, who + " left the group before it committed", safeToRepeat, evidence{removed}}
 	case removed != nil && removed.Action == event.Expire:
 		return reason{TimedOutUncommitted, "the group removed " + who + " after a timeout, before it committed", safeToRepeat, evidence{removed}}
-	case removed != nil: // a static member was replaced
-	case rebalanced != nil && (f.After.Member != before.Member || f.After.Reassigned):
+	case ending.Rebalance != nil:
 		do := "commit the offsets of the processed records when partitions are revoked, and " + safeToRepeat
-		return reason{Rebalanced, "the group rebalanced before " + who + " committed", do, evidence{rebalanced}}
+		return reason{Rebalanced, "the group rebalanced before " + who + " committed", do, evidence{ending.Rebalance}}
 	}
 	text := fmt.Sprintf("the group had no committed offset past it, so %s began at offset %d", clientOf(f.After), f.After.First)
 	return reason{Uncommitted, text, safeToRepeat, nil}

@@ -44,8 +44,9 @@ type Range struct {
 	title   string
 	reason  string // Text without the times of deliveries
 	reader  string
-	habit   habit       // of healthy programs, if one explains it
-	subject event.Event // its time and names, for sorting and filters
+	habit   habit          // of healthy programs, if one explains it
+	ending  readers.Ending // of the consumer that was sent the records before
+	subject event.Event    // its time and names, for sorting and filters
 }
 
 // A candidate is a finding whose offsets may turn out to hold no record, as those of a transaction's marker.
@@ -265,6 +266,7 @@ func (c *candidate) explain() Explanation {
 		r.Text = why.text
 	default:
 		why, r.habit = c.in.judgeRepeat(c.Finding)
+		r.ending = c.Ending()
 		r.title = fmt.Sprintf("%s sent to %s again", subject, nameOf(c.reader))
 		r.Text = fmt.Sprintf("offset %d was sent to %s %s, and to %s %s",
 			c.First, clientOf(c.Before), sentTime(c.Before, c.First), clientOf(c.After), sentTime(c.After, c.First))

@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/diagnosis"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // This file finds the repeated deliveries that healthy programs cause. The text counts them, and JSON lists them like all others.
@@ -29,14 +29,10 @@ const (
 )
 
 const (
-	// closeTime is how long a consumer can take to close its connections when it stops.
-	closeTime = int64(5 * time.Second)
 	// handOverTime is how long a member can have records without a chance to process and commit one.
 	handOverTime = int64(time.Second)
 	// stopTime is like handOverTime, but includes the time that the member takes to stop.
 	stopTime = 2 * handOverTime
-	// noticeTime is how long a member can take to notice a rebalance: a heartbeat interval, and its current work.
-	noticeTime = int64(10 * time.Second)
 )
 
 // judgeRepeat returns the reason for the repeat f, and the habit of healthy programs that fits its events.
@@ -45,9 +41,12 @@ func (p *readership) judgeRepeat(f readers.Finding) (reason, habit) {
 		f.Before, f.After = f.After, f.Before
 	}
 	why := p.whyRepeated(f)
+	if ending := f.Ending(); ending.Kind == readers.TooSlow && (why.cause == LeftUncommitted || why.cause == CommitFailed) {
+		return p.asTooSlow(why, f, ending.Removal), noHabit
+	}
 	switch why.cause {
 	case OffsetsAborted, AttemptAborted:
-		if p.isAbortForRebalance(f.Before, history.Newest(why.events)) && p.gaveUpInOrder(f) {
+		if p.isAbortForRebalance(f.Before, history.Newest(why.events)) && f.Ending().IsOrderly() {
 			return why, abortedToMove
 		}
 	case LeftUncommitted, TimedOutUncommitted, Rebalanced, Uncommitted, Repositioned:
@@ -59,6 +58,30 @@ func (p *readership) judgeRepeat(f readers.Finding) (reason, habit) {
 		}
 	}
 	return why, noHabit
+}
+
+// asTooSlow returns why with the leave that has preceded it, and with the advice that prevents that leave.
+func (p *readership) asTooSlow(why reason, f readers.Finding, leave *history.Event) reason {
+	slow := diagnosis.SlowFailure(leave, f.Before.SentAt(f.First).From)
+	why.text, why.do = slow.Text, slow.Do+". Also "+safeToRepeat
+	if why.cause == CommitFailed {
+		why.text += ", and its commit was rejected with " + p.rejectedCommit(f).CodeName()
+		why.events = append(evidence{leave}, why.events...)
+	}
+	return why
+}
+
+// withoutLateCommits removes the rejected commits of members that were too slow, if a repeat in found already names them.
+func withoutLateCommits(found []Explanation) []Explanation {
+	leaves := map[string][]*history.Event{} // by group
+	for _, x := range found {
+		if x.Cause == CommitFailed && x.Range.ending.Kind == readers.TooSlow {
+			leaves[x.Range.Group] = append(leaves[x.Range.Group], x.Range.ending.Removal)
+		}
+	}
+	return slices.DeleteFunc(found, func(x Explanation) bool {
+		return x.rejection != nil && slices.ContainsFunc(leaves[x.rejection.Group], x.rejection.IsCommitAfter)
+	})
 }
 
 // asFetchedAhead returns why without the claim that the consumer should have committed more.
@@ -89,7 +112,7 @@ func (p *readership) mayBeFetchedAhead(f readers.Finding) bool {
 	if p.rejectedCommit(f) != nil || p.lostCommit(f) != nil {
 		return false
 	}
-	if !p.gaveUpInOrder(f) {
+	if !f.Ending().IsOrderly() {
 		return false
 	}
 	if readers.IsRetryTopic(p.topic) { // its consumer commits nothing until a record is due
@@ -109,7 +132,7 @@ func (p *readership) hadNoTimeToCommit(f readers.Finding) bool {
 	if before.Last.At-sent >= handOverTime {
 		return false
 	}
-	if staysMember := before.Member != "" && p.removalOf(f) == nil; staysMember && p.commitsUntil(before, math.MaxInt64) {
+	if staysMember := before.Member != "" && f.Ending().Removal == nil; staysMember && p.commitsUntil(before, math.MaxInt64) {
 		return true
 	}
 	// Many clients do not fetch while their program works.
@@ -159,45 +182,6 @@ func (p *readership) anyCommit(group string, from, to int64, is func(*history.Co
 	return false
 }
 
-// removalOf returns the event in which the member of f.Before was removed or replaced before the repeat, or nil.
-func (p *readership) removalOf(f readers.Finding) *history.Event {
-	member := f.Before.Member
-	if isStillOwner := f.After.Member == member && !f.After.LookedUp; member == "" || isStillOwner {
-		return nil
-	}
-	return history.Last(between(p.history.Group(f.Before.Group).Changes, f.Before.Origin().Began.At, f), func(e *history.Event) bool {
-		return e.Replaces == member || e.Member == member && e.Action != ""
-	})
-}
-
-// gaveUpInOrder reports whether the consumer of f.Before went on running in its group, or was closed by its program.
-func (p *readership) gaveUpInOrder(f readers.Finding) bool {
-	before, removal := f.Before, p.removalOf(f)
-	if removal == nil {
-		isSameMember := before.Member != "" && before.Member == f.After.Member
-		if isSameMember || f.After.SameConnection(before) {
-			return true
-		}
-		// Without the event of a rebalance, that of a timeout may be missing too.
-		return before.WasShutDown() || before.Member != "" && p.rebalanceOf(f) != nil
-	}
-	if removal.Action != event.Leave { // static members and Kafka Streams do not leave when they are closed
-		return before.WasShutDown() && before.Closed <= removal.At
-	}
-	// A client also leaves when its program is too slow. Only some give that reason, but all keep their connections.
-	connectedUntil := before.Closed
-	if connectedUntil == 0 {
-		connectedUntil = f.After.Last.At
-	}
-	keptRunning := f.After.SameConnection(before) || connectedUntil-removal.At > closeTime
-	return !keptRunning && !strings.Contains(removal.ClientReason, "poll")
-}
-
-// rebalanceOf returns the newest start of a rebalance that can have ended f.Before, or nil.
-func (p *readership) rebalanceOf(f readers.Finding) *history.Event {
-	return p.history.Group(f.Before.Group).RebalanceDuring(f.Before.Origin().Began.At-noticeTime, f.After.Began.At)
-}
-
 // isAbortForRebalance reports whether the member of r itself has aborted a transaction with the event end while its group rebalanced.
 func (p *readership) isAbortForRebalance(r *readers.Range, end *history.Event) bool {
 	assigned := end.At // the rebalance in which it got its first partition does not count
@@ -208,7 +192,7 @@ func (p *readership) isAbortForRebalance(r *readers.Range, end *history.Event) b
 			}
 		}
 	}
-	group, from := p.history.Group(r.Group), max(assigned, end.At-noticeTime)
+	group, from := p.history.Group(r.Group), max(assigned, end.At-readers.NoticeTime)
 	// With KIP-848, members can come and go without the group becoming stable in between.
 	ofOther := func(e *history.Event) bool { return e.Member != "" && e.Member != r.Member }
 	othersChanged := slices.ContainsFunc(history.During(group.Changes, from, end.At), ofOther)

@@ -148,6 +148,54 @@ func (s *stage) wantRepeat(want explain.Cause) {
 	}
 }
 
+// leaveAndStay sends the leave of a member without a reason, as librdkafka does, and leaves its connections open.
+func (s *stage) leaveAndStay(c *consumer) {
+	member, _ := c.GroupMetadata()
+	leave := kmsg.LeaveGroupRequest{Group: "g", Members: []kmsg.LeaveGroupRequestMember{{MemberID: member}}}
+	s.must(kerr.ErrorForCode(ask[*kmsg.LeaveGroupResponse](s, "kgo", 1, &leave).ErrorCode))
+	time.Sleep(2500 * time.Millisecond)
+}
+
+var rareHeartbeats = []kgo.Opt{kgo.SessionTimeout(10 * time.Minute), kgo.HeartbeatInterval(time.Minute)}
+
+func TestASlowShutdownIsACleanStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		s.sendValues(0, 1, "a", "b", "c", "d")
+		for offset := range int64(2) {
+			c := s.consume("g", "kgo", rareHeartbeats...)
+			s.must(c.CommitRecords(t.Context(), &kgo.Record{Topic: topic, Offset: offset, LeaderEpoch: -1}))
+			s.leaveAndStay(c)
+			c.disconnect(true)
+		}
+		if summary, text := s.summary(s.ring.Kept(), 5); len(summary.Entries) > 0 || strings.Contains(text, "max.poll") {
+			t.Error(text)
+		}
+	})
+}
+
+func TestASlowConsumerGetsOneEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		s.sendValues(0, 1, "a", "b", "c")
+		c := s.consume("g", "app", rareHeartbeats...)
+		s.leaveAndStay(c)
+		if s.commitOf(c.GroupMetadata()) == nil {
+			t.Fatal("a former member has committed")
+		}
+		if _, text := s.summary(s.ring.Kept(), 5); !strings.Contains(text, "max.poll.interval.ms") || strings.Contains(text, "heartbeat") {
+			t.Errorf("before the repeat:\n%s", text)
+		}
+		c.disconnect(true)
+		s.resumeAndCommit(3)
+		summary, text := s.summary(s.ring.Kept(), 5)
+		if len(summary.Entries) != 1 || summary.Entries[0][0].Cause != explain.CommitFailed {
+			t.Error(text)
+		}
+		wantPhrases(t, text, "after a delivery, but stayed connected, and its commit was rejected", "raise max.poll.interval.ms")
+	})
+}
+
 func TestAnAbortWithoutARebalanceGetsAnEntry(t *testing.T) {
 	for _, script := range []string{"commit abort commit", "commit crash commit"} {
 		synctest.Test(t, func(t *testing.T) {

@@ -45,7 +45,7 @@ func summarize(ctx context.Context, client *kgo.Client, q Query, a *Audit) *Summ
 func rank(a *Audit, wanted func(*event.Event) bool, reading []Explanation, unknown []string) *Summary {
 	s := &Summary{Recovered: map[string]int{}, Unknown: slices.Compact(slices.Sorted(slices.Values(unknown)))}
 	found := a.newest(wanted, s.listRejections(a, wanted), math.MaxInt)
-	found = mostUrgent(append(found, reading...), math.MaxInt)
+	found = mostUrgent(withoutLateCommits(append(found, reading...)), math.MaxInt)
 	slices.SortStableFunc(found, func(x, y Explanation) int { return x.severity() - y.severity() })
 	entries := map[string]int{}
 	for _, x := range found {

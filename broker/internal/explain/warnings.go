@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/connfail"
+	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -28,7 +29,7 @@ func Warning(e *event.Event) (cause, do string) {
 // memberWarning returns the warning for a member that was removed after a timeout, or has left because of one.
 func memberWarning(e *event.Event) (cause, do string) {
 	switch {
-	case e.Action == event.Leave && strings.Contains(e.ClientReason, "poll timeout"):
+	case readers.ReportsPollTimeout(e):
 		return "a consumer did not poll in time", pollSooner
 	case e.Action != event.Expire:
 		return "", ""

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/protocol/event"
@@ -42,6 +43,14 @@ func (g *Group) RebalanceDuring(from, to int64) *Event {
 		return start
 	}
 	return Last(During(g.Changes, from, to), func(e *Event) bool { return e.State == "Reconciling" && e.Action == "" })
+}
+
+// IsCommitAfter reports whether the broker has rejected the commit r because its member was removed in the event removal.
+func (r *Rejection) IsCommitAfter(removal *Event) bool {
+	isCommit := r.API == kmsg.OffsetCommit.Int16() || r.API == kmsg.TxnOffsetCommit.Int16()
+	// librdkafka forgets its member id when it leaves, but keeps its generation.
+	isOwn := r.Member == removal.Member || r.Member == "" && r.Client == removal.Client && r.Generation == removal.Generation
+	return isCommit && isOwn && r.Group == removal.Group && r.Err() == kerr.UnknownMemberID && !r.Injected && r.After(removal)
 }
 
 // ExpiredLockBefore returns the newest event before e in which a lock of e's client on records of a share group expired, or nil.

@@ -125,7 +125,7 @@ func TestGroupsWithOneClientID(t *testing.T) {
 		var s script
 		c.play(&s)
 		var got []string
-		for _, reader := range Of(&s.FetchHistory, "orders", 0, history.New(nil)) {
+		for _, reader := range Of(&s.FetchHistory, "orders", 0, history.New(nil), time.Time{}) {
 			for _, r := range reader.Ranges {
 				text := fmt.Sprintf("%s%s %d-%d", r.Member, strings.Join(r.Candidates, "|"), r.First, r.End)
 				if r.LookedUp {

@@ -90,10 +90,7 @@ func (r *Range) staysOpenBeside(o *Range) bool {
 // mayHaveEndedBetween reports whether o's program seems to have ended after its range c, and before r: the connection of c was
 // closed long ago, or together with that to its coordinator.
 func (o *owner) mayHaveEndedBetween(c, r *Range) bool {
-	closed, coordinator := c.Closed, o.Closed
-	if n := len(o.assignments); n > 0 {
-		coordinator = o.assignments[n-1].Closed
-	}
+	closed, coordinator := c.Closed, o.coordinatorClosed()
 	together := coordinator != 0 && coordinator <= r.Began.At && time.Duration(coordinator-closed).Abs() < reconnectTime
 	return closed != 0 && (together || r.Began.At-closed > startTime)
 }

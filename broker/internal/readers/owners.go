@@ -44,6 +44,14 @@ func (o *owner) termAt(r *Range) *owner {
 	return o
 }
 
+// coordinatorClosed returns when the connection of o's newest assignment, or of its lookup, was closed. It returns 0 if that is open.
+func (o *owner) coordinatorClosed() int64 {
+	if n := len(o.assignments); n > 0 {
+		return o.assignments[n-1].Closed
+	}
+	return o.Closed
+}
+
 // maxDoubtful limits the connections that are followed for one owner, and so the time that each range takes.
 const maxDoubtful = 8
 

@@ -5,6 +5,7 @@
 //	fit.go        how well a range of fetches fits an owner
 //	attribute.go  which owner a range belongs to
 //	starts.go     what that owner did before the range began
+//	endings.go    how the reading of each range has ended
 //	readers.go    the result: what each reader was sent, sent again, or skipped
 package readers
 
@@ -30,9 +31,11 @@ type Range struct {
 	// LookedUp is true if the client requested its group's committed offset before it began. GroupOffset is the result.
 	LookedUp    bool
 	GroupOffset int64
+	Ending      Ending // of this range or, if its consumer has only continued it elsewhere, of the last range that does so
 
 	owner  *owner // nil if it is not known
 	origin *Range // nil if it continues no other range
+	next   *Range // the following one of its consumer; nil if none is known
 }
 
 // Origin returns the range with which r's consumer began to read, or last sought. That is r, unless r only continues another
@@ -63,8 +66,9 @@ type Reader struct {
 	Committed     int64    // the group's newest known offset; -1 if there is none
 }
 
-// Of returns the readers of a partition: groups by name, then other clients by id. h may be empty.
-func Of(fetches *logread.FetchHistory, topic string, partition int32, h *history.History) []*Reader {
+// Of returns the readers of a partition: groups by name, then other clients by id. h may be empty. now is when
+// the fetches were read.
+func Of(fetches *logread.FetchHistory, topic string, partition int32, h *history.History, now time.Time) []*Reader {
 	p := fetches.Partition(partition)
 	a := attribution{commits: p.Commits, owners: findOwners(p.Assignments, p.Lookups, h)}
 	for _, e := range slices.Concat(shareStarts(topic, partition, h), p.Ranges) {
@@ -75,6 +79,7 @@ func Of(fetches *logread.FetchHistory, topic string, partition int32, h *history
 	a.byCommits()
 	a.byConnections()
 	a.describeStarts()
+	a.describeEndings(h, now.UnixNano())
 	return a.readers(fetches.Missing == "")
 }
 
