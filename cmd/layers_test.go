@@ -23,6 +23,7 @@ var layers = map[string][]string{
 	"protocol/freeport":        {"protocol/oserr"},
 	"protocol/textfile":        {},
 	"protocol/lazy":            {},
+	"internal":                 {},
 	"protocol/oserr":           {},
 	"protocol/procgroup":       {},
 	"protocol/acl":             {},
@@ -41,6 +42,7 @@ var layers = map[string][]string{
 	"broker/group/consumer":    {},
 	"broker/share/delivery":    {},
 	"broker":                   {"protocol", "log", "replication", "txn", "broker"},
+	"broker/rig":               {"protocol", "log", "replication", "txn", "broker", "internal/latency"},
 	"broker/share/store":       {"protocol", "replication/shard", "broker/share"},
 	"broker/auth":              {"protocol/lazy", "protocol/textfile"},
 	"broker/registry":          {"protocol/record", "protocol/iomutex", "broker/registry"},
@@ -62,7 +64,7 @@ var layers = map[string][]string{
 	"replication": {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "protocol/iomutex", "log", "replication"},
 	"conformance": {
 		"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "protocol/iomutex", "protocol/oserr", "protocol/procgroup",
-		"conformance",
+		"conformance", "internal/latency",
 	},
 
 	// The parts of oncelog try that start nothing. None imports the package that performs the runs.

@@ -29,7 +29,7 @@ type Brokers interface {
 	Isolate(node int32) error
 	Rejoin(node int32) error
 
-	// Cut blocks the traffic from one broker to another. Slow delays each 32 KiB of it. Heal undoes both, and Isolate, for
+	// Cut blocks the traffic from one broker to another. Slow delays each byte of it. Heal undoes both, and Isolate, for
 	// all brokers.
 	Cut(from, to int32) error
 	Slow(from, to int32, delay time.Duration) error

@@ -12,7 +12,8 @@ package rig
 //	memory.go   brokers that keep their data in memory
 //	nodes.go    a Rig's operations on one broker, or on the link between two
 //	member.go   how a broker is killed, and started again
-//	gate.go     the connections of a broker, which can be held or slow
+//	gate.go     the connections of a broker, which can be held
+//	slow.go     the connections between brokers, whose bytes can be late
 //	act.go      carries out fault rules
 //	outages.go  the rules that kill, pause and isolate, also for brokers in other processes
 //	hold.go     the rules that hold transactions

@@ -7,15 +7,14 @@ import (
 	"time"
 )
 
-// A gate can block or delay the bytes that go into and out of a broker. The zero value is open.
+// A gate can block the bytes that go into and out of a broker. That of a link also holds its delay, which a slowConn
+// applies. The zero value is open.
 type gate struct {
-	mu    sync.Mutex    // guards the fields below
-	moved chan struct{} // closed when the gate opens; nil while it is open
-	delay time.Duration // of each piece of at most pieceSize bytes
+	mu       sync.Mutex    // guards the fields below
+	moved    chan struct{} // closed when the gate opens; nil while it is open
+	delay    time.Duration
+	newDelay chan struct{} // closed when the delay is set; nil if currentDelay has not been called since
 }
-
-// pieceSize is the number of bytes that a slow gate lets through per delay.
-const pieceSize = 32 << 10
 
 // shut closes the gate, which blocks the network traffic through it, and reports whether it was open.
 func (g *gate) shut() bool {
@@ -44,13 +43,25 @@ func (g *gate) slow(delay time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.delay = delay
+	if g.newDelay != nil {
+		close(g.newDelay)
+		g.newDelay = nil
+	}
 }
 
-// delayOf returns the artificial network delay that the gate adds for n bytes: its delay for each started pieceSize bytes.
-func (g *gate) delayOf(n int) time.Duration {
+// currentDelay is a latency.Delay.
+func (g *gate) currentDelay() (time.Duration, <-chan struct{}) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.delay * time.Duration((n+pieceSize-1)/pieceSize)
+	if g.newDelay == nil {
+		g.newDelay = make(chan struct{})
+	}
+	return g.delay, g.newDelay
+}
+
+func (g *gate) isSlow() bool {
+	delay, _ := g.currentDelay()
+	return delay > 0
 }
 
 // whenOpen returns a channel that is closed when the gate opens, or nil if it is open.
@@ -91,7 +102,7 @@ func (l gatedListener) Accept() (net.Conn, error) {
 	return behind(c, l.gates, l.gates), nil
 }
 
-// behind wraps c so that the gates in can block or delay its reads, and the gates out its writes.
+// behind wraps c so that the gates in can block its reads, and the gates out its writes.
 func behind(c net.Conn, in, out []*gate) net.Conn {
 	return &conn{Conn: c, in: in, out: out, closed: make(chan struct{})}
 }
@@ -107,7 +118,7 @@ type conn struct {
 }
 
 func (c *conn) Read(p []byte) (int, error) {
-	if err := c.pass(c.in, &c.reads, 0); err != nil {
+	if err := c.pass(c.in, &c.reads); err != nil {
 		return 0, err
 	}
 	if len(c.arrived) > 0 {
@@ -116,7 +127,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		return n, nil
 	}
 	n, err := c.Conn.Read(p)
-	if shut := c.pass(c.in, &c.reads, n); shut != nil {
+	if shut := c.pass(c.in, &c.reads); shut != nil {
 		c.arrived = append(c.arrived, p[:n]...)
 		return 0, shut
 	}
@@ -124,29 +135,15 @@ func (c *conn) Read(p []byte) (int, error) {
 }
 
 func (c *conn) Write(p []byte) (int, error) {
-	if err := c.pass(c.out, &c.writes, len(p)); err != nil {
+	if err := c.pass(c.out, &c.writes); err != nil {
 		return 0, err
 	}
 	return c.Conn.Write(p)
 }
 
-// pass blocks for the gates' delay for n bytes, and then until all are open. It returns an error if the deadline d
-// expires or the connection is closed first.
-func (c *conn) pass(gates []*gate, d *deadline, n int) error {
-	wait := func(opens <-chan struct{}) error { return d.wait(opens, c.closed) }
-	for _, g := range gates {
-		delay := g.delayOf(n)
-		if delay == 0 {
-			continue
-		}
-		over := make(chan struct{})
-		timer := time.AfterFunc(delay, func() { close(over) })
-		defer timer.Stop()
-		if err := wait(over); err != nil {
-			return err
-		}
-	}
-	return pass(gates, wait)
+// pass blocks until all gates are open. It returns an error if the deadline d expires or the connection is closed first.
+func (c *conn) pass(gates []*gate, d *deadline) error {
+	return pass(gates, func(opens <-chan struct{}) error { return d.wait(opens, c.closed) })
 }
 
 func (c *conn) Close() error {

@@ -160,21 +160,19 @@ func (r *Rig) gateOf(l link) *gate {
 	return r.links[l]
 }
 
-// gatesTo returns the gates that can block or delay inbound and outbound traffic between this broker and the broker at
-// address: its pause and isolation gates, and those of the links in each direction.
-func (m *member) gatesTo(address string) (in, out []*gate) {
-	in, out = []*gate{&m.paused, &m.isolated}, []*gate{&m.paused, &m.isolated}
+// linksWith returns the gates of the links from and to the broker at address, or nil if it is not one of the voters.
+func (m *member) linksWith(address string) (in, out *gate) {
 	var self, other int32
 	if _, err := fmt.Sscan(m.config.Properties["node.id"], &self); err != nil {
-		return in, out // a single broker has no links
+		return nil, nil // a single broker has no links
 	}
 	for voter := range strings.SplitSeq(m.config.Properties["controller.quorum.voters"], ",") {
 		id, at, _ := strings.Cut(strings.TrimSpace(voter), "@")
 		if _, err := fmt.Sscan(id, &other); err == nil && at == address {
-			return append(in, m.rig.gateOf(link{other, self})), append(out, m.rig.gateOf(link{self, other}))
+			return m.rig.gateOf(link{other, self}), m.rig.gateOf(link{self, other})
 		}
 	}
-	return in, out
+	return nil, nil
 }
 
 // linked returns the gate that can block or delay the traffic from one broker to another, or an error unless they are
@@ -196,7 +194,7 @@ func (r *Rig) Cut(from, to int32) error {
 	return err
 }
 
-// Slow delays each 32 KiB of the traffic from one broker to another by delay, until Heal.
+// Slow delays each byte from one broker to another by delay, until Heal.
 func (r *Rig) Slow(from, to int32, delay time.Duration) error {
 	g, err := r.linked(from, to)
 	if err == nil {
@@ -236,7 +234,7 @@ func (r *Rig) Links() []string {
 			g := cmp.Or(links[this], new(gate))
 			if from.isolated.isShut() || to.isolated.isShut() || g.isShut() {
 				all = append(all, fmt.Sprintf("%d->%d cut", this.from, this.to))
-			} else if delay := g.delayOf(1); delay > 0 {
+			} else if delay, _ := g.currentDelay(); delay > 0 {
 				all = append(all, fmt.Sprintf("%d->%d slow by %v", this.from, this.to, delay))
 			}
 		}

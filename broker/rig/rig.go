@@ -109,7 +109,11 @@ func (m *member) installHooks(config *broker.Config) {
 		return gatedListener{l, gates}, nil
 	}
 	config.Dial = func(ctx context.Context, network, address string) (net.Conn, error) { // other nodes only
-		in, out := m.gatesTo(address)
+		in, out := []*gate{&m.paused, &m.isolated}, []*gate{&m.paused, &m.isolated}
+		linkIn, linkOut := m.linksWith(address)
+		if linkIn != nil {
+			in, out = append(in, linkIn), append(out, linkOut)
+		}
 		err := pass(slices.Concat(in, out), func(opens <-chan struct{}) error { // a handshake needs both ways
 			select {
 			case <-opens:
@@ -124,6 +128,9 @@ func (m *member) installHooks(config *broker.Config) {
 		c, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
+		}
+		if linkIn != nil {
+			c = newSlowConn(c, linkIn, linkOut, out)
 		}
 		return behind(c, in, out), nil
 	}

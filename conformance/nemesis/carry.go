@@ -3,6 +3,8 @@ package nemesis
 import (
 	"net"
 	"time"
+
+	"github.com/oncelog/oncelog/internal/latency"
 )
 
 // serveLocked stores listener in the link and starts a goroutine that accepts and proxies its connections until it is
@@ -27,7 +29,7 @@ func (m *Mesh) connect(l *link, dialled net.Conn) {
 		return
 	}
 	defer m.drop(l, dialled)
-	if !m.pass(l.pair, 0) || !m.pass(l.back(), 0) {
+	if !m.pass(l.pair) || !m.pass(l.back()) {
 		return // a handshake needs both directions
 	}
 	accepted, err := net.Dial("tcp", m.targets[l.to])
@@ -72,42 +74,43 @@ func (m *Mesh) drop(l *link, c net.Conn) {
 // carry copies bytes from one connection to the other, subject to the cut or delay of direction p, until either fails.
 // A close is held back like data, so a node that is cut off does not notice it.
 func (m *Mesh) carry(to, from net.Conn, p pair) {
-	buffer := make([]byte, pieceSize)
-	for {
-		n, err := from.Read(buffer)
-		if !m.pass(p, n) {
-			return
-		}
-		if n > 0 {
-			if _, err := to.Write(buffer[:n]); err != nil {
-				return
-			}
-		}
-		if err != nil {
-			return
-		}
+	delay := func() (time.Duration, <-chan struct{}) {
+		w, moved := m.wayOf(p)
+		return w.Delay, moved
 	}
+	_ = latency.Copy(heldWriter{m, p, to}, from, delay, m.done) // after any error, the caller resets both connections
+	m.pass(p)
 }
 
-// pass blocks while the network direction p between two nodes is cut and then, if the number of bytes n is not 0, for
-// the direction's delay. It returns false if the mesh is closed meanwhile, and otherwise true.
-func (m *Mesh) pass(p pair, n int) bool {
-	delayed := n == 0
+// A heldWriter blocks while its direction is cut.
+type heldWriter struct {
+	mesh *Mesh
+	way  pair
+	to   net.Conn
+}
+
+func (w heldWriter) Write(b []byte) (int, error) {
+	if !w.mesh.pass(w.way) {
+		return 0, net.ErrClosed
+	}
+	return w.to.Write(b)
+}
+
+// wayOf returns the fault state of direction p, and a channel that is closed when it may have changed.
+func (m *Mesh) wayOf(p pair) (way, <-chan struct{}) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.wayLocked(p), m.moved
+}
+
+// pass blocks while the network direction p between two nodes is cut. It returns false if the mesh is closed meanwhile.
+func (m *Mesh) pass(p pair) bool {
 	for {
-		m.mu.Lock()
-		w, moved := m.wayLocked(p), m.moved
-		m.mu.Unlock()
-		var ready <-chan time.Time
-		switch {
-		case w.Cut:
-		case w.Delay > 0 && !delayed:
-			ready = time.After(w.Delay)
-		default:
+		w, moved := m.wayOf(p)
+		if !w.Cut {
 			return true
 		}
 		select {
-		case <-ready:
-			delayed = true
 		case <-moved:
 		case <-m.done:
 			return false

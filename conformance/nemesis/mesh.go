@@ -37,11 +37,8 @@ func (p pair) back() pair { return pair{p.to, p.from} }
 // A way is the fault state of one direction.
 type way struct {
 	Cut   bool
-	Delay time.Duration // applied to each piece of at most pieceSize bytes
+	Delay time.Duration
 }
-
-// pieceSize limits the bytes that a slow direction carries per delay.
-const pieceSize = 32 << 10
 
 // A link is the proxy through which one node dials another.
 type link struct {
@@ -85,7 +82,7 @@ func (m *Mesh) Cut(from, to int32) error {
 	return m.change(pair{from, to}, func(w *way) { w.Cut = true })
 }
 
-// Slow delays each piece, of up to 32 KiB, that one node sends to another by delay.
+// Slow delays each byte that one node sends to another by delay. Up to 16 MiB of a connection are in flight.
 func (m *Mesh) Slow(from, to int32, delay time.Duration) error {
 	return m.change(pair{from, to}, func(w *way) { w.Delay = delay })
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -179,6 +180,21 @@ func TestASlowWayTakesItsTime(t *testing.T) {
 	p.send(p.dialled, "b")
 	must(t, m.Heal()) // healing ends the pending delay
 	p.expect(p.accepted, "b")
+}
+
+// At one delay for each read of the proxy, these bytes would need more than the minute that the test waits.
+func TestASlowWayIsNotNarrow(t *testing.T) {
+	m, listeners := newPair(t)
+	p := open(t, m, listeners)
+	must(t, m.Slow(1, 2, 300*time.Millisecond))
+	text, sent := strings.Repeat("0123456789", 1<<20), make(chan error, 1)
+	go func() { _, err := io.WriteString(p.dialled, text); sent <- err }()
+	p.accepted.SetReadDeadline(time.Now().Add(time.Minute))
+	got := make([]byte, len(text))
+	if n, err := io.ReadFull(p.accepted, got); err != nil || string(got) != text {
+		t.Fatalf("%d of %d bytes arrived, or not in order: %v", n, len(text), err)
+	}
+	must(t, <-sent)
 }
 
 // Mesh.Rejoin ends only the given node's isolation: cut links and the isolation of other nodes remain until Heal.

@@ -12,7 +12,7 @@ if test -z "$before"; then
   printf '\nThis is the first release. [What oncelog is for](%s/README.md)\n' "$pages"
   exit
 fi
-git log --no-merges --reverse --format=%s "$before..HEAD" -- cmd broker log replication txn protocol conformance tools/packages tools/image action.yml \
+git log --no-merges --reverse --format=%s "$before..HEAD" -- cmd broker log replication txn protocol internal conformance tools/packages tools/image action.yml \
   ':!*_test.go' ':!*/testdata/*' | awk '
   BEGIN {
     split("oncelog try|The web page and the demos|The broker and its commands|Packages and the image", titles, "|")

@@ -76,7 +76,7 @@ func linkFault(a *cli.App, name, short string) *cobra.Command {
 		})
 	cmd.Flags().BoolVar(&oneWay, "one-way", false, "affect only what the first broker sends to the second")
 	if name == "slow" {
-		cmd.Flags().DurationVar(&delay, "delay", 100*time.Millisecond, "delay of each 32 KiB")
+		cmd.Flags().DurationVar(&delay, "delay", 100*time.Millisecond, "delay of each byte")
 	}
 	return cmd
 }
