@@ -169,7 +169,7 @@ func audit(h *history.History, wanted func(topic string) bool, load loader) *Aud
 			a.Unchecked[topic] = err.Error()
 		}
 		a.settle(a.writes[topic], attempts[topic])
-		a.Copies = append(a.Copies, findCopies(a.writes[topic], attempts[topic])...)
+		a.Copies = append(a.Copies, findCopies(h, a.writes[topic], attempts[topic])...)
 	}
 	return a
 }
@@ -219,7 +219,7 @@ func suspects(writes []*write, attempts []*attempt) (found []*write) {
 		if w.replaced {
 			continue
 		}
-		if mayBeRetry || nearReconnect || slices.ContainsFunc(attempts, func(a *attempt) bool { return a.mayBeIn(w) }) {
+		if mayBeRetry || nearReconnect || w.mayFollowPredecessor() || slices.ContainsFunc(attempts, func(a *attempt) bool { return a.mayBeIn(w) }) {
 			found = append(found, w)
 		}
 	}

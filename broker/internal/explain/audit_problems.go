@@ -32,7 +32,7 @@ func (a *Audit) duplicates(wanted func(*event.Event) bool, limit int) (found []E
 // advice returns the advice for a copy that the audit has found.
 func (c *Copy) advice() string {
 	switch first, second := c.earlier, c.later; {
-	case second.ProducerID < 0 || c.Cause == Forgotten:
+	case second.ProducerID < 0 || c.Cause == Forgotten || c.Cause == NewProducer:
 		return c.Cause.Do()
 	case first.TransactionalID != "":
 		return CommitRepeated.Do()

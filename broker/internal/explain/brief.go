@@ -66,6 +66,9 @@ func (x *Explanation) brief() (title, cause, do string) {
 	case x.Problem == Duplicated:
 		title += " of " + x.copy.original()
 		cause, do = x.briefRetry()
+	case x.Cause == NewProducer:
+		title += " (" + x.copy.original() + ")"
+		cause += " (first " + x.copy.earlier.Who() + ", then " + x.Batch.Who() + ")"
 	case x.Cause == Injected && x.mayBeLoss:
 		cause, do = "", "check the result of each send and commit, and repeat it or stop before you commit the input"
 	case x.Cause == Injected: // the title names the rule, and the test has asked for it

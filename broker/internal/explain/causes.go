@@ -54,6 +54,7 @@ const (
 	// Reasons to mention records that are only known to be equal.
 	Reconnected Cause = "equal records came on a new connection, and the events do not show whether the first answer arrived"
 	Delayed     Cause = "equal records came during a delay, and the events do not show whether the client had stopped waiting"
+	NewProducer Cause = "the client got no successful response, and a producer with another client id then sent equal records"
 
 	// Causes of lost records.
 	LeaderReplaced Cause = "only the leader had the records, and another broker became the leader"
@@ -191,6 +192,8 @@ var meanings = map[Cause]meaning{
 		do:   ifRetried,
 	},
 	Delayed: {do: ifRetried},
+	NewProducer: {do: "if the program creates a new producer after an error and sends the records again, they are duplicates. " +
+		"Idempotence cannot prevent those: " + ownKeys},
 
 	UncleanElection: {do: "send the records again, and keep unclean.leader.election.enable=false: acks=all does not protect against this. " +
 		"If it was false, an operator forced the election, or a majority of the replicas lost their data"},

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
@@ -10,6 +11,8 @@ import (
 //
 //   - both have the same key, value and headers, and come from the same client, and
 //   - the events show that the client had no successful response for one of them, or that its request arrived twice.
+//
+// If a producer with another client id then sends the record on a new connection, the two are only known to be equal.
 //
 // Each record without a response accounts for one copy at most. Batches, timestamps and partitions can differ: librdkafka builds
 // new batches for a retry, KafkaJS and kafka-go set new timestamps, and KafkaJS assigns records without a key to partitions again.
@@ -42,18 +45,20 @@ type content struct {
 
 // A matcher applies the rule to the writes of one topic.
 type matcher struct {
+	history     *history.History
 	unconfirmed map[content][]earlierRecord // the records of writes with a reason for a retry
 	others      map[content][]earlierRecord
 	expected    map[content]bool // the client had a known reason to send such a record again
 	attempts    map[content][]*history.Event
+	repeating   map[*write][]int64 // the offsets of the records that repeat others, in ascending order
 	found       []Copy
 }
 
 // findCopies returns the copies among the writes of a topic. Those that are not proven are only known to be equal.
-func findCopies(writes []*write, attempts []*attempt) []Copy {
+func findCopies(h *history.History, writes []*write, attempts []*attempt) []Copy {
 	m := matcher{
-		unconfirmed: map[content][]earlierRecord{}, others: map[content][]earlierRecord{},
-		expected: map[content]bool{}, attempts: map[content][]*history.Event{},
+		history: h, unconfirmed: map[content][]earlierRecord{}, others: map[content][]earlierRecord{},
+		expected: map[content]bool{}, attempts: map[content][]*history.Event{}, repeating: map[*write][]int64{},
 	}
 	for _, a := range attempts {
 		for _, digest := range a.Records {
@@ -78,7 +83,48 @@ func findCopies(writes []*write, attempts []*attempt) []Copy {
 			}
 		}
 	}
+	m.followNewProducers(writes)
 	return m.found
+}
+
+// followNewProducers looks for the records that their own client has not sent again among the writes of later connections.
+// A program that replaces its producer after an error can get another client id, because some libraries number them.
+func (m *matcher) followNewProducers(writes []*write) {
+	left := map[uint64][]earlierRecord{} // by digest
+	all := slices.Concat(slices.Collect(maps.Values(m.unconfirmed))...)
+	slices.SortStableFunc(all, func(a, b earlierRecord) int { return a.Compare(b.Event) })
+	for _, c := range all {
+		if c.isUnconfirmed() {
+			left[c.digest] = append(left[c.digest], c)
+		}
+	}
+	for _, w := range writes {
+		for _, r := range w.records {
+			if _, repeats := slices.BinarySearch(m.repeating[w], r.offset); repeats || len(left[r.digest]) == 0 {
+				continue
+			}
+			list := left[r.digest]
+			for len(list) > 0 && w.At-list[0].At > history.RetryTime {
+				list = list[1:]
+			}
+			i := slices.IndexFunc(list[:min(len(list), maxCandidates)], func(c earlierRecord) bool {
+				cause, _ := m.judge(c, w, r)
+				return cause != "" && c.Client != w.Client && !c.After(w.predecessor)
+			})
+			if i >= 0 {
+				c := list[i]
+				m.note(Copy{w.Topic, c.Partition, w.Partition, c.offset, r.offset, 1, NewProducer, c.Event, w.Event, c.evidence})
+				list = without(list, i)
+			}
+			left[r.digest] = list
+		}
+	}
+}
+
+// without removes the element i of list, in a time that does not depend on those after it.
+func without(list []earlierRecord, i int) []earlierRecord {
+	copy(list[1:], list[:i])
+	return list[1:]
 }
 
 // match notes the record r of w if it repeats an earlier one, and returns the place of its original, or else its own.
@@ -95,8 +141,7 @@ func (m *matcher) match(w *write, r fingerprint) recordPlace {
 			if cause == "" {
 				continue
 			}
-			copy(list[1:], list[:i])
-			candidates[key] = list[1:]
+			candidates[key], m.repeating[w] = without(list, i), append(m.repeating[w], r.offset)
 			m.note(Copy{w.Topic, c.original.Partition, w.Partition, c.original.Offset, r.offset, 1, cause, c.Event, w.Event, evidence})
 			if cause == Reconnected || cause == Delayed {
 				return own
@@ -115,7 +160,7 @@ func (m *matcher) judge(c earlierRecord, w *write, r fingerprint) (cause Cause, 
 	case c.Principal != w.Principal && c.retryReason != DeliveredTwice: // the proxy repeats a request with its own login
 	case c.Partition != w.Partition && r.keyed, c.SameRequest(w.Event): // a retry is another request, and a key keeps its partition
 	case c.retryReason != "":
-		if c.isRepeatedBy(w) {
+		if c.isRepeatedBy(w) && (len(c.rejected) == 0 || m.repeatsRequest(c.write, w)) {
 			return c.retryReason, c.evidence
 		}
 	case w.isIdempotent():
@@ -152,6 +197,25 @@ func (w *write) isRepeatedBy(later *write) bool {
 	return moved
 }
 
+// repeatsRequest reports whether the client has sent the rejected batches of w's request again together with later. Some
+// clients repeat a whole request after an error for one partition, also the batches that were acknowledged.
+func (m *matcher) repeatsRequest(w, later *write) bool {
+	accompanies := func(e *history.Event) bool { // the partition can have a new leader, which gets a request of its own
+		return e.SameRequest(later.Event) || e.Node != later.Node && e.Client == later.Client && !e.SameRequest(w.Event)
+	}
+	from, to := later.At-history.ResponseWindow, later.At+history.ResponseWindow
+	return slices.ContainsFunc(w.rejected, func(e *history.Event) bool {
+		isRejectedAgain := slices.ContainsFunc(history.During(m.history.Rejections, from, to), func(r *history.Rejection) bool {
+			// A batch that the broker has not read has no digests, but the reason often has its size.
+			isSame := r.PartitionID() == e.PartitionID() && r.Digests == e.Digests && (r.Digests != "" || r.Reason == e.Reason)
+			return isSame && accompanies(r.Event)
+		})
+		stored := history.During(m.history.Partition(e.PartitionID()).Batches, from, to)
+		isStored := slices.ContainsFunc(stored, func(b *history.Batch) bool { return accompanies(b.Event) })
+		return isRejectedAgain || isStored && e.Err() != nil && e.Err().Retriable
+	})
+}
+
 // mayBeAbandoned reports whether a fault held w back, and its connection was not used afterwards.
 func (w *write) mayBeAbandoned() bool {
 	return w.Outcome().HeldBy != nil && w.until.At-w.At <= history.ResponseWindow
@@ -179,7 +243,9 @@ func (m *matcher) note(c Copy) {
 }
 
 // proven reports whether the records are known to be copies, and not only equal.
-func (c *Copy) proven() bool { return c.Cause != Reconnected && c.Cause != Delayed }
+func (c *Copy) proven() bool {
+	return !slices.Contains([]Cause{Reconnected, Delayed, NewProducer}, c.Cause)
+}
 
 // originalOf returns the place of the record that the one at p repeats, if c contains p.
 func (c *Copy) originalOf(p recordPlace) (recordPlace, bool) {

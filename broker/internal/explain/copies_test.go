@@ -8,8 +8,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/broker/internal/explain"
+	"github.com/oncelog/oncelog/protocol/record"
 )
 
 // All four views name the same records as copies, whether or not the client sets new timestamps.
@@ -134,6 +137,79 @@ func TestEqualRecordsOnANewConnection(t *testing.T) {
 			t.Error(got)
 		}
 	})
+}
+
+func TestEqualRecordsFromAProducerWithAnotherClientID(t *testing.T) {
+	for _, c := range []struct{ name, rule, script, want string }{
+		{"a lost response", "lose-response", "a / @ a", "equal 1"},
+		{"one record for each", "lose-response", "a / @ a a", "equal 1"},
+		{"two replacements", "lose-response times=2", "a / @ a / @ a", "equal 2, equal 1"},
+		{"an error after the append", "error at=answer code=REQUEST_TIMED_OUT", "a / @ a", "equal 1"},
+		{"its own retry came first", "lose-response", "a / a / @ a", "duplicated 1"},
+		{"other records", "lose-response", "a / @ b", ""},
+		{"much later", "lose-response", "a / @ " + strings.Repeat(". ", 61) + "a", ""},
+		{"it was acknowledged", "lose-response nth=2", "a b / @ a", ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, 1, keepForever)
+			s.behindFaults(c.rule).play(c.script)
+			var got []string
+			found, _ := s.problems(s.events())
+			for _, x := range found {
+				if x.Batch != nil {
+					got = append(got, fmt.Sprint(x.Problem, " ", x.Batch.Offset))
+				}
+			}
+			if got := strings.Join(got, ", "); got != c.want {
+				t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+			}
+			if summary, text := s.summary(s.ring.Kept(), 5); c.name == "a lost response" {
+				wantPhrases(t, text, "from shop at offset 0", "from shop-2 at offset 1", "the response was lost", "new producer")
+				wantPhrases(t, explain.Brief(summary, false), "offset 1 is equal to an earlier one (offset 0)")
+			}
+		})
+	}
+}
+
+// The first request has a record that is acknowledged, and one for another topic that is rejected.
+func TestAnAcknowledgedRecordIsACopyOnlyIfItsRequestIsRepeated(t *testing.T) {
+	audit := func(size int) []kmsg.ProduceRequestTopic {
+		builder := record.NewBuilder(record.BuilderOptions{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1})
+		builder.Append(record.Record{Timestamp: 1, Value: make([]byte, size)})
+		return []kmsg.ProduceRequestTopic{{Topic: "audit", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: builder.Build()}}}}
+	}
+	const small, large = 10, 2000
+	for _, c := range []struct {
+		name          string
+		first, second []kmsg.ProduceRequestTopic
+		createLate    bool
+		copies        string
+	}{
+		{name: "a new record alone", first: audit(large)},
+		{name: "a new record with one that fits", first: audit(large), second: audit(small)},
+		{name: "a new record with another rejected one", first: audit(large), second: audit(large + 1)},
+		{name: "a new record after a retriable error", first: audit(small), createLate: true},
+		{name: "the request is rejected again", first: audit(large), second: audit(large), copies: "0@1"},
+		{name: "the request succeeds", first: audit(small), second: audit(small), createLate: true, copies: "0@1"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newStage(t, 1, map[string]string{"message.max.bytes": "1000", "log.retention.ms": "-1"})
+				if !c.createLate {
+					s.must(s.create("audit"))
+				}
+				p := s.behindFaults()
+				p.others = c.first
+				p.write("a")
+				if time.Sleep(time.Second); c.createLate {
+					s.must(s.create("audit"))
+				}
+				p.others = c.second
+				p.play(". a")
+				s.wantCopies(strings.Fields(c.copies), explain.ErrorAfterAppend)
+			})
+		})
+	}
 }
 
 func TestACopyOfAForgottenProducer(t *testing.T) {

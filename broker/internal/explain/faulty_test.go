@@ -30,6 +30,7 @@ type rawProducer struct {
 	acks        int16
 	restamps    bool // as KafkaJS and kafka-go do
 	headers     []record.Header
+	others      []kmsg.ProduceRequestTopic // are sent in each request
 }
 
 // A faultyNetwork leads to the brokers through a proxy.
@@ -120,6 +121,7 @@ func (p *rawProducer) write(values string) {
 	r := &kmsg.ProduceRequest{Version: 9, Acks: p.acks, TimeoutMillis: 30_000, Topics: []kmsg.ProduceRequestTopic{
 		{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p.partition, Records: builder.Build()}}},
 	}}
+	r.Topics = append(r.Topics, p.others...)
 	p.correlation++
 	_, err = p.conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID(p.name)).AppendRequest(nil, r, p.correlation))
 	p.must(err)

@@ -79,6 +79,7 @@ func (v *logsView) eventsOf(logs shownLogs) (all []event.Event) {
 					requests[id] = true
 				}
 			}
+			needed = needed || e.Kind == event.Refused && e.API == kmsg.Produce.Int16() // for the other batches of its request
 			if isResponse := e.Kind == event.Request && requests[id]; needed || isResponse {
 				all = append(all, *e)
 			}

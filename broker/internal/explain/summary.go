@@ -106,6 +106,8 @@ func (x *Explanation) severity() int {
 		return certainLoss
 	case x.Problem == Unavailable, x.Problem == Stuck:
 		return noProgress
+	case x.Cause == NewProducer:
+		return possibleHarm
 	case x.Problem == Equal, x.Cause == BeganLater:
 		return oftenIntended
 	case x.Problem == Unknown, x.Problem == Skipped, x.mayBeLoss:

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // A write is an appended batch, with what the rule for copies needs to know about it.
@@ -14,9 +15,11 @@ type write struct {
 	firstOnConnection bool           // it is among the first of its connection, and its client had written on another before
 	lastOnConnection  bool           // it is among the last of its connection
 	until             *history.Event // the last write of its connection
+	predecessor       *history.Event // the newest unconfirmed write before the first of its connection; nil if there is none
 
-	retryReason Cause          // why its records may come again; "" if the events show no reason
-	evidence    *history.Event // shows that reason; without one, a nearby failure or nil
+	retryReason Cause            // why its records may come again; "" if the events show no reason
+	evidence    *history.Event   // shows that reason; without one, a nearby failure or nil
+	rejected    []*history.Event // see rejectedBeside
 
 	recognized bool          // its retry was acknowledged, and not stored
 	records    []fingerprint // nil if they were not read
@@ -36,7 +39,7 @@ func writesOf(h *history.History, wanted func(topic string) bool) map[string][]*
 	topics := map[string][]*write{}
 	for _, b := range h.Batches {
 		if wanted(b.Topic) {
-			w := &write{Batch: b}
+			w := &write{Batch: b, rejected: rejectedBeside(b)}
 			w.retryReason, w.evidence = retryReasonOf(b)
 			topics[b.Topic] = append(topics[b.Topic], w)
 		}
@@ -44,8 +47,18 @@ func writesOf(h *history.History, wanted func(topic string) bool) map[string][]*
 	for _, writes := range topics {
 		markBeginnings(writes)
 		markEnds(writes)
+		markPredecessors(writes)
 	}
 	return topics
+}
+
+// rejectedBeside returns the errors for the other batches of b's request, if its client has got the acknowledgment for b in the same
+// response. After a fault, the client may have stopped waiting for that.
+func rejectedBeside(b *history.Batch) []*history.Event {
+	if !b.Acknowledged || b.Outcome().Failure != history.ErrorResponse || len(b.Request.Faults) > 0 || b.Outcome().HeldBy != nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(b.Request.Events), func(e *history.Event) bool { return e.Kind != event.Refused })
 }
 
 // retryReasonOf returns why the records of b may be stored again, and the evidence.
@@ -78,6 +91,17 @@ func retryReasonOfCommit(t *history.Transaction) (Cause, *history.Event) {
 
 // isIdempotent reports whether w has a producer id.
 func (w *write) isIdempotent() bool { return w.ProducerID >= 0 }
+
+// isUnconfirmed reports whether the client of w had no successful response for it, or for the commit of its transaction.
+func (w *write) isUnconfirmed() bool {
+	mayBeRetried := w.retryReason != "" && w.retryReason != Forgotten && w.retryReason != DeliveredTwice
+	return w.retryReason == CommitRepeated || mayBeRetried && !w.Acknowledged
+}
+
+// mayFollowPredecessor reports whether w can be from a producer that has replaced one with an unconfirmed write.
+func (w *write) mayFollowPredecessor() bool {
+	return w.predecessor != nil && w.At-w.predecessor.At <= history.RetryTime
+}
 
 // isRead reports whether all records of w are known.
 func (w *write) isRead() bool { return int64(len(w.records)) > w.LastOffset-w.Offset }
@@ -116,6 +140,20 @@ func markEnds(writes []*write) {
 		w.replaced = w.TruncatedBy != nil || seen && later <= w.LastOffset
 		if w.TruncatedBy == nil && (!seen || w.Offset < later) { // an isolated leader can append after its successor
 			lowest[w.Partition] = w.Offset
+		}
+	}
+}
+
+// markPredecessors sets predecessor in the writes of a topic.
+func markPredecessors(writes []*write) {
+	var unconfirmed *history.Event
+	predecessors := map[history.Connection]*history.Event{}
+	for _, w := range writes {
+		if _, seen := predecessors[w.Connection()]; !seen {
+			predecessors[w.Connection()] = unconfirmed
+		}
+		if w.predecessor = predecessors[w.Connection()]; w.isUnconfirmed() {
+			unconfirmed = w.Event
 		}
 	}
 }
