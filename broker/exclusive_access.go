@@ -18,7 +18,7 @@ import (
 // Errors: that of do; or that of a broker that cannot hold its clients, such as one of an earlier release, in which
 // case do is not called.
 func (b *Broker) WhileClientsWait(ctx context.Context, do func(ctx context.Context, clientID string) error) error {
-	id := "oncelog-" + rand.Text()
+	id := "oncelog-fixture-" + rand.Text()
 	defer func() {
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), peerWaitTime)
 		defer cancel()

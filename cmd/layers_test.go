@@ -84,8 +84,9 @@ var layers = map[string][]string{
 	"broker/internal/progress": {"protocol", "broker/logread", "broker/internal/fetching"},
 	"broker/internal/diagnosis": {
 		"protocol", "broker/logread", "broker/internal/fetching", "broker/internal/history", "broker/internal/progress",
-		"broker/internal/readers",
+		"broker/internal/readers", "broker/internal/account",
 	},
+	"broker/internal/account": {"protocol", "broker/logread", "broker/internal/history", "broker/internal/readers"},
 
 	"broker/internal/readers": {"protocol", "broker/logread", "broker/internal/history"},
 	"broker/internal/explain": {"protocol", "replication", "txn", "broker/await", "broker/console", "broker/fault", "broker/logread", "broker/internal"},

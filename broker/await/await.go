@@ -14,6 +14,7 @@
 //	commits.go      the client has had the response to its last commit, despite a fault
 //	failover.go     follows coordinators and leaders that fail
 //	status.go       what a group is waiting for, from package diagnosis
+//	account.go      the facts that follow the message of a timeout, from package account
 //	handler.go      serves all of this by HTTP
 package await
 

@@ -207,18 +207,20 @@ func TestWhatIsMissingIsSaid(t *testing.T) {
 		s.produce(s.client(), 4)
 		want(s.hasRead("billing"), "billing has committed 0 of 4 records of orders; group billing does not exist")
 		s.commit("billing", 3)
-		want(s.hasRead("billing"), "billing has committed 3 of 4 records of orders; it has no members")
+		want(s.hasRead("billing"), "billing has committed 3 of 4 records of orders; it has no members\n"+
+			"  group billing  was sent no record of orders and committed offset 3")
 		want(s.hasRead("biling"), "biling has committed 0 of 4 records of orders; group biling does not exist; did you mean billing?")
 		member := s.client(kgo.ClientID("worker"), kgo.ConsumerGroup("slow"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 		member.PollFetches(s.Context())
 		time.Sleep(7 * time.Second)
+		const facts = "\n  group slow  was sent 4 records of orders, committed nothing, and is still connected"
 		want(s.hasRead("slow"), "slow has committed 0 of 4 records of orders; worker was sent offset 0 of orders-0 7.9 s ago, "+
 			"and has not committed past it. If it has processed the records, check that it commits, and how often: "+
-			"auto.commit.interval.ms is 5 s by default, and commit.interval.ms of Kafka Streams 30 s")
+			"auto.commit.interval.ms is 5 s by default, and commit.interval.ms of Kafka Streams 30 s"+facts)
 		members := func(count int) string {
 			return s.within(func(ctx context.Context) error { return s.server.WaitForMembers(ctx, "slow", count) })
 		}
-		want(members(2), "slow has 1 member instead of 2: worker")
+		want(members(2), "slow has 1 member instead of 2: worker"+facts)
 		want(members(1), "")
 		records := func(topic string, count int) string {
 			return s.within(func(ctx context.Context) error {

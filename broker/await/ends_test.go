@@ -204,7 +204,8 @@ func TestAShareGroupWithADeadLetterTopicIsExplained(t *testing.T) {
 			s.Fatal(err)
 		}
 		s.member("share", "workers")
-		if missing := s.hasRead("workers"); !strings.HasSuffix(missing, "only when its dead letter is in dlq.orders") {
+		if missing := s.hasRead("workers"); !strings.Contains(missing, "only when its dead letter is in dlq.orders\n"+
+			"  group workers  was sent 4 records of orders, acknowledged nothing, and is still connected") {
 			s.Error(missing)
 		}
 	})

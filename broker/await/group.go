@@ -9,7 +9,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/oncelog/oncelog/broker/internal/account"
 	"github.com/oncelog/oncelog/broker/internal/commits"
+	"github.com/oncelog/oncelog/broker/internal/diagnosis"
 	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/protocol"
 )
@@ -17,7 +19,8 @@ import (
 // A reading is a wait for a group to consume some topics.
 type reading struct {
 	*progress.Reading
-	cluster *Cluster
+	cluster  *Cluster
+	examiner *diagnosis.Examiner // set at the timeout
 }
 
 // Group waits until a group has consumed the topics: its committed offsets are past every committed record that existed
@@ -33,7 +36,7 @@ type reading struct {
 // If a fault has hit the last commit, Group also waits until the client has had a successful response or has left. It calls
 // Note if that does not happen, and if there was nothing to consume.
 func (c *Cluster) Group(ctx context.Context, group string, topics ...string) error {
-	r := &reading{progress.NewReading(c.Client, group, topics), c}
+	r := &reading{Reading: progress.NewReading(c.Client, group, topics), cluster: c}
 	if len(topics) == 0 {
 		return errors.New("name a topic that the group reads")
 	}
@@ -41,7 +44,7 @@ func (c *Cluster) Group(ctx context.Context, group string, topics ...string) err
 	defer cancel()
 	err := r.wait(ctx)
 	r.rememberInput(err == nil)
-	return err
+	return c.withGroupAccount(ctx, err, r.examiner, account.Scope{Group: group, Topics: topics})
 }
 
 // wait implements Group.
@@ -154,7 +157,10 @@ func (r *reading) missing(ctx context.Context) string {
 	var reasons string
 	var isShare bool
 	var examining sync.WaitGroup
-	examining.Go(func() { reasons, isShare = r.cluster.examiner(ctx).Timeout(ctx, r.Reading) })
+	examining.Go(func() {
+		r.examiner = r.cluster.examiner(ctx)
+		reasons, isShare = r.examiner.Timeout(ctx, r.Reading)
+	})
 	var parts []string
 	for _, topic := range r.Topics {
 		read, all, exact := r.Count(ctx, topic)

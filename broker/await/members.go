@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/account"
 	"github.com/oncelog/oncelog/broker/internal/diagnosis"
 	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/broker/internal/progress"
@@ -41,7 +42,7 @@ func (c *Cluster) Members(ctx context.Context, group string, members int) error 
 	defer cancel()
 	j := &joining{Cluster: c, group: group, want: members}
 	if err := c.until(ctx, j.done, j.missing); err != nil {
-		return err
+		return c.withGroupAccount(ctx, err, nil, account.Scope{Group: group})
 	}
 	for _, d := range j.doubts {
 		c.notef("%s", d.text)

@@ -34,7 +34,7 @@ func (c *Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.
 	r := &records{Cluster: c, admin: kadm.NewClient(c.Client), topic: topic, count: max(count, 0)}
 	r.startOver(kadm.TopicID{})
 	if err := c.until(ctx, r.done, r.missing); err != nil {
-		return r.result.sorted(), err
+		return r.result.sorted(), c.withDownBrokers(ctx, err)
 	}
 	if !r.known {
 		c.notef("the read has checked nothing: %s", c.noSuchTopic(ctx, topic))

@@ -19,7 +19,7 @@ func (r *reading) followRepartitions(ctx context.Context) (*reading, error) {
 	if err != nil || len(topics) == 0 {
 		return nil, err
 	}
-	next := &reading{progress.NewReading(r.cluster.Client, r.Group, topics), r.cluster}
+	next := &reading{Reading: progress.NewReading(r.cluster.Client, r.Group, topics), cluster: r.cluster}
 	// Their order is unknown. Each round takes a record through at least one of them, and further input cannot add rounds.
 	for range topics {
 		next.Extend()

@@ -25,6 +25,11 @@ func (c *Cluster) GroupStatus(ctx context.Context, group, topic string) (text st
 }
 
 func (c *Cluster) examiner(ctx context.Context) *diagnosis.Examiner {
+	return diagnosis.NewExaminer(c.Client, c.history(ctx))
+}
+
+// history returns the history of the brokers' events, which is empty without them.
+func (c *Cluster) history(ctx context.Context) *history.History {
 	var events []event.Event
 	if c.Events != nil {
 		ctx, release := withDefaultTimeout(ctx)
@@ -33,7 +38,7 @@ func (c *Cluster) examiner(ctx context.Context) *diagnosis.Examiner {
 		defer cancel()
 		events = c.Events(ctx)
 	}
-	return diagnosis.NewExaminer(c.Client, history.New(events))
+	return history.New(events)
 }
 
 // noSuchTopic returns a message that the topic does not exist, which suggests a similar name if the cluster has one.

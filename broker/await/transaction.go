@@ -30,7 +30,7 @@ func (c *Cluster) Transaction(ctx context.Context, id string) (committed bool, e
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	if err := c.until(ctx, e.done, e.missing); err != nil {
-		return false, err
+		return false, c.withDownBrokers(ctx, err)
 	}
 	err = c.confirmCommits(ctx, commits.Subject{TransactionalID: id}, nil)
 	c.coverInputs(ctx)

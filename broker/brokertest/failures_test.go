@@ -41,7 +41,7 @@ orders-0: the record at offset 1 is a duplicate of offset 0
   cause   the response was lost (your fault rule), and billing retried without idempotence
   do      set enable.idempotence=true
 `
-	nothingText = "The broker saw no lost, duplicated or rejected record."
+	nothingText = "No cause found."
 )
 
 // writeTwice stores a duplicate, and lets the virtual time advance.
@@ -85,7 +85,7 @@ func TestFailuresOnASharedBroker(t *testing.T) {
 			t.Errorf("the first test: %s", got)
 		}
 		s.Explain(second)
-		if got := second.end(true); !strings.Contains(got, nothingText) || strings.Count(got, "\n") != 2 {
+		if got := second.end(true); !strings.Contains(got, nothingText) || !strings.Contains(got, "no record was written") {
 			t.Errorf("a later test: %s", got)
 		}
 		s.Explain(third)

@@ -3,6 +3,7 @@ package fault
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -122,7 +123,9 @@ func (h *Hit) emitEvent(outcome string, lasting bool) {
 	e.State = string(h.Act)
 	e.Rule = h.RuleID
 	e.Outcome = outcome
-	e.Lasting = lasting
+	if e.Lasting = lasting; lasting {
+		e.ForMillis = int32(min((h.Rule.For + time.Millisecond - 1).Milliseconds(), math.MaxInt32))
+	}
 	e.Took = time.Since(h.At)
 	e.Action = h.Action
 	e.Forwarded = h.Forwarded

@@ -122,7 +122,7 @@ func TestCommandsNameTheTransactionThatAGroupWaitsFor(t *testing.T) {
 		{"why group:billing", waits},
 		{"why", waits},
 		{"why --group billing", waits},
-		{"why", "A broker cannot see"}, // the questions have caused no problem
+		{"why", "The broker cannot see"}, // the questions have caused no problem
 	} {
 		code, out, talk := execute(t, "a\n", append(strings.Fields(step.args), "-b", p.Bootstrap)...)
 		if code != cli.ExitOK || !strings.Contains(out+talk, step.want) {

@@ -200,6 +200,8 @@ type Event struct {
 	Outcome string `json:"outcome"` // the effect of the fault
 	Lasting bool   `json:"lasting"`
 
+	ForMillis int32 `json:"for_ms"` // the duration of a lasting fault; 0 if it lasts until its rule is removed
+
 	Forwarded Transit `json:"forwarded"` // whether the proxy has forwarded the request that a fault hit
 	Delivered Transit `json:"delivered"` // whether it has delivered the response
 

@@ -60,6 +60,7 @@ func (e *Event) AppendJSON(dst []byte) []byte {
 	w.text("rule", e.Rule)
 	w.text("outcome", e.Outcome)
 	w.flag("lasting", e.Lasting)
+	w.number("for_ms", int64(e.ForMillis), 0)
 	w.text("forwarded", string(e.Forwarded))
 	w.text("delivered", string(e.Delivered))
 	w.text("digests", e.Digests)

@@ -72,8 +72,7 @@ func (e *Event) String() string {
 		if e.Code != 0 { // like a rejection
 			request = e.requestFor()
 		}
-		action := strings.Replace(e.State, "lose-answer", "lose-response", 1) // as the manual spells it
-		return fmt.Sprintf("Fault %s (%s) hit %s: %s", e.Rule, action, request, OutcomeText(e.Outcome))
+		return fmt.Sprintf("Fault %s (%s) hit %s: %s", e.Rule, TodaysNames(e.State), request, OutcomeText(e.Outcome))
 	case Delivery:
 		return e.delivery()
 	case Reader:
@@ -344,4 +343,9 @@ var outcomeWords = strings.NewReplacer(
 )
 
 // OutcomeText returns the outcome of a fault in the words of the manual. JSON keeps its own words, because programs compare them.
-func OutcomeText(outcome string) string { return outcomeWords.Replace(outcome) }
+func OutcomeText(outcome string) string { return TodaysNames(outcomeWords.Replace(outcome)) }
+
+var formerNames = strings.NewReplacer("lose-answer", "lose-response", "NOT_LEADER_FOR_PARTITION", "NOT_LEADER_OR_FOLLOWER")
+
+// TodaysNames replaces the former names of faults and errors in a text for people. JSON keeps them, because programs compare them.
+func TodaysNames(text string) string { return formerNames.Replace(text) }

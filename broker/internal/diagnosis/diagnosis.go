@@ -11,6 +11,7 @@
 //	positions.go     rules that compare deliveries and commits
 //	removals.go      the rule for a running consumer that loses its place again and again
 //	hints.go         rules for mistakes that look like everyday use
+//	account.go       collects the sources of package account, which tells the same facts without rules
 //	text.go          names, counts and durations
 package diagnosis
 

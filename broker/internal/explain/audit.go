@@ -33,6 +33,7 @@ type Audit struct {
 
 	history  *history.History
 	until    int64               // the time up to which the events are known, in nanoseconds since 1970
+	partial  bool                // the events of some broker are missing
 	writes   map[string][]*write // by topic
 	attempts []*attempt
 	outages  []outage
@@ -95,7 +96,7 @@ func Check(ctx context.Context, client *kgo.Client, q Query) (*Audit, error) {
 	a.compareAborted(load)
 	a.outages, a.until = outages, until
 	a.findGapsIn(h.ActivitySince(q.Since), ends, endsErr)
-	a.Gaps = append(a.Gaps, missing...)
+	a.Gaps, a.partial = append(a.Gaps, missing...), len(missing) > 0
 	return a, nil
 }
 

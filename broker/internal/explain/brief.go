@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oncelog/oncelog/broker/internal/account"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -17,10 +18,15 @@ const (
 	BriefTime = 4 * time.Second
 	// maxBriefLines leaves one of 15 lines for the heading of the test runner.
 	maxBriefLines = 14
+	// minAccountLines is how many of them the findings must leave to the account.
+	minAccountLines = 4
+
+	// cannotSee ends a text that has found no cause.
+	cannotSee = "The broker cannot see inside your program. oncelog try tests it for losses."
 )
 
-// Brief returns the worst problems in at most 14 printable lines, or one line if there is nothing to say. overlapped adds that
-// they may belong to other tests.
+// Brief returns the worst problems and, unless they show certain harm, the account of the period, in at most 14 printable lines.
+// overlapped adds that they may belong to other tests.
 func Brief(s *Summary, overlapped bool) string {
 	var blocks [][]string
 	for _, entry := range s.Entries {
@@ -30,22 +36,28 @@ func Brief(s *Summary, overlapped bool) string {
 		blocks = append(blocks, []string{line})
 	}
 	if line := habitsLine(s.habitual); line != "" { // the test may have failed because the program had processed them
-		const do = "  do      if a result is there twice, check whether the program failed or stopped between its work and its commit"
-		blocks = append(blocks, []string{line, do})
+		blocks = append(blocks, []string{line})
 	}
 	var last []string
 	if len(s.Unknown) > 0 {
 		last = append(last, "Not everything could be checked. "+protocol.Printable(s.Unknown[0]))
 	}
-	switch {
-	case len(blocks) == 0 && len(last) > 0:
-		return "The broker saw no problem. " + last[0] + "\n"
-	case len(blocks) == 0:
-		return "The broker saw no lost, duplicated or rejected record. It cannot see what your code did with a record.\n"
-	case overlapped:
+	if overlapped {
 		last = append(last, "Other tests used this broker at the same time, so these findings may belong to them.")
 	}
-	return strings.Join(append(fit(blocks, maxBriefLines-len(last)), last...), "\n") + "\n"
+	heading := "During this test:"
+	if len(blocks) == 0 && !s.account.Has(account.AboutDown) {
+		heading, last = "No cause found. "+heading, append(last, cannotSee)
+	}
+	room := maxBriefLines - len(last)
+	if len(s.account) == 0 {
+		if len(blocks) == 0 {
+			last[0] = "No cause found. " + last[0]
+		}
+		return strings.Join(append(fit(blocks, room), last...), "\n") + "\n"
+	}
+	lines := append(fit(blocks, room-1-min(len(s.account), minAccountLines)), heading)
+	return strings.Join(slices.Concat(lines, s.Account(room-len(lines)), last), "\n") + "\n"
 }
 
 // fit returns at most limit lines: those of the first blocks, and one that counts the others.

@@ -69,7 +69,7 @@ func answerAboutGroup(ctx context.Context, client *kgo.Client, h *history.Histor
 
 // addGroups adds the diagnoses of the groups that q selects. With all groups, it also names the oldest open transaction, which
 // stops consumers without a group too.
-func (s *Summary) addGroups(ctx context.Context, client *kgo.Client, h *history.History, q Query) {
+func (s *Summary) addGroups(ctx context.Context, client *kgo.Client, x *diagnosis.Examiner, h *history.History, q Query) {
 	if aboutProducer := q.TransactionalID != "" || q.ProducerID != nil; aboutProducer && q.Group == "" {
 		return
 	}
@@ -83,7 +83,7 @@ func (s *Summary) addGroups(ctx context.Context, client *kgo.Client, h *history.
 		}
 		groups = currentGroups(listed, active)
 	}
-	found, unknown := diagnose(ctx, diagnosis.NewExaminer(client, h), groups, q.Topic)
+	found, unknown := diagnose(ctx, x, groups, q.Topic)
 	s.Unknown = append(s.Unknown, unknown...)
 	for _, d := range found {
 		s.addGroup(d, q)

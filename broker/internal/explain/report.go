@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/broker/internal/account"
+	"github.com/oncelog/oncelog/broker/internal/diagnosis"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -59,6 +61,21 @@ func Summarize(ctx context.Context, client *kgo.Client, q Query) (*Summary, erro
 	if e := a.history.WritesSince(); e != nil {
 		s.Since = time.Unix(0, e.At)
 	}
-	s.addGroups(ctx, client, a.history, q)
+	x := diagnosis.NewExaminer(client, a.history)
+	s.addGroups(ctx, client, x, a.history, q)
+	if !s.hasCause() || len(a.history.Down()) > 0 {
+		ctx, cancel := step(ctx, statusTime)
+		defer cancel()
+		s.account = x.Account(ctx, q.scope(), a.partial)
+	}
 	return s, nil
+}
+
+// scope returns the part of q that an account can select.
+func (q Query) scope() account.Scope {
+	scope := account.Scope{Since: q.Since, Group: q.Group}
+	if q.Topic != "" {
+		scope.Topics = []string{q.Topic}
+	}
+	return scope
 }

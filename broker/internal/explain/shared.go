@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/oncelog/oncelog/broker/internal/account"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -46,13 +47,14 @@ func (h fetchHistories) isRecent(r *readers.Range) bool {
 	return !time.Unix(0, last).Before(h.since)
 }
 
-// summarizeEvents returns the problems that the events alone show. If there are none, it returns unreachable, which is the reason
-// why the brokers cannot be queried.
+// summarizeEvents returns the problems and the facts that the events alone show. If they show neither a problem nor a broker that
+// is down, it returns unreachable, which is the reason why the brokers cannot be queried.
 func summarizeEvents(events []event.Event, q Query, unreachable error) (*Summary, error) {
 	a := audit(history.New(events), func(string) bool { return true }, func([]*write) error { return unreachable })
 	a.until = time.Now().UnixNano()
 	s := rank(a, q.selects, nil, []string{fmt.Sprintf("Only the brokers' events were checked: %v.", unreachable)})
-	if len(s.Entries) == 0 {
+	s.account = account.Of(account.Sources{History: a.history}, q.scope())
+	if len(s.Entries) == 0 && !s.account.Has(account.AboutDown) {
 		return nil, unreachable
 	}
 	return s, nil

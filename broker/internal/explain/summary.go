@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker/internal/account"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -29,7 +30,16 @@ type Summary struct {
 	Present   []string        // printable lines on what groups and readers are waiting for now
 	Since     time.Time       // from when on the writes are known; zero if no event shows one
 
-	habitual []Explanation // the repeats that healthy programs cause too, which get no entry
+	habitual []Explanation   // the repeats that healthy programs cause too, which get no entry
+	account  account.Account // nil if an entry has the cause; see hasCause
+}
+
+// Account returns what has happened in the period, in at most limit printable lines. It is empty if an entry shows certain harm.
+func (s *Summary) Account(limit int) []string { return s.account.Text(max(limit, 2)) }
+
+// hasCause reports whether an entry shows certain harm, or a group that cannot go on. Anything less may not be what the user seeks.
+func (s *Summary) hasCause() bool {
+	return len(s.Entries) > 0 && s.Entries[0][0].severity() <= noProgress
 }
 
 // summarize ranks and groups the problems of a and those of consumers.

@@ -88,3 +88,19 @@ func (h *History) findGroups() {
 		}
 	}
 }
+
+// LastStepBack returns the newest of the commits of one group and partition that took effect and lowered the offset, and the one
+// before it. Both are nil if there is none.
+func LastStepBack(commits []*Commit) (from, to *Commit) {
+	var previous *Commit
+	for _, c := range commits {
+		if !c.TookEffect() {
+			continue
+		}
+		if previous != nil && 0 <= c.Offset && c.Offset < previous.Offset {
+			from, to = previous, c
+		}
+		previous = c
+	}
+	return from, to
+}

@@ -11,6 +11,7 @@
 //	brokers.go       which brokers were down, and which writes their events cover
 //	resets.go        the errors that a reset has caused
 //	activity.go      which topics and groups were used since some time
+//	period.go        the faults and outages, and how far the events reach back
 package history
 
 import (

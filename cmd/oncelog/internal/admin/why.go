@@ -205,7 +205,10 @@ func whyOne(a *cli.App, cmd *cobra.Command, about string, events *cli.EventFlags
 	}, options...)
 }
 
-// nothingFound returns the lines that say that no problem was found, what was compared, and what a broker cannot see.
+// maxAccountLines limits the facts that follow "Found no problem".
+const maxAccountLines = 20
+
+// nothingFound returns the lines that say that no problem was found, in which period, and what has happened in it.
 func (f *whyFlags) nothingFound(s *why.Summary) []string {
 	lines := []string{"Found no lost, duplicated or rejected record."}
 	if len(s.Unknown) > 0 {
@@ -219,18 +222,16 @@ func (f *whyFlags) nothingFound(s *why.Summary) []string {
 		}
 	}
 	add("unknown", s.Unknown...)
-	add("compared", "acknowledged writes with the logs, and fetches with the outcomes of transactions and with committed offsets")
 	if f.topic+f.client+f.group+f.txid != "" || f.pid >= 0 {
-		add("", "only what the flags select; run oncelog why without them to check the rest")
+		add("checked", "only what the flags select; run oncelog why without them to check the rest")
 	}
 	if !s.Since.IsZero() {
 		add("period", "from "+s.Since.UTC().Format(time.DateTime)+" UTC until now")
 	} else {
 		add("period", "none: the brokers have no events of writes")
 	}
-	return append(lines,
-		"A broker cannot see a send that never reached it, or tell a record that your program sent again from a new one.",
-		"Nor can it see what a consumer did with its records: a commit before the work, a result that was never written,",
-		"a repeated call or database write, or a library that delivers aborted records. To test your program, use oncelog try.",
-		"To follow one record, run oncelog why TOPIC:PARTITION@OFFSET. To see open transactions, run oncelog txn list.")
+	if account := s.Account(maxAccountLines); len(account) > 0 {
+		lines = append(append(lines, "What happened:"), account...)
+	}
+	return append(lines, "The broker cannot see inside your program. oncelog try tests it for losses.")
 }

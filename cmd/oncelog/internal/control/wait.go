@@ -143,7 +143,8 @@ func runWait(ctx context.Context, a *cli.App, wait func(context.Context, *await.
 		var events cli.EventFlags // from the consoles that the brokers report
 		note := func(text string) { fmt.Fprintln(a.Err, "note: "+text) }
 		return wait(ctx, &await.Cluster{Client: client, Note: note, Events: func(ctx context.Context) []event.Event {
-			collected, err := events.Read(ctx, client, url.Values{"kind": {"request,commit,group,refused,fault,transaction,marker"}})
+			const kinds = "request,append,commit,group,refused,fault,transaction,marker,broker,delivery"
+			collected, err := events.Read(ctx, client, url.Values{"kind": {kinds}})
 			if err != nil {
 				return nil // the events only explain a failure
 			}

@@ -1,0 +1,149 @@
+// Package account tells what has happened in a period, in a few lines. It has counts and order, and neither causes nor advice,
+// so it also helps where no rule of package explain applies. It is a pure function of the history, and never takes what is not
+// known for zero. Decision 0516 has the reasons.
+//
+//	topics.go   what was written to each topic, rejected or aborted
+//	readers.go  what each group was sent; commits.go what it committed; members.go how its members ended
+//	failures.go the writes and commits that were rejected or dropped
+//	brokers.go  the faults, the brokers that were down, and the last reset
+//	text.go     lists and counts
+package account
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// Sources holds what is known. Only History is required.
+type Sources struct {
+	History *history.History
+	Partial bool              // the events of some broker are missing
+	Topics  map[string]*Topic // those that exist; nil if the brokers cannot be asked
+}
+
+// A Topic holds what the brokers have reported about a topic.
+type Topic struct {
+	Partitions []int32
+	HasNoGaps  bool                  // it is known not to be compacted
+	Fetches    *logread.FetchHistory // nil if it is not known
+	Readers    map[int32][]*readers.Reader
+}
+
+// A Scope selects the facts of an Account. Fields that are not set select all.
+type Scope struct {
+	Since  time.Time // an account never reaches back beyond the last reset
+	Topics []string
+	Group  string // also leaves out the topics that it has not used
+}
+
+// A Kind is the kind of thing that a Line is about.
+type Kind int
+
+// The kinds of lines.
+const (
+	AboutTopic  Kind = iota
+	AboutReader      // a group, or a client without one
+	AboutFault
+	AboutBroker // also about a reset
+	AboutDown   // a broker that is still down
+)
+
+// A Line holds the facts about one subject, such as "topic orders". Its texts are not escaped.
+type Line struct {
+	Kind          Kind
+	Subject, Text string
+
+	span
+}
+
+// A span holds the times of the first and the last activity, in Unix nanoseconds. It is zero if there was none.
+type span struct{ first, last int64 }
+
+func (s *span) include(at int64) { s.first, s.last = min(cmp.Or(s.first, at), at), max(s.last, at) }
+
+// extend is like include, but keeps the first time if there is one.
+func (s *span) extend(at int64) { s.first, s.last = cmp.Or(s.first, at), max(s.last, at) }
+
+// An Account holds the lines of a period, in the order of their first activity.
+type Account []Line
+
+// A period is an Account in the making.
+type period struct {
+	Sources
+	Scope
+	from       int64              // in Unix nanoseconds
+	partitions map[string][]int32 // of the selected topics
+	active     *history.Activity  // nil if the events of writes begin after from
+	hasChanges bool               // the events have all commits and rejections
+	parts      map[history.PartitionID]*part
+}
+
+// Of returns the account of a period.
+func Of(sources Sources, scope Scope) Account {
+	h := sources.History
+	if h.IsEmpty() {
+		return nil
+	}
+	p := &period{Sources: sources, Scope: scope, parts: map[history.PartitionID]*part{}}
+	if !scope.Since.IsZero() {
+		p.from = scope.Since.UnixNano()
+	}
+	lines := p.resetLines()
+	if reset := h.LastReset(); reset != nil {
+		p.from = max(p.from, reset.At)
+	}
+	p.active, p.hasChanges = h.ActivitySince(time.Unix(0, p.from)), !p.Partial && h.CoversChangesSince(time.Unix(0, p.from))
+	p.findPartitions()
+	readerLines, used := p.readerLines()
+	lines = slices.Concat(lines, p.topicLines(used), readerLines, p.faultLines(), p.outageLines())
+	slices.SortStableFunc(lines, func(a, b Line) int {
+		return cmp.Compare(cmp.Or(a.first, math.MaxInt64), cmp.Or(b.first, math.MaxInt64))
+	})
+	return lines
+}
+
+// inPeriod returns the elements of a list of the history that belong to p.
+func inPeriod[T history.Timed](p *period, list []T) []T {
+	return history.During(list, p.from, math.MaxInt64)
+}
+
+// Has reports whether a has a line of the given kind.
+func (a Account) Has(kind Kind) bool {
+	return slices.ContainsFunc(a, func(l Line) bool { return l.Kind == kind })
+}
+
+// Only returns the lines of the given kinds.
+func (a Account) Only(kinds ...Kind) Account {
+	return slices.DeleteFunc(slices.Clone(a), func(l Line) bool { return !slices.Contains(kinds, l.Kind) })
+}
+
+// Text returns at most limit printable lines, indented and aligned. If not all fit, the newest activity comes first, and the last
+// line counts the rest. limit must be at least 2.
+func (a Account) Text(limit int) (lines []string) {
+	const maxWidth = 32 // a long name must not push all other lines to the right
+	shown, width := a, 0
+	if len(a) > limit {
+		shown = slices.SortedStableFunc(slices.Values(a), func(x, y Line) int { return cmp.Compare(y.last, x.last) })[:limit-1]
+	}
+	for _, l := range shown {
+		if n := utf8.RuneCountInString(protocol.Printable(l.Subject)); n <= maxWidth {
+			width = max(width, n)
+		}
+	}
+	for _, l := range shown {
+		lines = append(lines, fmt.Sprintf("  %-*s  %s", width, protocol.Printable(l.Subject), protocol.Printable(l.Text)))
+	}
+	if more := len(a) - len(shown); more > 0 {
+		lines = append(lines, fmt.Sprintf("  (the newest first; %d older lines are not shown)", more))
+	}
+	return lines
+}

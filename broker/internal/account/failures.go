@@ -1,0 +1,53 @@
+package account
+
+import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// failures counts the requests of one topic or group that had no effect, by their outcome.
+type failures struct {
+	span
+	noun   string // such as "write"
+	kinds  []failure
+	counts map[failure]int64
+}
+
+type failure struct{ client, outcome string }
+
+// add counts the request e. outcome follows "was", as in "rejected with INVALID_RECORD".
+func (f *failures) add(e *history.Event, outcome string) {
+	f.include(e.At)
+	kind := failure{clientName(e.Client), outcome}
+	if f.counts == nil {
+		f.counts = map[failure]int64{}
+	}
+	if f.counts[kind]++; f.counts[kind] == 1 {
+		f.kinds = append(f.kinds, kind)
+	}
+}
+
+func (f *failures) phrases(exact bool) (all []string) {
+	for _, kind := range f.kinds {
+		n := f.counts[kind]
+		all = append(all, fmt.Sprintf("%s of %s %s %s", counted(n, f.noun, exact), kind.client, wasOrWere(n), kind.outcome))
+	}
+	if len(all) > maxNames {
+		all = append(all[:maxNames], fmt.Sprintf("other %ss failed too", f.noun))
+	}
+	return all
+}
+
+const dropped = "dropped before reaching the broker"
+
+// errorOutcome says "rejected" only if the request had no effect.
+func errorOutcome(r *history.Rejection) string {
+	if r.Injected && r.Forwarded != event.Dropped || r.API == kmsg.Produce.Int16() && r.Offset >= 0 {
+		return "handled by the broker, but got the error " + event.TodaysNames(r.CodeName())
+	}
+	return "rejected with " + event.TodaysNames(r.CodeName())
+}

@@ -1,0 +1,268 @@
+package account
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// A reading holds what a group, or a client without a known group, has done in the period.
+type reading struct {
+	span          // of deliveries and commits
+	group, client string
+	topics        map[string]*deliveries
+	ranges        []*readers.Range // those that were in use
+	idle          int64            // the time of its last fetch or change without a delivery
+}
+
+// deliveries counts the offsets of one topic that a reader was sent.
+type deliveries struct {
+	count, again, aborted int64
+	start                 int64 // the first offset, if the topic has one partition
+	mayBeMore             bool
+	mayHaveGaps           bool // some offsets may hold no record
+}
+
+// readerLines returns the lines of the selected groups and clients, and the topics that they have used.
+func (p *period) readerLines() (lines []Line, used map[string]bool) {
+	used = map[string]bool{}
+	all := p.readings()
+	for _, key := range slices.SortedFunc(maps.Keys(all), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
+		r := all[key]
+		line := Line{Kind: AboutReader, Subject: "group " + r.group}
+		if r.group == "" {
+			line.Subject = "client " + r.client
+			if r.client == "" {
+				line.Subject = "a client"
+			}
+		}
+		commits, failed := p.commitsText(r)
+		if r.first == 0 && (r.idle == 0 || r.group == "" && len(r.topics) == 0) {
+			continue
+		}
+		clauses := slices.DeleteFunc([]string{p.sentText(r), commits, p.membersText(r)}, func(s string) bool { return s == "" })
+		line.Text = strings.Join(append([]string{list(clauses)}, failed...), "; ")
+		line.span = span{cmp.Or(r.first, r.idle), cmp.Or(r.last, r.idle)}
+		lines = append(lines, line)
+		for topic := range r.topics {
+			used[topic] = true
+		}
+	}
+	return lines, used
+}
+
+// readings returns the selected readers, by group and client id. Some may have done nothing in the period.
+func (p *period) readings() map[[2]string]*reading {
+	all := map[[2]string]*reading{}
+	of := func(group, client string) *reading {
+		key := [2]string{group, client}
+		all[key] = cmp.Or(all[key], &reading{group: group, client: client, topics: map[string]*deliveries{}})
+		return all[key]
+	}
+	for name := range p.partitions {
+		topic := cmp.Or(p.Sources.Topics[name], new(Topic))
+		for partition, found := range topic.Readers {
+			for _, reader := range found {
+				if p.Group == "" || reader.Group == p.Group {
+					p.addReader(of(reader.Group, reader.Client), history.PartitionID{Topic: name, Partition: partition}, reader)
+				}
+			}
+		}
+	}
+	for _, group := range p.History.GroupNames() {
+		if p.Group != "" && group != p.Group {
+			continue
+		}
+		r := of(group, "")
+		// A member of an earlier time can expire now.
+		isOwn := func(e *history.Event) bool { return e.Client != "" && e.Action != event.Expire }
+		mayBeSelected := len(p.Scope.Topics) == 0 || len(r.topics) > 0 || p.Group != ""
+		if e := history.Last(inPeriod(p, p.History.Group(group).Changes), isOwn); e != nil && mayBeSelected {
+			r.idle = max(r.idle, e.At)
+		}
+	}
+	return all
+}
+
+// addReader adds what reader was sent of a partition.
+func (p *period) addReader(r *reading, id history.PartitionID, reader *readers.Reader) {
+	topic, one := p.Sources.Topics[id.Topic], p.part(id)
+	d := cmp.Or(r.topics[id.Topic], new(deliveries))
+	r.topics[id.Topic] = d
+	isUsed := func(one *readers.Range) bool {
+		return one.Last.At >= p.from || one.Member != "" && one.Closed == 0 && one.Ending.Kind == readers.Running
+	}
+	d.mayBeMore = d.mayBeMore || !p.hasFetches(id.Topic) || one.wasReplaced || slices.ContainsFunc(reader.Possible, isUsed)
+	var earlier intervals
+	for _, fetched := range reader.Ranges {
+		first, exact := p.firstInPeriod(fetched, one, reader.Group)
+		earlier.add(fetched.First, first)
+		if d.mayBeMore = d.mayBeMore || !exact; isUsed(fetched) || first < fetched.End {
+			r.ranges, r.idle = append(r.ranges, fetched), max(r.idle, fetched.Last.At)
+		}
+		if first >= fetched.End {
+			continue
+		}
+		if d.count == 0 && len(topic.Partitions) == 1 {
+			d.start = first
+		}
+		began := max(fetched.SentAt(first).From, p.from)
+		if written := inPeriod(p, one.Batches); len(written) > 0 && written[0].Offset <= first { // the time of a span is coarse
+			began = max(began, written[0].At)
+		}
+		r.include(began)
+		r.extend(fetched.SentAt(fetched.End - 1).To)
+		current := one.current.Partition(id)
+		records, aborted := contentsOf(current, first, fetched.End)
+		d.count, d.aborted = d.count+records, d.aborted+aborted
+		for _, repeated := range earlier.within(first, fetched.End) {
+			records, _ = contentsOf(current, repeated.first, repeated.end)
+			d.again += records
+		}
+		isCovered := fetched.End <= one.coveredEnd || len(current.Writes) > 0 && current.Writes[0].Offset <= first && one.hasWrites
+		d.mayHaveGaps = d.mayHaveGaps || !topic.HasNoGaps || !isCovered
+		earlier.add(first, fetched.End)
+	}
+}
+
+// hasFetches reports whether all deliveries of a topic in the period are known.
+func (p *period) hasFetches(name string) bool {
+	topic := p.Sources.Topics[name]
+	return topic != nil && topic.Fetches != nil && (topic.Fetches.Missing == "" || topic.Fetches.Since < p.from)
+}
+
+// firstInPeriod returns the first offset of r that is known to be sent in the period, or r.End. exact is false if earlier ones may
+// have been too: the history of fetches has only one time for all offsets of a second or more.
+func (p *period) firstInPeriod(r *readers.Range, one *part, group string) (first int64, exact bool) {
+	for i, s := range r.Spans {
+		if s.To < p.from {
+			continue
+		}
+		if s.From >= p.from {
+			return s.First, true
+		}
+		first = r.End
+		if i+1 < len(r.Spans) {
+			first = r.Spans[i+1].First
+		}
+		if written := inPeriod(p, one.Batches); len(written) > 0 {
+			first = min(first, max(written[0].Offset, s.First))
+		}
+		committed := history.Last(history.During(one.Commits, 0, p.from), func(c *history.Commit) bool { return c.Group == group })
+		isOld := first == s.First || committed != nil && committed.Offset >= first
+		return first, isOld
+	}
+	return r.End, true
+}
+
+// contentsOf counts the offsets from first up to end without the known markers, and those among them that are aborted.
+func contentsOf(p *history.Partition, first, end int64) (records, aborted int64) {
+	records = end - first
+	from, _ := slices.BinarySearchFunc(p.Writes, first, func(e *history.Event, offset int64) int { return cmp.Compare(e.LastOffset, offset) })
+	for _, e := range p.Writes[from:] {
+		if e.Offset >= end {
+			break
+		}
+		overlap := max(min(e.LastOffset+1, end)-max(e.Offset, first), 0)
+		if e.Kind == event.Marker {
+			records -= overlap
+		} else if b := p.Batches[len(history.Before(p.Batches, e))]; b.Transaction != nil && b.Transaction.Aborted {
+			aborted += overlap
+		}
+	}
+	return records, aborted
+}
+
+// intervals holds disjoint ranges of offsets.
+type intervals []interval
+
+type interval struct{ first, end int64 }
+
+func (all *intervals) add(first, end int64) {
+	if first >= end {
+		return
+	}
+	*all = slices.DeleteFunc(*all, func(o interval) bool {
+		touches := o.first <= end && first <= o.end
+		if touches {
+			first, end = min(first, o.first), max(end, o.end)
+		}
+		return touches
+	})
+	*all = append(*all, interval{first, end})
+}
+
+// within returns the parts of all from first up to end.
+func (all intervals) within(first, end int64) (found intervals) {
+	for _, o := range all {
+		if o = (interval{max(o.first, first), min(o.end, end)}); o.first < o.end {
+			found = append(found, o)
+		}
+	}
+	return found
+}
+
+// sentText returns a phrase such as "was sent 3 records of orders".
+func (p *period) sentText(r *reading) string {
+	var sent, none, unknown []string
+	for _, topic := range slices.Sorted(maps.Keys(r.topics)) {
+		switch d := r.topics[topic]; {
+		case d.count > 0:
+			sent = append(sent, d.text(topic))
+		case d.mayBeMore:
+			unknown = append(unknown, topic)
+		default:
+			none = append(none, topic)
+		}
+	}
+	if len(none) > 0 {
+		sent = append(sent, "no record of "+someOf(none))
+	}
+	if len(unknown) > 0 {
+		sent = append(sent, "an unknown number of records of "+someOf(unknown))
+	}
+	switch {
+	case len(sent) > 0:
+		return "was sent " + someOf(sent)
+	case p.hasAllFetches():
+		return "was sent no record"
+	}
+	return "was sent an unknown number of records"
+}
+
+func (p *period) hasAllFetches() bool {
+	for topic := range p.partitions {
+		if !p.hasFetches(topic) {
+			return false
+		}
+	}
+	return p.Sources.Topics != nil
+}
+
+func (d *deliveries) text(topic string) string {
+	noun := "record"
+	if d.mayHaveGaps {
+		noun = "offset"
+	}
+	text := counted(d.count, noun, !d.mayBeMore) + " of " + topic
+	var details []string
+	if d.start > 0 {
+		details = append(details, fmt.Sprint("from offset ", d.start))
+	}
+	if d.again > 0 {
+		details = append(details, fmt.Sprint(d.again, " of them again"))
+	}
+	if d.aborted > 0 {
+		details = append(details, fmt.Sprint(d.aborted, " of them aborted"))
+	}
+	if len(details) > 0 {
+		text += " (" + strings.Join(details, ", ") + ")"
+	}
+	return text
+}

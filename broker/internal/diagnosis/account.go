@@ -1,0 +1,82 @@
+package diagnosis
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/account"
+	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// Account returns the facts that scope selects. partial says that the events of some broker are missing. It does not fail: the
+// account names what the brokers do not report in time as not known.
+func (x *Examiner) Account(ctx context.Context, scope account.Scope, partial bool) account.Account {
+	if x.history.IsEmpty() {
+		return nil
+	}
+	sources := account.Sources{History: x.history, Partial: partial, Topics: x.listTopics(ctx, scope.Topics)}
+	names := slices.Sorted(maps.Keys(sources.Topics))
+	x.readFetches(ctx, names)
+	for name, topic := range sources.Topics {
+		if topic.Fetches = x.fetches[name]; topic.Fetches == nil {
+			continue
+		}
+		topic.Readers = map[int32][]*readers.Reader{}
+		for _, partition := range slices.Collect(maps.Keys(topic.Fetches.Partitions)) {
+			topic.Readers[partition] = x.readersOf(progress.Place{Topic: name, Partition: partition})
+		}
+	}
+	for _, name := range x.neverCompacted(ctx, names) {
+		sources.Topics[name].HasNoGaps = true
+	}
+	return account.Of(sources, scope)
+}
+
+// listTopics returns the existing topics among wanted, or all if that is empty. It returns nil if the brokers do not respond.
+func (x *Examiner) listTopics(ctx context.Context, wanted []string) map[string]*account.Topic {
+	ctx, cancel := withExtraTime(ctx)
+	defer cancel()
+	listed, err := x.admin.ListTopics(ctx) // a request that names a missing topic would be reported as a client's error
+	if err != nil {
+		return nil
+	}
+	topics := map[string]*account.Topic{}
+	for name, detail := range listed {
+		if len(wanted) == 0 || slices.Contains(wanted, name) {
+			topics[name] = &account.Topic{Partitions: detail.Partitions.Numbers()}
+		}
+	}
+	return topics
+}
+
+// neverCompacted returns those of the topics that are known to have no compaction.
+func (x *Examiner) neverCompacted(ctx context.Context, topics []string) (found []string) {
+	if len(topics) == 0 {
+		return nil
+	}
+	ctx, cancel := withExtraTime(ctx)
+	defer cancel()
+	request := kmsg.NewPtrDescribeConfigsRequest()
+	for _, topic := range topics {
+		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{"cleanup.policy"},
+		})
+	}
+	response, err := request.RequestWith(ctx, x.client)
+	if err != nil {
+		return nil // the account then counts offsets instead of records
+	}
+	for _, r := range response.Resources {
+		isKnown := r.ErrorCode == 0 && len(r.Configs) == 1 && slices.Contains(topics, r.ResourceName)
+		if isKnown && !strings.Contains(protocol.ValueOr(r.Configs[0].Value, "compact"), "compact") {
+			found = append(found, r.ResourceName)
+		}
+	}
+	return found
+}

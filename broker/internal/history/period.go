@@ -1,0 +1,114 @@
+package history
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// PartitionIDs returns the partitions that have had a leader or a write, sorted.
+func (h *History) PartitionIDs() (ids []PartitionID) {
+	for id, p := range h.partitions {
+		if len(p.Leaders)+len(p.Writes) > 0 {
+			ids = append(ids, id)
+		}
+	}
+	slices.SortFunc(ids, func(a, b PartitionID) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return ids
+}
+
+// GroupNames returns the groups that have changed or committed, sorted.
+func (h *History) GroupNames() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(h.groups)), func(name string) bool {
+		return len(h.groups[name].Changes)+len(h.groups[name].Commits) == 0
+	})
+}
+
+// CoversChangesSince reports whether h has all commits, changes of groups, rejections and faults since a time or, if that is later,
+// since the brokers have started.
+func (h *History) CoversChangesSince(since time.Time) bool {
+	for e := range h.all {
+		switch {
+		case slices.Contains([]event.Kind{event.Request, event.Append, event.Advance, event.Delivery}, e.Kind): // discarded separately
+		case !time.Unix(0, e.At).After(since), e.Kind == event.Broker && e.State == "started":
+			return true
+		case e.Client != "":
+			return false
+		}
+	}
+	return false
+}
+
+// CoversAllWrites reports whether each write that p has ever had has its event.
+func (p *Partition) CoversAllWrites() bool {
+	if last := Newest(p.Writes); last != nil {
+		return p.CoveredEnd() > last.LastOffset
+	}
+	return p.Ends != nil && p.Ends.LogEndOffset == 0
+}
+
+// A Hit is one firing of a fault rule.
+type Hit struct {
+	*Event
+	End *Event // of a lasting fault; nil while it lasts, and for other faults
+}
+
+// Hits returns the firings of fault rules.
+func (h *History) Hits() (hits []*Hit) {
+	type key struct {
+		rule        string
+		conn        int64
+		correlation int32
+	}
+	lasting := map[key]*Hit{}
+	for e := range h.all {
+		if e.Kind != event.Fault {
+			continue
+		}
+		id := key{e.Rule, e.Conn, e.Correlation}
+		if begun := lasting[id]; begun != nil && !e.Lasting {
+			begun.End = e
+			delete(lasting, id)
+			continue
+		}
+		if hits = append(hits, &Hit{Event: e}); e.Lasting {
+			lasting[id] = Newest(hits)
+		}
+	}
+	return hits
+}
+
+// An Outage is a time in which a broker was killed, stopped, paused or isolated.
+type Outage struct {
+	*Event
+	End   *Event // nil if it lasts
+	Cause *Hit   // nil unless a fault rule has caused it
+}
+
+// Outages returns the outages of all brokers.
+func (h *History) Outages() (outages []*Outage) {
+	lasting := slices.DeleteFunc(h.Hits(), func(hit *Hit) bool { return !hit.Lasting })
+	open := map[int32]*Outage{}
+	for _, e := range h.brokers.states {
+		switch o := open[e.Node]; {
+		case o == nil && isDown(e):
+			causes := func(hit *Hit) bool {
+				return downStates[hit.State] == e.State && hit.Began()-int64(time.Millisecond) <= e.At && e.At <= hit.At
+			}
+			open[e.Node] = &Outage{Event: e, Cause: First(lasting, causes)}
+			outages = append(outages, open[e.Node])
+		case o != nil && !isDown(e):
+			o.End = e
+			delete(open, e.Node)
+		}
+	}
+	return outages
+}
+
+// downStates has the state in which a fault leaves its broker.
+var downStates = map[string]string{"kill": "killed", "pause": "paused", "isolate": "isolated"}
