@@ -199,7 +199,7 @@ func (s *Server) Dial(ctx context.Context, network, address string) (net.Conn, e
 // Stop closes the broker before the test ends, for example to restart it on the same FS. It may be called more than once.
 func (s *Server) Stop() error {
 	if !s.inCluster {
-		s.faults.failures.explainOwner()
+		s.faults.failures.explainFailed()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
 	defer cancel()

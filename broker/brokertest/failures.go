@@ -2,6 +2,8 @@ package brokertest
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -28,57 +30,85 @@ func (c *Cluster) Explain(t testing.TB) {
 type failures struct {
 	running func() *Server // returns a broker to query, or nil
 
-	mu         sync.Mutex      // guards the fields below
-	owner      testing.TB      // the test that has started the broker; nil if there is none, or once its failure is explained
-	reset      time.Time       // the last one
-	overlapped map[string]bool // has the other tests that are running, by name
+	mu      sync.Mutex              // guards the fields below, and the flags of the watched tests
+	owner   testing.TB              // the test that has started the broker; nil if there is none, or once its failure is explained
+	reset   time.Time               // the last one
+	watched map[string]*watchedTest // the other tests that are running, by name
+}
+
+// A watchedTest is a running test that uses a broker which it has not started.
+type watchedTest struct {
+	testing.TB
+	since                 time.Time
+	overlapped, explained bool
+
+	logging sync.Mutex // keeps the test from ending while another one explains it
 }
 
 // watch explains a failure of t when it ends.
 func (f *failures) watch(t testing.TB) {
 	t.Helper()
-	since := time.Now()
+	test := &watchedTest{TB: t, since: time.Now()}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if _, watched := f.overlapped[t.Name()]; watched || f.owner != nil && t.Name() == f.owner.Name() {
+	if f.watched[t.Name()] != nil || f.owner != nil && t.Name() == f.owner.Name() {
 		return
 	}
-	if f.overlapped == nil {
-		f.overlapped = map[string]bool{}
+	if f.watched == nil {
+		f.watched = map[string]*watchedTest{}
 	}
-	f.overlapped[t.Name()] = false
-	for other := range f.overlapped {
-		if !strings.HasPrefix(t.Name()+"/", other+"/") { // not t or its parent
-			f.overlapped[t.Name()], f.overlapped[other] = true, true
+	for _, other := range f.watched {
+		if !test.isSubtestOf(other) {
+			test.overlapped, other.overlapped = true, true
 		}
 	}
+	f.watched[t.Name()] = test
 	t.Cleanup(func() {
 		t.Helper()
-		f.end(t, since)
+		f.explain(test)
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		test.explained = true // it is too late now
+		delete(f.watched, t.Name())
 	})
 }
 
-func (f *failures) end(t testing.TB, since time.Time) {
+func (t *watchedTest) isSubtestOf(parent *watchedTest) bool {
+	return strings.HasPrefix(t.Name(), parent.Name()+"/")
+}
+
+// explain explains a failure of t, once.
+func (f *failures) explain(t *watchedTest) {
 	t.Helper()
-	failed := t.Failed()
+	t.logging.Lock()
+	defer t.logging.Unlock()
 	f.mu.Lock()
-	overlapped := f.overlapped[t.Name()]
-	delete(f.overlapped, t.Name())
+	isDue, since, overlapped := t.Failed() && !t.explained, t.since, t.overlapped
 	if f.reset.After(since) {
 		since = f.reset
 	}
-	if failed {
-		f.owner = nil // it fails because its subtest does
+	if isDue {
+		t.explained, f.owner = true, nil // the owner fails because its subtest does
+		for _, other := range f.watched {
+			other.explained = other.explained || t.isSubtestOf(other)
+		}
 	}
 	f.mu.Unlock()
-	if failed {
+	if isDue {
 		f.log(t, since, overlapped)
 	}
 }
 
-// explainOwner explains a failure of the test that has started the broker, once. A reset and a stop call it, because
-// they destroy the evidence.
-func (f *failures) explainOwner() {
+// explainFailed explains the failures of the running tests, and that of the test that has started the broker, each once.
+// A reset and a stop call it, because they destroy the evidence.
+func (f *failures) explainFailed() {
+	f.mu.Lock()
+	tests := slices.Collect(maps.Values(f.watched))
+	f.mu.Unlock()
+	slices.SortFunc(tests, func(a, b *watchedTest) int { return strings.Compare(b.Name(), a.Name()) }) // subtests before their parents
+	for _, test := range tests {
+		f.explain(test)
+	}
 	f.mu.Lock()
 	t, since := f.owner, f.reset
 	failed := t != nil && t.Failed()
@@ -93,7 +123,7 @@ func (f *failures) explainOwner() {
 
 // beforeReset leaves all that has happened so far out of later explanations.
 func (f *failures) beforeReset() {
-	f.explainOwner()
+	f.explainFailed()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.reset = time.Now()

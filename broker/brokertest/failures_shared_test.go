@@ -3,6 +3,7 @@ package brokertest_test
 import (
 	"context"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -192,6 +193,59 @@ func TestFailuresLeaveOutEarlierTests(t *testing.T) {
 				s.must(s.write(s.client()))
 			}
 			s.expect(want)
+		})
+	}
+}
+
+// killableMember returns a member of the group billing that has committed, and a function that ends it without a request.
+func (s *sharedBroker) killableMember() (kill func()) {
+	alive, kill := context.WithCancel(s.t.Context())
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		if alive.Err() != nil {
+			return nil, net.ErrClosed
+		}
+		conn, err := s.Dial(ctx, network, address)
+		if err == nil {
+			context.AfterFunc(alive, func() { _ = conn.Close() }) // the client may have closed it already
+		}
+		return conn, err
+	}
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.Address()), kgo.Dialer(dial), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"),
+		kgo.DisableAutoCommit())
+	s.must(err)
+	s.t.Cleanup(client.Close)
+	s.must(client.PollFetches(s.t.Context()).Err())
+	s.must(client.CommitUncommittedOffsets(s.t.Context()))
+	return kill
+}
+
+func TestFailuresLeaveOutTheKilledMembersOfEarlierTests(t *testing.T) {
+	wait := func(d time.Duration) func(*sharedBroker, func()) {
+		return func(*sharedBroker, func()) { <-time.After(d) }
+	}
+	kill := func(_ *sharedBroker, kill func()) { kill(); synctest.Wait() }
+	next := func(s *sharedBroker, _ func()) { s.nextTest() }
+	write := func(s *sharedBroker, _ func()) { s.must(s.write(s.client())); synctest.Wait() }
+	type steps = []func(*sharedBroker, func())
+	for name, c := range map[string]struct {
+		steps  steps
+		listed bool
+	}{
+		"killed before":                       {steps{kill, next, write}, false},
+		"killed before, and expires":          {steps{kill, next, write, wait(time.Minute)}, false},
+		"its end is noticed late":             {steps{next, wait(time.Millisecond), kill, write}, false},
+		"killed in this test":                 {steps{next, wait(time.Second), kill, write}, true},
+		"ends at once at a record of its own": {steps{next, write, kill}, true},
+	} {
+		onSharedBroker(t, name, func(s *sharedBroker) {
+			s.must(s.write(s.client()))
+			kill := s.killableMember()
+			for _, step := range c.steps {
+				step(s, kill)
+			}
+			if got := s.test.end(true); strings.Contains(got, "Group billing") != c.listed {
+				s.t.Error(got)
+			}
 		})
 	}
 }

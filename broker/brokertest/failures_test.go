@@ -1,6 +1,7 @@
 package brokertest_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -113,6 +114,27 @@ func TestAFailureIsExplainedBeforeAReset(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestASubtestIsExplainedBeforeItsOwnReset(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		parent := &explainedTest{TB: t, name: "p"}
+		s := brokertest.Start(parent, brokertest.Options{Topics: withOrders})
+		for _, name := range []string{"p/1", "p/2"} {
+			test := &explainedTest{TB: t, name: name}
+			writeTwice(test, s)
+			test.failed, parent.failed = true, true
+			if err := errors.Join(s.Reset(t.Context()), s.EnsureTopic(t.Context(), "orders", 1)); err != nil {
+				t.Fatal(err)
+			}
+			if got := test.end(true); got != duplicateText {
+				t.Errorf("%s: %s", name, got)
+			}
+		}
+		if got := parent.end(true); got != "" {
+			t.Errorf("the parent repeats: %s", got)
+		}
+	})
 }
 
 func TestAnUnreachableBrokerDelaysAFailureBriefly(t *testing.T) {

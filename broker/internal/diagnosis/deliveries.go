@@ -116,3 +116,35 @@ func (f *facts) deliveriesOf(p progress.Place, all []*readers.Reader, complete b
 	}
 	return d
 }
+
+// noticeTime is how long a busy broker can take to notice that a connection was closed.
+const noticeTime = 250 * time.Millisecond
+
+// ended holds when the members of a group closed their last connection, and when the group was last sent a record, in Unix
+// nanoseconds. It is zero unless the group has members, and all of them are known to be gone.
+type ended struct{ closed, sent int64 }
+
+func (f *facts) ended() (e ended) {
+	if slices.ContainsFunc(f.Members, func(m progress.Member) bool { return !f.sessions[m.ID].Closed }) {
+		return ended{}
+	}
+	for _, a := range f.assignments {
+		if slices.ContainsFunc(f.Members, func(m progress.Member) bool { return m.ID == a.Member }) {
+			e.closed = max(e.closed, a.Closed)
+		}
+	}
+	for _, d := range f.deliveries {
+		for _, r := range d.ranges {
+			if r.End > r.First {
+				e.sent = max(e.sent, r.SentAt(r.End-1).To)
+			}
+		}
+	}
+	return e
+}
+
+// HadEndedBy reports whether all members had closed their connections by the time t, without leaving. A killed member stays in its
+// group until its session expires.
+func (d *Diagnosis) HadEndedBy(t time.Time) bool {
+	return d.ended.closed != 0 && time.Unix(0, d.ended.closed).Before(t.Add(noticeTime)) && time.Unix(0, d.ended.sent).Before(t)
+}

@@ -35,6 +35,7 @@ type Diagnosis struct {
 	hints    []finding // see WithHints
 
 	lateStart finding // see WithoutLateStart
+	ended     ended   // see HadEndedBy
 }
 
 // A finding is a clause about a group, with advice if there is any.
@@ -67,7 +68,7 @@ func diagnose(f *facts) *Diagnosis {
 	}
 	apply(endedMembers, deadLetters)
 	d.lateStart = beganAtTheEnd(f)
-	d.hints = f.find(hintRules)
+	d.hints, d.ended = f.find(hintRules), f.ended()
 	return d
 }
 

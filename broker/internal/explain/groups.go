@@ -86,7 +86,9 @@ func (s *Summary) addGroups(ctx context.Context, client *kgo.Client, x *diagnosi
 	found, unknown := diagnose(ctx, x, groups, q.Topic)
 	s.Unknown = append(s.Unknown, unknown...)
 	for _, d := range found {
-		s.addGroup(d, q)
+		if isOfEarlierTest := q.Group == "" && d.HadEndedBy(q.Since) && !active.HasGroup(d.Group); !isOfEarlierTest {
+			s.addGroup(d, q)
+		}
 	}
 	if q.Group != "" || q.Client != "" {
 		return

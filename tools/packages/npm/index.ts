@@ -134,7 +134,7 @@ export async function start(...flags: string[]): Promise<Broker> {
     }
   }
   // It is not enumerable, so that a broker without a registry can be copied and printed.
-  const kafka = Object.defineProperty({ ...own, ...requestsTo(console, reads) }, 'schemaRegistry', {
+  const kafka = Object.defineProperty({ ...own, ...requestsTo(console, reads, problems) }, 'schemaRegistry', {
     get(): string {
       if (registry === undefined) throw new Error("this broker has no schema registry: use oncelog.start('--schema-registry')")
       return registry
@@ -151,7 +151,7 @@ export async function start(...flags: string[]): Promise<Broker> {
 type Requests = Pick<Broker, 'send' | 'waitFor' | 'waitForTransaction' | 'records' | 'clock' | 'reset'>
 
 /** Returns the methods of a broker that each send one request to its page. */
-function requestsTo(console: string, reads: Reads): Requests {
+function requestsTo(console: string, reads: Reads, problems: Problems): Requests {
   return {
     async send(topic, ...records) {
       await ask(console, 'POST', '/api/send', {}, records.map(record => lineOf(topic, record)).join('\n'))
@@ -172,6 +172,7 @@ function requestsTo(console: string, reads: Reads): Requests {
       await ask(console, 'POST', '/api/clock', {}, JSON.stringify({ by }))
     },
     async reset({ fixture } = {}) {
+      await problems.explainFailed()
       if (fixture === undefined) await ask(console, 'POST', '/api/reset', {})
       // With keep_times, the broker refuses an empty file.
       else await ask(console, 'POST', '/api/reset', { keep_times: 'false' }, await readFile(fixture))

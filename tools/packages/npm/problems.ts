@@ -9,6 +9,7 @@ const heading = '--------------------------- oncelog ---------------------------
 /** Explains failed tests with the problems of the broker whose page is at an address. */
 export class Problems {
   private readonly tests = new Set<Test>()
+  private readonly explained = new WeakSet<Test>()
   /** The tests that were running when the broker started. */
   private readonly owners = runningTests()
   private stopped = false
@@ -29,9 +30,14 @@ export class Problems {
     }
   }
 
+  /** Explains the tests that have failed by now. Call it before a reset, which destroys the evidence. */
+  async explainFailed(): Promise<void> {
+    await Promise.all([...this.tests].map(test => this.explain(test)))
+  }
+
   /** Explains the tests that have failed by now, because the broker is about to stop. */
   async end(): Promise<void> {
-    await Promise.all([...this.tests].map(test => this.explain(test)))
+    await this.explainFailed()
     this.stopped = true
   }
 
@@ -48,7 +54,8 @@ export class Problems {
   }
 
   private async explain(test: Test): Promise<void> {
-    if (!test.failed() || !this.tests.delete(test)) return
+    if (!test.failed() || this.explained.has(test)) return
+    this.explained.add(test)
     const text = await (this.owners.includes(test) ? this.list() : this.list(test.start, test.overlapped))
     test.show(`${heading}\n${text}`)
   }

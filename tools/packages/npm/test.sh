@@ -58,12 +58,12 @@ shows_notes() {
     grep -q "OncelogWarning: .*$note" "$scratch/notes.log" || { echo "$* does not show the note: $note" >&2; return 1; }
   done
 }
-# explains COMMAND...: runs failures.js. Each of the four tests that fail with a broker has its own explanation.
+# explains COMMAND...: runs failures.js. Each of the five tests that fail with a broker has its own explanation.
 explains() {
   local expected
   fails 'its own failure' "$@"
-  for expected in '4:-- oncelog --' '1:shared-0.*duplicate' '1:own-0.*duplicate' '1:could not get' '1:broker has stopped' \
-    0:earlier-0 '0:Other tests' '0:"level"'; do
+  for expected in '5:-- oncelog --' '1:shared-0.*duplicate' '1:own-0.*duplicate' '1:reset-0.*duplicate' '1:could not get' \
+    '1:broker has stopped' 0:earlier-0 '0:Other tests' '0:"level"'; do
     if test "$(grep -c -- "${expected#*:}" "$scratch/failed.log")" != "${expected%%:*}"; then
       cat "$scratch/failed.log" >&2
       echo "$* must print ${expected%%:*} lines with: ${expected#*:}" >&2

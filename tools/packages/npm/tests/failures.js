@@ -20,6 +20,13 @@ module.exports = ({ describe, it, afterEach, before, after }) => describe('failu
 
   it('passes with a problem', async () => assert.equal(await duplicate(shared, 'earlier'), 2))
   it('fails on a shared broker', async () => assert.equal(await duplicate(shared, 'shared'), 1))
+  describe('with a reset after each test', () => {
+    afterEach(async () => {
+      await shared.reset()
+      await shared.send('reset', 'the next input')
+    })
+    it('fails before the reset', async () => assert.equal(await duplicate(shared, 'reset'), 1))
+  })
   it('fails without a broker', () => assert.fail('unrelated'))
   it('fails on a broker that a hook stops', async () => {
     own = await oncelog.start()

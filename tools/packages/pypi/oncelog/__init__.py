@@ -132,6 +132,7 @@ class Broker:
 
         ``oncelog save`` writes such a file, with topics, records and offsets of groups.
         """
+        _problems.before_reset(self.console)
         if fixture is None:
             ask(self.console, "POST", "/api/reset")
         else:  # with keep_times, the broker refuses an empty file

@@ -83,6 +83,61 @@ def test_a_failed_test_shows_its_own_problems(pytester):
     assert "site-packages" not in failures["timeout"]
 
 
+EARLY_RESETS = """
+import time, unittest
+
+def test_start(shared):
+    pass
+
+def test_finally(shared):
+    try:
+        duplicate(shared, "finally")
+    finally:
+        shared.reset()
+
+class TestWithUnittest(unittest.TestCase):
+    @pytest.fixture(autouse=True)
+    def broker(self, shared):
+        self.kafka = shared
+
+    def tearDown(self):
+        self.kafka.reset()
+
+    def test_teardown(self):
+        duplicate(self.kafka, "teardown")
+
+def test_handled(shared):
+    try:
+        duplicate(shared, "earlier")
+    except AssertionError:
+        shared.reset()
+    duplicate(shared, "handled")
+
+class TestInTheFuture:
+    @pytest.fixture(scope="class", autouse=True)
+    @staticmethod
+    def travel():
+        with pytest.MonkeyPatch.context() as patch:  # time_machine moves pytest's clock too
+            for module in time, __import__("_pytest").timing:
+                patch.setattr(module, "time", lambda: 4e9)
+            yield
+
+    def test_first(self):
+        pass
+
+    def test_future(self, shared):
+        duplicate(shared, "future")
+"""
+
+
+def test_a_failed_test_shows_its_whole_period(pytester):
+    pytester.makepyfile(TESTS.partition("def test_own")[0] + EARLY_RESETS)
+    result = pytester.runpytest_subprocess()
+    result.assert_outcomes(passed=2, failed=4)
+    for topic in ["finally", "teardown", "handled", "future"]:
+        result.stdout.fnmatch_lines([f"*test_{topic} _*", "*- oncelog -*", f"{topic}-0*duplicate*"])
+
+
 def test_a_broker_that_does_not_respond_gives_one_line(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(_problems, "_TIMEOUT", 0.05)
     with socket.create_server(("127.0.0.1", 0)) as silent:
