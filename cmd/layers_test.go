@@ -84,7 +84,7 @@ var layers = map[string][]string{
 	"broker/internal/progress": {"protocol", "broker/logread", "broker/internal/fetching"},
 	"broker/internal/diagnosis": {
 		"protocol", "broker/logread", "broker/internal/fetching", "broker/internal/history", "broker/internal/progress",
-		"broker/internal/readers", "broker/internal/account",
+		"broker/internal/readers", "broker/internal/account", "broker/internal/connfail",
 	},
 	"broker/internal/account": {"protocol", "broker/logread", "broker/internal/history", "broker/internal/readers"},
 

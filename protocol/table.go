@@ -132,6 +132,7 @@ func (t *Table) serve(ctx *requestContext, frame, dst []byte) ([]byte, error) {
 	}
 	*request = header
 	request.Conn = connFrom(ctx.Context)
+	rest, err = parseClientID(request, rest) // also the events of a request that is not served need the client id
 	a := t.row(request.Key)
 	if a == nil {
 		return nil, fmt.Errorf("api key %d v%d is not served: %w", request.Key, request.Version, ErrClose)
@@ -139,7 +140,7 @@ func (t *Table) serve(ctx *requestContext, frame, dst []byte) ([]byte, error) {
 	if request.Version < 0 || (request.Key != keyApiVersions && !a.serves(request.Version)) {
 		return nil, fmt.Errorf("%s v%d is not served; the client must use v%d to v%d: %w", a.Name(), request.Version, a.min, a.max, ErrClose)
 	}
-	if rest, err = parseClientID(request, rest); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	flexible := a.isFlexible(request.Version)

@@ -230,7 +230,7 @@ func TestAllPartitionsAreAssigned(t *testing.T) {
 					s.Fatal(err)
 				}
 				missing := s.within(func(ctx context.Context) error { return s.server.WaitForMembers(ctx, "billing", 1) })
-				if want := "billing has 1 member, but no member of billing is assigned orders-1"; missing != want {
+				if want := "billing has 1 member, but no member of billing is assigned orders-1\n"; !strings.HasPrefix(missing, want) {
 					s.Errorf("%q, want %q", missing, want)
 				}
 				consumer.ForceMetadataRefresh()

@@ -15,6 +15,9 @@ import (
 func (e *Event) String() string {
 	switch e.Kind {
 	case Request:
+		if e.Code == kerr.UnknownServerError.Code && e.Reason != "" { // the broker may have closed the connection instead of responding
+			return fmt.Sprintf("Broker %d could not serve %s: %s", e.Node, e.requestFor(), e.Reason)
+		}
 		if e.Code != 0 {
 			return fmt.Sprintf("Broker %d responded to %s with %s", e.Node, e.requestFor(), e.codeAndReason())
 		}

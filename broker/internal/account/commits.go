@@ -74,7 +74,9 @@ func comparePartitions(a, b history.PartitionID) int {
 
 // changedCommits leaves out the commits that repeat the one before, as those of a timer do.
 func changedCommits(commits []*history.Commit) []*history.Commit {
-	return slices.CompactFunc(slices.Clone(commits), func(a, b *history.Commit) bool { return offsetText(a) == offsetText(b) })
+	return slices.CompactFunc(slices.Clone(commits), func(a, b *history.Commit) bool {
+		return a.Offset == b.Offset && a.Transaction == b.Transaction
+	})
 }
 
 // offsetsText returns a phrase such as "offsets 1, 2, 3".

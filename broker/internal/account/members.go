@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-const stillConnected = "is still connected"
+const stillConnected, left = "is still connected", "left"
 
 // membersText returns how the members of a group have ended, in order, or "" if that is not known.
 func (p *period) membersText(r *reading) string {
@@ -29,7 +29,10 @@ func (p *period) membersText(r *reading) string {
 		counts.add(ending, 1)
 	}
 	phrases := counts.phrases(func(ending string, n int64) string {
-		if n > 1 && ending == stillConnected {
+		switch {
+		case ending == left: // "2 left" could mean that they remain
+			ending = "left the group"
+		case n > 1 && ending == stillConnected:
 			ending = "are still connected"
 		}
 		return fmt.Sprint(n, " ", ending)
@@ -76,7 +79,7 @@ func endingText(e readers.Ending) string {
 	switch e.Kind {
 	case readers.CleanStop:
 		if e.Removal != nil && e.Removal.Action == event.Leave {
-			return "left"
+			return left
 		}
 		return "closed without leaving"
 	case readers.Disconnected:

@@ -47,9 +47,10 @@ type finding struct {
 
 // rules lists the rules for a group that exists. A cause comes before its effects, because only the first advice is printed.
 var rules = []func(*facts) finding{
-	staleOffset, stuck, rejectedJoin, repeatedRemovals, absentMember, rebalancing, noMembers, frequentRebalances,
+	staleOffset, stuck, rejectedJoin, closedByBroker, repeatedRemovals, absentMember, rebalancing, noMembers, frequentRebalances,
 	missingTopic, unsubscribedTopic, unassignedPartitions, unfetchedPartition, openTransaction, pendingOffsets,
-	beganAtTheEnd, shareBeganAtTheEnd, interruptedWork, deletedRecords, uncheckedShare, emptyTopic, idleMembers, emptyPartitions,
+	beganAtTheEnd, shareBeganAtTheEnd, interruptedWork, wentBack,
+	deletedRecords, uncheckedShare, emptyTopic, idleMembers, emptyPartitions,
 }
 
 func diagnose(f *facts) *Diagnosis {

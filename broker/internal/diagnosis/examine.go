@@ -158,7 +158,7 @@ func withExtraTime(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, limit)
 }
 
-// sessionsOf returns nil if the coordinator does not report sessions. The rules then give their advice with a condition.
+// sessionsOf returns nil if the coordinator does not report sessions.
 func (x *Examiner) sessionsOf(ctx context.Context, f *facts) map[string]fetching.Session {
 	request := kmsg.NewPtrDescribeGroupsRequest()
 	request.Groups = []string{f.name}

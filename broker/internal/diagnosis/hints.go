@@ -11,7 +11,7 @@ import (
 )
 
 // hintRules lists the rules for mistakes that a broker cannot tell from everyday use. See WithHints.
-var hintRules = []func(*facts) finding{newTopic, nothingWritten, changingGroupID}
+var hintRules = []func(*facts) finding{newTopic, changingGroupID}
 
 // WithHints returns a copy of d for a person who suspects this group. If d has no findings, the copy states facts that
 // many healthy groups have too, with advice under a condition.
@@ -20,19 +20,6 @@ func (d Diagnosis) WithHints() *Diagnosis {
 		d.findings = d.hints
 	}
 	return &d
-}
-
-// nothingWritten finds consumers that wait for a producer.
-func nothingWritten(f *facts) finding {
-	if len(f.ends) == 0 || f.hasRecords(func(progress.Place) bool { return true }) {
-		return finding{}
-	}
-	return finding{
-		text: "nothing was ever written there",
-		do: "if a producer has run, check that it flushes or closes before it exits, that its sends succeed, " +
-			"and that it uses this broker and topic",
-		remark: true,
-	}
 }
 
 // newTopic finds a topic that a pattern may not have found yet. A classic member resolves its pattern by itself, so the

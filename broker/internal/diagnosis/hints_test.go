@@ -21,16 +21,6 @@ func (s stage) wantHint(phrase string) {
 }
 
 func TestHintsAreGivenOnlyOnRequest(t *testing.T) {
-	withEvents(t, "no records", func(s stage) {
-		s.must(s.server.EnsureTopic(s.Context(), "empty", 1))
-		c := s.join("classic", "worker", kgo.ConsumeTopics("empty"))
-		s.wantHint("flushes")
-		s.fill("empty", 1)
-		s.process(c, 9)
-		if text := s.want().WithHints().Text(); strings.Contains(text, "flushes") {
-			s.Errorf("with records: %s", text)
-		}
-	})
 	withEvents(t, "a pattern", func(s stage) {
 		s.fill("orders-old", 1)
 		c := s.join("classic", "worker", kgo.ConsumeTopics(`^orders\d*$`), kgo.ConsumeRegex())

@@ -186,7 +186,7 @@ func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
 	switch {
 	case rejection != nil:
 		text := fmt.Sprintf("the commit of %s was rejected with %s", who, rejection.CodeName())
-		return Failure{rejected, text, "remove the cause of that error, which oncelog why explains", rejection}
+		return Failure{rejected, text, "", rejection}
 	case pending != nil:
 		const do = "if the transactions time out, raise transaction.timeout.ms or put fewer records in each; " + setAside
 		return Failure{aborted, "the transaction of " + pending.TransactionalID + " with its offset did not commit", do, pending}

@@ -126,7 +126,7 @@ func TestRepeatsThatAreNoLoop(t *testing.T) {
 			c.Close()
 			s.must(kadm.NewClient(s.tool).CommitAllOffsets(s.Context(), "billing", start))
 		}
-		s.want("in orders-0; it has no members.")
+		s.want("in orders-0; it has no members; its offset of orders-0 went back from 9 to 0", "!stuck")
 	})
 	withEvents(t, "only a marker is sent again", func(s stage) {
 		producer := s.client("shop", kgo.TransactionalID("pay"))

@@ -54,6 +54,21 @@ func rejectedJoin(f *facts) finding {
 	return finding{text: text}
 }
 
+// closedByBroker finds a member that has sent a request in a version that the broker does not serve.
+func closedByBroker(f *facts) finding {
+	for _, m := range f.Members {
+		if e := f.closingOf(&m); e != nil {
+			return finding{text: fmt.Sprintf("the broker closed a connection of %s %s: %s", e.Who(), f.ago(e.At), e.Reason)}
+		}
+	}
+	return finding{}
+}
+
+// closingOf returns the newest request with the client id of m that has made the broker close the connection, or nil.
+func (f *facts) closingOf(m *progress.Member) *history.Event {
+	return history.Last(f.recent(f.closed, f.advanced), func(e *history.Event) bool { return e.Client == m.Client })
+}
+
 // absentMember finds a member whose program seems to have ended or stopped. It keeps its partitions, and holds up a
 // rebalance, until its session expires.
 func absentMember(f *facts) finding {
@@ -112,7 +127,7 @@ func (f *facts) absent() (absent *progress.Member) {
 		s := f.sessions[m.ID]
 		isAbsent := s.Closed || s.Silent > max(s.Timeout/2, patience) // clients are advised to send three heartbeats in a session
 		matters := len(m.Assigned) > 0 || s.RebalanceLeft > 0
-		if !isAbsent || !matters {
+		if !isAbsent || !matters || f.closingOf(&m) != nil {
 			continue
 		}
 		if absent == nil || s.Left > f.sessions[absent.ID].Left {
@@ -128,9 +143,6 @@ func rebalancing(f *facts) finding {
 		return finding{}
 	}
 	found := finding{text: fmt.Sprintf("its partitions are still being assigned (state %s)", f.State), remark: !f.isBehind()}
-	if f.sessions == nil && len(f.Members) > 1 {
-		found.do = "if that lasts, a member is busy, or has ended without leaving and counts until its session expires: " + closeConsumer
-	}
 	i := slices.IndexFunc(f.Members, func(m progress.Member) bool { return m.Revoking || f.sessions[m.ID].RebalanceLeft > 0 })
 	if i < 0 {
 		return found
@@ -166,7 +178,6 @@ func frequentRebalances(f *facts) finding {
 	}
 	return finding{
 		text:   fmt.Sprintf("it has rebalanced %d times in %s without a new commit", len(rebalances), Seconds(f.since(rebalances[0].At))),
-		do:     "unless you are starting or stopping members, check that the program creates its consumer and subscribes only once",
 		remark: true,
 	}
 }

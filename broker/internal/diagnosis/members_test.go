@@ -119,7 +119,7 @@ func TestSubscriptionsAreComparedWithTopicsAndAssignments(t *testing.T) {
 		s.fill(changelog, 1)
 		m := member{stage: s, client: s.client("engine")}
 		m.enter("orders", changelog, "billing-new-repartition")
-		s.wantHealthy("!changelog", "!repartition", "!other partition", "member engine has not fetched")
+		s.wantHealthy("!changelog", "!repartition", "!other partition", "member engine was not sent")
 	})
 	withEvents(t, "an earlier topic", func(s stage) {
 		s.fill("refunds", 1)
@@ -164,6 +164,6 @@ func TestOnlyFetchesCanBlameTheOffsetReset(t *testing.T) {
 		s.fill("wide", 2)
 		s.process(s.join("classic", "worker", kgo.ConsumeTopics("wide")), 9)
 		time.Sleep(10 * time.Second)
-		s.wantHealthy("!auto.offset.reset", "has not committed past it", "commit.interval.ms")
+		s.wantHealthy("!auto.offset.reset", "has not committed past it", "!check")
 	})
 }

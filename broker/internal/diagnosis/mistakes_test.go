@@ -14,11 +14,12 @@ func TestASessionIsNotBlamedIfNobodyWaitsForIt(t *testing.T) {
 		withEvents(t, protocol, func(s stage) {
 			c := s.join(protocol, "worker")
 			s.process(c, 3)
-			s.wantTimeout("orders", "!crashed", "!plus 1")
+			s.wantTimeout("orders", "!plus 1")
 			s.process(c, 5)
+			s.wantTimeout("orders", "was sent offset 8", "plus 1")
 			c.kill()
 			time.Sleep(time.Second)
-			s.want("was sent offset 8", "plus 1", "closed its connection", "crashed", "!session", "!makes progress")
+			s.want("was sent offset 8", "!plus 1", "closed its connection", "!session", "!makes progress")
 		})
 	}
 }
@@ -56,4 +57,41 @@ func TestAPartitionThatAManualAssignmentLeavesOut(t *testing.T) {
 			s.wantTimeout("wide", want)
 		})
 	}
+}
+
+// Handlers that run side by side each commit their own record, and the first finishes last.
+func TestACommitThatWentBackIsNoProgress(t *testing.T) {
+	withEvents(t, "2, 3, 4, 1", func(s stage) {
+		c := s.join("classic", "worker")
+		records := c.PollRecords(s.Context(), 4).Records()
+		for _, i := range []int{1, 2, 3, 0} {
+			s.must(c.CommitRecords(s.Context(), records[i]))
+		}
+		phrases := []string{"its offset of orders-0 went back from 4 to 1", "!makes progress", "!has not committed past", "!check"}
+		s.wantHealthy(phrases...)
+		time.Sleep(20 * time.Second)
+		s.wantTimeout("orders", append(phrases, "committed offsets 2, 3, 4, 1")...)
+		s.process(c, 1)
+		s.wantHealthy("makes progress", "!went back")
+	})
+}
+
+func TestAMemberIsNotBlamedForFetchesThatTheBrokerRefuses(t *testing.T) {
+	withEvents(t, "Fetch v3", func(s stage) {
+		m := &member{stage: s, client: s.client("agent")}
+		m.enter("orders")
+		time.Sleep(10 * time.Second)
+		s.wantHealthy("member agent was not sent the next records", "!check")
+		conn, err := s.server.Dial(s.Context(), "tcp", s.server.Address())
+		s.must(err)
+		defer conn.Close()
+		_, err = conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("agent")).AppendRequest(nil, &kmsg.FetchRequest{Version: 3}, 1))
+		s.must(err)
+		time.Sleep(time.Second)
+		phrases := []string{"the broker closed a connection of agent", "Fetch v3 is not served", "!polls", "!has closed its connection"}
+		s.want(phrases...)
+		m.client.kill()
+		time.Sleep(time.Second)
+		s.want(phrases...)
+	})
 }

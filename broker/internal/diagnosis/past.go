@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/connfail"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
 )
@@ -18,19 +19,24 @@ type past struct {
 	rebalances      []*history.Event // their beginnings
 	rejectedJoins   []*history.Event // without those that clients recover from
 	rejectedCommits []*history.Event
+	closed          []*history.Event // requests of any client for which the broker has closed the connection
 	unknownTopics   []*history.Event // requests of any client for the metadata of a topic that did not exist
 
 	ineffective map[progress.Place][]*history.Event // commits in transactions that are aborted or open
 	advances    map[progress.Place]int64            // when each committed offset last changed, in Unix nanoseconds
+	stepsBack   map[progress.Place]stepBack         // the newest commits that have lowered the offsets
 	stabilized  int64                               // when the last rebalance ended
 	firstWrites map[string]int64                    // when each topic got its first record, if the events show it
 }
+
+// A stepBack holds a commit, and the next one, which has a lower offset.
+type stepBack struct{ from, to *history.Commit }
 
 func pastOf(h *history.History, group string) past {
 	g, reset := h.Group(group), h.LastReset()
 	p := past{
 		removals: history.After(g.Removals, reset), rebalances: history.After(g.Rebalances, reset),
-		firstWrites: h.FirstWrites(),
+		firstWrites: h.FirstWrites(), stepsBack: map[progress.Place]stepBack{},
 		ineffective: map[progress.Place][]*history.Event{}, advances: map[progress.Place]int64{},
 	}
 	if e := history.Last(g.Changes, func(e *history.Event) bool { return e.State == progress.Stable && e.Action == "" }); e.After(reset) {
@@ -56,6 +62,9 @@ func (p *past) addCommits(place progress.Place, commits []*history.Commit) {
 			offset, p.advances[place] = c.Offset, c.At
 		}
 	}
+	if from, to := history.LastStepBack(commits); to != nil && to.At == p.advances[place] {
+		p.stepsBack[place] = stepBack{from, to}
+	}
 }
 
 // rejoinErrors lists the errors after which a client joins again by itself, apart from the retriable ones.
@@ -63,6 +72,9 @@ var rejoinErrors = []error{kerr.UnknownMemberID, kerr.FencedMemberEpoch, kerr.Re
 
 func (p *past) addRejection(e *history.Event, group string) {
 	err := kerr.ErrorForCode(e.Code)
+	if e.Action == connfail.Version {
+		p.closed = append(p.closed, e)
+	}
 	switch kmsg.Key(e.API) {
 	case kmsg.Metadata:
 		if isTool := strings.HasPrefix(e.Client, "oncelog"); errors.Is(err, kerr.UnknownTopicOrPartition) && !isTool {

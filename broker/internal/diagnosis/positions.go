@@ -81,25 +81,27 @@ func deadLetters(f *facts) finding {
 	return finding{text: "a record that it has given up counts only when its dead letter is in " + f.deadLetterTopic, remark: true}
 }
 
-const commitInterval = "if it has processed the records, check that it commits, and how often: " +
-	"auto.commit.interval.ms is 5 s by default, and commit.interval.ms of Kafka Streams 30 s"
-
-// commitAdvice returns the advice for records that were sent but not committed. isOneShort says that the committed offset is
-// that of the last record sent.
-func (f *facts) commitAdvice(isOneShort bool) string {
-	do := commitInterval
-	if isOneShort {
-		do += ". A commit by hand must have the record's offset plus 1"
+// wentBack finds a partition with records left whose last commit has lowered the offset.
+func wentBack(f *facts) finding {
+	for _, p := range f.Unread {
+		if step, found := f.stepsBack[p]; found && step.to.Offset == f.committed[p] {
+			text := fmt.Sprintf("its offset of %s went back from %d to %d, by a commit of %s %s",
+				p, step.from.Offset, step.to.Offset, step.to.Who(), f.ago(step.to.At))
+			return finding{text: text, remark: true}
+		}
 	}
-	if f.haveAllEnded() {
-		return "if the program has crashed, look for its error at that record or a later one; " + do
-	}
-	return do
+	return finding{}
 }
+
+// The advice for a group that has not committed past a record that it was sent.
+const (
+	neverCommits = "if the program has processed the records, check that it commits, and how often (auto.commit.interval.ms)"
+	oneShort     = "if the program has processed that record and commits by hand, it must commit the record's offset plus 1"
+)
 
 // activity describes a group that has records left although nothing is known to stop it.
 func activity(f *facts) finding {
-	if len(f.Unread) == 0 {
+	if len(f.Unread) == 0 || wentBack(f).text != "" {
 		return finding{}
 	}
 	hasStopped := f.timedOut || f.haveAllEnded()
@@ -114,7 +116,7 @@ func activity(f *facts) finding {
 	return found
 }
 
-// activityIn describes whether the next record of p was sent. It gives advice only once a healthy consumer would have gone on.
+// activityIn describes whether the next record of p was sent.
 func (f *facts) activityIn(p progress.Place) (found finding) {
 	d, owner := f.deliveries[p], f.Owner(p)
 	next, hasCommitted := f.committed[p]
@@ -126,7 +128,7 @@ func (f *facts) activityIn(p progress.Place) (found finding) {
 		sent, verb := r.SentAt(offset).To, "committed past"
 		if f.Type == progress.Share {
 			verb = "acknowledged"
-		} else if f.timedOut || f.haveAllEnded() || f.since(sent) > patience {
+		} else if f.timedOut || f.haveAllEnded() || f.since(sent) > patience { // a healthy consumer would have gone on
 			found.do = f.commitAdvice(hasCommitted && next == r.End-1)
 		}
 		found.text = fmt.Sprintf("%s was sent offset %d of %s %s", cmp.Or(r.Client, "a member"), offset, p, f.ago(sent))
@@ -138,15 +140,24 @@ func (f *facts) activityIn(p progress.Place) (found finding) {
 	switch {
 	case f.haveAllEnded():
 	case d.complete && owner != nil:
-		found.text = fmt.Sprintf("%s has not fetched the next records of %s", f.memberText(owner), p)
-		if f.timedOut || f.since(max(f.stabilized, f.advanced)) > patience {
-			found.do = "if that lasts, check that the program polls, and has not paused the partition"
-		}
+		found.text = fmt.Sprintf("%s was not sent the next records of %s", f.memberText(owner), p)
 	case f.Type == progress.Share:
 	case f.timedOut && hasCommitted:
-		found = finding{text: fmt.Sprintf("its offset for %s is %d", p, next), do: commitInterval}
+		found.text = fmt.Sprintf("its offset for %s is %d", p, next)
 	case f.timedOut:
-		found = finding{text: "it has committed no offset for " + p.String(), do: commitInterval}
+		found = finding{text: "it has committed no offset for " + p.String(), do: f.commitAdvice(false)}
 	}
 	return found
+}
+
+// commitAdvice returns the advice for records that are not committed, or "" if many causes fit. isOneShort says that the
+// committed offset is that of the last record sent.
+func (f *facts) commitAdvice(isOneShort bool) string {
+	switch {
+	case isOneShort && !f.haveAllEnded(): // or else the program may have crashed at that record
+		return oneShort
+	case len(f.committed) == 0:
+		return neverCommits
+	}
+	return ""
 }

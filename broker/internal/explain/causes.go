@@ -162,7 +162,6 @@ var meanings = map[Cause]meaning{
 			"If fewer replicas than min.insync.replicas run, restart the others. If they are only slow, raise request.timeout.ms",
 		means: "The leader has stored the batch, but not enough replicas confirmed it in time.",
 	},
-	Closed: {do: "check that the client has connected again. If this repeats, correct what the reason names"},
 	Injected: {
 		do:    "check how the client handled this injected error. oncelog fault list shows the rules, oncelog fault remove deletes one",
 		means: "The error was made by the fault rule, not by the broker.",

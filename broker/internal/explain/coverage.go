@@ -295,7 +295,6 @@ func (c *coverage) compareWith(covered []*history.Commit, later *history.Commit,
 		first = max(first, covered[n-1].Offset)
 	}
 	why := reason{cause: Unexplained, events: evidence{earlier.Event, other.End, later.Event, t.End}}
-	why.do = "look for duplicates among the results. Resume at the group's committed offset, and " + repeatCommit
 	why.text = fmt.Sprintf("%s committed results with offset %d, and then %s with offset %d. The results were not compared",
 		other.ID, earlier.Offset, t.ID, later.Offset)
 	switch reassigned := len(sends) > 1 && source.Reassigned && source.Member == sends[len(sends)-2].Member; {
@@ -304,7 +303,7 @@ func (c *coverage) compareWith(covered []*history.Commit, later *history.Commit,
 	case unfenced:
 		why.cause, why.do = NoGeneration, NoGeneration.Do()
 	case reassigned && source.Began.At < earlier.At:
-		why.cause, why.do = MaybeInFlight, MaybeInFlight.Do()+". Also "+why.do
+		why.cause, why.do = MaybeInFlight, MaybeInFlight.Do()
 	}
 	c.add(InputRepeated, first, end, source, t, why)
 }

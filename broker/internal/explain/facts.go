@@ -90,12 +90,17 @@ func (p *past) leader() { p.show(history.Newest(history.Before(p.partition().Lea
 func (p *past) downBrokers() { p.show(p.h.DownAt(p.e.Event)...) }
 
 // group shows the last change of the member of p.e, the next assignment after it, and the last change of the group's state.
-func (p *past) group() {
+// It returns the removal of that member, or nil.
+func (p *past) group() (removal *history.Event) {
 	changes := history.Before(p.h.Group(p.e.Group).Changes, p.e.Event)
 	if own := history.Last(changes, func(e *history.Event) bool { return e.From == e.State && p.concerns(e) }); own != nil {
 		p.show(own, history.First(history.After(changes, own), func(e *history.Event) bool { return e.From == e.State && e.Assigned }))
+		if own.Action != "" {
+			removal = own
+		}
 	}
 	p.show(history.Last(changes, func(e *history.Event) bool { return e.From != e.State }))
+	return removal
 }
 
 // concerns reports whether the event o is about the same group member as p.e, or about its replacement. It compares

@@ -59,7 +59,13 @@ func TestAHealthyGroupHasALineOnlyIfItIsNamed(t *testing.T) {
 func TestOnlyANamedGroupGetsHints(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)
-		s.consume("billing", "first")
+		s.writeOne()
+		for _, group := range []string{"earlier", "billing"} {
+			c := s.consume(group, "first")
+			s.must(c.commit())
+			c.Close()
+			tick()
+		}
 		client, err := kgo.NewClient(s.optionsFor(await.ClientID)...)
 		s.must(err)
 		defer client.Close()
@@ -68,7 +74,7 @@ func TestOnlyANamedGroupGetsHints(t *testing.T) {
 			q.Group = group
 			summary, err := explain.Summarize(t.Context(), client, q)
 			s.must(err)
-			if text := strings.Join(summary.Present, "\n"); strings.Contains(text, "flushes") != want {
+			if text := strings.Join(summary.Present, "\n"); strings.Contains(text, "a fixed group.id") != want {
 				t.Errorf("with the group %q: %q", group, text)
 			}
 		}

@@ -32,7 +32,7 @@ func (s *stage) finds(want mismatch) {
 	found, _ := s.why()
 	isWanted := func(x explain.Explanation) bool {
 		first, last := offsetsOf(x)
-		return want == mismatch{x.Problem, x.Cause, first, last} && x.Do != ""
+		return want == mismatch{x.Problem, x.Cause, first, last} && (x.Do == "") == (x.Cause == explain.Unexplained)
 	}
 	isWrong := func(x explain.Explanation) bool { return isHarm(x) && !isWanted(x) }
 	if want.problem != "" && !slices.ContainsFunc(found, isWanted) || slices.ContainsFunc(found, isWrong) {

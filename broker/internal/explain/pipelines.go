@@ -123,7 +123,7 @@ func (p *readership) producerOf(t *history.Transaction) string {
 	if p.history.SendsOffsets(t.ID) {
 		return t.ID
 	}
-	return t.ID + " (which has the consumer's client id)"
+	return t.ID + " (a producer with the same client id as the consumer)"
 }
 
 // offsetIn returns the newest offset of a group for this partition in t, or nil.

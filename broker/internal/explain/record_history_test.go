@@ -128,10 +128,11 @@ func TestHistoryOfCopies(t *testing.T) {
 					if events == nil && c.says == "as new records" {
 						c.cause = "unknown" // only events can rule out a retry with new sequence numbers
 					}
+					withoutAdvice := c.cause == "unknown" || c.cause == "application" || c.cause == "aborted"
 					for role, pair := range map[string][2]int64{"original": {c.first, c.second}, "copy": {c.second, c.first}} {
 						got := s.historyOf(pair[0], events).Copies
 						if got.Role != role || got.Cause != c.cause || got.Count != 1 || got.Others[0].Offset != pair[1] ||
-							!got.Complete || !strings.Contains(got.Text, c.says) || (got.Do == "") != (c.cause == "unknown" || c.cause == "application") {
+							!got.Complete || !strings.Contains(got.Text, c.says) || (got.Do == "") != withoutAdvice {
 							t.Errorf("the %s: %+v", role, got)
 						}
 					}

@@ -69,7 +69,7 @@ func (n *narrator) sayEqual() {
 	}
 }
 
-// byAborts adds sentences and advice to n about two equal records of which at least one is in an aborted transaction.
+// byAborts adds a sentence to n about two equal records of which at least one is in an aborted transaction.
 func (c *comparison) byAborts(n *recordNarrator, first, second twin) {
 	switch {
 	case first.state == "aborted" && second.state == "aborted":
@@ -81,7 +81,6 @@ func (c *comparison) byAborts(n *recordNarrator, first, second twin) {
 		n.addf("The application sent it again, but the transaction of %s was aborted. read_committed consumers skip the aborted one.",
 			c.name(second))
 	}
-	n.advise(askForCommitted)
 }
 
 func (c *comparison) name(t twin) string {

@@ -1,7 +1,6 @@
 package explain
 
 import (
-	"cmp"
 	"math"
 	"strings"
 
@@ -9,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
@@ -30,8 +30,7 @@ func (p *past) findCause() (cause Cause, do string) {
 	code := e.Err()
 	switch code {
 	case kerr.OutOfOrderSequenceNumber:
-		cause := p.sequence()
-		return cause, cmp.Or(cause.Do(), SequenceBehind.Do())
+		return p.sequence(), ""
 	case kerr.RequestTimedOut, kerr.NotEnoughReplicasAfterAppend:
 		return p.late(), ""
 	case kerr.NotEnoughReplicas:
@@ -40,7 +39,10 @@ func (p *past) findCause() (cause Cause, do string) {
 		p.leader()
 	case kerr.UnknownMemberID, kerr.IllegalGeneration, kerr.FencedInstanceID, kerr.RebalanceInProgress,
 		kerr.FencedMemberEpoch, kerr.StaleMemberEpoch, kerr.UnreleasedInstanceID:
-		p.group()
+		removal := p.group()
+		if v := verdictOf(e.Event.Event); code == kerr.UnknownMemberID && !v.final && removal != nil {
+			return v.cause, p.adviceAfter(removal)
+		}
 		if removal := history.Last(p.h.Group(e.Group).Removals, e.IsCommitAfter); removal != nil && removal.Action == event.Leave {
 			return verdictOf(e.Event.Event).cause, "commit before the consumer unsubscribes or closes. If its work took too long, " + pollSooner
 		}
@@ -82,9 +84,19 @@ func (p *past) findCause() (cause Cause, do string) {
 	}
 	if code.Retriable {
 		p.downBrokers()
-		return Cause(code.Description), NoAnswer.Do()
 	}
-	return Cause(code.Description), "if the program does not expect this error, remove its cause before you send the request again"
+	return Cause(code.Description), ""
+}
+
+// adviceAfter returns the advice for a consumer that went on after the removal of its member.
+func (p *past) adviceAfter(removal *history.Event) string {
+	switch readers.EndingOf(p.h, removal).Kind {
+	case readers.TimedOut:
+		return "if the work blocks the heartbeats, send them during the work, or " + longerSession + ". If a rebalance timed out, " + pollSooner
+	case readers.TooSlow:
+		return pollSooner
+	}
+	return ""
 }
 
 // pendingOffsets marks the newest offset in the topic of p.e of each transaction that was not complete.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/explain"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -232,5 +233,23 @@ func TestMissingPermissionNamesItsGrant(t *testing.T) {
 		if len(found) != 1 || found[0].Do != c.do {
 			t.Errorf("%s on %s: %+v, want %q", c.operation, c.resource, found, c.do)
 		}
+	}
+}
+
+func TestARequestThatIsNotServedHasOneEntry(t *testing.T) {
+	for _, request := range []kmsg.Request{&kmsg.FetchRequest{Version: 3}, &kmsg.ProduceRequest{Version: 2}, &kmsg.LeaderAndISRRequest{}} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, 1, nil)
+			conn, err := s.servers[0].Dial(t.Context(), "tcp", s.servers[0].Address())
+			s.must(err)
+			defer conn.Close()
+			_, err = conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("agent")).AppendRequest(nil, request, 1))
+			s.must(err)
+			time.Sleep(time.Second)
+			summary, text := s.summary(s.ring.Kept(), 5)
+			if len(summary.Entries) != 1 || len(summary.Entries[0]) != 1 || !strings.Contains(text, "closed the connection of agent") {
+				t.Errorf("%T:\n%s", request, text)
+			}
+		})
 	}
 }

@@ -85,9 +85,9 @@ func (p *readership) whyRepeated(f readers.Finding) reason {
 	if sameMember := after.Member != "" && after.Member == before.Member; after.LookedUp || after.SameConnection(before) || sameMember {
 		text := fmt.Sprintf("%s asked for offset %d again. A client does that after a seek, or if it has discarded what it fetched ahead",
 			clientOf(after), after.First)
-		return reason{Repositioned, text, safeToRepeat, nil}
+		return reason{cause: Repositioned, text: text}
 	}
-	return reason{cause: Unexplained, do: safeToRepeat}
+	return reason{cause: Unexplained}
 }
 
 // byFailedFetch explains a repeat by a fault that kept the last response of f.Before from its client, or that has sent a fetch
@@ -152,8 +152,8 @@ func (p *readership) byTransactions(f readers.Finding) (why reason, found bool) 
 			why = reason{AttemptAborted, "a transaction of " + p.producerOf(t) + " was aborted before it had offsets", onlyOutside, evidence{t.End}}
 		case len(t.Outputs) == 0 || t.Begin.Before(last.Event):
 		case fromStart || f.After.LookedUp:
-			text := "in between, " + p.producerOf(t) + " committed records without offsets. " +
-				"If they are results of this input, the repeat duplicates them"
+			text := "between the two deliveries, " + p.producerOf(t) + " committed a transaction that had records, but no offsets. " +
+				"If these records are results of this input, the repeat duplicates them"
 			return reason{ResultsWithoutOffsets, text, offsetsInside, evidence{t.End}}, true
 		}
 	}
@@ -167,10 +167,10 @@ func (p *readership) whyNotCommitted(f readers.Finding) (why reason, found bool)
 	last := history.Last(commits, (*history.Commit).TookEffect)
 	if passed := history.Last(commits, func(c *history.Commit) bool { return c.Offset > f.First && c.TookEffect() }); passed != nil {
 		if passed == last {
-			return reason{cause: Unexplained, do: safeToRepeat}, true
+			return reason{cause: Unexplained}, true
 		}
-		text := fmt.Sprintf("%s moved the group's offset back to %d", last.Who(), last.Offset)
-		return reason{OffsetMoved, text, safeToRepeat, evidence{passed.Event, last.Event}}, true
+		text := fmt.Sprintf("%s moved the group's offset back from %d to %d", last.Who(), passed.Offset, last.Offset)
+		return reason{OffsetMoved, text, "", evidence{passed.Event, last.Event}}, true
 	}
 	rejected := p.rejectedCommit(f)
 	if rejected == nil {
@@ -191,7 +191,7 @@ func (p *readership) byLowOffset(f readers.Finding) (why reason, found bool) {
 	namesLast := c.Offset == f.First && p.isLastIn(before, f.First)
 	if isOwn && namesLast && p.isOneShort(f) {
 		text := fmt.Sprintf("%s committed %d, the offset of the last record that the group had been sent", c.Who(), f.First)
-		return reason{LastNotNext, text, LastNotNext.Do() + ". Also " + safeToRepeat, evidence{c.Event}}, true
+		return reason{LastNotNext, text, LastNotNext.Do(), evidence{c.Event}}, true
 	}
 	if t := c.Transaction; c.Offset <= f.First && p.hasExtraResults(c) {
 		text := fmt.Sprintf("%s committed %s with offset %d, which moved the group forward by at most %d. "+
@@ -232,7 +232,7 @@ func (p *readership) isOneShort(f readers.Finding) bool {
 func (p *readership) whyResumed(f readers.Finding) reason {
 	who := clientOf(f.Before)
 	if slices.ContainsFunc(p.fetches.Partition(p.partition).Commits, f.WasCommittedBy) { // its event is gone
-		return reason{cause: Unexplained, do: safeToRepeat}
+		return reason{cause: Unexplained}
 	}
 	if why, found := p.byLowOffset(f); found {
 		return why
@@ -264,9 +264,9 @@ func (p *readership) whyRedelivered(f readers.Finding) reason {
 	})
 	switch {
 	case moved.After(returned):
-		return reason{OffsetMoved, fmt.Sprintf("the group was moved back to offset %d", moved.Offset), safeToRepeat, evidence{moved}}
+		return reason{OffsetMoved, fmt.Sprintf("the group was moved back to offset %d", moved.Offset), "", evidence{moved}}
 	case returned == nil:
-		return reason{cause: Unexplained, do: safeToRepeat}
+		return reason{cause: Unexplained}
 	}
 	e, n := *returned.Event, narrator{}
 	e.Offset, e.LastOffset = f.First, f.End-1
@@ -295,8 +295,8 @@ func (p *readership) whySkipped(f readers.Finding) reason {
 	case f.Before == nil:
 		return reason{BeganLater, fmt.Sprintf("it began at offset %d", f.End), moveBack, nil}
 	case after.Share || after.Group != f.Before.Group:
-		return reason{Unexplained, fmt.Sprintf("it went on at offset %d", f.End), moveBack, nil}
+		return reason{cause: Unexplained, text: fmt.Sprintf("it went on at offset %d", f.End)}
 	}
 	text := fmt.Sprintf("%s jumped from offset %d to %d, as after a seek", clientOf(after), f.First, f.End)
-	return reason{Repositioned, text, "if the program needs these records, check where it seeks, and its auto.offset.reset", nil}
+	return reason{cause: Repositioned, text: text}
 }

@@ -93,7 +93,9 @@ func asFetchedAhead(why reason, f readers.Finding) reason {
 	case Rebalanced:
 		why.text = fmt.Sprintf("the group rebalanced, and resumed at offset %d. %s", f.After.First, unknown)
 	}
-	why.do = "nothing, if the program had not processed the records yet. Otherwise " + why.do
+	if why.do != "" {
+		why.do = "nothing, if the program had not processed the records yet. Otherwise " + why.do
+	}
 	return why
 }
 

@@ -170,12 +170,11 @@ var verdicts = map[*kerr.Error]verdict{
 	// Commits
 	kerr.UnknownMemberID: {
 		cause: "no member of the group any more", text: "the consumer is not a member of the group any more",
-		do: "clients join again automatically. " + missedHeartbeats +
-			". If it left or missed a rebalance because the work between two polls took too long, " + pollSooner,
+		do: "if the work between two polls took too long, " + pollSooner, // adviceAfter is more precise
 	},
 	kerr.IllegalGeneration: {
 		cause: "a member of an older generation",
-		do:    "clients join again automatically. " + readAgain + ". If slow work causes the rebalances, " + pollSooner,
+		do:    "clients join again automatically. " + readAgain,
 	},
 	kerr.StaleMemberEpoch: {
 		cause: "a commit with an older member epoch",

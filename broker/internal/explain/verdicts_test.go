@@ -46,13 +46,12 @@ var settingsOf = map[*kerr.Error]struct {
 	kerr.InconsistentGroupProtocol:  {kmsg.JoinGroup, "partition.assignment.strategy group.protocol group.id"},
 	kerr.GroupMaxSizeReached:        {kmsg.JoinGroup, "group.max.size group.consumer.max.size group.share.max.size"},
 	kerr.FencedInstanceID:           {kmsg.Heartbeat, "group.instance.id"},
-	kerr.UnknownMemberID:            {kmsg.Heartbeat, "max.poll.interval.ms session.timeout.ms"},
+	kerr.UnknownMemberID:            {kmsg.Heartbeat, "max.poll.interval.ms"},
 	kerr.UnsupportedVersion:         {kmsg.ConsumerGroupHeartbeat, "group.protocol group.version"},
 	kerr.UnsupportedAssignor:        {kmsg.ConsumerGroupHeartbeat, "group.remote.assignor group.consumer.assignors"},
 	kerr.GroupIDNotFound:            {kmsg.ConsumerGroupHeartbeat, "group.id"},
 	kerr.InvalidRegularExpression:   {kmsg.ConsumerGroupHeartbeat, "group.protocol"},
 	kerr.UnreleasedInstanceID:       {kmsg.ConsumerGroupHeartbeat, "group.instance.id"},
-	kerr.IllegalGeneration:          {kmsg.OffsetCommit, "max.poll.interval.ms"},
 	kerr.OffsetMetadataTooLarge:     {kmsg.OffsetCommit, "offset.metadata.max.bytes"},
 	kerr.InvalidCommitOffsetSize:    {kmsg.OffsetCommit, "max.message.bytes"},
 	kerr.UnstableOffsetCommit:       {kmsg.OffsetFetch, "transaction.timeout.ms"},
@@ -77,7 +76,8 @@ var settingsInHistory = map[*kerr.Error]map[Cause]string{
 // withoutSetting lists the other errors, by the reason why their advice names no setting.
 var withoutSetting = map[string]string{
 	"it passes, and clients retry": `BrokerNotAvailable ConcurrentTransactions CoordinatorLoadInProgress CoordinatorNotAvailable
-		FencedLeaderEpoch FencedMemberEpoch FetchSessionIDNotFound FetchSessionTopicIDError InconsistentTopicID InvalidFetchSessionEpoch
+		FencedLeaderEpoch FencedMemberEpoch FetchSessionIDNotFound FetchSessionTopicIDError IllegalGeneration InconsistentTopicID
+		InvalidFetchSessionEpoch
 		InvalidShareSessionEpoch LeaderNotAvailable MemberIDRequired NetworkException NotController NotCoordinator OffsetNotAvailable
 		OperationNotAttempted RebalanceInProgress ReplicaNotAvailable ShareSessionNotFound StaleMemberEpoch UnknownLeaderEpoch
 		UnknownTopicID`,
@@ -199,8 +199,8 @@ func TestWarningsNameASetting(t *testing.T) {
 	for setting, e := range map[string]event.Event{
 		"max.poll.interval.ms": slow, "session timeout": expired, "transactional.id": zombie,
 		"transaction.timeout.ms": event.Of(event.Fence),
-		"heartbeat.interval.ms":  expired, "block the heartbeats": late,
-		"between two polls": late, "group.protocol=classic": join,
+		"heartbeat.interval.ms":  expired,
+		"between two polls":      late, "group.protocol=classic": join,
 		"group.id":           rejectedWith(kmsg.OffsetCommit, kerr.UnknownMemberID),
 		"session.timeout.ms": rejectedWith(kmsg.JoinGroup, kerr.InvalidSessionTimeout),
 	} {

@@ -38,7 +38,7 @@ func memberWarning(e *event.Event) (cause, do string) {
 	}
 	return "a member of a group timed out",
 		"if the consumer was killed, close it before the program exits: its partitions were not read meanwhile. " +
-			missedHeartbeats + ". If it polls too rarely, raise max.poll.interval.ms"
+			missedHeartbeats
 }
 
 // hasNoRefusedEvent reports whether the Request event e is the only event of a rejection that deserves a warning.

@@ -50,7 +50,7 @@ type conn struct {
 	info     *protocol.Conn
 	endpoint *Endpoint
 	login    *login  // nil if the listener has no SASL
-	clientID *string // of the newest request that was decoded
+	clientID *string // of the newest request that was admitted, or else of the first
 
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
@@ -176,6 +176,9 @@ func (c *conn) handleRequest(frame []byte) error {
 	c.beginRequest(began, len(frame))
 	c.key = kmsg.Key(key)
 	header := [headerSize]byte(frame) // serve releases the frame
+	if c.clientID == nil {
+		c.clientID = clientIDOf(frame)
+	}
 	dst := c.server.buffers.Take(ReplySize)
 	reply, err := c.serve(frame, dst)
 	if err != nil && c.login != nil && c.login.failed != nil {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -55,6 +56,15 @@ const oldestProduce = 3
 
 // headerSize is the size of the API key, the version and the correlation id, which every request has.
 const headerSize = 8
+
+// clientIDOf returns the client id in the header of a request, or nil if it has none.
+func clientIDOf(frame []byte) *string {
+	reader := kbin.Reader{Src: frame[headerSize:]}
+	if id := reader.NullableString(); reader.Ok() {
+		return id
+	}
+	return nil
+}
 
 // explainRequest returns the reason for closing a connection whose request, with the given header, failed with err.
 func (c *conn) explainRequest(header [headerSize]byte, err error) error {
