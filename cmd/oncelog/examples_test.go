@@ -121,7 +121,8 @@ func TestExamplesOfOthersStart(t *testing.T) {
 				key, value, _ := strings.Cut(own.Replace(variable), "=")
 				t.Setenv(key, value)
 			}
-			args := []string{"serve", "--container", "--http", "localhost:0", "--set", "log.dirs=" + t.TempDir()}
+			data := filepath.Join(folder, strings.ReplaceAll(name, ",", "")) // log.dirs is a list, and t.TempDir would keep the comma
+			args := []string{"serve", "--container", "--http", "localhost:0", "--set", "log.dirs=" + data}
 			if example.file != "" {
 				file := filepath.Join(t.TempDir(), "server.properties")
 				saveFile(t, file, own.Replace(example.file))
