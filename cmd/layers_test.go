@@ -52,13 +52,13 @@ var layers = map[string][]string{
 	// it is a client of any broker; brokertest is for tests
 	"broker/console": {
 		"protocol", "broker/logread", "broker/internal/search", "broker/internal/fetching", "broker/fault", "broker/console",
-		"broker/brokertest", "conformance/wire", "conformance/sharegroup",
+		"broker/brokertest", "conformance/wire", "conformance/sharegroup", "internal/leaders",
 	},
 	"broker/proxy": {
 		"protocol", "broker/fault", "broker/internal/commits", "broker/internal/connfail", "broker/proxy", "conformance/wire",
 	},
 	"broker/brokertest/sim": {"protocol", "log", "replication", "broker", "conformance/verify", "conformance/sharegroup"}, // tests only
-	"cmd":                   {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd"},
+	"cmd":                   {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd", "internal"},
 	"examples":              {"broker"},
 
 	"replication": {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "protocol/iomutex", "log", "replication"},
@@ -84,12 +84,15 @@ var layers = map[string][]string{
 	"broker/internal/progress": {"protocol", "broker/logread", "broker/internal/fetching"},
 	"broker/internal/diagnosis": {
 		"protocol", "broker/logread", "broker/internal/fetching", "broker/internal/history", "broker/internal/progress",
-		"broker/internal/readers", "broker/internal/account", "broker/internal/connfail",
+		"broker/internal/readers", "broker/internal/account", "broker/internal/connfail", "internal/leaders",
 	},
 	"broker/internal/account": {"protocol", "broker/logread", "broker/internal/history", "broker/internal/readers"},
 
 	"broker/internal/readers": {"protocol", "broker/logread", "broker/internal/history"},
-	"broker/internal/explain": {"protocol", "replication", "txn", "broker/await", "broker/console", "broker/fault", "broker/logread", "broker/internal"},
+	"broker/internal/explain": {
+		"protocol", "replication", "txn", "broker/await", "broker/console", "broker/fault", "broker/logread", "broker/internal",
+		"internal/leaders",
+	},
 
 	"broker/internal/deadletter": {"protocol/record", "log"},
 
@@ -149,7 +152,7 @@ var forTests = map[string][]string{
 var clients = []string{
 	"conformance", "cmd", "broker/console", "broker/logread", "broker/internal/search", "broker/fixture", "broker/await", "broker/brokertest",
 	"broker/internal/logfetch", "broker/internal/explain", "broker/why", "broker/internal/progress", "broker/internal/diagnosis",
-	"broker/internal/readtest",
+	"broker/internal/readtest", "internal/leaders",
 }
 
 // banned lists imports that only the named parts may have.

@@ -287,6 +287,8 @@ func (s *Server) connect() error {
 		client, err := kgo.NewClient(append([]kgo.Opt{
 			kgo.ClientID(ClientID), kgo.DialTimeout(time.Second), kgo.RequestTimeoutOverhead(time.Second), kgo.RetryTimeout(queryTimeout),
 			kgo.DisableClientMetrics(),
+			// The metadata can list brokers that are down. A request must get past them within queryTimeout.
+			kgo.RetryBackoffFn(func(tries int) time.Duration { return time.Duration(tries) * 20 * time.Millisecond }),
 		}, s.cfg.Client...)...)
 		if err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/conformance/wire"
+	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -92,6 +93,7 @@ func (v *view) state(ctx context.Context) (*State, error) {
 		l.tail.remember(l.Partition, limit)
 	}
 	v.collect(s, nodes)
+	s.Warnings = append(s.Warnings, missingCoordinators(response)...)
 	if v.cfg.Inside != nil {
 		v.addInternals(s)
 	}
@@ -107,6 +109,23 @@ func (v *view) state(ctx context.Context) (*State, error) {
 	}
 	s.dropUnstarted()
 	return s, nil
+}
+
+// missingCoordinators returns warnings if m shows that groups or transactional ids have no coordinator. No broker lists those.
+func missingCoordinators(m *kmsg.MetadataResponse) (warnings []string) {
+	contents := map[string]string{leaders.Groups: "groups", leaders.Transactions: "transactional ids"}
+	for _, t := range m.Topics {
+		var missing leaders.MissingError
+		for _, p := range t.Partitions {
+			if p.Leader < 0 && contents[nameOf(t)] != "" {
+				missing = append(missing, fmt.Sprintf("%s-%d", nameOf(t), p.Partition))
+			}
+		}
+		if len(missing) > 0 {
+			warnings = append(warnings, fmt.Sprintf("some %s may be missing: %v", contents[nameOf(t)], missing))
+		}
+	}
+	return warnings
 }
 
 // nodes returns a new node, which queries one broker and holds its results, for each broker in m.

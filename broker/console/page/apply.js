@@ -105,7 +105,8 @@ function setOffset(state, e) {
   }
   const o = offsetOf(g, e)
   o.committed = e.offset
-  o.lag = Math.max(0, partitionOf(state, e).hw - e.offset)
+  const { hw } = partitionOf(state, e)
+  o.lag = hw < 0 ? -1 : Math.max(0, hw - e.offset)
 }
 
 const completed = new WeakMap() // the commit events of a transaction, by the event that completes it

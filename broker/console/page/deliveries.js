@@ -41,8 +41,9 @@ function place(ranges, next) {
 
 const alike = (a, b) => ['state', 'deliveries', 'member', 'until_ms', 'letter'].every(name => a[name] === b[name])
 
-// lagOf returns the number of records that a share group has not finished yet.
+// lagOf returns the number of records that a share group has not finished yet, or -1 if the end of the log is not known.
 export function lagOf(offset, highWatermark) {
+  if (highWatermark < 0) return -1
   const done = (offset.records ?? []).filter(isDone).reduce((n, r) => n + r.last - r.first + 1, 0)
   return Math.max(0, highWatermark - offset.committed - done)
 }

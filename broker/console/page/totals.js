@@ -7,18 +7,22 @@ const digestLength = 16, maxDigests = 128 // as in record.Batch.Digests
 const sizeOf = b => b.last - b.base + 1
 
 // totalsOf returns the totals of a view. If partial is set, they cover only the newest batches of some log.
+// unread counts the partitions that they leave out, because their leaders did not respond.
 export function totalsOf(view) {
-  const c = { acked: 0, stored: 0, readable: 0, doubled: 0, lost: 0, unknown: 0, checked: 0, fresh: 0, partial: false, untold: false }
+  const c = {
+    acked: 0, stored: 0, readable: 0, doubled: 0, lost: 0, unknown: 0, checked: 0, fresh: 0, unread: 0, partial: false, untold: false,
+  }
   const writes = Map.groupBy(view.exchanges().flatMap(x => stores(x).map(e => ({ x, e }))), ({ e }) => `${partitionName(e)}/${e.offset}`)
   const appended = Map.groupBy(view.events.filter(e => ['append', 'marker'].includes(e.kind) && e.offset >= 0), partitionName)
   for (const p of view.partitions()) {
     const batches = withOlder(p, appended.get(p.name) ?? [])
+    if (p.hw < 0 && batches.length === 0) c.unread++
     c.partial ||= (batches[0]?.base ?? p.leo) > p.start
     for (const e of view.lost(p)) c.lost += e.last_offset - e.offset + 1
     const writesOf = (q, b) => writes.get(`${p.topic}-${q.partition}/${b.base}`) ?? []
     for (const b of batches) if (!b.control) add(c, view, p, b, writesOf)
   }
-  const known = view.store.live.live && !c.partial && !c.untold, missing = neverStored(view)
+  const known = view.store.live.live && !c.partial && !c.unread && !c.untold, missing = neverStored(view)
   return { ...c, acked: known ? c.acked + c.lost : null, sent: known && missing !== null ? c.stored - c.doubled + c.lost + missing : null }
 }
 

@@ -61,6 +61,9 @@ export class View {
     return this.topics().flatMap(t => [...t.partitions].sort((a, b) => a.partition - b.partition).map(p => ({ ...p, topic: t.name, name: `${t.name}-${p.partition}` })))
   }
 
+  // isUnread reports whether a partition of a topic has no leader that responds.
+  isUnread(topic) { return this.state.topics.some(t => t.name === topic && t.partitions.some(p => p.hw < 0)) }
+
   // anyTopic returns a topic to write to.
   anyTopic() { return this.topics()[0]?.name ?? 'orders' }
 

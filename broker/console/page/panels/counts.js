@@ -17,6 +17,8 @@ export function counts(view) {
       number('stored', c.stored, 'records that are in the logs now, with duplicates'),
       number('readable', c.readable, 'records that a read_committed consumer can read now'),
       c.partial && h('span', { 'data-partial': true }, 'in the newest batches')),
+    c.unread > 0 &&
+      h('p', { class: 'note', 'data-unread': c.unread }, `The records of ${plural(c.unread, 'partition')} cannot be read now.`),
     effect && h('p', { class: effect.bad ? 'effect bad' : 'effect' }, effect.text),
   ]
 }
@@ -24,13 +26,13 @@ export function counts(view) {
 // verdict returns the headline, which claims no more than is known.
 function verdict(c, told) {
   const are = n => n === 1 ? 'is' : 'are'
-  if (c.stored + c.lost === 0 && !c.partial) return c.sent ? 'No record is stored' : 'No records yet'
+  if (c.stored + c.lost === 0 && !c.partial && !c.unread) return c.sent ? 'No record is stored' : 'No records yet'
   if (c.lost) return `${plural(c.lost, 'acknowledged record')} ${are(c.lost)} lost`
   if (c.doubled) return `${plural(c.doubled, 'record')} ${are(c.doubled)} stored twice`
   if (c.unknown) return `${plural(c.unknown, 'record')} ${are(c.unknown)} stored, but the client got no response`
   const missing = c.sent - c.stored
   if (missing > 0) return `${plural(missing, 'record')} sent with acks=0 ${are(missing)} not stored`
-  if (told && !c.partial && c.checked === c.stored) return 'Each acknowledged record is stored once'
+  if (told && !c.partial && !c.unread && c.checked === c.stored) return 'Each acknowledged record is stored once'
   if (c.checked) return `No duplicate among the ${plural(c.checked, 'record')} checked`
   return c.fresh ? 'Checking the records…' : 'Whether records are stored twice is not known'
 }

@@ -10,6 +10,7 @@ const maxWaits = 8 // sentences per group
 
 export function groups(view) {
   const all = [...view.state.groups].sort((a, b) => b.members.length - a.members.length || (a.id < b.id ? -1 : 1))
+  if (all.length === 0 && view.isUnread('__consumer_offsets')) return h('p', { class: 'note' }, 'The groups are not known.')
   if (all.length === 0) return h('p', { class: 'soft' }, 'No group yet. ', howTo(view)[reach(view.store)])
   return all.slice(0, maxGroups).map(g => h('div', { class: 'group', 'data-key': g.id, 'data-group': g.id },
     h('h3', {}, g.id, h('span', { class: 'soft' }, ` ${kindOf(g)}${g.state}${g.generation >= 0 ? `, ${hasEpochs(g) ? 'epoch' : 'generation'} ${g.generation}` : ''}`)),
@@ -19,7 +20,8 @@ export function groups(view) {
     g.offsets.length > 0 && g.type !== 'share' && h('table', {},
       h('thead', {}, h('tr', {}, ...['Partition', 'Committed', 'Lag'].map(t => h('th', { scope: 'col' }, t)))),
       h('tbody', {}, g.offsets.map(o => h('tr', { 'data-key': partitionName(o) },
-        h('td', {}, partitionName(o)), h('td', { class: 'number' }, o.committed), h('td', { class: o.lag > 0 ? 'number note' : 'number' }, o.lag)))))))
+        h('td', {}, partitionName(o)), h('td', { class: 'number' }, o.committed),
+        h('td', { class: o.lag > 0 ? 'number note' : 'number' }, o.lag < 0 ? '–' : o.lag)))))))
 }
 
 const kindOf = g => g.type === 'share' ? 'share group, ' : ''

@@ -78,6 +78,9 @@ export function lane(view, p, width, stage = null) {
   const title = stage ? stage.title : titleOf(p), ghosts = stage?.ghosts ?? ghostsOf(view, p)
   const attributes = { class: 'lane', 'data-key': p.name, 'data-partition': p.name }
   if (p.leo === 0 && ghosts.length === 0 && !stage) return h('div', attributes, title, h('p', { class: 'soft' }, 'empty'), sources(view, p))
+  if (p.leo < 0 && p.batches.length + ghosts.length === 0 && !stage) {
+    return h('div', attributes, title, h('p', { class: 'note' }, 'its records and offsets are not known'), sources(view, p))
+  }
   const scene = stage?.scene ?? view.scene
   const shared = rowsOf(view, p), names = widthOfNames(shared)
   const all = [...p.batches.map(b => measured(view, p, b, shared, scene)), ...ghosts.map(measuredGhost)]
@@ -95,7 +98,7 @@ export function lane(view, p, width, stage = null) {
     stage ? title : h('div', {}, title, boxes.hidden > 0 && h('p', { class: 'soft omitted' }, omitted)),
     s('svg', { width, height: full * zoom, viewBox: `0 0 ${span} ${full}`, preserveAspectRatio: 'xMinYMid', role: 'group', 'aria-label': `${p.name}: ${plural(p.batches.length, 'batch', 'batches')}, last stable offset ${p.lso}, high watermark ${p.hw}, log end offset ${p.leo}` },
       s('line', { class: 'rail', x1: 0, x2: span, y1: bottom + 6, y2: bottom + 6 }),
-      boxes.length === 0 && s('text', { class: 'soft', x: 12, y: top + height / 2 + 4 }, p.leo === 0 ? 'no records yet' : p.leo > p.start ? 'its batches could not be read' : 'all records were deleted'),
+      boxes.length === 0 && s('text', { class: 'soft', x: 12, y: top + height / 2 + 4 }, p.leo === 0 ? 'no records yet' : p.leo > p.start || p.leo < 0 ? 'its batches could not be read' : 'all records were deleted'),
       stage && boxes.hidden > 0 && s('text', { class: 'soft', x: 0, y: 11 }, omitted),
       boxes.map(b => b.ghost ? ghost(b) : b.control ? marker(view, p, b, b === newest) : box(view, p, b, b === newest)),
       below(shared, boxes, top + height),

@@ -18,6 +18,7 @@ const wide = 108, high = 24, step = 128, rowStep = 34
 
 export function transactions(view) {
   const all = [...view.state.transactions].sort((a, b) => rank(b) - rank(a) || b.started_ms - a.started_ms)
+  if (all.length === 0 && view.isUnread('__transaction_state')) return h('p', { class: 'note' }, 'The transactional ids are not known.')
   if (all.length === 0) return h('p', { class: 'soft' }, 'No transactional id yet. ', howTo(view)[reach(view.store)])
   return [
     all.slice(0, maxShown).map(t => one(view, t)),
