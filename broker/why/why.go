@@ -83,6 +83,7 @@ func Transaction(ctx context.Context, client *kgo.Client, q Query, expiration ti
 }
 
 // OpenTransactions returns the transactions that are open on the given partitions, or on all partitions if on is empty.
+// If a leader or a coordinator is missing, it returns those that it could check, and an error.
 func OpenTransactions(ctx context.Context, admin *kadm.Client, on kadm.TopicsSet) ([]OpenTransaction, error) {
 	return explain.OpenTransactions(ctx, admin, on)
 }

@@ -3,12 +3,14 @@ package diagnosis
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,6 +19,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -77,6 +80,9 @@ func (f *facts) isBehind() bool { return f.timedOut || len(f.Unread)+len(f.Block
 // Group returns the diagnosis of a group. topic selects one of its topics, unless it is empty.
 func (x *Examiner) Group(ctx context.Context, group, topic string) (*Diagnosis, error) {
 	f, err := x.describe(ctx, group)
+	if errors.Is(err, kerr.CoordinatorNotAvailable) {
+		return nil, fmt.Errorf("group %s has no coordinator: %w", group, cmp.Or(leaders.Check(ctx, x.admin, leaders.Groups), err))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -84,6 +90,9 @@ func (x *Examiner) Group(ctx context.Context, group, topic string) (*Diagnosis, 
 		return diagnose(f), nil
 	}
 	if f.topics, err = x.topicsOf(ctx, f); err != nil {
+		return nil, err
+	}
+	if err := leaders.Missing(f.existing, f.topics...); err != nil {
 		return nil, err
 	}
 	if len(f.topics) > 0 {

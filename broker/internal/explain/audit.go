@@ -16,6 +16,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -76,9 +77,11 @@ func Check(ctx context.Context, client *kgo.Client, q Query) (*Audit, error) {
 	}
 	wanted := func(name string) bool { return (q.Topic == "" || name == q.Topic) && cluster.Topics.Has(name) }
 	// The ends come before the events, so that the events cover them while a producer is still writing.
-	ends, endsErr := endsOf(ctx, client, slices.DeleteFunc(cluster.Topics.Names(), func(name string) bool {
-		return !wanted(name) || cluster.Topics[name].IsInternal
-	}))
+	topics := slices.DeleteFunc(cluster.Topics.Names(), func(name string) bool { return !wanted(name) || cluster.Topics[name].IsInternal })
+	ends, endsErr := endsOf(ctx, client, topics)
+	if endsErr != nil {
+		endsErr = cmp.Or(leaders.Missing(cluster.Topics, topics...), endsErr)
+	}
 	until := time.Now().UnixNano()
 	all, missing, err := q.Events(ctx)
 	if err != nil {

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/diagnosis"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -77,8 +79,9 @@ func (s *Summary) addGroups(ctx context.Context, client *kgo.Client, x *diagnosi
 	defer cancel()
 	groups, active := []string{q.Group}, h.ActivitySince(q.Since)
 	if q.Group == "" {
+		missing := leaders.Check(ctx, kadm.NewClient(client), leaders.Groups)
 		listed, err := kadm.NewClient(client).ListGroups(ctx)
-		if err != nil {
+		if err = cmp.Or(missing, err); err != nil {
 			s.Unknown = append(s.Unknown, unknownProgress("some groups", err))
 		}
 		groups = currentGroups(listed, active)
@@ -93,9 +96,11 @@ func (s *Summary) addGroups(ctx context.Context, client *kgo.Client, x *diagnosi
 	if q.Group != "" || q.Client != "" {
 		return
 	}
-	if text, err := OldestOpen(ctx, kadm.NewClient(client), q.Topic, active); err != nil {
+	text, err := OldestOpen(ctx, kadm.NewClient(client), q.Topic, active)
+	if err != nil {
 		s.Unknown = append(s.Unknown, unknownProgress("open transactions", err))
-	} else if text != "" {
+	}
+	if text != "" {
 		s.Present = append(s.Present, text)
 	}
 }

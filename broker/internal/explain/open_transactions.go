@@ -1,15 +1,19 @@
 package explain
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -33,14 +37,15 @@ type OpenTransaction struct {
 //
 // A transaction that no coordinator knows may have ended between the two requests, so its partition is queried again:
 // the coordinator forgets a partition only after its marker.
+//
+// If a leader or a coordinator is missing, it returns the transactions that it could check, and an error.
 func OpenTransactions(ctx context.Context, admin *kadm.Client, on kadm.TopicsSet) ([]OpenTransaction, error) {
-	open, err := listOpen(ctx, admin, on)
-	if err != nil || len(open) == 0 {
-		return open, err
+	open, unread := listOpen(ctx, admin, on)
+	if len(open) == 0 {
+		return open, unread
 	}
-	if err := addCoordinatorInfo(ctx, admin, open); err != nil {
-		return nil, err
-	}
+	missing := leaders.Check(ctx, admin, leaders.Transactions)
+	err := addCoordinatorInfo(ctx, admin, open)
 	var unknown kadm.TopicsSet
 	for _, t := range open {
 		if t.ID == "" {
@@ -48,13 +53,14 @@ func OpenTransactions(ctx context.Context, admin *kadm.Client, on kadm.TopicsSet
 		}
 	}
 	if len(unknown) == 0 {
-		return open, nil
+		return open, unread
 	}
-	still, err := listOpen(ctx, admin, unknown)
-	if err != nil {
-		return nil, err
+	var still []OpenTransaction // it stays empty if the missing coordinator may know them
+	if err = cmp.Or(missing, err); err == nil {
+		still, err = listOpen(ctx, admin, unknown)
 	}
-	return slices.DeleteFunc(open, func(t OpenTransaction) bool { return t.ID == "" && !slices.ContainsFunc(still, t.same) }), nil
+	open = slices.DeleteFunc(open, func(t OpenTransaction) bool { return t.ID == "" && !slices.ContainsFunc(still, t.same) })
+	return open, cmp.Or(unread, err)
 }
 
 func (t OpenTransaction) same(o OpenTransaction) bool {
@@ -62,15 +68,18 @@ func (t OpenTransaction) same(o OpenTransaction) bool {
 }
 
 // listOpen returns the open transactions on the given partitions, from DescribeProducers. It does not set ID and Began.
+// If it cannot query a partition, it returns those of the others, and an error.
 func listOpen(ctx context.Context, admin *kadm.Client, on kadm.TopicsSet) ([]OpenTransaction, error) {
 	described, err := admin.DescribeProducers(ctx, on)
-	if err != nil {
-		return nil, err
+	if errors.Is(err, kerr.LeaderNotAvailable) {
+		if missing, ok := errors.AsType[leaders.MissingError](leaders.Check(ctx, admin, on.Topics()...)); ok {
+			err = missing
+		}
 	}
 	open := []OpenTransaction{}
 	for _, p := range described.SortedPartitions() {
-		if p.Err != nil {
-			return nil, fmt.Errorf("%s-%d: %w", p.Topic, p.Partition, p.Err)
+		if p.Err != nil && err == nil {
+			err = fmt.Errorf("%s-%d: %w", p.Topic, p.Partition, p.Err)
 		}
 		for _, producer := range p.ActiveProducers.Sorted() {
 			if producer.CurrentTxnStartOffset >= 0 {
@@ -81,22 +90,26 @@ func listOpen(ctx context.Context, admin *kadm.Client, on kadm.TopicsSet) ([]Ope
 			}
 		}
 	}
-	return open, nil
+	return open, err
 }
 
-// addCoordinatorInfo sets ID and Began in each of the open transactions that a coordinator knows.
+// addCoordinatorInfo sets ID and Began in each of the open transactions that a coordinator knows. It returns an error
+// if a coordinator did not respond.
 func addCoordinatorInfo(ctx context.Context, admin *kadm.Client, open []OpenTransaction) error {
 	producers := map[int64]bool{}
 	for _, t := range open {
 		producers[t.ProducerID] = true
 	}
 	listed, err := admin.ListTransactions(ctx, slices.Sorted(maps.Keys(producers)), nil)
-	if err != nil || len(listed) == 0 {
+	if len(listed) == 0 {
 		return err // with no ids, kadm would describe all transactions
 	}
-	known, err := admin.DescribeTransactions(ctx, listed.TransactionalIDs()...)
-	if err != nil {
-		return err
+	known, failed := admin.DescribeTransactions(ctx, listed.TransactionalIDs()...)
+	err = cmp.Or(err, failed)
+	for _, k := range known {
+		if kerr.IsRetriable(k.Err) && err == nil {
+			err = fmt.Errorf("describe %s: %w", k.TxnID, k.Err)
+		}
 	}
 	for i := range open {
 		t := &open[i]
@@ -106,7 +119,7 @@ func addCoordinatorInfo(ctx context.Context, admin *kadm.Client, open []OpenTran
 			}
 		}
 	}
-	return nil
+	return err
 }
 
 // Hangs returns the reason why the transaction will not end by itself, or "" if it will. longest is the maximum timeout
@@ -156,7 +169,7 @@ func howToEnd(id string) string {
 }
 
 // OldestOpen returns a printable line on the oldest open transaction in a topic, or in all topics if topic is empty.
-// It returns "" if there is none in a partition of active.
+// It returns "" if there is none in a partition of active. With an error, the line is about the transactions that could be checked.
 func OldestOpen(ctx context.Context, admin *kadm.Client, topic string, active *history.Activity) (string, error) {
 	topics, err := admin.ListTopics(ctx)
 	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool { return topic != "" && name != topic })
@@ -165,7 +178,7 @@ func OldestOpen(ctx context.Context, admin *kadm.Client, topic string, active *h
 	}
 	open, err := OpenTransactions(ctx, admin, topics.TopicsSet())
 	open = slices.DeleteFunc(open, func(t OpenTransaction) bool { return !active.HasPartition(partitionID(t.Topic, t.Partition)) })
-	if err != nil || len(open) == 0 {
+	if len(open) == 0 {
 		return "", err
 	}
 	t := slices.MinFunc(open, func(a, b OpenTransaction) int { return a.Began.Compare(b.Began) })
@@ -173,6 +186,10 @@ func OldestOpen(ctx context.Context, admin *kadm.Client, topic string, active *h
 	if t.ID == "" {
 		which, do = "one that no coordinator knows", "run oncelog txn find-hanging"
 	}
-	return protocol.Printable(fmt.Sprintf("The oldest open transaction is %s. In %s-%d, read_committed consumers get no record "+
-		"from offset %d on, even if it is committed; %s.", which, t.Topic, t.Partition, t.FirstOffset, do)), nil
+	oldest := "The oldest open transaction"
+	if err != nil {
+		oldest += " that is known"
+	}
+	return protocol.Printable(oldest + fmt.Sprintf(" is %s. In %s-%d, read_committed consumers get no record "+
+		"from offset %d on, even if it is committed; %s.", which, t.Topic, t.Partition, t.FirstOffset, do)), err
 }

@@ -2,6 +2,7 @@
 // why.
 //
 //	topic.go               oncelog topic
+//	topic_describe.go      topic describe
 //	group.go               oncelog group, with describe and delete
 //	group_list.go          group list
 //	group_members.go       group members
@@ -21,5 +22,6 @@
 //	cluster_remove.go      cluster remove
 //	cluster_fault.go       kills, pauses and isolates the brokers of oncelog dev
 //	majority.go            warns of two replicas, and names partitions without a majority
+//	missing.go             marks what a missing leader or coordinator hides
 //	why.go                 oncelog why
 package admin

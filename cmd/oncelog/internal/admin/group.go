@@ -3,8 +3,8 @@ package admin
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
+	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/leaders"
 )
 
 // GroupCommand returns the command "oncelog group".
@@ -22,7 +23,7 @@ func GroupCommand(a *cli.App) *cobra.Command {
 }
 
 // A LagRow is one partition of one group. In a share group, all records before the committed offset are acknowledged or
-// archived, and several members may have the partition; their names are separated by commas.
+// archived, and several members may have the partition; their names are separated by commas. Unknown numbers are -1.
 type LagRow struct {
 	Group     string `json:"group"`
 	State     string `json:"state"`
@@ -50,39 +51,90 @@ func groupDescribe(a *cli.App) *cobra.Command {
 	var consoles cli.EventFlags
 	cmd := &cobra.Command{
 		Use: "describe GROUP...", Aliases: []string{"lag"}, Short: "Show members, committed offsets and lag",
-		Long: `Show the members, committed offsets and lag of groups. A dash means that the broker
-has no such number yet. If a group is not at the end, a line on standard error says
-what it is waiting for.
+		Long: `Show the members, committed offsets and lag of groups. A dash means that a number does
+not exist yet, or is not known because a partition has no leader. If a group is not at
+the end, a line on standard error says what it is waiting for.
 
 For a share group, the command also names its dead-letter topic, and lists the records
 in flight: those that are locked, available again, or waiting for their dead letters.
 The list needs the console of an oncelog broker.`,
-		RunE: a.ReadWithClient(func(ctx context.Context, client *kgo.Client, groups []string) error {
-			admin := a.AdminOf(client)
-			lags, err := admin.Lag(ctx, groups...)
+		RunE: a.ReadPartly(func(ctx context.Context, client *kgo.Client, groups []string) (func() error, error) {
+			d, err := describeGroups(ctx, a, client, groups)
 			if err != nil {
-				return err
+				return nil, err
 			}
-			var all []LagRow
-			for _, g := range lags.Sorted() {
-				rows, err := describeRows(ctx, client, &g)
-				if err != nil {
-					return describeError(ctx, admin, g.Group, err)
+			if err := addInFlight(ctx, a, client, &consoles, d.rows); err != nil {
+				return nil, err
+			}
+			return unlessEmpty(d.rows, d.missing, func() error {
+				err := printLags(a, d.rows)
+				printNotes(a, d.notes)
+				if err == nil && a.Format != "json" {
+					printDiagnoses(ctx, a, &consoles, d.groups)
 				}
-				all = append(all, rows...)
-			}
-			if err := addInFlight(ctx, a, client, &consoles, all); err != nil {
 				return err
-			}
-			if err := printLags(a, all); err != nil || a.Format == "json" {
-				return err
-			}
-			printDiagnoses(ctx, a, &consoles, slices.Sorted(maps.Keys(lags)))
-			return nil
+			}), d.missing
 		}),
 	}
 	consoles.On(cmd)
 	return cmd
+}
+
+// describedGroups is what group describe has found out.
+type describedGroups struct {
+	groups  []string // those that a coordinator has described
+	rows    []LagRow
+	notes   []string // on the ends of logs that are not known
+	missing error    // why groups, or offsets of share groups, are not known
+}
+
+func describeGroups(ctx context.Context, a *cli.App, client *kgo.Client, groups []string) (d describedGroups, err error) {
+	admin := a.AdminOf(client)
+	lags, err := admin.Lag(ctx, groups...)
+	if cli.IsTransient(err) {
+		err = fmt.Errorf("describe %s: %w", strings.Join(groups, ", "), firstCause(err))
+	}
+	if err != nil {
+		return d, withLeaders(ctx, admin, err, leaders.Groups)
+	}
+	for _, g := range lags.Sorted() {
+		rows, err := describeRows(ctx, client, &g)
+		if err != nil && !cli.IsTransient(err) {
+			return d, describeError(ctx, admin, g.Group, err)
+		}
+		if err != nil {
+			d.missing = errors.Join(d.missing, describeError(ctx, admin, g.Group, firstCause(err)))
+		}
+		if err == nil || len(rows) > 0 {
+			d.groups, d.rows = append(d.groups, g.Group), append(d.rows, rows...)
+		}
+	}
+	topics := []string{}
+	for _, r := range d.rows {
+		topics = append(topics, r.Topic)
+	}
+	if d.missing != nil {
+		d.missing = withLeaders(ctx, admin, d.missing, append(topics, leaders.Groups, shareStateTopic)...)
+	} else if err := unknownEnds(ctx, admin, lags, topics); err != nil {
+		d.notes = []string{fmt.Sprintf("The end and the lag of some partitions are not known: %v.", err)}
+	}
+	return d, nil
+}
+
+// unknownEnds returns the reason why lags lacks the end of a partition of the topics, or nil if it has them all. A
+// partition without a leader and without a commit is not in lags at all.
+func unknownEnds(ctx context.Context, admin *kadm.Client, lags kadm.DescribedGroupLags, topics []string) error {
+	if err := leaders.Check(ctx, admin, topics...); err != nil {
+		return err
+	}
+	for _, g := range lags.Sorted() {
+		for _, p := range g.Lag.Sorted() {
+			if p.End.Err != nil {
+				return fmt.Errorf("%s-%d: %w", p.Topic, p.Partition, p.End.Err)
+			}
+		}
+	}
+	return nil
 }
 
 func printLags(a *cli.App, rows []LagRow) error {
@@ -107,7 +159,8 @@ func printLags(a *cli.App, rows []LagRow) error {
 	return nil
 }
 
-// describeRows returns one row for each partition of a group of any type, with its offsets, lag and member.
+// describeRows returns one row for each partition of a group of any type, with its offsets, lag and member. For a share
+// group whose offsets are not all known, it returns both the rows and an error.
 func describeRows(ctx context.Context, client *kgo.Client, g *kadm.DescribedGroupLag) ([]LagRow, error) {
 	err := g.Error()
 	if errors.Is(err, kerr.GroupIDNotFound) {
@@ -117,13 +170,19 @@ func describeRows(ctx context.Context, client *kgo.Client, g *kadm.DescribedGrou
 		return nil, err
 	}
 	rows := lagRows(g)
-	return rows, addMembers(ctx, client, g.Group, rows)
+	if err := addMembers(ctx, client, g.Group, rows); err != nil {
+		return nil, err
+	}
+	return rows, nil
 }
 
 func lagRows(g *kadm.DescribedGroupLag) (rows []LagRow) {
 	for _, p := range g.Lag.Sorted() {
 		row := LagRow{Group: g.Group, State: g.State, Topic: p.Topic, Partition: p.Partition, Committed: p.Commit.At, End: p.End.Offset,
 			Lag: p.Lag}
+		if p.End.Err != nil {
+			row.End = -1
+		}
 		if p.Member != nil {
 			row.Member, row.Client, row.Host = p.Member.MemberID, p.Member.ClientID, p.Member.ClientHost
 		}

@@ -7,9 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -34,22 +36,26 @@ func groupList(a *cli.App) *cobra.Command {
 A + means that other partitions have records but no commit. A dash means that the group has
 no commits, and ? that its lag is not known.`,
 	}
-	cmd.RunE = a.ReadWithAdmin(func(ctx context.Context, admin *kadm.Client, _ []string) error {
-		groups, err := admin.ListGroups(ctx)
-		if err != nil {
+	cmd.RunE = a.ReadPartly(func(ctx context.Context, client *kgo.Client, _ []string) (func() error, error) {
+		admin := a.AdminOf(client)
+		var groups kadm.ListedGroups
+		list := func() (err error) {
+			groups, err = admin.ListGroups(ctx)
 			return err
 		}
-		if _, onTerminal := a.Out.(*cli.Terminal); !cmd.Flags().Changed("lag") {
-			withLag = onTerminal && a.Format == "table"
-		}
-		if !withLag {
-			return printGroups(a, groups, nil)
-		}
-		lags := map[string]console.GroupOverview{}
-		if err := surveyGroups(ctx, a, lags); err != nil {
-			fmt.Fprintf(a.Err, "the lag is not known: %s\n", protocol.Printable(err.Error()))
-		}
-		return printGroups(a, groups, lags)
+		return coordinatorList{"groups", leaders.Groups}.read(ctx, a, admin, list, func() error {
+			if _, onTerminal := a.Out.(*cli.Terminal); !cmd.Flags().Changed("lag") {
+				withLag = onTerminal && a.Format == "table"
+			}
+			if !withLag {
+				return printGroups(a, groups, nil)
+			}
+			lags := map[string]console.GroupOverview{}
+			if err := surveyGroups(ctx, a, lags); err != nil {
+				fmt.Fprintf(a.Err, "the lag is not known: %s\n", protocol.Printable(err.Error()))
+			}
+			return printGroups(a, groups, lags)
+		})
 	})
 	cmd.Flags().BoolVar(&withLag, "lag", false, "add the lag, which a table on a terminal has anyway")
 	return cmd

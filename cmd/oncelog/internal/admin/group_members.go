@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/leaders"
 )
 
 // The types of groups, as ListGroups names them.
@@ -95,13 +97,19 @@ type MemberRow struct {
 func groupMembersCommand(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "members GROUP...", Short: "Show members, their partitions, and who waits for whom",
-		RunE: a.ReadWithClient(func(ctx context.Context, client *kgo.Client, groups []string) error {
+		RunE: a.ReadPartly(func(ctx context.Context, client *kgo.Client, groups []string) (func() error, error) {
 			found := cli.NewListing("GROUP", "TYPE", "STATE", "EPOCH", "CLIENT", "MEMBER-EPOCH", "PARTITIONS", "GIVES-UP", "WAITS-FOR")
+			var described []string
+			var missing error
 			for _, id := range groups {
 				g, err := membersOf(ctx, client, id)
-				if err != nil {
-					return describeError(ctx, a.AdminOf(client), id, err)
+				if cli.IsTransient(err) {
+					missing = errors.Join(missing, describeError(ctx, a.AdminOf(client), id, err))
+					continue
+				} else if err != nil {
+					return nil, describeError(ctx, a.AdminOf(client), id, err)
 				}
+				described = append(described, id)
 				for _, m := range g.members {
 					row := MemberRow{
 						id, g.kind, g.state, g.epoch, m.ID, m.ClientID, m.Protocol, m.Epoch,
@@ -111,11 +119,13 @@ func groupMembersCommand(a *cli.App) *cobra.Command {
 						partitionList(m.Assignment), partitionList(m.GivesUp), g.waitList(m.WaitsFor))
 				}
 			}
-			if err := a.PrintListing(found); err != nil || a.Format == "json" {
-				return err
-			}
-			printDiagnoses(ctx, a, new(cli.EventFlags), groups)
-			return nil
+			return unlessEmpty(described, missing, func() error {
+				if err := a.PrintListing(found); err != nil || a.Format == "json" {
+					return err
+				}
+				printDiagnoses(ctx, a, new(cli.EventFlags), described)
+				return nil
+			}), withLeaders(ctx, a.AdminOf(client), missing, leaders.Groups)
 		}),
 	}
 }

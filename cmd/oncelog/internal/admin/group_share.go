@@ -1,8 +1,8 @@
 package admin
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
@@ -12,7 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
+
+// shareStateTopic stores the offsets of share groups.
+const shareStateTopic = "__share_group_state"
 
 // describeShareGroup sends ShareGroupDescribe for one group. It returns kerr.GroupIDNotFound if the group does not exist.
 func describeShareGroup(ctx context.Context, client *kgo.Client, id string) (*kmsg.ShareGroupDescribeResponseGroup, error) {
@@ -35,6 +39,7 @@ func shareMembersOf(ctx context.Context, client *kgo.Client, id string) (g group
 }
 
 // shareRows returns one row for each partition of a share group, with its offsets, lag, members and dead-letter topic.
+// If some offsets are not known, it returns both the rows and the reason.
 func shareRows(ctx context.Context, client *kgo.Client, id string) (rows []LagRow, err error) {
 	described, err := describeShareGroup(ctx, client, id)
 	if err != nil {
@@ -42,26 +47,29 @@ func shareRows(ctx context.Context, client *kgo.Client, id string) (rows []LagRo
 	}
 	admin := kadm.NewClient(client)
 	groups, err := admin.DescribeShareGroupOffsets(ctx, id)
-	if err == nil {
-		err = errors.Join(groups.Error(), groups[id].Offsets.Error())
-	}
-	if err != nil {
+	if err = cmp.Or(err, groups.Error()); err != nil {
 		return nil, err
 	}
-	ends, err := sharedEnds(ctx, admin, groups[id].Offsets)
-	if err != nil {
-		return nil, err
+	ends, endsErr := sharedEnds(ctx, admin, groups[id].Offsets)
+	missing := cmp.Or(groups[id].Offsets.Error(), endsErr)
+	if missing != nil && !cli.IsTransient(missing) {
+		return nil, missing
 	}
 	for _, p := range groups[id].Offsets.Sorted() {
-		end, _ := ends.Lookup(p.Topic, p.Partition)
 		row := LagRow{
 			Group: id, State: described.GroupState, Type: shareGroup, Epoch: described.GroupEpoch, MemberEpoch: -1,
-			Topic: p.Topic, Partition: p.Partition, Committed: p.StartOffset, End: end.Offset, Lag: p.Lag,
+			Topic: p.Topic, Partition: p.Partition, Committed: -1, End: -1, Lag: -1,
+		}
+		if p.Err == nil {
+			row.Committed, row.Lag = p.StartOffset, p.Lag
+		}
+		if end, listed := ends.Lookup(p.Topic, p.Partition); listed && end.Err == nil {
+			row.End = end.Offset
 		}
 		row.nameMembers(described)
 		rows = append(rows, row)
 	}
-	return rows, addDeadLetters(ctx, client, id, rows)
+	return rows, cmp.Or(addDeadLetters(ctx, client, id, rows), missing)
 }
 
 // sharedEnds returns the end offsets of the topics in which a share group has offsets.

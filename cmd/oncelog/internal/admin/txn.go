@@ -1,15 +1,19 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/leaders"
 )
 
 // TxnCommand returns the command "oncelog txn".
@@ -29,17 +33,19 @@ type txnRow struct {
 func txnList(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List transactional ids",
-		RunE: a.ReadWithAdmin(func(ctx context.Context, admin *kadm.Client, _ []string) error {
-			listed, err := admin.ListTransactions(ctx, nil, nil)
-			if err != nil {
+		RunE: a.ReadPartly(func(ctx context.Context, client *kgo.Client, _ []string) (func() error, error) {
+			admin := a.AdminOf(client)
+			found := cli.NewListing("TRANSACTIONAL ID", "STATE", "PRODUCER ID", "COORDINATOR")
+			list := func() error {
+				listed, err := admin.ListTransactions(ctx, nil, nil)
+				for _, t := range listed.Sorted() {
+					row := txnRow{t.TxnID, t.State, t.ProducerID, t.Coordinator}
+					found.Add(row, row.ID, row.State, row.ProducerID, row.Coordinator)
+				}
 				return err
 			}
-			found := cli.NewListing("TRANSACTIONAL ID", "STATE", "PRODUCER ID", "COORDINATOR")
-			for _, t := range listed.Sorted() {
-				row := txnRow{t.TxnID, t.State, t.ProducerID, t.Coordinator}
-				found.Add(row, row.ID, row.State, row.ProducerID, row.Coordinator)
-			}
-			return a.PrintListing(found)
+			show := func() error { return a.PrintListing(found) }
+			return coordinatorList{"transactional ids", leaders.Transactions}.read(ctx, a, admin, list, show)
 		}),
 	}
 }
@@ -58,21 +64,32 @@ type TxnDetail struct {
 func txnDescribe(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "describe ID...", Short: "Show state, producer, start, timeout and partitions",
-		RunE: a.ReadWithAdmin(func(ctx context.Context, admin *kadm.Client, ids []string) error {
-			described, err := admin.DescribeTransactions(ctx, ids...)
-			if err != nil {
-				return err
+		RunE: a.ReadPartly(func(ctx context.Context, client *kgo.Client, ids []string) (func() error, error) {
+			admin := a.AdminOf(client)
+			described, missing := admin.DescribeTransactions(ctx, ids...)
+			if missing != nil && !cli.IsTransient(missing) {
+				return nil, missing
 			}
 			found := cli.NewListing("TRANSACTIONAL ID", "STATE", "PRODUCER ID", "EPOCH", "STARTED", "TIMEOUT", "PARTITIONS")
-			for _, t := range described.Sorted() {
-				if t.Err != nil {
-					return cli.Failed(cli.ExitFailed, "describe %s: %w", t.TxnID, t.Err)
+			var unknown []string
+			for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+				t, responded := described[id]
+				if t.Err != nil && !cli.IsTransient(t.Err) {
+					return nil, cli.Failed(cli.ExitFailed, "describe %s: %w", id, t.Err)
+				}
+				if !responded || t.Err != nil {
+					unknown, missing = append(unknown, id), cmp.Or(missing, t.Err)
+					continue
 				}
 				detail := detailOf(t)
 				found.Add(detail,
 					detail.ID, detail.State, detail.ProducerID, detail.Epoch, detail.Started, detail.Timeout, strings.Join(detail.Partitions, " "))
 			}
-			return a.PrintListing(found)
+			if missing != nil {
+				missing = fmt.Errorf("describe %s: %w", strings.Join(unknown, ", "), firstCause(missing))
+			}
+			return unlessEmpty(found.Rows, missing, func() error { return a.PrintListing(found) }),
+				withLeaders(ctx, admin, missing, leaders.Transactions)
 		}),
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
@@ -28,28 +29,36 @@ func txnFindHanging(a *cli.App) *cobra.Command {
 has them, or they are open for longer than the cluster allows. Without arguments, the
 command searches all partitions. It works with any broker.`,
 		Example: "  oncelog txn find-hanging\n  oncelog txn find-hanging orders payments:3 -b kafka:9092",
-		RunE: a.ReadWithAdmin(func(ctx context.Context, admin *kadm.Client, args []string) error {
-			return findHanging(ctx, a, admin, args, longest)
+		RunE: a.ReadPartly(func(ctx context.Context, client *kgo.Client, args []string) (func() error, error) {
+			return findHanging(ctx, a, a.AdminOf(client), args, longest)
 		}),
 	}
 	cmd.Flags().DurationVar(&longest, "max-transaction-timeout", 0, "how long a transaction may be open; 0: ask the broker for transaction.max.timeout.ms")
 	return cmd
 }
 
-func findHanging(ctx context.Context, a *cli.App, admin *kadm.Client, args []string, longest time.Duration) error {
+// findHanging returns the results of a cli.PartialRead.
+func findHanging(ctx context.Context, a *cli.App, admin *kadm.Client, args []string, longest time.Duration) (func() error, error) {
 	on, err := namedPartitions(ctx, admin, args)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if longest == 0 {
 		if longest, err = brokerDuration(ctx, admin, "transaction.max.timeout.ms"); err != nil {
-			return fmt.Errorf("%w; set --max-transaction-timeout", err)
+			return nil, fmt.Errorf("%w; set --max-transaction-timeout", err)
 		}
 	}
 	open, err := why.OpenTransactions(ctx, admin, on)
-	if err != nil {
-		return err
+	if err != nil && !cli.IsTransient(err) {
+		return nil, err
 	}
+	if err != nil {
+		err = fmt.Errorf("not all transactions were checked: %w", firstCause(err))
+	}
+	return unlessEmpty(open, err, func() error { return printHanging(a, open, longest) }), err
+}
+
+func printHanging(a *cli.App, open []why.OpenTransaction, longest time.Duration) error {
 	found := []hangingRow{}
 	var rows [][]string
 	for _, t := range open {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -15,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -51,6 +53,9 @@ by what the log shows.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				return whyOne(a, cmd, args[0], &f.events)
+			}
+			if err := a.ChooseBootstrap(cmd.Context(), kgo.ClientID(await.ClientID)); err != nil {
+				return err
 			}
 			return a.Connected(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				if a.Format == "json" {
@@ -101,14 +106,14 @@ func (f *whyFlags) printJSON(ctx context.Context, a *cli.App, client *kgo.Client
 		return err
 	}
 	printNotes(a, unknown)
+	var unchecked error
 	if len(found) == 0 {
-		if missing, err := f.missing(ctx, a.AdminOf(client)); err != nil {
-			return err
-		} else if missing != "" {
+		var missing string
+		if missing, unchecked = f.missing(ctx, a.AdminOf(client)); missing != "" {
 			fmt.Fprintln(a.Err, missing)
 		}
 	}
-	return a.PrintJSON(found)
+	return cmp.Or(a.PrintJSON(found), unchecked)
 }
 
 // printText prints the worst problems and what groups are waiting for, and on standard error what was checked.
@@ -118,17 +123,18 @@ func (f *whyFlags) printText(ctx context.Context, a *cli.App, client *kgo.Client
 		return err
 	}
 	notes := summary.Unknown
+	var unchecked error
 	if len(summary.Entries) == 0 {
-		if missing, err := f.missing(ctx, a.AdminOf(client)); err != nil {
-			return err
-		} else if isExplained := f.topic == "" && len(summary.Present) > 0; missing != "" && !isExplained {
+		var missing string
+		missing, unchecked = f.missing(ctx, a.AdminOf(client))
+		if isExplained := f.topic == "" && len(summary.Present) > 0; missing != "" && !isExplained {
 			fmt.Fprintln(a.Err, missing)
 			return nil
 		}
 		notes = f.nothingFound(summary)
 	}
 	printNotes(a, notes)
-	return summary.Write(a.Out, f.limit)
+	return cmp.Or(summary.Write(a.Out, f.limit), unchecked)
 }
 
 // printNotes prints each note as one line on standard error.
@@ -141,11 +147,12 @@ func printNotes(a *cli.App, notes []string) {
 // missing returns a message if the group or topic that the flags name does not exist, and "" otherwise.
 func (f *whyFlags) missing(ctx context.Context, admin *kadm.Client) (string, error) {
 	if f.group != "" {
+		isComplete := leaders.Check(ctx, admin, leaders.Groups) == nil
 		groups, err := admin.ListGroups(ctx)
 		if err != nil {
 			return "", fmt.Errorf("list the groups: %w", err)
 		}
-		if _, exists := groups[f.group]; !exists {
+		if _, exists := groups[f.group]; !exists && isComplete {
 			return cli.NoSuch("group", f.group, groups.Groups()), nil
 		}
 	}
@@ -180,6 +187,9 @@ func whyOne(a *cli.App, cmd *cobra.Command, about string, events *cli.EventFlags
 		if cmd.Flags().Changed(name) {
 			return cli.Usage("--%s cannot be used with %s", name, about)
 		}
+	}
+	if err := a.ChooseBootstrap(cmd.Context(), kgo.ClientID(await.ClientID)); err != nil {
+		return err
 	}
 	var options []kgo.Opt
 	if strings.HasPrefix(about, "group:") {

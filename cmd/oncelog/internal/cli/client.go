@@ -39,6 +39,7 @@ type ClientFlags struct {
 	user     string
 	password string
 
+	chosen   string           // the only bootstrap broker to use; see ChooseBootstrap
 	file     string           // the value of --command-config
 	FlagSets []*pflag.FlagSet // the flag sets of all commands; each has -b
 }
@@ -102,6 +103,9 @@ func (c *ClientFlags) Options() ([]kgo.Opt, error) {
 		kgo.RecordDeliveryTimeout(c.Timeout),
 		kgo.DialTimeout(min(c.Timeout, max(c.Timeout/3, 5*time.Second))),
 		kgo.RequestTimeoutOverhead(max(c.Timeout/4, 100*time.Millisecond)), // after that, the client tries another broker
+	}
+	if c.chosen != "" {
+		opts = append(opts, kgo.SeedBrokers(c.chosen))
 	}
 	if secure != nil {
 		opts = append(opts, kgo.DialTLSConfig(secure))
@@ -263,13 +267,18 @@ func (a *App) Dial(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, error) {
 	defer cancel()
 	if err := client.Ping(ctx); err != nil {
 		client.Close()
-		if errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnsupportedSaslMechanism) {
-			return nil, Failed(ExitFailed, "%s rejects the login: %w", strings.Join(a.Client.Brokers, ","), err)
-		}
-		return nil, &exitError{ExitUnreachable, fmt.Errorf("%w: %w", errNoBroker, err)}
+		return nil, a.connectionError(err)
 	}
 	a.reached.Store(&opts)
 	return client, nil
+}
+
+// connectionError returns the error of a command whose first request has failed with err.
+func (a *App) connectionError(err error) error {
+	if errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnsupportedSaslMechanism) {
+		return Failed(ExitFailed, "%s rejects the login: %w", strings.Join(a.Client.Brokers, ","), err)
+	}
+	return &exitError{ExitUnreachable, fmt.Errorf("%w: %w", errNoBroker, err)}
 }
 
 // RunWithAdmin returns a cobra RunE function that connects to the cluster and calls do with an admin client and the

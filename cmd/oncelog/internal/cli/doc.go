@@ -17,6 +17,8 @@
 //	client.go            the connection flags, and Kafka clients made from them
 //	default_brokers.go   ONCELOG_BROKERS and --bootstrap-server
 //	retry.go             repeats reads during a failover
+//	partial.go           reads that show the rest if a leader or coordinator is missing
+//	bootstrap.go         chooses a bootstrap broker that responds
 //	timeouts.go          the timeouts for guessed and for known servers
 //	topics.go            topics in arguments and errors, and settings that their brokers report
 //	registry.go          the client for a schema registry

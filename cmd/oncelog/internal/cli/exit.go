@@ -16,6 +16,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/processes"
+	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -65,14 +66,15 @@ func (a *App) Report(ctx context.Context, err error) int {
 	fmt.Fprintf(a.Err, "oncelog: %s\n", protocol.PrintableLines(withPlainArguments(err.Error(), a.Args)))
 	var exit *exitError // an error that is not about the brokers of -b contains its own advice
 	hasAdvice := errors.As(err, &exit) && !errors.Is(err, errNoBroker) || errors.Is(err, serde.ErrNoAnswer)
+	isLeaderless := errors.As(err, new(leaders.MissingError)) // the cluster has responded
 	hint := accessHint(err)
-	if (code == ExitUnreachable || a.dials.failed.Load()) && !errors.Is(err, errAdvertised) {
+	if (code == ExitUnreachable || a.dials.failed.Load()) && !errors.Is(err, errAdvertised) && !isLeaderless {
 		hint = cmp.Or(protocol.Printable(a.advertisedHint(ctx)), hint)
 	}
 	switch {
 	case hint != "":
 		fmt.Fprintf(a.Err, "  %s\n", hint)
-	case code != ExitUnreachable, hasAdvice:
+	case code != ExitUnreachable, hasAdvice, isLeaderless:
 	case len(a.Client.Brokers) > 0 && (Page{Address: a.Client.Brokers[0]}).HasDemos(context.WithoutCancel(ctx)):
 		fmt.Fprintf(a.Err, "  %s is the console of oncelog dev, not its broker; pass the address that it prints after \"Kafka\"\n",
 			a.Client.Brokers[0])

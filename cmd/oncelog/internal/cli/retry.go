@@ -51,9 +51,15 @@ func (a *App) Retry(ctx context.Context, read func() error) error {
 // ReadWithClient returns a cobra RunE function that calls do with a Kafka client, and retries it after transient
 // errors. So do must change nothing, and print only after its last request.
 func (a *App) ReadWithClient(do func(context.Context, *kgo.Client, []string) error, extra ...kgo.Opt) func(*cobra.Command, []string) error {
-	return a.RunWithClient(func(ctx context.Context, client *kgo.Client, args []string) error {
+	run := a.RunWithClient(func(ctx context.Context, client *kgo.Client, args []string) error {
 		return a.Retry(ctx, func() error { return do(ctx, client, args) })
 	}, extra...)
+	return func(cmd *cobra.Command, args []string) error {
+		if err := a.ChooseBootstrap(cmd.Context()); err != nil {
+			return err
+		}
+		return run(cmd, args)
+	}
 }
 
 // ReadWithAdmin returns a cobra RunE function that calls the read-only function do with an admin client, and retries it
