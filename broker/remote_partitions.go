@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -28,27 +29,48 @@ func (t *topic) partitionID(i int) replication.PartitionID {
 }
 
 // remotePartitionStates returns the states of those partitions of topics that have no usable replica on this node. It
-// queries one other replica of each, with one call per node. If that node does not respond, the partition has no known
-// leader.
+// queries one other replica of each, with one call per node, and then the next replica of those that still have no known leader.
 func (b *Broker) remotePartitionStates(ctx context.Context, topics ...*topic) map[replication.PartitionID]partitionState {
-	queries := map[int32][]replication.PartitionID{}
 	found := map[replication.PartitionID]partitionState{}
+	unasked := map[replication.PartitionID][]int32{}
 	for _, t := range topics {
 		for i := range t.partitions {
-			if t.isHere(i, b.nodeID()) && !t.isOutsideGroup(i) {
+			isHere := t.isHere(i, b.nodeID())
+			if isHere && t.isUsable(i) {
 				continue
 			}
-			found[t.partitionID(i)] = partitionState{leader: -1, epoch: -1, replicas: t.Partitions[i].Replicas, inSync: []int32{}, offline: []int32{}}
-			for _, node := range replicaHolders(&t.Partitions[i]) {
-				if node != b.nodeID() && b.node.Hears(node) {
-					queries[node] = append(queries[node], t.partitionID(i))
-					break
-				}
+			state := partitionState{leader: -1, epoch: -1, replicas: t.Partitions[i].Replicas, inSync: []int32{}, offline: []int32{}}
+			if isHere && t.partitions[i] == nil {
+				state.offline = []int32{b.nodeID()}
 			}
+			found[t.partitionID(i)] = state
+			unasked[t.partitionID(i)] = slices.DeleteFunc(replicaHolders(&t.Partitions[i]), func(node int32) bool {
+				return node == b.nodeID() || !b.node.Hears(node)
+			})
 		}
 	}
-	if len(queries) == 0 {
+	if len(found) == 0 {
 		return found
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*remoteStateTimeout) // one silent node leaves time for another
+	defer cancel()
+	for len(unasked) > 0 && ctx.Err() == nil {
+		b.askNextReplicas(ctx, unasked, found)
+	}
+	return found
+}
+
+// askNextReplicas removes the first node of each partition from unasked, and stores the state that it reports in found. It
+// deletes the partitions from unasked that have a leader or no further node.
+func (b *Broker) askNextReplicas(
+	ctx context.Context, unasked map[replication.PartitionID][]int32, found map[replication.PartitionID]partitionState,
+) {
+	queries := map[int32][]replication.PartitionID{}
+	for id, nodes := range unasked {
+		if len(nodes) > 0 {
+			queries[nodes[0]] = append(queries[nodes[0]], id)
+			unasked[id] = nodes[1:]
+		}
 	}
 	for node, states := range b.askStates(ctx, queries) {
 		for i, id := range queries[node] {
@@ -59,14 +81,14 @@ func (b *Broker) remotePartitionStates(ctx context.Context, topics ...*topic) ma
 			found[id] = state
 		}
 	}
-	return found
+	maps.DeleteFunc(unasked, func(id replication.PartitionID, nodes []int32) bool { return len(nodes) == 0 || found[id].leader >= 0 })
 }
 
-// isOutsideGroup reports whether the partition is being reassigned and this node's replica knows no leader. The replica
-// may not have been added to the Raft group yet, or may have been removed already.
-func (t *topic) isOutsideGroup(partition int) bool {
+// isUsable reports whether this node's replica of the partition knows its leader, or would learn of one. That is not so if it is
+// not open or offline. During a reassignment, it may not have been added to the Raft group yet, or may have been removed already.
+func (t *topic) isUsable(partition int) bool {
 	p := t.partitions[partition]
-	return p != nil && t.Partitions[partition].Moving() && p.Leadership().Leader < 0
+	return p != nil && (p.Leadership().Leader >= 0 || !t.Partitions[partition].Moving() && !p.LogInfo().Offline)
 }
 
 // replicaHolders returns the replicas of p in the order in which to query them. Replicas that are being added, or are

@@ -8,8 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/log/vfs"
 )
 
 // Metadata lists only live brokers, and names no dead broker as a leader.
@@ -144,4 +146,30 @@ func metadataOf(t *testing.T, c *brokertest.Cluster, node int32) kadm.Metadata {
 		t.Fatal(err)
 	}
 	return meta
+}
+
+// Each broker names the leader while the disk of the first replica fails: that broker itself, and broker 4, which has no replica.
+func TestEachBrokerNamesTheLeaderBesideAnOfflineReplica(t *testing.T) {
+	inScene(t, 4, []int32{1, 2, 3}, func(s *scene) {
+		s.write("a", 1)
+		s.Faults(1).SetRules(vfs.Rule{Op: vfs.OpWrite, Error: vfs.EIO})
+		leader := s.write("b", 1, 2, 3)
+		named := func(node int32) int32 {
+			time.Sleep(100 * time.Millisecond)
+			resp, err := s.ask(node, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}})
+			s.must(err)
+			return resp.(*kmsg.MetadataResponse).Topics[0].Partitions[0].Leader
+		}
+		time.Sleep(5 * time.Second) // from now on, the replica is opened every 2 s
+		for range 10 {
+			if got := named(4); got != leader {
+				s.Errorf("broker 4 names the leader %d, want %d", got, leader)
+			}
+			if got := []int32{named(1), named(1)}; !slices.Contains(got, leader) { // a replica that has just opened knows none
+				s.Errorf("broker 1 names the leaders %v, want %d", got, leader)
+			}
+		}
+		s.Faults(1).SetRules()
+		s.judge()
+	})
 }
