@@ -66,7 +66,8 @@ func TestRequestsWaitForALeader(t *testing.T) {
 // CreateTopics waits for the new partitions' leaders up to the request's timeout, because electing all leaders of a
 // large topic may take long. After the timeout the topic exists anyway, and the response reports success.
 func TestCreateTopicsWaitsAsLongAsItIsAskedTo(t *testing.T) {
-	const led = 12 * time.Second // longer than the default wait
+	const led = 12 * time.Second          // longer than the default wait
+	const reopenBackoff = 2 * time.Second // the longest pause before an offline partition tries its disk again
 	for _, test := range []struct {
 		timeout, want time.Duration
 	}{
@@ -82,7 +83,7 @@ func TestCreateTopicsWaitsAsLongAsItIsAskedTo(t *testing.T) {
 			began := time.Now()
 			made := ask(t, b, req, kmsg.NewPtrCreateTopicsResponse()).Topics[0]
 			took := time.Since(began)
-			if made.ErrorCode != 0 || took < test.want || took > test.want+time.Second {
+			if made.ErrorCode != 0 || took < test.want || took > test.want+reopenBackoff {
 				t.Errorf("leaders after %v, asked to wait %v: %v after %v, want success after %v", led, test.timeout, kerr.ErrorForCode(made.ErrorCode), took, test.want)
 			}
 		})

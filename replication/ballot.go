@@ -75,9 +75,8 @@ func (c *campaign) hasMajority(b *ballot) bool {
 func (t *groupTransport) RequestVote(
 	id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {
-	t.campaign.requestSent()
-	defer t.campaign.requestDone()
-	voters := t.countVoters()
+	defer func() { t.recordVote(id, args.Term, resp.Granted) }()
+	voters := len(t.voters())
 	if voters <= 3 {
 		return t.askForVote(id, args, resp)
 	}
@@ -87,6 +86,7 @@ func (t *groupTransport) RequestVote(
 	}
 	err := t.askForVote(id, args, resp)
 	counts := t.campaign.count(b, resp.Granted)
+	t.recordVote(id, args.Term, counts)
 	resp.Granted = false
 	if !counts {
 		return err
@@ -102,6 +102,13 @@ func (t *groupTransport) RequestVote(
 	again := *args
 	again.LastLogIndex, again.LastLogTerm = 0, 0
 	return t.askForVote(id, &again, resp)
+}
+
+// recordVote records in the campaign of term whether the server id has granted its vote.
+func (t *groupTransport) recordVote(id raft.ServerID, term uint64, granted bool) {
+	if node, ok := nodeOf(id); ok {
+		t.campaign.recordVote(term, node, granted)
+	}
 }
 
 // checkVoteRequest returns an error if this replica must reject a vote request. A request that a candidate repeats to

@@ -1,94 +1,67 @@
 package replication
 
 import (
-	"context"
+	"slices"
 	"sync"
-	"time"
-
-	"github.com/hashicorp/raft"
-
-	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// sendTimeoutNow hands the local Raft instance a TimeoutNow request, which makes this replica start an election
-// immediately, without a pre-vote. It blocks until the request is queued or the transport stops.
-func (t *groupTransport) sendTimeoutNow() {
-	select {
-	case t.consumer <- raft.RPC{Command: newTimeoutNow(), RespChan: make(chan raft.RPCResponse, 1)}:
-	case <-t.stop:
-	}
-}
-
-func newTimeoutNow() *raft.TimeoutNowRequest {
-	return &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
-}
-
-// tryEnqueue hands a locally created request to Raft without blocking, and reports whether Raft's queue accepted it.
-func (t *groupTransport) tryEnqueue(command any) bool {
-	select {
-	case t.consumer <- raft.RPC{Command: command, RespChan: make(chan raft.RPCResponse, 1)}:
-		return true
-	default:
-		return false
-	}
-}
-
-// recordVote wraps the wait for Raft's response to a vote request, and records a granted vote for awaitsCandidate.
-func (t *groupTransport) recordVote(wait transport.Wait) transport.Wait {
-	return func(ctx context.Context) (any, error) {
-		response, err := wait(ctx)
-		if vote, ok := response.(*raft.RequestVoteResponse); ok && vote.Granted {
-			t.votedAt.mark()
-			raise(&t.votedTerm, vote.Term)
-		}
-		return response, err
-	}
-}
-
-// awaitsCandidate reports whether this replica has just voted in an election whose winner it does not know yet. Its own
-// campaign would end that election. Raft resets its election timer after a vote for the same reason.
-func (t *groupTransport) awaitsCandidate() bool {
-	return t.votedTerm.Load() > t.newestLeaderTerm.Load() && t.votedAt.within(rankDelay)
-}
-
-// A campaign tracks the responses to this replica's vote requests.
+// A campaign is the state of this replica's newest attempt to win an election. It counts the same votes as Raft, because Raft
+// does not report a lost election: the loser remains a candidate for minutes.
 type campaign struct {
 	mu          sync.Mutex // guards the fields below
-	outstanding int
-	ended       time.Time // when the last response arrived; zero while any is outstanding
-	ballot      *ballot   // of the newest term; nil if there has been none
+	term        uint64     // 0 if Raft is not collecting votes
+	voters      []int32
+	votes       map[int32]bool // the newest response of each voter that has responded; false if the request failed
+	unavailable []int32        // voters that were busy or did not respond at the last status query
+	ballot      *ballot        // of the newest term; nil if there has been none
 }
 
-// reset clears the time at which the last election's vote requests completed, so that hasEnded returns false until
-// those of another one complete.
-func (c *campaign) reset() {
+// begin records that the replica self has voted for itself in term, and is about to ask the other voters.
+func (c *campaign) begin(term uint64, self int32, voters []int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.ended = time.Time{}
+	c.term, c.voters = term, voters
+	c.votes, c.unavailable = map[int32]bool{self: true}, nil
 }
 
-func (c *campaign) requestSent() {
+// end records that Raft no longer counts the votes of the campaign.
+func (c *campaign) end() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.outstanding++
-	c.ended = time.Time{}
+	c.term = 0
 }
 
-func (c *campaign) requestDone() {
+// recordVote records whether a voter has granted its vote in term.
+func (c *campaign) recordVote(term uint64, voter int32, granted bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.outstanding--; c.outstanding == 0 {
-		c.ended = time.Now()
+	if term == c.term {
+		c.votes[voter] = granted
 	}
 }
 
-// tallyTime is how long Raft may take to count the votes after the last response.
-const tallyTime = 50 * time.Millisecond
-
-// hasEnded reports whether all vote requests completed at least tallyTime before now. A candidate that is not the
-// leader by then has lost.
-func (c *campaign) hasEnded(now time.Time) bool {
+// setUnavailable records which voters cannot respond to a vote request at the moment.
+func (c *campaign) setUnavailable(voters []int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.ended.IsZero() && now.Sub(c.ended) >= tallyTime
+	c.unavailable = voters
 }
+
+// canWin reports whether the campaign has a majority, or can still get one from voters that are available. leaderTerm is the
+// newest term that is known to have a leader.
+//
+// The other replicas wait for a campaign that can win. They must not wait for one that depends on a voter whose disk hangs, if
+// they are a majority without that voter. Such a campaign is not canceled, so it still wins if the vote arrives first.
+func (c *campaign) canWin(leaderTerm uint64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.term > leaderTerm && isMajority(c.voters, func(voter int32) bool {
+		if granted, responded := c.votes[voter]; responded {
+			return granted
+		}
+		return !slices.Contains(c.unavailable, voter)
+	})
+}
+
+// isCampaigning reports whether this replica is collecting votes, and can win.
+func (t *groupTransport) isCampaigning() bool { return t.campaign.canWin(t.newestLeaderTerm.Load()) }

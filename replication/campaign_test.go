@@ -66,3 +66,30 @@ func TestLeadershipMovesToTheLoserOfAnElection(t *testing.T) {
 		}
 	})
 }
+
+func TestCampaignCanWin(t *testing.T) {
+	for name, c := range map[string]struct {
+		votes       map[int32]bool
+		unavailable []int32
+		leaderTerm  uint64
+		want        bool
+	}{
+		"no response yet":                  {want: true},
+		"two have refused":                 {votes: map[int32]bool{2: false, 3: false}, want: true},
+		"three have refused":               {votes: map[int32]bool{2: false, 3: false, 4: false}},
+		"it needs a busy voter":            {votes: map[int32]bool{2: false, 3: false, 4: true}, unavailable: []int32{5}},
+		"the busy voter has granted since": {votes: map[int32]bool{4: true, 5: true}, unavailable: []int32{2, 3, 5}, want: true},
+		"its term has a leader":            {leaderTerm: 7},
+	} {
+		var campaign campaign
+		campaign.begin(7, 1, []int32{1, 2, 3, 4, 5})
+		for voter, granted := range c.votes {
+			campaign.recordVote(7, voter, granted)
+			campaign.recordVote(6, voter, !granted) // a late response to an earlier campaign
+		}
+		campaign.setUnavailable(c.unavailable)
+		if got := campaign.canWin(c.leaderTerm); got != c.want {
+			t.Errorf("%s: %t, want %t", name, got, c.want)
+		}
+	}
+}

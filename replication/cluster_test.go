@@ -80,7 +80,8 @@ func (c *cluster) startWith(id int32, spec Spec) error {
 	cfg.FS = c.disk[id]
 	cfg.links = memoryLinks{c, id}
 	cfg.manualElections = !c.elects
-	cfg.noteAppliedEvery = 5 // so that restarts resume in the middle of the log
+	cfg.noteAppliedEvery = 5                   // so that restarts resume in the middle of the log
+	cfg.catchUpEntries = maxAppendEntries + 16 // so that a log of a hundred entries takes several appends
 	n, err := Open(cfg)
 	if err != nil {
 		return err

@@ -3,7 +3,6 @@ package replication
 import (
 	"context"
 	"maps"
-	"math/rand/v2"
 	"time"
 )
 
@@ -14,8 +13,9 @@ import (
 // It queries the other voters of each group whose leader it suspects (queryVoters), evaluates their responses
 // (decideElection) and acts on the result.
 type detector struct {
-	node    *Node
-	changed chan struct{} // buffers one wake-up signal
+	node       *Node
+	changed    chan struct{}                    // buffers one wake-up signal
+	leaderless map[PartitionID]*leaderlessGroup // only run uses it
 }
 
 // Intervals and timeouts of the detector.
@@ -26,23 +26,12 @@ const (
 	startupGrace       = time.Second           // time for a starting node and its peers to connect
 	// silentLeader is how long a leader may be silent before the other voters are queried about it. Raft's own heartbeats
 	// are 12 to 24 s apart.
-	silentLeader      = 3 * time.Second
-	rankDelay         = 300 * time.Millisecond // between the campaigns of a group's voters, by rank
-	newGroupRankDelay = 5 * time.Second        // the same before the first leader, which should be the preferred one
-	electionTimeout   = 2 * time.Second        // for an election to be decided
-	minElectionPause  = 100 * time.Millisecond // after a lost election; doubles each time
-	maxElectionPause  = time.Second
+	silentLeader = 3 * time.Second
 )
 
-// A leaderlessGroup holds the election timing for a group that, as this replica sees it, has no leader but a majority
-// that can elect one.
-type leaderlessGroup struct {
-	since        time.Time
-	nextCampaign time.Time // earliest time of the next campaign
-	pause        time.Duration
+func newDetector(n *Node) *detector {
+	return &detector{node: n, changed: make(chan struct{}, 1), leaderless: map[PartitionID]*leaderlessGroup{}}
 }
-
-func newDetector(n *Node) *detector { return &detector{node: n, changed: make(chan struct{}, 1)} }
 
 // wake makes the detector check immediately for Raft groups that have lost their leader. It never blocks.
 func (d *detector) wake() {
@@ -58,7 +47,6 @@ func (d *detector) run(ctx context.Context) {
 	if d.node.cfg.links == nil {
 		return
 	}
-	leaderless := map[PartitionID]*leaderlessGroup{}
 	timer := time.NewTimer(checkInterval)
 	defer timer.Stop()
 	for {
@@ -69,7 +57,7 @@ func (d *detector) run(ctx context.Context) {
 			return
 		}
 		next := checkInterval
-		if d.checkLeaders(ctx, leaderless) {
+		if d.checkLeaders(ctx) {
 			next = leaderlessInterval
 		}
 		timer.Reset(next)
@@ -83,9 +71,8 @@ func (d *detector) run(ctx context.Context) {
 
 // checkLeaders queries the other voters of each Raft group whose leader may be gone or whose local replica may have
 // lost entries, and acts on the responses: it updates the known leader, lets that replica follow or vote again, or
-// starts an election. leaderless carries the election timing between calls. It reports whether another check is needed
-// soon.
-func (d *detector) checkLeaders(ctx context.Context, leaderless map[PartitionID]*leaderlessGroup) bool {
+// starts an election. It reports whether another check is needed soon.
+func (d *detector) checkLeaders(ctx context.Context) bool {
 	elects := !d.node.cfg.manualElections
 	var suspected []*Partition
 	for _, p := range d.node.foundedPartitions() {
@@ -98,37 +85,40 @@ func (d *detector) checkLeaders(ctx context.Context, leaderless map[PartitionID]
 		}
 	}
 	found, again := make(map[PartitionID]bool, len(suspected)), false
-	for _, q := range d.node.queryVoters(ctx, suspected) {
+	statuses := d.node.queryVoters(ctx, suspected)
+	for _, q := range statuses {
 		d.readmit(q)
 		again = again || q.group.transport.awaitsLeader()
 		if elects {
 			v := q.decideElection(d.node.cfg.NodeID, d.expected)
 			again = again || v.leader < 0 || q.isOutdated()
-			found[q.partition.id] = q.isOutdated() || d.applyDecision(q, v, leaderless) // an outdated query keeps the group's delays
+			found[q.partition.id] = q.isOutdated() || d.applyDecision(q, v) // an outdated query keeps the group's delays
 		}
 	}
-	maps.DeleteFunc(leaderless, func(id PartitionID, _ *leaderlessGroup) bool { return !found[id] })
+	maps.DeleteFunc(d.leaderless, func(id PartitionID, _ *leaderlessGroup) bool { return !found[id] })
+	d.warnOfLeaderless(statuses)
 	return again
 }
 
-// applyDecision updates the partition's known leader according to v. If v calls for an election, it records the group
-// in leaderless, campaigns if that is due, and returns true.
-func (d *detector) applyDecision(q *groupStatus, v electionDecision, leaderless map[PartitionID]*leaderlessGroup) bool {
+// applyDecision updates the partition's known leader according to v. If there is none, it campaigns if that is due, and returns true.
+func (d *detector) applyDecision(q *groupStatus, v electionDecision) (leaderless bool) {
 	p := q.partition
-	switch {
-	case v.leader >= 0:
+	if v.leader >= 0 {
 		p.proposer.acceptLeader(v.leader, v.epoch)
 		p.leaderConfirmedAt.mark()
-	case v.leaderDenies:
-		p.proposer.dropLeader(q.leader)
-	}
-	if !v.campaign {
 		return false
 	}
-	if leaderless[p.id] == nil {
-		leaderless[p.id] = &leaderlessGroup{since: time.Now(), pause: minElectionPause}
+	if v.leaderDenies {
+		p.proposer.dropLeader(q.leader)
 	}
-	d.campaignWhenDue(p, v.rank, leaderless[p.id])
+	q.group.transport.campaign.setUnavailable(q.unavailableVoters())
+	now := time.Now()
+	if d.leaderless[p.id] == nil {
+		d.leaderless[p.id] = &leaderlessGroup{since: now}
+	}
+	if d.leaderless[p.id].isDue(v, q.own, now) && !p.pausesElections(now) && q.group.campaignIfIdle(q.own.term) {
+		p.logger.Info("standing for election", "leader_before", q.leader, "rank", v.rank)
+	}
 	return true
 }
 
@@ -148,43 +138,17 @@ func (d *detector) suspectsLeader(p *Partition) bool {
 	return time.Since(g.raft.LastContact()) > silentLeader && !p.leaderConfirmedAt.within(silentLeader)
 }
 
-// campaignWhenDue starts an election for p once this replica's delay has passed. The delay grows with rank, the number
-// of voters that should campaign first, and backs off after a lost election. t holds that timing between calls.
-func (d *detector) campaignWhenDue(p *Partition, rank int, t *leaderlessGroup) {
-	now := time.Now()
-	step, g := rankDelay, p.group.Load()
-	if g.log.LastIndex() <= 1 {
-		step = newGroupRankDelay
-	}
-	// the last campaign was lost; retry sooner than electionTimeout
-	if g.transport.campaign.hasEnded(now) && t.nextCampaign.Sub(now) > t.pause {
-		t.nextCampaign, t.pause = now.Add(t.pause/2+rand.N(t.pause)), min(2*t.pause, maxElectionPause)
-	}
-	if now.Before(t.nextCampaign) || now.Before(t.since.Add(time.Duration(rank)*step)) || p.pausesElections(now) || p.isElected() {
-		return
-	}
-	if !g.campaign() {
-		return // Raft is busy, or a more complete log must win; the next check tries again
-	}
-	t.nextCampaign = now.Add(electionTimeout)
-	p.logger.Info("standing for election", "leader_before", p.Leadership().Leader, "rank", rank)
-}
-
-// handoverPause is how long a replica does not campaign after it transferred the leadership. There is no leader during
-// the others' election, so it would otherwise be the first to campaign.
-const handoverPause = 2 * time.Second
-
 // diskFailurePause is how long a replica whose disk failed does not campaign. It often has
 // the longest log, and would win each election only to fail again.
 const diskFailurePause = 5 * time.Second
 
-// pausesElections reports whether this replica must not campaign for now, because it has just voted for another
-// or transferred the leadership, its disk has just failed, or its node is about to stop.
+// pausesElections reports whether this replica must not campaign for now, because its disk has just failed, or its node is
+// about to stop.
 func (p *Partition) pausesElections(now time.Time) bool {
 	p.mu.Lock()
 	failed := now.Sub(p.failed) < diskFailurePause
 	p.mu.Unlock()
-	return failed || p.node.leaving.Load() || p.handedOverAt.within(handoverPause) || p.group.Load().transport.awaitsCandidate()
+	return failed || p.node.leaving.Load()
 }
 
 // isLostByMajority reports whether a majority of p's voters has lost contact with the leader's node. This node is

@@ -14,7 +14,8 @@ type electionDecision struct {
 // replica (self) should campaign. expected reports which nodes are alive or may be starting. It has no side effects.
 //
 // Only a leader's own response proves that it leads. A replica campaigns only if a majority has the group open and
-// knows no leader either, because its campaign skips Raft's pre-vote and would depose a healthy leader.
+// knows no leader either, because its campaign skips Raft's pre-vote and would depose a healthy leader. It also waits for as long as
+// an election is under way: a candidate can still win, or no majority remains without the voters that are busy.
 func (q *groupStatus) decideElection(self int32, expected func(int32) bool) electionDecision {
 	v := electionDecision{leader: -1, epoch: -1}
 	claimed := false
@@ -28,12 +29,12 @@ func (q *groupStatus) decideElection(self int32, expected func(int32) bool) elec
 		}
 	}
 	v.leaderDenies = q.deniesLeading(q.leader)
-	if claimed || !q.own.canVote || !slices.Contains(q.voters, self) {
+	if claimed || q.hasCandidate() || !q.own.canVoteNow() || !slices.Contains(q.voters, self) {
 		return v
 	}
 	agree := 1
 	for _, node := range q.voters {
-		if w := q.replies[node]; w.canVote && (w.leader < 0 || w.leader == self || q.deniesLeading(w.leader)) {
+		if w := q.replies[node]; w.canVoteNow() && (w.leader < 0 || w.leader == self || q.deniesLeading(w.leader)) {
 			agree++
 		}
 	}
@@ -41,6 +42,21 @@ func (q *groupStatus) decideElection(self int32, expected func(int32) bool) elec
 		v.rank = q.electionRank(self, expected)
 	}
 	return v
+}
+
+// hasCandidate reports whether this replica or one that has responded is collecting votes, and can win.
+func (q *groupStatus) hasCandidate() bool {
+	for _, w := range q.replies {
+		if w.campaigning {
+			return true
+		}
+	}
+	return q.own.campaigning
+}
+
+// unavailableVoters returns the voters that have not responded, or could not vote immediately.
+func (q *groupStatus) unavailableVoters() []int32 {
+	return slices.DeleteFunc(slices.Clone(q.voters), func(node int32) bool { return q.replies[node].canVoteNow() })
 }
 
 // deniesLeading reports whether node has responded that it is not the leader.

@@ -11,6 +11,8 @@ func TestDecideElection(t *testing.T) {
 	leads := func(epoch int32) replicaStatus {
 		return replicaStatus{open: true, canVote: true, leader: 1, epoch: epoch, ready: true, lastTerm: 3, lastIndex: 5}
 	}
+	busy, campaigning := open(-1, 5), open(-1, 5)
+	busy.busy, campaigning.campaigning = true, true
 	none := electionDecision{leader: -1, epoch: -1}
 	for name, c := range map[string]struct {
 		believed int32
@@ -61,6 +63,11 @@ func TestDecideElection(t *testing.T) {
 			-1, map[int32]replicaStatus{1: {open: true, leader: -1, lastTerm: 3, lastIndex: 6}, 3: open(-1, 5)}, 0,
 			electionDecision{leader: -1, epoch: -1, campaign: true},
 		},
+		"the majority needs a busy voter": {-1, map[int32]replicaStatus{3: busy}, 1, none},
+		"a busy voter is not needed, but may be starting its campaign": {
+			-1, map[int32]replicaStatus{1: busy, 3: open(-1, 5)}, 0, electionDecision{leader: -1, epoch: -1, campaign: true, rank: 1},
+		},
+		"a candidate can still win": {-1, map[int32]replicaStatus{1: open(-1, 5), 3: campaigning}, 0, none},
 		"who holds more stands first": {
 			-1, map[int32]replicaStatus{3: open(-1, 6)}, 1, electionDecision{leader: -1, epoch: -1, campaign: true, rank: 1},
 		},

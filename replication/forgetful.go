@@ -162,11 +162,14 @@ func (t *groupTransport) becomeIntact() {
 		return
 	}
 	defer t.background.done()
-	t.completed.Do(func() {
-		t.markComplete()
-		t.store.catchingUp.Store(false)
-		t.forgetful.Store(nil)
-	})
+	t.completing.Lock()
+	defer t.completing.Unlock()
+	if t.forgetful.Load() == nil { // a concurrent call has done it
+		return
+	}
+	t.markComplete()
+	t.store.catchingUp.Store(false)
+	t.forgetful.Store(nil)
 }
 
 // addInformants adds nodes to those that a replica that may have lost entries queries for their status, because they

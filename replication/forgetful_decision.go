@@ -41,12 +41,13 @@ const (
 
 // A readmissionDecision summarizes the responses of the other replicas for a forgetful one.
 type readmissionDecision struct {
-	quorum    quorumKind
-	term      uint64      // the highest term of this replica and the voters that responded
-	end       uint64      // last index of that term's leader; 0 if it has not responded
-	best      logPosition // the most complete log of a voter that responded
-	mayBeLost bool        // a majority of the voters is forgetful, so no log is certain to be complete
-	missing   []int32     // replicas that have not responded
+	quorum     quorumKind
+	term       uint64      // the highest term of this replica and the voters that responded
+	end        uint64      // last index of that term's leader; 0 if it has not responded
+	best       logPosition // the most complete log of a voter that responded
+	mayBeLost  bool        // a majority of the voters is forgetful, so no log is certain to be complete
+	isNewGroup bool        // no response shows that the group has had a leader or an election before the current ones
+	missing    []int32     // replicas that have not responded
 }
 
 // decideReadmission decides whether the responses of the other replicas suffice for the replica self, which may have
@@ -88,6 +89,7 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 	if led {
 		d.term, d.end = leader.term, leader.lastIndex
 	}
+	d.isNewGroup = !slices.ContainsFunc(voters, func(node int32) bool { return all[node].showsEarlierElection() }) && q.own.term <= 1
 	halfRemoved := !led && hasHalfRemovedVoter(all, voters, d.best)
 	switch {
 	case intact > len(voters)/2 && len(d.missing) == 0 && (halfRemoved || !led && !best.copying && !intactCanElect(all)):
@@ -106,11 +108,18 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 	return d
 }
 
+// showsEarlierElection reports whether a replica's status shows an election from before its start. The term of a forgetful replica
+// that may vote again shows none, because the group's first election can have raised it. That replica has reported any loss itself.
+func (w replicaStatus) showsEarlierElection() bool {
+	votesAgain := w.forgetful && w.canVote
+	return w.lastTerm > 1 || w.term > 1 && !votesAgain
+}
+
 // above returns the decision for a replica that may have lost terms up to lostTerm with its disk. If a majority is
 // forgetful, no response may show the newest term, and a leader among them may have been replaced long ago.
 func (d readmissionDecision) above(lostTerm uint64) readmissionDecision {
 	if d.quorum == allVoters && d.mayBeLost && d.term < lostTerm {
-		d.term, d.end = lostTerm, 0
+		d.term, d.end, d.isNewGroup = lostTerm, 0, d.isNewGroup && lostTerm <= 1
 	}
 	return d
 }

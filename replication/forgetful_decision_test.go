@@ -74,6 +74,37 @@ func TestDecideReadmission(t *testing.T) {
 	}
 }
 
+// A replica reports a loss only if a response shows an election from before the start. The first election of a new cluster can raise
+// the terms of two founders before the third has decided.
+func TestOnlyAnOlderGroupHasLostRecords(t *testing.T) {
+	empty := replicaStatus{
+		open: true, leader: -1, forgetful: true, beganEmpty: true, term: 1, lastTerm: 1, lastIndex: 1, voters: []int32{1, 2, 3},
+	}
+	keptTerm, electing, intact, withEntries := empty, empty, empty, empty
+	keptTerm.term = 2
+	electing.term, electing.canVote = 2, true
+	intact.term, intact.canVote, intact.forgetful = 2, true, false
+	withEntries.term, withEntries.lastTerm, withEntries.lastIndex, withEntries.canVote = 2, 2, 5, true
+	for name, c := range map[string]struct {
+		own, other replicaStatus
+		lostTerm   uint64
+		isNew      bool
+	}{
+		"all are empty":                {empty, empty, 0, true},
+		"the first election has begun": {empty, electing, 0, true},
+		"this replica has kept a term": {keptTerm, electing, 0, false},
+		"another has kept a term":      {empty, keptTerm, 0, false},
+		"an intact replica has voted":  {empty, intact, 0, false},
+		"another has entries":          {empty, withEntries, 0, false},
+		"the metadata has a term":      {empty, electing, 9, false},
+	} {
+		q := &groupStatus{own: c.own, replies: map[int32]replicaStatus{1: c.other, 2: empty}}
+		if d := q.decideReadmission(3, nil).above(c.lostTerm); d.quorum != allVoters || d.isNewGroup != c.isNew {
+			t.Errorf("%s: %+v, want isNewGroup %t", name, d, c.isNew)
+		}
+	}
+}
+
 // readmissionWait.isOver lets a replica that may have lost entries rejoin immediately with a quorum, and never without
 // one. Only a majority of empty logs, as at the first start of a cluster, suffices after a timeout.
 func TestOnlyEmptyFoundersStopWaiting(t *testing.T) {
@@ -101,7 +132,7 @@ func TestReplicaStatusEncoding(t *testing.T) {
 	}
 	full := replicaStatus{
 		open: true, canVote: true, ready: true, forgetful: true, offline: true, copying: true, stranger: true,
-		beganEmpty: true, settled: true,
+		beganEmpty: true, settled: true, busy: true, campaigning: true,
 		leader: 3, epoch: 7, lastTerm: 6, lastIndex: 1 << 50, term: 8, generation: 2, voters: []int32{3, 1},
 	}
 	long := encodeStatuses([]replicaStatus{notOpen, full}, true)

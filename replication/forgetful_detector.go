@@ -12,7 +12,7 @@ const (
 	// lateFounderDelay is how long the empty founders of a cluster wait for one that has not
 	// responded. It may have the data of an earlier start.
 	lateFounderDelay = 5 * time.Second
-	// waitWarningDelay is how long a forgetful replica waits before it logs which nodes it is waiting for.
+	// waitWarningDelay is how long a replica waits for other voters or for a leader before it logs why.
 	waitWarningDelay = 10 * time.Second
 )
 
@@ -116,7 +116,7 @@ func (p *Partition) warnOfWait(missing []int32) {
 // reportUncleanVote logs and counts that a replica that may have lost entries is allowed to vote before it has caught
 // up. It does nothing for a new Raft group.
 func (p *Partition) reportUncleanVote(d readmissionDecision) {
-	if d.term <= 1 {
+	if d.isNewGroup {
 		return
 	}
 	p.node.uncleanVotes.Add(1)

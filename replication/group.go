@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/iomutex"
-	"github.com/oncelog/oncelog/replication/transport"
 )
 
 // A group is one Raft instance of a partition on an open log. A disk error ends it; the
@@ -28,7 +27,8 @@ type group struct {
 	transport          *groupTransport
 	raft               *raft.Raft
 	stopped            atomic.Bool
-	sendingCommitIndex atomic.Bool // sendCommitIndex is running
+	sendingCommitIndex atomic.Bool             // sendCommitIndex is running
+	voteRequest        raft.RequestVoteRequest // the last one that Raft has begun to process; only its main goroutine uses it
 	wait               readmissionWait
 	lease              readLease
 	tasks              sync.WaitGroup
@@ -105,7 +105,7 @@ func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 	}
 	g.transport = newGroupTransport(p.id, p.recovery, n.cfg.NodeID, n.cfg.links, g.store, n.throttle,
 		p.proposer.recheckUncommitted, p.proposer.observeTerm)
-	g.transport.prompt = p.prompt
+	g.transport.prompt, g.transport.catchUpEntries = p.prompt, n.cfg.catchUpEntries
 	g.store.onBehind = func() { p.restartRaft(g, errRaftBehind) }
 	g.transport.onInformant = n.detector.wake
 	g.store.onTruncated = p.emitTruncateEvent
@@ -114,7 +114,7 @@ func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 		g.transport.readmitIfCaughtUp()
 	}
 	g.snapshots = &snapshots{store: g.store}
-	stable := newStable(n.slots, v, g.transport)
+	stable := newStable(n.slots, v, g)
 	g.store.catchingUp.Store(v.value.catchingUp)
 	g.transport.markComplete = stable.markComplete
 	if p.isForgetful(v.value) {
@@ -126,7 +126,7 @@ func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 	}
 	g.raft = r
 	g.transport.term, g.store.commitIndex = r.CurrentTerm, r.CommitIndex
-	g.transport.countVoters = func() int { return len(votersOf(r.GetConfiguration().Configuration())) }
+	g.transport.voters = func() []int32 { return votersOf(r.GetConfiguration().Configuration()) }
 	g.transport.leads = g.leads
 	g.snapshots.started.Store(true)
 	if g.store.failed.Load() {
@@ -159,7 +159,7 @@ func encodeVoters(voters []int32) []byte {
 	return encodeMembers(c)
 }
 
-// observe passes Raft's changes of state and of leader to the proposer, as Raft's observer callback. Raft calls it
+// observe is Raft's observer callback. It passes changes of state and of leader to the proposer, and records vote requests. Raft calls it
 // from the goroutine that makes the change, so it must never wait for Raft. It always returns false, so that Raft
 // queues no observation.
 func (g *group) observe(o *raft.Observation) bool {
@@ -174,6 +174,11 @@ func (g *group) observe(o *raft.Observation) bool {
 			g.partition.proposer.stepDown(g, errNotLeader)
 			g.transport.unquiesce()
 		}
+		if v != raft.Candidate {
+			g.transport.campaign.end()
+		}
+	case raft.RequestVoteRequest:
+		g.voteRequest = v
 	case raft.LeaderObservation:
 		node, ok := nodeOf(v.LeaderID)
 		if !ok {
@@ -232,35 +237,6 @@ const verifyInterval = 100 * time.Millisecond
 // The store and the observer report the command's outcome.
 func (g *group) propose(c command) {
 	g.raft.ApplyLog(raft.Log{Data: c.data, Extensions: c.extensions()}, 0)
-}
-
-// campaign starts an election with this replica as the candidate, without a pre-vote. It returns false if this replica
-// may not vote or Raft's queue is full.
-//
-// Raft must sometimes adopt a newer term first. This node then sends itself a vote request
-// with that term, which also makes Raft a follower:
-//
-//   - A candidate ignores TimeoutNow until its own election timer fires, after two minutes
-//     or more. And a candidate that lost does not follow the winner of the same term.
-//   - A leader that learns of a newer term from a follower's response steps down but keeps its own term. If elected
-//     again in the next term, it would be rejected again, once for each term of difference.
-func (g *group) campaign() bool {
-	if g.transport.checkCampaign(g.transport.nextTerm()) != nil {
-		return false
-	}
-	current := g.raft.CurrentTerm()
-	term := max(current, g.transport.newestTerm.Load())
-	if g.raft.State() == raft.Candidate {
-		term = max(term, current+1)
-	}
-	if term > current {
-		header := transport.RequestHeader(g.store.self)
-		if !g.transport.tryEnqueue(&raft.RequestVoteRequest{RPCHeader: header, Term: term, LeadershipTransfer: true}) {
-			return false
-		}
-	}
-	g.transport.campaign.reset()
-	return g.transport.tryEnqueue(newTimeoutNow())
 }
 
 // sendCommitIndex sends the commit index to the followers immediately, in the background, if this replica leads and the

@@ -15,7 +15,7 @@ import (
 // Bounds of the backoff before the log of an offline partition is reopened.
 const (
 	minBackoff = 100 * time.Millisecond
-	maxBackoff = 10 * time.Second
+	maxBackoff = 2 * time.Second
 )
 
 // partitionDir returns the path of the directory that holds a partition's files.
@@ -163,7 +163,7 @@ func (p *Partition) reopenLog(g *group, wait time.Duration) {
 	p.stopRaft(g)
 	p.lastIndexBefore = g.store.lastAcknowledged()
 	p.joins = p.joins || !slices.Equal(p.Voters(), p.voters) // if the log is gone, the first voters must not found the group again
-	for {
+	for logged := ""; ; {
 		select {
 		case <-time.After(wait):
 		case <-p.closing:
@@ -179,10 +179,14 @@ func (p *Partition) reopenLog(g *group, wait time.Duration) {
 			p.logClosed = false
 			p.logger.Info("partition online")
 			p.useGroup(next)
+			p.node.detector.wake() // its query makes the leader send again
 			return
 		}
 		p.rewriteUnsynced = p.rewriteUnsynced || !vfs.IsFull(err) // one of its syncs may have failed
-		p.logger.Warn("partition stays offline", "error", err)
+		if err.Error() != logged {
+			logged = err.Error()
+			p.logger.Warn("partition stays offline", "error", err)
+		}
 		wait = p.nextBackoff()
 	}
 }

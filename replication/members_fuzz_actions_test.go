@@ -62,6 +62,11 @@ var memberActions = map[string]func(w *membersWorld, id int32) (detail string, d
 		w.budget[id] = w.random.IntN(3)
 		return fmt.Sprintf("%d more reach %d", w.budget[id], id), true
 	},
+	"slow disk": func(w *membersWorld, id int32) (string, bool) { // until the next such action on the node, or until all heals
+		delay := w.drawDiskDelay()
+		w.slowDisk(id, delay)
+		return fmt.Sprint(id, " by ", delay), true
+	},
 	"rewire":           (*membersWorld).rewire,
 	"change sides":     (*membersWorld).changeSides,
 	"start":            (*membersWorld).startNode,
@@ -91,7 +96,19 @@ func (w *membersWorld) hasBudget(_, to int32, req any) bool {
 	return left > 0
 }
 
+func (w *membersWorld) drawDiskDelay() time.Duration {
+	return []time.Duration{0, 0, 1, 5, 20, 50, 200, 1000}[w.random.IntN(8)] * time.Millisecond
+}
+
+// slowDisk delays each write and sync of a node. A delay of 0 ends that.
+func (w *membersWorld) slowDisk(id int32, delay time.Duration) {
+	w.disk[id].SetRules(vfs.Rule{Op: vfs.OpWrite, Delay: delay}, vfs.Rule{Op: vfs.OpSync, Delay: delay})
+}
+
 func (w *membersWorld) healAll() {
+	for _, id := range w.members {
+		w.slowDisk(id, 0)
+	}
 	w.judgeMu.Lock()
 	clear(w.budget)
 	w.judgeMu.Unlock()

@@ -33,11 +33,15 @@ func (w *membersWorld) lastAcked() int64 {
 	return w.last
 }
 
-// appendToLeaders appends a record to each replica that believes it is the leader, and reports whether any was acknowledged.
-func (w *membersWorld) appendToLeaders() (acknowledged bool) {
+// appendTimeout is how long the fuzzer waits for an append while it goes on with its actions.
+const appendTimeout = 100 * time.Millisecond
+
+// appendToLeaders appends a record to each replica that believes it is the leader, and reports whether any was acknowledged
+// within timeout.
+func (w *membersWorld) appendToLeaders(timeout time.Duration) (acknowledged bool) {
 	for _, id := range w.members {
 		if p := w.partition(id); p != nil && p.Leadership().Ready {
-			acknowledged = w.appendTo(p, 100*time.Millisecond) || acknowledged
+			acknowledged = w.appendTo(p, timeout) || acknowledged
 		}
 	}
 	return acknowledged
@@ -113,10 +117,11 @@ func (w *membersWorld) checkReplicas() {
 	}
 }
 
-// awaitAcknowledgement appends records until one is acknowledged, and reports whether that happened within limit.
-func (w *membersWorld) awaitAcknowledgement(limit time.Duration) bool {
+// awaitAcknowledgement appends records until one is acknowledged, and reports whether that happened within limit. Each append
+// allows for a disk that is slower by diskDelay.
+func (w *membersWorld) awaitAcknowledgement(limit, diskDelay time.Duration) bool {
 	for began := time.Now(); time.Since(began) < limit; time.Sleep(200 * time.Millisecond) {
-		if w.appendToLeaders() {
+		if w.appendToLeaders(appendTimeout + slowOperations*diskDelay) {
 			return true
 		}
 	}
@@ -124,14 +129,10 @@ func (w *membersWorld) awaitAcknowledgement(limit time.Duration) bool {
 }
 
 // checkMajorityLeads leaves running only a bare majority of voters that have lost no data, and records a violation
-// unless they acknowledge a record within 40 s. It does nothing if the voters are not certain, because their last
-// change may not be committed.
+// unless they acknowledge a record within 40 s. One of them may have a slow disk, and gets the time to catch up.
+// It does nothing if the voters are not certain.
 func (w *membersWorld) checkMajorityLeads() {
-	lead := w.leader()
-	if lead == nil || !w.appendTo(lead, time.Second) {
-		return
-	}
-	voters := lead.Voters()
+	voters := w.certainVoters()
 	healthy := slices.DeleteFunc(slices.Clone(voters), func(id int32) bool {
 		p := w.partition(id)
 		return w.forgot[id] || p != nil && p.isStillForgetful()
@@ -149,10 +150,24 @@ func (w *membersWorld) checkMajorityLeads() {
 		}
 	}
 	w.healAll()
-	w.note("majority led", fmt.Sprintf("%v of %v", healthy, voters))
-	if !w.awaitAcknowledgement(40 * time.Second) {
+	delay := w.drawDiskDelay()
+	w.slowDisk(healthy[0], delay)
+	w.note("majority led", fmt.Sprintf("%v of %v, and the disk of %d is slower by %v", healthy, voters, healthy[0], delay))
+	catchUp := time.Duration(w.lastAcked()/maxAppendEntries) * 3 * delay // a restarted leader does not know what is committed
+	if !w.awaitAcknowledgement(40*time.Second+catchUp, delay) {
 		w.fail("stuck: %v are a majority of %v, and acknowledge nothing", healthy, voters)
 	}
+}
+
+// certainVoters returns the committed voters. It returns nil during a move whose last change of voters may not be committed.
+func (w *membersWorld) certainVoters() []int32 {
+	if lead := w.leader(); lead != nil && w.appendTo(lead, time.Second) {
+		return lead.Voters()
+	}
+	if w.meta.moving {
+		return nil
+	}
+	return w.meta.replicas
 }
 
 // checkAllHeals ends all faults. It records a violation unless, within two minutes, the last reassignment ends and
@@ -167,7 +182,7 @@ func (w *membersWorld) checkAllHeals() {
 	w.note("all heals", fmt.Sprint(w.meta.target))
 	for began := time.Now(); !w.hasFailed(); time.Sleep(500 * time.Millisecond) {
 		w.work()
-		if !w.meta.moving && w.appendToLeaders() && w.awaitReplicas() {
+		if !w.meta.moving && w.appendToLeaders(appendTimeout) && w.awaitReplicas() {
 			break
 		}
 		if time.Since(began) > 2*time.Minute {

@@ -17,7 +17,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
-// The members fuzzer moves one partition across five nodes, as the controller would, while links fail, nodes die, and
+// The members fuzzer moves one partition across five nodes, as the controller would, while links fail, disks are slow, nodes die, and
 // replicas lose their power, disks and directories. The nodes elect their leaders themselves. The seed determines the
 // initial voters, the network delay, the weight of each action, and the actions. It does not fix the order of
 // goroutines, so a failure reports its whole history.
@@ -138,7 +138,7 @@ func newMembersWorld(t *testing.T, seed uint64) *membersWorld {
 		w.boot(id)
 	}
 	w.spec.Existed = true
-	w.awaitAcknowledgement(time.Minute)
+	w.awaitAcknowledgement(time.Minute, 0)
 	return w
 }
 
@@ -176,7 +176,7 @@ func (w *membersWorld) pick() int32 {
 // work makes the nodes apply the metadata, appends a record to each leader, runs one controller step and checks the replicas.
 func (w *membersWorld) work() {
 	w.followAll()
-	w.appendToLeaders()
+	w.appendToLeaders(appendTimeout)
 	w.continueMove()
 	w.checkReplicas()
 }
@@ -197,7 +197,7 @@ func (w *membersWorld) end() {
 			}
 		}
 	}
-	w.heal()
+	w.healAll()
 	for _, id := range w.members {
 		w.stop(id)
 	}

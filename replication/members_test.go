@@ -90,6 +90,7 @@ func TestAMemberThatReturnsIsNotCaughtUp(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.isolate(3)
+		time.Sleep(time.Millisecond) // virtual time must show that a request in flight is older than the new membership
 		if err := lead.AddObserver(t.Context(), 3); err != nil {
 			t.Fatal(err)
 		}

@@ -23,7 +23,9 @@
 //	detector.go           notices that a leader is gone, and starts an election
 //	replica_status.go     queries the other voters for their state of the group
 //	election_decision.go  decides whether this replica campaigns
-//	ballot.go             collects the votes of a campaign
+//	leaderless.go         the order of the candidates, and the warning if none wins
+//	election.go           starts a campaign, but only while Raft is idle
+//	campaign.go           whether a campaign can still win; ballot.go collects its votes
 //	forgetful*.go         the rule for replicas that may have lost entries
 //	leadership.go         the effects of a leader change on appends and readers
 //	links.go              Fenced: whether a leader may still respond to its clients
@@ -105,6 +107,7 @@ type Config struct {
 	manualElections bool                            // for tests: the detector only serves forgetful replicas
 
 	noteAppliedEvery uint64 // applied entries between two writes of the applied file; default 65,536
+	catchUpEntries   uint64 // entries in an append to a follower that lags; default maxCatchUpEntries
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -120,6 +123,7 @@ func (c Config) withDefaults() (Config, error) {
 	c.ProducerExpiryInterval = cmp.Or(max(c.ProducerExpiryInterval, 0), 10*time.Minute)
 	c.ReplicaLagTimeMax = cmp.Or(max(c.ReplicaLagTimeMax, 0), 30*time.Second)
 	c.noteAppliedEvery = cmp.Or(c.noteAppliedEvery, defaultNoteAppliedEvery)
+	c.catchUpEntries = cmp.Or(c.catchUpEntries, maxCatchUpEntries)
 	return c, nil
 }
 

@@ -115,7 +115,6 @@ type Partition struct {
 	piecesReadAt      instant // when a follower last read a piece of a compacted log
 	leaderConfirmedAt instant // when the leader last confirmed that it leads
 
-	handedOverAt    instant                 // when this replica last transferred the leadership
 	changingVoters  atomic.Bool             // SetVoters is running
 	changingMembers atomic.Int32            // number of changes of members in progress; appends then go through Raft
 	preferred       atomic.Pointer[[]int32] // if nil, Raft's order applies

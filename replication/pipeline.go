@@ -13,7 +13,7 @@ import (
 // cost throughput.
 const pipelineDepth = 2
 
-// maxAppendEntries is the maximum number of entries in one append.
+// maxAppendEntries is the maximum number of entries that Raft puts into one append. It allocates space for that many each time.
 const maxAppendEntries = 64
 
 // A pipeline sends appends to one follower without waiting for each response. The first unsuccessful response breaks

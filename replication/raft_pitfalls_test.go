@@ -149,3 +149,54 @@ func TestReplicasRollSegmentsAnywhere(t *testing.T) {
 		}
 	})
 }
+
+// Raft obeys a TimeoutNow in any state and any term, so one that was queued during an election ends the leadership that it gave.
+func TestTimeoutNowDeposesALeader(t *testing.T) {
+	ledBy1(t, false, []int32{1, 2, 3}, func(t *testing.T, c *cluster) {
+		g := c.partition(1).group.Load()
+		before := g.raft.CurrentTerm()
+		g.transport.sendTimeoutNow()
+		time.Sleep(time.Second)
+		if term := g.raft.CurrentTerm(); term != before+1 {
+			t.Errorf("the term went from %d to %d, want a new election", before, term)
+		}
+	})
+}
+
+// While Raft stores a term or a vote, its term and its state show nothing of the election. Only the barrier in its queue does.
+func TestRaftShowsNoElectionWhileItStoresAVote(t *testing.T) {
+	for _, node := range []int32{2, 3} { // the candidate, and a voter
+		ledBy1(t, false, []int32{1, 2, 3}, func(t *testing.T, c *cluster) {
+			c.stop(1)
+			g := c.partition(node).group.Load()
+			before := g.raft.CurrentTerm()
+			c.disk[node].SetRules(vfs.Rule{Op: vfs.OpSync, Pattern: slotFileName, Delay: time.Minute})
+			c.campaign(2)
+			time.Sleep(30 * time.Second)
+			if w := c.partition(node).replicaStatus(g); w.term != before || !w.busy {
+				t.Errorf("node %d has %+v, want it to be busy in term %d", node, w, before)
+			}
+			if g.campaignIfIdle(before) || c.partition(2).group.Load().campaignIfIdle(before) {
+				t.Errorf("a second campaign has begun while node %d stores its vote", node)
+			}
+			c.disk[node].SetRules()
+			time.Sleep(time.Second)
+			if l := c.partition(2).Leadership(); !l.Ready || l.Epoch != int32(before)+1 {
+				t.Errorf("node 2 has %+v, want it to lead in epoch %d", l, before+1)
+			}
+		})
+	}
+}
+
+// Raft remains a candidate after all voters have rejected it, so only the campaign's own count shows the loss.
+func TestRaftDoesNotReportALostElection(t *testing.T) {
+	ledBy1(t, false, []int32{1, 2, 3}, func(t *testing.T, c *cluster) {
+		c.letPass(func(_, to int32, _ any) bool { return to != 3 })
+		mustAppend(t, c.partition(1), Append{Batch: plainBatch(1), Acks: -1})
+		c.campaign(3)
+		time.Sleep(time.Minute)
+		if g := c.partition(3).group.Load(); g.raft.State() != raft.Candidate || g.transport.isCampaigning() {
+			t.Errorf("node 3 is a %v; campaigning: %t; want a candidate that has lost", g.raft.State(), g.transport.isCampaigning())
+		}
+	})
+}

@@ -10,14 +10,16 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// receive passes another node's Raft request to the transport. The exception is TimeoutNow for a candidate, which Raft
-// would ignore: the loser of an election stays a candidate for minutes, and must still be able to take over.
+// receive passes another node's Raft request to the transport. The exception is TimeoutNow, which starts a campaign like
+// any other. Raft would ignore it in the loser of an election, which stays a candidate for minutes.
 func (g *group) receive(req any) transport.Wait {
-	_, transfer := req.(*raft.TimeoutNowRequest)
-	if !transfer || g.raft.State() != raft.Candidate || g.transport.forgetful.Load() != nil {
+	if _, transfer := req.(*raft.TimeoutNowRequest); !transfer {
 		return g.transport.receive(req)
 	}
-	if !g.campaign() {
+	if g.transport.forgetful.Load() != nil {
+		return failedWait(errForgetful)
+	}
+	if g.transport.isCampaigning() || !g.campaign() {
 		return failedWait(errors.New("the replica cannot campaign now"))
 	}
 	return func(context.Context) (any, error) { return &raft.TimeoutNowResponse{}, nil }
@@ -53,14 +55,10 @@ func (t *groupTransport) receive(req any) transport.Wait {
 		// the change that made the candidate a voter.
 		anonymous := *r
 		anonymous.ID = nil
-		return t.recordVote(t.enqueueRequest(&anonymous))
+		return t.enqueueVoteRequest(&anonymous)
 	case *raft.RequestPreVoteRequest: // its term may never begin
 		if err := t.checkVote(r.Term, logPosition{r.LastLogTerm, r.LastLogIndex}); err != nil {
 			return failedWait(err)
-		}
-	case *raft.TimeoutNowRequest:
-		if t.forgetful.Load() != nil {
-			return failedWait(errForgetful)
 		}
 	}
 	return t.enqueueRequest(req)
@@ -78,14 +76,17 @@ func (t *groupTransport) enqueueRequest(req any) transport.Wait {
 	return t.enqueue(raft.RPC{Command: req, RespChan: response}, response)
 }
 
+// errNotServing is the response of an offline replica. Its leader waits as it does for a replica that is not open yet, without a backoff.
+var errNotServing = fmt.Errorf("%w: %w", errOffline, transport.ErrNotOpen)
+
 // enqueue puts rpc into Raft's queue without blocking, and returns a function that waits for Raft's response on the
-// given channel. That function returns errBusy if the queue was full, and errOffline if the replica has stopped or its
+// given channel. That function returns errBusy if the queue was full, and errNotServing if the replica has stopped or its
 // disk failed.
 func (t *groupTransport) enqueue(rpc raft.RPC, response <-chan raft.RPCResponse) transport.Wait {
 	select {
 	case t.consumer <- rpc:
 	case <-t.stop:
-		return failedWait(errOffline)
+		return failedWait(errNotServing)
 	default:
 		return failedWait(errBusy)
 	}
@@ -93,11 +94,11 @@ func (t *groupTransport) enqueue(rpc raft.RPC, response <-chan raft.RPCResponse)
 		select {
 		case r := <-response:
 			if t.store.failed.Load() {
-				return nil, errOffline // the state that the response reports may not be on disk
+				return nil, errNotServing // the state that the response reports may not be on disk
 			}
 			return r.Response, r.Error
 		case <-t.stop:
-			return nil, errOffline
+			return nil, errNotServing
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}

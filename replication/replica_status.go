@@ -22,18 +22,22 @@ type replicaStatus struct {
 	lastIndex uint64 // of its last entry
 
 	// Earlier releases respond in a short form, which lacks the fields below.
-	short      bool
-	offline    bool    // its disk has failed
-	copying    bool    // its log began empty and has not caught up, so its voters may be outdated
-	beganEmpty bool    // its log began empty and has not caught up, so it may lack a change of members that it once stored
-	settled    bool    // it leads, and its list of voters is committed
-	stranger   bool    // its log does not list the requesting node as a member
-	term       uint64  // Raft's current term; in the short form, the highest one that the other fields show
-	generation uint32  // see Recovery
-	voters     []int32 // according to its log
+	short       bool
+	offline     bool    // its disk has failed
+	copying     bool    // its log began empty and has not caught up, so its voters may be outdated
+	beganEmpty  bool    // its log began empty and has not caught up, so it may lack a change of members that it once stored
+	settled     bool    // it leads, and its list of voters is committed
+	stranger    bool    // its log does not list the requesting node as a member
+	busy        bool    // Raft has requests that it has not finished, such as a vote that it is storing
+	campaigning bool    // it is collecting votes, and can win
+	term        uint64  // Raft's current term; in the short form, the highest one that the other fields show
+	generation  uint32  // see Recovery
+	voters      []int32 // according to its log
 }
 
 func (w replicaStatus) position() logPosition { return logPosition{w.lastTerm, w.lastIndex} }
+
+func (w replicaStatus) canVoteNow() bool { return w.canVote && !w.busy }
 
 // A groupStatus holds the responses of one group's replicas to a status query. Nodes that did not respond are not in replies.
 type groupStatus struct {
@@ -202,22 +206,26 @@ func (p *Partition) statusFor(from int32, waiting bool) replicaStatus {
 // replicaStatus returns this replica's current status, as it reports it to other voters. It names itself as the leader
 // from the moment of its election, and does not name another leader whose node it has lost contact with.
 func (p *Partition) replicaStatus(g *group) replicaStatus {
+	// A candidate is busy, then campaigning, then elected. The states overlap, so none is missed if they are read in this order.
+	busy, campaigning := g.transport.isBusy(), g.transport.isCampaigning()
 	l, self := p.Leadership(), p.node.cfg.NodeID
 	forgetful, elected := g.transport.forgetful.Load(), p.electedTerm()
 	at, offline := lastPosition(g.log), g.store.failed.Load() || g.stopped.Load()
 	w := replicaStatus{
-		open:       true,
-		canVote:    !offline && (forgetful == nil || forgetful.voteAbove > 0),
-		forgetful:  forgetful != nil,
-		leader:     l.Leader,
-		epoch:      l.Epoch,
-		ready:      l.Ready,
-		lastTerm:   at.term,
-		lastIndex:  at.index,
-		offline:    offline,
-		term:       g.raft.CurrentTerm(),
-		generation: p.recovery.Generation,
-		voters:     votersOf(g.raft.GetConfiguration().Configuration()),
+		open:        true,
+		canVote:     !offline && (forgetful == nil || forgetful.voteAbove > 0),
+		forgetful:   forgetful != nil,
+		leader:      l.Leader,
+		epoch:       l.Epoch,
+		ready:       l.Ready,
+		lastTerm:    at.term,
+		lastIndex:   at.index,
+		offline:     offline,
+		busy:        busy,
+		campaigning: campaigning && !offline,
+		term:        g.raft.CurrentTerm(),
+		generation:  p.recovery.Generation,
+		voters:      g.transport.voters(),
 	}
 	// A partition whose voters have changed is opened with Spec.Joins. The voters of the metadata may change without that.
 	w.beganEmpty = g.store.catchingUp.Load()

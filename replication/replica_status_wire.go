@@ -40,6 +40,8 @@ const (
 	statusStranger
 	statusBeganEmpty
 	statusSettled
+	statusBusy
+	statusCampaigning
 )
 
 // statusLongForm is the byte that begins a long response. The flags that begin a short one never have this value.
@@ -98,7 +100,8 @@ func encodeStatuses(statuses []replicaStatus, long bool) []byte {
 			continue
 		}
 		b = append(b, flagIf(w.offline, statusOffline)|flagIf(w.copying, statusCopying)|flagIf(w.stranger, statusStranger)|
-			flagIf(w.beganEmpty, statusBeganEmpty)|flagIf(w.settled, statusSettled))
+			flagIf(w.beganEmpty, statusBeganEmpty)|flagIf(w.settled, statusSettled)|
+			flagIf(w.busy, statusBusy)|flagIf(w.campaigning, statusCampaigning))
 		b = be.AppendUint32(be.AppendUint64(b, w.term), w.generation)
 		b = be.AppendUint16(b, uint16(len(w.voters)))
 		for _, v := range w.voters {
@@ -152,6 +155,8 @@ func decodeStatus(r *kbin.Reader, long bool) replicaStatus {
 	w.stranger = flags&statusStranger != 0
 	w.beganEmpty = flags&statusBeganEmpty != 0
 	w.settled = flags&statusSettled != 0
+	w.busy = flags&statusBusy != 0
+	w.campaigning = flags&statusCampaigning != 0
 	w.term = uint64(r.Int64())
 	w.generation = r.Uint32()
 	for n := r.Uint16(); n > 0 && r.Ok(); n-- {

@@ -15,6 +15,32 @@ import (
 // entries only, and 64 entries may hold 64 MiB.
 const maxSendBytes = 4 << 20
 
+// maxCatchUpEntries is the maximum number of entries in an append to a follower that lags. Each append costs a round trip and two
+// writes, so with maxAppendEntries, a follower with a slow disk or link would fall behind a single busy producer.
+const maxCatchUpEntries = 1024
+
+// extendAppend adds to args, a full append to the follower id, the committed entries that follow, as far as they fit.
+func (t *groupTransport) extendAppend(id raft.ServerID, args *raft.AppendEntriesRequest) {
+	entries, first, size := args.Entries, args.Entries[0].Index, 0
+	for index := first; index <= min(t.committed.Load(), first+t.catchUpEntries-1); index++ {
+		row, err := t.store.log.Row(index)
+		if size += int(row.Size); err != nil || size > maxSendBytes {
+			break // after an error, Raft reads this entry later, and handles it
+		}
+		if index < first+uint64(len(args.Entries)) {
+			continue
+		}
+		entry := new(raft.Log)
+		if t.store.fillFromRow(row, entry) != nil {
+			break
+		}
+		entries = append(entries, entry)
+	}
+	if node, ok := nodeOf(id); ok && t.leads(node, args.Term) { // checked last: a follower's log can be replaced
+		args.Entries = entries
+	}
+}
+
 // A sendBuffer holds the record bytes of one append request while it is sent. Batches whose producers are still waiting
 // for the commit are borrowed from their requests; the others are read from the log.
 type sendBuffer struct {

@@ -4,7 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"sync"
+
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // The keys that hashicorp/raft keeps in its stable store.
@@ -23,19 +24,21 @@ var errNotFound = errors.New("not found")
 // Raft panics if it cannot store a term, so that error is not returned. Instead fail takes the group offline, and from
 // then on none of the group's messages leave the node (see groupTransport). A vote that cannot be stored is refused.
 type stable struct {
-	slots       *slots
-	slot        *slot
-	fail        func(error)
-	isOnlyVoter func() bool
-	checkVote   func(term uint64, candidate []byte) error // rejects a vote that must not be stored
+	slots        *slots
+	slot         *slot
+	fail         func(error)
+	isOnlyVoter  func() bool
+	checkVote    func(term uint64, candidate []byte) error // rejects a vote that must not be stored
+	upcomingVote func(term uint64) (candidate []byte)      // returns the vote that will follow a new term, if any
+	enterTerm    func(term uint64, candidate []byte)       // called when both are stored
 
-	mu     sync.Mutex // guards the fields below; held while the slot is written
-	value  hardState  // the state that Raft believes to be stored
-	staged uint64     // vote term, waiting for its candidate
+	mu     iomutex.Mutex // guards the fields below; held while the slot is written
+	value  hardState     // the state that Raft believes to be stored
+	staged uint64        // vote term, waiting for its candidate
 }
 
-func newStable(s *slots, v *slot, t *groupTransport) *stable {
-	value := v.value
+func newStable(s *slots, v *slot, g *group) *stable {
+	value, t := v.value, g.transport
 	if value.term == 0 {
 		value.term = 1 // the term of the first configuration; no vote is cast in it
 	}
@@ -43,9 +46,17 @@ func newStable(s *slots, v *slot, t *groupTransport) *stable {
 		if node, _ := candidateNode(candidate); node != t.self {
 			return nil // the request was checked when it arrived
 		}
-		return t.checkCampaign(term) // Raft's own timer may have started the campaign
+		err := t.checkCampaign(term) // Raft's own timer may have started the campaign
+		if err != nil {
+			t.campaign.end() // without its own vote, Raft counts none
+		}
+		return err
 	}
-	return &stable{slots: s, slot: v, value: value, fail: t.store.markFailed, isOnlyVoter: t.store.isOnlyVoter.Load, checkVote: checkVote}
+	return &stable{
+		slots: s, slot: v, mu: iomutex.New(), value: value,
+		fail: t.store.markFailed, isOnlyVoter: t.store.isOnlyVoter.Load, checkVote: checkVote,
+		upcomingVote: g.upcomingVote, enterTerm: g.enterTerm,
+	}
 }
 
 // clearUncleanShutdown clears the unclean-shutdown mark in memory. The change reaches the disk with the next save.
@@ -81,9 +92,7 @@ func (s *stable) SetUint64(key []byte, val uint64) error {
 		if s.isOnlyVoter() {
 			return nil // no other node leads in any term, and this one stores its vote before it leads
 		}
-		if err := s.slots.save(s.slot, s.value); err != nil {
-			s.fail(fmt.Errorf("store term %d: %w", val, err))
-		}
+		s.saveTermLocked()
 		return nil
 	case keyLastVoteTerm:
 		s.staged = val
@@ -91,6 +100,21 @@ func (s *stable) SetUint64(key []byte, val uint64) error {
 	default:
 		return fmt.Errorf("stable store has no key %q", key)
 	}
+}
+
+// saveTermLocked saves the new term in s.value. If a vote will follow, the same write saves it too. It stays out of s.value
+// until Raft gives it.
+func (s *stable) saveTermLocked() {
+	next := s.value
+	candidate := s.upcomingVote(next.term)
+	if candidate != nil {
+		next.voteTerm, next.candidate = next.term, string(candidate)
+	}
+	if err := s.slots.save(s.slot, next); err != nil {
+		s.fail(fmt.Errorf("store term %d: %w", next.term, err))
+		return
+	}
+	s.enterTerm(next.term, candidate)
 }
 
 // Set implements raft.StableStore. It durably saves a vote for the candidate val, with the term that SetUint64 staged.
@@ -106,6 +130,10 @@ func (s *stable) Set(key, val []byte) error {
 	}
 	next := s.value
 	next.voteTerm, next.candidate = s.staged, string(val)
+	if next == s.slot.value { // it was saved with its term
+		s.value = next
+		return nil
+	}
 	if err := s.slots.save(s.slot, next); err != nil {
 		err = fmt.Errorf("store vote of term %d: %w", s.staged, err)
 		s.fail(err)

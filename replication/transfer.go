@@ -38,7 +38,6 @@ func (p *Partition) Transfer(ctx context.Context, to int32) error {
 	if err := p.waitUntil(ctx, transferCatch, lead, caughtUp); err != nil {
 		return fmt.Errorf("transfer of %v to node %d: %w", p.id, to, err)
 	}
-	p.handedOverAt.mark()
 	if _, err := request[raft.TimeoutNowResponse](g.transport, serverID(to), newTimeoutNow()); err != nil {
 		return fmt.Errorf("transfer of %v to node %d: %w", p.id, to, err)
 	}

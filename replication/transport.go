@@ -47,22 +47,23 @@ type contact struct {
 // committing entries that were not compared, and records each follower's progress. Once the group's disk has failed, it
 // sends nothing.
 type groupTransport struct {
-	id           PartitionID
-	recovery     Recovery
-	self         int32
-	links        links
-	store        *store
-	onProgress   func()
-	onNewTerm    func(term uint64) // called with another replica's term, if it is the highest so far
-	term         func() uint64     // Raft's current term; set before anything is sent or received
-	countVoters  func() int        // by Raft's newest configuration; set with term
-	onInformant  func()            // called when a forgetful replica learns of another node to query
-	consumer     chan raft.RPC
-	stop         chan struct{}
-	staging      iomutex.Mutex // held while a snapshot is staged
-	throttle     *throttle
-	markComplete func()    // records in the slot that the log is complete again
-	completed    sync.Once // calls markComplete once
+	id             PartitionID
+	recovery       Recovery
+	self           int32
+	links          links
+	store          *store
+	onProgress     func()
+	onNewTerm      func(term uint64) // called with another replica's term, if it is the highest so far
+	term           func() uint64     // Raft's current term; set before anything is sent or received
+	voters         func() []int32    // by Raft's newest configuration; set with term
+	onInformant    func()            // called when a forgetful replica learns of another node to query
+	consumer       chan raft.RPC
+	stop           chan struct{}
+	staging        iomutex.Mutex // held while a snapshot is staged
+	throttle       *throttle
+	catchUpEntries uint64        // see Config
+	markComplete   func()        // records in the slot that the log is complete again
+	completing     iomutex.Mutex // held while markComplete runs
 
 	// leads reports whether this replica is the leader in term, and node is a member. It is set with term.
 	leads func(node int32, term uint64) bool
@@ -72,13 +73,12 @@ type groupTransport struct {
 	newestLeaderTerm   atomic.Uint64               // newest term in which a leader has sent a request
 	prompt             bool                        // commits are sent to followers immediately
 	newestTerm         atomic.Uint64               // newest term of another replica
-	votedTerm          atomic.Uint64               // newest term in which this replica voted for another
-	votedAt            instant                     // when it last granted or confirmed such a vote
 	verifying          atomic.Bool                 // the followers are being asked to confirm this leader
 	hasReaders         atomic.Bool                 // readers is not empty
 
 	background tasks
 	campaign   campaign
+	elections  electionQueue
 	quiesced   atomic.Int32  // number of appends that are held back
 	committed  atomic.Uint64 // commit index, as far as this replica has applied it
 
@@ -113,6 +113,7 @@ func newGroupTransport(
 		onProgress: onProgress,
 		onNewTerm:  onNewTerm,
 		staging:    iomutex.New(),
+		completing: iomutex.New(),
 		throttle:   th,
 		consumer:   make(chan raft.RPC, maxQueuedRequests),
 		stop:       make(chan struct{}),
@@ -149,7 +150,7 @@ func (t *groupTransport) DecodePeer(name []byte) raft.ServerAddress {
 func (t *groupTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // AppendEntries implements raft.Transport. It sends entries with their record bytes to the follower id, and waits for
-// the response. It may send fewer entries than requested, and then shortens args, from which Raft computes its
+// the response. It may send fewer or more entries than requested, and then changes args, from which Raft computes its
 // progress.
 func (t *groupTransport) AppendEntries(
 	id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
@@ -159,7 +160,7 @@ func (t *groupTransport) AppendEntries(
 
 // whenReachable calls send, which sends a request of the leader of term to the follower id.
 //
-// If the follower's node is unreachable or has not opened the group, it waits for as long as this replica leads that
+// If the follower's node is unreachable, or its replica is not open or offline, it waits for as long as this replica leads that
 // follower. Each error would double Raft's backoff, up to 10 s, and the follower's return does not end a backoff.
 func (t *groupTransport) whenReachable(id raft.ServerID, term uint64, send func() error) error {
 	node, ok := nodeOf(id)
@@ -248,11 +249,14 @@ func (t *groupTransport) sendCommitIndexTo(node int32, term, commit, match uint6
 	})
 }
 
-// sendAppend sends as many entries of args as fit, with their record bytes, and shortens args to match. It records the
+// sendAppend sends as many entries of args as fit, with their record bytes, and changes args to match. It records the
 // response and passes it to done. A follower that lacks the log's last deleted entry (its boundary) is sent nothing.
 // Instead the append is reported as rejected, so that Raft looks for the preceding entry, does not find it, and
 // installs the boundary's snapshot.
 func (t *groupTransport) sendAppend(id raft.ServerID, args *raft.AppendEntriesRequest, done func(*raft.AppendEntriesResponse, error)) {
+	if len(args.Entries) == maxAppendEntries {
+		t.extendAppend(id, args)
+	}
 	n := countBeforeBoundary(args.Entries)
 	if n == 0 && len(args.Entries) > 0 {
 		done(&raft.AppendEntriesResponse{Term: args.Term, LastLog: args.PrevLogEntry, NoRetryBackoff: true}, nil)
@@ -290,6 +294,7 @@ func (t *groupTransport) sendAppend(id raft.ServerID, args *raft.AppendEntriesRe
 func (t *groupTransport) RequestPreVote(
 	id raft.ServerID, _ raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
+	t.campaign.end() // Raft's own timer has fired
 	if err := t.checkCampaign(args.Term); err != nil {
 		return err
 	}

@@ -27,6 +27,7 @@ type scene struct {
 	*brokertest.Cluster
 	id    kadm.TopicID
 	as    record.BuilderOptions // the producer of the next record
+	slack time.Duration         // added to the timeouts of requests
 	acked []string              // "offset=value"
 }
 
@@ -64,7 +65,7 @@ func (s *scene) ask(node int32, req kmsg.Request) (kmsg.Response, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.Addresses()[node-1]), kgo.Dialer(s.Network.Dial), kgo.RequestRetries(0))
 	s.must(err)
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(s.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(s.Context(), 10*time.Second+s.slack)
 	defer cancel()
 	return client.SeedBrokers()[0].Request(ctx, req)
 }
@@ -97,7 +98,7 @@ func (s *scene) produce(node int32, value string) error {
 	req, topic := kmsg.NewPtrProduceRequest(), kmsg.NewProduceRequestTopic()
 	topic.Topic, topic.TopicID = "t", s.id
 	topic.Partitions = []kmsg.ProduceRequestTopicPartition{{Records: b.Build()}}
-	req.Acks, req.TimeoutMillis = -1, 1000
+	req.Acks, req.TimeoutMillis = -1, int32((time.Second + s.slack).Milliseconds())
 	req.Topics = append(req.Topics, topic)
 	resp, err := s.ask(node, req)
 	if err != nil {

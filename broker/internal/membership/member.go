@@ -17,6 +17,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/oncelog/oncelog/replication/transport"
@@ -54,12 +55,12 @@ type Member struct {
 	started   atomic.Bool // see MarkStarted
 	dismissed atomic.Bool // this broker's removal from the cluster has been logged
 
-	mu    sync.Mutex       // guards known and the format file
+	mu    iomutex.Mutex    // guards known and the format file
 	known map[int32]string // the addresses of the nodes that this one connects to
 }
 
 // New returns a member that has opened nothing yet.
-func New(cfg Config) *Member { return &Member{cfg: cfg} }
+func New(cfg Config) *Member { return &Member{cfg: cfg, mu: iomutex.New()} }
 
 // CheckDir rejects a data directory that belongs to a newer release, or to another node or cluster. isNew is true if dir has no
 // owner yet. The caller must call mark, which records the owner, before it writes any record to dir.
