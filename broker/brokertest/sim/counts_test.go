@@ -21,7 +21,6 @@ const (
 	lostEntries        = "faults that lost entries"
 	movedPartitions    = "partitions moved"
 	canceledPartitions = "partitions whose move was canceled"
-	servedByMajority   = "partitions served by a majority alone"
 	followerBytes      = "bytes served by followers to readers in racks"
 	addedPartitions    = "partitions added during faults"
 	servedAfterReturn  = "partitions served promptly after a return"
@@ -38,6 +37,14 @@ var logged = map[string]string{
 
 func longerThan(timer time.Duration) string {
 	return fmt.Sprintf("faults longer than %2.0f s", timer.Seconds())
+}
+
+// servedBeside names the count of partitions that a majority served alone, while one of its brokers had the slowness k, if any.
+func servedBeside(k kind) string {
+	if k == "" {
+		return "partitions served by a majority alone"
+	}
+	return fmt.Sprintf("partitions served by a majority alone (%s)", k)
 }
 
 func lostAllCopies(k kind) string { return fmt.Sprintf("partitions that lost all copies (%s)", k) }
@@ -103,8 +110,9 @@ func everything() counts {
 	all := counts{}
 	all.addFigures(verify.Figures{})
 	names := slices.Concat(slices.Collect(maps.Keys(all)), slices.Collect(maps.Keys(logged)),
-		[]string{lostEntries, movedPartitions, canceledPartitions, servedByMajority, followerBytes, "worlds that grew from one broker"})
+		[]string{lostEntries, movedPartitions, canceledPartitions, followerBytes, "worlds that grew from one broker"})
 	names = append(names, addedPartitions, servedAfterReturn, longAbsences, recreations, lostAllCopies(wiped), lostAllCopies(removed))
+	names = append(names, servedBeside(""), servedBeside(slowDisk), servedBeside(slowSyncs), servedBeside(slow))
 	for _, k := range kinds {
 		names = append(names, string(k.kind))
 	}

@@ -32,6 +32,7 @@ const (
 	full      kind = "disk full"         // all writes fail
 	slowReads kind = "slow reads"        // of the node's disk
 	slowSyncs kind = "slow syncs"        // likewise
+	slowDisk  kind = "slow disk"         // slow writes and syncs
 	moved     kind = "move"              // some partitions get other replicas
 	movedBack kind = "move back"         // a move, and a while later the same partitions get their former replicas
 	canceled  kind = "canceled move"     // a move begins, and all moves are canceled a moment later
@@ -46,7 +47,7 @@ var kinds = []struct {
 }{
 	{cutOff, 4}, {deaf, 1}, {mute, 1}, {parted, 1}, {split, 2}, {stalled, 1}, {slow, 1},
 	{restarted, 2}, {killed, 3}, {unplugged, 4}, {wiped, 3}, {removed, 2}, {killedAll, 1}, {cutAll, 3},
-	{faulty, 2}, {full, 1}, {slowReads, 2}, {slowSyncs, 1},
+	{faulty, 2}, {full, 1}, {slowReads, 2}, {slowSyncs, 1}, {slowDisk, 2},
 	{moved, 6}, {movedBack, 3}, {canceled, 2}, {elected, 1}, {created, 4},
 }
 
@@ -85,7 +86,7 @@ func (f fault) String() string {
 		text += fmt.Sprintf(", node %d", f.node)
 	}
 	switch f.kind {
-	case slow, slowReads, slowSyncs:
+	case slow, slowReads, slowSyncs, slowDisk:
 		text += fmt.Sprintf(", by %v", f.delay)
 	case faulty:
 		text += fmt.Sprintf(", %v after %d, %d times, %v, %d bytes written", f.rule.Op, f.rule.After, f.rule.Times, f.rule.Error, f.rule.Short)

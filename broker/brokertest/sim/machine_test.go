@@ -27,10 +27,10 @@ type machine struct {
 	node    int32
 	cluster *brokertest.Cluster
 	logger  *slog.Logger
-	holds   int         // number of faults that keep the broker down
-	rules   []*vfs.Rule // the disk's active faults
-	delays  []vfs.Rule  // the disk's normal latencies
-	badDisk bool        // the disk has had a fault since the broker was started
+	holds   int           // number of faults that keep the broker down
+	rules   []*[]vfs.Rule // the disk's active faults
+	delays  []vfs.Rule    // the disk's normal latencies
+	badDisk bool          // the disk has had a fault since the broker was started
 
 	cancelStart context.CancelFunc
 	startEnded  chan struct{} // the start's goroutine owns the broker and started until it closes this
@@ -135,27 +135,35 @@ func (m *machine) remove(name string) error {
 	return nil
 }
 
-// addRule injects a disk fault until the returned function is called.
-func (m *machine) addRule(rule vfs.Rule) (end func()) {
-	m.rules = append(m.rules, &rule)
+// addRules injects a disk fault until the returned function is called.
+func (m *machine) addRules(rules ...vfs.Rule) (end func()) {
+	m.rules = append(m.rules, &rules)
 	m.badDisk = true
 	m.applyRules()
 	return func() {
-		m.rules = slices.DeleteFunc(m.rules, func(r *vfs.Rule) bool { return r == &rule })
+		m.rules = slices.DeleteFunc(m.rules, func(r *[]vfs.Rule) bool { return r == &rules })
 		m.applyRules()
 	}
 }
 
+// delaysOf returns the rules that delay each of ops by delay.
+func delaysOf(delay time.Duration, ops ...vfs.Op) (rules []vfs.Rule) {
+	for _, op := range ops {
+		rules = append(rules, vfs.Rule{Op: op, Delay: delay})
+	}
+	return rules
+}
+
 func (m *machine) applyRules() {
 	var failures, delays []vfs.Rule
-	for _, r := range m.rules {
-		if r.Error != nil {
-			failures = append(failures, *r)
-		} else {
-			delays = append(delays, *r)
+	for _, rules := range m.rules {
+		for _, r := range *rules {
+			if r.Error != nil {
+				failures = append(failures, r)
+			} else {
+				delays = append(delays, r)
+			}
 		}
 	}
-	// The slot file is never slow. A mutex is held while it is synced, and virtual time stops while a goroutine waits for a mutex.
-	failures = append(failures, vfs.Rule{Pattern: "raft.slots"})
 	m.cluster.Faults(m.node).SetRules(slices.Concat(failures, delays, m.delays)...)
 }

@@ -30,6 +30,8 @@ type nemesis struct {
 	written   probeLog
 	judged    bool // the history is complete
 
+	mayLackController bool // progress is checked while two brokers that run cannot reach each other
+
 	now      time.Duration // the time in the plan; it does not advance while an action runs
 	actions  []action      // pending, earliest first
 	lasting  int           // faults, or parts of them, that have not ended
@@ -168,13 +170,15 @@ func (n *nemesis) inject(ctx context.Context, f fault, directories []string) (en
 	case slow:
 		ends = append(ends, n.network.slow(f.node, f.delay))
 	case faulty:
-		ends = append(ends, m.addRule(f.rule))
+		ends = append(ends, m.addRules(f.rule))
 	case full:
-		ends = append(ends, m.addRule(vfs.Rule{Op: vfs.OpWrite, Error: vfs.ENOSPC, Short: f.rule.Short}))
+		ends = append(ends, m.addRules(vfs.Rule{Op: vfs.OpWrite, Error: vfs.ENOSPC, Short: f.rule.Short}))
 	case slowReads:
-		ends = append(ends, m.addRule(vfs.Rule{Op: vfs.OpRead, Delay: f.delay}))
+		ends = append(ends, m.addRules(delaysOf(f.delay, vfs.OpRead)...))
 	case slowSyncs:
-		ends = append(ends, m.addRule(vfs.Rule{Op: vfs.OpSync, Delay: f.delay}))
+		ends = append(ends, m.addRules(delaysOf(f.delay, vfs.OpSync, vfs.OpSyncDir)...))
+	case slowDisk:
+		ends = append(ends, m.addRules(delaysOf(f.delay, vfs.OpWrite, vfs.OpSync, vfs.OpSyncDir)...))
 	case killedAll, cutAll:
 		for _, node := range n.nodes() {
 			ends = append(ends, n.takeDown(ctx, n.machines[node], f, nil))

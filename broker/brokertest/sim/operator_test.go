@@ -26,17 +26,18 @@ const (
 // An operator sends single requests to brokers of its choice.
 type operator struct {
 	client     *kgo.Client
+	slack      time.Duration // added to its timeouts
 	background sync.WaitGroup
 }
 
-func newOperator(addresses []string, network *memnet.Network) (*operator, error) {
+func newOperator(addresses []string, network *memnet.Network, slack time.Duration) (*operator, error) {
 	versions := kversion.Stable() // limited to versions with topic names and a single group
 	versions.SetMaxKeyVersion(kmsg.Produce.Int16(), 11)
 	versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), 8)
 	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 7)
 	client, err := kgo.NewClient(kgo.SeedBrokers(addresses...), kgo.Dialer(network.Host(operatorHost).Dial),
-		kgo.MaxVersions(versions), kgo.ProduceRequestTimeout(requestTimeout))
-	return &operator{client: client}, err
+		kgo.MaxVersions(versions), kgo.ProduceRequestTimeout(requestTimeout+slack))
+	return &operator{client: client, slack: slack}, err
 }
 
 func (o *operator) close() {
@@ -47,7 +48,7 @@ func (o *operator) close() {
 // ask sends a request to a node. Except for Produce, it retries once if the request fails before the timeout, as it
 // does on a connection to a broker's previous process.
 func ask[R kmsg.Response](ctx context.Context, o *operator, node int32, req kmsg.Request) (resp R, err error) {
-	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout+o.slack)
 	defer cancel()
 	broker := o.client.SeedBrokers()[node-1]
 	got, err := broker.Request(ctx, req)

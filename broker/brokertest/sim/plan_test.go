@@ -28,6 +28,7 @@ type world struct {
 	maxDelay      int  // in milliseconds, between two brokers; each direction has its own
 	readDelay     int  // in milliseconds, of each disk
 	syncDelay     int  // likewise
+	writeDelay    int  // likewise
 	racks         int  // broker n is in rack n modulo this; 0 for no racks
 }
 
@@ -69,6 +70,19 @@ type plan struct {
 	epilogue
 	faults []fault
 	end    time.Duration // when the remaining faults end, and a healthy majority must make progress alone
+	// lingering is a slowness that one broker of that majority has meanwhile. Its kind is empty if there is none.
+	lingering fault
+}
+
+// lingeringOf draws the slowness that one broker of the majority has while its progress is checked. It stays within the
+// conditions of the guarantees: with the world's own delays, a round trip between brokers takes less than 400 ms.
+func lingeringOf(seed uint64) fault {
+	r := rand.New(rand.NewPCG(seed, 22))
+	f := fault{kind: oneOf(r, "", "", "", slowDisk, slowSyncs, slow), delay: between(r, 20, 300)}
+	if f.kind == "" {
+		return fault{}
+	}
+	return f
 }
 
 func (p plan) String() string {
@@ -77,14 +91,18 @@ func (p plan) String() string {
 	for _, f := range p.faults {
 		fmt.Fprintf(&s, "\n  %v", f)
 	}
-	fmt.Fprintf(&s, "\n  at %v: a healthy majority is left alone\nepilogue: absence %v, loss of all copies %q", p.end, p.absence, p.loss)
+	fmt.Fprintf(&s, "\n  at %v: a healthy majority is left alone", p.end)
+	if p.lingering.kind != "" {
+		fmt.Fprintf(&s, ", and one of its brokers has %s, by %v", p.lingering.kind, p.lingering.delay)
+	}
+	fmt.Fprintf(&s, "\nepilogue: absence %v, loss of all copies %q", p.absence, p.loss)
 	return s.String()
 }
 
 // planOf returns the simulation plan that seed determines: the cluster's configuration, the clients and the schedule of faults.
 func planOf(seed uint64) plan {
 	p := planIn(worldOf(seed), seed)
-	p.epilogue = epilogueOf(seed)
+	p.epilogue, p.lingering = epilogueOf(seed), lingeringOf(seed)
 	p.recreates = !slices.ContainsFunc(p.faults, p.losesEntries) // the ledger does not protect the recreator's topics
 	return p
 }
@@ -118,15 +136,17 @@ func worldOf(seed uint64) world {
 	if w.brokers > 1 {
 		w.racks = oneOf(r, 0, 0, 0, 2, w.brokers, w.brokers)
 	}
+	w.writeDelay = oneOf(r, 0, 0, 0, 1)
 	return w
 }
 
-// diskDelays returns the rules that give a simulated disk its normal read and sync latencies.
+// diskDelays returns the rules that give a simulated disk its normal latencies.
 func (w world) diskDelays() []vfs.Rule {
-	return []vfs.Rule{
-		{Op: vfs.OpRead, Delay: time.Duration(w.readDelay) * time.Millisecond},
-		{Op: vfs.OpSync, Delay: time.Duration(w.syncDelay) * time.Millisecond},
-	}
+	return slices.Concat(
+		delaysOf(time.Duration(w.readDelay)*time.Millisecond, vfs.OpRead),
+		delaysOf(time.Duration(w.writeDelay)*time.Millisecond, vfs.OpWrite),
+		delaysOf(time.Duration(w.syncDelay)*time.Millisecond, vfs.OpSync, vfs.OpSyncDir),
+	)
 }
 
 // nodes returns the ids of all brokers.

@@ -96,7 +96,7 @@ func planFor(name string, seed uint64) plan {
 		if seed == 5 {
 			p.deposeEach()
 		}
-	case "aborted-list-stale":
+	case "aborted-list-stale", "election-timed":
 		return planOf(seed)
 	case "lock-unending", "expired-record-lost":
 		p.shares, p.faults = true, nil

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/conformance/verify"
+	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -45,44 +46,80 @@ func (n *nemesis) drawCore(random *rand.Rand) []int32 {
 	return core
 }
 
-// leaveMajorityAlone ends all faults on a random majority of the nodes, and kills or cuts off the others. It returns an
-// anomaly for each partition that has an intact majority on the remaining nodes but accepts no write. Finally it ends
-// those faults too.
+// slowOperations is how many times the delay of a slow disk or link may add to the time until a partition accepts a write (guarantee 29).
+const slowOperations = 15
+
+// leaveMajorityAlone ends the plan's faults, and gives the nodes outside a random majority a fault that lasts. One
+// node of the majority may be slow meanwhile. It returns an anomaly for each partition that has an intact majority on the
+// remaining nodes but accepts no write. Finally it ends those faults too.
 func (n *nemesis) leaveMajorityAlone(ctx context.Context) []verify.Anomaly {
 	n.updateLedger(ctx)
 	random := rand.New(rand.NewPCG(n.seed, 9))
 	core := n.drawCore(random)
 	n.logger.Info("a majority is left alone", "nodes", core)
-	ends := []func(){n.hold()}
+	var faults []fault
+	mayLead := slices.Clone(core)
 	for _, node := range n.nodes() {
-		if !slices.Contains(core, node) {
-			f := fault{kind: oneOf(random, killed, killed, stalled), node: node}
-			n.logger.Info("begin", "fault", f)
-			ends = append(ends, n.inject(ctx, f, nil)...)
+		if slices.Contains(core, node) {
+			continue
+		}
+		k := oneOf(random, killed, killed, killed, killed, stalled, cutOff, deaf, mute, parted, full)
+		faults = append(faults, fault{kind: k, node: node, seed: random.Uint64()})
+		n.mayLackController = n.mayLackController || k == parted
+		if k == parted || k == full { // it leads for as long as it reaches a majority, or until a write fails
+			mayLead = append(mayLead, node)
 		}
 	}
-	for _, m := range n.machines {
-		m.delays = nil // a leader reads entry by entry for a follower, which may never catch up with a slow disk
-		m.applyRules()
+	if f := n.lingering; f.kind != "" {
+		f.node = oneOf(random, core...)
+		faults = append(faults, f)
 	}
+	ends := []func(){n.hold()}
+	for _, f := range faults {
+		n.logger.Info("begin", "fault", f)
+		ends = append(ends, n.inject(ctx, f, nil)...)
+	}
+	n.endReadDelays()
 	n.endAll()
-	var stuck []verify.Anomaly
-	if len(core) < n.brokers {
-		var served int
-		served, stuck = n.awaitProgress(ctx, core, func(g group) bool { return g.hasMajority(core) })
-		n.counts[servedByMajority] += served
-	}
+	stuck := n.awaitMajority(ctx, core, mayLead)
 	n.logger.Info("all faults end")
+	n.mayLackController = false
 	for _, end := range ends {
 		end()
 	}
 	return stuck
 }
 
+// awaitMajority returns an anomaly for each partition that has an intact majority on core, but accepts no write on one of
+// mayLead. The bound allows for the plan's lingering slowness.
+func (n *nemesis) awaitMajority(ctx context.Context, core, mayLead []int32) []verify.Anomaly {
+	o, err := newOperator(n.addresses, n.cluster.Network, slowOperations*n.lingering.delay)
+	if err != nil {
+		return []verify.Anomaly{anomaly("broken", "create a client: %v", err)}
+	}
+	defer o.close()
+	served, stuck := n.awaitProgress(ctx, o, mayLead, func(g group) bool { return g.hasMajority(core) })
+	if len(core) < n.brokers {
+		n.counts[servedBeside(n.lingering.kind)] += served
+	}
+	return stuck
+}
+
+// endReadDelays ends the normal read latency of all disks. The guarantees require that the replicas can keep up with the
+// producers, but a leader reads batch by batch for a follower that lags, and 10 ms for each is slower than the clients write.
+func (n *nemesis) endReadDelays() {
+	for _, m := range n.machines {
+		m.delays = slices.DeleteFunc(m.delays, func(r vfs.Rule) bool { return r.Op == vfs.OpRead })
+		m.applyRules()
+	}
+}
+
 // awaitProgress waits until each partition whose Raft group satisfies required has accepted a write on one of nodes. It
-// returns the number of those that did, and a "stuck" anomaly for each that did not within progressTime.
-func (n *nemesis) awaitProgress(ctx context.Context, nodes []int32, required func(group) bool) (int, []verify.Anomaly) {
+// returns the number of those that did, and a "stuck" anomaly for each that did not within progressTime and the
+// slack of o, which sends the writes.
+func (n *nemesis) awaitProgress(ctx context.Context, o *operator, nodes []int32, required func(group) bool) (int, []verify.Anomaly) {
 	served, since := map[partition]bool{}, map[partition]time.Time{}
+	limit := progressTime + o.slack
 	for {
 		var stuck []verify.Anomaly
 		waiting := false
@@ -97,16 +134,16 @@ func (n *nemesis) awaitProgress(ctx context.Context, nodes []int32, required fun
 			}
 			err := lookErr
 			if err == nil {
-				err = n.probe(ctx, n.operator, p, states[p].leader, nodes)
+				err = n.probe(ctx, o, p, states[p].leader, nodes)
 			}
 			switch {
 			case err == nil:
 				served[p] = true
-			case time.Since(since[p]) < progressTime:
+			case time.Since(since[p]) < limit:
 				waiting = true
 			default:
-				stuck = append(stuck, anomaly("stuck", "%v accepts no write for %v while %v run without a fault: %v; it is %+v, and was %+v",
-					p, progressTime, nodes, err, states[p], g))
+				stuck = append(stuck, anomaly("stuck", "%v accepts no write for %v while %v are available: %v; it is %+v, and was %+v",
+					p, limit, nodes, err, states[p], g))
 			}
 		}
 		if !waiting {
@@ -135,6 +172,9 @@ func (n *nemesis) probe(ctx context.Context, o *operator, p partition, leader in
 	case transactionsTopic:
 		req := kmsg.NewPtrInitProducerIDRequest()
 		req.TransactionalID, req.TransactionTimeoutMillis = kmsg.StringPtr("probe"), 1000
+		if n.mayLackController { // a new id needs a producer id, and the coordinator gets those from the controller
+			req.TransactionalID = kmsg.StringPtr(knownTransactionalID)
+		}
 		resp, err := ask[*kmsg.InitProducerIDResponse](ctx, o, leader, req)
 		if err != nil {
 			return err
@@ -145,6 +185,9 @@ func (n *nemesis) probe(ctx context.Context, o *operator, p partition, leader in
 	}
 	return n.produce(ctx, o, p, leader)
 }
+
+// knownTransactionalID gets its producer id before the first fault.
+const knownTransactionalID = "known-probe"
 
 // probePrefix is the prefix of the record values that probe writes.
 const probePrefix = "probe/"
@@ -216,7 +259,7 @@ func (n *nemesis) produce(ctx context.Context, o *operator, p partition, leader 
 func (n *nemesis) awaitRecovery(ctx context.Context) []verify.Anomaly {
 	missing := n.settle(ctx)
 	if len(missing) == 0 {
-		_, missing = n.awaitProgress(ctx, n.nodes(), func(group) bool { return true })
+		_, missing = n.awaitProgress(ctx, n.operator, n.nodes(), func(group) bool { return true })
 	}
 	return missing
 }

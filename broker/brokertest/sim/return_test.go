@@ -68,7 +68,7 @@ func (n *nemesis) awaitPromptProgress(ctx context.Context, nodes []int32) (found
 	began := time.Now()
 	var all sync.WaitGroup
 	for i, p := range required {
-		o, err := newOperator(n.addresses, n.cluster.Network) // a request that waits would delay the others on its connection
+		o, err := newOperator(n.addresses, n.cluster.Network, 0) // a request that waits would delay the others on its connection
 		if err != nil {
 			errs[i] = err
 			continue

@@ -72,7 +72,7 @@ func newNemesis(t *testing.T, p plan, logger *slog.Logger, counted counts) *neme
 	for range p.brokers - founders {
 		problems = append(problems, join(t, c)...)
 	}
-	operator, err := newOperator(c.Addresses(), c.Network)
+	operator, err := newOperator(c.Addresses(), c.Network, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -246,8 +246,8 @@ func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
 	return c, nil
 }
 
-// prepare waits until the clients have caused all topics to be created, and records their replica sets. If the plan
-// asks for it, it also gives the coordinators' topics small segments.
+// prepare waits until the clients have caused all topics to be created, records their replica sets, and creates
+// knownTransactionalID. If the plan asks for it, it also gives the coordinators' topics small segments.
 func (n *nemesis) prepare(ctx context.Context, options []kgo.Opt) error {
 	internal := []string{offsetsTopic, transactionsTopic}
 	if n.shares {
@@ -263,14 +263,14 @@ func (n *nemesis) prepare(ctx context.Context, options []kgo.Opt) error {
 			return err
 		}
 	}
-	if !n.smallSegments {
-		return nil
-	}
-	client, err := kgo.NewClient(options...)
+	client, err := kgo.NewClient(append(slices.Clip(options), kgo.TransactionalID(knownTransactionalID))...)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
+	if _, _, err := client.ProducerID(ctx); err != nil || !n.smallSegments {
+		return err
+	}
 	results, err := kadm.NewClient(client).AlterTopicConfigs(ctx, []kadm.AlterConfig{
 		{Name: "internal.segment.bytes", Value: kadm.StringPtr("2000")}, {Name: "min.cleanable.dirty.ratio", Value: kadm.StringPtr("0.01")},
 	}, offsetsTopic, transactionsTopic)

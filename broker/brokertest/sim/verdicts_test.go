@@ -36,11 +36,11 @@ func TestAPartitionThatAcceptsNoWriteIsStuck(t *testing.T) {
 	withOnePartition(t, func(t *testing.T, n *nemesis) {
 		all := func(group) bool { return true }
 		n.machines[3].crash(vfs.Killed, 0)
-		if served, found := n.awaitProgress(t.Context(), []int32{1, 2}, all); served != 1 || found != nil {
+		if served, found := n.awaitProgress(t.Context(), n.operator, []int32{1, 2}, all); served != 1 || found != nil {
 			t.Errorf("with two of three: %d served, found %v", served, found)
 		}
 		n.machines[2].crash(vfs.Killed, 0)
-		if served, found := n.awaitProgress(t.Context(), []int32{1}, all); served != 0 || namesOf(found) != "stuck" {
+		if served, found := n.awaitProgress(t.Context(), n.operator, []int32{1}, all); served != 0 || namesOf(found) != "stuck" {
 			t.Errorf("with one of three: %d served, found %v; want stuck", served, found)
 		}
 		if found := n.settle(t.Context()); namesOf(found) != "stuck" {
@@ -52,7 +52,7 @@ func TestAPartitionThatAcceptsNoWriteIsStuck(t *testing.T) {
 func TestAReplicaThatMissesRecordsIsBehind(t *testing.T) {
 	withOnePartition(t, func(t *testing.T, n *nemesis) {
 		n.machines[3].crash(vfs.Killed, 0)
-		n.awaitProgress(t.Context(), []int32{1, 2}, func(group) bool { return true })
+		n.awaitProgress(t.Context(), n.operator, []int32{1, 2}, func(group) bool { return true })
 		if found, err := n.compareReplicas(t.Context()); err != nil || namesOf(found) != "replica-behind" {
 			t.Errorf("found %v, %v; want replica-behind", found, err)
 		}
