@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/spelling"
 )
 
@@ -128,8 +129,12 @@ func flagHint(cmd *cobra.Command, name string) string {
 }
 
 // NoSuch returns the message that a topic or a group (kind) does not exist. It suggests the closest of the known names,
-// or else lists them if there are at most five.
+// or else lists them if there are at most five. It escapes the names.
 func NoSuch(kind, name string, known []string) string {
+	return protocol.Printable(noSuch(kind, name, known))
+}
+
+func noSuch(kind, name string, known []string) string {
 	text := fmt.Sprintf("%s %s does not exist", kind, name)
 	meant := spelling.Nearest(name, slices.Values(known))
 	switch {
