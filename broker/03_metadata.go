@@ -64,6 +64,7 @@ func (b *Broker) handleMetadata(ctx context.Context, req *kmsg.MetadataRequest, 
 		resp.AuthorizedOperations = permissions.ClusterOperations()
 	}
 	if req.Topics == nil || req.Version == 0 && len(req.Topics) == 0 {
+		b.noteRetry(ctx, nil)
 		set := b.topics.load()
 		var all []*topic
 		for _, one := range set.image.Topics() {
@@ -85,6 +86,9 @@ func (b *Broker) handleMetadata(ctx context.Context, req *kmsg.MetadataRequest, 
 	topics := req.Topics
 	if slices.ContainsFunc(topics, byID) {
 		topics = slices.DeleteFunc(slices.Clone(topics), func(requested kmsg.MetadataRequestTopic) bool { return !byID(requested) })
+	}
+	if len(topics) > 0 {
+		b.noteRetry(ctx, topics)
 	}
 	seen := make(map[topicKey]bool, len(topics))
 	creation := &autoCreation{allowed: b.mayCreate(req)}
@@ -170,6 +174,7 @@ func (b *Broker) topicToDescribe(
 		return nil, err
 	}
 	if creation.allowed && ctx.Err() == nil {
+		b.awaitRetry(ctx, name)
 		if err := b.autoCreate(ctx, name, creation.tried); err != nil {
 			b.server.LogLimited(slog.LevelWarn, "automatic topic creation failed", "topic", name, "error", err)
 		}

@@ -77,6 +77,7 @@ type Broker struct {
 	markerSessions *txn.Sessions
 	groups         *group.Coordinator
 	shares         *share.Leader
+	retries        awaitedRetries
 	shareStates    *sharestore.Coordinator // uses no resources until there is a share group
 	schemas        registrystore.Leader
 
@@ -226,7 +227,7 @@ func (b *Broker) listen(ctx context.Context, s *settings.Broker) error {
 	b.server = server.New(server.Config{
 		Table: b.table, Settings: b.settings, Logger: b.logger, Events: b.events,
 		Quotas: server.NewQuotas(b.image, b.settings), Gate: &b.clientGate, HasHistory: b.fetches.history != nil,
-		Served: b.metrics.request, Silent: b.forgetFetcher, Ended: b.shares.EndConnection,
+		Served: b.metrics.request, Silent: b.forgetFetcher, Ended: b.endConnection,
 	})
 	if b.cfg.ClientsWait {
 		b.clientGate.Apply(server.GateRequest{Client: rand.Text()}, nil)

@@ -22,6 +22,7 @@ package broker
 //	address.go              chooses the addresses that the broker advertises
 //	errors.go               defines the package's errors
 //	events.go               emits the events of requests
+//	created_topics.go       reports clients that give up after they have created a topic
 //	repeats.go              limits the entries of a request and removes duplicates
 //	timeout.go              applies the timeouts of admin requests
 //	wait.go                 waits for any of several partitions to change

@@ -26,7 +26,8 @@ type Kind uint8
 // set whenever a client's request caused the event.
 const (
 	// Request: the broker responded to a request that changed something or was rejected: API, Code, Took, and Topic if it
-	// was rejected. Action is Disconnect if a producer had closed the connection before its response was ready.
+	// was rejected. Action is Disconnect if a producer had closed the connection before its response was ready. An event
+	// for Metadata with that Action and a Topic reports that the client has disconnected without asking again for the topic that it created.
 	Request Kind = iota + 1
 	// Append: a leader stored a client's batch: Topic, Partition, producer, Sequence to LastSequence, Offset to LastOffset, LeaderEpoch, TransactionalID.
 	Append

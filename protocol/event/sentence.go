@@ -21,6 +21,10 @@ func (e *Event) String() string {
 		if e.Code != 0 {
 			return fmt.Sprintf("Broker %d responded to %s with %s", e.Node, e.requestFor(), e.codeAndReason())
 		}
+		if e.Action == Disconnect && e.Topic != "" {
+			const text = "%s created topic %s by asking for it, got UNKNOWN_TOPIC_OR_PARTITION as with Kafka, and disconnected without asking again"
+			return fmt.Sprintf(text, e.Subject(), e.Topic)
+		}
 		if e.Action == Disconnect {
 			return fmt.Sprintf("Broker %d carried out %s, but the client had closed the connection", e.Node, e.request())
 		}

@@ -57,7 +57,7 @@ func diagnose(f *facts) *Diagnosis {
 	d := &Diagnosis{Group: f.name, Exists: f.State != progress.Dead, Lags: f.Lags || len(f.pending) > 0, position: f.position()}
 	apply := func(rules ...func(*facts) finding) { d.findings = append(d.findings, f.find(rules)...) }
 	if !d.Exists {
-		apply(noGroup, rejectedJoin, requestedTopic, createdTopic, otherGroups)
+		apply(noGroup, rejectedJoin, requestedTopic, createdTopic, missingRetry, otherGroups)
 		return d
 	}
 	if f.loop = findLoop(f); f.loop != nil && f.loop.isStuck {

@@ -21,6 +21,7 @@ type past struct {
 	rejectedCommits []*history.Event
 	closed          []*history.Event // requests of any client for which the broker has closed the connection
 	unknownTopics   []*history.Event // requests of any client for the metadata of a topic that did not exist
+	missingRetries  []*history.Event // of any client, see history.IsMissingRetry
 
 	ineffective map[progress.Place][]*history.Event // commits in transactions that are aborted or open
 	advances    map[progress.Place]int64            // when each committed offset last changed, in Unix nanoseconds
@@ -36,7 +37,7 @@ func pastOf(h *history.History, group string) past {
 	g, reset := h.Group(group), h.LastReset()
 	p := past{
 		removals: history.After(g.Removals, reset), rebalances: history.After(g.Rebalances, reset),
-		firstWrites: h.FirstWrites(), stepsBack: map[progress.Place]stepBack{},
+		firstWrites: h.FirstWrites(), stepsBack: map[progress.Place]stepBack{}, missingRetries: h.MissingRetries(),
 		ineffective: map[progress.Place][]*history.Event{}, advances: map[progress.Place]int64{},
 	}
 	if e := history.Last(g.Changes, func(e *history.Event) bool { return e.State == progress.Stable && e.Action == "" }); e.After(reset) {

@@ -71,6 +71,20 @@ func createdTopic(f *facts) finding {
 	return finding{}
 }
 
+// missingRetry explains a group that does not exist by a client that has ended at the error for the topic that it created.
+func missingRetry(f *facts) finding {
+	e := history.Newest(f.recent(f.missingRetries, 0))
+	if e == nil || createdTopic(f).text != "" {
+		return finding{}
+	}
+	return finding{text: e.String(), do: CreateFirst(e.Topic)}
+}
+
+// CreateFirst returns the advice for a client that has not asked again for the topic that its request created.
+func CreateFirst(topic string) string {
+	return "if the program failed there, start it again, or create the topic first: start oncelog with --topic " + topic
+}
+
 // emptyTopic finds a misspelled topic that the consumer's own request has created.
 func emptyTopic(f *facts) finding {
 	subscribed := f.subscribed()

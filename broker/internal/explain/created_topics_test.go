@@ -1,9 +1,12 @@
 package explain_test
 
 import (
+	"context"
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -68,4 +71,59 @@ func TestATopicThatIsCreatedTooLate(t *testing.T) {
 		}
 		explained("corrupt batch")
 	})
+}
+
+// KafkaJS's subscribe does not retry the error, and most programs then exit.
+func TestAClientThatGivesUpAtItsNewTopic(t *testing.T) {
+	disconnect := func(s *stage) {
+		s.client("app").Close()
+		delete(s.clients, "app")
+	}
+	askAgain := func(s *stage) { s.must(s.find("bills", true)) }
+	for name, c := range map[string]struct {
+		brokers  int
+		then     func(*stage)
+		reported bool
+	}{
+		"it disconnects":                 {1, disconnect, true},
+		"it asks only for another topic": {1, func(s *stage) { s.must(s.find(topic, true)); disconnect(s) }, true},
+		"it is started again":            {1, func(s *stage) { disconnect(s); time.Sleep(time.Second); askAgain(s) }, true},
+		"it stays connected":             {1, func(*stage) {}, false},
+		"it retries":                     {1, func(s *stage) { askAgain(s); disconnect(s) }, false},
+		"it retries on a new connection": {1, func(s *stage) { disconnect(s); time.Sleep(100 * time.Millisecond); askAgain(s) }, false},
+		"it only opens a new connection": {1, func(s *stage) { disconnect(s); s.must(s.find(topic, true)) }, false},
+		"it may retry at another broker": {3, disconnect, false},
+		"a reset has deleted its topic":  {1, func(s *stage) { s.must(s.servers[0].Reset(s.t.Context())); disconnect(s) }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newStage(t, c.brokers, nil)
+				if err := s.find("bills", true); !errors.Is(err, kerr.UnknownTopicOrPartition) {
+					t.Fatal(err)
+				}
+				c.then(s)
+				for what, text := range s.textsAbout("bills") {
+					if strings.Contains(text, "--topic bills") != c.reported {
+						t.Errorf("%s: %q", what, text)
+					}
+				}
+			})
+		})
+	}
+}
+
+// textsAbout returns what oncelog why prints, also for a topic and for a missing group, and the advice in the terminal of dev.
+func (s *stage) textsAbout(name string) map[string]string {
+	texts := map[string]string{"dev": ""}
+	for what, q := range map[string]explain.Query{"why": {}, "why --topic": {Topic: name}, "why --group": {Group: "quotes"}} {
+		q.Events = func(context.Context) ([]event.Event, []string, error) { return s.ring.Kept(), nil, nil }
+		summary, err := explain.Summarize(s.t.Context(), s.client("asks"), q)
+		s.must(err)
+		texts[what] = strings.Join(summary.Present, "\n")
+	}
+	for _, e := range s.ring.Kept() {
+		_, do := explain.Warning(&e)
+		texts["dev"] += do
+	}
+	return texts
 }

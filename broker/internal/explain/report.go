@@ -52,7 +52,7 @@ func Problems(ctx context.Context, client *kgo.Client, q Query, limit int) (foun
 
 // Summarize returns all problems that q selects, ranked and grouped for a person to read.
 func Summarize(ctx context.Context, client *kgo.Client, q Query) (*Summary, error) {
-	a, err := Check(ctx, client, q)
+	a, err := checkSettled(ctx, client, q)
 	if err != nil {
 		return nil, err
 	}
@@ -61,6 +61,7 @@ func Summarize(ctx context.Context, client *kgo.Client, q Query) (*Summary, erro
 	if e := a.history.WritesSince(); e != nil {
 		s.Since = time.Unix(0, e.At)
 	}
+	s.Present = append(s.Present, missingRetryLines(a.history, q)...)
 	x := diagnosis.NewExaminer(client, a.history)
 	s.addGroups(ctx, client, x, a.history, q)
 	if !s.hasCause() || len(a.history.Down()) > 0 {

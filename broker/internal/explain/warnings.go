@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/connfail"
+	"github.com/oncelog/oncelog/broker/internal/diagnosis"
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -20,6 +22,8 @@ func Warning(e *event.Event) (cause, do string) {
 		return memberWarning(e)
 	case e.Kind == event.Fence && e.API < 0: // no request has caused it
 		return "a transaction timed out", TimedOut.Do()
+	case history.IsMissingRetry(e):
+		return "a client created a topic by asking for it, got an error, and disconnected without asking again", diagnosis.CreateFirst(e.Topic)
 	case e.Kind == event.Refused, e.Kind == event.Request && hasNoRefusedEvent(e):
 		return rejectionWarning(e)
 	}

@@ -10,6 +10,7 @@
 //	groups.go        the members and commits of groups
 //	brokers.go       which brokers were down, and which writes their events cover
 //	resets.go        the errors that a reset has caused
+//	creations.go     the clients that gave up after they had created a topic
 //	activity.go      which topics and groups were used since some time
 //	period.go        the faults and outages, and how far the events reach back
 package history
@@ -81,6 +82,8 @@ type History struct {
 	successes  map[action]*Event    // the newest
 	starts     map[string]*Event    // the first InitProducerId, by client id
 	brokers    brokers
+
+	missingRetries []*Event
 }
 
 // New returns the history of the given events, which are oldest first and must not be changed afterwards.

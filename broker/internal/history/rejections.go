@@ -46,7 +46,9 @@ func find[T ordered](list []T, e *Event) (found T) {
 
 func (h *History) findRejections() {
 	for e := range h.all {
-		if e.Code == 0 {
+		if IsMissingRetry(e.Event) {
+			h.missingRetries = append(h.missingRetries, e)
+		} else if e.Code == 0 {
 			h.addSuccess(e)
 		}
 		if !isRejection(e) {

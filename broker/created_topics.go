@@ -1,0 +1,108 @@
+package broker
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/sleep"
+)
+
+// A Metadata request that creates a topic still gets an error. This file reports the clients that then disconnect instead of
+// retrying. No other event shows that, because neither a successful Metadata request nor the end of a connection has one.
+
+// maxAwaitedRetries limits the creations that are remembered. The oldest is dropped.
+const maxAwaitedRetries = 1000
+
+// An awaitedRetry is a topic that a client's Metadata request has created, and that the client has not requested since.
+type awaitedRetry struct {
+	conn          int64
+	client, topic string
+}
+
+// awaitedRetries holds such creations. It is safe for concurrent use.
+type awaitedRetries struct {
+	hasAny atomic.Bool // so that most requests need no lock
+
+	mu   sync.Mutex // guards list
+	list []awaitedRetry
+}
+
+func (a *awaitedRetries) add(one awaitedRetry) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.list = append(a.list[max(0, len(a.list)+1-maxAwaitedRetries):], one)
+	a.hasAny.Store(true)
+}
+
+func (a *awaitedRetries) has(is func(awaitedRetry) bool) bool {
+	if !a.hasAny.Load() {
+		return false
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.ContainsFunc(a.list, is)
+}
+
+// take removes the creations that satisfy is, and returns them.
+func (a *awaitedRetries) take(is func(awaitedRetry) bool) (taken []awaitedRetry) {
+	if !a.hasAny.Load() {
+		return nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, one := range a.list {
+		if is(one) {
+			taken = append(taken, one)
+		}
+	}
+	a.list = slices.DeleteFunc(a.list, is)
+	a.hasAny.Store(len(a.list) > 0)
+	return taken
+}
+
+// awaitRetry notes that the Metadata request of ctx creates a topic. In a cluster it does nothing, because the retry can go to
+// another broker.
+func (b *Broker) awaitRetry(ctx context.Context, name string) {
+	r := protocol.RequestFrom(ctx)
+	if r.Conn != nil && b.events.On() && len(b.image().Brokers()) == 1 {
+		b.retries.add(awaitedRetry{r.Conn.ID, strings.Clone(r.ClientName()), strings.Clone(name)})
+	}
+}
+
+// noteRetry notes that the client of ctx requests the given topics. Without any, it requests all or opens a new connection.
+func (b *Broker) noteRetry(ctx context.Context, topics []kmsg.MetadataRequestTopic) {
+	b.retries.take(func(one awaitedRetry) bool {
+		names := func(t kmsg.MetadataRequestTopic) bool { return t.Topic != nil && *t.Topic == one.topic }
+		return one.client == protocol.RequestFrom(ctx).ClientName() && (len(topics) == 0 || slices.ContainsFunc(topics, names))
+	})
+}
+
+// endConnection is called after the last request of a connection.
+func (b *Broker) endConnection(conn int64) {
+	b.shares.EndConnection(conn)
+	isOwn := func(one awaitedRetry) bool { return one.conn == conn }
+	if !b.retries.has(isOwn) {
+		return
+	}
+	b.server.Go(func(ctx context.Context) {
+		if !sleep.For(ctx, history.ReconnectTime) {
+			return
+		}
+		for _, one := range b.retries.take(isOwn) {
+			if _, exists := b.topics.load().names[one.topic]; exists {
+				e := event.Of(event.Request)
+				e.API, e.Action = kmsg.Metadata.Int16(), event.Disconnect
+				e.Client, e.Conn, e.Topic = one.client, conn, one.topic
+				b.events.Add(&e)
+			}
+		}
+	})
+}
