@@ -179,9 +179,14 @@ func (a *attribution) readers(complete bool) []*Reader {
 			of(o.Group, "")
 		}
 	}
+	unattributed := slices.DeleteFunc(slices.Clone(a.ranges), func(r *Range) bool { return r.Group != "" })
 	for _, reader := range all {
+		available := unattributed
+		if len(reader.Ranges) == 0 { // its member may use a connection that another group has used before
+			available = a.ranges
+		}
 		if reader.Group != "" && !reader.IsShare() {
-			reader.Possible = a.possible(reader, owners[reader.Group], complete)
+			reader.Possible = a.possible(reader, available, owners[reader.Group], complete)
 		}
 	}
 	return slices.SortedFunc(maps.Values(all), func(x, y *Reader) int {
@@ -189,8 +194,8 @@ func (a *attribution) readers(complete bool) []*Reader {
 	})
 }
 
-// possible returns the ranges that are not attributed to a group with the given owners, but may be its own.
-func (a *attribution) possible(group *Reader, owners []*owner, complete bool) (found []*Range) {
+// possible returns the available ranges that may belong to a group with the given owners. None of them is attributed to it.
+func (a *attribution) possible(group *Reader, available []*Range, owners []*owner, complete bool) (found []*Range) {
 	// Without an owner that fetches, the group may commit with one client id and fetch with another.
 	traced := complete && slices.ContainsFunc(owners, func(o *owner) bool { return o.Member != "" || o.current != nil })
 	clients, outsiders := map[string]bool{}, a.outsiders(group.Group)
@@ -198,13 +203,12 @@ func (a *attribution) possible(group *Reader, owners []*owner, complete bool) (f
 		clients[r.Client] = true
 	}
 	idle := slices.DeleteFunc(slices.Clone(owners), func(o *owner) bool { return o.current != nil || o.Member == "" })
-	for _, r := range a.ranges {
-		if r.Share || r.Group == group.Group {
+	for _, r := range available {
+		if r.Share {
 			continue
 		}
-		// A member that seems not to fetch may use a connection that another consumer or group has used before.
-		isAvailable := r.Group == "" || len(group.Ranges) == 0
-		shared := isAvailable && slices.ContainsFunc(idle, func(o *owner) bool {
+		// A member that seems not to fetch may use a connection that another consumer has used before.
+		shared := slices.ContainsFunc(idle, func(o *owner) bool {
 			return o.Client == r.Client && r.Last.After(o.Began) && r.Began.At <= o.removed
 		})
 		clientFits := !complete || len(clients) == 0 || clients[r.Client]
