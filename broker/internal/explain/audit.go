@@ -218,12 +218,12 @@ func suspects(writes []*write, attempts []*attempt) (found []*write) {
 			retriesUntil[w.Client] = w.At + history.RetryTime
 			storedAgain[w.StoredAgain] = true
 		}
-		mayBeRetry := w.At < retriesUntil[w.Client] || storedAgain[w.Batch] || !w.After(held[w.Client])
+		mayBeRetry := w.At < retriesUntil[w.Client] || storedAgain[w.Batch] || !w.After(held[w.Client]) || w.mayFollowPredecessor()
 		nearReconnect := w.firstOnConnection || w.lastOnConnection && reconnected[w.Client]
 		if w.replaced {
 			continue
 		}
-		if mayBeRetry || nearReconnect || w.mayFollowPredecessor() || slices.ContainsFunc(attempts, func(a *attempt) bool { return a.mayBeIn(w) }) {
+		if mayBeRetry || nearReconnect || slices.ContainsFunc(attempts, func(a *attempt) bool { return a.mayBeIn(w) }) {
 			found = append(found, w)
 		}
 	}
