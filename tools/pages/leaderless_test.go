@@ -1,20 +1,26 @@
 package pages
 
 import (
-	"fmt"
+	"net/http"
+	"strings"
 	"testing"
 )
 
-// The console claims nothing about the records of a partition that has no leader.
+// A console that has never read a partition claims nothing about its records while it has no leader.
 func TestAPartitionWithoutALeaderIsNotCalledEmpty(t *testing.T) {
 	t.Parallel()
-	tb, b := watch(t, "--faults", "--brokers", "3")
-	send(tb.ctx, t, producer(t, b, "shop"), "before")
-	follower := tb.leader(t)%3 + 1
-	tb.on(t, follower, "Kill")
-	tb.until(t, patience, "the first kill", fmt.Sprintf(`document.querySelector('[data-node="%d"][data-state="down"]')`, follower))
-	tb.on(t, tb.leader(t), "Kill")
-	tb.until(t, patience, "the lane", `document.querySelector('.lane')?.innerText.includes('its records and offsets are not known')`)
+	browser := browse(t)
+	b := dev(t, "--faults", "--brokers", "3", "--set", "default.replication.factor=1", "--topic", topic+":3")
+	response, err := http.Post(b.Console+"/api/cluster", "application/json", strings.NewReader(`{"do": "kill", "node": 3}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if response.Body.Close(); response.StatusCode != http.StatusOK {
+		t.Fatal(response.Status)
+	}
+	tb := open(t, browser, b.Console+"#view=logs", looks[2])
+	tb.until(t, patience, "one unknown lane and two empty ones", `[...document.querySelectorAll('.lane > p:first-of-type')]
+		.map(p => p.innerText).sort().join() === 'empty,empty,its records and offsets are not known'`)
 	tb.until(t, patience, "the note", `document.querySelector('[data-unread="1"]')`)
 	if got := eval[string](t, tb, `document.querySelector('.verdict').innerText`); got == "No records yet" {
 		t.Errorf("the headline is %q", got)
