@@ -50,7 +50,7 @@ func (l *leaderlessGroup) isDue(v electionDecision, own replicaStatus, now time.
 	return !now.Before(l.first.Add(time.Duration(v.rank) * step))
 }
 
-// warnOfLeaderless logs, once for each outage, the partitions that have had no leader for waitWarningDelay. Partitions with the
+// warnOfLeaderless logs, once for each outage, the partitions for which this node has found no leader for waitWarningDelay. Partitions with the
 // same reason share a line. A replica that may have lost entries has its own warning.
 func (d *detector) warnOfLeaderless(statuses []*groupStatus) {
 	self := d.node.cfg.NodeID
@@ -66,7 +66,7 @@ func (d *detector) warnOfLeaderless(statuses []*groupStatus) {
 	}
 	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
 		names := byReason[reason]
-		d.node.cfg.Logger.Warn("no leader has been elected", "for", waitWarningDelay,
+		d.node.cfg.Logger.Warn("this broker has found no leader", "for", waitWarningDelay,
 			"partitions", len(names), "first", slices.Min(names), "reason", reason)
 	}
 }

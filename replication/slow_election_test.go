@@ -206,7 +206,7 @@ func (l *lastLines) containing(text string) []string {
 
 // Each remaining node warns once for each outage, in one line for all partitions. An election that ends causes no warning.
 func TestALongTimeWithoutALeaderIsLogged(t *testing.T) {
-	const message = "no leader has been elected"
+	const message = "this broker has found no leader"
 	inSettledFleet(t, 3, 4, func(t *testing.T, f *fleet) {
 		f.slowDisks(time.Hour, 3)
 		f.stop(1)
