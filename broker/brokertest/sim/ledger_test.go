@@ -47,6 +47,15 @@ func (g group) isSafe() bool {
 	return !slices.ContainsFunc(g.sets, func(set []int32) bool { return len(g.forgot) > len(set)/2 })
 }
 
+// mayNeedUncleanElection reports whether the exception of guarantee 36 can apply: a move removes a voter, and the intact
+// voters that remain are no majority. If the leader loses its log when only the removed voter has stored that change, no replica can win.
+func (g group) mayNeedUncleanElection() bool {
+	return slices.ContainsFunc(g.sets[1:], func(set []int32) bool {
+		intact := slices.DeleteFunc(slices.Clone(set), func(node int32) bool { return slices.Contains(g.forgot, node) })
+		return len(set) < len(g.holders()) && len(intact) <= len(set)/2
+	})
+}
+
 // afterLoss returns a copy of g in which node, if it may be a voter, is marked as having lost log entries.
 func (g group) afterLoss(node int32) group {
 	if slices.Contains(g.holders(), node) && !slices.Contains(g.forgot, node) {
@@ -135,10 +144,13 @@ func (l *ledger) recovered() {
 }
 
 // lose records that node loses log entries of the given partitions, and of the metadata if metadata is true, and
-// returns true. If a majority of some partition's or the metadata's voters would then have lost entries, it records
-// nothing and returns false.
+// returns true. If a majority of some partition's or the metadata's voters would then have lost entries, or a move could
+// need an unclean election, it records nothing and returns false.
 func (l *ledger) lose(node int32, partitions []partition, metadata bool) bool {
-	unsafe := func(p partition) bool { return !l.partitions[p].afterLoss(node).isSafe() }
+	unsafe := func(p partition) bool {
+		g := l.partitions[p].afterLoss(node)
+		return !g.isSafe() || g.mayNeedUncleanElection()
+	}
 	if slices.ContainsFunc(partitions, unsafe) || metadata && !l.metadata.afterLoss(node).isSafe() {
 		return false
 	}
@@ -163,6 +175,8 @@ func TestOnlyAMinorityMayForget(t *testing.T) {
 		{[][]int32{{1, 2, 3, 4, 5}}, 2},
 		{[][]int32{{3, 4, 5}}, 3},
 		{[][]int32{{5}, {1, 2, 3}}, 0},
+		{[][]int32{{1, 2, 3}, {1, 2}}, 0},
+		{[][]int32{{1, 2}, {1, 2, 3}}, 1},
 		{[][]int32{{1, 2, 3, 4, 5}, {3, 4, 5}}, 1},
 	} {
 		l := &ledger{partitions: map[partition]group{{}: {sets: c.sets}}}

@@ -30,7 +30,7 @@ type nemesis struct {
 	written   probeLog
 	judged    bool // the history is complete
 
-	mayLackController bool // progress is checked while two brokers that run cannot reach each other
+	isParted bool // progress is checked while two brokers that run cannot reach each other
 
 	now      time.Duration // the time in the plan; it does not advance while an action runs
 	actions  []action      // pending, earliest first

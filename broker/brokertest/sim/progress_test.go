@@ -65,7 +65,7 @@ func (n *nemesis) leaveMajorityAlone(ctx context.Context) []verify.Anomaly {
 		}
 		k := oneOf(random, killed, killed, killed, killed, stalled, cutOff, deaf, mute, parted, full)
 		faults = append(faults, fault{kind: k, node: node, seed: random.Uint64()})
-		n.mayLackController = n.mayLackController || k == parted
+		n.isParted = n.isParted || k == parted
 		if k == parted || k == full { // it leads for as long as it reaches a majority, or until a write fails
 			mayLead = append(mayLead, node)
 		}
@@ -83,7 +83,7 @@ func (n *nemesis) leaveMajorityAlone(ctx context.Context) []verify.Anomaly {
 	n.endAll()
 	stuck := n.awaitMajority(ctx, core, mayLead)
 	n.logger.Info("all faults end")
-	n.mayLackController = false
+	n.isParted = false
 	for _, end := range ends {
 		end()
 	}
@@ -120,10 +120,13 @@ func (n *nemesis) endReadDelays() {
 func (n *nemesis) awaitProgress(ctx context.Context, o *operator, nodes []int32, required func(group) bool) (int, []verify.Anomaly) {
 	served, since := map[partition]bool{}, map[partition]time.Time{}
 	limit := progressTime + o.slack
-	for {
+	for round := 0; ; round++ {
 		var stuck []verify.Anomaly
-		waiting := false
-		states, lookErr := n.look(ctx, nodes)
+		waiting, asked := false, nodes
+		if n.isParted { // a broker names no leader that it cannot reach, so a client must ask the next
+			asked = []int32{nodes[round%len(nodes)]}
+		}
+		states, lookErr := n.look(ctx, asked)
 		for _, p := range n.ledger.existing() {
 			g := n.ledger.partitions[p]
 			if served[p] || !required(g) {
@@ -172,7 +175,7 @@ func (n *nemesis) probe(ctx context.Context, o *operator, p partition, leader in
 	case transactionsTopic:
 		req := kmsg.NewPtrInitProducerIDRequest()
 		req.TransactionalID, req.TransactionTimeoutMillis = kmsg.StringPtr("probe"), 1000
-		if n.mayLackController { // a new id needs a producer id, and the coordinator gets those from the controller
+		if n.isParted { // a new id needs a producer id, and the coordinator gets those from the controller
 			req.TransactionalID = kmsg.StringPtr(knownTransactionalID)
 		}
 		resp, err := ask[*kmsg.InitProducerIDResponse](ctx, o, leader, req)
