@@ -126,6 +126,7 @@ func (n *nemesis) awaitProgress(ctx context.Context, o *operator, nodes []int32,
 		if n.isParted { // a broker names no leader that it cannot reach, so a client must ask the next
 			asked = []int32{nodes[round%len(nodes)]}
 		}
+		looked := time.Now() // on a slow disk, the probes of one round can take longer than the limit
 		states, lookErr := n.look(ctx, asked)
 		for _, p := range n.ledger.existing() {
 			g := n.ledger.partitions[p]
@@ -142,7 +143,7 @@ func (n *nemesis) awaitProgress(ctx context.Context, o *operator, nodes []int32,
 			switch {
 			case err == nil:
 				served[p] = true
-			case time.Since(since[p]) < limit:
+			case looked.Sub(since[p]) < limit:
 				waiting = true
 			default:
 				stuck = append(stuck, anomaly("stuck", "%v accepts no write for %v while %v are available: %v; it is %+v, and was %+v",
