@@ -36,6 +36,9 @@ coordinator has the transaction.`,
 		Example: "  oncelog txn abort pay-1\n  oncelog txn abort orders:0 --start-offset 118",
 		Args:    cli.Exactly("ID|TOPIC:PARTITION"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := a.ChooseBootstrap(cmd.Context()); err != nil {
+				return err
+			}
 			return a.Connected(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				if cmd.Flags().Changed("start-offset") {
 					return abortHanging(ctx, a, a.AdminOf(client), args[0], first)
