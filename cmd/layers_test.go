@@ -30,6 +30,7 @@ var layers = map[string][]string{
 	"protocol/budget":          {},
 	"protocol/iomutex":         {"protocol/iomutex"},
 	"protocol":                 {"protocol"},
+	"internal/library":         {"protocol/lazy"},
 	"log":                      {"protocol/record", "protocol/event", "protocol/lazy", "protocol/iomutex", "log"},
 	"replication/transport":    {"protocol", "replication/transport"},
 	"replication/shard":        {"protocol/record", "protocol/event", "protocol/iomutex", "log", "replication", "replication/shard"},
@@ -264,7 +265,7 @@ func TestImportsPointDown(t *testing.T) {
 		if !keepsOrderOfCommands(dir, target) {
 			t.Errorf("%s imports %s, which commandPackages does not allow", i.file, target)
 		}
-		if i.test && target == "protocol/testseed" {
+		if i.test && target == "protocol/testseed" || target == "internal/library" && (under(dir, "broker") || under(dir, "cmd")) {
 			continue
 		}
 		if !allowed(layers[from], dir, target) && !(i.test && allowed(forTests[from], dir, target)) {

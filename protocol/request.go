@@ -115,7 +115,7 @@ func (r *Request) Event(kind event.Kind) event.Event {
 	e := event.Of(kind)
 	e.Client, e.Correlation, e.API = r.ClientName(), r.CorrelationID, r.Key
 	if r.Conn != nil {
-		e.Conn = r.Conn.ID
+		e.Conn, e.Software = r.Conn.ID, r.Conn.Software().Name
 		e.Port = PortOf(r.Conn.Remote)
 		if who := r.Conn.Principal(); who != Anonymous {
 			e.Principal = who

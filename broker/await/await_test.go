@@ -216,7 +216,7 @@ func TestWhatIsMissingIsSaid(t *testing.T) {
 		const facts = "\n  group slow  was sent 4 records of orders, committed nothing, and is still connected"
 		want(s.hasRead("slow"), "slow has committed 0 of 4 records of orders; worker was sent offset 0 of orders-0 7.9 s ago, "+
 			"and has not committed past it. If the program has processed the records, check that it commits, and how often "+
-			"(auto.commit.interval.ms)"+facts)
+			"(kgo.AutoCommitInterval)"+facts)
 		members := func(count int) string {
 			return s.within(func(ctx context.Context) error { return s.server.WaitForMembers(ctx, "slow", count) })
 		}

@@ -152,7 +152,7 @@ func TestFailuresAfterAReset(t *testing.T) {
 		if slow.CommitUncommittedOffsets(s.t.Context()) == nil || s.warnings() == "" {
 			s.t.Error("the commit of a member that has left causes no warning")
 		}
-		s.expect("poll more often")
+		s.expect("the consumer is not a member of the group any more")
 	})
 	onSharedBroker(t, "a new consumer is still blamed", func(s *sharedBroker) {
 		s.must(s.write(s.client()))

@@ -40,7 +40,7 @@ const (
 	duplicateText = `oncelog:
 orders-0: the record at offset 1 is a duplicate of offset 0
   cause   the response was lost (your fault rule), and billing retried without idempotence
-  do      set enable.idempotence=true
+  do      remove kgo.DisableIdempotentWrite()
 `
 	nothingText = "No cause found."
 )

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/oncelog/oncelog/protocol/iomutex"
+	"github.com/oncelog/oncelog/internal/library"
 )
 
 // The client IDs with which the page produces and consumes, and the producer's transactional ID.
@@ -167,6 +168,7 @@ func (c *clients) withDefaults(options []kgo.Opt) []kgo.Opt {
 	const soon = 100 * time.Millisecond
 	return append(append([]kgo.Opt{
 		kgo.MetadataMinAge(soon), kgo.RetryBackoffFn(func(int) time.Duration { return soon }), kgo.DisableClientMetrics(),
+		kgo.SoftwareNameAndVersion(library.Own, "1"),
 	}, options...), c.options...)
 }
 

@@ -33,10 +33,18 @@ func (t transition) emitGroupEvent(from State, m *member, reason string, args ..
 	if t.state == PreparingRebalance {
 		e.ClientReason = t.clientReason
 	}
-	if m != nil {
-		e.Client = m.clientID
-	}
+	m.describeIn(&e)
 	t.config.Events.Add(&e)
+}
+
+// describeIn adds the client id and the preferred assignor of m to e. m may be nil.
+func (m *member) describeIn(e *event.Event) {
+	if m == nil {
+		return
+	}
+	if e.Client = m.clientID; len(m.protocols) > 0 {
+		e.Assignor = m.protocols[0].Name
+	}
 }
 
 // emitMemberEvent emits an event about the member or joining client with the given id. m supplies the client id and may
@@ -52,9 +60,7 @@ func (t transition) emitMemberEvent(m *member, id, replaces, action, reason stri
 	if action == event.Leave {
 		addClientReason(&e, t.clientReason)
 	}
-	if m != nil {
-		e.Client = m.clientID
-	}
+	m.describeIn(&e)
 	t.config.Events.Add(&e)
 }
 

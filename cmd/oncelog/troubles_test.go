@@ -25,9 +25,9 @@ func TestAWrongSettingIsNamedInTheLogAndByWhy(t *testing.T) {
 		"no TLS":                       {"--tls", "", "security.protocol=SSL in"},
 		"no TLS behind a proxy":        {"--tls --user alice:secret --faults", "", "security.protocol=SASL_SSL in"},
 		"no login":                     {"--user alice:secret", "", "security.protocol=SASL_PLAINTEXT in"},
-		"an unknown CA":                {"--tls", "--tls", "ssl.ca.location"},
-		"an unknown CA behind a proxy": {"--tls --faults", "--tls", "ssl.ca.location"},
-		"a wrong password":             {"--user alice:secret", guess, "sasl.password"},
+		"an unknown CA":                {"--tls", "--tls", "ssl.truststore.location"},
+		"an unknown CA behind a proxy": {"--tls --faults", "--tls", "ssl.truststore.location"},
+		"a wrong password":             {"--user alice:secret", guess, "sasl.jaas.config"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -152,6 +152,7 @@ type Event struct {
 	Node int32  `json:"node"`
 
 	Client      string        `json:"client"`      // the client id
+	Software    string        `json:"software"`    // the client's software name, if it has sent one in ApiVersions
 	Conn        int64         `json:"connection"`  // connection number, assigned by the node or by the proxy in front of it
 	Port        int32         `json:"client_port"` // the client's port as the node sees it; 0 if unknown
 	Correlation int32         `json:"correlation"` // the request's correlation id
@@ -190,6 +191,7 @@ type Event struct {
 
 	Member   string `json:"member"`   // the id of a group member
 	Replaces string `json:"replaces"` // the member that Member replaces
+	Assignor string `json:"assignor"` // the assignor that a member of a classic group prefers
 	Assigned bool   `json:"assigned"` // Member receives partitions
 	Action   string `json:"action"`   // why records of a share group changed state, such as Expire
 

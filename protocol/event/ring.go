@@ -70,7 +70,7 @@ func (s Sink) Add(e *Event) {
 	}
 	for _, text := range []*string{
 		&e.Client, &e.Topic, &e.Group, &e.TransactionalID, &e.Principal, &e.Resource, &e.Member, &e.Replaces, &e.Outcome, &e.Reason,
-		&e.Rack, &e.ClientReason,
+		&e.Rack, &e.ClientReason, &e.Software, &e.Assignor,
 	} {
 		if len(*text) > maxText {
 			*text = strings.ToValidUTF8(strings.Clone((*text)[:maxText]), "") + "..."

@@ -268,9 +268,9 @@ func (e *Event) requestFor() string {
 // codeAndReason returns the name of the event's error code, followed by Reason if it is set.
 func (e *Event) codeAndReason() string {
 	if e.Reason == "" {
-		return e.CodeName()
+		return TodaysNames(e.CodeName())
 	}
-	return e.CodeName() + ": " + e.Reason
+	return TodaysNames(e.CodeName() + ": " + e.Reason)
 }
 
 // sequences formats the producer epoch and sequence numbers of the event's batch in parentheses. It returns "" unless

@@ -34,7 +34,7 @@ func (p *period) faultLines() (lines []Line) {
 	}
 	for _, rule := range rules {
 		own := hits[rule]
-		lines = append(lines, Line{AboutFault, "rule " + rule, p.hitsText(own), span{own[0].At, history.Newest(own).At}})
+		lines = append(lines, Line{AboutFault, "rule " + rule, p.hitsText(own), span{own[0].Began(), history.Newest(own).At}})
 	}
 	return lines
 }

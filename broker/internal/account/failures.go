@@ -47,7 +47,7 @@ const dropped = "dropped before reaching the broker"
 // errorOutcome says "rejected" only if the request had no effect.
 func errorOutcome(r *history.Rejection) string {
 	if r.Injected && r.Forwarded != event.Dropped || r.API == kmsg.Produce.Int16() && r.Offset >= 0 {
-		return "handled by the broker, but got the error " + event.TodaysNames(r.CodeName())
+		return "handled by the broker, but got the error " + r.ErrorName()
 	}
-	return "rejected with " + event.TodaysNames(r.CodeName())
+	return "rejected with " + r.ErrorName()
 }

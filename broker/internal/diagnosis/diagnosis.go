@@ -20,7 +20,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/internal/library"
 )
 
 // A Diagnosis describes the progress of one group. Its texts contain names that clients chose, which are not escaped.
@@ -61,7 +63,8 @@ func diagnose(f *facts) *Diagnosis {
 		return d
 	}
 	if f.loop = findLoop(f); f.loop != nil && f.loop.isStuck {
-		d.Loop = f.loop
+		d.Loop = new(*f.loop)
+		d.Loop.Do = f.libraries.OfClient(f.loop.Client).Reword(f.loop.Do)
 	}
 	apply(rules...)
 	if !d.IsHindered() && f.loop == nil {
@@ -69,6 +72,7 @@ func diagnose(f *facts) *Diagnosis {
 	}
 	apply(endedMembers, deadLetters)
 	d.lateStart = beganAtTheEnd(f)
+	d.lateStart.do = f.reword(d.lateStart.do)
 	d.hints, d.ended = f.find(hintRules), f.ended()
 	return d
 }
@@ -77,10 +81,37 @@ func diagnose(f *facts) *Diagnosis {
 func (f *facts) find(rules []func(*facts) finding) (findings []finding) {
 	for _, rule := range rules {
 		if found := rule(f); found.text != "" {
+			found.do = f.reword(found.do)
 			findings = append(findings, found)
 		}
 	}
 	return findings
+}
+
+// reword puts advice into the words of the group's library, if its members have one. Without members, those that were sent
+// records count.
+func (f *facts) reword(advice string) string {
+	if advice == "" {
+		return ""
+	}
+	clients, libraries := map[string]bool{}, map[library.Library]bool{}
+	for _, m := range f.Members {
+		clients[m.Client] = true
+	}
+	for _, d := range f.deliveries {
+		if r := history.Newest(d.ranges); r != nil && len(f.Members) == 0 {
+			clients[r.Client] = true
+		}
+	}
+	var only library.Library
+	for client := range clients {
+		only = f.libraries.OfClient(client)
+		libraries[only] = true
+	}
+	if len(libraries) > 1 {
+		return advice
+	}
+	return only.Reword(advice)
 }
 
 // IsHindered reports whether something was found that keeps records from the group, now or once there are some.

@@ -11,6 +11,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/internal/library"
 )
 
 // minFailures is how many attempts at one record must have ended without progress for a loop. One or two are an ordinary
@@ -48,9 +49,8 @@ const (
 )
 
 const (
-	pollSooner = "raise max.poll.interval.ms above the time that the work between two polls takes, or take fewer records in one poll " +
-		"(max.poll.records)"
-	setAside = "if the program fails on this record or a later one of its batch, catch the error, limit the retries, and then " +
+	pollSooner = library.PollSooner
+	setAside   = "if the program fails on this record or a later one of its batch, catch the error, limit the retries, and then " +
 		"skip the record or write it to a dead-letter topic, and commit past it"
 )
 
@@ -185,7 +185,7 @@ func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
 	pending := history.Last(history.During(f.ineffective[p], from, until), func(e *history.Event) bool { return e.Offset > r.First })
 	switch {
 	case rejection != nil:
-		text := fmt.Sprintf("the commit of %s was rejected with %s", who, rejection.CodeName())
+		text := fmt.Sprintf("the commit of %s was rejected with %s", who, rejection.ErrorName())
 		return Failure{rejected, text, "", rejection}
 	case pending != nil:
 		const do = "if the transactions time out, raise transaction.timeout.ms or put fewer records in each; " + setAside
@@ -228,7 +228,7 @@ func interruptedWork(f *facts) finding {
 		}
 	}
 	if e := history.Newest(f.recent(f.rejectedCommits, max(f.advanced, f.stabilized))); e != nil && f.isBehind() {
-		return finding{text: fmt.Sprintf("a commit of %s was rejected with %s %s", e.Who(), e.CodeName(), f.ago(e.At))}
+		return finding{text: fmt.Sprintf("a commit of %s was rejected with %s %s", e.Who(), e.ErrorName(), f.ago(e.At))}
 	}
 	return finding{}
 }

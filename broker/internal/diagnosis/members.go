@@ -47,7 +47,7 @@ func rejectedJoin(f *facts) finding {
 		return finding{}
 	}
 	e := rejected[len(rejected)-1]
-	text := fmt.Sprintf("%s could not join it %s, with %s", e.Who(), f.ago(e.At), e.CodeName())
+	text := fmt.Sprintf("%s could not join it %s, with %s", e.Who(), f.ago(e.At), e.ErrorName())
 	if e.Reason != "" {
 		text += ": " + strings.TrimSuffix(e.Reason, ".")
 	}

@@ -27,7 +27,8 @@ type past struct {
 	advances    map[progress.Place]int64            // when each committed offset last changed, in Unix nanoseconds
 	stepsBack   map[progress.Place]stepBack         // the newest commits that have lowered the offsets
 	stabilized  int64                               // when the last rebalance ended
-	firstWrites map[string]int64                    // when each topic got its first record, if the events show it
+	libraries   *history.Libraries
+	firstWrites map[string]int64 // when each topic got its first record, if the events show it
 }
 
 // A stepBack holds a commit, and the next one, which has a lower offset.
@@ -38,6 +39,7 @@ func pastOf(h *history.History, group string) past {
 	p := past{
 		removals: history.After(g.Removals, reset), rebalances: history.After(g.Rebalances, reset),
 		firstWrites: h.FirstWrites(), stepsBack: map[progress.Place]stepBack{}, missingRetries: h.MissingRetries(),
+		libraries:   h.Libraries(),
 		ineffective: map[progress.Place][]*history.Event{}, advances: map[progress.Place]int64{},
 	}
 	if e := history.Last(g.Changes, func(e *history.Event) bool { return e.State == progress.Stable && e.Action == "" }); e.After(reset) {

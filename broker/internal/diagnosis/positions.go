@@ -9,6 +9,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/internal/library"
 )
 
 // staleOffset finds an offset that cannot come from reading the log.
@@ -47,10 +48,10 @@ func beganAtTheEnd(f *facts) finding {
 		}
 		found := finding{
 			text: fmt.Sprintf("it had no committed offset for %s, and began at offset %d, behind the records that were there", p, first.First),
-			do:   "if it needs them, set auto.offset.reset=earliest",
+			do:   "if it needs them, " + library.SetEarliest,
 		}
 		if _, found.remark = f.committed[p]; found.remark { // the setting has no effect any more
-			found.do += ", and use a new group id or move the group back with oncelog group seek"
+			found.do += ". Also use a new group id, or move the group back with oncelog group seek"
 		}
 		return found
 	}

@@ -80,6 +80,7 @@ func (s stage) client(id string, options ...kgo.Opt) client {
 		}
 		return conn, err
 	}
+	options = append([]kgo.Opt{kgo.SoftwareNameAndVersion("test", "1")}, options...) // so that advice has Kafka's names
 	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(s.server.Address()), kgo.Dialer(dial), kgo.ClientID(id))...)
 	s.must(err)
 	s.Cleanup(c.Close)

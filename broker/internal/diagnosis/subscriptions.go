@@ -135,7 +135,7 @@ func (f *facts) unassigned() (free []progress.Place) {
 	return free
 }
 
-const refreshMetadata = "restart a member, or lower metadata.max.age.ms (topic.metadata.refresh.interval.ms in librdkafka)"
+const refreshMetadata = "restart a member, or lower metadata.max.age.ms"
 
 // unassignedPartitions finds partitions that the assignor has left out. In a classic group that is one of the clients,
 // which may consider only its own topics, or have old metadata.

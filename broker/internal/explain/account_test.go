@@ -49,7 +49,9 @@ func TestTheAccountHasCountsAndOrder(t *testing.T) {
 			s.commitEach(c, 1, 2, 2, 3)
 			c.Close()
 			return
-		}, []string{written, "group mailer was sent 3 records of orders, committed offsets 1, 2, 3, and left", "topic mails no record was written"}},
+		}, []string{
+			written, "group mailer was sent 3 records of orders, committed offsets 1, 2, 3, and left", "topic mails no record was written",
+		}},
 		"a commit goes back": {func(s *stage) (_ time.Time) {
 			s.writeSome(3)
 			s.commitEach(s.consume("g", "c"), 2, 3, 1)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -33,6 +34,7 @@ func (a *Answer) Write(w io.Writer) error {
 // A narrator builds an Answer sentence by sentence. Its history may be empty.
 type narrator struct {
 	history *history.History
+	library library.Library // of the client that the advice is for
 	text    []string
 	do      string
 }
@@ -50,7 +52,7 @@ func (n *narrator) advise(what string) {
 }
 
 func (n *narrator) answer() Answer {
-	return Answer{Text: strings.Join(n.text, " "), Do: n.do}
+	return Answer{Text: strings.Join(n.text, " "), Do: n.library.Reword(n.do)}
 }
 
 // timeOf formats the time of an event for a sentence, as timeAt does.

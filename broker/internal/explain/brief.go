@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/account"
+	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -131,7 +132,7 @@ func (x *Explanation) briefRetry() (cause, do string) {
 	}
 	how := "with another producer id, epoch or sequence number"
 	if x.Batch.ProducerID < 0 {
-		how, do = "without idempotence", "set enable.idempotence=true"
+		how, do = "without idempotence", x.library.Reword(library.SetIdempotence)
 	}
 	if isRetry {
 		cause += fmt.Sprintf(", and %s retried %s", x.Batch.Who(), how)

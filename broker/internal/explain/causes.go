@@ -1,6 +1,10 @@
 package explain
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/oncelog/oncelog/internal/library"
+)
 
 // A Cause is a short reason why something went wrong. Programs compare causes, so their texts must not change. There
 // are two tables: verdicts has the causes that follow from the error code alone, and meanings has those that are found
@@ -73,8 +77,7 @@ const ifRetries = "Most clients retry until their timeout: check that yours repo
 const ifRetried = "check whether the application sent both. If it did not, " + noID
 
 // noID is the advice for a retry that the broker cannot recognize.
-const noID = "turn on idempotence (enable.idempotence=true, and acks=all): each batch then has a producer id and a sequence number, " +
-	"and the broker recognizes a duplicate"
+const noID = library.TurnOnIdempotence
 
 // A meaning holds the advice for a cause and, if the cause is not self-explanatory, an explanation. text, if set, is printed
 // in place of the cause.
@@ -88,7 +91,7 @@ var meanings = map[Cause]meaning{
 	},
 	TimedOut: {
 		do: "if the producer still runs, commit sooner or raise transaction.timeout.ms. Abort the transaction and repeat it. " +
-			"After a fatal error, which Java and librdkafka can report here, create a new producer first",
+			"If the client reports a fatal error, create a new producer first",
 		means: "The transaction was open for longer than its timeout, so the coordinator aborted it and fenced the producer.",
 	},
 	EndedByRule: {
@@ -99,7 +102,7 @@ var meanings = map[Cause]meaning{
 		do:    "nothing, if the request was only late: the producer already uses its next epoch. Otherwise create a new producer",
 		means: "The producer itself has a newer epoch, and this request still had the old one.",
 	},
-	ExpiredID: {do: "create a new producer, unless an abort lets yours recover, as with librdkafka. " +
+	ExpiredID: {do: "create a new producer, unless an abort lets yours recover. " +
 		"If the id is often unused for so long, raise transactional.id.expiration.ms"},
 	UnknownMapping: {
 		text: "the transactional id does not have this producer id",
@@ -142,7 +145,7 @@ var meanings = map[Cause]meaning{
 	},
 	ReusedID: {
 		do: "send the records again. If the producer has outlived the broker's data, restart it. " +
-			"If its library reuses sequence numbers after an error, as KafkaJS does, wait for each send before the next",
+			"If its library reuses sequence numbers after an error, wait for each send before the next",
 		means: "Other records were written with the same producer id and sequence numbers.",
 	},
 	Overlaps: {do: "resend batches unchanged: the broker cannot recognize records that are split into other batches"},
@@ -196,7 +199,7 @@ var meanings = map[Cause]meaning{
 
 	UncleanElection: {do: "send the records again, and keep unclean.leader.election.enable=false: acks=all does not protect against this. " +
 		"If it was false, an operator forced the election, or a majority of the replicas lost their data"},
-	LogShortened:   {do: "send the records again. Use acks=all and three replicas, so that one broker's disk is not the only copy"},
+	LogShortened:   {do: "send the records again. Keep three replicas, so that one disk is not the only copy, and " + library.UseAcksAll},
 	CommitRepeated: {do: repeatCommit + ". A new producer must first find out whether it succeeded, for example from the group's offsets"},
 	LateEnd:        {do: useTV2},
 	MaybeLateEnd:   {do: useTV2},
@@ -205,7 +208,7 @@ var meanings = map[Cause]meaning{
 		text: "the committed offset seems to be that of the last record, not the next one",
 		do:   "if the program had processed that record, commit its offset + 1: a commit names the next record to read",
 	},
-	NoGeneration: {do: "pass the consumer's group metadata to sendOffsetsToTransaction, not only the group's id. " +
+	NoGeneration: {do: "send the consumer's group metadata with the offsets, not only the group's id. " +
 		"If the client cannot, use one transactional id for each input partition"},
 	MaybeLowOffset: {do: "look for duplicates among the results. If there are any, send each partition's highest processed offset plus 1"},
 	MaybeInFlight:  {do: "when partitions are revoked, commit or discard the records that the program still holds"},
@@ -214,10 +217,10 @@ var meanings = map[Cause]meaning{
 
 	NoDeadLetter: {do: repairLetters},
 	LeaderReplaced: {
-		do: "use acks=all, the default since Kafka 3.0: the broker then responds only when the in-sync replicas have the records",
+		do: library.UseAcksAll + ". The broker then responds only when the in-sync replicas have the records",
 	},
 	NeverArrived: {do: "wait for the result of each send, and handle its error before you commit the input. " +
-		"Let the client retry, with acks=all and idempotence; with acks=0, it cannot notice a loss"},
+		"Let the client retry. With acks=0, it cannot notice a loss, so " + library.UseAcksAll},
 }
 
 // Do returns the advice for a cause that was found in the history, or "" if there is none.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/internal/library"
 )
 
 // A coverage compares the offsets that one reader was sent with the transactions that wrote them, and with those that took them as input.
@@ -50,7 +51,7 @@ func (c *coverage) lacksFetchesAt(at int64) bool { return c.missing != "" && at 
 
 // compareOutcomes finds the aborted records that were sent in response to read_uncommitted fetches.
 func (c *coverage) compareOutcomes() {
-	do := "set isolation.level=read_committed. That does not undo what the program has done with these records. " + keepAborted
+	do := library.SetReadCommitted + ". That does not undo what the program has done with these records"
 	if c.reader.IsShare() {
 		do = "set the group's share.isolation.level=read_committed. That does not undo what workers have done with these records"
 	}

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -27,7 +28,7 @@ func AboutEvents(events []event.Event) map[string]Answer {
 
 // explainEvent returns an explanation of an event: what happened, and its cause or consequence.
 func explainEvent(h *history.History, e *history.Event) Answer {
-	n := &narrator{history: h}
+	n := &narrator{history: h, library: h.Libraries().Of(e.Event)}
 	n.addf("%s", sentence(e))
 	switch e.Kind {
 	case event.Refused, event.Request:
@@ -164,6 +165,7 @@ func explainRequest(h *history.History, of []*history.Event) Answer {
 	n := &narrator{history: h}
 	var refusal, batch, fault *history.Event
 	for i, e := range of {
+		n.library = cmp.Or(n.library, h.Libraries().Of(e.Event))
 		switch {
 		case e.Kind == event.Fault:
 			fault = e

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -42,6 +43,7 @@ type Explanation struct {
 	Because []Fact       `json:"because"` // the events that led to it, oldest first
 	Do      string       `json:"do"`
 
+	library   library.Library    // whose words Do has
 	rejection *history.Rejection // of Refused
 	copy      *Copy              // of Duplicated and Equal
 	mayBeLoss bool               // its records are not known to be stored and committed
@@ -74,6 +76,16 @@ func (a *Audit) newest(wanted func(*event.Event) bool, listed []*history.Rejecti
 		if found[i].rejection != nil {
 			a.amend(&found[i])
 		}
+	}
+	return found
+}
+
+// reword puts the advice of each explanation into the words of its client's library.
+func reword(h *history.History, found []Explanation) []Explanation {
+	for i := range found {
+		x := &found[i]
+		x.library = h.Libraries().Of(x.event())
+		x.Do = x.library.Reword(x.Do)
 	}
 	return found
 }

@@ -1,5 +1,7 @@
 package explain
 
+import "github.com/oncelog/oncelog/internal/library"
+
 // The problems that show in no error, but only in a comparison of what was stored, sent and committed.
 const (
 	Partial       Problem = "partial-transaction" // a transaction has ended without all that its producer meant it to contain
@@ -30,8 +32,9 @@ const (
 
 const (
 	useTV2 = "check these records: the end of a transaction cannot be undone. Only the newer transaction protocol prevents this. " +
-		"It needs transaction.version=2, and a client that supports it, such as Java 4.0 or franz-go"
-	offsetsInside = "send the offsets in the same transaction as their results (sendOffsetsToTransaction), and set enable.auto.commit=false"
-	onlyOutside   = "make work outside of Kafka safe to repeat: an abort undoes only the records and offsets of the transaction"
-	repeatCommit  = "after a commit times out, repeat only the commit, not the transaction"
+		"It needs transaction.version=2, and a client that supports it"
+	offsetsInside = "commit the offsets in the same transaction as their results, so " + library.SendOffsets + ". Also " +
+		library.NoAutoCommit
+	onlyOutside  = "make work outside of Kafka safe to repeat: an abort undoes only the records and offsets of the transaction"
+	repeatCommit = "after a commit times out, repeat only the commit, not the transaction"
 )

@@ -19,6 +19,14 @@ type recordNarrator struct {
 	write *history.Event // of b; nil if it is not known
 }
 
+func newRecordNarrator(h *history.History, s *Stretch, b *stored, write *history.Event) *recordNarrator {
+	n := &recordNarrator{narrator{history: h}, s, b, write}
+	if write != nil {
+		n.library = h.Libraries().Of(write.Event)
+	}
+	return n
+}
+
 // Record explains the record at an offset (its origin, duplicates and visibility) from the log and from the history.
 // Without events, it uses the log alone.
 func (s *Stretch) Record(h *history.History, offset int64) (Answer, error) {
@@ -34,7 +42,7 @@ func (s *Stretch) explainRecord(h *history.History, offset int64) (Answer, error
 	if !s.has(b, offset) {
 		return s.missing(h, offset)
 	}
-	n := &recordNarrator{narrator{history: h}, s, b, s.appendEvent(h, b)}
+	n := newRecordNarrator(h, s, b, s.appendEvent(h, b))
 	if b.control != "" {
 		n.marker()
 	} else {

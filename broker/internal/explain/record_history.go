@@ -76,7 +76,7 @@ func RecordHistories(options []kgo.Opt, events *event.Ring) func(context.Context
 		}
 		all := history.New(events.Kept()).SinceCreated(stretch.id())
 		stretch.sent = readFetchHistories(ctx, client, topic.Name).of(topic.Name, partition, all).sent(stretch, offset)
-		h := historian{recordNarrator{narrator{history: all}, stretch, b, stretch.appendEvent(all, b)}, client, topic, offset}
+		h := historian{*newRecordNarrator(all, stretch, b, stretch.appendEvent(all, b)), client, topic, offset}
 		found := &RecordHistory{Writer: h.writer(ctx, events != nil), Transaction: h.outcome(), Groups: h.groups(), AllGroups: topic.AllGroups}
 		found.Sent = stretch.sent
 		if copies {
@@ -100,7 +100,7 @@ type historian struct {
 func (h *historian) part() *recordNarrator {
 	one := *h.b
 	one.first, one.last = h.offset, h.offset
-	return &recordNarrator{narrator{history: h.history}, h.Stretch, &one, h.write}
+	return newRecordNarrator(h.history, h.Stretch, &one, h.write)
 }
 
 func (h *historian) writer(ctx context.Context, hasEvents bool) recordWriter {

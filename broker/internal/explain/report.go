@@ -47,7 +47,7 @@ func Problems(ctx context.Context, client *kgo.Client, q Query, limit int) (foun
 	}
 	reading, unknown := ReadingProblems(ctx, client, q, a.history, a.covered(q.selects), limit)
 	found = a.newest(q.selects, rejections(a.history, q.selects), limit)
-	return mostUrgent(append(found, reading...), limit), append(unknown, a.notes()...), nil
+	return reword(a.history, mostUrgent(append(found, reading...), limit)), append(unknown, a.notes()...), nil
 }
 
 // Summarize returns all problems that q selects, ranked and grouped for a person to read.

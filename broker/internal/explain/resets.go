@@ -25,16 +25,19 @@ func (a *Audit) survivedReset(r *history.Rejection) bool {
 	return !isLost && a.history.WentOn(r)
 }
 
-// maxWatchedGroups limits the memory of a Warner.
-const maxWatchedGroups = 1000
+// These limit the memory of a Warner.
+const maxWatchedGroups, maxWatchedClients = 1000, 10_000
 
 // A Warner is like Warning for a sequence of events, but does not blame consumers whose group a reset has deleted.
 type Warner struct {
-	shrunk map[string]bool // the groups that have lost a member since the last reset; nil if there was no reset
+	shrunk    map[string]bool // the groups that have lost a member since the last reset; nil if there was no reset
+	libraries history.Libraries
 }
 
-// Warning returns the warning for the next event.
+// Warning returns the warning for the next event, in the words of its client's library.
 func (w *Warner) Warning(e *event.Event) (cause, do string) {
+	w.libraries.Limit = maxWatchedClients
+	w.libraries.Add(e)
 	watches := w.shrunk != nil && len(w.shrunk) < maxWatchedGroups
 	switch {
 	case history.IsReset(e):
@@ -46,5 +49,8 @@ func (w *Warner) Warning(e *event.Event) (cause, do string) {
 	case watches && e.Kind == event.Group && e.Action != "":
 		w.shrunk[e.Group] = true
 	}
-	return Warning(e)
+	if cause, do = Warning(e); do != "" {
+		do = w.libraries.Of(e).Reword(do)
+	}
+	return cause, do
 }

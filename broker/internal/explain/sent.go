@@ -14,6 +14,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/internal/library"
 )
 
 const (
@@ -25,10 +26,7 @@ const (
 
 const ownClientID = "give each consumer its own client.id: a fetch does not name its group, so the broker can tell them apart only by that"
 
-// keepAborted names the libraries that break read_committed; see docs/results/clients.md.
-const keepAborted = "The libraries kafka-go and KafkaJS can deliver aborted records even with that setting"
-
-const askForCommitted = "set isolation.level=read_committed: read_uncommitted consumers also get aborted records. " + keepAborted
+const askForCommitted = "read_uncommitted consumers also get aborted records, so " + library.SetReadCommitted
 
 // Sent describes to whom the brokers have sent a record. A consumer fetches ahead, so it may not have processed it.
 type Sent struct {
@@ -180,6 +178,9 @@ func (s sentRecord) to(reader *readers.Reader) SentTo {
 	to := SentTo{Group: reader.Group, Client: reader.Client, State: "unknown", Times: len(sends)}
 	certain := s.complete && len(doubtful) == 0
 	n := &narrator{}
+	if last := cmp.Or(history.Newest(sends), history.Newest(reader.Ranges)); last != nil {
+		n.library = s.history.Libraries().OfClient(last.Client)
+	}
 	switch {
 	case len(sends) > 0:
 		to.Client = sends[len(sends)-1].Client
@@ -202,7 +203,8 @@ func (s sentRecord) to(reader *readers.Reader) SentTo {
 			n.advise(ownClientID)
 		}
 	}
-	to.Text, to.Do = n.answer().Text, n.do
+	answer := n.answer()
+	to.Text, to.Do = answer.Text, answer.Do
 	return to
 }
 
@@ -275,8 +277,10 @@ func (s sentRecord) isolation(n *narrator, to *SentTo, sends []*readers.Range) {
 		n.addf("The record is aborted, but %s asked for read_uncommitted, which includes aborted records.", clientOf(sends[uncommitted]))
 		n.do = askForCommitted
 	case s.aborted:
-		n.addf("The client asked for read_committed, so its library should discard this aborted record. %s.", keepAborted)
-		n.do = ""
+		n.addf("The client asked for read_committed, so its library should discard this aborted record.")
+		if n.do = ""; n.library.DeliversAborted() { // see docs/results/clients.md
+			n.addf("But %s can deliver aborted records even with that setting.", n.library)
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -32,8 +33,8 @@ const (
 const (
 	safeToRepeat  = "make the work safe to repeat: store each event's id with its result, and skip a record that is already there"
 	moveBack      = "if the group needs the records, stop it and move it back with oncelog group seek"
-	beginEarliest = "if the group needs the records, set auto.offset.reset=earliest. " +
-		"Once it has committed, stop it and move it back with oncelog group seek"
+	beginEarliest = "if the group needs the records, " + library.SetEarliest +
+		". Once it has committed, stop it and move it back with oncelog group seek"
 )
 
 // An evidence lists the events that show a cause.
@@ -176,7 +177,7 @@ func (p *readership) whyNotCommitted(f readers.Finding) (why reason, found bool)
 	if rejected == nil {
 		return why, false
 	}
-	text := fmt.Sprintf("the commit of %s was rejected with %s", clientOf(f.Before), rejected.CodeName())
+	text := fmt.Sprintf("the commit of %s was rejected with %s", clientOf(f.Before), rejected.ErrorName())
 	return reason{CommitFailed, text, safeToRepeat, evidence{rejected.Event}}, true
 }
 

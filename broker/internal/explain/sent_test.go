@@ -57,7 +57,7 @@ func (s *stage) startConsumer(group, client string, more ...kgo.Opt) *consumer {
 	}
 	options := []kgo.Opt{kgo.SeedBrokers(server.Address()), kgo.Dialer(dial), kgo.ClientID(client), kgo.ConsumeTopics(topic)}
 	// If an idle connection to the coordinator is closed during a seek, the consumer seems to have ended, and its count is not known.
-	options = append(options, kgo.ConnIdleTimeout(15*time.Minute))
+	options = append(options, kgo.ConnIdleTimeout(15*time.Minute), anyLibrary)
 	if group != "" {
 		options = append(options, kgo.ConsumerGroup(group), kgo.DisableAutoCommit(), kgo.SessionTimeout(6*time.Second),
 			kgo.HeartbeatInterval(time.Second))

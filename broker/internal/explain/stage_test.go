@@ -30,6 +30,9 @@ type stage struct {
 
 const topic = "orders"
 
+// anyLibrary hides that a client is franz-go, so that its advice has Kafka's names.
+var anyLibrary = kgo.SoftwareNameAndVersion("test", "1")
+
 func newStage(t *testing.T, brokers int, properties map[string]string) *stage {
 	s := &stage{t: t, ring: event.NewRing(0), clients: map[string]*kgo.Client{}}
 	options := brokertest.Options{Events: s.ring, Properties: properties}
@@ -60,7 +63,8 @@ func (s *stage) client(name string) *kgo.Client {
 	if strings.HasPrefix(name, "old") {
 		versions = kversion.V3_8_0()
 	}
-	c, err := kgo.NewClient(kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial), kgo.ClientID(name), kgo.RequestRetries(0), kgo.MaxVersions(versions))
+	c, err := kgo.NewClient(kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial), kgo.ClientID(name),
+		kgo.RequestRetries(0), kgo.MaxVersions(versions), anyLibrary)
 	s.must(err)
 	s.t.Cleanup(c.Close)
 	s.clients[name] = c

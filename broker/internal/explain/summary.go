@@ -55,7 +55,7 @@ func summarize(ctx context.Context, client *kgo.Client, q Query, a *Audit) *Summ
 func rank(a *Audit, wanted func(*event.Event) bool, reading []Explanation, unknown []string) *Summary {
 	s := &Summary{Recovered: map[string]int{}, Unknown: slices.Compact(slices.Sorted(slices.Values(unknown)))}
 	found := a.newest(wanted, s.listRejections(a, wanted), math.MaxInt)
-	found = mostUrgent(withoutLateCommits(append(found, reading...)), math.MaxInt)
+	found = reword(a.history, mostUrgent(withoutLateCommits(append(found, reading...)), math.MaxInt))
 	slices.SortStableFunc(found, func(x, y Explanation) int { return x.severity() - y.severity() })
 	entries := map[string]int{}
 	for _, x := range found {
@@ -93,7 +93,7 @@ func (s *Summary) listRejections(a *Audit, wanted func(*event.Event) bool) (list
 		if counts[r.Code]++; counts[r.Code] <= maxRejections {
 			listed = append(listed, r)
 		} else if counts[r.Code] == maxRejections+1 {
-			s.Unknown = append(s.Unknown, fmt.Sprintf("Only the newest %d errors with %s were checked.", maxRejections, r.CodeName()))
+			s.Unknown = append(s.Unknown, fmt.Sprintf("Only the newest %d errors with %s were checked.", maxRejections, r.ErrorName()))
 		}
 	}
 	return listed
@@ -149,7 +149,7 @@ func (s *Summary) text(limit int) string {
 	}
 	total, names := 0, []string{}
 	for _, name := range slices.Sorted(maps.Keys(s.Recovered)) {
-		total, names = total+s.Recovered[name], append(names, fmt.Sprintf("%s (%d)", name, s.Recovered[name]))
+		total, names = total+s.Recovered[name], append(names, fmt.Sprintf("%s (%d)", event.TodaysNames(name), s.Recovered[name]))
 	}
 	if total > 0 {
 		lines = append(lines, fmt.Sprintf("Clients recovered from %s: %s.", protocol.Count(total, "error"), strings.Join(names, ", ")))

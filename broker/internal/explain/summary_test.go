@@ -47,7 +47,7 @@ func (s *stage) optionsFor(client string, more ...kgo.Opt) []kgo.Opt {
 	if s.cluster != nil {
 		seeds = s.cluster.Addresses()
 	}
-	return append(more, kgo.SeedBrokers(seeds...), kgo.Dialer(s.servers[0].Dial), kgo.ClientID(client))
+	return append(more, anyLibrary, kgo.SeedBrokers(seeds...), kgo.Dialer(s.servers[0].Dial), kgo.ClientID(client))
 }
 
 // startService starts a worker, which copies input to results in transactions, or a reader of results in a group of its own.

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/connfail"
+	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -21,16 +22,14 @@ type verdict struct {
 const (
 	ownInstanceID    = "If both must run, give each its own group.instance.id"
 	readAgain        = "Records since the last commit may be read again"
-	pollSooner       = "poll more often (lower max.poll.records in Java), or raise max.poll.interval.ms"
-	longerSession    = "raise session.timeout.ms (with group.protocol=consumer: group.consumer.session.timeout.ms of the broker)"
+	pollSooner       = library.PollSooner
+	longerSession    = "raise session.timeout.ms (with the new consumer protocol: group.consumer.session.timeout.ms of the broker)"
 	missedHeartbeats = "If a running consumer missed its session timeout, keep heartbeat.interval.ms below a third of it, " +
 		"and do not let work or a pause block the heartbeats, or " + longerSession
 	newProducer = "create a new producer, unless a newer instance has replaced this one. " +
 		"If both must run, give each its own transactional.id. If the transaction took too long, raise transaction.timeout.ms"
-	checkLogin = "check the user and the password or token: sasl.jaas.config in Java, sasl.username and sasl.password in librdkafka. " +
-		"The user must exist for the client's sasl.mechanism"
-	negotiateVersion = "if the client has a fixed version of Kafka, such as api.version.request=false in librdkafka, " +
-		"remove or correct it. Otherwise compare the client with the versions in docs/reference/apis.md"
+	checkLogin       = "check the user and the password or token (sasl.jaas.config). The user must exist for the client's SASL mechanism"
+	negotiateVersion = library.NoFixedVersion + ". Otherwise compare the client with the versions in docs/reference/apis.md"
 )
 
 // verdicts has the verdicts that follow from an error code alone.
@@ -38,7 +37,7 @@ var verdicts = map[*kerr.Error]verdict{
 	// Connections and logins
 	kerr.IllegalSaslState: {
 		text: "the listener did not expect this step of a login", final: true,
-		do: "if the listener has no logins, set security.protocol of the client to PLAINTEXT or SSL",
+		do: "if the listener has no logins, turn off SASL in the client (security.protocol)",
 	},
 	kerr.UnsupportedSaslMechanism: {
 		text: "the listener does not offer this SASL mechanism", final: true,
@@ -124,7 +123,7 @@ var verdicts = map[*kerr.Error]verdict{
 	},
 	kerr.ProducerFenced: {text: "the producer is fenced", do: newProducer, final: true},
 	kerr.TransactionalIDAuthorizationFailed: {
-		cause: "transactional records without a transactional id", do: "send the transactional.id in the request",
+		cause: "transactional records without a transactional id", do: "send the transactional id in the request",
 	},
 
 	// Joins
@@ -136,7 +135,7 @@ var verdicts = map[*kerr.Error]verdict{
 	kerr.InconsistentGroupProtocol: {
 		text: "the consumer has no protocol in common with the group", final: true,
 		do: "if it is another application, give it its own group.id. " +
-			"Otherwise give all members the same group.protocol, and a common partition.assignment.strategy",
+			"Otherwise give all members the same group protocol, and a common partition.assignment.strategy",
 	},
 	kerr.UnsupportedAssignor: {
 		text: "the broker does not have this assignor", final: true,
@@ -211,20 +210,19 @@ var verdicts = map[*kerr.Error]verdict{
 var connectionVerdicts = map[string]verdict{
 	connfail.UntrustedBroker: {
 		text: "the client does not accept the broker's certificate", final: true,
-		do: "give the client the broker's CA: ssl.truststore.location in Java, ssl.ca.location in librdkafka. " +
-			"If it has that, check the certificate's dates, and that it names the hosts in bootstrap.servers and advertised.listeners",
+		do: "give the client the broker's CA (ssl.truststore.location). " +
+			"If it has that, check the certificate's dates, and that it names the bootstrap hosts and those in advertised.listeners",
 	},
 	connfail.Handshake: {
 		text: "the TLS handshake failed", final: true,
-		do: "if the broker has ssl.client.auth, give the client a valid certificate that the broker trusts: " +
-			"ssl.keystore.location in Java, ssl.certificate.location in librdkafka. " +
-			"Otherwise compare ssl.enabled.protocols and ssl.cipher.suites of both",
+		do: "if the broker has ssl.client.auth, give the client a valid certificate that the broker trusts (ssl.keystore.location). " +
+			"Otherwise compare the client's TLS versions and ciphers with ssl.enabled.protocols and ssl.cipher.suites of the broker",
 	},
 	connfail.Version: {text: "the broker does not serve this version of the request", do: negotiateVersion, final: true},
 	connfail.TooLarge: {
 		text: "the request is too large", final: true,
 		do: "raise socket.request.max.bytes of the broker. If the request has several records, " +
-			"you can lower max.request.size (message.max.bytes in librdkafka) instead",
+			"you can lower max.request.size instead",
 	},
 	connfail.TooMany: {
 		text: "the broker has reached a limit on connections",

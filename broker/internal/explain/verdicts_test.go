@@ -23,7 +23,7 @@ var settingsOf = map[*kerr.Error]struct {
 }{
 	kerr.IllegalSaslState:           {kmsg.SASLHandshake, "security.protocol"},
 	kerr.UnsupportedSaslMechanism:   {kmsg.SASLHandshake, "sasl.mechanism sasl.enabled.mechanisms"},
-	kerr.SaslAuthenticationFailed:   {kmsg.SASLAuthenticate, "sasl.jaas.config sasl.password"},
+	kerr.SaslAuthenticationFailed:   {kmsg.SASLAuthenticate, "sasl.jaas.config"},
 	kerr.RebootstrapRequired:        {kmsg.ApiVersions, "advertised.listeners"},
 	kerr.UnknownTopicOrPartition:    {kmsg.Metadata, "auto.create.topics.enable allow.auto.create.topics"},
 	kerr.InvalidReplicationFactor:   {kmsg.CreateTopics, "default.replication.factor"},
@@ -43,7 +43,7 @@ var settingsOf = map[*kerr.Error]struct {
 	kerr.ProducerFenced:             {kmsg.EndTxn, "transactional.id transaction.timeout.ms"},
 	kerr.InvalidGroupID:             {kmsg.JoinGroup, "group.id"},
 	kerr.InvalidSessionTimeout:      {kmsg.JoinGroup, "group.min.session.timeout.ms group.max.session.timeout.ms"},
-	kerr.InconsistentGroupProtocol:  {kmsg.JoinGroup, "partition.assignment.strategy group.protocol group.id"},
+	kerr.InconsistentGroupProtocol:  {kmsg.JoinGroup, "partition.assignment.strategy group.id"},
 	kerr.GroupMaxSizeReached:        {kmsg.JoinGroup, "group.max.size group.consumer.max.size group.share.max.size"},
 	kerr.FencedInstanceID:           {kmsg.Heartbeat, "group.instance.id"},
 	kerr.UnknownMemberID:            {kmsg.Heartbeat, "max.poll.interval.ms"},

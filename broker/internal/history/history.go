@@ -12,6 +12,7 @@
 //	resets.go        the errors that a reset has caused
 //	creations.go     the clients that gave up after they had created a topic
 //	activity.go      which topics and groups were used since some time
+//	libraries.go     the library of each client
 //	period.go        the faults and outages, and how far the events reach back
 package history
 
@@ -84,6 +85,7 @@ type History struct {
 	brokers    brokers
 
 	missingRetries []*Event
+	libraries      *Libraries // set on first use
 }
 
 // New returns the history of the given events, which are oldest first and must not be changed afterwards.

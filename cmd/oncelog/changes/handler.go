@@ -23,6 +23,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/internal/library"
 )
 
 const (
@@ -70,6 +72,7 @@ func (s *server) newClient(options ...kgo.Opt) (*kgo.Client, error) {
 	const soon = 100 * time.Millisecond // a user is waiting
 	own := []kgo.Opt{
 		kgo.ClientID(clientID), kgo.MetadataMinAge(soon), kgo.RetryBackoffFn(func(int) time.Duration { return soon }), kgo.DisableClientMetrics(),
+		kgo.SoftwareNameAndVersion(library.Own, "1"),
 	}
 	return kgo.NewClient(slices.Concat(own, s.options, options)...)
 }

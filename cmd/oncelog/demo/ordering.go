@@ -109,7 +109,7 @@ func overtake(ctx context.Context, sc *Scene, depth int32, how []kgo.Opt) {
 	gate := &responseGate{opened: held.Done(), open: release}
 	producer := sc.Producer("producer", append(single(how), kgo.WithHooks(gate))...)
 	producer.steps(ctx, "step", 1, 1) // franz-go sends one request at a time until one has succeeded
-	rule := sc.Fault("error code=NOT_LEADER_FOR_PARTITION api=Produce topic=" + sc.Topic)
+	rule := sc.Fault("error code=NOT_LEADER_OR_FOLLOWER api=Produce topic=" + sc.Topic)
 	gate.missing.Store(depth)
 	producer.steps(ctx, "step", 2, 6)
 	sc.Struck(ctx, rule)

@@ -10,6 +10,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -90,7 +91,7 @@ func TestReusedSequences(t *testing.T) {
 		if got := causes[0].Name == judge.ReusedSequence; got != c.want {
 			t.Errorf("%s: %+v; want a reused sequence: %t", name, causes, c.want)
 		}
-		told := strings.Contains(causes[0].What, "receipts-0, two different batches had sequence 0") && causes[0].Advice == judge.NewerSarama
+		told := strings.Contains(causes[0].What, "receipts-0, two different batches had sequence 0") && causes[0].Advice == library.NewerSarama
 		if told != c.want {
 			t.Errorf("%s: %+v; want the batches and Sarama's version named: %t", name, causes, c.want)
 		}

@@ -34,17 +34,23 @@ const (
 	lostResponse   = "(answer|response) was lost" // in JSON, and in the text
 )
 
+// Regular expressions for advice, in the words of each library.
+const (
+	acksAll     = "use (acks=all|kgo.RequiredAcks)"
+	idempotence = "enable.idempotence=true|remove kgo.DisableIdempotentWrite"
+)
+
 var hazards = []hazard{
 	{name: "acks=0", play: (*scene).sendWithoutAcks, harm: loss, clients: allThree,
-		says: "never reached the broker", advice: "acks=all"},
+		says: "never reached the broker", advice: acksAll},
 	{name: "unchecked send", play: (*scene).ignoreResult, harm: loss, clients: allThree,
 		says: tooLarge, advice: "raise max.message.bytes"},
 	{name: "acks=1", play: (*scene).failLeader, harm: loss, clients: allThree,
-		says: "only the leader had the records", advice: "use acks=all", causes: newLeader},
+		says: "only the leader had the records", advice: acksAll, causes: newLeader},
 	{name: "unclean election", play: (*scene).electUncleanly, harm: loss, clients: allThree,
 		says: "an unclean election", advice: "unclean.leader.election.enable=false", causes: newLeader},
 	{name: "retry", play: (*scene).retry, harm: duplicate, clients: allThree,
-		says: lostResponse, advice: "enable.idempotence=true"},
+		says: lostResponse, advice: idempotence},
 	{name: "restarted producer", play: (*scene).restartProducer, harm: duplicate, clients: allThree, noTwin: allThree,
 		says: lostResponse, advice: "give each record an id", noRepair: "[Ii]dempotence (cannot|does not)"},
 	{name: "reused sequence", play: (*scene).reuseSequence, harm: loss, clients: []string{"kafkajs"},
@@ -61,9 +67,9 @@ var hazards = []hazard{
 	{name: "failed send", play: (*scene).commitWithoutSend, harm: torn, clients: allThree, immune: []string{confluent, java},
 		says: "committed the transaction without it", advice: "abort if one has failed", causes: tooLarge},
 	{name: "shared id", play: (*scene).shareID, harm: noProgress, clients: allThree,
-		says: fenced, advice: "its own transactional.id"},
+		says: fenced, advice: "its own (transactional.id|kgo.TransactionalID)"},
 	{name: "slow work", play: (*scene).outlastTimeout, harm: noProgress, clients: allThree,
-		says: `(?m)(^|  )timeout$`, advice: "raise transaction.timeout.ms"},
+		says: `(?m)(^|  )timeout$`, advice: "raise (transaction.timeout.ms|kgo.TransactionTimeout)"},
 	{name: "expired id", play: (*scene).expireID, harm: noProgress, clients: allThree, immune: []string{confluent},
 		says: "expired id", advice: "new producer", causes: "expired id"},
 	{name: "open transaction", play: (*scene).holdBack, harm: noProgress, clients: allThree,
@@ -86,7 +92,7 @@ var hazards = []hazard{
 		causes: fenced + "|" + crashed + "|" + rewound + "|no member of the group|older generation"},
 
 	{name: "read_uncommitted", play: (*scene).readUncommitted, harm: abortedRead, clients: allThree,
-		says: "asked for read_uncommitted", advice: "isolation.level=read_committed"},
+		says: "asked for read_uncommitted", advice: "isolation.level=read_committed|kgo.ReadCommitted"},
 	{name: "ignored abort", play: func(s *scene) { s.readAborted(driver.Settings{}) }, harm: abortedRead,
 		clients: []string{"kafka-go"}, noTwin: []string{"kafka-go"}, noRepair: "kafka-go .*aborted records even with"},
 	{name: "crash", play: (*scene).crashBeforeCommit, harm: duplicate, clients: allThree,

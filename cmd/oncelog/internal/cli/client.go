@@ -24,6 +24,7 @@ import (
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/protocol/textfile"
+	"github.com/oncelog/oncelog/internal/library"
 )
 
 // ClientFlags holds the flags that configure the connection to a cluster. Every client command has them.
@@ -98,6 +99,7 @@ func (c *ClientFlags) Options() ([]kgo.Opt, error) {
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(c.Brokers...),
 		kgo.ClientID("oncelog"),
+		kgo.SoftwareNameAndVersion(library.Own, "1"),
 		kgo.RetryTimeout(c.Timeout),
 		kgo.MetadataMinAge(250 * time.Millisecond), // the delay before a lost request is retried; 5 s by default
 		kgo.RecordDeliveryTimeout(c.Timeout),

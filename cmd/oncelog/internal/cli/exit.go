@@ -18,6 +18,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/processes"
 	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // Exit codes, the same for every command.
@@ -63,7 +64,7 @@ func (a *App) Report(ctx context.Context, err error) int {
 		return code
 	}
 	// The error may quote names that clients have chosen.
-	fmt.Fprintf(a.Err, "oncelog: %s\n", protocol.PrintableLines(withPlainArguments(err.Error(), a.Args)))
+	fmt.Fprintf(a.Err, "oncelog: %s\n", protocol.PrintableLines(withPlainArguments(event.TodaysNames(err.Error()), a.Args)))
 	var exit *exitError // an error that is not about the brokers of -b contains its own advice
 	hasAdvice := errors.As(err, &exit) && !errors.Is(err, errNoBroker) || errors.Is(err, serde.ErrNoAnswer)
 	isLeaderless := errors.As(err, new(leaders.MissingError)) // the cluster has responded

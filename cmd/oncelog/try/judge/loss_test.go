@@ -8,6 +8,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/internal/library"
 )
 
 var (
@@ -121,11 +122,11 @@ func TestACauseNeedsEvidence(t *testing.T) {
 }
 
 func TestAdviceNamesNoUselessSetting(t *testing.T) {
-	for _, c := range knownClients {
+	for _, c := range library.All() {
 		e := observed("ab", write(story.Line{ProducerID: -1}))
-		e.Client = c.name
+		e.Client = string(c)
 		if advice := e.Explain("no-idempotence", 1).Advice; strings.Contains(advice, "cks=") || strings.Contains(advice, "WaitForAll") {
-			t.Errorf("%s has acks=all: %s", c.name, advice)
+			t.Errorf("%s has acks=all: %s", c, advice)
 		}
 	}
 	for _, c := range [][3]string{
@@ -168,11 +169,11 @@ func TestAbortedInputIsBlamedOnTheSettingOrTheClient(t *testing.T) {
 }
 
 func TestAdviceKnowsThatTransactionsAreInUse(t *testing.T) {
-	for _, c := range knownClients {
+	for _, c := range library.All() {
 		e := observed("ab", write(story.Line{Txid: "x"}), story.Line{API: "EndTxn", Txid: "x"})
-		e.Client = c.name
+		e.Client = string(c)
 		if advice := e.Explain("output-and-offset-apart", 1).Advice; !strings.Contains(advice, "outside the program's transactions") {
-			t.Errorf("%s: %s", c.name, advice)
+			t.Errorf("%s: %s", c, advice)
 		}
 	}
 }

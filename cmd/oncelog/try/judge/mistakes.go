@@ -1,5 +1,7 @@
 package judge
 
+import "github.com/oncelog/oncelog/internal/library"
+
 // ReusedSequence is a mistake that the same failure shows only occasionally, so a run with it gets more attempts.
 const ReusedSequence = "reused-sequence"
 
@@ -9,19 +11,19 @@ const CommittedAtShutdown = "committed-at-shutdown"
 // A mistake describes a bug of a program, and how to fix it.
 type mistake struct {
 	what, advice string
-	remedy       remedy
+	remedy       library.Remedy
 }
 
 // mistakes holds the recognized mistakes by name. The advice is used for clients that have no wording of their own for the remedy.
 var mistakes = map[string]mistake{
 	"commit-before-work": {
 		"The program commits the offset before the work is done.",
-		"Commit after the work: then records can be processed twice, but none is lost.", waitForWork,
+		"Commit after the work: then records can be processed twice, but none is lost.", library.WaitForWork,
 	},
 	"commit-during-work": {
 		"Offsets are committed while the work on their records still goes on.",
 		"Turn off auto-commit (enable.auto.commit=false) and commit an offset only when the results of all records before it are acknowledged.",
-		waitForWork,
+		library.WaitForWork,
 	},
 	"state-not-restored": {
 		what:   "A new instance continues at the committed offsets, but without the state that the earlier records had built.",
@@ -29,32 +31,32 @@ var mistakes = map[string]mistake{
 	},
 	"no-group": {
 		"The program has no consumer group, so after a restart it does not know which records it has processed.",
-		"Set group.id, and auto.offset.reset=earliest.", joinGroup,
+		"Set group.id, and auto.offset.reset=earliest.", library.JoinGroup,
 	},
 	"starts-at-end": {
 		"The group had no committed offset when the program started again, so it began at the end of the topic.",
-		"Set auto.offset.reset=earliest.", startAtBeginning,
+		"Set auto.offset.reset=earliest.", library.StartAtBeginning,
 	},
 	"acks": {
 		"The producer does not wait until its records are stored (acks=0 or acks=1).",
-		"Set acks=all.", waitForAcks,
+		"Set acks=all.", library.WaitForAcks,
 	},
 	"gives-up": {
 		"The program got no response, or an error, for a record that it wrote, and treated the record as done.",
-		"Check the result of each send. If it failed, stop or try again before you commit the offset.", checkSends,
+		"Check the result of each send. If it failed, stop or try again before you commit the offset.", library.CheckSends,
 	},
 	"skipped-in-rebalance": {
 		"The program gave up records when its group rebalanced, but committed their offsets.",
-		"When the work on a batch fails, let the error reach the client, and commit only what is done.", checkSends,
+		"When the work on a batch fails, let the error reach the client, and commit only what is done.", library.CheckSends,
 	},
 	ReusedSequence: {
 		"The client sent a new record with the sequence number of an earlier one. The broker took it for a retry, and did not store it.",
 		"This is a fault of the client. Try a newer version of it, or turn its idempotence off: then records can be duplicated.",
-		updateClient,
+		library.UpdateClient,
 	},
 	"no-idempotence": {
 		"The producer sent a record again because a response was lost, and the broker could not see that it was the same one.",
-		"Set enable.idempotence=true.", useIdempotence,
+		"Set enable.idempotence=true.", library.UseIdempotence,
 	},
 	"sent-as-new": {
 		"After an error or a lost response, the program or its client sent a record again with a new sequence number or producer id. " +
@@ -63,7 +65,7 @@ var mistakes = map[string]mistake{
 	},
 	"offset-outside-transaction": {
 		"The output is written in a transaction, but the offset is not part of it.",
-		"Add the offsets to the transaction (sendOffsetsToTransaction).", addOffsets,
+		"Add the offsets to the transaction (sendOffsetsToTransaction).", library.AddOffsets,
 	},
 	CommittedAtShutdown: {
 		"After SIGTERM, the program committed the offset of a record whose work was not done.",
@@ -109,20 +111,20 @@ var mistakes = map[string]mistake{
 	},
 	"reads-uncommitted": {
 		"The program fetches with read_uncommitted, so it gets the records of aborted transactions.",
-		"Set isolation.level=read_committed for the consumer.", readOnlyCommitted,
+		"Set isolation.level=read_committed for the consumer.", library.ReadOnlyCommitted,
 	},
 	"revoked-partition": {
 		"The program went on with records of partitions that its group had given to another instance.",
 		"When partitions are revoked, finish or drop the work on their records before the callback returns, or use transactions.",
-		finishRevoked,
+		library.FinishRevoked,
 	},
 	"output-and-offset-apart": {
 		"The output and the offset are committed separately.",
-		"Use a transaction (transactional.id, sendOffsetsToTransaction), or make duplicates harmless.", useTransaction,
+		"Use a transaction (transactional.id, sendOffsetsToTransaction), or make duplicates harmless.", library.UseTransaction,
 	},
 	"never-commits": {
 		"The program never commits its offsets, so every restart begins again.",
-		"Commit the offset of a record when the work on it is done (commitSync).", commitOffsets,
+		"Commit the offset of a record when the work on it is done (commitSync).", library.CommitOffsets,
 	},
 	"effect-and-offset-apart": {
 		"The effect happens outside the brokers, and the offset is committed separately.",
@@ -139,13 +141,13 @@ var mistakes = map[string]mistake{
 		"The program acknowledges records before the work on them is done.",
 		"Ask for more records only when the work on those before is done, or set share.acknowledgement.mode=explicit " +
 			"and acknowledge each record after its work.",
-		ackAfterWork,
+		library.AckAfterWork,
 	},
 	"rejected": {
 		"The program rejected a record, so its group did not deliver it again.",
 		"Reject only records that nobody can process. Release the others (AcknowledgeType.RELEASE): then the group delivers them again. " +
 			"If the group has a dead-letter topic, name it with --dead-letter-topic.",
-		releaseFailed,
+		library.ReleaseFailed,
 	},
 	"deliveries-used-up": {
 		"The program released a record at each delivery, and its share group gave the record up after the fifth.",
@@ -154,7 +156,7 @@ var mistakes = map[string]mistake{
 	"locks-expired": {
 		"The locks of the records had expired before the program acknowledged them, so the group delivered them again.",
 		"Make duplicates harmless. Locks last longer with share.record.lock.duration.ms, or if the program renews them (AcknowledgeType.RENEW).",
-		renewLocks,
+		library.RenewLocks,
 	},
 	"output-and-acknowledgement-apart": {
 		"The output and the acknowledgement are stored separately.",

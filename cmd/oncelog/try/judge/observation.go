@@ -12,7 +12,6 @@
 //	situations.go  finds what was at stake in the run, and so which hazards it has checked
 //	baseline.go    judges a run without a failure
 //	mistakes.go    describes each mistake; advice.go fits the advice to the program
-//	recognize.go   identifies the program's client library; clients.go has a row for each, with its advice
 package judge
 
 import (

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/internal/library"
 )
 
 // recognize returns the name and version of a client library from the ids and software names that real programs send,
@@ -48,23 +50,23 @@ func TestRecognise(t *testing.T) {
 func TestAdviceFitsTheProgram(t *testing.T) {
 	ofJava := regexp.MustCompile(`sendOffsetsToTransaction|commitSync`)
 	ofProducers := regexp.MustCompile(`(?i)produce|flush|send|publish|emit|WriteMessages|delivery report`)
-	java := slices.IndexFunc(knownClients, func(c knownClient) bool { return c.name == "apache-kafka-java" })
-	for i, c := range knownClients {
+	java := slices.Index(library.All(), "apache-kafka-java")
+	for i, c := range library.All() {
 		for name, m := range mistakes {
-			writes, others := Observation{Client: c.name, Outputs: []string{"receipts"}}, Observation{Client: c.name}
+			writes, others := Observation{Client: string(c), Outputs: []string{"receipts"}}, Observation{Client: string(c)}
 			advice := writes.Explain(name, 1).Advice
-			commitsByItself := m.remedy == addOffsets && clientWords(c.name)[useTransaction] != "" // or has no transactions
+			commitsByItself := m.remedy == library.AddOffsets && c.Advice(library.UseTransaction, true) != "" // or has no transactions
 			if i > java && !commitsByItself && ofJava.MatchString(advice) {
-				t.Errorf("%s: %s has names of Java's client: %s", c.name, name, advice)
+				t.Errorf("%s: %s has names of Java's client: %s", c, name, advice)
 			}
 			for _, text := range []string{advice, others.Explain(name, 1).Advice} {
 				if strings.ContainsAny(text, "<|>") {
-					t.Errorf("%s: %s has no choice between two texts: %s", c.name, name, text)
+					t.Errorf("%s: %s has no choice between two texts: %s", c, name, text)
 				}
 			}
-			ofCommits := m.remedy == waitForWork || m.remedy == commitOffsets
+			ofCommits := m.remedy == library.WaitForWork || m.remedy == library.CommitOffsets
 			if text := others.Explain(name, 1).Advice; ofCommits && ofProducers.MatchString(text) {
-				t.Errorf("%s: %s is about a producer: %s", c.name, name, text)
+				t.Errorf("%s: %s is about a producer: %s", c, name, text)
 			}
 		}
 	}
@@ -73,9 +75,10 @@ func TestAdviceFitsTheProgram(t *testing.T) {
 // No client library's advice on committing after the work suggests storing offsets: with auto-commit off, offsets that
 // are only stored are never committed.
 func TestAdviceFitsAProgramThatCommitsByItself(t *testing.T) {
-	for _, c := range knownClients {
-		if text := c.words[waitForWork]; regexp.MustCompile(`(?i)offset\.?store|store_?(offset|message)`).MatchString(text) {
-			t.Errorf("%s: %s", c.name, text)
+	for _, c := range library.All() {
+		text := c.Advice(library.WaitForWork, true) + c.Advice(library.WaitForWork, false)
+		if regexp.MustCompile(`(?i)offset\.?store|store_?(offset|message)`).MatchString(text) {
+			t.Errorf("%s: %s", c, text)
 		}
 	}
 }

@@ -1,0 +1,57 @@
+package library
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestAFrameworkGetsTheWordsOfItsClient(t *testing.T) {
+	for signs, want := range map[Signs]Library{
+		{"kgo", "billing", "cooperative-sticky"}:                    "franz-go",
+		{"confluent-kafka-python", "rdkafka", "range"}:              "confluent-kafka-python",
+		{"kafka-python", "billing", ""}:                             "kafka-python",
+		{"platformatic-kafka", "billing", ""}:                       "platformatic-kafka",
+		{"", "kafkajs", ""}:                                         "kafkajs",
+		{"", "billing", "RoundRobinAssigner"}:                       "kafkajs",
+		{"", "nestjs-consumer-server", ""}:                          "kafkajs",
+		{"", "faststream-0.7.8", ""}:                                "aiokafka",
+		{"confluent-kafka-python", "faststream-0.7.8", ""}:          "confluent-kafka-python",
+		{"", "watermill", ""}:                                       "sarama",
+		{"apache-kafka-java", "kafka-consumer-orders", ""}:          "apache-kafka-java",
+		{"apache-kafka-java", "bank-1-StreamThread-1-consumer", ""}: "Kafka Streams",
+		{"", "app@host (github.com/segmentio/kafka-go)", "range"}:   "kafka-go",
+		{"kgo", "oncelog", ""}:                                      "",
+		{Own, "shop", ""}:                                           "",
+		{"", "billing", "range"}:                                    "",
+	} {
+		if got := signs.Library(); got != want {
+			t.Errorf("%+v: %q, want %q", signs, got, want)
+		}
+	}
+}
+
+func TestReword(t *testing.T) {
+	const broker = "raise group.consumer.session.timeout.ms, or set share.auto.offset.reset=earliest"
+	const commands = "use oncelog acl add alice read group:group.id. Start it with --topic client.id"
+	for _, test := range []struct {
+		library      Library
+		advice, want string
+	}{
+		{"", SetIdempotence, SetIdempotence},
+		{"apache-kafka-java", TurnOnIdempotence, TurnOnIdempotence},
+		{"franz-go", TurnOnIdempotence, "remove kgo.DisableIdempotentWrite()"},
+		{"franz-go", "so " + SetReadCommitted + ". More", "so use kgo.FetchIsolationLevel(kgo.ReadCommitted()). More"},
+		{"kafkajs", SetIdempotence, "create the producer with idempotent: true and maxInFlightRequests: 1"},
+		{"kafkajs", "set security.protocol=SSL in the client", "set the options ssl and sasl for SSL in the client"},
+		{"aiokafka", "set security.protocol=SSL in the client", "set security_protocol=SSL in the client"},
+		{"aiokafka", PollSooner, strings.ReplaceAll(PollSooner, ".", "_")},
+		{"librdkafka", "lower max.request.size.", "lower message.max.bytes."},
+		{"sarama", broker, broker},
+		{"sarama", commands, commands},
+		{"sarama", "use oncelog txn abort. Or lower transaction.timeout.ms", "use oncelog txn abort. Or lower Producer.Transaction.Timeout"},
+	} {
+		if got := test.library.Reword(test.advice); got != test.want {
+			t.Errorf("%s: %q, want %q", test.library, got, test.want)
+		}
+	}
+}
