@@ -115,7 +115,7 @@ func TestAFaultHitsTheChosenTopic(t *testing.T) {
 	tb.produce(t, client, &kgo.Record{Topic: "labels", Value: []byte("output")})
 	tb.press(t, "Check again")
 	tb.untilText(t, "#problems [data-tone=problem]", "labels-0: the record at offset 1 is a duplicate")
-	tb.untilText(t, "#problems dl", "set enable.idempotence=true")
+	tb.untilText(t, "#problems dl", "remove kgo.DisableIdempotentWrite()")
 	tb.judge(t)
 	want, err := exec.CommandContext(tb.ctx, oncelog(t), "why", "-b", b.Bootstrap).Output()
 	if got := eval[string](t, tb, `document.querySelector('#problems pre').textContent`); err != nil || got != string(want) {
