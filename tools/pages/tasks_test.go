@@ -85,7 +85,7 @@ func seeWhoHasReadIt(t *testing.T, tb *tab, _ broker) {
 func findWhyItIsThereTwice(t *testing.T, tb *tab, b broker) {
 	findAnOrder(t, tb, b)
 	tb.hit(t, "#rows .same")
-	for _, text := range []string{"This is a duplicate", "lost", "idempotence"} {
+	for _, text := range []string{"This is a duplicate", "lost", "DisableIdempotentWrite"} {
 		tb.untilText(t, `[data-history="copies"]`, text)
 	}
 }
