@@ -23,7 +23,7 @@ func TestALoopIsFoundUntilTheGroupCommitsPastIt(t *testing.T) {
 			s.retry(c, "orders", 4, 3)
 			s.want("stuck at offset 4 of orders-0, which it was sent 6 times", "as after a seek", "dead-letter topic")
 			s.process(c, 1)
-			s.wantHealthy("makes progress")
+			s.wantHealthy("it last committed a new offset")
 		})
 		withEvents(t, protocol+" restarts", func(s stage) {
 			for range 3 {

@@ -19,7 +19,7 @@ func TestASessionIsNotBlamedIfNobodyWaitsForIt(t *testing.T) {
 			s.wantTimeout("orders", "was sent offset 8", "plus 1")
 			c.kill()
 			time.Sleep(time.Second)
-			s.want("was sent offset 8", "!plus 1", "closed its connection", "!session", "!makes progress")
+			s.want("was sent offset 8", "!plus 1", "closed its connection", "!session")
 		})
 	}
 }
@@ -67,12 +67,12 @@ func TestACommitThatWentBackIsNoProgress(t *testing.T) {
 		for _, i := range []int{1, 2, 3, 0} {
 			s.must(c.CommitRecords(s.Context(), records[i]))
 		}
-		phrases := []string{"its offset of orders-0 went back from 4 to 1", "!makes progress", "!has not committed past", "!check"}
+		phrases := []string{"its offset of orders-0 went back from 4 to 1", "!committed a new offset", "!has not committed past", "!check"}
 		s.wantHealthy(phrases...)
 		time.Sleep(20 * time.Second)
 		s.wantTimeout("orders", append(phrases, "committed offsets 2, 3, 4, 1")...)
 		s.process(c, 1)
-		s.wantHealthy("makes progress", "!went back")
+		s.wantHealthy("it last committed a new offset", "!went back")
 	})
 }
 

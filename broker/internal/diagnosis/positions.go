@@ -107,7 +107,7 @@ func activity(f *facts) finding {
 	}
 	hasStopped := f.timedOut || f.haveAllEnded()
 	if f.advanced > 0 && f.since(f.advanced) < patience && !hasStopped {
-		return finding{text: "it makes progress, and committed a new offset " + f.ago(f.advanced), remark: true}
+		return finding{text: "it last committed a new offset " + f.ago(f.advanced), remark: true}
 	}
 	found := f.activityIn(f.Unread[0])
 	if f.advanced > 0 {
