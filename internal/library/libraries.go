@@ -12,6 +12,9 @@ const (
 // NewerSarama recommends the first version that assigns sequence numbers to records that arrive during a retry (IBM/sarama#3362).
 const NewerSarama = "Use Sarama 1.46.3 or later: with idempotence, older versions can lose records."
 
+// oneRecordPerSend is the workaround for KafkaJS, which reuses sequence numbers after an error (docs/results/clients.md).
+const oneRecordPerSend = "Send one record at a time, and wait for it: otherwise KafkaJS can lose records after an error."
+
 // table lists the recognized libraries and frameworks, each with its wording of the remedies. To add one, add a
 // row. The first row whose signs match is used, so frameworks come before the clients that they are built on. A remedy
 // that a row omits gets the generic advice.
@@ -170,9 +173,9 @@ var table = []row{
 	}},
 	{"confluent-kafka-javascript", `^software confluent-kafka-javascript (\S*)`, words{
 		WaitForWork: "Use await <producer.send(...)|for the work> in eachMessage: the offset is committed after eachMessage has returned. " +
-			"With autoCommit: false, call consumer.CommitOffsets([...]) after it, with the offset of the message plus 1.",
+			"With autoCommit: false, call consumer.commitOffsets([...]) after it, with the offset of the message plus 1.",
 		CommitOffsets: "Remove autoCommit: false, " +
-			"or call consumer.CommitOffsets([...]) with its offset plus 1 when the work on a message is done.",
+			"or call consumer.commitOffsets([...]) with its offset plus 1 when the work on a message is done.",
 		CheckSends:        "Use await producer.send(...) in eachMessage, and let its error leave eachMessage: the record is then read again.",
 		WaitForAcks:       "Create the producer with kafkaJS: { acks: -1 }.",
 		StartAtBeginning:  "Create the consumer with kafkaJS: { fromBeginning: true }.",
@@ -238,6 +241,7 @@ var table = []row{
 		commitNowhereElse: "Set enable_auto_commit=False.",
 		negotiateVersions: "If the client sets api_version, remove that.",
 	}},
+	{"kafka-python", `^client\.id kafka-python-producer-\d+$`, nil},
 	{"NestJS", `\[Nest\] \d+ |^client\.id nestjs-consumer-|^assignor NestReplyPartitionAssigner$`, words{
 		WaitForWork: "Use await <lastValueFrom(client.emit(...))|for the work> in the handler: " +
 			"the offset is committed after the handler has returned.",
@@ -245,19 +249,19 @@ var table = []row{
 		CheckSends:       "Use await lastValueFrom(client.emit(...)) in the handler, and throw a KafkaRetriableException if it fails.",
 		WaitForAcks:      "Set send: { acks: -1 } in the options of the client.",
 		StartAtBeginning: "Set subscribe: { fromBeginning: true } in the options of the server.",
-		UseIdempotence:   "Set producer: { idempotent: true, maxInFlightRequests: 1 } in the options of the client.",
+		UseIdempotence:   "Set producer: { idempotent: true, maxInFlightRequests: 1 } in the options of the client. " + oneRecordPerSend,
 		UseTransaction:   "Make duplicates harmless: NestJS commits no offsets in a transaction.",
 	}},
 	{"kafkajs", `^client\.id kafkajs$|^assignor RoundRobinAssigner$|"logger":"kafkajs"`, words{
 		WaitForWork: "Use await <producer.send(...)|for the work> in eachMessage: the offset is committed after eachMessage has returned. " +
 			"In eachBatch, call resolveOffset(...) after it. " +
-			"With autoCommit: false, call consumer.CommitOffsets([...]) after it, with the offset of the message plus 1.",
+			"With autoCommit: false, call consumer.commitOffsets([...]) after it, with the offset of the message plus 1.",
 		CommitOffsets: "Remove autoCommit: false, " +
-			"or call consumer.CommitOffsets([...]) with its offset plus 1 when the work on a message is done.",
+			"or call consumer.commitOffsets([...]) with its offset plus 1 when the work on a message is done.",
 		CheckSends:        "Use await producer.send(...) in eachMessage or eachBatch, and let its error leave it: the record is then read again.",
 		WaitForAcks:       "Use producer.send({ acks: -1, ... }).",
 		StartAtBeginning:  "Use consumer.subscribe({ fromBeginning: true, ... }).",
-		UseIdempotence:    "Create the producer with idempotent: true and maxInFlightRequests: 1.",
+		UseIdempotence:    "Create the producer with idempotent: true and maxInFlightRequests: 1. " + oneRecordPerSend,
 		UseTransaction:    "Use a transaction (transactionalId, transaction.sendOffsets), or make duplicates harmless.",
 		AddOffsets:        "Add the offsets to the transaction (transaction.sendOffsets).",
 		FinishRevoked:     "In eachBatch, use await heartbeat() before each record, and let its error leave eachBatch. Or use transactions.",
@@ -323,7 +327,7 @@ var table = []row{
 		CheckSends:        "Check FirstErr() of ProduceSync, or the error that the promise of Produce gets. " + ifItFailed,
 		WaitForAcks:       "Use kgo.RequiredAcks(kgo.AllISRAcks()).",
 		JoinGroup:         "Use kgo.ConsumerGroup(...).",
-		StartAtBeginning:  "Use kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()).",
+		StartAtBeginning:  "Use kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), and remove any kgo.ConsumeStartOffset.",
 		UseIdempotence:    "Remove kgo.DisableIdempotentWrite().",
 		UseTransaction:    "Use a transaction (kgo.NewGroupTransactSession), or make duplicates harmless.",
 		AddOffsets:        "Use kgo.NewGroupTransactSession: GroupTransactSession.End adds the offsets to the transaction.",

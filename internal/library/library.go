@@ -78,7 +78,7 @@ func (l Library) Advice(r Remedy, writes bool) string {
 
 // DeliversAborted reports whether l can deliver records of aborted transactions even with read_committed.
 func (l Library) DeliversAborted() bool {
-	return slices.Contains([]Library{"kafka-go", "kafkajs", "NestJS", "platformatic-kafka"}, l)
+	return slices.Contains([]Library{"kafka-go", "kafkajs", "NestJS"}, l)
 }
 
 // All returns the libraries and frameworks of the table, in its order.

@@ -1,6 +1,7 @@
 package library
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -11,6 +12,7 @@ func TestAFrameworkGetsTheWordsOfItsClient(t *testing.T) {
 		{"confluent-kafka-python", "rdkafka", "range"}:              "confluent-kafka-python",
 		{"kafka-python", "billing", ""}:                             "kafka-python",
 		{"platformatic-kafka", "billing", ""}:                       "platformatic-kafka",
+		{"", "kafka-python-producer-1", ""}:                         "kafka-python",
 		{"", "kafkajs", ""}:                                         "kafkajs",
 		{"", "billing", "RoundRobinAssigner"}:                       "kafkajs",
 		{"", "nestjs-consumer-server", ""}:                          "kafkajs",
@@ -30,6 +32,18 @@ func TestAFrameworkGetsTheWordsOfItsClient(t *testing.T) {
 	}
 }
 
+// Methods begin in lower case in JavaScript, so a capital there comes from renaming a Go identifier.
+func TestAdviceForJavaScriptHasNoNamesOfGo(t *testing.T) {
+	ofGo := regexp.MustCompile(`\.[A-Z]\w*\(`)
+	for _, l := range []Library{"kafkajs", "NestJS", "confluent-kafka-javascript"} {
+		for r := WaitForWork; r <= negotiateVersions; r++ {
+			if text := l.Advice(r, true) + l.Advice(r, false); ofGo.MatchString(text) {
+				t.Errorf("%s: %s", l, text)
+			}
+		}
+	}
+}
+
 func TestReword(t *testing.T) {
 	const broker = "raise group.consumer.session.timeout.ms, or set share.auto.offset.reset=earliest"
 	const commands = "use oncelog acl add alice read group:group.id. Start it with --topic client.id"
@@ -41,7 +55,10 @@ func TestReword(t *testing.T) {
 		{"apache-kafka-java", TurnOnIdempotence, TurnOnIdempotence},
 		{"franz-go", TurnOnIdempotence, "remove kgo.DisableIdempotentWrite()"},
 		{"franz-go", "so " + SetReadCommitted + ". More", "so use kgo.FetchIsolationLevel(kgo.ReadCommitted()). More"},
-		{"kafkajs", SetIdempotence, "create the producer with idempotent: true and maxInFlightRequests: 1"},
+		{"kafkajs", SetIdempotence, "create the producer with idempotent: true and maxInFlightRequests: 1. " +
+			"Send one record at a time, and wait for it: otherwise KafkaJS can lose records after an error"},
+		{"franz-go", SetEarliest, "use kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), and remove any kgo.ConsumeStartOffset"},
+		{"platformatic-kafka", SetReadCommitted, SetReadCommitted},
 		{"kafkajs", "set security.protocol=SSL in the client", "set the options ssl and sasl for SSL in the client"},
 		{"aiokafka", "set security.protocol=SSL in the client", "set security_protocol=SSL in the client"},
 		{"aiokafka", PollSooner, strings.ReplaceAll(PollSooner, ".", "_")},

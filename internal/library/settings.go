@@ -13,7 +13,10 @@ var librdkafka = names{
 }
 
 var namesOf = map[Library]names{
-	"Kafka Streams": {"auto.commit.interval.ms": "commit.interval.ms, which is 30 s by default", "group.id": "application.id"},
+	"Kafka Streams": {
+		"auto.commit.interval.ms": "commit.interval.ms, which is 30 s by default, or 100 ms with transactions",
+		"group.id":                "application.id",
+	},
 
 	"librdkafka": librdkafka, "confluent-kafka-python": librdkafka, "confluent-kafka-go": librdkafka,
 	"confluent-kafka-javascript": librdkafka,

@@ -92,11 +92,11 @@ func TestAnAbortedRecordIsExplainedByWhatItsReadersAskedFor(t *testing.T) {
 		s.openTransaction("pay")(kgo.TryAbort)
 		s.openTransaction("pay")(kgo.TryCommit)
 		committed := kgo.FetchIsolationLevel(kgo.ReadCommitted())
-		s.consume("audit", "audit-1", committed, kgo.SoftwareNameAndVersion("platformatic-kafka", "1"))
+		s.consume("audit", "audit-1", committed, kgo.SoftwareNameAndVersion("kafkajs", "1"))
 		s.consume("mail", "mail-1").Close()
 		s.consume("mail", "mail-2", committed) // too late
 		aborted, repeated := s.ask(0, true).Sent.Readers, s.ask(2, true)
-		wantPhrases(t, aborted[0].Text, "asked for read_committed", "platformatic-kafka can deliver aborted records")
+		wantPhrases(t, aborted[0].Text, "asked for read_committed", "kafkajs can deliver aborted records")
 		wantPhrases(t, aborted[1].Text, "mail-1 asked for read_uncommitted")
 		wantPhrases(t, repeated.Text, "The transaction of offset 0 was aborted")
 		if aborted[0].Aborted || !aborted[1].Aborted || repeated.Sent.Readers[1].Aborted {
