@@ -66,12 +66,21 @@ type Line struct {
 }
 
 // A span holds the times of the first and the last activity, in Unix nanoseconds. It is zero if there was none.
-type span struct{ first, last int64 }
+type span struct {
+	first, last int64
+	oldest      int64 // of facts that do not decide the order of lines, and may precede first; zero if there are none
+}
 
 func (s *span) include(at int64) { s.first, s.last = min(cmp.Or(s.first, at), at), max(s.last, at) }
 
+// mention adds the time of a fact that does not decide the order of lines.
+func (s *span) mention(at int64) { s.oldest = min(cmp.Or(s.oldest, at), at) }
+
 // extend is like include, but keeps the first time if there is one.
-func (s *span) extend(at int64) { s.first, s.last = cmp.Or(s.first, at), max(s.last, at) }
+func (s *span) extend(at int64) {
+	s.first, s.last = cmp.Or(s.first, at), max(s.last, at)
+	s.mention(at)
+}
 
 // An Account holds the lines of a period, in the order of their first activity.
 type Account []Line
@@ -114,6 +123,22 @@ func Of(sources Sources, scope Scope) Account {
 // inPeriod returns the elements of a list of the history that belong to p.
 func inPeriod[T history.Timed](p *period, list []T) []T {
 	return history.During(list, p.from, math.MaxInt64)
+}
+
+// Began returns the time of the oldest fact in a, or the zero time if there is none.
+func (a Account) Began() time.Time {
+	var all span
+	for _, l := range a {
+		for _, at := range []int64{l.first, l.oldest} {
+			if at != 0 {
+				all.include(at)
+			}
+		}
+	}
+	if all.first == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, all.first)
 }
 
 // Has reports whether a has a line of the given kind.

@@ -20,7 +20,8 @@ func (p *period) resetLines() []Line {
 	if reset == nil || len(history.Before(inPeriod(p, p.History.Batches), reset)) == 0 {
 		return nil
 	}
-	return []Line{{AboutBroker, "cluster", "was reset; the other lines cover only the time since then", span{reset.At, math.MaxInt64}}}
+	const text = "was reset; the other lines cover only the time since then"
+	return []Line{{AboutBroker, "cluster", text, span{first: reset.At, last: math.MaxInt64}}}
 }
 
 // faultLines returns a line for each fault rule that has fired.
@@ -34,7 +35,7 @@ func (p *period) faultLines() (lines []Line) {
 	}
 	for _, rule := range rules {
 		own := hits[rule]
-		lines = append(lines, Line{AboutFault, "rule " + rule, p.hitsText(own), span{own[0].Began(), history.Newest(own).At}})
+		lines = append(lines, Line{AboutFault, "rule " + rule, p.hitsText(own), span{first: own[0].Began(), last: history.Newest(own).At}})
 	}
 	return lines
 }
@@ -77,7 +78,7 @@ func (p *period) outageLines() (lines []Line) {
 	for _, node := range slices.Compact(slices.Sorted(slices.Values(nodes))) {
 		own := outages[node]
 		last := history.Newest(own)
-		line := Line{AboutDown, fmt.Sprint("broker ", node), stillDownText(last), span{own[0].At, math.MaxInt64}}
+		line := Line{AboutDown, fmt.Sprint("broker ", node), stillDownText(last), span{first: own[0].At, last: math.MaxInt64}}
 		if last.End != nil {
 			line.Kind, line.last = AboutBroker, last.End.At
 			line.Text = fmt.Sprintf("was %s, and came back after %.1f s", last.State, time.Duration(last.End.At-last.At).Seconds())

@@ -121,7 +121,9 @@ func (p *period) failedCommits(r *reading) *failures {
 	for _, e := range inPeriod(p, g.DroppedCommits) {
 		failed.add(e, dropped)
 	}
-	r.idle = max(r.idle, failed.last)
+	if r.idle = max(r.idle, failed.last); failed.first != 0 {
+		r.mention(failed.first)
+	}
 	return failed
 }
 

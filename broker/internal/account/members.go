@@ -1,16 +1,26 @@
 package account
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
-	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-const stillConnected, left = "is still connected", "left"
+// The endings that have another form in a count.
+const (
+	stillConnected = "is still connected"
+	left           = "left"
+	mayHaveLeft    = "disconnected (it is not known whether it left)"
+)
+
+var plurals = map[string]string{
+	stillConnected: "are still connected",
+	mayHaveLeft:    "disconnected (it is not known whether they left)",
+}
 
 // membersText returns how the members of a group have ended, in order, or "" if that is not known.
 func (p *period) membersText(r *reading) string {
@@ -32,12 +42,12 @@ func (p *period) membersText(r *reading) string {
 		switch {
 		case ending == left: // "2 left" could mean that they remain
 			ending = "left the group"
-		case n > 1 && ending == stillConnected:
-			ending = "are still connected"
+		case n > 1:
+			ending = cmp.Or(plurals[ending], ending)
 		}
 		return fmt.Sprint(n, " ", ending)
 	})
-	return fmt.Sprintf("had %s: %s", protocol.Count(len(endings), "member"), list(phrases))
+	return fmt.Sprintf("had %s: %s", counted(int64(len(endings)), "member", p.hasChanges), list(phrases))
 }
 
 // endingsOf returns the ending of each member that has fetched or left in the period, in the order in which they began.
@@ -59,6 +69,7 @@ func (p *period) endingsOf(r *reading) (endings []string) {
 		isOwn := e.Action == event.Leave || p.from == 0
 		if last[e.Member] == nil && removals[e.Member] == nil && isOwn {
 			members = append(members, e.Member)
+			r.mention(e.At)
 		}
 		removals[e.Member] = e
 	}
@@ -70,12 +81,16 @@ func (p *period) endingsOf(r *reading) (endings []string) {
 		if ending.Removal == nil && removals[member] != nil { // it had lost its partitions before, or had none
 			ending = readers.EndingOf(p.History, removals[member])
 		}
-		endings = append(endings, endingText(ending))
+		endings = append(endings, p.endingText(ending))
 	}
 	return endings
 }
 
-func endingText(e readers.Ending) string {
+func (p *period) endingText(e readers.Ending) string {
+	hasOnlyClosed := e.Removal == nil && (e.Kind == readers.CleanStop || e.Kind == readers.Disconnected)
+	if hasOnlyClosed && (e.MayHaveLeft || p.Partial) {
+		return mayHaveLeft
+	}
 	switch e.Kind {
 	case readers.CleanStop:
 		if e.Removal != nil && e.Removal.Action == event.Leave {

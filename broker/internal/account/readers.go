@@ -24,6 +24,7 @@ type reading struct {
 // deliveries counts the offsets of one topic that a reader was sent.
 type deliveries struct {
 	count, again, aborted int64
+	skipped               int64 // those of the aborted ones that were fetched with read_committed
 	start                 int64 // the first offset, if the topic has one partition
 	mayBeMore             bool
 	mayHaveGaps           bool // some offsets may hold no record
@@ -48,7 +49,7 @@ func (p *period) readerLines() (lines []Line, used map[string]bool) {
 		}
 		clauses := slices.DeleteFunc([]string{p.sentText(r), commits, p.membersText(r)}, func(s string) bool { return s == "" })
 		line.Text = strings.Join(append([]string{list(clauses)}, failed...), "; ")
-		line.span = span{cmp.Or(r.first, r.idle), cmp.Or(r.last, r.idle)}
+		line.span = span{cmp.Or(r.first, r.idle), cmp.Or(r.last, r.idle), r.oldest}
 		lines = append(lines, line)
 		for topic := range r.topics {
 			used[topic] = true
@@ -105,6 +106,7 @@ func (p *period) addReader(r *reading, id history.PartitionID, reader *readers.R
 		earlier.add(fetched.First, first)
 		if d.mayBeMore = d.mayBeMore || !exact; isUsed(fetched) || first < fetched.End {
 			r.ranges, r.idle = append(r.ranges, fetched), max(r.idle, fetched.Last.At)
+			r.mention(max(fetched.Began.At, p.from))
 		}
 		if first >= fetched.End {
 			continue
@@ -121,6 +123,9 @@ func (p *period) addReader(r *reading, id history.PartitionID, reader *readers.R
 		current := one.current.Partition(id)
 		records, aborted := contentsOf(current, first, fetched.End)
 		d.count, d.aborted = d.count+records, d.aborted+aborted
+		if fetched.Committed {
+			d.skipped += aborted
+		}
 		for _, repeated := range earlier.within(first, fetched.End) {
 			records, _ = contentsOf(current, repeated.first, repeated.end)
 			d.again += records
@@ -252,17 +257,29 @@ func (d *deliveries) text(topic string) string {
 	}
 	text := counted(d.count, noun, !d.mayBeMore) + " of " + topic
 	var details []string
-	if d.start > 0 {
+	if d.start > 0 && !d.mayBeMore {
 		details = append(details, fmt.Sprint("from offset ", d.start))
 	}
 	if d.again > 0 {
 		details = append(details, fmt.Sprint(d.again, " of them again"))
 	}
 	if d.aborted > 0 {
-		details = append(details, fmt.Sprint(d.aborted, " of them aborted"))
+		details = append(details, d.abortedText())
 	}
 	if len(details) > 0 {
 		text += " (" + strings.Join(details, ", ") + ")"
 	}
 	return text
+}
+
+// abortedText counts the aborted records, and names the isolation level. A broker sends them at both levels.
+func (d *deliveries) abortedText() string {
+	text := fmt.Sprint(d.aborted, " of them aborted")
+	switch d.skipped {
+	case 0:
+		return text + ", with read_uncommitted"
+	case d.aborted:
+		return text + ", and marked to be skipped with read_committed"
+	}
+	return fmt.Sprintf("%s: %d with read_uncommitted, and %d marked to be skipped with read_committed", text, d.aborted-d.skipped, d.skipped)
 }

@@ -91,7 +91,7 @@ func TestTheAccountHasCountsAndOrder(t *testing.T) {
 			return
 		}, []string{
 			"topic orders 3 records, written by shop; 1 of them aborted; 1 of them in a transaction that has not ended",
-			"group g was sent 2 records of orders (1 of them aborted), committed nothing, and is still connected",
+			"group g was sent 2 records of orders (1 of them aborted, and marked to be skipped with read_committed), committed nothing, and is still connected",
 		}},
 		"compaction can leave gaps": {func(s *stage) (_ time.Time) {
 			s.writeSome(3)
@@ -147,6 +147,48 @@ func TestTheAccountNeverTakesMissingEventsForZero(t *testing.T) {
 			if got := s.account(time.Time{}, all[gone:]); !writes.MatchString(got) || !commits.MatchString(got) {
 				t.Fatalf("without the first %d events:\n%s", gone, got)
 			}
+		}
+	})
+}
+
+// Whichever events are gone, a member that has left is never said not to have.
+func TestTheAccountNeverTakesAMissingLeaveForACrash(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		s.writeSome(3)
+		s.consume("g", "sessions").Close()
+		s.consume("h", "none", kgo.DisableFetchSessions()).Close()
+		time.Sleep(2 * time.Second)
+		s.consume("later", "c")
+		all, got := s.ring.Kept(), ""
+		for gone := range all {
+			if got = s.account(time.Time{}, all[gone:]); strings.Contains(got, "without leaving") {
+				t.Fatalf("without the first %d events:\n%s", gone, got)
+			}
+		}
+		if strings.Count(got, "disconnected (it is not known whether it left)") != 2 {
+			t.Errorf("with one event:\n%s", got)
+		}
+	})
+}
+
+func TestThePeriodIncludesTheAccount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		s.writeSome(3)
+		sent := time.Now()
+		s.consume("", "reader").Close()
+		gone := len(s.ring.Kept())
+		s.writeOne()
+		summary, _ := s.summary(s.ring.Kept(), 5)
+		if got, want := summary.Period(), "from "+summary.Since.UTC().Format(time.DateTime)+" UTC until now"; got != want {
+			t.Errorf("with all events: %q, want %q", got, want)
+		}
+		summary, _ = s.summary(s.ring.Kept()[gone:], 5)
+		want := "from " + sent.UTC().Format(time.DateTime) + " UTC until now; writes were checked only from " +
+			summary.Since.UTC().Format(time.DateTime) + " UTC"
+		if got := summary.Period(); got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	})
 }

@@ -37,6 +37,21 @@ type Summary struct {
 // Account returns what has happened in the period, in at most limit printable lines. It is empty if an entry shows certain harm.
 func (s *Summary) Account(limit int) []string { return s.account.Text(max(limit, 2)) }
 
+// Period returns a phrase for the time that s covers. The account can begin before s.Since, because brokers keep the history of
+// fetches, and other events, for longer than the events of writes.
+func (s *Summary) Period() string {
+	format := func(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" }
+	switch began := s.account.Began(); {
+	case began.IsZero() && s.Since.IsZero():
+		return "none: the brokers have no events of writes"
+	case s.Since.IsZero():
+		return "from " + format(began) + " until now; the brokers have no events of writes"
+	case !began.IsZero() && began.Unix() < s.Since.Unix():
+		return "from " + format(began) + " until now; writes were checked only from " + format(s.Since)
+	}
+	return "from " + format(s.Since) + " until now"
+}
+
 // hasCause reports whether an entry shows certain harm, or a group that cannot go on. Anything less may not be what the user seeks.
 func (s *Summary) hasCause() bool {
 	return len(s.Entries) > 0 && s.Entries[0][0].severity() <= noProgress

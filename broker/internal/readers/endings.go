@@ -48,6 +48,9 @@ type Ending struct {
 	Removal *history.Event
 	// Rebalance is the start of the rebalance if Kind is Rebalanced. It is nil if that is not known.
 	Rebalance *history.Event
+	// MayHaveLeft is true if a member has closed its connections, and the event in which it left before that could be gone.
+	// Disconnected is then no sign of a crash.
+	MayHaveLeft bool
 }
 
 // IsOrderly reports whether the consumer went on running in its group, or was closed by its program.
@@ -123,6 +126,7 @@ func commitsLater(g *history.Group, leave *history.Event) bool {
 
 // An aftermath holds what followed a range.
 type aftermath struct {
+	history  *history.History
 	group    *history.Group
 	now      int64
 	handOver int64 // when another member got the partition; math.MaxInt64 if none did
@@ -141,7 +145,7 @@ func (a *attribution) describeEndings(h *history.History, now int64) {
 		if r.next = ofMember[r.Member]; r.Member == "" {
 			r.next = cmp.Or(continuing[r.Origin()], sameConnection)
 		}
-		r.Ending = r.ending(aftermath{h.Group(r.Group), now, r.handOver(ofGroup[r.Group]), sameConnection != nil})
+		r.Ending = r.ending(aftermath{h, h.Group(r.Group), now, r.handOver(ofGroup[r.Group]), sameConnection != nil})
 		ofConnection[r.connection()], ofMember[r.Member] = r, r
 		ofGroup[r.Group], continuing[r.Origin()] = r, r
 	}
@@ -175,13 +179,20 @@ func (r *Range) ending(after aftermath) Ending {
 	case next != nil && next.Began.At <= after.handOver && !next.Reassigned:
 		return Ending{Kind: r.kindOfJump()}
 	case until == math.MaxInt64:
-		return Ending{Kind: r.kindOfClose(until, Running)}
+		return r.endingWithoutRemoval(after.history, until, Running)
 	}
 	rebalance := after.group.RebalanceDuring(r.Origin().Began.At-NoticeTime, until)
 	if rebalance == nil && next == nil { // the event of a timeout may be missing too
-		return Ending{Kind: r.kindOfClose(until, Replaced)}
+		return r.endingWithoutRemoval(after.history, until, Replaced)
 	}
 	return Ending{Kind: Rebalanced, Rebalance: rebalance}
+}
+
+// endingWithoutRemoval is like kindOfClose, for a consumer that no event shows to be removed.
+func (r *Range) endingWithoutRemoval(h *history.History, until int64, ifConnected EndingKind) Ending {
+	kind := r.kindOfClose(until, ifConnected)
+	hasClosed := kind != ifConnected && r.Member != ""
+	return Ending{Kind: kind, MayHaveLeft: hasClosed && !h.CoversChangesSince(time.Unix(0, r.Origin().Began.At))}
 }
 
 // removalUntil returns the first event in which the member of r was removed or replaced since it got the partition, or nil.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -235,11 +234,7 @@ func (f *whyFlags) nothingFound(s *why.Summary) []string {
 	if f.topic+f.client+f.group+f.txid != "" || f.pid >= 0 {
 		add("checked", "only what the flags select; run oncelog why without them to check the rest")
 	}
-	if !s.Since.IsZero() {
-		add("period", "from "+s.Since.UTC().Format(time.DateTime)+" UTC until now")
-	} else {
-		add("period", "none: the brokers have no events of writes")
-	}
+	add("period", s.Period())
 	if account := s.Account(maxAccountLines); len(account) > 0 {
 		lines = append(append(lines, "What happened:"), account...)
 	}
