@@ -64,6 +64,9 @@ func (n *nemesis) leaveMajorityAlone(ctx context.Context) []verify.Anomaly {
 			continue
 		}
 		k := oneOf(random, killed, killed, killed, killed, stalled, cutOff, deaf, mute, parted, full)
+		if k == full && n.isDown(node) { // the guarantees require that a leader can finish its start
+			k = killed
+		}
 		faults = append(faults, fault{kind: k, node: node, seed: random.Uint64()})
 		n.isParted = n.isParted || k == parted
 		if k == parted || k == full { // it leads for as long as it reaches a majority, or until a write fails
