@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/oncelog/oncelog/protocol/iomutex"
 	"github.com/oncelog/oncelog/internal/library"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // The client IDs with which the page produces and consumes, and the producer's transactional ID.

@@ -23,8 +23,8 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/auth"
-	"github.com/oncelog/oncelog/protocol/textfile"
 	"github.com/oncelog/oncelog/internal/library"
+	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
 // ClientFlags holds the flags that configure the connection to a cluster. Every client command has them.
