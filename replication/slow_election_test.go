@@ -109,7 +109,7 @@ func TestASlowFollowerKeepsUpWithManySmallBatches(t *testing.T) {
 	})
 }
 
-// If each append is synced, a follower that is still storing the old leader's appends adds 20 times its delay.
+// If each append is synced, it takes four operations instead of two, so a slow follower adds up to twice as much time.
 func TestSlowFailoverWithSyncedAppends(t *testing.T) {
 	const delay = time.Second
 	inSettledFleet(t, 3, 0, func(t *testing.T, f *fleet) {
@@ -124,7 +124,7 @@ func TestSlowFailoverWithSyncedAppends(t *testing.T) {
 			f.write(0)
 		}
 		f.stop(1)
-		if took, bound := f.timeToWrite(time.Minute), 3*time.Second+20*delay; took > bound {
+		if took, bound := f.timeToWrite(time.Minute), 3*time.Second+2*slowOperations*delay; took > bound {
 			t.Errorf("acknowledged after %v, want at most %v", took, bound)
 		}
 	})
