@@ -35,10 +35,12 @@ type campaign struct {
 	outstanding                   atomic.Int32
 	asked                         atomic.Bool`},
 			{File: "replication/ballot.go", Is: `	voters := len(t.voters())`,
-				Becomes: `	t.campaign.outstanding.Add(1)
-	t.campaign.asked.Store(true)
-	defer t.campaign.outstanding.Add(-1)
-	defer t.campaign.respondedAt.mark()
+				Becomes: `	if BUG {
+		t.campaign.outstanding.Add(1)
+		t.campaign.asked.Store(true)
+		defer t.campaign.outstanding.Add(-1)
+		defer t.campaign.respondedAt.mark()
+	}
 	voters := len(t.voters())`},
 			{File: "replication/election.go", Is: `	if t.elections.isStartingLocked() ||`,
 				Becomes: `	if !BUG && t.elections.isStartingLocked() ||`},
