@@ -18,6 +18,7 @@ func TestHandlersStartNoGoroutines(t *testing.T) {
 		"broker.go", "topics.go", "topics_disk.go", "topics_replicas.go",
 		"internal/server/tasks.go", "internal/server/server.go", "internal/membership/member.go",
 		"internal/server/request_memory.go", // its goroutine only waits, and ends before the request is read
+		"created_topics.go",                 // its goroutine waits after a connection has closed
 		"internal/membership/join.go",       // its goroutines send the join requests of a starting broker
 	}
 	var names []string
