@@ -41,7 +41,7 @@ var (
 		for phrase := range phrases { // none begins like another
 			all = append(all, regexp.QuoteMeta(phrase))
 		}
-		return regexp.MustCompile(strings.Join(append(all, setting), "|"))
+		return regexp.MustCompile(strings.Join(append(all, ` \(`+setting+`\)`, setting), "|"))
 	})
 )
 
@@ -51,6 +51,12 @@ func (l Library) Reword(advice string) string {
 		return advice
 	}
 	return parts().ReplaceAllStringFunc(advice, func(part string) string {
+		if name, inParentheses := strings.CutPrefix(part, " ("); inParentheses {
+			if name = strings.TrimSuffix(name, ")"); namesOf[l][name] == absent {
+				return ""
+			}
+			return " (" + l.rename(name) + ")"
+		}
 		remedy, isPhrase := phrases[part]
 		if !isPhrase {
 			return l.rename(part)
@@ -67,7 +73,7 @@ func (l Library) rename(text string) string {
 	name, value, hasValue := strings.Cut(text, "=")
 	own := namesOf[l][name]
 	switch {
-	case own == "":
+	case own == "", own == absent:
 		return text
 	case !hasValue:
 		return own

@@ -46,6 +46,7 @@ func TestAdviceForJavaScriptHasNoNamesOfGo(t *testing.T) {
 
 func TestReword(t *testing.T) {
 	const broker = "raise group.consumer.session.timeout.ms, or set share.auto.offset.reset=earliest"
+	const retry = "retry for longer (delivery.timeout.ms), and wait"
 	const commands = "use oncelog acl add alice read group:group.id. Start it with --topic client.id"
 	for _, test := range []struct {
 		library      Library
@@ -63,6 +64,12 @@ func TestReword(t *testing.T) {
 		{"aiokafka", "set security.protocol=SSL in the client", "set security_protocol=SSL in the client"},
 		{"aiokafka", PollSooner, strings.ReplaceAll(PollSooner, ".", "_")},
 		{"librdkafka", "lower max.request.size.", "lower message.max.bytes."},
+		{"sarama", retry, "retry for longer, and wait"},
+		{"kafkajs", retry, "retry for longer, and wait"},
+		{"kafka-go", retry, "retry for longer, and wait"},
+		{"aiokafka", retry, "retry for longer, and wait"},
+		{"franz-go", retry, "retry for longer (kgo.RecordDeliveryTimeout), and wait"},
+		{"librdkafka", retry, retry},
 		{"sarama", broker, broker},
 		{"sarama", commands, commands},
 		{"sarama", "use oncelog txn abort. Or lower transaction.timeout.ms", "use oncelog txn abort. Or lower Producer.Transaction.Timeout"},

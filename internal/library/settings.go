@@ -4,6 +4,10 @@ package library
 // that the library does not have.
 type names map[string]string
 
+// absent stands for a setting that the library lacks, although it has the feature. Advice names such a setting only in parentheses,
+// which are then left out.
+const absent = "-"
+
 var librdkafka = names{
 	"max.request.size":        "message.max.bytes",
 	"metadata.max.age.ms":     "topic.metadata.refresh.interval.ms",
@@ -81,7 +85,7 @@ var namesOf = map[Library]names{
 		"batch.size":                    "max_batch_size",
 		"client.id":                     "client_id",
 		"compression.type":              "compression_type",
-		"delivery.timeout.ms":           "request_timeout_ms",
+		"delivery.timeout.ms":           absent, // with idempotence, its batches never expire
 		"group.id":                      "group_id",
 		"group.instance.id":             "group_instance_id",
 		"heartbeat.interval.ms":         "heartbeat_interval_ms",
@@ -107,7 +111,7 @@ var namesOf = map[Library]names{
 		"batch.size":                            "the number of messages in one send",
 		"client.id":                             "clientId",
 		"compression.type":                      "compression",
-		"delivery.timeout.ms":                   "retry.retries",
+		"delivery.timeout.ms":                   absent,
 		"group.id":                              "groupId",
 		"heartbeat.interval.ms":                 "heartbeatInterval",
 		"max.in.flight.requests.per.connection": "maxInFlightRequests",
@@ -130,7 +134,7 @@ var namesOf = map[Library]names{
 		"batch.size":                    "BatchBytes",
 		"client.id":                     "ClientID",
 		"compression.type":              "Compression",
-		"delivery.timeout.ms":           "MaxAttempts",
+		"delivery.timeout.ms":           absent,
 		"group.id":                      "GroupID",
 		"heartbeat.interval.ms":         "HeartbeatInterval",
 		"max.request.size":              "BatchBytes",
@@ -151,7 +155,7 @@ var namesOf = map[Library]names{
 		"batch.size":                            "Producer.MaxMessageBytes",
 		"client.id":                             "ClientID",
 		"compression.type":                      "Producer.Compression",
-		"delivery.timeout.ms":                   "Producer.Retry.Max",
+		"delivery.timeout.ms":                   absent,
 		"group.id":                              "group id",
 		"group.instance.id":                     "Consumer.Group.InstanceId",
 		"heartbeat.interval.ms":                 "Consumer.Group.Heartbeat.Interval",

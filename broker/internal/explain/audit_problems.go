@@ -39,7 +39,8 @@ func (c *Copy) advice() string {
 	case first.ProducerID != second.ProducerID:
 		return "idempotence cannot prevent a duplicate from a new producer: " + ownKeys
 	case first.ProducerEpoch != second.ProducerEpoch:
-		return "the producer sent it again in a new epoch, as some do after a record has timed out. Raise delivery.timeout.ms, and " + ownKeys
+		return "the producer sent it again in a new epoch, as some do after a record has timed out. " +
+			"Let it retry for longer (delivery.timeout.ms), and " + ownKeys
 	}
 	return ownKeys
 }

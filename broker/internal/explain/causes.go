@@ -126,7 +126,7 @@ var meanings = map[Cause]meaning{
 	},
 
 	MissingBatch: {
-		do: "if the missing batch can be retried, idempotent clients send both again until delivery.timeout.ms. " +
+		do: "if the missing batch can be retried, idempotent clients send both again, unless they give up first (delivery.timeout.ms). " +
 			"Otherwise correct its error, and send again the records that the client reports as failed",
 		means: "A batch before it is missing. To keep the order, the broker does not store this one.",
 	},
@@ -188,7 +188,7 @@ var meanings = map[Cause]meaning{
 	GaveUp:           {do: noID, text: "the response did not come in time, and the client sent the batch again"},
 	ErrorAfterAppend: {do: noID},
 	BrokerFailed:     {do: noID, text: "the broker failed before it responded, and the client sent the batch again"},
-	Forgotten:        {do: "keep producer.id.expiration.ms and the topic's retention longer than the producer's delivery.timeout.ms"},
+	Forgotten:        {do: "keep producer.id.expiration.ms and the topic's retention longer than the producer retries (delivery.timeout.ms)"},
 	Reconnected: {
 		text: "equal records came on a new connection, and the events do not show whether the first response arrived",
 		do:   ifRetried,

@@ -55,7 +55,7 @@ func TestAdviceNamesOnlySettingsThatTheLibraryHas(t *testing.T) {
 		`group\.(consumer|share|min|max|version)|consumer\.session|offset|socket|ssl\.(client|enabled|cipher)|sasl\.enabled|advertised|` +
 		`auto\.create|delete|(default\.)?replication|min\.insync|max\.message|unclean|transaction\.(max|version)|oncelog|apis)\b`)
 	const ofNewProtocol = "group.protocol group.remote.assignor client.rack"
-	ofKafkaJS := []string{"consumer.subscribe", "retry.retries", "sasl.mechanism", "ssl.ca", "ssl.cert"}
+	ofKafkaJS := []string{"consumer.subscribe", "sasl.mechanism", "ssl.ca", "ssl.cert"}
 	texts := append(sentences(t), library.TurnOnIdempotence, library.SetEarliest, library.SetReadCommitted, library.PollSooner)
 	for name, lacks := range map[library.Library]string{
 		"franz-go": "", "sarama": "", "kafka-python": "", "confluent-kafka-dotnet": "",
