@@ -40,6 +40,12 @@ func Summarize(ctx context.Context, client *kgo.Client, q Query) (*Summary, erro
 	return explain.Summarize(ctx, client, q)
 }
 
+// SummarizeEvents is like Summarize for brokers that cannot be reached, and uses only their events. partial says that those of some
+// broker are missing. It returns unreachable if they show neither a problem nor a broker that is down.
+func SummarizeEvents(events []event.Event, partial bool, q Query, unreachable error) (*Summary, error) {
+	return explain.SummarizeEvents(events, partial, q, unreachable)
+}
+
 // ParseQuestion parses the name of a record, such as "orders:0@6", or "event:24", "request:23,24" or "group:billing".
 func ParseQuestion(text string) (Question, error) { return explain.ParseQuestion(text) }
 

@@ -26,8 +26,16 @@ import (
 // Sources holds what is known. Only History is required.
 type Sources struct {
 	History *history.History
-	Partial bool              // the events of some broker are missing
-	Topics  map[string]*Topic // those that exist; nil if the brokers cannot be asked
+	Partial bool                // the events of some broker are missing
+	Topics  map[string]*Topic   // those that exist; nil if the brokers cannot be asked
+	Members map[string][]Member // those that each group has now, as far as they are known
+}
+
+// A Member holds what the coordinator of a group has reported about a member.
+type Member struct {
+	ID        string
+	IsClosed  bool // its connection to the coordinator
+	IsJoining bool // it waits for the end of a rebalance, and has no partitions
 }
 
 // A Topic holds what the brokers have reported about a topic.

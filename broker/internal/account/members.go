@@ -13,12 +13,14 @@ import (
 // The endings that have another form in a count.
 const (
 	stillConnected = "is still connected"
+	stillJoining   = "is still joining"
 	left           = "left"
 	mayHaveLeft    = "disconnected (it is not known whether it left)"
 )
 
 var plurals = map[string]string{
 	stillConnected: "are still connected",
+	stillJoining:   "are still joining",
 	mayHaveLeft:    "disconnected (it is not known whether they left)",
 }
 
@@ -51,6 +53,7 @@ func (p *period) membersText(r *reading) string {
 }
 
 // endingsOf returns the ending of each member that has fetched or left in the period, in the order in which they began.
+// The other members that the group has now follow.
 func (p *period) endingsOf(r *reading) (endings []string) {
 	slices.SortStableFunc(r.ranges, func(a, b *readers.Range) int { return a.Began.Compare(b.Began) })
 	var members []string
@@ -83,7 +86,25 @@ func (p *period) endingsOf(r *reading) (endings []string) {
 		}
 		endings = append(endings, p.endingText(ending))
 	}
-	return endings
+	for _, m := range p.Members[r.group] {
+		if last[m.ID] == nil && removals[m.ID] == nil {
+			endings = append(endings, p.stateText(m))
+		}
+	}
+	return slices.DeleteFunc(endings, func(ending string) bool { return ending == "" })
+}
+
+// stateText returns the state of a member without a known fetch in the period, or "" if it may be one of an earlier time.
+func (p *period) stateText(m Member) string {
+	switch {
+	case m.IsJoining:
+		return stillJoining
+	case !m.IsClosed:
+		return stillConnected
+	case p.from == 0:
+		return "disconnected without leaving"
+	}
+	return ""
 }
 
 func (p *period) endingText(e readers.Ending) string {

@@ -82,7 +82,8 @@ func (p *period) readings() map[[2]string]*reading {
 		}
 		r := of(group, "")
 		// A member of an earlier time can expire now.
-		isOwn := func(e *history.Event) bool { return e.Client != "" && e.Action != event.Expire }
+		isJoined := slices.ContainsFunc(p.Members[group], func(m Member) bool { return m.IsJoining }) // its events name no client yet
+		isOwn := func(e *history.Event) bool { return (e.Client != "" || isJoined) && e.Action != event.Expire }
 		mayBeSelected := len(p.Scope.Topics) == 0 || len(r.topics) > 0 || p.Group != ""
 		if e := history.Last(inPeriod(p, p.History.Group(group).Changes), isOwn); e != nil && mayBeSelected {
 			r.idle = max(r.idle, e.At)

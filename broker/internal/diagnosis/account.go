@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/account"
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/protocol"
@@ -35,7 +36,46 @@ func (x *Examiner) Account(ctx context.Context, scope account.Scope, partial boo
 	for _, name := range x.neverCompacted(ctx, names) {
 		sources.Topics[name].HasNoGaps = true
 	}
+	if sources.Topics != nil {
+		sources.Members = x.currentMembers(ctx, scope.Group)
+	}
 	return account.Of(sources, scope)
+}
+
+// currentMembers returns the members of the groups, or only those of the group only if that is set. A group that cannot be described
+// is left out.
+func (x *Examiner) currentMembers(ctx context.Context, only string) map[string][]account.Member {
+	ctx, cancel := withExtraTime(ctx)
+	defer cancel()
+	groups := x.history.GroupNames()
+	if only != "" {
+		groups = []string{only}
+		delete(x.members, only) // a wait may have described it long ago
+	}
+	for _, group := range groups {
+		_, isKnown := x.members[group]
+		last := history.Newest(x.history.Group(group).Changes)
+		if isEmpty := last != nil && (last.State == "Empty" || last.State == progress.Dead); isKnown || isEmpty {
+			continue
+		}
+		if described, err := progress.Describe(ctx, x.client, group); err == nil && len(described.Members) > 0 {
+			f := &facts{name: group, Group: described}
+			f.sessions = x.sessionsOf(ctx, f)
+			x.members[group] = f.accountMembers()
+		}
+	}
+	return x.members
+}
+
+// accountMembers returns the members whose sessions are known.
+func (f *facts) accountMembers() (members []account.Member) {
+	for _, m := range f.Members {
+		if s, isKnown := f.sessions[m.ID]; isKnown {
+			waits := f.State != progress.Stable && !s.Closed && s.RebalanceLeft == 0
+			members = append(members, account.Member{ID: m.ID, IsClosed: s.Closed, IsJoining: waits && len(m.Assigned) == 0})
+		}
+	}
+	return members
 }
 
 // listTopics returns the existing topics among wanted, or all if that is empty. It returns nil if the brokers do not respond.

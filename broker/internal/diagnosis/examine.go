@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/account"
 	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
@@ -34,6 +35,7 @@ type Examiner struct {
 	fetches map[string]*logread.FetchHistory // by topic; nil if the brokers returned none
 	readAt  map[string]time.Time             // when they were requested
 	readers map[progress.Place][]*readers.Reader
+	members map[string][]account.Member // of the groups that were described
 }
 
 // NewExaminer returns an Examiner for the cluster of client. h may be empty.
@@ -41,6 +43,7 @@ func NewExaminer(client *kgo.Client, h *history.History) *Examiner {
 	return &Examiner{
 		client: client, admin: kadm.NewClient(client), history: h,
 		fetches: map[string]*logread.FetchHistory{}, readAt: map[string]time.Time{}, readers: map[progress.Place][]*readers.Reader{},
+		members: map[string][]account.Member{},
 	}
 }
 
@@ -154,6 +157,7 @@ func (x *Examiner) describe(ctx context.Context, group string) (f *facts, err er
 	} else if len(f.Members) > 0 {
 		f.sessions = x.sessionsOf(ctx, f)
 	}
+	x.members[group] = f.accountMembers()
 	return f, nil
 }
 

@@ -72,6 +72,20 @@ func TestTheAccountHasCountsAndOrder(t *testing.T) {
 			return
 		}, []string{written, "group g was sent 5 records of orders (2 of them again), committed offset 1, " +
 			"and had 2 members: 1 disconnected without leaving and 1 is still connected"}},
+		"members are joining": {func(s *stage) (_ time.Time) {
+			s.writeSome(3)
+			s.consume("g", "killed", kgo.SessionTimeout(time.Minute)).disconnect(true)
+			s.startConsumer("g", "second")
+			s.consume("g", "third")
+			return
+		}, []string{written, "group g was sent 3 records of orders, committed nothing, " +
+			"and had 3 members: 1 disconnected without leaving and 2 are still joining"}},
+		"a member has no partitions": {func(s *stage) (_ time.Time) {
+			s.writeSome(3)
+			s.consume("g", "first")
+			s.consume("g", "second")
+			return
+		}, []string{written, "group g was sent 3 records of orders, committed nothing, and had 2 members: 2 are still connected"}},
 		"a late start": {func(s *stage) (_ time.Time) {
 			s.writeSome(2)
 			s.consume("g", "c", atEnd)
@@ -91,7 +105,8 @@ func TestTheAccountHasCountsAndOrder(t *testing.T) {
 			return
 		}, []string{
 			"topic orders 3 records, written by shop; 1 of them aborted; 1 of them in a transaction that has not ended",
-			"group g was sent 2 records of orders (1 of them aborted, and marked to be skipped with read_committed), committed nothing, and is still connected",
+			"group g was sent 2 records of orders (1 of them aborted, and marked to be skipped with read_committed), " +
+				"committed nothing, and is still connected",
 		}},
 		"compaction can leave gaps": {func(s *stage) (_ time.Time) {
 			s.writeSome(3)

@@ -86,7 +86,7 @@ func SummarizeRing(ctx context.Context, options []kgo.Opt, events *event.Ring, q
 	q.Events = func(context.Context) ([]event.Event, []string, error) { return events.Kept(), nil, nil }
 	s, err := Summarize(ctx, client, q)
 	if err != nil {
-		return summarizeEvents(events.Kept(), q, err)
+		return SummarizeEvents(events.Kept(), false, q, err)
 	}
 	return s, nil
 }

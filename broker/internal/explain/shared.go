@@ -11,6 +11,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/account"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -47,13 +48,19 @@ func (h fetchHistories) isRecent(r *readers.Range) bool {
 	return !time.Unix(0, last).Before(h.since)
 }
 
-// summarizeEvents returns the problems and the facts that the events alone show. If they show neither a problem nor a broker that
-// is down, it returns unreachable, which is the reason why the brokers cannot be queried.
-func summarizeEvents(events []event.Event, q Query, unreachable error) (*Summary, error) {
+// SummarizeEvents returns the problems and the facts that the events alone show. If they show neither a problem nor a broker that
+// is down, it returns unreachable, which is the reason why the brokers cannot be queried. partial says that the events of
+// some broker are missing.
+func SummarizeEvents(events []event.Event, partial bool, q Query, unreachable error) (*Summary, error) {
 	a := audit(history.New(events), func(string) bool { return true }, func([]*write) error { return unreachable })
 	a.until = time.Now().UnixNano()
 	s := rank(a, q.selects, nil, []string{fmt.Sprintf("Only the brokers' events were checked: %v.", unreachable)})
-	s.account = account.Of(account.Sources{History: a.history}, q.scope())
+	s.account = account.Of(account.Sources{History: a.history, Partial: partial}, q.scope())
+	for _, o := range a.history.Outages() {
+		if o.End == nil && o.Cause != nil && o.Cause.End == nil {
+			s.keptDown = append(s.keptDown, fmt.Sprintf("rule %s keeps broker %d down", protocol.Printable(o.Cause.Rule), o.Node))
+		}
+	}
 	if len(s.Entries) == 0 && !s.account.Has(account.AboutDown) {
 		return nil, unreachable
 	}

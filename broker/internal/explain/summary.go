@@ -32,10 +32,14 @@ type Summary struct {
 
 	habitual []Explanation   // the repeats that healthy programs cause too, which get no entry
 	account  account.Account // nil if an entry has the cause; see hasCause
+	keptDown []string        // set only by SummarizeEvents
 }
 
 // Account returns what has happened in the period, in at most limit printable lines. It is empty if an entry shows certain harm.
 func (s *Summary) Account(limit int) []string { return s.account.Text(max(limit, 2)) }
+
+// KeptDown returns a printable phrase such as "rule 1 keeps broker 1 down", or "". Only the result of SummarizeEvents has one.
+func (s *Summary) KeptDown() string { return strings.Join(s.keptDown, ", and ") }
 
 // Period returns a phrase for the time that s covers. The account can begin before s.Since, because brokers keep the history of
 // fetches, and other events, for longer than the events of writes.

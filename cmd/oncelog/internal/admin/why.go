@@ -50,18 +50,11 @@ by what the log shows.`,
 		Example: "  oncelog why\n  oncelog why orders:0@6\n  oncelog why --topic orders -n 1\n  oncelog why --txid pay-1 -o json",
 		Args:    cli.AtMostOne("TOPIC:PARTITION@OFFSET"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 1 {
-				return whyOne(a, cmd, args[0], &f.events)
+			err := f.run(a, cmd, args)
+			if cli.IsNoBroker(err) {
+				return f.whileDown(cmd.Context(), a, err)
 			}
-			if err := a.ChooseBootstrap(cmd.Context(), kgo.ClientID(await.ClientID)); err != nil {
-				return err
-			}
-			return a.Connected(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-				if a.Format == "json" {
-					return f.printJSON(ctx, a, client)
-				}
-				return f.printText(ctx, a, client)
-			}, append(logread.ClientOptions(), kgo.ClientID(await.ClientID))...) // errors of its requests are not listed as problems
+			return err
 		},
 	})
 	a.FormatFlag(cmd)
@@ -74,6 +67,52 @@ by what the log shows.`,
 	flags.Int64Var(&f.pid, "pid", -1, "only problems of this producer id")
 	flags.IntVarP(&f.limit, "number", "n", 5, "how many problems to explain")
 	return cmd
+}
+
+// run explains the item in args, or else the problems that the flags select.
+func (f *whyFlags) run(a *cli.App, cmd *cobra.Command, args []string) error {
+	if len(args) == 1 {
+		return whyOne(a, cmd, args[0], &f.events)
+	}
+	if err := a.ChooseBootstrap(cmd.Context(), kgo.ClientID(await.ClientID)); err != nil {
+		return err
+	}
+	return a.Connected(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+		if a.Format == "json" {
+			return f.printJSON(ctx, a, client)
+		}
+		return f.printText(ctx, a, client)
+	}, append(logread.ClientOptions(), kgo.ClientID(await.ClientID))...) // errors of its requests are not listed as problems
+}
+
+// whileDown returns the error of a command that has reached no broker. If a console shows that a fault rule keeps a broker down, the
+// error names the rule and has the account of the events, and their problems are printed. Otherwise it is unreachable.
+func (f *whyFlags) whileDown(ctx context.Context, a *cli.App, unreachable error) error {
+	ctx, cancel := context.WithTimeout(ctx, a.Client.Timeout)
+	defer cancel()
+	events := f.events
+	if len(events.Consoles) == 0 {
+		page := cli.RecordedPage(ctx, a.Client.Brokers)
+		if page == "" {
+			return unreachable
+		}
+		events.Consoles = []string{page}
+	}
+	collected, err := events.Read(ctx, nil, url.Values{}) // it needs no client if it has the consoles
+	if err != nil {
+		return unreachable
+	}
+	summary, err := why.SummarizeEvents(collected.Events, len(collected.Silent) > 0, f.query(a, nil), unreachable)
+	if err != nil || summary.KeptDown() == "" {
+		return unreachable
+	}
+	if a.Format != "json" {
+		if err := summary.Write(a.Out, f.limit); err != nil {
+			return err
+		}
+	}
+	return cli.Failed(cli.ExitUnreachable, "cannot reach a broker: %s\nOnly the brokers' events were checked. What happened:\n%s",
+		summary.KeptDown(), strings.Join(summary.Account(maxAccountLines), "\n"))
 }
 
 // query returns the query for the problems that the flags select.

@@ -85,6 +85,9 @@ func (a *App) Report(ctx context.Context, err error) int {
 	return code
 }
 
+// IsNoBroker reports whether err means that no broker of -b has responded to the first request.
+func IsNoBroker(err error) bool { return errors.Is(err, errNoBroker) }
+
 // OrPage returns an errNoBroker error that wraps err if the first address of -b is a console page instead of a broker.
 // Otherwise it returns err unchanged.
 func (a *App) OrPage(ctx context.Context, err error) error {

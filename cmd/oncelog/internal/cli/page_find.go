@@ -225,6 +225,19 @@ func FindPage(ctx context.Context, address string, control bool) (string, error)
 	return b.locate(ctx, wanted[0], FindTime)
 }
 
+// RecordedPage returns the confirmed address of the console page of a server on this machine that has a broker at one of the addresses.
+// It does not need that broker to run. It returns "" if there is no such page.
+func RecordedPage(ctx context.Context, brokers []string) string {
+	for _, address := range brokers {
+		if b := (&brokerPages{address: address, pages: pagesRecordedFor(address)}); len(b.pages) > 0 {
+			if found, err := b.locate(ctx, b.pages[0], GuessTime); err == nil {
+				return found
+			}
+		}
+	}
+	return ""
+}
+
 // PagesOfCluster returns the confirmed addresses of the console pages of all brokers, and the reasons why some are
 // missing. For a broker that cannot list its pages, it also tries the addresses in also.
 func PagesOfCluster(ctx context.Context, client *kgo.Client, also ...string) (found, missing []string, err error) {
