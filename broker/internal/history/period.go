@@ -97,10 +97,7 @@ func (h *History) Outages() (outages []*Outage) {
 	for _, e := range h.brokers.states {
 		switch o := open[e.Node]; {
 		case o == nil && isDown(e):
-			causes := func(hit *Hit) bool {
-				return downStates[hit.State] == e.State && hit.Began()-int64(time.Millisecond) <= e.At && e.At <= hit.At
-			}
-			open[e.Node] = &Outage{Event: e, Cause: First(lasting, causes)}
+			open[e.Node] = &Outage{Event: e, Cause: First(lasting, func(hit *Hit) bool { return hit.hasCaused(e) })}
 			outages = append(outages, open[e.Node])
 		case o != nil && !isDown(e):
 			o.End = e
@@ -108,6 +105,15 @@ func (h *History) Outages() (outages []*Outage) {
 		}
 	}
 	return outages
+}
+
+// hasCaused reports whether the fault has put a broker into the state of the event down.
+func (hit *Hit) hasCaused(down *Event) bool {
+	tolerance := time.Millisecond
+	if hit.Node == down.Node { // on a busy machine, Began is too late: the event gets its time after its duration was measured
+		tolerance = time.Second
+	}
+	return downStates[hit.State] == down.State && hit.Began()-int64(tolerance) <= down.At && down.At <= hit.At
 }
 
 // downStates has the state in which a fault leaves its broker.
