@@ -49,6 +49,18 @@ func (n *nemesis) drawCore(random *rand.Rand) []int32 {
 // slowOperations is how many times the delay of a slow disk or link may add to the time until a partition accepts a write (guarantee 29).
 const slowOperations = 15
 
+// copyOperations is how many more a slow disk gets if its replica may first have to copy a compacted log. The guarantees do not
+// bound the time to catch up, which grows with the number of files.
+const copyOperations = 150
+
+// slack returns the time that the plan's lingering slowness may add until a partition accepts a write.
+func (p plan) slack() time.Duration {
+	if copies := p.smallSegments || p.tidies; copies && p.lingering.kind != slow {
+		return (slowOperations + copyOperations) * p.lingering.delay
+	}
+	return slowOperations * p.lingering.delay
+}
+
 // leaveMajorityAlone ends the plan's faults, and gives the nodes outside a random majority a fault that lasts. One
 // node of the majority may be slow meanwhile. It returns an anomaly for each partition that has an intact majority on the
 // remaining nodes but accepts no write. Finally it ends those faults too.
@@ -64,7 +76,8 @@ func (n *nemesis) leaveMajorityAlone(ctx context.Context) []verify.Anomaly {
 			continue
 		}
 		k := oneOf(random, killed, killed, killed, killed, stalled, cutOff, deaf, mute, parted, full)
-		if k == full && n.isDown(node) { // the guarantees require that a leader can finish its start
+		// The guarantees require that a leader can finish its start, for which it needs free space and the controller.
+		if k == full && n.isDown(node) || k == parted && slices.ContainsFunc(n.nodes(), n.isDown) {
 			k = killed
 		}
 		faults = append(faults, fault{kind: k, node: node, seed: random.Uint64()})
@@ -96,7 +109,7 @@ func (n *nemesis) leaveMajorityAlone(ctx context.Context) []verify.Anomaly {
 // awaitMajority returns an anomaly for each partition that has an intact majority on core, but accepts no write on one of
 // mayLead. The bound allows for the plan's lingering slowness.
 func (n *nemesis) awaitMajority(ctx context.Context, core, mayLead []int32) []verify.Anomaly {
-	o, err := newOperator(n.addresses, n.cluster.Network, slowOperations*n.lingering.delay)
+	o, err := newOperator(n.addresses, n.cluster.Network, n.slack())
 	if err != nil {
 		return []verify.Anomaly{anomaly("broken", "create a client: %v", err)}
 	}
