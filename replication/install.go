@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -86,6 +87,10 @@ func (t *groupTransport) install(r *transport.Install) transport.Wait {
 			}
 		}
 		if err := t.stageSnapshotFiles(ctx, r); err != nil {
+			if errors.Is(err, log.ErrFailed) { // it was stopped outside an append, and no append will follow to notice that
+				t.store.markFailed(err)
+				return nil, errNotServing
+			}
 			return nil, err
 		}
 		response := make(chan raft.RPCResponse, 1)

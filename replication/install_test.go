@@ -588,3 +588,33 @@ func TestSnapshotWaitsForAnAbsentFollower(t *testing.T) {
 		})
 	}
 }
+
+// A disk error outside an append, as in a compaction, stops a follower's log. If that follower then needs a snapshot, no append
+// reaches the log, so the snapshot must take the replica offline and have it opened again.
+func TestAStoppedLogIsOpenedAgainForASnapshot(t *testing.T) {
+	inSettledFleet(t, 3, 1, func(t *testing.T, f *fleet) {
+		for _, n := range f.nodes {
+			n.Partition(f.specs[0].ID).SetConfig(log.Config{CleanupCompact: true, SegmentBytes: 1 << 10, MinCleanableRatio: -1})
+		}
+		f.append(0, keyedBatch(0))
+		time.Sleep(time.Second)
+		follower := f.groupOn(3)
+		f.isolate(3, true, true)
+		f.faults[3].SetRules(vfs.Rule{Op: vfs.OpSync, Error: vfs.EIO})
+		if err := follower.log.Sync(); err == nil {
+			t.Fatal("the sync has not failed")
+		}
+		f.faults[3].SetRules()
+		time.Sleep(2 * time.Second) // the connections are closed, so no append is in flight
+		for i := range 100 {
+			f.append(0, keyedBatch(i))
+		}
+		time.Sleep(time.Minute) // the leaders stop waiting for the node and compact
+		f.stop(1)               // its next append was built before the compaction
+		f.heal(3)
+		f.append(0, keyedBatch(0))
+		if f.logged.counting() == 0 {
+			t.Error("no snapshot was installed")
+		}
+	})
+}
