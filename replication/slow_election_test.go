@@ -92,6 +92,20 @@ func TestOneElectionSufficesBesideSlowDisks(t *testing.T) {
 	}
 }
 
+// The survivors tell each other at once that the leader's process has ended, at whatever moment between two pings that happens.
+func TestFailoverDoesNotWaitForTheNextPing(t *testing.T) {
+	const pingInterval, bound = 250 * time.Millisecond, 100 * time.Millisecond
+	for moment := time.Millisecond; moment < pingInterval; moment += pingInterval / 5 {
+		inSettledFleet(t, 3, 1, func(t *testing.T, f *fleet) {
+			time.Sleep(moment)
+			f.stop(1)
+			if took := f.timeToWrite(time.Minute); took > bound {
+				t.Errorf("stopped at %v: acknowledged after %v, want at most %v", moment, took, bound)
+			}
+		})
+	}
+}
+
 // A follower whose writes take 200 ms keeps up with 1,000 batches a second, so it is soon of use when the leader fails.
 func TestASlowFollowerKeepsUpWithManySmallBatches(t *testing.T) {
 	const delay = 200 * time.Millisecond

@@ -14,7 +14,8 @@ func (p *Peer) pingOnce() {
 }
 
 // updateAlive checks whether the peer was lost or came back since the last call. If so, it logs that and calls
-// Config.Changed. It closes the connections to a lost peer, which fails their pending requests.
+// Config.Changed. It closes the connections to a lost peer, which fails their pending requests, and reports the loss to the
+// other peers.
 func (p *Peer) updateAlive() {
 	alive := p.Alive()
 	if p.alive.Swap(alive) == alive {
@@ -27,8 +28,18 @@ func (p *Peer) updateAlive() {
 		p.mesh.cfg.Logger.Warn("node is silent",
 			"peer", p.node, "silent", age, "own_stalls", p.mesh.pausedFor(age), "limit", p.mesh.cfg.DeadAfter)
 		p.closeConnections(fmt.Errorf("%w: node %d was silent for %v", ErrUnreachable, p.node, p.mesh.cfg.DeadAfter))
+		p.mesh.pingAllExcept(p)
 	}
 	p.mesh.cfg.Changed()
+}
+
+// pingAllExcept pings the other peers ahead of time. They start an election only after a majority has reported the leader as lost.
+func (m *Mesh) pingAllExcept(lost *Peer) {
+	for _, p := range m.Peers() {
+		if p != lost {
+			p.pingOnce()
+		}
+	}
 }
 
 // reachabilitySize is the size of one entry in a ping: a peer's node id (4 bytes) and whether it is alive (1 byte).
