@@ -50,17 +50,31 @@ func (l *leaderlessGroup) isDue(v electionDecision, own replicaStatus, now time.
 	return !now.Before(l.first.Add(time.Duration(v.rank) * step))
 }
 
-// warnOfLeaderless logs, once for each outage, the partitions for which this node has found no leader for waitWarningDelay. Partitions with the
-// same reason share a line. A replica that may have lost entries has its own warning.
+// outageSpread is how much later than the first partition another may lose its leader, and still share its warning. The detector
+// notices the partitions of one outage in several checks.
+const outageSpread = time.Second
+
+// warnOfLeaderless logs, once for each outage, the partitions for which this node has found no leader for waitWarningDelay.
+// Partitions with the same reason share a line. A replica that may have lost entries has its own warning.
 func (d *detector) warnOfLeaderless(statuses []*groupStatus) {
 	self := d.node.cfg.NodeID
-	byReason := map[string][]string{}
+	var overdue []*groupStatus
+	var longest time.Duration
 	for _, q := range statuses {
 		l := d.leaderless[q.partition.id]
-		if l == nil || l.warned || time.Since(l.since) < waitWarningDelay || q.own.forgetful || !slices.Contains(q.voters, self) {
+		if l == nil || l.warned || q.own.forgetful || !slices.Contains(q.voters, self) {
 			continue
 		}
-		l.warned = true
+		if age := time.Since(l.since); age >= waitWarningDelay {
+			overdue, longest = append(overdue, q), max(longest, age)
+		}
+	}
+	if longest < waitWarningDelay+outageSpread {
+		return
+	}
+	byReason := map[string][]string{}
+	for _, q := range overdue {
+		d.leaderless[q.partition.id].warned = true
 		reason := q.whyLeaderless(self)
 		byReason[reason] = append(byReason[reason], fmt.Sprintf("%s-%d", q.partition.topic, q.partition.id.Partition))
 	}
