@@ -9,6 +9,10 @@ const (
 	askForVersions    = "If the client sets api.version.request=false, remove that."
 )
 
+// outsideBlock ends the advice for a setting of @confluentinc/kafka-javascript. A property of librdkafka overrides its counterpart in the
+// kafkaJS block, so only the property works whichever of the two the program has used.
+const outsideBlock = ", outside any kafkaJS block."
+
 // NewerSarama recommends the first version that assigns sequence numbers to records that arrive during a retry (IBM/sarama#3362).
 const NewerSarama = "Use Sarama 1.46.3 or later: with idempotence, older versions can lose records."
 
@@ -177,12 +181,13 @@ var table = []row{
 		CommitOffsets: "Remove autoCommit: false, " +
 			"or call consumer.commitOffsets([...]) with its offset plus 1 when the work on a message is done.",
 		CheckSends:        "Use await producer.send(...) in eachMessage, and let its error leave eachMessage: the record is then read again.",
-		WaitForAcks:       "Create the producer with kafkaJS: { acks: -1 }.",
-		StartAtBeginning:  "Create the consumer with kafkaJS: { fromBeginning: true }.",
-		UseIdempotence:    "Create the producer with kafkaJS: { idempotent: true }.",
+		WaitForAcks:       "Create the producer with 'acks': -1" + outsideBlock,
+		StartAtBeginning:  "Create the consumer with 'auto.offset.reset': 'earliest'" + outsideBlock,
+		UseIdempotence:    "Create the producer with 'enable.idempotence': true and 'acks': -1" + outsideBlock,
 		UseTransaction:    "Use a transaction (transactionalId, transaction.sendOffsets), or make duplicates harmless.",
 		AddOffsets:        "Add the offsets to the transaction (transaction.sendOffsets).",
-		commitNowhereElse: "Create the consumer with kafkaJS: { autoCommit: false }.",
+		ReadOnlyCommitted: "Create the consumer with 'isolation.level': 'read_committed'" + outsideBlock,
+		commitNowhereElse: "Create the consumer with 'enable.auto.commit': false" + outsideBlock,
 		allowSlowWork:     raisePollInterval,
 		negotiateVersions: askForVersions,
 	}},

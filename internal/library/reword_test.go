@@ -44,6 +44,22 @@ func TestAdviceForJavaScriptHasNoNamesOfGo(t *testing.T) {
 	}
 }
 
+// An option in the kafkaJS block has no effect if the program also sets the property of librdkafka.
+func TestAdviceForConfluentJavaScriptNamesTheOverridingProperty(t *testing.T) {
+	for phrase, property := range map[string]string{
+		UseAcksAll:       "'acks': -1",
+		SetEarliest:      "'auto.offset.reset': 'earliest'",
+		SetIdempotence:   "'enable.idempotence': true and 'acks': -1",
+		SetReadCommitted: "'isolation.level': 'read_committed'",
+		NoAutoCommit:     "'enable.auto.commit': false",
+	} {
+		want := property + ", outside any kafkaJS block"
+		if got := Library("confluent-kafka-javascript").Reword(phrase); !strings.HasSuffix(got, want) {
+			t.Errorf("%s: %q, want it to end with %q", phrase, got, want)
+		}
+	}
+}
+
 func TestReword(t *testing.T) {
 	const broker = "raise group.consumer.session.timeout.ms, or set share.auto.offset.reset=earliest"
 	const retry = "retry for longer (delivery.timeout.ms), and wait"
