@@ -100,8 +100,8 @@ func (b *Broker) coordinatorOf(
 	if int(i) >= len(t.partitions) || t.partitions[i] == nil && t.isHere(int(i), b.nodeID()) {
 		return fmt.Errorf("%s-%d is offline: %w", name, i, kerr.CoordinatorNotAvailable)
 	}
-	if p := t.partitions[i]; p != nil {
-		awaitLeader(ctx, p, awaitLeaderTime) // the broker may have just started
+	if t.isUsable(int(i)) {
+		awaitLeader(ctx, t.partitions[i], awaitLeaderTime) // the broker may have just started
 	}
 	leader := b.leaderOf(ctx, t, i)
 	node, ok := b.image().Broker(leader)

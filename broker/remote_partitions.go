@@ -165,10 +165,15 @@ func (b *Broker) heardPeers() []int32 {
 	return b.member.Heard(b.peers())
 }
 
-// leaderOf returns the id of a partition's leader, or -1 if none is known. It queries another node if there is no local replica.
+// leaderOf returns the id of a partition's leader, or -1 if none is known. It queries another node if there is no usable
+// local replica.
 func (b *Broker) leaderOf(ctx context.Context, t *topic, partition int32) int32 {
-	if p := t.partitions[partition]; p != nil {
-		return p.Leadership().Serving()
+	if t.isUsable(int(partition)) {
+		return t.partitions[partition].Leadership().Serving()
 	}
-	return b.stateOf(t, int(partition), b.remotePartitionStates(ctx, t)).leader
+	leader := b.stateOf(t, int(partition), b.remotePartitionStates(ctx, t)).leader
+	if leader == b.nodeID() { // the other node has not noticed yet that this replica is gone
+		return -1
+	}
+	return leader
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -171,5 +172,32 @@ func TestEachBrokerNamesTheLeaderBesideAnOfflineReplica(t *testing.T) {
 		}
 		s.Faults(1).SetRules()
 		s.judge()
+	})
+}
+
+// A broker whose replica of the transaction log is offline still finds the coordinator. It needs that for each transaction on the
+// partitions that it leads.
+func TestABrokerFindsTheCoordinatorBesideItsOfflineReplica(t *testing.T) {
+	inScene(t, 3, []int32{1, 2, 3}, func(s *scene) {
+		s.create(1, "__transaction_state", 2, 3, 1)
+		s.Faults(1).SetRules(vfs.Rule{Op: vfs.OpWrite, Error: vfs.EIO})
+		begin := kmsg.NewPtrInitProducerIDRequest()
+		begin.TransactionalID, begin.TransactionTimeoutMillis = new("tx"), 60_000
+		resp, err := s.ask(2, begin)
+		s.must(err)
+		s.must(kerr.ErrorForCode(resp.(*kmsg.InitProducerIDResponse).ErrorCode))
+		named := func() int32 {
+			time.Sleep(100 * time.Millisecond)
+			resp, err := s.ask(1, &kmsg.FindCoordinatorRequest{CoordinatorType: 1, CoordinatorKeys: []string{"tx"}})
+			s.must(err)
+			return resp.(*kmsg.FindCoordinatorResponse).Coordinators[0].NodeID
+		}
+		time.Sleep(5 * time.Second) // from now on, the replica is opened every 2 s
+		for range 10 {
+			if got := []int32{named(), named()}; !slices.Contains(got, 2) { // a replica that has just opened knows none
+				s.Errorf("broker 1 names the coordinators %v, want 2", got)
+			}
+		}
+		s.Faults(1).SetRules()
 	})
 }
