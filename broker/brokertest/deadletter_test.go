@@ -86,16 +86,16 @@ func (l *deadLetterScene) rejectB(before func()) {
 	l.must(kerr.ErrorForCode(acked.Topics[0].Partitions[0].ErrorCode))
 }
 
+// majorityClient returns a new client that begins at broker 3. That broker lists no broker that is dead or cut off, so the client
+// does not ask one that knows no leaders.
+func (l *deadLetterScene) majorityClient(options ...kgo.Opt) *kgo.Client {
+	return clusterClient(l.T, l.Cluster, append(options, kgo.SeedBrokers(l.Addresses()[2]))...)
+}
+
 // wantLag asserts that the share group's lag, the number of records that it has not finished, is want.
 func (l *deadLetterScene) wantLag(want int64) {
 	l.Helper()
-	groups, err := l.admin.DescribeShareGroupOffsets(l.Context(), "g")
-	for range 10 { // the client asks any broker for the coordinator, also one that was just killed
-		if err != nil {
-			time.Sleep(time.Second)
-			groups, err = l.admin.DescribeShareGroupOffsets(l.Context(), "g")
-		}
-	}
+	groups, err := kadm.NewClient(l.majorityClient()).DescribeShareGroupOffsets(l.Context(), "g")
 	l.must(err)
 	if o, ok := groups["g"].Offsets.Lookup("t", 0); !ok || o.Err != nil || o.Lag != want {
 		l.Errorf("the group has %+v, want a lag of %d", o, want)
@@ -108,12 +108,12 @@ func (l *deadLetterScene) wantLetterOfB() {
 	l.Helper()
 	time.Sleep(time.Minute)
 	l.wantLag(0)
-	ends, err := l.admin.ListEndOffsets(l.Context(), letterTopic)
+	ends, err := kadm.NewClient(l.majorityClient()).ListEndOffsets(l.Context(), letterTopic)
 	l.must(err)
 	end, _ := ends.Lookup(letterTopic, 0)
 	l.must(end.Err)
 	var got []string
-	for reader := clusterClient(l.T, l.Cluster, kgo.ConsumeTopics(letterTopic)); int64(len(got)) < end.Offset; {
+	for reader := l.majorityClient(kgo.ConsumeTopics(letterTopic)); int64(len(got)) < end.Offset; {
 		for _, r := range reader.PollFetches(l.Context()).Records() {
 			got = append(got, fmt.Sprintf("%s at offset %s", r.Value, r.Headers[2].Value))
 		}
