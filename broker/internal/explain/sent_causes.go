@@ -241,7 +241,11 @@ func (p *readership) whyResumed(f readers.Finding) reason {
 	ending := f.Ending()
 	switch removed := ending.Removal; {
 	case removed != nil && removed.Action == event.Leave:
-		return reason{LeftUncommitted, who + " left the group before it committed", safeToRepeat, evidence{removed}}
+		do := safeToRepeat
+		if p.neverCommits(f.After) {
+			do = "commit the offsets of the processed records: the next consumer has also left without a commit. Also " + do
+		}
+		return reason{LeftUncommitted, who + " left the group before it committed", do, evidence{removed}}
 	case removed != nil && removed.Action == event.Expire:
 		return reason{TimedOutUncommitted, "the group removed " + who + " after a timeout, before it committed", safeToRepeat, evidence{removed}}
 	case ending.Rebalance != nil:
@@ -250,6 +254,12 @@ func (p *readership) whyResumed(f readers.Finding) reason {
 	}
 	text := fmt.Sprintf("the group had no committed offset past it, so %s began at offset %d", clientOf(f.After), f.After.First)
 	return reason{Uncommitted, text, safeToRepeat, nil}
+}
+
+// neverCommits reports whether the consumer of r has been closed, and the events show no commit of its group at any time.
+func (p *readership) neverCommits(r *readers.Range) bool {
+	group := p.history.Group(r.Group)
+	return r.Ending.Kind == readers.CleanStop && len(group.Commits) == 0 && len(group.Rejections) == 0
 }
 
 // whyRedelivered returns the reason why a share group delivered f.First again.

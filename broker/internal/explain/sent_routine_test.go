@@ -127,6 +127,31 @@ func TestWhichRepeatsGetAnEntry(t *testing.T) {
 	}
 }
 
+// The advice to commit needs a second consumer that has left without a commit.
+func TestAGroupThatNeverCommitsIsToldToCommit(t *testing.T) {
+	for name, c := range map[string]struct {
+		next   func(*stage)
+		isTold bool
+	}{
+		"the next one leaves":     {func(s *stage) { s.consume("g", "kgo").Close() }, true},
+		"the next one still runs": {func(s *stage) { s.consume("g", "kgo") }, false},
+		"the next one commits":    {func(s *stage) { s.resumeAndCommit(3).Close() }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newStage(t, 1, keepForever)
+				s.sendValues(0, 1, "a", "b", "c")
+				s.consume("g", "kgo").Close()
+				c.next(s)
+				s.wantRepeat(explain.LeftUncommitted)
+				if _, text := s.summary(s.ring.Kept(), 5); strings.Contains(text, "commit the offsets") != c.isTold {
+					t.Errorf("want the advice to commit: %v, got:\n%s", c.isTold, text)
+				}
+			})
+		})
+	}
+}
+
 // wantRepeat requires one repeat in JSON. The text must have an entry with the given cause or, if that is empty, only count it.
 func (s *stage) wantRepeat(want explain.Cause) {
 	s.t.Helper()
