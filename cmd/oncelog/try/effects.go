@@ -275,7 +275,7 @@ func (t *trial) readEffect(ctx context.Context, from string) ([]byte, error) {
 	if from == "stdout" {
 		return t.printed.text(t.printed.stdout)
 	}
-	if file, ok := strings.CutPrefix(t.settings.Unfold(from), "file:"); ok {
+	if file, ok := strings.CutPrefix(t.unfold(from), "file:"); ok {
 		if !filepath.IsAbs(file) {
 			file = filepath.Join(t.workDir(), file)
 		}

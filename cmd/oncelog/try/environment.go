@@ -53,7 +53,7 @@ func (t *trial) programCommand(p *program) *exec.Cmd {
 	brokers := t.cluster.bootstrap(p.proxy)
 	var env, own []string
 	for _, s := range p.services {
-		env = append(env, s.name+"="+s.value)
+		env = append(env, s.name+"="+t.settings.InSlot(s.value, t.slot))
 		own = append(own, (&config.Use{Name: s.name}).Placeholder(), s.value)
 	}
 	if p.port > 0 {
@@ -62,7 +62,7 @@ func (t *trial) programCommand(p *program) *exec.Cmd {
 	args := make([]string, len(t.settings.Program))
 	filled := placeholders(&t.settings.Setup, brokers)
 	for i, arg := range t.settings.Program {
-		arg = t.settings.Secrets.Unfold(strings.NewReplacer(own...).Replace(arg))
+		arg = t.settings.Secrets.Unfold(t.settings.InSlot(strings.NewReplacer(own...).Replace(arg), t.slot))
 		if t.settings.OwnFolder {
 			arg = absolute(arg)
 		}
@@ -102,12 +102,17 @@ func (t *trial) runShell(ctx context.Context, line string, stdout, stderr io.Wri
 	if len(t.programs) == 0 { // otherwise the port is the program's
 		t.forwarder.forwardTo(t.cluster.commands.AddressOf(t.cluster.nodes[0].ID))
 	}
-	cmd := procgroup.Shell(t.settings.Unfold(line))
+	cmd := procgroup.Shell(t.unfold(line))
 	cmd.Dir = t.workDir()
-	cmd.Env = t.environment(cmd, brokers, t.port)
+	cmd.Env = append(t.environment(cmd, brokers, t.port), t.settings.SlotVariables(t.slot)...)
 	cmd.Stdout, cmd.Stderr = stdout, stderr
 	cmd.WaitDelay = time.Second
 	return procgroup.Run(ctx, cmd)
+}
+
+// unfold returns --before or an --effects as this run uses it: with its passwords, its variables and its slot.
+func (t *trial) unfold(stored string) string {
+	return t.settings.InSlot(t.settings.Unfold(stored), t.slot)
 }
 
 // workDir returns the working directory of the program and the user's commands, or "" for oncelog's own.

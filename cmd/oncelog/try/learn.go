@@ -44,6 +44,10 @@ func (s *session) learn(ctx context.Context) error {
 	if err == nil {
 		err = s.confirmPlaces(ctx, t, learned)
 	}
+	var onSlots []string
+	if err == nil {
+		onSlots, err = s.learnSlots(ctx, t, learned)
+	}
 	if err == nil {
 		err = s.learnInitial(ctx, learned)
 	}
@@ -58,7 +62,7 @@ func (s *session) learn(ctx context.Context) error {
 		return t.describe(err)
 	}
 	t.learnState(learned)
-	learned.Remarks = t.remarks(learned)
+	learned.Remarks = append(t.remarks(learned), onSlots...)
 	s.result.Learned = *learned
 	return nil
 }

@@ -67,6 +67,9 @@ func (t *trial) end(ctx context.Context, p *program, expires bool) error {
 	err := errors.Join(p.process.err, p.close())
 	t.programs = slices.DeleteFunc(t.programs, func(o *program) bool { return o == p })
 	t.used += p.process.used()
+	for _, s := range p.services[:len(t.settings.Services)] {
+		t.connections = max(t.connections, s.listener.Peak())
+	}
 	members := t.cluster.traffic.forget(p.number)
 	if expires {
 		return errors.Join(err, t.cluster.expire(ctx, time.Duration(t.learned.Session)*time.Millisecond))

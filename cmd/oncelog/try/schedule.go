@@ -170,7 +170,7 @@ func (s *session) runAll(ctx context.Context, q *schedule, failures []plan.Failu
 // control run. When the verdict is settled, it starts only the runs that stand beside it.
 func (s *session) runMissing(ctx context.Context, q *schedule, concurrency int) error {
 	failures, runs := q.failures, q.runs
-	s.concurrent = concurrency > 1
+	s.concurrent, s.freeSlots = concurrency > 1, newSlotPool(concurrency)
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	semaphore := make(chan struct{}, concurrency)
@@ -284,17 +284,22 @@ func (q *schedule) listed(why string) (all []verdict.Run) {
 // concurrency returns the number of runs that may execute concurrently, given the resources that they share, the
 // processors, and the size of the input.
 func (s *session) concurrency() int {
-	outside := slices.ContainsFunc(s.Settings.Effects, func(e string) bool { return e != "stdout" })
-	port := s.Settings.Post != "" && !strings.Contains(s.Settings.Post, config.PortPlaceholder)
-	if (s.Settings.Before != "" || outside) && !s.Settings.OwnFolder || len(s.Settings.Uses) > 0 || port || s.Settings.Listen > 0 {
-		return 1 // they share a database, a file or a port
+	outside := s.Settings.Before != "" || slices.ContainsFunc(s.Settings.Effects, config.IsOutside)
+	shared := outside && !s.Settings.OwnFolder || len(s.Settings.Uses) > 0 // a database or a file
+	if shared && s.slots == 0 || hasFixedPort(&s.Settings) {
+		return 1
 	}
 	size := 1
 	for _, r := range s.Input {
 		size += (len(r.Key) + len(r.Value)) * max(s.Settings.Copies(), 1)
 	}
 	return min(runsThatFit(&s.result.Learned, runtime.GOMAXPROCS(0), runLimit(&s.Settings, &s.result.Learned)),
-		max(maxConcurrentInput/size, 1))
+		max(maxConcurrentInput/size, 1), cmp.Or(s.slots, math.MaxInt))
+}
+
+// hasFixedPort reports whether all runs need the same port, for --post or --listen.
+func hasFixedPort(s *config.Settings) bool {
+	return s.Post != "" && !strings.Contains(s.Post, config.PortPlaceholder) || s.Listen > 0
 }
 
 // maxConcurrentInput limits the total input bytes of concurrent runs. Their brokers keep the input in memory, and the output too.

@@ -117,7 +117,7 @@ func askBank(line string) error {
 	}
 	defer conn.Close()
 	password, _ := to.User.Password()
-	for _, line := range []string{password, line} {
+	for _, line := range []string{password + to.Path, line} {
 		fmt.Fprintln(conn, line)
 		if response, err := bufio.NewReader(conn).ReadString('\n'); err != nil || response != "OK\n" {
 			return errors.Join(err, fmt.Errorf("%q failed with password %s: %s", line, password, response))
@@ -127,7 +127,8 @@ func askBank(line string) error {
 }
 
 // startBank starts a fake database server that stores balances in a file, and resets them when that file is removed. It
-// puts the server's URL into the environment variable bankVariable and returns the file's path.
+// puts the server's URL into the environment variable bankVariable and returns the file's path. A URL with the path /N
+// names another database, whose file has the suffix N.
 func startBank(t *testing.T) (file string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -136,18 +137,24 @@ func startBank(t *testing.T) (file string) {
 	}
 	t.Cleanup(func() { l.Close() })
 	t.Setenv(bankVariable, fmt.Sprintf("bank://teller:%s@%s", url.QueryEscape(bankPassword), l.Addr()))
-	b := &bankServer{file: filepath.Join(t.TempDir(), "balances")}
+	file = filepath.Join(t.TempDir(), "balances")
+	var databases sync.Map
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			go func() {
 				defer conn.Close()
+				var b any
 				for lines := bufio.NewScanner(conn); lines.Scan(); {
-					fmt.Fprintln(conn, b.apply(lines.Text()))
+					if b == nil { // the login
+						name := strings.TrimPrefix(strings.TrimPrefix(lines.Text(), bankPassword), "/")
+						b, _ = databases.LoadOrStore(name, &bankServer{file: file + name})
+					}
+					fmt.Fprintln(conn, b.(*bankServer).apply(lines.Text()))
 				}
 			}()
 		}
 	}()
-	return b.file
+	return file
 }
 
 type bankServer struct {

@@ -69,6 +69,9 @@ type trial struct {
 	poster     *poster // nil without --post
 	port       int     // that stands for {port}
 
+	slot        int // that stands for {slot}
+	connections int // the most that an ended instance had open to one service
+
 	baseline baselineState
 	failure  failureState
 	recovery recoveryState
@@ -135,8 +138,8 @@ func (t *trial) open(ctx context.Context, f plan.Failure) error {
 	return nil
 }
 
-// prepare creates the run's directory, starts the brokers, runs --before, and encodes the input.
-func (t *trial) prepare(ctx context.Context) (err error) {
+// prepareBrokers creates the run's directory, and starts the brokers.
+func (t *trial) prepareBrokers(ctx context.Context) (err error) {
 	t.began = time.Now()
 	if err := os.MkdirAll(t.dir, 0o755); err != nil {
 		return err
@@ -152,7 +155,12 @@ func (t *trial) prepare(ctx context.Context) (err error) {
 	if t.cluster, err = startCluster(ctx, t.settings); err != nil {
 		return err
 	}
-	if err := t.loadSchemas(ctx); err != nil {
+	return t.loadSchemas(ctx)
+}
+
+// prepare creates the run's directory, starts the brokers, runs --before, and encodes the input.
+func (t *trial) prepare(ctx context.Context) (err error) {
+	if err := t.prepareBrokers(ctx); err != nil {
 		return err
 	}
 	if err := t.before(ctx); err != nil {

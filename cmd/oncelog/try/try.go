@@ -65,6 +65,8 @@ type session struct {
 	forwarder  *forwarder // nil without --listen
 	earlier    trace      // of the run that is repeated
 	concurrent bool       // several runs execute concurrently
+	slots      int        // the number of runs that can each have their own services; 0 if they share them
+	freeSlots  slotPool
 
 	controlDone chan struct{} // closed when run 1 has ended; nil if it is not part of the session
 	single      atomic.Bool   // a second instance cannot run
@@ -185,7 +187,7 @@ func (s *session) trial(n int, begins phase) *trial {
 	return &trial{
 		settings: &s.result.Settings, plain: s.Input, input: s.Input, encoder: s.Encoder, guard: s.guard, concurrent: s.concurrent,
 		dir: s.Store.RunFolder(s.result.Try, n), phase: begins, forwarder: s.forwarder, schemas: s.schemas,
-		baseline: baselineState{advise: s.Advise},
+		baseline: baselineState{advise: s.Advise}, slot: firstSlot,
 	}
 }
 
@@ -215,6 +217,9 @@ func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure)
 		r.Outcome, r.Problem = verdict.Untried, err.Error()
 		return r
 	}
+	slot, release := s.freeSlots.take()
+	defer release()
+	t.slot = slot
 	began := time.Now()
 	defer func() { r.Seconds, r.Beside = time.Since(began).Seconds(), f.IsBeside(t.settings) }()
 	var outage time.Duration

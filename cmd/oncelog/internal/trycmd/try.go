@@ -58,6 +58,10 @@ what it does elsewhere: "stdout" counts the lines that it prints, "file:NAME" re
 and any other text is a command whose lines are compared after each run. --uses makes the
 program's database fail, too. --calls gives it an HTTP service that counts its requests.
 
+Runs that share a database go one after the other. To run them in parallel, write {slot} in
+the name of the database in the variable of --uses, and let --before create that database.
+{slot} becomes a number from 1 to 9 there, in --before, in --effects and in the arguments.
+
 Two runs get their input from committed and aborted transactions. Their result stands beside
 the verdict. With --transactional-input, it counts in the verdict.
 
@@ -75,7 +79,7 @@ kept it from processing good ones.`,
 		Args: cli.AtLeastOne("PROGRAM"),
 		RunE: func(cmd *cobra.Command, program []string) error {
 			f.Program = program
-			if len(f.Uses) > 0 && !cmd.Flags().Changed("budget") { // with --uses, the runs are sequential
+			if len(f.Uses) > 0 && !cmd.Flags().Changed("budget") { // with --uses, the runs may be sequential
 				f.Budget = 5 * time.Minute
 			}
 			f.TimeoutIsLeast, f.BudgetIsLeast = !cmd.Flags().Changed("timeout"), !cmd.Flags().Changed("budget")

@@ -184,7 +184,7 @@ func (s *Settings) Resolve(input []*kgo.Record) error {
 		if value == "" {
 			return fmt.Errorf("--uses %s: the variable is not set. Export it with the address that the program uses", name)
 		}
-		parsed, err := address.Parse(value)
+		parsed, err := parseAddress(value)
 		if err != nil {
 			return fmt.Errorf("--uses %s: %w", name, err)
 		}
@@ -199,7 +199,7 @@ func (s *Settings) Resolve(input []*kgo.Record) error {
 			commands[i] = s.fold(commands[i])
 		}
 	}
-	return nil
+	return s.checkSlots()
 }
 
 // isPublic reports whether text, a password, occurs in the name of a topic, variable or output, or in an input record,

@@ -15,6 +15,7 @@ type Listener struct {
 	mu    sync.Mutex // guards the fields below
 	down  bool
 	conns map[*conn]bool
+	peak  int // of len(conns)
 }
 
 // Listen opens a TCP listener on a free loopback port.
@@ -48,6 +49,7 @@ func (l *Listener) accept() (*conn, error) {
 		c.ctx, c.cancel = context.WithCancel(context.Background())
 		l.mu.Lock()
 		l.conns[c] = true
+		l.peak = max(l.peak, len(l.conns))
 		down := l.down
 		l.mu.Unlock()
 		if !down {
@@ -55,6 +57,13 @@ func (l *Listener) accept() (*conn, error) {
 		}
 		c.reset()
 	}
+}
+
+// Peak returns the largest number of connections that were open at the same time.
+func (l *Listener) Peak() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.peak
 }
 
 // SetDown starts or ends a simulated outage. While down is true, all existing and new connections are reset.
