@@ -2,6 +2,7 @@ package try
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
@@ -16,6 +17,7 @@ const pollingAfter = 500 * time.Millisecond
 type exchange struct {
 	traffic *traffic
 	line    *story.Line
+	faults  *fault.Set
 	hit     *fault.Hit
 }
 
@@ -58,21 +60,27 @@ func (x *exchange) count(faults *fault.Set) *exchange {
 	t, l := x.traffic, x.line
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	x.faults = faults
 	step := l.ServiceStep()
 	t.counts[step]++
 	x.hit = faults.Decide(fault.Event{ClientID: step.Service, Parts: []fault.Part{{Topic: step.Label()}, {Topic: step.AnyTarget().Label()}}})
 	step.Nth = t.counts[step]
 	l.Steps = append(l.Steps, step)
 	if x.hit != nil {
-		l.HitBy(&x.hit.Rule)
-		l.Fault = string(l.Act)
-		l.EmptyPoll = false
-		t.noteRetryLocked(l, x.hit)
-		if n := len(t.lines); n == 0 || t.lines[n-1].Ms < l.Ms { // it was omitted as a poll
-			t.addLocked(l)
-		}
+		t.noteHitLocked(l, x.hit)
 	}
 	return x
+}
+
+// noteHitLocked records that a fault has hit the non-Kafka request l.
+func (t *traffic) noteHitLocked(l *story.Line, hit *fault.Hit) {
+	l.HitBy(&hit.Rule)
+	l.Fault = string(l.Act)
+	l.EmptyPoll = false
+	t.noteRetryLocked(l, hit)
+	if !slices.Contains(t.lines, l) { // it was omitted as a poll
+		t.addLocked(l)
+	}
 }
 
 // Send reports whether the program's request may be forwarded to the external service. It returns false if a fault rule
@@ -103,6 +111,32 @@ func (x *exchange) Names(record string) {
 		x.line.EmptyPoll = false
 		x.traffic.busy = time.Now()
 	}
+}
+
+// Writes records that the request has a write that the relay can make fail, and reports whether a fault rule selects it.
+func (x *exchange) Writes() (fails bool) {
+	if x.line == nil {
+		return false
+	}
+	t, l := x.traffic, x.line
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	l.Write = story.WriteStep(l.Service, l.Record != "")
+	hit := x.faults.Decide(fault.Event{ClientID: l.Service, Parts: []fault.Part{{Topic: l.Write.Label()}}})
+	if hit == nil {
+		return false
+	}
+	hit.Done("rejected")
+	t.noteHitLocked(l, hit)
+	return true
+}
+
+// Failed records the error that the program gets for a write that had to fail.
+func (x *exchange) Failed(code string) {
+	x.traffic.mu.Lock()
+	defer x.traffic.mu.Unlock()
+	x.line.Codes = []string{code}
+	x.traffic.showLocked(x.line)
 }
 
 // Respond records the response and reports whether it may be delivered. It returns false if a fault loses the response.

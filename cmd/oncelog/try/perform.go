@@ -45,6 +45,7 @@ var performs = map[plan.Act]func(*trial, context.Context, *program, *injection) 
 	"down-killed":          (*trial).killInOutage,
 	"reject-killed":        (*trial).killInOutage,
 	plan.KillNewGroup:      (*trial).killAmidInput,
+	plan.ServiceError:      (*trial).awaitServiceError,
 	"unavailable":          (*trial).makeUnavailable,
 	"throttled":            (*trial).throttle,
 	"stop":                 (*trial).interrupt,

@@ -73,6 +73,21 @@ func (t *trial) openRelay(program int, u *config.Use, m *match.Matcher) (*servic
 	return &service{name: u.Name, value: u.Address.WithLocalPort(r.Port()), listener: r.Listener, close: r.Close}, nil
 }
 
+// awaitServiceError waits until the program gets the error for the write that the injection has hit. If the server
+// responds in another way, the failure has not happened.
+func (t *trial) awaitServiceError(ctx context.Context, _ *program, in *injection) error {
+	traffic := t.cluster.traffic
+	failed := traffic.watch((*story.Line).GotServiceError)
+	if traffic.any((*story.Line).GotServiceError) {
+		return nil
+	}
+	if came, err := waitFor(ctx, retryTime, failed); came || err != nil {
+		return err
+	}
+	t.failure.happened = false
+	return fmt.Errorf("%w: %s did not respond with the error", errUnplanned, in.Step.Service)
+}
+
 func (t *traffic) noteEncrypted(service string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

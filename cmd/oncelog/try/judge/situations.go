@@ -34,6 +34,7 @@ const (
 	Shutdown                                  // SIGTERM came amid the work
 	Rebalance                                 // a second instance joined amid the work
 	AbortedInput                              // the input had aborted records
+	ServiceError                              // a service of --uses responded to a write with an error, and the connection stayed
 )
 
 // Has reports whether s contains all of the given situations.
@@ -105,7 +106,7 @@ func (e *Observation) databaseWrites() []*story.Line {
 }
 
 func (x *exposure) situations() Situations {
-	s := x.atFault() | AbortedInput.when(len(x.Aborted) > 0)
+	s := x.atFault() | AbortedInput.when(len(x.Aborted) > 0) | ServiceError.when(x.hit.GotServiceError())
 	disturbed := false // an instance was paused or has ended, so the next one replaces it
 	for _, event := range x.lines(func(l *story.Line) bool { return l.Change != "" }) {
 		switch event.Change {

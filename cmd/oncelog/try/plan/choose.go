@@ -94,7 +94,7 @@ func ranked(l *Learned, s *config.Settings) (planned, rest []Failure) {
 		planned = append(planned, rest[at])
 		rest = slices.Delete(rest, at, at+1)
 	}
-	return inRounds(planned), inRounds(rest)
+	return append(inRounds(planned), serviceErrors(l)...), inRounds(rest)
 }
 
 // laterKills returns the indexes of the failures in rest that repeat a planned kill after a write at a later record.

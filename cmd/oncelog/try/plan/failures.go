@@ -72,6 +72,7 @@ const (
 	Repeat       Act = "repeat"
 	KillNewGroup Act = "kill-new-group"
 	Restart      Act = "restart"
+	ServiceError Act = "service-error"
 	TxnInput     Act = "txn-input"
 	TxnInputStop Act = "txn-input-stop"
 )

@@ -161,6 +161,14 @@ var kinds = []Kind{
 		slow:       true,
 		applies:    mayBeRejected,
 	},
+	{ // The program does not go on after an error of a database whose connection stays. The relay chooses the error, and
+		// Learned.FirstWrites has the steps.
+		act:      ServiceError,
+		what:     "%s failed with an error that a retry would cure",
+		Rank:     1,
+		rule:     "error code=UNKNOWN_SERVER_ERROR",
+		Survived: true,
+	},
 	{ // The program checks the status of each response.
 		act:        "unavailable",
 		what:       "the service responded with 503 for 5 s, beginning with %s",

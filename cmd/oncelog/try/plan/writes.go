@@ -6,6 +6,29 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
+// FirstWrites returns, for each of the services that got a write which the relay can make fail, the step of the first one.
+// It prefers a write that names a record, because others may be a program's housekeeping.
+func FirstWrites(lines []story.Line, services []string) (all []story.Step) {
+	for _, service := range services {
+		for _, step := range []story.Step{story.WriteStep(service, true), story.WriteStep(service, false)} {
+			if slices.ContainsFunc(lines, func(l story.Line) bool { return l.Write == step }) {
+				all = append(all, step)
+				break
+			}
+		}
+	}
+	return all
+}
+
+// serviceErrors returns an error at each of l.FirstWrites. They end the default plan, so that with a small --runs they
+// displace none of the crashes that a guarantee requires.
+func serviceErrors(l *Learned) (all []Failure) {
+	for _, step := range l.FirstWrites {
+		all = append(all, Failure{Act: ServiceError, Step: step})
+	}
+	return all
+}
+
 // distinctWrites returns the steps that begin and those that end a write, in the requests of the work at one service.
 // It covers the writes of the first record, and each later one with a new command or table.
 func distinctWrites(requests []story.Line) (begins, ends map[story.Step]bool) {

@@ -65,6 +65,7 @@ type Line struct {
 
 	EmptyPoll bool   `json:"-"` // a lookup, a poll without records, or a commit of unchanged offsets
 	Steps     []Step `json:"-"` // the steps that the request counts as, one for each topic
+	Write     Step   `json:"-"` // its WriteStep, if it has a write that the relay can make fail
 }
 
 // A Change is an event in the life cycle of the program's process.
@@ -179,6 +180,11 @@ func (l *Line) OK() bool { return l.AnsweredMs > 0 && len(l.Codes) == 0 }
 func (l *Line) Failed() bool {
 	lost := l.Act != "" && l.Act != fault.Hold && !l.Hangs
 	return lost || len(l.Codes) > 0
+}
+
+// GotServiceError reports whether a fault made a service of --uses respond to the request with an error.
+func (l *Line) GotServiceError() bool {
+	return l.API == APIRequest && l.Act == fault.Error && len(l.Codes) > 0
 }
 
 // Unsent reports whether a fault kept the request from reaching the broker.

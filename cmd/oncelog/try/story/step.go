@@ -16,10 +16,19 @@ type Step struct {
 
 	Service string `json:"service,omitempty"` // the variable of --uses or --calls, or "--post"; "" for Kafka
 	Word    string `json:"word,omitempty"`    // its first word, such as COMMIT
-	Keyed   bool   `json:"keyed,omitempty"`   // it has no word, but names an input record
+	Keyed   bool   `json:"keyed,omitempty"`   // it has no word, or is a WriteStep, and names an input record
 	Target  string `json:"target,omitempty"`  // as in Line; "" for any
 
 	Partition int32 `json:"-"` // in a repeated run: the partition of the topic plus 1; 0 for any
+}
+
+// anyWrite is the word of a WriteStep. The words of requests are in upper case.
+const anyWrite = "write"
+
+// WriteStep returns the step of the first write to a service of --uses, whichever request carries it. A driver may
+// prepare a statement in one request and execute it in another. If keyed is true, only writes that name a record count.
+func WriteStep(service string, keyed bool) Step {
+	return Step{API: APIRequest, Service: service, Word: anyWrite, Keyed: keyed, Nth: 1}
 }
 
 // OnlyReads reports whether the step's command, such as SELECT or BEGIN, is unlikely to change a result.
@@ -37,6 +46,8 @@ func (s Step) String() string {
 	switch {
 	case s.API == APIPost:
 		return fmt.Sprintf("the %s POST", ordinal(s.Nth))
+	case s.Keyed && s.Word == anyWrite:
+		return fmt.Sprintf("the %s write of a record to %s", ordinal(s.Nth), s.Service)
 	case s.Keyed:
 		return fmt.Sprintf("the %s request to %s that names a record", ordinal(s.Nth), s.Service)
 	case s.Target != "":

@@ -54,6 +54,7 @@ var hazards = []hazard{
 	{"shutdown", 0, "SIGTERM", inRuns(judge.Shutdown)},
 	{"gives-up", 0, "a long outage", inRuns(judge.LongOutage)},
 	{"rate-limit", judge.SideEffects, "a response with status 429", (*Result).checksRateLimit},
+	{"database-error", 0, "a database that returns an error", (*Result).checksServiceErrors},
 	{"dead-letter-failure", judge.Consumes, "an error in an error handler", (*Result).checksHandlers},
 	{"repeated-side-effect", judge.SideEffects, "a crash", atEachOutput(judge.CrashAfterWrite)},
 	{"changed-key", judge.Consumes | judge.SideEffects, "other batches after a restart", inRuns(judge.OtherBatches)},
@@ -177,6 +178,41 @@ func (r *Result) checksRateLimit() (some, all bool) {
 		return true, true // No other service responds with an HTTP status.
 	}
 	return inRuns(judge.ThrottledWrite)(r)
+}
+
+// checksServiceErrors requires that a write has failed at each service of --uses.
+func (r *Result) checksServiceErrors() (some, all bool) {
+	all = !slices.ContainsFunc(r.Settings.Uses, func(name string) bool { return !r.returnedError(name) })
+	return slices.ContainsFunc(r.Settings.Uses, r.returnedError), all
+}
+
+// returnedError reports whether a run that was compared had an error of the service.
+func (r *Result) returnedError(service string) bool {
+	return slices.ContainsFunc(r.Tried, func(one Run) bool { return one.Failure.Step.Service == service && one.shows(judge.ServiceError) })
+}
+
+// serviceErrorGaps returns the services of --uses at which no write could be made to fail. It omits those that got no
+// request or use TLS, which have gaps of their own, and those whose run was left out.
+func (r *Result) serviceErrorGaps() (all []gap) {
+	l := &r.Learned
+	for _, name := range r.Settings.Uses {
+		planned := slices.ContainsFunc(l.FirstWrites, func(step story.Step) bool { return step.Service == name })
+		attempted := slices.ContainsFunc(r.Tried, func(one Run) bool {
+			return one.Failure.Act == plan.ServiceError && one.Failure.Step.Service == name && one.Outcome != Untried
+		})
+		used := slices.ContainsFunc(l.ServiceSteps, func(step plan.ServiceStep) bool { return step.Service == name })
+		const open = " A program that goes on after such an error loses records."
+		switch {
+		case r.returnedError(name):
+		case attempted:
+			all = append(all, gap{"an error from " + name + " (its run did not work)",
+				"The run in which a write to " + name + " was to fail could not be judged." + open})
+		case !planned && used && !slices.Contains(l.Encrypted, name):
+			all = append(all, gap{"an error from " + name + " (no write was recognized)",
+				name + " never returned an error, because oncelog recognized no write of PostgreSQL, MySQL or Redis there." + open})
+		}
+	}
+	return all
 }
 
 func (r *Result) checksOverwrite() (some, all bool) {

@@ -22,12 +22,15 @@ func TestAHazardIsNamedUntilARunHasHadItsSituation(t *testing.T) {
 				t.Errorf("%s, %s: named %t", h.id, when, got)
 			}
 		}
-		check("without its traits", h.applies == 0)
+		check("without its traits", h.applies == 0 && h.id != "database-error")
 		run := &r.Tried[0]
 		run.Traits = ^judge.Traits(0)
 		if h.id == "rate-limit" {
 			check("without --calls", false)
 			r.Settings.Calls = []string{"PAY"}
+		}
+		if h.id == "database-error" {
+			r.Settings.Uses, run.Failure.Step.Service = []string{"DB"}, "DB"
 		}
 		check("after a failure with nothing at stake", true)
 		run.Situations, run.Unfinished = map[string]judge.Situations{"a": ^judge.Situations(0)}, true
@@ -37,6 +40,7 @@ func TestAHazardIsNamedUntilARunHasHadItsSituation(t *testing.T) {
 		run.Traits &^= judge.RepeatsKeys
 		check("with unique keys", h.checkedBy == nil || h.id == "stale-overwrite")
 		r.UntriedKinds = []plan.Case{{Act: plan.KillBefore, Service: "OTHER"}}
+		r.Settings.Uses = append(r.Settings.Uses, "OTHER")
 		check("with a service left out", true)
 	}
 }

@@ -116,12 +116,12 @@ func (r *Result) setupGaps() (all []gap) {
 			all = append(all, gap{"failures of " + name + " (it got no request)",
 				name + " did not fail, because the program sent nothing there while it worked on the input."})
 		case slices.Contains(l.Encrypted, name):
-			all = append(all, gap{"some steps at " + name + " (turn TLS off)",
+			all = append(all, gap{"an error from " + name + ", and some steps there (turn TLS off)",
 				"TLS hides the steps at " + name + ", so they were only counted, and some may not have failed. " +
-					"Turn TLS off for this test, such as with sslmode=disable."})
+					"No write could be made to fail with an error. Turn TLS off for this test, such as with sslmode=disable."})
 		}
 	}
-	return append(all, r.callGaps()...)
+	return slices.Concat(all, r.serviceErrorGaps(), r.callGaps())
 }
 
 // signalGaps returns the failures that were left out because the system has no signals.

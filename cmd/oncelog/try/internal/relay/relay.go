@@ -1,6 +1,7 @@
 // Package relay forwards TCP connections to a server, and lets its caller hold or cut them at each step.
 //
-// It decodes no protocol. A step is what a client sends before its next response.
+// A step is what a client sends before its next response, so that works with any protocol. With PostgreSQL, MySQL and
+// Redis, the caller can also make a write fail while the connection stays (writes.go).
 package relay
 
 import (
@@ -40,6 +41,11 @@ type Exchange interface {
 	Names(record string)
 	// Respond is called before the client gets the first byte of the response. If it returns false, the connection is cut.
 	Respond(ctx context.Context) bool
+	// Writes is called for each write in the step that the relay can make fail. If it returns true, the server does not
+	// apply the write. It must not block.
+	Writes() (fails bool)
+	// Failed is called before the client gets the error for that write, which a retry cures. It must not block.
+	Failed(code string)
 }
 
 // Config configures a Relay. Its functions are called concurrently.
@@ -103,9 +109,10 @@ func (r *Relay) repeated(data []byte) bool {
 
 // A link is a client's connection and the relay's connection to the server.
 type link struct {
-	relay  *Relay
-	client *conn
-	namer  namer
+	relay    *Relay
+	client   *conn
+	namer    namer
+	rewriter rewriter
 
 	mu      sync.Mutex // guards the fields below
 	current Exchange   // nil if the last step has its response
@@ -131,29 +138,34 @@ func (r *Relay) serve(client *conn) {
 	both.Wait()
 }
 
-// copy forwards data from one connection to the other until EOF. After an error, or if pass returns false for a chunk,
-// it resets the client's connection.
-func (l *link) copy(to, from *net.TCPConn, pass func([]byte) bool) {
+// copy forwards data from one connection to the other until EOF. pass returns what to forward for each chunk. After
+// an error, or if pass returns false, copy resets the client's connection.
+func (l *link) copy(to, from *net.TCPConn, pass func([]byte) ([]byte, bool)) {
 	buffer := make([]byte, bufferSize)
 	for {
 		n, err := from.Read(buffer)
 		if errors.Is(err, io.EOF) && to.CloseWrite() == nil {
 			return
 		}
-		if err == nil && pass(buffer[:n]) {
-			if _, err = to.Write(buffer[:n]); err == nil {
-				continue
-			}
+		var data []byte
+		passes := false
+		if err == nil {
+			data, passes = pass(buffer[:n])
 		}
-		l.client.reset()
-		return
+		if passes {
+			_, err = to.Write(data)
+		}
+		if !passes || err != nil {
+			l.client.reset()
+			return
+		}
 	}
 }
 
-// sent handles data from the client, and reports whether it may be forwarded. The data either continues the current
+// sent handles data from the client, and returns what to forward, or false. The data either continues the current
 // step (what the client sends before its next response) or begins a new one. Some messages get no response, such as
 // MySQL's COM_STMT_CLOSE, so data that names a command or record begins a new step if the current one names none.
-func (l *link) sent(data []byte) bool {
+func (l *link) sent(data []byte) ([]byte, bool) {
 	step := l.namer.name(data)
 	named := step.Word != "" || step.Record != ""
 	l.mu.Lock()
@@ -164,25 +176,25 @@ func (l *link) sent(data []byte) bool {
 		if step.Record != "" {
 			current.Names(step.Record)
 		}
-		return true
+		return l.rewriter.fromClient(data, current), true
 	}
 	step.Repeated = l.relay.repeated(data)
 	current = l.relay.config.Begin(step)
 	if !current.Send(l.client.ctx) {
-		return false
+		return nil, false
 	}
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	l.current, l.named = current, named
-	return true
+	l.mu.Unlock()
+	return l.rewriter.fromClient(data, current), true
 }
 
-// received handles data from the server: it ends the client's pending request, if any, and reports whether that
-// request's Exchange lets the data be forwarded to the client.
-func (l *link) received([]byte) bool {
+// received handles data from the server: it ends the client's pending request, if any, and returns what to forward
+// and whether that request's Exchange allows it.
+func (l *link) received(data []byte) ([]byte, bool) {
 	l.mu.Lock()
 	current := l.current
 	l.current = nil
 	l.mu.Unlock()
-	return current == nil || current.Respond(l.client.ctx)
+	return l.rewriter.fromServer(data), current == nil || current.Respond(l.client.ctx)
 }
