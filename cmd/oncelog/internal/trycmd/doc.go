@@ -2,7 +2,7 @@
 // the work.
 //
 //	try.go        oncelog try
-//	try_input.go  reads the input of --data
+//	try_input.go  reads the input of --data; try_json.go tells records from a fixture
 //	try_runs.go   try again, show and list
 //	browser.go    opens a report in the browser
 //	demo.go       oncelog demo

@@ -117,7 +117,7 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 		"where an effect names its input record: a JSON field, or a regular expression with a group (default: learned)")
 	flags.IntVar(&f.Records, "records", 24, "how many records to generate")
 	flags.StringVar(&f.Data, "data", "",
-		"file with the input: what oncelog save writes, JSON lines as of produce --input json, or CSV whose first column is the key")
+		"file with the input: a fixture as of oncelog save, JSON lines as of produce --input json, or CSV whose first column is the key")
 	flags.Int32Var(&f.Partitions, "partitions", 2, "partitions of each topic")
 	flags.IntVar(&f.Brokers, "brokers", 1, "run the program with 1, 3 or 5 brokers")
 	flags.IntVar(&f.Listen, "listen", 0, "also serve the brokers on this loopback `PORT`, for a program with a fixed address")

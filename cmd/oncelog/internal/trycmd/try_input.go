@@ -3,7 +3,6 @@ package trycmd
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -33,74 +32,65 @@ func tryOptions(s *config.Settings) (o try.Options, err error) {
 	o.Encoder = func(ctx context.Context, registry *serde.Client, topic string) (func([]byte) ([]byte, error), error) {
 		return records.EncoderOf(ctx, registry, topic, s.Schema, s.SchemaMessage)
 	}
-	if o.Fixture, err = readTryFixture(s); o.Fixture == nil && err == nil {
-		o.Input, err = readInput(s)
+	if s.Data != "" {
+		o.Input, o.Fixture, err = readData(s)
 	}
 	return o, err
 }
 
-// readTryFixture returns the --data file as a fixture if it begins with the line of a topic, as the output of oncelog save
-// does. For any other file it returns nil.
-func readTryFixture(s *config.Settings) (*fixture.Prepared, error) {
-	info, err := os.Stat(s.Data)
-	if err != nil || !info.Mode().IsRegular() || s.KeyField != "" || !beginsWithTopic(s.Data) { // readInput reports an error
-		return nil, nil
+// readData reads the --data file. It returns either the records for each input topic, or a fixture.
+func readData(s *config.Settings) (input []*kgo.Record, _ *fixture.Prepared, err error) {
+	file, err := os.Open(s.Data)
+	if err != nil {
+		return nil, nil, cli.Usage("--data: %w", err)
+	}
+	defer file.Close()
+	if strings.EqualFold(filepath.Ext(s.Data), ".csv") {
+		input, err = readCSVWithKey(textfile.NewReader(file, records.MaxInputLine), s.KeyField)
+	} else {
+		d := &jsonData{settings: s, topics: map[string]bool{}}
+		if err = fixture.EachObject(io.TeeReader(file, &d.head), d.add); errors.Is(err, errEnough) {
+			err = nil
+		}
+		if d.isFixture() {
+			prepared, err := readTryFixture(s, io.MultiReader(&d.head.text, file))
+			return nil, prepared, err
+		}
+		input = d.records
 	}
 	switch {
-	case info.Size() > maxFixture:
+	case err != nil:
+		return nil, nil, cli.Usage("--data %s: %w", s.Data, err)
+	case len(input) == 0:
+		return nil, nil, cli.Usage("--data %s has no records", s.Data)
+	case len(input) > try.MaxInput:
+		return nil, nil, cli.Usage("--data %s has more than the %d records that are allowed", s.Data, try.MaxInput)
+	}
+	return input, nil, nil
+}
+
+// readTryFixture reads r, the --data file, as oncelog reset does.
+func readTryFixture(s *config.Settings, r io.Reader) (*fixture.Prepared, error) {
+	text, err := io.ReadAll(io.LimitReader(r, maxFixture+1))
+	switch {
+	case err != nil:
+		return nil, cli.Usage("--data: %w", err)
+	case len(text) > maxFixture:
 		return nil, cli.Usage("--data %s is larger than the %d MB that are allowed: save fewer records, with --count", s.Data, maxFixture>>20)
 	case s.Post != "" || s.Schema != "":
 		return nil, cli.Usage("--data %s is a fixture with its own topics and schemas, so it cannot be used with --post or --schema", s.Data)
 	case s.BadRecords && len(s.Inputs) > 1:
 		return nil, cli.Usage("--bad-records needs a single --input if --data is a fixture")
 	}
-	f, err := fixture.ReadFiles(s.Data)
+	f, err := fixture.Read(bytes.NewReader(text))
 	if err != nil {
-		return nil, cli.Usage("--data %w", err)
+		return nil, cli.Usage("--data %s: %w", s.Data, err)
 	}
 	prepared, err := local.Prepare(f, nil, false)
 	if err != nil {
-		return nil, cli.Usage("--data %w", err)
+		return nil, cli.Usage("--data %s: %w", s.Data, err)
 	}
 	return prepared, nil
-}
-
-func beginsWithTopic(name string) bool {
-	file, err := os.Open(name)
-	if err != nil {
-		return false
-	}
-	defer file.Close()
-	var first struct{ Topic, Partitions, Configs, Key, Value json.RawMessage }
-	err = json.NewDecoder(io.LimitReader(textfile.NewReader(file, records.MaxInputLine), records.MaxInputLine)).Decode(&first)
-	return err == nil && first.Topic != nil && (first.Partitions != nil || first.Configs != nil) && first.Key == nil && first.Value == nil
-}
-
-// readInput reads the input records from the --data file, as CSV or JSON lines. It returns nil if the flag is not set.
-func readInput(s *config.Settings) (input []*kgo.Record, err error) {
-	if s.Data == "" {
-		return nil, nil
-	}
-	file, err := os.Open(s.Data)
-	if err != nil {
-		return nil, cli.Usage("--data: %w", err)
-	}
-	defer file.Close()
-	in := textfile.NewReader(file, records.MaxInputLine)
-	if strings.EqualFold(filepath.Ext(s.Data), ".csv") {
-		input, err = readCSVWithKey(in, s.KeyField)
-	} else {
-		input, err = readJSONRecords(in, s)
-	}
-	switch {
-	case err != nil:
-		return nil, cli.Usage("--data %s: %w", s.Data, err)
-	case len(input) == 0:
-		return nil, cli.Usage("--data %s has no records", s.Data)
-	case len(input) > try.MaxInput:
-		return nil, cli.Usage("--data %s has more than the %d records that are allowed", s.Data, try.MaxInput)
-	}
-	return input, nil
 }
 
 // readCSVWithKey reads CSV rows as records whose key is the named column, or the first column if column is empty.
@@ -117,44 +107,4 @@ func readCSVWithKey(in io.Reader, column string) ([]*kgo.Record, error) {
 		r.Key = []byte(key)
 	}
 	return input, nil
-}
-
-// readJSONRecords reads one record per line, in the format of produce --input json. With --key-field, each line is
-// instead the value, and that field is the key.
-func readJSONRecords(in io.Reader, s *config.Settings) (input []*kgo.Record, err error) {
-	lines := textfile.NewScanner(in, records.MaxInputLine)
-	for lines.Scan() && len(input) <= try.MaxInput {
-		if lines.Blank() {
-			continue
-		}
-		record, err := decodeInput(bytes.TrimSpace(lines.Bytes()), s)
-		if err != nil {
-			return nil, lines.Errorf("%w", err)
-		}
-		input = append(input, record)
-	}
-	return input, lines.Err()
-}
-
-func decodeInput(line []byte, s *config.Settings) (*kgo.Record, error) {
-	var fields map[string]json.RawMessage
-	isObject := json.Unmarshal(line, &fields) == nil
-	if s.KeyField != "" {
-		key, found := match.JSONField(line, s.KeyField)
-		switch {
-		case !isObject:
-			return nil, errors.New("a line must be a JSON object")
-		case !found:
-			return nil, fmt.Errorf("--key-field: the line has no field %q", s.KeyField)
-		}
-		return &kgo.Record{Key: []byte(key), Value: bytes.Clone(line)}, nil
-	}
-	record := new(kgo.Record)
-	if err := records.DecodeRecord(record, line, s.Schema != ""); err != nil {
-		if isObject && fields["value"] == nil {
-			err = fmt.Errorf("%w. If each line is a value, name the field with its key: --key-field NAME", err)
-		}
-		return nil, err
-	}
-	return record, nil
 }

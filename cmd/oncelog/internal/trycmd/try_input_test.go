@@ -15,6 +15,8 @@ func TestReadInput(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"a.jsonl": {`{"key":"a","value":"1"}` + "\n\n" + `{"key":"b","value":"2"}` + "\n", "a=1 b=2"},
 		"b.csv":   {"\ufefforder,amount\r\na,1\r\nb,\"2,5\"\r\n", `a={"amount":"1","order":"a"} b={"amount":"2,5","order":"b"}`},
+		"p.json":  {"[\n  {\n    \"key\": \"a\",\n    \"value\": 1\n  },\n  {\"key\": \"b\", \"value\": 2}\n]\n", "a=1 b=2"},
+		"q.jsonl": {strings.Repeat(`{"key":"a"}`+"\n", 10_001), "more than the 10000 records"},
 		"c.jsonl": {"\n", "c.jsonl has no records"},
 		"d.jsonl": {`{"key":"a"}` + "\nx\n", "line 2: a line must be a JSON object"},
 		"e.csv":   {"order,amount\n\na\n", "line 3: the row has another number of values (1) than the first line (2)"},
@@ -33,7 +35,7 @@ func TestReadInput(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		records, err := readInput(&config.Settings{Data: file})
+		records, _, err := readData(&config.Settings{Data: file})
 		var got []string
 		for _, r := range records {
 			got = append(got, string(r.Key)+"="+string(r.Value))
@@ -54,6 +56,12 @@ func TestReadInputWithAKeyField(t *testing.T) {
 		{"a.jsonl", `{"id":"a"}` + "\n{}", "id", "", `line 2: --key-field: the line has no field "id"`},
 		{"a.jsonl", `{"id":"a"}`, "", "", "--key-field NAME"},
 		{"a.jsonl", `{"key":"a","value_base64":"AAAAAAcC","value_json":{"n":1}}`, "", "a.avsc", `a={"n":1}`},
+		{"a.jsonl", `{"topic":"news"}`, "topic", "", `news={"topic":"news"}`},
+		{"a.jsonl", `{"topic":"news","id":"a","group":"b"}`, "", "", "--key-field NAME"},
+		{"a.json", "[{\n  \"id\": \"a\"\n}]", "id", "", `a={"id":"a"}`},
+		{"a.jsonl", `{"id":"a",}`, "id", "", "line 1: not JSON at column 11"},
+		{"a.jsonl", `{"id":NaN}`, "id", "", "invalid character 'N'"},
+		{"a.jsonl", "{\"id\":\"\xfc\"}", "id", "", "not UTF-8"},
 		{"a.csv", "amount,id\n1,a\n", "id", "", `a={"amount"`},
 		{"a.csv", "amount,id\n1,a\n", "key", "", `no column "key"`},
 	} {
@@ -61,7 +69,7 @@ func TestReadInputWithAKeyField(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		records, err := readInput(&config.Settings{Data: file, KeyField: c.field, Schema: c.schema})
+		records, _, err := readData(&config.Settings{Data: file, KeyField: c.field, Schema: c.schema})
 		got := fmt.Sprint(err)
 		if err == nil {
 			got = fmt.Sprintf("%s=%s", records[0].Key, records[0].Value)
@@ -72,25 +80,57 @@ func TestReadInputWithAKeyField(t *testing.T) {
 	}
 }
 
-func TestOnlyAFileWithATopicLineIsAFixture(t *testing.T) {
-	const topic, record = `{"topic":"orders","partitions":2}` + "\n", `{"topic":"orders","key":"a","value":"1"}` + "\n"
-	for text, want := range map[string]string{
-		topic + record:                           "a fixture",
-		record:                                   "1 record",
-		topic + "x\n":                            "line 2",
-		topic + strings.Repeat("\n", maxFixture): "larger than the 16 MB",
+func TestWhichFilesAreFixtures(t *testing.T) {
+	const topic, order = `{"topic":"orders","partitions":2}` + "\n", `{"topic":"orders","key":"a","value":"1"}` + "\n"
+	const refund = `{"topic":"refunds","key":"b","value":"2"}` + "\n"
+	guide, err := os.ReadFile("../../../../examples/testing/shop.jsonl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ text, input, want string }{
+		{topic + order, "orders", "a fixture"},
+		{string(guide), "orders", "a fixture"},
+		{order + `{"topic":"orders","group":"billing","offset":0}`, "orders", "a fixture"},
+		{"[" + order + "," + topic + "]", "orders", "a fixture"},
+		{order + refund, "orders", "a fixture"},
+		{order + strings.Repeat(refund, 10_001), "orders", "a fixture"},
+		{order, "", "a fixture"},
+		{order, "orders", "1 records <nil>"},
+		{order, "copy", "1 records <nil>"},
+		{order + refund, "events", "2 records <nil>"},
+		{order + refund + `{"key":"c"}`, "orders", "3 records <nil>"},
+		{`{"topic":"orders","key":null,"value":null}`, "orders", "1 records <nil>"},
+		{topic + "x\n", "orders", "data.jsonl: line 2"},
+		{order + "x\n" + refund, "orders", "data.jsonl: line 2"},
+		{topic + strings.Repeat("\n", maxFixture), "orders", "larger than the 16 MB"},
 	} {
-		file := filepath.Join(t.TempDir(), "data.jsonl")
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		o, err := tryOptions(&config.Settings{Data: file})
-		got := fmt.Sprint(len(o.Input), " records ", err)
-		if o.Fixture != nil {
-			got = "a fixture"
-		}
-		if !strings.Contains(got, want) {
-			t.Errorf("%.80q: %s, want %s", text, got, want)
+		for form, text := range savedForms(c.text) {
+			file := filepath.Join(t.TempDir(), "data.jsonl")
+			if err := os.WriteFile(file, text, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			o, err := tryOptions(&config.Settings{Data: file, Inputs: strings.Fields(c.input)})
+			got := fmt.Sprint(len(o.Input), " records ", err)
+			if o.Fixture != nil {
+				got = "a fixture"
+			}
+			if !strings.Contains(got, c.want) {
+				t.Errorf("%.80q in %s, with --input %q: %s, want %s", c.text, form, c.input, got, c.want)
+			}
 		}
 	}
+}
+
+// savedForms returns a short ASCII text as editors and shells save it, and a long one unchanged.
+func savedForms(text string) map[string][]byte {
+	forms := map[string][]byte{"UTF-8": []byte(text)}
+	if len(text) > 1000 {
+		return forms
+	}
+	windows := strings.ReplaceAll(text, "\n", "\r\n")
+	forms["UTF-8 of Windows"], forms["UTF-16"] = []byte("\ufeff"+windows), []byte{0xff, 0xfe}
+	for _, c := range []byte(windows) {
+		forms["UTF-16"] = append(forms["UTF-16"], c, 0)
+	}
+	return forms
 }
