@@ -170,7 +170,7 @@ followers: build ## check that real clients go on when their follower fails, and
 	tools/followers/run.sh $(FOLLOWERS)
 
 frameworks: build ## have oncelog try judge the programs of examples/frameworks, and write docs/results/frameworks.md
-	cd tools && $(GO) run ./frameworks -again "$(AGAIN)"
+	cd tools && $(GO) run ./frameworks -again "$(AGAIN)" $(if $(SO_FAR),-so-far)
 
 test-patterns: build ## check the verdicts of oncelog try on ten programs of examples/patterns, and a few of make family
 	tools/patterns/run.sh test

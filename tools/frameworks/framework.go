@@ -20,6 +20,7 @@ type framework struct {
 	Language   string   `json:"language"`
 	Package    string   `json:"package"`
 	Version    string   `json:"version"`
+	Client     string   `json:"client"`          // the library that it is built on, as docs/results/clients.md names it
 	Source     string   `json:"source"`          // the page that the program follows
 	Settings   string   `json:"settings"`        // the defaults that decide the guarantee
 	Build      string   `json:"build"`           // a shell command
@@ -33,9 +34,8 @@ type framework struct {
 	Known map[string]conditions.Set `json:"known_conditions,omitempty"`
 
 	Verdicts []verdict `json:"-"` // verdicts.json
-	earlier  []verdict // the verdicts from before the current rerun
+	failures string    // of Client, worded as a condition; "" if it has none
 	dir      string
-	built    string // the directory with the built programs; "" if they are not built yet
 	Folder   string `json:"-"` // the name of the directory
 }
 
@@ -53,11 +53,17 @@ type verdict struct {
 	Stops   string `json:"stops,omitempty"`   // the failure after which the program made no progress
 	Differs string `json:"differs,omitempty"` // the failure that changed a value
 
+	Dropped bool `json:"dropped,omitempty"` // the try did not finish within tryLimit, so it has no result
+
 	Conditions *conditions.Set `json:"conditions,omitempty"` // nil if the plan had no input from transactions
 }
 
 func readFrameworks(root string) ([]*framework, error) {
 	files, err := filepath.Glob(filepath.Join(root, "examples", "frameworks", "*", "framework.json"))
+	if err != nil {
+		return nil, err
+	}
+	clients, err := readClients(root)
 	if err != nil {
 		return nil, err
 	}
@@ -70,6 +76,10 @@ func readFrameworks(root string) ([]*framework, error) {
 		}
 		if err := readJSON(f.verdictsFile(), &f.Verdicts); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
+		}
+		var known bool
+		if f.failures, known = clients[f.Client]; !known {
+			return nil, fmt.Errorf("%s: docs/results/clients.md has no client %q", file, f.Client)
 		}
 		all = append(all, f)
 	}
@@ -92,17 +102,31 @@ func readJSON(file string, into any) error {
 
 func (f *framework) verdictsFile() string { return filepath.Join(f.dir, "verdicts.json") }
 
-// has reports whether a result of oncelog try is stored for the program ("default" or "safe") and seed.
-func (f *framework) has(program string, seed int) bool {
-	return slices.ContainsFunc(f.Verdicts, func(v verdict) bool { return v.Program == program && v.Seed == seed })
+// line returns the shell command of a program ("default" or "safe").
+func (f *framework) line(program string) string {
+	if program == "safe" {
+		return f.Safe
+	}
+	return f.Default
 }
 
-// add appends v, a result of oncelog try, to the framework's results and rewrites its verdicts.json.
-func (f *framework) add(v verdict) error {
-	f.Verdicts = append(f.Verdicts, v)
+// replace stores verdicts in place of all earlier ones of the program, and rewrites verdicts.json.
+func (f *framework) replace(program string, verdicts ...verdict) error {
+	others := slices.DeleteFunc(slices.Clone(f.Verdicts), func(v verdict) bool { return v.Program == program })
+	f.Verdicts = append(others, verdicts...)
+	slices.SortStableFunc(f.Verdicts, func(a, b verdict) int { return cmp.Compare(a.Program, b.Program) })
 	text, err := json.MarshalIndent(f.Verdicts, "", "  ")
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(f.verdictsFile(), append(text, '\n'), 0o644)
+	return writeFile(f.verdictsFile(), append(text, '\n'))
+}
+
+// writeFile replaces a file in one step, so that neither an interruption nor another process sees a part of it.
+func writeFile(name string, text []byte) error {
+	temporary := fmt.Sprintf("%s.%d", name, os.Getpid())
+	if err := os.WriteFile(temporary, text, 0o644); err != nil {
+		return err
+	}
+	return os.Rename(temporary, name)
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -25,10 +27,10 @@ func TestOneBadSeedDecides(t *testing.T) {
 		{Program: "default", Runs: 21, Lost: "b", Doubled: "c"},
 		{Program: "safe", Runs: 22, Planned: 22},
 	}}
-	if got, want := f.together("default"), (judged{"no guarantee", verdict{Lost: "b", Doubled: "a"}, 2, 41, true}); got != want {
+	if got, want := f.together("default"), (judged{"no guarantee", verdict{Lost: "b", Doubled: "a"}, 2, 41, true, false}); got != want {
 		t.Errorf("by default: %+v, want %+v", got, want)
 	}
-	if got, want := f.together("safe"), (judged{"effectively once", verdict{}, 1, 22, true}); got != want {
+	if got, want := f.together("safe"), (judged{"effectively once", verdict{}, 1, 22, true, false}); got != want {
 		t.Errorf("with the change: %+v, want %+v", got, want)
 	}
 }
@@ -47,11 +49,11 @@ func TestAnUnfinishedTrySaysSoFar(t *testing.T) {
 	}
 }
 
-func TestAProgramThatStopsHasChanged(t *testing.T) {
+func TestAProgramThatStops(t *testing.T) {
 	stops, err := readVerdict([]byte(`{"effects":[{"name":"receipts","stops_run":1}],"tried":[{"what":"first"}]}`))
-	f := framework{Verdicts: []verdict{stops}, earlier: []verdict{{}}}
-	if got := f.together(""); err != nil || got.Guarantee != "stops" || got.Takes() != "stops: first" || !f.changed("") {
-		t.Errorf("%+v, %v; changed: %t", got, err, f.changed(""))
+	f := framework{Verdicts: []verdict{stops}}
+	if got := f.together(""); err != nil || got.Guarantee != "stops" || got.Takes() != "stops: first" {
+		t.Errorf("%+v, %v", got, err)
 	}
 }
 
@@ -78,5 +80,39 @@ func TestAChangeThatLosesRecordsDoesNotHelp(t *testing.T) {
 		if r.Helps() != want {
 			t.Errorf("from at least once to %s: helps %t, want %t", safe, r.Helps(), want)
 		}
+	}
+}
+
+// Each verdict names the failures that the results of make interop hold for its client library.
+func TestVerdictsCarryTheFailuresOfTheirClient(t *testing.T) {
+	root := filepath.Join("..", "..")
+	all, err := readFrameworks(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var recorded map[string]struct{ Broken int }
+	if err := readJSON(filepath.Join(root, "tools", "interop", "guarantees", "kafka.json"), &recorded); err != nil {
+		t.Fatal(err)
+	}
+	anchors := map[string]string{
+		"idempotence": "idempotence", "read-committed": "read_committed", "transactions": "transactions",
+		"pipeline": "consume-transform-produce", "shutdown": "clean-shutdown",
+	}
+	for _, r := range rowsOf(all) {
+		for guarantee, anchor := range anchors {
+			cell := regexp.MustCompile(`(?i)/` + r.Client + `-[\d.]+/` + guarantee + `/`)
+			broken := false
+			for name, result := range recorded {
+				broken = broken || result.Broken > 0 && cell.MatchString(name)
+			}
+			for _, program := range programs {
+				if got := r.Conditions(program); r.together(program).Tries > 0 && strings.Contains(got, "#"+anchor+")") != broken {
+					t.Errorf("%s, %s: %s broke %s: %t, but the conditions are %q", r.Name, program, r.Client, guarantee, broken, got)
+				}
+			}
+		}
+	}
+	if _, err := parseClients("a page without the table"); err == nil {
+		t.Error("a page without the table has no failures")
 	}
 }

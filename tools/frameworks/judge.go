@@ -2,12 +2,13 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,82 +18,71 @@ import (
 // output is the topic that all programs write to.
 const output = "receipts"
 
-// judge runs oncelog try with seed on the framework's default and safe example programs, and stores the verdicts,
-// labeled with commit. It skips a program that already has a verdict for the seed and, for seeds above 1, one whose
-// delivery guarantee has not changed.
-func (f *framework) judge(root, commit string, seed int) error {
-	for _, program := range []struct{ name, line string }{{"default", f.Default}, {"safe", f.Safe}} {
-		if program.line == "" || f.has(program.name, seed) || seed > 1 && !f.changed(program.name) {
-			continue
-		}
-		if f.built == "" {
-			var err error
-			if f.built, err = f.build(); err != nil {
-				return err
-			}
-		}
-		if err := waitUntilQuiet(); err != nil {
+// tryLimit is the time after which a try is dropped. page.md.tmpl and judged.Cell state it.
+const tryLimit = 10 * time.Minute
+
+// A judge runs oncelog try, and stores its verdicts.
+type judge struct {
+	root, oncelog string
+	commit        string        // from which oncelog was built
+	limit         time.Duration // of one try
+}
+
+// judge tries a program ("default" or "safe") that is built in dir, and replaces its verdicts. If the try misses a harm
+// that the earlier verdicts had, another one follows with a second seed. After an error, the stored verdicts stay.
+func (j *judge) judge(ctx context.Context, f *framework, dir, program string) error {
+	earlier := f.together(program).failures
+	var found []verdict
+	for seed := 1; seed <= 2; seed++ {
+		if err := waitUntilQuiet(ctx); err != nil {
 			return err
 		}
-		v, err := f.try(filepath.Join(root, "bin", "oncelog"), program.line, seed)
+		v, err := j.try(ctx, f, dir, program, seed)
 		if err != nil {
-			return fmt.Errorf("%s, seed %d: %w", program.name, seed, err)
+			return fmt.Errorf("%s, seed %d: %w", program, seed, err)
 		}
-		v.Program = program.name
-		v.Commit = commit
-		fmt.Printf("%s, %s, seed %d: %s after %d runs in %d s\n", f.Folder, v.Program, seed, guaranteeOf(v), v.Runs, v.Seconds)
-		if err := f.add(v); err != nil {
+		v.Program, v.Seed, v.Commit = program, seed, j.commit
+		found = append(found, v)
+		if err := f.replace(program, found...); err != nil {
+			return err
+		}
+		fmt.Printf("%s, %s, seed %d: %s after %d runs in %d s\n", f.Folder, program, seed, f.together(program).Cell(), v.Runs, v.Seconds)
+		if err := writePage(j.root); err != nil || v.Dropped || !v.misses(earlier) {
 			return err
 		}
 	}
 	return nil
 }
 
-// changed reports whether a program ("default" or "safe") that is being tested again now has a different delivery
-// guarantee than before.
-func (f *framework) changed(program string) bool {
-	before := framework{Verdicts: f.earlier}
-	return len(f.earlier) > 0 && before.together(program).Guarantee != f.together(program).Guarantee
+// misses reports whether v lacks a kind of harm that earlier has.
+func (v verdict) misses(earlier verdict) bool {
+	return v.Lost == "" && earlier.Lost != "" || v.Doubled == "" && earlier.Doubled != "" ||
+		v.Stops == "" && earlier.Stops != "" || v.Differs == "" && earlier.Differs != ""
 }
 
-// build builds the framework's example programs in a copy of their directory in the user's cache, which is kept for the
-// next run, and returns the copy's path.
-func (f *framework) build() (dir string, err error) {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	dir = filepath.Join(cache, "oncelog", "frameworks", f.Folder)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", err
-	}
-	if out, err := exec.Command("cp", "-R", f.dir+"/.", dir).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("copy the directory: %w: %s", err, out)
-	}
-	fmt.Printf("%s: building it\n", f.Folder)
-	cmd := exec.Command("sh", "-c", f.Build)
+// try runs oncelog try with its default plan on a program, and returns which injected failures, if any, harmed the
+// program's output.
+func (j *judge) try(ctx context.Context, f *framework, dir, program string, seed int) (verdict, error) {
+	within, cancel := context.WithTimeout(ctx, j.limit)
+	defer cancel()
+	args := slices.Concat([]string{"try", "-o", "json", "--input", "orders", "--seed", fmt.Sprint(seed)}, f.Flags)
+	line := withJavaOption(f.line(program), "-XX:SharedArchiveFile="+archiveOf(program))
+	cmd := exec.CommandContext(within, j.oncelog, append(args, "--", "sh", "-c", "exec "+line)...)
 	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%s: %w\n%s", f.Build, err, out)
-	}
-	return dir, nil
-}
-
-// try runs oncelog try with the given seed on the shell command line, and returns which injected failures, if any,
-// harmed the program's output. oncelog is the path of the binary.
-func (f *framework) try(oncelog, line string, seed int) (v verdict, err error) {
-	args := append([]string{"try", "-o", "json", "--input", "orders", "--seed", fmt.Sprint(seed)}, f.Flags...)
-	cmd := exec.Command(oncelog, append(args, "--", "sh", "-c", "exec "+line)...)
-	cmd.Dir = f.built
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // so that it stops the program under test
+	cmd.WaitDelay = time.Minute
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
-	if err != nil {
-		return v, fmt.Errorf("%w: %s", err, strings.TrimSpace(stderr.String()))
+	switch {
+	case ctx.Err() != nil:
+		return verdict{}, context.Cause(ctx)
+	case err != nil && within.Err() != nil:
+		return verdict{Dropped: true, Seconds: int(j.limit.Seconds())}, nil
+	case err != nil:
+		return verdict{}, fmt.Errorf("%w: %s", err, strings.TrimSpace(stderr.String()))
 	}
-	v, err = readVerdict(out)
-	v.Seed = seed
-	return v, err
+	return readVerdict(out)
 }
 
 // readVerdict parses the JSON output of oncelog try and returns which injected failures, if any, harmed the output
@@ -144,11 +134,14 @@ const (
 
 // waitUntilQuiet blocks until other programs leave the processors idle, and fails after ten minutes; -now skips the
 // wait. On a busy machine, more runs time out.
-func waitUntilQuiet() error {
+func waitUntilQuiet(ctx context.Context) error {
 	if *now {
 		return nil
 	}
 	for until := time.Now().Add(quietTimeout); time.Now().Before(until); {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
 		before, err := busyTime()
 		if err != nil {
 			return err

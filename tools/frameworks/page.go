@@ -4,7 +4,6 @@ import (
 	"cmp"
 	_ "embed"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -25,7 +24,11 @@ type row struct {
 }
 
 // Helps reports whether the framework's safe variant has a stronger delivery guarantee than its default variant.
+// It is also true if the two cannot be compared, because one has no verdict.
 func (r row) Helps() bool {
+	if r.Default.Guarantee == "" || r.Safe.Guarantee == "" {
+		return true
+	}
 	worstFirst := []string{"no guarantee", "stops", "at most once", "at least once", "differs", "effectively once"}
 	return slices.Index(worstFirst, r.Safe.Guarantee) > slices.Index(worstFirst, r.Default.Guarantee)
 }
@@ -38,7 +41,10 @@ func (r row) Conditions(program string) string {
 			tries = append(tries, v.Conditions)
 		}
 	}
-	return conditions.Describe(tries, r.Known[program])
+	if r.together(program).Tries == 0 {
+		return ""
+	}
+	return conditions.Describe(tries, r.Known[program], r.framework.failures)
 }
 
 // judged combines all verdicts on one program: a failure that happened once can happen.
@@ -47,27 +53,57 @@ type judged struct {
 	failures    verdict // the failures that show the guarantee
 	Tries, Runs int
 	finished    bool // one of the tries has caused all failures that oncelog try plans
+	dropped     bool // one of them did not finish in time
 }
+
+// Cell returns the verdict as the table shows it, or why there is none.
+func (j judged) Cell() string {
+	switch {
+	case j.Tries > 0:
+		return "**" + j.Verdict() + "**"
+	case j.dropped:
+		return "no verdict: the try did not finish in ten minutes"
+	}
+	return "not judged yet"
+}
+
+// isSoFar reports whether failures that were not tried could make the guarantee worse.
+func (j judged) isSoFar() bool { return j.Tries > 0 && !j.finished && j.Guarantee != "no guarantee" }
 
 // Verdict returns the guarantee, with "so far" if failures that were not tried could make it worse.
 func (j judged) Verdict() string {
-	if j.finished || j.Guarantee == "no guarantee" {
-		return j.Guarantee
+	if j.isSoFar() {
+		return j.Guarantee + " so far"
 	}
-	return j.Guarantee + " so far"
+	return j.Guarantee
 }
 
-// writePage writes docs/results/frameworks.md with the table of all frameworks that have verdicts.
-func writePage(root string, all []*framework) error {
+// writePage writes docs/results/frameworks.md with the table of all frameworks that have verdicts. It reads them anew,
+// because another process may judge other frameworks.
+func writePage(root string) error {
+	all, err := readFrameworks(root)
+	if err != nil {
+		return err
+	}
 	text, err := render(all)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(root, "docs", "results", "frameworks.md"), []byte(text), 0o644)
+	return writeFile(filepath.Join(root, "docs", "results", "frameworks.md"), []byte(text))
+}
+
+// A table holds the rows of the page.
+type table []row
+
+// HasShortTries reports whether a verdict says "so far" because its tries had a budget of one minute, and no planned failures.
+func (rows table) HasShortTries() bool {
+	return slices.ContainsFunc(rows, func(r row) bool {
+		return slices.ContainsFunc(r.Verdicts, func(v verdict) bool { return v.Planned == 0 && !v.Dropped && r.together(v.Program).isSoFar() })
+	})
 }
 
 // rowsOf returns a table row for each framework that has verdicts.
-func rowsOf(all []*framework) (rows []row) {
+func rowsOf(all []*framework) (rows table) {
 	for _, f := range all {
 		if len(f.Verdicts) > 0 {
 			rows = append(rows, row{f, f.together("default"), f.together("safe")})
@@ -92,6 +128,10 @@ func (f *framework) together(program string) (j judged) {
 	all := verdict{}
 	for _, v := range f.Verdicts {
 		if v.Program != program {
+			continue
+		}
+		if v.Dropped {
+			j.dropped = true
 			continue
 		}
 		j.Tries++

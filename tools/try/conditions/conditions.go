@@ -59,8 +59,9 @@ var transactions = [][2]string{
 }
 
 // Describe returns the conditions of all tries of a program, in parentheses after a space, or "" if there are none.
-// If each try is nil, it describes known, the conditions that follow from the program's settings.
-func Describe(tries []*Set, known Set) string {
+// If each try is nil, it describes known, the conditions that follow from the program's settings. Those of others that are
+// not empty come last.
+func Describe(tries []*Set, known Set, others ...string) string {
 	var all, last []string
 	if tries = slices.DeleteFunc(slices.Clone(tries), func(s *Set) bool { return s == nil }); len(tries) == 0 {
 		tries, last = []*Set{&known}, []string{"fewer failures tried"}
@@ -82,7 +83,7 @@ func Describe(tries []*Set, known Set) string {
 			break
 		}
 	}
-	if all = append(all, last...); len(all) == 0 {
+	if all = slices.DeleteFunc(slices.Concat(all, last, others), func(text string) bool { return text == "" }); len(all) == 0 {
 		return ""
 	}
 	return " (" + strings.Join(all, "; ") + ")"
