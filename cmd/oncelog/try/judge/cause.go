@@ -27,6 +27,9 @@ func (e *Observation) Causes(run int, wrong []Wrong) (found []Cause) {
 			at = len(found)
 			found = append(found, e.Explain(name, run))
 			found[at].Harm = harm
+			if name == "ignores-service-error" && e.has((*story.Line).GotServiceError) {
+				found[at].Advice += " In a transaction, roll back and repeat all of it."
+			}
 			found[at].What = strings.Join(append([]string{found[at].What}, seen...), " ")
 		}
 		found[at].Effects = append(found[at].Effects, effect)

@@ -341,6 +341,9 @@ func (l *Line) Retries(failed *Line) bool {
 	if l.Program != failed.Program || l.API != failed.API || l.Service != failed.Service {
 		return false
 	}
+	if failed.API == APIRequest && failed.Act == fault.Error { // a ROLLBACK may come long before the retry
+		return l.Record == failed.Record && !l.ServiceStep().OnlyReads()
+	}
 	return l.API != "Produce" || slices.ContainsFunc(l.Parts, func(p Part) bool {
 		return slices.ContainsFunc(failed.Parts, func(f Part) bool {
 			return p.Topic == f.Topic && slices.ContainsFunc(p.Keys, func(key string) bool { return slices.Contains(f.Keys, key) })

@@ -55,10 +55,12 @@ func postgresFrame(data []byte, types string) (size int, body []byte) {
 		return incomplete, nil
 	}
 	switch size = 1 + int(int32(binary.BigEndian.Uint32(data[1:]))); {
-	case size < postgresHeader:
+	case size < postgresHeader, data[0] < '0': // another protocol only began like this one
 		return unreadable, nil
 	case strings.IndexByte(types, data[0]) < 0:
 		return size, nil
+	case size > maxHeld:
+		return unreadable, nil
 	case len(data) < size:
 		return incomplete, nil
 	}
