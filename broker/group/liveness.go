@@ -19,6 +19,9 @@ type liveness struct {
 	heard time.Time       // time of its last heartbeat; zero before the first
 	pause time.Duration   // the longest interval between two heartbeats
 
+	due      time.Time // the end of the session without the extensions of earlier moves
+	extended time.Time // its end with them; a session with another end was renewed since
+
 	doubted time.Time // end of a session that was extended only because the client may be alive; zero after a heartbeat
 	watched bool      // watchConnection is running
 }
@@ -29,7 +32,7 @@ func (p *liveness) beat(ctx context.Context, now time.Time) {
 		p.pause = max(p.pause, now.Sub(p.heard))
 	}
 	p.gone, p.heard = ctx.Done(), now
-	p.doubted = time.Time{}
+	p.extended, p.doubted = time.Time{}, time.Time{}
 }
 
 // isGone reports whether the member's connection has ended.
@@ -43,15 +46,18 @@ func (p *liveness) isGone() bool {
 }
 
 // endAfterMove returns the new end of a session that was to end at end, after the clock has moved forward by d to now.
-// If the client's connection is closed, the end is unchanged. Otherwise the session gets time for two more heartbeats,
-// but no more than it had left before the move: a live client sends a heartbeat in that time, and a hung client does
-// not. It also shifts p.heard by d.
+// If the client's connection is closed, the session loses the extensions of earlier moves. Otherwise it gets time for two
+// more heartbeats, but no more than it had left before the move: a live client sends a heartbeat in that time, and a hung
+// client does not. It also shifts p.heard by d, and sets p.due.
 func (p *liveness) endAfterMove(end time.Time, d time.Duration, now time.Time) time.Time {
 	if !p.heard.IsZero() {
 		p.heard = p.heard.Add(d)
 	}
+	if end.IsZero() || !end.Equal(p.extended) {
+		p.due = end
+	}
 	if end.IsZero() || p.isGone() {
-		return end
+		return p.due
 	}
 	left := end.Add(d).Sub(now)
 	if p.pause > 0 {

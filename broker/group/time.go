@@ -70,9 +70,10 @@ func (s *servedPartition) followClockLocked(v *view) (late []func()) {
 // only because the client may be alive, a goroutine watches the connection, and calls remove if it closes before the
 // next heartbeat.
 func (s *servedPartition) moveSession(v *view, p *liveness, end *time.Time, d time.Duration, remove func()) {
-	before, now := *end, v.now()
-	*end = p.endAfterMove(before, d, now)
-	if p.gone == nil || before.After(now) || !end.After(now) {
+	now := v.now()
+	*end = p.endAfterMove(*end, d, now)
+	p.extended = *end
+	if p.gone == nil || p.due.After(now) || !end.After(now) {
 		return
 	}
 	p.doubted = *end

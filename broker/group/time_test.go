@@ -90,6 +90,47 @@ func TestMembersThatAreGoneAreRemoved(t *testing.T) {
 	})
 }
 
+// Several moves end the session of a dead member as their sum does, whenever the broker sees its connection close.
+// PassTime makes two if a transaction is open.
+func TestMovesAddUpForAMemberThatIsGone(t *testing.T) {
+	moves := []time.Duration{20 * time.Second, 20 * time.Second, 6 * time.Second}
+	for before := range len(moves) + 1 { // the number of moves before the connection closes
+		for _, silence := range []time.Duration{0, 4 * time.Second} {
+			moved(t, Config{}, func(w movedWorld) {
+				dead, kill := w.connected()
+				dead.session = 45 * time.Second
+				w.stable(dead)
+				want(w.t, "commit", dead.commit(0, 5), nil) // so that the group stays
+				beat(silence, dead)
+				for i, d := range moves {
+					if i == before {
+						kill()
+					}
+					w.wantState(Stable, 1)
+					w.pass(d)
+				}
+				kill()
+				w.settle()
+				w.wantState(Empty, 0)
+			})
+		}
+	}
+}
+
+// A heartbeat between two moves begins a new session.
+func TestAHeartbeatCancelsEarlierMoves(t *testing.T) {
+	moved(t, Config{}, func(w movedWorld) {
+		member, kill := w.connected()
+		member.session = 45 * time.Second
+		w.stable(member)
+		w.pass(40 * time.Second)
+		want(w.t, "heartbeat", member.heartbeat(), nil)
+		kill()
+		w.pass(6 * time.Second)
+		w.wantState(Stable, 1)
+	})
+}
+
 // When the clock jumps, the offsets of a group whose last member has died expire as if its session had ended on time,
 // and the group expires with them. A group with a member keeps its offsets.
 func TestOffsetsExpireWithTheClock(t *testing.T) {
