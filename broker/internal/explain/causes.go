@@ -209,7 +209,8 @@ var meanings = map[Cause]meaning{
 		do:   "if the program had processed that record, commit its offset + 1: a commit names the next record to read",
 	},
 	NoGeneration: {do: "send the consumer's group metadata with the offsets, not only the group's id. " +
-		"If the client cannot, use one transactional id for each input partition"},
+		"If the client cannot, use one transactional id for each input partition. Initialize its producer when you get " +
+		"the partition, and exit when it is fenced"},
 	MaybeLowOffset: {do: "look for duplicates among the results. If there are any, send each partition's highest processed offset plus 1"},
 	MaybeInFlight:  {do: "when partitions are revoked, commit or discard the records that the program still holds"},
 	OffsetsPending: {do: "the consumer can start when that transaction ends. If its producer is gone, use oncelog txn abort. " +

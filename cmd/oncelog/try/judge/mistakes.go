@@ -95,7 +95,8 @@ var mistakes = map[string]mistake{
 	},
 	"offsets-without-generation": {
 		"A replaced instance could still commit, because its transaction sent the offsets without the member's generation.",
-		"Send the consumer's group metadata with the offsets. If the client cannot, use one fixed transactional id for each input partition.", 0,
+		"Send the consumer's group metadata with the offsets. If the client cannot, use one fixed transactional id " +
+			"for each input partition. Initialize its producer when you get the partition, and exit when it is fenced.", 0,
 	},
 	"transaction-repeated": {
 		"A commit succeeded, but its response was lost, and the program repeated the transaction.",
