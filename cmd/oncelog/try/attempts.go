@@ -85,6 +85,9 @@ func (p *repetition) attempt(ctx context.Context, f, atCommit plan.Failure) (r v
 			p.judged++
 		}
 		switch {
+		case r.Outcome == verdict.Missed && !r.Diverged && f.Step.Partition > 0: // the client may choose partitions at random
+			f.Step = p.was.Failure.Step
+			continue
 		case p.was.Outcome != verdict.Broken || repeats(&r, p.was) || ctx.Err() != nil:
 			return r
 		case r.Diverged:

@@ -83,3 +83,19 @@ func TestAttempts(t *testing.T) {
 		}
 	}
 }
+
+// A client may choose the partition at random, so a repetition that misses the request of one partition aims at any.
+func TestAMissedPartitionGivesWayToThePlannedStep(t *testing.T) {
+	planned := plan.Failure{Act: plan.KillBefore, Step: story.Step{API: "Produce", Topic: "receipts", Nth: 2}}
+	narrowed := planned
+	narrowed.Step.Partition, narrowed.Step.Nth = 1, 1
+	for _, outcome := range "kl" {
+		was := outcomes[byte(outcome)]
+		was.Failure = planned
+		p, made := scripted(t, was, "m"+string(outcome))
+		r, err := p.repeat(t.Context(), narrowed, narrowed)
+		if err != nil || r.Outcome != was.Outcome || r.Failure != planned || *made != 2 {
+			t.Errorf("attempt %d is %s (%v): %s; want it %s: %s", *made, r.Outcome, err, r.Failure, was.Outcome, planned)
+		}
+	}
+}
