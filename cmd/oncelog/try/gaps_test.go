@@ -224,7 +224,7 @@ func TestTwinsWithInputFromTransactions(t *testing.T) {
 				t.Errorf("--expect fails because %q, want %t\n%s", why, fails, &junit)
 			}
 			if !c.faulty {
-				says(t, r, "EFFECTIVELY ONCE", "No harm came from input written in transactions")
+				says(t, r, "EFFECTIVELY ONCE", "input from transactions.")
 				return
 			}
 			says(t, r, "With input from transactions", "4 aborted records reached PAY (order-7,", "read_uncommitted")

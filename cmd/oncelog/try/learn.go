@@ -246,7 +246,7 @@ func (t *trial) remarks(l *plan.Learned) (all []string) {
 			all = append(all, fmt.Sprintf("A result in %s names its record in %s.", name, story.InLine(place.Fields[0])))
 		}
 	}
-	if keys := t.evidence().WithoutResult(l.Yields...); len(keys) > 0 {
+	if keys := t.withoutResult(l.Yields); len(keys) > 0 {
 		text := fmt.Sprintf("%d of %d records have no result of their own, such as %s. Later runs expect the same.",
 			len(keys), l.In, story.InLine(keys[0]))
 		if l.Stays {

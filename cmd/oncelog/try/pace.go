@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
@@ -78,12 +79,28 @@ func (t *trial) isComplete(yields []judge.Yield) bool {
 	switch {
 	case t.settings.IsProducer(), t.settings.Post == "" && !traffic.any((*story.Line).HasRecords):
 		return true // there is nothing to wait for
-	case len(e.WithoutResult(yields...)) > 0, traffic.inTransaction():
+	case len(t.withoutResult(yields)) > 0, traffic.inTransaction():
 		return false
 	case slices.ContainsFunc(e.Story, func(l story.Line) bool { return l.Commits() && !l.Acknowledges() }):
 		return traffic.committed(t.cluster.ends)
 	}
 	return !slices.ContainsFunc(yields, func(y judge.Yield) bool { return len(e.WithoutResult(y)) > 0 })
+}
+
+// withoutResult returns a key for each input record that has a result in none of the yields. Once all input is committed, a
+// row of --effects stands for all records of its key, as a total does.
+func (t *trial) withoutResult(yields []judge.Yield) []string {
+	committed := t.cluster.traffic.committed(t.cluster.ends)
+	yields = slices.Clone(yields)
+	for i, y := range yields {
+		if source := t.settings.EffectSource(y.Effect); committed && source != "" && config.IsOutside(source) {
+			yields[i].Counts = map[string]int{}
+			for key, rows := range y.Counts {
+				yields[i].Counts[key] = rows * len(t.input)
+			}
+		}
+	}
+	return t.evidence().WithoutResult(yields...)
 }
 
 // longestPause returns the longest time, in seconds, from a delivery or a result to the next result.

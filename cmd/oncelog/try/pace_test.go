@@ -1,11 +1,18 @@
 package try
 
 import (
+	"context"
+	"fmt"
+	"os"
 	"slices"
+	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 func TestOutputsThatAreWrittenAtShutdown(t *testing.T) {
@@ -25,5 +32,47 @@ func TestOutputsThatAreWrittenAtShutdown(t *testing.T) {
 		if got := c.before.writtenAtShutdown(final, []string{"topic", "unused"}); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
+	}
+}
+
+// keepsTotals is a test program that counts the orders of each key in a file of that name. It ignores the key os.Args[3].
+func keepsTotals(ctx context.Context) error {
+	totals := map[string]int{}
+	return eachOrder(ctx, func(_ *kgo.Client, order *kgo.Record) error {
+		key := string(order.Key)
+		if key == os.Args[3] {
+			return nil
+		}
+		totals[key]++
+		return os.WriteFile(key, fmt.Appendf(nil, "%s|%d\n", key, totals[key]), 0o600)
+	})
+}
+
+// The baseline run neither waits for further rows nor misses them if each key has its total, and all input is committed.
+func TestARowMayStandForSeveralRecords(t *testing.T) {
+	t.Parallel()
+	for ignored, remark := range map[string]string{"nothing": "", "account-1": "3 of 12 records have no result of their own"} {
+		t.Run(ignored, func(t *testing.T) {
+			t.Parallel()
+			o := Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, "keeps totals")}
+			o.Settings.Program = append(o.Settings.Program, ignored)
+			o.Settings.Effects, o.Settings.OwnFolder = []string{"cat account-*"}, true
+			for n := range 12 {
+				o.Input = append(o.Input, &kgo.Record{Key: fmt.Append(nil, "account-", n%4), Value: fmt.Append(nil, "payment ", n)})
+			}
+			s := open(o, "try")
+			defer s.guard.close()
+			baseline := s.trial(0, working)
+			learned, err := s.observe(t.Context(), baseline)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if waits := !baseline.isComplete(learned.Yields); waits != (remark != "") {
+				t.Errorf("the run waits for more results: %t", waits)
+			}
+			if got, _, _ := strings.Cut(strings.Join(baseline.remarks(learned), " "), ","); got != remark {
+				t.Errorf("the remark is %q, want %q", got, remark)
+			}
+		})
 	}
 }

@@ -51,6 +51,7 @@ var programs = map[string]func(context.Context) error{
 	"sharer": sharer, "hasty sharer": hastySharer, "sharing printer": sharingPrinter, "rejecter": rejecter,
 	"chatty": chatty, "chatty printer": chattyPrinter, "strict": strict, "refused": refused, "forgetful": forgetful, "blind": blind,
 	"own topic": ownTopic, "deserter": deserter, "standby": standby, "without group": withoutGroup, "two groups": twoGroups,
+	"backs off": backsOff, "unlucky": unlucky, "keeps totals": keepsTotals,
 }
 
 func client(opts ...kgo.Opt) (*kgo.Client, error) { return kgo.NewClient(withBrokers(opts)...) }

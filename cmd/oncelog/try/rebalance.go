@@ -1,6 +1,7 @@
 package try
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 const (
@@ -22,7 +24,16 @@ const (
 )
 
 // errSingle ends a run whose failure needs a second instance.
-var errSingle = errors.New("a second instance cannot run beside the first")
+var errSingle = errors.New("the second instance exited")
+
+// secondExited returns errSingle with the last error that the program has printed, if there is one.
+func (t *trial) secondExited() error {
+	last, _, err := t.printed.lastError()
+	if err != nil || last == "" {
+		return cmp.Or(err, errSingle)
+	}
+	return fmt.Errorf("%w (last error: %s)", errSingle, last)
+}
 
 // joinSecond starts a second instance of the program under test, and waits up to half the run's timeout until it joins
 // the group, or fetches if the program joins none. It returns errSingle if the instance exits before that.
@@ -41,7 +52,7 @@ func (t *trial) joinSecond(ctx context.Context, first *program) error {
 	select {
 	case <-second.process.done:
 		if !isClosed(joins) {
-			return errSingle
+			return t.secondExited()
 		}
 	case <-ctx.Done():
 		return context.Cause(ctx)
@@ -50,6 +61,24 @@ func (t *trial) joinSecond(ctx context.Context, first *program) error {
 		return fmt.Errorf("%w: the second instance did not join the group", errUnplanned)
 	}
 	return nil
+}
+
+// noteSecond records what r shows about a second instance, and returns r. If that instance has exited although another run
+// had two, the run has only missed its failure.
+func (s *session) noteSecond(r verdict.Run) verdict.Run {
+	if r.Failure.Kind().Second && (r.Outcome == verdict.Kept || r.Outcome == verdict.Broken) {
+		s.paired.Store(true)
+	}
+	if r.Single {
+		s.single.Store(true)
+	}
+	if s.paired.Load() {
+		s.single.Store(false)
+		if r.Single {
+			r.Outcome, r.Single = verdict.Missed, false
+		}
+	}
+	return r
 }
 
 // rebalance starts a second instance of the program under test while a fault rule holds a request of the first, p. It
@@ -147,7 +176,7 @@ func (t *trial) replace(ctx context.Context, p *program, in *injection) error {
 		return l.Program > p.number &&
 			l.HasRecords()
 	}) {
-		return errSingle
+		return t.secondExited()
 	}
 	t.cluster.traffic.note(p.number, story.Resumed, "SIGCONT")
 	p.paused = false

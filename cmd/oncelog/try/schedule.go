@@ -239,19 +239,16 @@ func checkAble(runs []*verdict.Run) error {
 // A failure at the first step of its kind gets a second attempt if it does not happen, because no other run replaces it.
 func (s *session) runIfPossible(ctx context.Context, n int, f plan.Failure) verdict.Run {
 	if k, err := plan.KindOf(f.Act); err == nil && k.Second && s.single.Load() {
-		return verdict.Run{N: n, Failure: f, What: f.String(), Outcome: verdict.Untried, Problem: errSingle.Error()}
+		return verdict.Run{N: n, Failure: f, What: f.String(), Outcome: verdict.Untried, Problem: "a second instance cannot run beside the first"}
 	}
 	dir := s.Store.RunFolder(s.result.Try, n)
-	r := s.runOne(ctx, dir, n, f)
+	r := s.noteSecond(s.runOne(ctx, dir, n, f))
 	if r.Outcome == verdict.Missed && s.result.Learned.IsFirst(f.Step) {
 		if err := os.RemoveAll(dir); err != nil {
 			r.Problem += "; " + err.Error()
 			return r
 		}
-		r = s.runOne(ctx, dir, n, f)
-	}
-	if r.Single {
-		s.single.Store(true)
+		r = s.noteSecond(s.runOne(ctx, dir, n, f))
 	}
 	return r
 }

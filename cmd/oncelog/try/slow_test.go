@@ -51,6 +51,27 @@ func TestAProgramThatNeedsARestartIsNamed(t *testing.T) {
 	}
 }
 
+// backsOff is a test program that retries a failed write after a minute, as a back-off does after a long outage.
+func backsOff(ctx context.Context) error {
+	return eachOrder(ctx, func(c *kgo.Client, order *kgo.Record) error {
+		for c.ProduceSync(ctx, receipt(order)).FirstErr() != nil {
+			if _, err := waitFor(ctx, time.Minute, nil); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func TestABackOffAfterALongOutageIsNoHang(t *testing.T) {
+	t.Parallel()
+	reject := plan.Failure{Act: "reject-long", Step: story.Step{API: "Produce", Topic: "receipts", Nth: 1}}
+	r, _ := tryThese(t, Options{Settings: settingsOf(t, "backs off")}, reject)
+	if run := r.Tried[1]; !run.Outlasted || run.Result() != "every record once" || len(r.Warnings()) > 0 {
+		t.Errorf("the outage ended first: %t; %s; notes: %q", run.Outlasted, run.Result(), r.Warnings())
+	}
+}
+
 // twoGroups is a test program that writes a receipt for each order at once. In another group, it collects orders for
 // three seconds, and then writes a mail for each.
 func twoGroups(ctx context.Context) error {

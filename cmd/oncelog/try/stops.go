@@ -107,12 +107,16 @@ func stuckAt(lines []story.Line, open, missing []string, errorText string) strin
 
 var errorWords = lazy.Regexp(`(?i)error|exception|panic|fatal|fail`)
 
+// goFrame matches the line that follows the name of a function in Go's stack trace.
+var goFrame = lazy.Regexp(`^\t\S+\.go:\d+`)
+
 // lastErrorIn returns the last line of a text that names an error and is no frame of a stack trace, and the text from there on.
 func lastErrorIn(text string) (line, rest string) {
 	const maxError = 300
 	lines := strings.Split(strings.TrimSpace(colors().ReplaceAllString(text, "")), "\n")
 	for i, l := range slices.Backward(lines) {
-		if errorWords().MatchString(l) && !strings.HasPrefix(l, "  ") && !strings.HasPrefix(l, "\t") {
+		isFrame := strings.HasPrefix(l, "  ") || strings.HasPrefix(l, "\t") || i+1 < len(lines) && goFrame().MatchString(lines[i+1])
+		if errorWords().MatchString(l) && !isFrame {
 			return protocol.Shorten(strings.TrimSpace(l), maxError), strings.Join(lines[i:], "\n")
 		}
 	}

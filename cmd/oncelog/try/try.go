@@ -69,7 +69,8 @@ type session struct {
 	freeSlots  slotPool
 
 	controlDone chan struct{} // closed when run 1 has ended; nil if it is not part of the session
-	single      atomic.Bool   // a second instance cannot run
+	single      atomic.Bool   // a second instance has exited, and no run has had two
+	paired      atomic.Bool   // a run with two instances was judged
 }
 
 func open(o Options, name string) *session {
@@ -268,7 +269,7 @@ func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure)
 		}
 	}
 	r.Outlasted, r.Outage = t.failure.outlasted > 0, t.failure.outlasted.Seconds()
-	r.Revived = t.recovery.revived
+	r.Revived = t.recovery.revived && !f.Kind().Long // after a long outage, a back-off may pause for as long again
 	if t.failure.noCommit {
 		r.What = fmt.Sprintf("killed while %s was under way, after %.0f s without a commit", f.Step, (autoCommit + t.usualPause()).Seconds())
 	}

@@ -14,8 +14,9 @@ import (
 
 func TestTheLastErrorIsNoStackFrame(t *testing.T) {
 	for text, want := range map[string]string{
-		"Traceback:\n  File \"errors.py\"\nUniqueViolation error: taken\nDETAIL: order-1\n":  "UniqueViolation error: taken",
-		"\x1b[31mjava.lang.IllegalStateException: no\x1b[0m\n\tat a.ErrorHandler\nINFO idle": "java.lang.IllegalStateException: no",
+		"Traceback:\n  File \"errors.py\"\nUniqueViolation error: taken\nDETAIL: order-1\n":    "UniqueViolation error: taken",
+		"\x1b[31mjava.lang.IllegalStateException: no\x1b[0m\n\tat a.ErrorHandler\nINFO idle":   "java.lang.IllegalStateException: no",
+		"panic: no offsets\n\ngoroutine 21 [running]:\nlog.Panicf({0x8a})\n\tlog.go:460 +0x74": "panic: no offsets",
 		"all is well": "",
 	} {
 		if got, _ := lastErrorIn(text); got != want {

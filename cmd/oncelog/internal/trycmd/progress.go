@@ -13,8 +13,8 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// A progress prints each new kind of harm on standard error, and how many failures were tried. On a terminal, it updates
-// a progress bar; elsewhere, it prints only the final count.
+// A progress prints each new kind of harm on standard error. It names no run, because the verdict may choose a simpler one.
+// On a terminal, it updates a progress bar.
 type progress struct {
 	app   *cli.App
 	began time.Time
@@ -35,15 +35,13 @@ func (g *progress) print(p try.Progress) {
 	for _, harm := range harmsOf(p.Run) {
 		if !g.found[harm] {
 			g.found[harm] = true
-			fmt.Fprintf(a.Err, "Found in run %d: %s (%s)\n", p.Run.N, harm, p.Run.What)
+			fmt.Fprintf(a.Err, "Found: %s (%s)\n", harm, p.Run.What)
 		}
 	}
 	switch {
-	case a.Format == "json":
+	case a.Format == "json", p.Ended:
 	case p.BadRecords:
 		fmt.Fprintln(a.Out, "Trying records that cannot be read")
-	case p.Ended:
-		fmt.Fprintf(a.Out, "Tried %s in %v\n", protocol.Count(p.Done, "failure"), g.elapsed())
 	default:
 		if p.Run == nil {
 			g.printLearned(p.Learned)

@@ -18,7 +18,7 @@ func TestEachKindOfHarmIsPrintedOnce(t *testing.T) {
 			w.Effect = "receipts"
 			g.print(try.Progress{Run: &verdict.Run{N: i + 2, What: "killed", Outcome: verdict.Broken, Effects: []judge.Wrong{w}}})
 		}
-		const want = "Found in run 2: a loss in receipts (killed)\nFound in run 4: a duplicate in receipts (killed)\n"
+		const want = "Found: a loss in receipts (killed)\nFound: a duplicate in receipts (killed)\n"
 		if stderr.String() != want || out.Len() > 0 {
 			t.Errorf("%s: printed %q, and on standard error %q, want only %q", format, &out, &stderr, want)
 		}

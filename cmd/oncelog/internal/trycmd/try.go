@@ -44,7 +44,7 @@ func TryCommand(a *cli.App) *cobra.Command {
 		Long: `Run your own program while the broker, its database and the services that it calls fail on
 purpose, at each step that the program takes. The verdict is one of: no guarantee, at most
 once, at least once, effectively once; or that the program stops, or that a value differs.
-It comes with the run that proves it, the cause, and what was not checked.
+It comes with the run that proves it, the cause, and the failures that were tried.
 
 The program finds the broker's address in KAFKA_BOOTSTRAP_SERVERS, BOOTSTRAP_SERVERS,
 SPRING_KAFKA_BOOTSTRAP_SERVERS and similar variables, or instead of {brokers} in its
@@ -276,6 +276,7 @@ func printTry(a *cli.App, r *verdict.Result, f *tryFlags) error {
 			return err
 		}
 	} else {
+		report.WriteDuration(r, a.Out)
 		report.Write(r, a.Out)
 	}
 	for name, write := range map[string]func(io.Writer) error{

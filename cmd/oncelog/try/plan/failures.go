@@ -145,6 +145,14 @@ func StaysInGroup(_ *story.Step, l *Learned, s *config.Settings) bool {
 	return len(s.Inputs) > 0 && l.Stays
 }
 
+// Acts returns the names of all kinds of failure.
+func Acts() (all []Act) {
+	for i := range kinds {
+		all = append(all, kinds[i].act)
+	}
+	return all
+}
+
 // KindOf returns the definition of the failure named a, such as "kill-before", or an error if there is none.
 func KindOf(a Act) (*Kind, error) {
 	at := slices.IndexFunc(kinds, func(k Kind) bool { return k.act == a })

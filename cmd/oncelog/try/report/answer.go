@@ -5,20 +5,24 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// lineWidth is the length at which the list of unchecked hazards is cut.
+// lineWidth is the length at which the list of gaps is cut.
 const lineWidth = 150
 
-// Write prints the result to w as text: the verdicts with their conditions, the runs that prove them, the results beside
-// the verdict, and one line on what was not checked. Only JSON, JUnit and HTML have the full lists.
+// Write prints the result to w as text: the verdicts with their conditions and gaps, the runs that prove them, one line on
+// what was tried, and harm that does not count in the verdict. Only JSON, JUnit and HTML have the full lists.
 func Write(r *verdict.Result, w io.Writer) {
 	fmt.Fprintln(w)
 	writeVerdicts(r, w)
+	if line := uncheckedLine(r); line != "" {
+		fmt.Fprintf(w, "  %s\n", line)
+	}
 	hasFindings := writeProofs(r, w)
 	for _, bad := range r.BadRuns() {
 		fmt.Fprintln(w)
@@ -28,7 +32,7 @@ func Write(r *verdict.Result, w io.Writer) {
 		}
 		hasFindings = true
 	}
-	rest := slices.Concat(besideVerdict(r), uncheckedLine(r))
+	rest := slices.Concat(triedLine(r), besideVerdict(r))
 	for _, note := range r.Warnings() {
 		rest = append(rest, "Note: "+note)
 	}
@@ -38,6 +42,12 @@ func Write(r *verdict.Result, w io.Writer) {
 	for _, line := range rest {
 		fmt.Fprintf(w, "  %s\n", line)
 	}
+}
+
+// WriteDuration prints to w how long the runs took, and how many of them the counts of the verdict refer to.
+func WriteDuration(r *verdict.Result, w io.Writer) {
+	took := time.Duration(r.Seconds * float64(time.Second)).Round(time.Second)
+	fmt.Fprintf(w, "Runs 1 to %d took %v. The verdict counts %d of them.\n", r.LastRun(), took, r.Runs)
 }
 
 // writeVerdicts prints the verdict on each output. A condition that all outputs share is printed once, below the last.
@@ -90,33 +100,30 @@ func writeCommands(r *verdict.Result, w io.Writer, run int) {
 	fmt.Fprintf(w, "  Repeat it:  %s          See it:  oncelog try show %d\n", r.Settings.AgainCommand(run), run)
 }
 
-// besideVerdict returns the results of the runs with input from transactions, and with a duplicate event. Harmless ones
-// share a line. Those that were not tried are among the unchecked hazards.
+// triedLine returns the line that names the kinds of failure that a guarantee has withstood, if there may be a guarantee.
+func triedLine(r *verdict.Result) []string {
+	tried := r.TriedInBrief()
+	if len(tried) == 0 || !r.HasGuaranteeLeft() {
+		return nil
+	}
+	return []string{"Tried: " + strings.Join(tried, ", ") + "."}
+}
+
+// besideVerdict returns the results of the runs with input from transactions, and with the same event twice. Harmless ones
+// are in triedLine, and those that were not tried in uncheckedLine.
 func besideVerdict(r *verdict.Result) (lines []string) {
-	var harmless []string
-	switch t := r.Transactions; {
-	case t == nil:
-	case t.Outcome == verdict.Kept:
-		harmless = append(harmless, "input written in transactions")
-	case t.Outcome == verdict.Broken, r.Settings.TransactionalInput:
+	if t := r.Transactions; t != nil && (t.Outcome == verdict.Broken || t.Outcome != verdict.Kept && r.Settings.TransactionalInput) {
 		lines = transactionLines(r)
 	}
-	switch run := r.DuplicateEvent; {
-	case run == nil, run.Outcome == verdict.Untried:
-	case run.Outcome == verdict.Kept:
-		harmless = append(harmless, "a duplicate event")
-	default:
+	if run := r.DuplicateEvent; run != nil && run.Outcome != verdict.Untried && run.Outcome != verdict.Kept {
 		lines = append(lines, duplicateEventLines(run)...)
-	}
-	if len(harmless) > 0 {
-		lines = append(lines, "No harm came from "+strings.Join(harmless, ", or from ")+".")
 	}
 	return lines
 }
 
-// uncheckedLine returns the line on what was not checked, if anything. It always names the gaps of this try's own setup, and
-// as many hazards as fit.
-func uncheckedLine(r *verdict.Result) []string {
+// uncheckedLine returns the line on the gaps that are specific to this program, or "" if there are none. It always names
+// those of the try's own setup, and as many others as fit.
+func uncheckedLine(r *verdict.Result) string {
 	own, other := r.UncheckedInBrief()
 	all := slices.Concat(own, other)
 	for n := len(all); n > 0; n-- {
@@ -125,8 +132,8 @@ func uncheckedLine(r *verdict.Result) []string {
 			line += fmt.Sprintf("; %d more (--html)", len(all)-n)
 		}
 		if len(line) < lineWidth || n <= max(len(own), 1) {
-			return []string{protocol.Printable(line) + "."}
+			return protocol.Printable(line) + "."
 		}
 	}
-	return nil
+	return ""
 }

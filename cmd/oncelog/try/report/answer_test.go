@@ -2,10 +2,12 @@ package report
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
@@ -24,8 +26,9 @@ func TestACorrectConsumerGetsAShortAnswer(t *testing.T) {
 	r.DuplicateEvent.ApplyDuplicates(&judge.Observation{Usual: oneReceipt, Yields: twice})
 	r.Apart, r.Effects[0].Uncommitted = "its port is in use", 3
 	r.Notes = verdict.Notes(r)
-	want := []string{"receipts  EFFECTIVELY ONCE", "Condition:", "With a duplicate event (run 5): a is in receipts twice.",
-		"No harm came from input", "Not checked:", "Note: 3 runs left"}
+	r.UncheckedHazards = slices.DeleteFunc(r.UncheckedHazards, func(h verdict.Caveat) bool { return h.ID != "slow-batch" })
+	want := []string{"receipts  EFFECTIVELY ONCE", "Condition:", "Tried: rejected writes, input from transactions.",
+		"With the same event twice in the input (run 5): a is in receipts twice."}
 	lines := strings.Split(answer(r), "\n")
 	if len(lines) != len(want) {
 		t.Fatal(answer(r))
@@ -37,24 +40,55 @@ func TestACorrectConsumerGetsAShortAnswer(t *testing.T) {
 	}
 }
 
-func TestTheLineOnWhatWasNotChecked(t *testing.T) {
+func TestOnlyAGapOfThisProgramStandsBelowTheVerdict(t *testing.T) {
 	for want, change := range map[string]func(*verdict.Result){
-		"slow batches.": func(*verdict.Result) {},
-		"2 of 5 failures (interrupted); slow batches.":    func(r *verdict.Result) { r.Untried, r.CutShort = 2, true },
-		"2 of 5 failures (raise --budget); slow batches.": func(r *verdict.Result) { r.Untried, r.CutShort, r.OutOfTime = 2, true, true },
-		"2 of 5 failures (raise --runs); slow batches.":   func(r *verdict.Result) { r.Untried, r.Settings.Runs = 2, 3 },
-		"a handler; slow batches; 1 more (--html).": func(r *verdict.Result) {
-			r.UncheckedHazards = append(r.UncheckedHazards, verdict.Caveat{ID: "epoch-bump", Text: strings.Repeat("x", lineWidth)},
-				verdict.Caveat{ID: "dead-letter-failure", Text: "a handler"})
+		"":                                  func(*verdict.Result) {},
+		"2 of 5 failures (interrupted).":    func(r *verdict.Result) { r.Untried, r.CutShort = 2, true },
+		"2 of 5 failures (raise --budget).": func(r *verdict.Result) { r.Untried, r.CutShort, r.OutOfTime = 2, true, true },
+		"2 of 5 failures (raise --runs).":   func(r *verdict.Result) { r.Untried, r.Settings.Runs = 2, 3 },
+		"database failures (--uses).":       func(r *verdict.Result) { r.Settings.Effects = []string{"psql"} },
+		"an error from DB (no write was recognized).": func(r *verdict.Result) {
+			r.Settings.Uses, r.Learned.ServiceSteps = []string{"DB"}, []plan.ServiceStep{{Step: story.Step{Service: "DB"}}}
+			r.UncheckedHazards = append(r.UncheckedHazards, verdict.Caveat{ID: "database-error", Text: "an error"})
+		},
+		"a shutdown during the work (tried in part).": func(r *verdict.Result) {
+			r.UncheckedHazards = append(r.UncheckedHazards, verdict.Caveat{ID: "shutdown", Text: "SIGTERM (tried in part)"})
+		},
+		"a handler; 1 more (--html).": func(r *verdict.Result) {
+			r.UncheckedHazards = append(r.UncheckedHazards, verdict.Caveat{ID: "dead-letter-failure", Text: "a handler"},
+				verdict.Caveat{ID: "gives-up", Text: strings.Repeat("x", lineWidth)})
 		},
 	} {
-		r := &verdict.Result{Planned: 5, Effects: []verdict.Effect{{Guarantee: verdict.AtLeastOnce}}}
-		r.UncheckedHazards = []verdict.Caveat{{ID: "unclean-election", Text: "an election"}, {ID: "slow-batch"}}
+		r := &verdict.Result{Planned: 5, Tried: []verdict.Run{judged(1, verdict.Broken, 0, 1)}}
+		r.Effects, r.Runs = verdict.Tally(oneReceipt, r.Tried)
+		for _, id := range []string{"unclean-election", "slow-batch", "poison-record", "state-not-restored", "stale-overwrite"} {
+			r.UncheckedHazards = append(r.UncheckedHazards, verdict.Caveat{ID: id, Text: id})
+		}
 		r.Settings.Inputs = []string{"orders"}
 		change(r)
-		if got := answer(r); !strings.HasSuffix(got, "\n  Not checked: "+want) {
-			t.Errorf("got %q, want %q", got, want)
+		got, found := strings.CutPrefix(strings.Split(answer(r), "\n")[1], "  Not checked: ")
+		if found && got != want || strings.Contains(answer(r), "Not checked") != found || found != (want != "") {
+			t.Errorf("got %q, want %q in the second line", answer(r), want)
 		}
+	}
+}
+
+func TestNoGuaranteeListsNoFailures(t *testing.T) {
+	for lost, want := range []bool{true, false} {
+		r := &verdict.Result{Tried: []verdict.Run{judged(1, verdict.Broken, lost, 1)}}
+		r.Tried[0].Changes = []story.Change{story.Killed}
+		r.Effects, r.Runs = verdict.Tally(oneReceipt, r.Tried)
+		if strings.Contains(answer(r), "\n  Tried: crashes.") != want {
+			t.Error(answer(r))
+		}
+	}
+}
+
+func TestTheDurationRelatesTheNumbersOfRunsToTheirCount(t *testing.T) {
+	var text strings.Builder
+	WriteDuration(&verdict.Result{Seconds: 61.6, Runs: 24, Tried: make([]verdict.Run, 27), DuplicateEvent: &verdict.Run{N: 28}}, &text)
+	if want := "Runs 1 to 28 took 1m2s. The verdict counts 24 of them.\n"; text.String() != want {
+		t.Errorf("got %q, want %q", &text, want)
 	}
 }
 

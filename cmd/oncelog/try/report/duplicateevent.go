@@ -9,7 +9,7 @@ import (
 
 // duplicateEventLines returns the result of the run with a duplicate event, and its advice. run may be nil.
 func duplicateEventLines(run *verdict.Run) []string {
-	const label = "With a duplicate event"
+	const label = "With the same event twice in the input"
 	switch {
 	case run == nil:
 		return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 	"github.com/oncelog/oncelog/conformance/page"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 //go:embed report.css
@@ -86,7 +87,7 @@ func (p *htmlPage) effect(e *verdict.Effect) error {
 		p.Put("<p>%s</p>\n", text)
 	}
 	if p.result.Untried > 0 {
-		p.Put("<p><b>%s</b>%s</p>\n", p.result.Shortfall(), stillOpen(e)+p.result.NeverTried())
+		p.Put("<p><b>%s</b>%s</p>\n", p.result.Shortfall(), stillOpen(e)+event.TodaysNames(p.result.NeverTried()))
 	}
 	p.Put("</section>\n")
 	return nil

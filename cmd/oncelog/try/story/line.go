@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // The API names of lines and steps that are not Kafka requests.
@@ -258,12 +259,12 @@ func (l *Line) String() string {
 	}
 	switch {
 	case len(l.Codes) > 0:
-		b.WriteString(" → " + strings.Join(l.Codes, ", "))
+		b.WriteString(" → " + event.TodaysNames(strings.Join(l.Codes, ", ")))
 	case l.AnsweredMs == 0 && l.ExpectsResponse():
 		b.WriteString(" → no response")
 	}
 	if l.Fault != "" {
-		b.WriteString(" (" + l.Fault + ")")
+		b.WriteString(" (" + strings.Replace(event.TodaysNames(l.Fault), " at=answer", " at=response", 1) + ")")
 	}
 	return b.String()
 }

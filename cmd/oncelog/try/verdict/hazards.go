@@ -71,12 +71,6 @@ var hazards = []hazard{
 	{"state-not-restored", judge.Consumes, "a restart between two records of one key", inRuns(judge.RestartWithinKey)},
 }
 
-// DependsOnProgram reports whether the program's code or settings can prevent the hazard c. The others depend on the
-// brokers, or on the producers of its input.
-func (c Caveat) DependsOnProgram() bool {
-	return c.ID != "unclean-election" && c.ID != "open-transaction"
-}
-
 // weakSettings break a guarantee in situations that the verdict does not cover.
 var weakSettings = []struct {
 	trait judge.Traits

@@ -8,6 +8,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // ResetAdvice returns advice on the flags that clear the given --effects source before each run.
@@ -34,9 +35,7 @@ func Notes(r *Result) (notes []string) {
 		}
 		notes = append(notes, fmt.Sprintf(text, protocol.Shorten(name, judge.MaxName)))
 	}
-	if r.Single {
-		notes = append(notes, "Failures that need a second instance were not tried. To try them, let the program take its port from PORT.")
-	}
+	notes = append(notes, r.singleNote()...)
 	if left := r.Learned.LeftOut; len(left) > 0 {
 		notes = append(notes, fmt.Sprintf("%s without a result, even without a failure. If the program should not leave out such records, "+
 			"see what it printed: oncelog try show 0", judge.Subject(left)))
@@ -48,13 +47,7 @@ func Notes(r *Result) (notes []string) {
 	if r.Learned.IgnoresSIGTERM {
 		notes = append(notes, fmt.Sprintf("The program does not end on SIGTERM within %v, so it was killed.", config.Grace))
 	}
-	for _, e := range r.Effects {
-		if e.Uncommitted > 0 {
-			notes = append(notes, fmt.Sprintf("%s left records of aborted transactions in %s. "+
-				"Its readers must set isolation.level=read_committed.",
-				protocol.Count(e.Uncommitted, "run"), e.Name))
-		}
-	}
+	notes = append(notes, r.abortedNotes()...)
 	if revived := slices.DeleteFunc(slices.Clone(r.Tried), func(one Run) bool { return !one.Revived }); len(revived) > 0 {
 		notes = append(notes, fmt.Sprintf("In %s, the program kept running, but went on only after a restart, such as in run %d (%s). "+
 			"In production, a health check must notice that.", protocol.Count(len(revived), "run"), revived[0].N, revived[0].What))
@@ -66,10 +59,39 @@ func Notes(r *Result) (notes []string) {
 	return append(notes, r.routineNotes()...)
 }
 
-// Warnings returns those of r.Notes that affect the verdict, or the program in production.
+// portError matches the problem of a run whose second instance could not open its port, or printed no error.
+var portError = lazy.Regexp(`(?i)in use|EADDRINUSE|\bbind|exited$`)
+
+// singleNote returns a note on the first run whose second instance exited, if there is one.
+func (r *Result) singleNote() []string {
+	at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.Single })
+	if at < 0 {
+		return nil
+	}
+	run := &r.Tried[at]
+	note := fmt.Sprintf("Failures that need a second instance were left out after run %d, in which %s.", run.N, run.Problem)
+	if portError().MatchString(run.Problem) {
+		note += " If both instances open the same port, let the program take it from PORT."
+	}
+	return []string{note}
+}
+
+// Warnings returns those of r.Notes that are specific to the program, and affect its verdict or its use in production.
 func (r *Result) Warnings() []string {
-	routine := r.routineNotes()
+	routine := append(r.routineNotes(), r.abortedNotes()...)
 	return slices.DeleteFunc(slices.Clone(r.Notes), func(note string) bool { return slices.Contains(routine, note) })
+}
+
+// abortedNotes returns a note for each output with records of aborted transactions. Each transactional program leaves them.
+func (r *Result) abortedNotes() (notes []string) {
+	for _, e := range r.Effects {
+		if e.Uncommitted > 0 {
+			notes = append(notes, fmt.Sprintf("%s left records of aborted transactions in %s. "+
+				"Its readers must set isolation.level=read_committed.",
+				protocol.Count(e.Uncommitted, "run"), e.Name))
+		}
+	}
+	return notes
 }
 
 // routineNotes returns the notes that only describe how the try went.

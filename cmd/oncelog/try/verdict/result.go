@@ -1,6 +1,6 @@
 // Package verdict derives a program's delivery guarantee from the judged runs of oncelog try (tally.go), and requires
-// evidence for it (evidence.go). It applies --expect, lists what was not checked (verdict.go, unchecked.go, hazards.go, notes.go),
-// and keeps results on disk (store.go, snapshot.go).
+// evidence for it (evidence.go). It applies --expect (verdict.go), lists what was tried (tried.go) and what was not
+// (unchecked.go, hazards.go, notes.go), and keeps results on disk (store.go, snapshot.go).
 //
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package verdict
@@ -120,6 +120,7 @@ type Run struct {
 	HandlerWrites []story.Step `json:"-"`                        // the kinds of writes that the baseline run lacks
 
 	Situations  map[string]judge.Situations `json:"-"` // by output
+	Changes     []story.Change              `json:"-"` // that the program's processes went through
 	UnsentBatch bool                        `json:"-"` // see Observation.MissesUnsentBatch
 
 	Traits         judge.Traits  `json:"-"`

@@ -205,7 +205,7 @@ func (r *Result) HasTooFewRuns() bool {
 
 // Apply stores in r what went wrong according to e. A loss, a duplicate, a changed value or a stop makes r Broken.
 func (r *Run) Apply(e *judge.Observation) {
-	r.Stops, r.Traits = e.Stop, e.Traits()
+	r.Stops, r.Traits, r.Changes = e.Stop, e.Traits(), changesIn(e.Story)
 	r.noteSituations(e)
 	if e.Control {
 		r.BaselineCauses = e.HarmWithoutFailure(r.N)

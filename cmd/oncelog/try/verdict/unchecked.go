@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,17 +26,27 @@ func Unchecked(r *Result) (all []string) {
 	return all
 }
 
-// commonHazards has short names for the hazards that most tries leave unchecked, and that many programs meet.
-var commonHazards = map[string]string{
-	"repeated-event":     "duplicate events",
-	"slow-batch":         "slow batches",
-	"poison-record":      "tombstones and bad records (--bad-records)",
-	"state-not-restored": "restored state",
-	"stale-overwrite":    "stale overwrites",
+// hazardBriefs has the terminal's words for the hazards whose own text would contradict TriedInBrief, or needs the manual.
+// The terminal omits those with "".
+var hazardBriefs = map[string]string{
+	"poison-record": "", "state-not-restored": "", "stale-overwrite": "", // the input of most tries does not allow their checks
+	"database-error": "", // setupGaps has it with the reason
+
+	"commit-before-work":      "a crash before a write",
+	"dual-write":              "a crash before a write",
+	"crash-before-commit":     "a crash after a write",
+	"repeated-side-effect":    "a crash after a write",
+	"rebalance-before-commit": "a rebalance during the work",
+	"shutdown":                "a shutdown during the work",
+	"transaction-markers":     "a shutdown with input from transactions",
+	"aborted-input":           "input from aborted transactions",
+	"changed-key":             "a restart after which the program gets larger batches",
+	"repeated-event":          "the same event twice in the input",
 }
 
-// UncheckedInBrief returns a few words for each thing that was not checked, the most important first. own is what this try or
-// its setup left out. other has the hazards that the program can influence, and the usual limits of a try.
+// UncheckedInBrief returns a few words for each gap that is specific to this program or this try, the most important first.
+// own is what the try or its setup left out. other has the hazards that a try normally checks, and the values that it
+// normally compares.
 func (r *Result) UncheckedInBrief() (own, other []string) {
 	own = briefs(r.setupGaps())
 	if !r.HasGuaranteeLeft() {
@@ -46,21 +55,19 @@ func (r *Result) UncheckedInBrief() (own, other []string) {
 	if r.Untried > 0 {
 		own = slices.Insert(own, 0, r.untriedInBrief())
 	}
-	var missed, common, rare []string
 	for _, h := range r.UncheckedHazards {
-		brief := cmp.Or(commonHazards[h.ID], strings.TrimSuffix(h.Text, triedInPart))
 		hasCheck := slices.ContainsFunc(hazards, func(known hazard) bool { return known.id == h.ID && known.checkedBy != nil })
-		switch {
-		case !h.DependsOnProgram(), slices.Contains(slices.Concat(missed, rare), brief):
-		case commonHazards[h.ID] != "":
-			common = append(common, brief)
-		case hasCheck:
-			missed = append(missed, brief)
-		default:
-			rare = append(rare, brief)
+		brief, renamed := hazardBriefs[h.ID]
+		if !renamed {
+			brief = h.Text
+		} else if brief != "" && strings.HasSuffix(h.Text, triedInPart) {
+			brief += triedInPart
+		}
+		if hasCheck && brief != "" && !slices.Contains(other, brief) {
+			other = append(other, brief)
 		}
 	}
-	return own, slices.Concat(missed, common, briefs(r.outageGaps()), briefs(r.valueGaps()), rare)
+	return own, append(other, briefs(r.valueGaps())...)
 }
 
 // HasGuaranteeLeft reports whether some output may have a guarantee.
@@ -138,7 +145,8 @@ func (r *Result) signalGaps() (all []gap) {
 	return all
 }
 
-// outageGaps returns the limit of the long outages, if the program still retried when one ended.
+// outageGaps returns the limit of the long outages, if the program still retried when one ended. The terminal has it in
+// TriedInBrief.
 func (r *Result) outageGaps() (all []gap) {
 	const open = " A program that retries for longer may still give a record up."
 	limit := r.Settings.Outage()
@@ -146,10 +154,10 @@ func (r *Result) outageGaps() (all []gap) {
 		switch {
 		case !one.Outlasted || one.HasLoss():
 		case one.Outage < limit.Seconds():
-			return []gap{{fmt.Sprintf("outages over %.0fs", one.Outage),
-				fmt.Sprintf("The outage of run %d ended after %.0fs, because the program sent too many requests."+open, one.N, one.Outage)}}
+			const early = "The outage of run %d ended after %.0fs, because the program sent too many requests."
+			return []gap{{text: fmt.Sprintf(early+open, one.N, one.Outage)}}
 		default:
-			all = []gap{{fmt.Sprint("outages over ", limit), fmt.Sprintf("No outage lasted longer than %v."+open, limit)}}
+			all = []gap{{text: fmt.Sprintf("No outage lasted longer than %v."+open, limit)}}
 		}
 	}
 	return all
