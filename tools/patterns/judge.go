@@ -68,11 +68,7 @@ func (j *judge) try(ctx context.Context, t task, dir string) (v verdict, err err
 	env := append(os.Environ(), "ONCELOG="+j.oncelog, "PATTERNS="+filepath.Join(j.root, "examples", "patterns"),
 		"TOOLS="+filepath.Join(j.root, "tools", "patterns"), "DATABASE_URL=sqlite:shop.db")
 	if j.postgres != nil && t.usesDatabase() {
-		url, err := j.postgres.createDatabase(ctx, fmt.Sprintf("%s-%d", t.Name, t.seed))
-		if err != nil {
-			return v, err
-		}
-		env = append(env, "DATABASE_URL="+url)
+		env = append(env, "DATABASE_URL="+j.postgres.url+t.database(), "MAINTENANCE_URL="+j.postgres.url+"postgres")
 	}
 	if t.redis {
 		redis, url, failed := startRedis(ctx, dir)
@@ -80,7 +76,7 @@ func (j *judge) try(ctx context.Context, t task, dir string) (v verdict, err err
 			return v, failed
 		}
 		defer func() { err = errors.Join(err, redis.stop()) }()
-		env = append(env, "REDIS_URL="+url)
+		env = append(env, "REDIS_URL="+url+"/{slot}")
 	}
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, "sh", "-c", t.command(j.postgres != nil))
@@ -99,6 +95,9 @@ func (j *judge) try(ctx context.Context, t task, dir string) (v verdict, err err
 
 func (p *pattern) usesDatabase() bool { return p.sql || p.table != "" }
 
+// database returns the name of the PostgreSQL database of each concurrent run.
+func (t *task) database() string { return fmt.Sprintf("%s-%d-{slot}", t.Name, t.seed) }
+
 // command returns the shell command that runs oncelog try for the task, with PostgreSQL or SQLite as its database.
 func (t *task) command(postgres bool) string {
 	words := []string{`exec "$ONCELOG" try -o json --expect effectively-once`, t.flags, fmt.Sprint("--seed ", t.seed)}
@@ -109,12 +108,13 @@ func (t *task) command(postgres bool) string {
 	query := script
 	flag := "--own-folder"
 	if postgres {
-		script = `psql -Xq -v ON_ERROR_STOP=1 "$DATABASE_URL"`
+		create := `{ psql -X "$DATABASE_URL" -c "" 2>/dev/null || createdb --maintenance-db "$MAINTENANCE_URL" ` + t.database() + `; }`
+		script = create + ` && psql -Xq -v ON_ERROR_STOP=1 "$DATABASE_URL"`
 		query = `psql -XAt "$DATABASE_URL" -c`
 		flag = "--uses DATABASE_URL"
 	}
 	if t.redis {
-		script = `redis-cli -u "$REDIS_URL" flushall && ` + script
+		script = `redis-cli -u "$REDIS_URL" flushdb && ` + script
 		flag += " --uses REDIS_URL"
 	}
 	if t.usesDatabase() {

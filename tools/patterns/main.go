@@ -31,7 +31,7 @@ func main() {
 	root := flag.String("root", "..", "the directory of the repository")
 	oncelog := flag.String("oncelog", "../bin/oncelog", "the program that judges")
 	only := flag.String("only", "", "judge these anew, and no others: names separated by commas, or all")
-	jobs := flag.Int("jobs", 4, "how many programs to judge concurrently")
+	jobs := flag.Int("jobs", 3, "how many programs to judge concurrently")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	err := run(ctx, *root, *oncelog, *only, max(*jobs, 1))

@@ -130,7 +130,9 @@ func startPostgres(ctx context.Context) (_ *postgres, err error) {
 		return nil, err
 	}
 	p.url = fmt.Sprintf("postgresql://shop:%s@127.0.0.1:%s/", password, port)
-	p.server, err = start(ctx, command("postgres", "-h", "127.0.0.1", "-p", port, "-k", "", "-F"), "pg_isready", "-d", p.url+"postgres")
+	const connections = "500" // each try may use 80, and several share the server
+	postgres := command("postgres", "-h", "127.0.0.1", "-p", port, "-k", "", "-F", "-N", connections)
+	p.server, err = start(ctx, postgres, "pg_isready", "-d", p.url+"postgres")
 	return p, err
 }
 
@@ -149,11 +151,6 @@ func unprivileged(dir string) (*syscall.Credential, error) {
 		return nil, fmt.Errorf("the ids of the user nobody: %w", err)
 	}
 	return &c, os.Chown(dir, int(c.Uid), int(c.Gid))
-}
-
-// createDatabase returns the URL of a new database.
-func (p *postgres) createDatabase(ctx context.Context, name string) (string, error) {
-	return p.url + name, runCommand(exec.CommandContext(ctx, "createdb", "--maintenance-db", p.url+"postgres", name))
 }
 
 func (p *postgres) stop() error { return errors.Join(p.server.stop(), os.RemoveAll(p.dir)) }
