@@ -105,7 +105,7 @@ func postgresConversations() []conversation {
 		{"a transaction that was aborted already", 1, "", login(
 			client(pg('Q', insert)).becomes(pg('Q', "CLOSE "+missingName)), server(pg('E', "C25P02", "")))},
 		{"TLS", 0, "", []turn{client(pgSSL), server("S"), client("\x16\x03\x01", pg('Q', insert)), server("E\x00")}},
-		{"Kafka's Metadata, which begins like a login", 0, "", []turn{client(pgStartup), server("\x00\x00\x00\x01E"), client("\x00\x00\x00\x01Q")}},
+		{"another protocol with this start", 0, "", []turn{client(pgStartup), server("\x00\x00\x00\x01E"), client("\x00\x00\x00\x01Q")}},
 	}
 }
 
