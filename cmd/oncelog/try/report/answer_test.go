@@ -52,7 +52,9 @@ func TestOnlyAGapOfThisProgramStandsBelowTheVerdict(t *testing.T) {
 			r.UncheckedHazards = append(r.UncheckedHazards, verdict.Caveat{ID: "database-error", Text: "an error"})
 		},
 		"a shutdown during the work (tried in part).": func(r *verdict.Result) {
-			r.UncheckedHazards = append(r.UncheckedHazards, verdict.Caveat{ID: "shutdown", Text: "SIGTERM (tried in part)"})
+			r.Tried[0].Situations = map[string]judge.Situations{"receipts": judge.Shutdown}
+			r.UntriedKinds = []plan.Case{{Act: r.Tried[0].Failure.Act}}
+			r.UncheckedHazards = append(r.UncheckedHazards, verdict.Caveat{ID: "shutdown"})
 		},
 		"a handler; 1 more (--html).": func(r *verdict.Result) {
 			r.UncheckedHazards = append(r.UncheckedHazards, verdict.Caveat{ID: "dead-letter-failure", Text: "a handler"},

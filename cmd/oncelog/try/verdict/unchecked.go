@@ -3,7 +3,6 @@ package verdict
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
@@ -56,18 +55,27 @@ func (r *Result) UncheckedInBrief() (own, other []string) {
 		own = slices.Insert(own, 0, r.untriedInBrief())
 	}
 	for _, h := range r.UncheckedHazards {
-		hasCheck := slices.ContainsFunc(hazards, func(known hazard) bool { return known.id == h.ID && known.checkedBy != nil })
-		brief, renamed := hazardBriefs[h.ID]
-		if !renamed {
-			brief = h.Text
-		} else if brief != "" && strings.HasSuffix(h.Text, triedInPart) {
-			brief += triedInPart
-		}
-		if hasCheck && brief != "" && !slices.Contains(other, brief) {
+		if brief := r.hazardInBrief(h); brief != "" && !slices.Contains(other, brief) {
 			other = append(other, brief)
 		}
 	}
 	return own, append(other, briefs(r.valueGaps())...)
+}
+
+// hazardInBrief returns the terminal's words for an unchecked hazard, or "" if the terminal omits it.
+func (r *Result) hazardInBrief(c Caveat) string {
+	at := slices.IndexFunc(hazards, func(h hazard) bool { return h.id == c.ID && h.checkedBy != nil })
+	brief, renamed := hazardBriefs[c.ID]
+	switch {
+	case at < 0, renamed && brief == "":
+		return ""
+	case !renamed:
+		return c.Text
+	}
+	if some, _ := hazards[at].checkedBy(r); some {
+		return brief + triedInPart
+	}
+	return brief
 }
 
 // HasGuaranteeLeft reports whether some output may have a guarantee.
