@@ -19,11 +19,15 @@ var redisWrites = strings.Fields(`
 	HSET HSETNX HSETEX HMSET HDEL HINCRBY HINCRBYFLOAT SADD SREM SMOVE ZADD ZINCRBY ZREM LPUSH RPUSH LSET LREM LMOVE
 	XADD PFADD GEOADD PUBLISH JSON.SET EVAL EVALSHA FCALL`)
 
+// allowedWhileBusy are the commands that a busy server accepts, and EXEC, which fails because of the commands before it.
+var allowedWhileBusy = strings.Fields("AUTH HELLO QUIT RESET MULTI EXEC DISCARD WATCH UNWATCH")
+
 // redis fails a write with BUSY. The server rejects an unknown command in the same way as any command while it is busy:
-// the rest of a pipeline runs, and after MULTI the EXEC fails with EXECABORT.
+// after MULTI, the EXEC fails with EXECABORT. A busy server also rejects the rest of a pipeline, so those commands fail too.
 type redis struct {
 	*rewriter
 	atCommand bool // the client's next string is the name of a command
+	rejected  int  // the replaced commands whose error the server has yet to send
 }
 
 // redisFrame returns the size of the line or string that data begins with, and its first line. In RESP2 and RESP3, the
@@ -59,17 +63,28 @@ func (r *redis) request(data []byte) (size int, replacement []byte) {
 		return incomplete, nil
 	}
 	r.atCommand = data[0] == '*'
-	if isCommand && slices.Contains(redisWrites, strings.ToUpper(strings.TrimSpace(string(data[len(line):size])))) && r.failsLocked() {
+	if isCommand && r.rejectsLocked(strings.ToUpper(strings.TrimSpace(string(data[len(line):size])))) {
+		r.rejected++
 		return size, fmt.Appendf(nil, "$%d\r\n%s\r\n", len(missingName), missingName)
 	}
 	return size, nil
 }
 
+// rejectsLocked reports whether command is the write that must fail, or follows it in the same step.
+func (r *redis) rejectsLocked(command string) bool {
+	if r.failing == r.step {
+		return !slices.Contains(allowedWhileBusy, command)
+	}
+	return slices.Contains(redisWrites, command) && r.failsLocked()
+}
+
 func (r *redis) response(data []byte) (size int, replacement []byte) {
 	size, line := redisFrame(data)
-	if r.failing == nil || data[0] != '-' || !bytes.Contains(line, []byte(missingName)) {
+	if r.rejected == 0 || data[0] != '-' || !bytes.Contains(line, []byte(missingName)) {
 		return size, nil
 	}
-	r.failedLocked("BUSY")
+	if r.rejected--; r.failing != nil {
+		r.failedLocked("BUSY")
+	}
 	return size, []byte("-BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.\r\n")
 }

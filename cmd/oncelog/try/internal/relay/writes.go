@@ -137,8 +137,8 @@ func (w *rewriter) failedLocked(code string) {
 const sqlSpace = `(?:\s|--[^\n]*\n|/\*(?:[^*]|\*+[^*/])*\*+/)*`
 
 // writeStatement matches SQL that changes rows. Its group has the statements before the write, which only set up a transaction.
-var writeStatement = lazy.Regexp(`(?is)^((?:` + sqlSpace + `(?:BEGIN|START|SAVEPOINT|SET)\b[^;'"$]*;)*)` + sqlSpace +
-	`(?:INSERT|UPDATE|DELETE|MERGE|REPLACE|UPSERT|CALL|COPY\b.*?\bSTDIN|WITH\b.*?\b(?:INSERT|UPDATE|DELETE|MERGE))\b`)
+var writeStatement = lazy.Regexp(`(?is)^((?:` + sqlSpace + `(?:BEGIN|START|SAVEPOINT|SET)\b(?:[^;'"$]|'[^'\\]*')*;)*)` + sqlSpace +
+	`(?:INSERT|UPDATE|DELETE|MERGE|REPLACE|UPSERT|CALL|COPY\b.*?\bSTDIN|WITH\b.*?[()]` + sqlSpace + `(?:INSERT|UPDATE|DELETE|MERGE))\b`)
 
 // findWrite reports whether sql is a write, and returns the statements that precede it.
 func findWrite(sql []byte) (before string, found bool) {

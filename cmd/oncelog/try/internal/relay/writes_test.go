@@ -150,6 +150,12 @@ func otherConversations() []conversation {
 				becomes(resp("MGET", "SET", resp("SET")), resp("MULTI"), resp(missingName, "a"), resp("EXEC")),
 			server(data, "+OK\r\n", unknown, aborted).becomes(data, "+OK\r\n", busy, aborted),
 		}},
+		{"Redis in a pipeline", 2, "BUSY", []turn{
+			client(resp("SET", "a", "1"), resp("WATCH", "a"), resp("EXPIRE", "a", "9"), resp("GET", "a")).
+				becomes(resp(missingName, "a", "1"), resp("WATCH", "a"), resp(missingName, "a", "9"), resp(missingName, "a")),
+			server(unknown, "+OK\r\n", unknown, unknown).becomes(busy, "+OK\r\n", busy, busy),
+			client(resp("SET", "a", "1")), server(unknown),
+		}},
 		{"an unknown protocol", 0, "", []turn{server("220 ready"), client("SET a 1\r\n", resp("SET", "a")), server("-")}},
 	}
 }
@@ -247,13 +253,17 @@ func TestWritesInSQL(t *testing.T) {
 		"with new as (insert into t) select 1":          true,
 		"START TRANSACTION; SAVEPOINT a; DELETE FROM t": true,
 		"COPY t (a) FROM STDIN BINARY":                  true,
-		"CALL book(1)":                                  true,
-		"COPY t TO STDOUT":                              false,
-		"with old as (select updated from t) table old": false,
-		"/* a */ select 1 /* b */ insert":               false,
-		"SET a = '; insert'":                            false,
-		"select book(1)":                                false,
-		"COMMIT":                                        false,
+		"SET LOCAL lock_timeout = '5s'; UPDATE t":       true,
+		"CALL book(1)": true,
+		"with a as (select 1) -- note\n delete from t":   true,
+		"with a as (table t) select * from t for update": false,
+		"with a as (select 'insert') table a":            false,
+		"COPY t TO STDOUT":                               false,
+		"with old as (select updated from t) table old":  false,
+		"/* a */ select 1 /* b */ insert":                false,
+		"SET a = '; insert'":                             false,
+		"select book(1)":                                 false,
+		"COMMIT":                                         false,
 	} {
 		if _, found := findWrite([]byte(sql)); found != want {
 			t.Errorf("%q is a write: %t", sql, found)
