@@ -114,6 +114,7 @@ func (t *trial) judgeRun(ctx context.Context, r *verdict.Run, yields []judge.Yie
 	}
 	r.Outcome = verdict.Kept
 	r.Apply(e)
+	t.withholdLoss(r, e.Story)
 	report.AddSteps(r, e.Story)
 	return errors.Join(t.saveSnapshot(ctx, r, yields), verdict.SaveObservation(t.dir, e))
 }

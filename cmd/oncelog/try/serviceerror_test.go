@@ -14,6 +14,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
@@ -100,5 +103,36 @@ func TestAProgramThatGoesOnAfterADatabaseErrorLosesARecord(t *testing.T) {
 				checkReports(t, store)
 			}
 		})
+	}
+}
+
+func TestARecordInATableOfFailedRecordsIsNotCalledLost(t *testing.T) {
+	insert := func(table, key string) story.Line {
+		write := story.WriteStep("DB", key != "")
+		return story.Line{API: story.APIRequest, Service: "DB", Word: "INSERT", Target: table, Record: key, Write: write}
+	}
+	failed, executed, lost := insert("stored", "a"), insert("", "a"), judge.Wrong{Lost: []string{"a"}}
+	failed.Act, failed.Codes, executed.Word = fault.Error, []string{"40P01"}, ""
+	for name, c := range map[string]struct {
+		lines   []story.Line
+		wrong   judge.Wrong
+		effects string
+		want    string // the table; "" if the harm stands
+	}{
+		"in one request":          {[]story.Line{failed, insert("failed", "a")}, lost, "select id from stored", "failed"},
+		"prepared":                {[]story.Line{failed, insert("failed", ""), executed}, lost, "", "failed"},
+		"missing from that table": {[]story.Line{failed, insert("app.failed", "a")}, lost, "table stored union table FAILED", ""},
+		"in the usual table":      {[]story.Line{failed, insert("stored", "a")}, lost, "", ""},
+		"before the error":        {[]story.Line{insert("failed", "a"), failed}, lost, "", ""},
+		"a log without the key":   {[]story.Line{failed, insert("errors", ""), insert("stored", "b")}, lost, "", ""},
+		"one of a batch":          {[]story.Line{failed, insert("failed", "a")}, judge.Wrong{Lost: []string{"a", "b"}}, "", ""},
+		"with a duplicate":        {[]story.Line{failed, insert("failed", "a")}, judge.Wrong{Lost: lost.Lost, Doubled: lost.Lost}, "", ""},
+	} {
+		run := &trial{settings: &config.Settings{Effects: []string{c.effects}}, learned: new(plan.Learned)}
+		run.learned.ServiceSteps = []plan.ServiceStep{{Step: failed.ServiceStep()}}
+		r := verdict.Run{Failure: plan.Failure{Act: plan.ServiceError}, Outcome: verdict.Broken, Effects: []judge.Wrong{c.wrong}}
+		if run.withholdLoss(&r, c.lines); r.FallbackTable != c.want || r.Judged() != (c.want == "") || r.HasLoss() != (c.want == "") {
+			t.Errorf("%s: the run is %s, with the table %q", name, r.Outcome, r.FallbackTable)
+		}
 	}
 }

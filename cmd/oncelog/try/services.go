@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/relay"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/match"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
 
 // A service is the relay or mock HTTP server that one instance reaches through a variable of --uses or --calls.
@@ -86,6 +89,28 @@ func (t *trial) awaitServiceError(ctx context.Context, _ *program, in *injection
 	}
 	t.failure.happened = false
 	return fmt.Errorf("%w: %s did not respond with the error", errUnplanned, in.Step.Service)
+}
+
+// withholdLoss leaves r unjudged if its only harm is that records are missing which the program wrote to another table
+// after an error of its database, and --effects does not name that table. The relay cannot see whether they are stored there.
+func (t *trial) withholdLoss(r *verdict.Run, lines []story.Line) {
+	if r.Failure.Act != plan.ServiceError || r.Failure.Handler.API != "" || r.Stops != nil {
+		return
+	}
+	var lost []string
+	for _, w := range r.Effects {
+		if len(w.Doubled)+len(w.Aborted)+len(w.Differs) > 0 {
+			return
+		}
+		lost = append(lost, w.Lost...)
+	}
+	table := t.learned.FallbackTable(lines, lost)
+	name := strings.ToLower(table[strings.LastIndex(table, ".")+1:]) // without its schema
+	if table == "" || story.Mentions(strings.ToLower(strings.Join(t.settings.Effects, " ")), name) {
+		return
+	}
+	r.Outcome, r.Effects, r.Causes, r.FallbackTable = verdict.Untried, nil, nil, table
+	r.Problem = "the program then wrote the record to the table " + table + ", which --effects does not name"
 }
 
 func (t *traffic) noteEncrypted(service string) {

@@ -29,6 +29,27 @@ func serviceErrors(l *Learned) (all []Failure) {
 	return all
 }
 
+// FallbackTable returns the table that may keep the records keys, whose write got an error of the database in lines: the
+// program then inserted into it, wrote each of those records, and does not use the table without a failure. Otherwise it returns "".
+func (l *Learned) FallbackTable(lines []story.Line, keys []string) string {
+	failed := slices.IndexFunc(lines, func(line story.Line) bool { return line.GotServiceError() })
+	if failed < 0 || len(keys) == 0 {
+		return ""
+	}
+	later, known := lines[failed+1:], l.kindsOfSteps()
+	at := slices.IndexFunc(later, func(line story.Line) bool {
+		return line.Word == "INSERT" && line.Target != "" && !slices.Contains(known, line.ServiceStep().Kind())
+	})
+	isUnwritten := func(key string) bool { // A driver may prepare the INSERT in one request, and send the record in the next.
+		writes := func(line story.Line) bool { return line.Write.Keyed && line.Record == key && !line.Failed() }
+		return !slices.ContainsFunc(later[at:], writes)
+	}
+	if at < 0 || slices.ContainsFunc(keys, isUnwritten) {
+		return ""
+	}
+	return later[at].Target
+}
+
 // distinctWrites returns the steps that begin and those that end a write, in the requests of the work at one service.
 // It covers the writes of the first record, and each later one with a new command or table.
 func distinctWrites(requests []story.Line) (begins, ends map[story.Step]bool) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
 func TestAHazardIsNamedUntilARunHasHadItsSituation(t *testing.T) {
@@ -30,7 +31,7 @@ func TestAHazardIsNamedUntilARunHasHadItsSituation(t *testing.T) {
 			r.Settings.Calls = []string{"PAY"}
 		}
 		if h.id == "database-error" {
-			r.Settings.Uses, run.Failure.Step.Service = []string{"DB"}, "DB"
+			r.Settings.Uses, run.Failure.Step = []string{"DB"}, story.WriteStep("DB", true)
 		}
 		check("after a failure with nothing at stake", true)
 		run.Situations, run.Unfinished = map[string]judge.Situations{"a": ^judge.Situations(0)}, true

@@ -118,6 +118,7 @@ type Run struct {
 
 	Beside        bool         `json:"beside_verdict,omitempty"` // it does not count in the verdict
 	HandlerWrites []story.Step `json:"-"`                        // the kinds of writes that the baseline run lacks
+	FallbackTable string       `json:"-"`                        // Untried: its records went to this table, which --effects lacks
 
 	Situations  map[string]judge.Situations `json:"-"` // by output
 	Changes     []story.Change              `json:"-"` // that the program's processes went through

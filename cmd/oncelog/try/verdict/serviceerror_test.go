@@ -40,3 +40,22 @@ func TestADatabaseThatReturnedNoErrorIsAGap(t *testing.T) {
 		}
 	}
 }
+
+func TestAnErrorThatProvesNothingIsAGap(t *testing.T) {
+	for want, run := range map[string]Run{
+		"no write names a record": {Failure: plan.Failure{Act: plan.ServiceError, Step: story.WriteStep("DB", false)}, Outcome: Kept},
+		"add the table failed": {
+			Failure: plan.Failure{Act: plan.ServiceError, Step: story.WriteStep("DB", true)}, Outcome: Untried, FallbackTable: "failed",
+		},
+	} {
+		run.Situations = map[string]judge.Situations{"rows": judge.ServiceError}
+		r := &Result{Tried: []Run{run}}
+		r.Settings.Inputs, r.Settings.Uses, r.Learned.FirstWrites = []string{"orders"}, []string{"DB"}, []story.Step{run.Failure.Step}
+		r.Learned.ServiceSteps = []plan.ServiceStep{{Step: story.Step{Service: "DB"}}}
+		r.Qualify()
+		named := slices.ContainsFunc(r.UncheckedHazards, func(h Caveat) bool { return h.ID == "database-error" })
+		if gaps := r.setupGaps(); !named || len(gaps) != 1 || !strings.Contains(gaps[0].brief, want) {
+			t.Errorf("%s: the hazard is named: %t, with the gaps %q", want, named, gaps)
+		}
+	}
+}
