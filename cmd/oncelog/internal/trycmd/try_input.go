@@ -27,19 +27,25 @@ import (
 const maxFixture = 16 << 20
 
 // tryOptions returns the options of oncelog try for the settings, including the input that it reads from --data.
-func tryOptions(s *config.Settings) (o try.Options, err error) {
+func tryOptions(s *config.Settings) (try.Options, error) { return optionsWithInput(s, true) }
+
+// againOptions returns the options that repeat a run of a stored try. It reads --data in the form that the try did, because
+// earlier releases took fewer files for fixtures.
+func againOptions(s *config.Settings) (try.Options, error) { return optionsWithInput(s, s.Fixture) }
+
+func optionsWithInput(s *config.Settings, mayBeFixture bool) (o try.Options, err error) {
 	o = try.Options{Settings: *s, Store: tries()}
 	o.Encoder = func(ctx context.Context, registry *serde.Client, topic string) (func([]byte) ([]byte, error), error) {
 		return records.EncoderOf(ctx, registry, topic, s.Schema, s.SchemaMessage)
 	}
 	if s.Data != "" {
-		o.Input, o.Fixture, err = readData(s)
+		o.Input, o.Fixture, err = readData(s, mayBeFixture)
 	}
 	return o, err
 }
 
 // readData reads the --data file. It returns either the records for each input topic, or a fixture.
-func readData(s *config.Settings) (input []*kgo.Record, _ *fixture.Prepared, err error) {
+func readData(s *config.Settings, mayBeFixture bool) (input []*kgo.Record, _ *fixture.Prepared, err error) {
 	file, err := os.Open(s.Data)
 	if err != nil {
 		return nil, nil, cli.Usage("--data: %w", err)
@@ -48,7 +54,7 @@ func readData(s *config.Settings) (input []*kgo.Record, _ *fixture.Prepared, err
 	if strings.EqualFold(filepath.Ext(s.Data), ".csv") {
 		input, err = readCSVWithKey(textfile.NewReader(file, records.MaxInputLine), s.KeyField)
 	} else {
-		d := &jsonData{settings: s, topics: map[string]bool{}}
+		d := &jsonData{settings: s, mayBeFixture: mayBeFixture && s.KeyField == "", topics: map[string]bool{}}
 		if err = fixture.EachObject(io.TeeReader(file, &d.head), d.add); errors.Is(err, errEnough) {
 			err = nil
 		}

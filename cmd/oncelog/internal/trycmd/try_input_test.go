@@ -35,7 +35,7 @@ func TestReadInput(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		records, _, err := readData(&config.Settings{Data: file})
+		records, _, err := readData(&config.Settings{Data: file}, true)
 		var got []string
 		for _, r := range records {
 			got = append(got, string(r.Key)+"="+string(r.Value))
@@ -69,7 +69,7 @@ func TestReadInputWithAKeyField(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		records, _, err := readData(&config.Settings{Data: file, KeyField: c.field, Schema: c.schema})
+		records, _, err := readData(&config.Settings{Data: file, KeyField: c.field, Schema: c.schema}, true)
 		got := fmt.Sprint(err)
 		if err == nil {
 			got = fmt.Sprintf("%s=%s", records[0].Key, records[0].Value)
@@ -93,6 +93,8 @@ func TestWhichFilesAreFixtures(t *testing.T) {
 		{order + `{"topic":"orders","group":"billing","offset":0}`, "orders", "a fixture"},
 		{"[" + order + "," + topic + "]", "orders", "a fixture"},
 		{order + refund, "orders", "a fixture"},
+		{strings.NewReplacer("topic", "Topic", "partitions", "Partitions").Replace(topic + order), "orders", "a fixture"},
+		{strings.ReplaceAll(order+refund, "topic", "Topic"), "orders", "a fixture"},
 		{order + strings.Repeat(refund, 10_001), "orders", "a fixture"},
 		{order, "", "a fixture"},
 		{order, "orders", "1 records <nil>"},
@@ -116,6 +118,22 @@ func TestWhichFilesAreFixtures(t *testing.T) {
 			}
 			if !strings.Contains(got, c.want) {
 				t.Errorf("%.80q in %s, with --input %q: %s, want %s", c.text, form, c.input, got, c.want)
+			}
+		}
+	}
+}
+
+func TestARepeatedRunGetsTheInputOfItsTry(t *testing.T) {
+	const order = `{"topic":"orders","key":"a","value":"1"}` + "\n"
+	for _, second := range []string{`{"topic":"refunds","key":"b","value":"2"}`, `{"topic":"receipts"}`, order} {
+		file := filepath.Join(t.TempDir(), "data.jsonl")
+		if err := os.WriteFile(file, []byte(order+second), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for wasFixture, want := range map[bool]int{false: 2, true: 0} {
+			o, err := againOptions(&config.Settings{Data: file, Inputs: []string{"orders"}, Fixture: wasFixture})
+			if err != nil || len(o.Input) != want || (o.Fixture != nil) != wasFixture {
+				t.Errorf("with %s, stored as a fixture: %t: got %d plain records and %v, want %d", second, wasFixture, len(o.Input), err, want)
 			}
 		}
 	}

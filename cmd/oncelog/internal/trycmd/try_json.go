@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,7 +24,9 @@ var errEnough = errors.New("the rest of the file is not needed")
 
 // A jsonData collects the objects of a --data file, and the signs that it is a fixture.
 type jsonData struct {
-	settings *config.Settings
+	settings     *config.Settings
+	mayBeFixture bool
+
 	head     fileHead
 	records  []*kgo.Record   // at most one more than try.MaxInput
 	topics   map[string]bool // that the records name; "" for none
@@ -48,7 +51,8 @@ func (d *jsonData) add(text []byte) error {
 	if err := textfile.DecodeObject(text, &fields); err != nil {
 		return err
 	}
-	if d.declares = d.settings.KeyField == "" && isDeclaration(fields); d.declares {
+	fields = inLowerCase(fields)
+	if d.declares = d.mayBeFixture && isDeclaration(fields); d.declares {
 		return errEnough
 	}
 	record, err := d.decode(text, fields)
@@ -74,9 +78,19 @@ func (d *jsonData) decode(text []byte, fields map[string]json.RawMessage) (*kgo.
 		}
 		return nil, err
 	}
-	topic, _ := match.JSONField(text, "topic")
-	d.topics[topic] = true
-	return record, nil
+	var origin struct{ Topic string }
+	err := json.Unmarshal(bytes.TrimPrefix(text, []byte("\uFEFF")), &origin)
+	d.topics[origin.Topic] = true
+	return record, err
+}
+
+// inLowerCase returns the fields with their names in lower case, because a fixture may spell them in any case.
+func inLowerCase(fields map[string]json.RawMessage) map[string]json.RawMessage {
+	lower := make(map[string]json.RawMessage, len(fields))
+	for name, value := range fields {
+		lower[strings.ToLower(name)] = value
+	}
+	return lower
 }
 
 // valueWithKey returns a record with the JSON object text as its value, on one line, and with the named field as its key.
@@ -113,6 +127,8 @@ func isDeclaration(fields map[string]json.RawMessage) bool {
 func (d *jsonData) isFixture() bool {
 	s := d.settings
 	switch {
+	case !d.mayBeFixture:
+		return false
 	case d.declares, s.Fixture:
 		return true
 	case len(d.topics) == 0, d.topics[""], s.Post != "", s.Schema != "":

@@ -96,7 +96,7 @@ func tryAgain(ctx context.Context, a *cli.App, r *verdict.Result, n int) error {
 	if n == 0 {
 		return cli.Usage("RUN must be 1 to %d: run 0 is the one without a failure", len(r.Tried))
 	}
-	o, err := tryOptions(&r.Settings)
+	o, err := againOptions(&r.Settings)
 	if err != nil {
 		return err
 	}
