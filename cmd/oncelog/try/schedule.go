@@ -151,6 +151,9 @@ func (s *session) runAll(ctx context.Context, q *schedule, failures []plan.Failu
 		return s.runMissing(ctx, q, 1)
 	}
 	err := s.runMissing(ctx, q, s.concurrency())
+	if err == nil && s.concurrent && s.slots > 0 {
+		return s.repeatPairsAlone(ctx, q, len(failures))
+	}
 	if !errors.Is(err, errCrowded) {
 		return err
 	}
@@ -162,6 +165,24 @@ func (s *session) runAll(ctx context.Context, q *schedule, failures []plan.Failu
 	}
 	if !q.until.IsZero() { // start over with a full budget
 		q.until = time.Now().Add(s.Settings.Budget)
+	}
+	return s.runMissing(ctx, q, 1)
+}
+
+// repeatPairsAlone repeats, one after the other, those of the last n runs that needed a second instance and did not get to their
+// failure. The concurrent runs may have used up the connections of their common database server.
+func (s *session) repeatPairsAlone(ctx context.Context, q *schedule, n int) error {
+	if q.isLate() || q.isSettled(s.result) {
+		return nil
+	}
+	for i := len(q.runs) - n; i < len(q.runs); i++ {
+		if r := q.runs[i]; r != nil && r.Failure.Kind().Second && (r.Outcome == verdict.Untried || r.Outcome == verdict.Missed) {
+			if err := os.RemoveAll(s.Store.RunFolder(s.result.Try, r.N)); err != nil {
+				return err
+			}
+			q.runs[i] = nil
+			s.single.Store(false)
+		}
 	}
 	return s.runMissing(ctx, q, 1)
 }

@@ -1,7 +1,10 @@
 package try
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +16,22 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
 )
+
+func init() { programs["needs room"] = needsRoom }
+
+// needsRoom is a test program whose second instance exits beside other runs, as if they had all connections of the database.
+// It needs a folder of its own.
+func needsRoom(ctx context.Context) error {
+	if first, err := net.Dial("unix", "first"); err != nil {
+		l, err := net.Listen("unix", "first")
+		if err == nil { // otherwise a killed instance has left its socket
+			defer l.Close()
+		}
+	} else if !strings.HasSuffix(os.Getenv(bankVariable), fmt.Sprint("/", firstSlot)) {
+		return errors.Join(errors.New("error: too many clients"), first.Close())
+	}
+	return bank("once", nil)(ctx)
+}
 
 // slotSettings returns the settings for a program that has a database of the bank in each slot.
 func slotSettings(t *testing.T, program, file string) config.Settings {
@@ -54,6 +73,19 @@ func TestParallelAndSequentialVerdictsAgree(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestASecondInstanceWithoutRoomIsTriedAlone(t *testing.T) {
+	o := Options{Settings: slotSettings(t, "needs room", startBank(t))}
+	o.Settings.OwnFolder = true
+	step := story.Step{API: story.APIRequest, Service: bankVariable, Word: "ONCE", Nth: 1}
+	r, _ := tryThese(t, o, plan.Failure{Act: "zombie", Step: step}, plan.Failure{Act: plan.KillApplied, Step: step})
+	if run := &r.Tried[1]; run.Outcome != verdict.Kept || r.Single || r.Apart != "" {
+		t.Errorf("the run with a second instance is %s (%s), with the notes %q", run.Outcome, run.Result(), r.Notes)
+	}
+	r.Apart = "it exited"
+	r.Notes = verdict.Notes(r)
+	says(t, r, "Note: The runs went one after the other")
 }
 
 func TestSlotsThatAreNotSeparateAreNotUsed(t *testing.T) {

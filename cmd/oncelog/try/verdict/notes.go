@@ -79,6 +79,9 @@ func (r *Result) singleNote() []string {
 // Warnings returns those of r.Notes that are specific to the program, and affect its verdict or its use in production.
 func (r *Result) Warnings() []string {
 	routine := append(r.routineNotes(), r.abortedNotes()...)
+	if r.Settings.HasSlots() { // The user has asked for parallel runs.
+		routine = slices.DeleteFunc(routine, func(note string) bool { return slices.Contains(r.apartNote(), note) })
+	}
 	return slices.DeleteFunc(slices.Clone(r.Notes), func(note string) bool { return slices.Contains(routine, note) })
 }
 
@@ -94,11 +97,17 @@ func (r *Result) abortedNotes() (notes []string) {
 	return notes
 }
 
+// apartNote returns a note if concurrent runs had to be repeated one after the other.
+func (r *Result) apartNote() []string {
+	if r.Apart == "" {
+		return nil
+	}
+	return []string{"The runs went one after the other, because the program failed beside another run: " + r.Apart}
+}
+
 // routineNotes returns the notes that only describe how the try went.
 func (r *Result) routineNotes() (notes []string) {
-	if r.Apart != "" {
-		notes = append(notes, "The runs went one after the other, because the program failed beside another run: "+r.Apart)
-	}
+	notes = r.apartNote()
 	if r.OutOfTime {
 		notes = append(notes, fmt.Sprintf("The time for failures was over after %v. Allow more with --budget.", r.Settings.Budget))
 	}
