@@ -28,6 +28,7 @@ type nemesis struct {
 
 	addresses []string // of the brokers
 	written   probeLog
+	leftovers *leftovers
 	judged    bool // the history is complete
 
 	isParted bool // progress is checked while two brokers that run cannot reach each other

@@ -55,8 +55,11 @@ func (n *nemesis) compareReplicas(ctx context.Context) (found []verify.Anomaly, 
 		if unused[p] && len(holders[s.directory]) == 0 {
 			continue
 		}
-		if !slices.Equal(holders[s.directory], slices.Sorted(slices.Values(s.replicas))) {
-			found = append(found, anomaly("replica-misplaced", "%v is on the nodes %v, want %v", p, holders[s.directory], s.replicas))
+		held := slices.DeleteFunc(holders[s.directory], func(node int32) bool {
+			return !slices.Contains(s.replicas, node) && n.leftovers.has(node, s.directory)
+		})
+		if !slices.Equal(held, slices.Sorted(slices.Values(s.replicas))) {
+			found = append(found, anomaly("replica-misplaced", "%v is on the nodes %v, want %v", p, held, s.replicas))
 			continue
 		}
 		report, err := compareDirectories(n.cluster, s.directory, s.replicas)

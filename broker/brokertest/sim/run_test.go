@@ -49,8 +49,10 @@ type outcome struct {
 // counts. It writes the log to out.
 func (o *outcome) run(t *testing.T, out io.Writer) {
 	synctest.Test(t, func(t *testing.T) {
-		logger := slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: logLevel}))
+		left := newLeftovers()
+		logger := slog.New(slog.NewTextHandler(io.MultiWriter(out, left), &slog.HandlerOptions{Level: logLevel}))
 		n := newNemesis(t, o.plan, logger, o.counts)
+		n.leftovers = left
 		defer n.operator.close()
 		o.anomalies = n.play(t.Context())
 		o.anomalies = append(o.anomalies, n.problems...)
@@ -80,7 +82,7 @@ func newNemesis(t *testing.T, p plan, logger *slog.Logger, counted counts) *neme
 		plan: p, cluster: c, recorder: verify.NewRecorder(), logger: logger.With("by", "nemesis"), counts: counted,
 		network: newNetwork(c.Network, p), machines: map[int32]*machine{}, operator: operator,
 		ledger:    &ledger{partitions: map[partition]group{}, directories: map[partition]string{}, epochs: map[partition]int32{}},
-		addresses: c.Addresses(), problems: problems, written: probeLog{late: map[string]position{}},
+		addresses: c.Addresses(), problems: problems, leftovers: newLeftovers(), written: probeLog{late: map[string]position{}},
 	}
 	for _, node := range p.nodes() {
 		n.machines[node] = newMachine(c, node, p.diskDelays(), n.logger)
