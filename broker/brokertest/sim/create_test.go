@@ -60,7 +60,19 @@ func (n *nemesis) create(ctx context.Context, p partition, replicas []int32) boo
 		err = n.probe(ctx, n.operator, p, s.leader, n.nodes())
 	}
 	n.logger.Info("the first write", "partition", p, "exists", exists, "directory", s.directory, "error", err)
+	n.noteWhoMissed(p, replicas)
 	return exists
+}
+
+// noteWhoMissed records the replicas of the new partition p whose brokers are down, or lack the newest metadata.
+func (n *nemesis) noteWhoMissed(p partition, replicas []int32) {
+	_, newest := n.newest(n.nodes())
+	g := n.ledger.partitions[p]
+	g.missed = slices.DeleteFunc(slices.Clone(replicas), func(node int32) bool {
+		s := n.machines[node].server()
+		return s != nil && s.MetadataOffset() >= newest
+	})
+	n.ledger.partitions[p] = g
 }
 
 // create sends CreateTopics for the first partition of a topic, and CreatePartitions for another.

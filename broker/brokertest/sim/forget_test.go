@@ -60,9 +60,10 @@ func (n *nemesis) updateLedger(ctx context.Context) {
 	n.ledger.damaged = nil
 	n.ledger.metadata.forgot = nil // a broker finishes its start only when it has copied the metadata
 	for p, g := range n.ledger.partitions {
-		g.forgot = slices.DeleteFunc(g.forgot, func(node int32) bool {
+		isInSync := func(node int32) bool {
 			return !slices.ContainsFunc(views, func(v map[partition]state) bool { return !slices.Contains(v[p].inSync, node) })
-		})
+		}
+		g.forgot, g.missed = slices.DeleteFunc(g.forgot, isInSync), slices.DeleteFunc(g.missed, isInSync)
 		n.ledger.partitions[p] = g
 	}
 }

@@ -31,6 +31,7 @@ type group struct {
 	sets   [][]int32
 	forgot []int32 // nodes that may have lost entries, and were not seen in sync since
 	moved  bool    // a move was ever requested
+	missed []int32 // replicas that missed the creation of the partition, and were not seen in sync since
 }
 
 // holders returns the sorted ids of the nodes that may be voters of the Raft group: its last known replicas and the
@@ -80,8 +81,11 @@ func (g group) atRest(replicas []int32) group {
 }
 
 // isHealthy reports whether node has lost no entries and is a voter of the Raft group however far its reassignments
-// have progressed.
+// have progressed. After a move, a replica that has missed the creation must copy the log before it votes (guarantee 36).
 func (g group) isHealthy(node int32) bool {
+	if g.moved && slices.Contains(g.missed, node) {
+		return false
+	}
 	return !slices.Contains(g.forgot, node) && !slices.ContainsFunc(g.sets, func(set []int32) bool { return !slices.Contains(set, node) })
 }
 
@@ -138,7 +142,7 @@ func (l *ledger) expect(p partition, replicas []int32) bool {
 func (l *ledger) recovered() {
 	l.damaged, l.metadata.forgot = nil, nil
 	for p, g := range l.partitions {
-		g.forgot = nil
+		g.forgot, g.missed = nil, nil
 		l.partitions[p] = g
 	}
 }
@@ -193,17 +197,20 @@ func TestOnlyAMinorityMayForget(t *testing.T) {
 func TestOnlyIntactVotersAreAMajority(t *testing.T) {
 	three := group{sets: [][]int32{{1, 2, 3}}}
 	moving := three.afterMove([]int32{2, 3, 4})
+	late := group{sets: three.sets, missed: []int32{3}}
 	for name, c := range map[string]struct {
 		group   group
 		running []int32
 		want    bool
 	}{
-		"two of three":          {three, []int32{1, 3}, true},
-		"one of three":          {three, []int32{1, 4, 5}, false},
-		"one of two has lost":   {three.afterLoss(3), []int32{1, 3}, false},
-		"the third has lost":    {three.afterLoss(2), []int32{1, 3}, true},
-		"one may still copy":    {moving, []int32{2, 3, 4}, false},
-		"the move has finished": {moving.atRest([]int32{2, 3, 4}), []int32{3, 4}, true},
+		"two of three":            {three, []int32{1, 3}, true},
+		"one of three":            {three, []int32{1, 4, 5}, false},
+		"one of two has lost":     {three.afterLoss(3), []int32{1, 3}, false},
+		"the third has lost":      {three.afterLoss(2), []int32{1, 3}, true},
+		"one missed the creation": {late, []int32{1, 3}, true},
+		"and then a move":         {late.afterMove([]int32{3, 2, 1}), []int32{1, 3}, false},
+		"one may still copy":      {moving, []int32{2, 3, 4}, false},
+		"the move has finished":   {moving.atRest([]int32{2, 3, 4}), []int32{3, 4}, true},
 	} {
 		if got := c.group.hasMajority(c.running); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
