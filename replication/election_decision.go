@@ -34,7 +34,7 @@ func (q *groupStatus) decideElection(self int32, expected func(int32) bool) elec
 	}
 	agree := 1
 	for _, node := range q.voters {
-		if w := q.replies[node]; w.canVoteNow() && (w.leader < 0 || w.leader == self || q.deniesLeading(w.leader)) {
+		if q.wouldVote(q.replies[node], self) {
 			agree++
 		}
 	}
@@ -42,6 +42,13 @@ func (q *groupStatus) decideElection(self int32, expected func(int32) bool) elec
 		v.rank = q.electionRank(self, expected)
 	}
 	return v
+}
+
+// wouldVote reports whether the voter with the status w would vote for this replica (self) at once. A campaign that needs a voter
+// with a more complete log cannot win, and its higher term would end the campaign of that voter.
+func (q *groupStatus) wouldVote(w replicaStatus, self int32) bool {
+	hasNoOtherLeader := w.leader < 0 || w.leader == self || q.deniesLeading(w.leader)
+	return w.canVoteNow() && hasNoOtherLeader && w.position().compare(q.own.position()) <= 0
 }
 
 // hasCandidate reports whether this replica or one that has responded is collecting votes, and can win.

@@ -69,8 +69,10 @@ func TestDecideElection(t *testing.T) {
 		},
 		"a candidate can still win": {-1, map[int32]replicaStatus{1: open(-1, 5), 3: campaigning}, 0, none},
 		"who holds more stands first": {
-			-1, map[int32]replicaStatus{3: open(-1, 6)}, 1, electionDecision{leader: -1, epoch: -1, campaign: true, rank: 1},
+			-1, map[int32]replicaStatus{1: open(-1, 5), 3: open(-1, 6)}, 0,
+			electionDecision{leader: -1, epoch: -1, campaign: true, rank: 2},
 		},
+		"the majority needs a voter that holds more": {-1, map[int32]replicaStatus{3: open(-1, 6)}, 1, none},
 	} {
 		q := &groupStatus{voters: []int32{1, 2, 3}, replies: c.words, own: open(-1, 5), leader: c.believed}
 		if got := q.decideElection(2, func(node int32) bool { return node != c.dead }); got != c.want {
