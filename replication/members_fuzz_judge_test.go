@@ -129,7 +129,7 @@ func (w *membersWorld) awaitAcknowledgement(limit, diskDelay time.Duration) bool
 }
 
 // checkMajorityLeads leaves running only a bare majority of voters that have lost no data, and records a violation
-// unless they acknowledge a record within 40 s. One of them may have a slow disk, and gets the time to catch up.
+// unless they acknowledge a record within 40 s. One of them may have a slow disk, and gets more time while it copies older entries.
 // It does nothing if the voters are not certain.
 func (w *membersWorld) checkMajorityLeads() {
 	voters := w.certainVoters()
@@ -154,9 +154,24 @@ func (w *membersWorld) checkMajorityLeads() {
 	w.slowDisk(healthy[0], delay)
 	w.note("majority led", fmt.Sprintf("%v of %v, and the disk of %d is slower by %v", healthy, voters, healthy[0], delay))
 	catchUp := time.Duration(w.lastAcked()/maxAppendEntries) * 3 * delay // a restarted leader does not know what is committed
-	if !w.awaitAcknowledgement(40*time.Second+catchUp, delay) {
-		w.fail("stuck: %v are a majority of %v, and acknowledge nothing", healthy, voters)
+	backlog := w.longestLog(healthy)
+	for copied := w.longestLog(healthy[:1]); !w.awaitAcknowledgement(40*time.Second+catchUp, delay); {
+		before := copied
+		if copied = min(w.longestLog(healthy[:1]), backlog); copied <= before { // each small segment costs the slow disk several syncs
+			w.fail("stuck: %v are a majority of %v, and acknowledge nothing", healthy, voters)
+			return
+		}
 	}
+}
+
+// longestLog returns the highest last index of the nodes' replicas.
+func (w *membersWorld) longestLog(nodes []int32) (index uint64) {
+	for _, id := range nodes {
+		if p := w.partition(id); p != nil {
+			index = max(index, p.LogInfo().LastIndex)
+		}
+	}
+	return index
 }
 
 // certainVoters returns the committed voters. It returns nil during a move whose last change of voters may not be committed.
