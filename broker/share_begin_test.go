@@ -1,12 +1,16 @@
 package broker
 
 import (
+	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/share"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/record"
@@ -63,6 +67,45 @@ func TestShareGroupBeginsAnewUntilItHasRecords(t *testing.T) {
 		anna.pause()
 		put(t, b, "t", 0, batchOf(record.NoProducer(), "e"), nil)
 		want(t, "the same connection goes on", anna.fetch(), "4-4x1")
+	})
+}
+
+// An unwritableStore is a share.Store whose Write fails while down is set.
+type unwritableStore struct {
+	share.Store
+	down atomic.Bool
+}
+
+func (s *unwritableStore) Write(ctx context.Context, key delivery.Key, u delivery.Update) error {
+	if s.down.Load() {
+		return kerr.CoordinatorNotAvailable
+	}
+	return s.Store.Write(ctx, key, u)
+}
+
+// A share group keeps its start offset once it has acquired a record, even if the release of that record could not be
+// stored. Otherwise the next member would begin at the latest offset, and skip the record.
+func TestShareGroupKeepsItsStartIfAReleaseIsNotStored(t *testing.T) {
+	sharing(t, nil, nil, func(t *testing.T, b *Broker, member func(string) *sharer) {
+		synctest.Wait()
+		store := &unwritableStore{Store: shareStore{b}}
+		b.shares.Close()
+		b.shares = share.NewLeader(share.Config{
+			Store: store, Settings: b.shareSettings, MaxSessions: func() int { return 10 },
+			Logger: b.logger, Events: b.events, DeadLetters: deadLetters{b},
+		})
+		anna := member("anna")
+		anna.group = "h"
+		if err := store.Initialize(t.Context(), delivery.Key{Group: "h", Topic: anna.topic.ID}, 1, -1); err != nil {
+			t.Fatal(err)
+		}
+		want(t, "latest", anna.fetch(), "")
+		put(t, b, "t", 0, batchOf(record.NoProducer(), "a"), nil)
+		want(t, "the first record", anna.fetch(), "0-0x1")
+		store.down.Store(true)
+		anna.leave()
+		store.down.Store(false)
+		want(t, "after the lost release", anna.fetch(), "0-0x1")
 	})
 }
 

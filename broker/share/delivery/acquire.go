@@ -134,6 +134,7 @@ func (p *Partition) Acquire(plan Plan, found []Found, d Demand, lock Lock) []Bat
 			p.update(b.First, b.Last, (*run).isLocked, func(r *run) { r.cohort = b.Last - b.First + 1 })
 		}
 	}
+	p.unused = p.unused && len(got) == 0
 	p.tidy()
 	return got
 }

@@ -75,7 +75,8 @@ func New(s Snapshot, leaderEpoch int32) (*Partition, error) {
 	return p, nil
 }
 
-// IsUnused reports whether the group's start offset was chosen by share.auto.offset.reset and no change was stored since.
+// IsUnused reports whether the group's start offset was chosen by share.auto.offset.reset and has not been used: no
+// change was stored, and this leader has delivered no record.
 func (p *Partition) IsUnused() bool { return p.unused }
 
 // Start returns the offset of the first incomplete record.
@@ -197,7 +198,6 @@ func (p *Partition) Update(changes []Change) Update {
 // Settle finishes changes after the attempt to store them. If stored is true, the records take their new state.
 // Otherwise they keep the old state and stay with their members.
 func (p *Partition) Settle(changes []Change, stored bool) {
-	p.unused = p.unused && !stored
 	for _, b := range changes {
 		p.update(b.First, b.Last, (*run).isStoring, func(r *run) {
 			r.storing = false
