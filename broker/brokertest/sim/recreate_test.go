@@ -202,7 +202,12 @@ func (r *recreator) copyAll(ctx context.Context) error {
 
 // copyNext copies the input record at the committed offset in a transaction, which it usually commits.
 func (r *recreator) copyNext(ctx context.Context, client *kgo.Client) error {
-	if err := client.BeginTransaction(); err != nil { // it waits for the end of the previous producer's transaction
+	// This waits for the end of the previous producer's transaction. BeginTransaction ignores errors that it can retry
+	// later, and an OffsetFetch for all topics omits a partition whose only offset is pending.
+	if _, _, err := client.ProducerID(ctx); err != nil {
+		return err
+	}
+	if err := client.BeginTransaction(); err != nil {
 		return err
 	}
 	committed, err := kadm.NewClient(client).FetchOffsets(kadm.RequireStable(ctx), recreatedPipeline)
