@@ -12,9 +12,9 @@ import java.util.stream.IntStream;
 final class Ports {
     private Ports() {}
 
-    /** Returns the first of three free ports. They are below the range from which the system gives ports to other programs. */
+    /** Returns the first of three free ports. They are below the ranges from which oncelog and the system choose ports. */
     static int free() {
-        return ThreadLocalRandom.current().ints(100, 12_000, 19_000)
+        return ThreadLocalRandom.current().ints(100, 6_000, 9_000)
                 .filter(first -> IntStream.range(first, first + 3).allMatch(Ports::isFree))
                 .findFirst()
                 .orElseThrow();
