@@ -63,7 +63,7 @@ func readFrameworks(root string) ([]*framework, error) {
 	if err != nil {
 		return nil, err
 	}
-	clients, err := readClients(root)
+	clients, err := conditions.ReadClients(root)
 	if err != nil {
 		return nil, err
 	}

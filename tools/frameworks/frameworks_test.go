@@ -112,7 +112,4 @@ func TestVerdictsCarryTheFailuresOfTheirClient(t *testing.T) {
 			}
 		}
 	}
-	if _, err := parseClients("a page without the table"); err == nil {
-		t.Error("a page without the table has no failures")
-	}
 }

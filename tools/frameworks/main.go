@@ -6,7 +6,6 @@
 //	framework.go  one framework: its hand-written framework.json, and verdicts.json
 //	build.go      builds its programs, and the class data archives of those in Java
 //	judge.go      waits until the machine is idle, and runs oncelog try on a program
-//	clients.go    reads the failures of the client libraries, which are conditions of the verdicts
 //	page.go       writes the table
 package main
 

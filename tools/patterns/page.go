@@ -4,6 +4,7 @@ package main
 
 import (
 	_ "embed"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -31,14 +32,25 @@ type row struct {
 }
 
 func writePage(root string, stored verdicts) error {
-	text, err := render(stored)
+	text, err := render(root, stored)
 	if err != nil {
 		return err
 	}
 	return os.WriteFile(filepath.Join(root, "docs", "results", "patterns.md"), []byte(text), 0o644)
 }
 
-func render(stored verdicts) (string, error) {
+// library is the Kafka client of all patterns, as docs/results/clients.md names it.
+const library = "confluent-kafka"
+
+func render(root string, stored verdicts) (string, error) {
+	clients, err := conditions.ReadClients(root)
+	if err != nil {
+		return "", err
+	}
+	failures, known := clients[library]
+	if !known {
+		return "", fmt.Errorf("docs/results/clients.md has no client %q", library)
+	}
 	var sections []section
 	for _, p := range patterns {
 		if len(sections) == 0 || sections[len(sections)-1].Title != p.Section {
@@ -52,7 +64,7 @@ func render(stored verdicts) (string, error) {
 		return "", err
 	}
 	var text strings.Builder
-	err = t.Execute(&text, sections)
+	err = t.Execute(&text, map[string]any{"Sections": sections, "LibraryFailures": failures})
 	return text.String(), err
 }
 

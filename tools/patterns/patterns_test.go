@@ -76,7 +76,7 @@ func TestThePageHasTheStoredVerdicts(t *testing.T) {
 			}
 		}
 	}
-	want, err := render(stored)
+	want, err := render("../..", stored)
 	if err != nil {
 		t.Fatal(err)
 	}

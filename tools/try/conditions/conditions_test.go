@@ -28,3 +28,9 @@ func TestTheWorstTryDecides(t *testing.T) {
 		}
 	}
 }
+
+func TestClientsNeedTheirTable(t *testing.T) {
+	if _, err := parseClients("a page without the table"); err == nil {
+		t.Error("a page without the table has no failures")
+	}
+}

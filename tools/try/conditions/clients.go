@@ -1,4 +1,4 @@
-package main
+package conditions
 
 import (
 	"errors"
@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// readClients returns the failures of each client library by its name. It takes them from the first table of
+// ReadClients returns the failures of each client library by its name. It takes them from the first table of
 // docs/results/clients.md, which make interop writes from its recorded results.
-func readClients(root string) (map[string]string, error) {
+func ReadClients(root string) (map[string]string, error) {
 	page, err := os.ReadFile(filepath.Join(root, "docs", "results", "clients.md"))
 	if err != nil {
 		return nil, err
