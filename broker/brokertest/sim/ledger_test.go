@@ -32,6 +32,9 @@ type group struct {
 	forgot []int32 // nodes that may have lost entries, and were not seen in sync since
 	moved  bool    // a move was ever requested
 	missed []int32 // replicas that missed the creation of the partition, and were not seen in sync since
+	// interrupted holds those of missed that have lost power, perhaps between their first term and their first entry.
+	// Such a replica cannot tell that it has lost nothing.
+	interrupted []int32
 }
 
 // holders returns the sorted ids of the nodes that may be voters of the Raft group: its last known replicas and the
@@ -83,7 +86,7 @@ func (g group) atRest(replicas []int32) group {
 // isHealthy reports whether node has lost no entries and is a voter of the Raft group however far its reassignments
 // have progressed. After a move, a replica that has missed the creation must copy the log before it votes (guarantee 36).
 func (g group) isHealthy(node int32) bool {
-	if g.moved && slices.Contains(g.missed, node) {
+	if slices.Contains(g.missed, node) && (g.moved || slices.Contains(g.interrupted, node)) {
 		return false
 	}
 	return !slices.Contains(g.forgot, node) && !slices.ContainsFunc(g.sets, func(set []int32) bool { return !slices.Contains(set, node) })
@@ -144,6 +147,16 @@ func (l *ledger) recovered() {
 	for p, g := range l.partitions {
 		g.forgot, g.missed = nil, nil
 		l.partitions[p] = g
+	}
+}
+
+// interrupt records a power failure of node for the partitions whose creation it has missed.
+func (l *ledger) interrupt(node int32) {
+	for p, g := range l.partitions {
+		if slices.Contains(g.missed, node) {
+			g.interrupted = append(slices.Clone(g.interrupted), node)
+			l.partitions[p] = g
+		}
 	}
 }
 
@@ -209,6 +222,7 @@ func TestOnlyIntactVotersAreAMajority(t *testing.T) {
 		"the third has lost":      {three.afterLoss(2), []int32{1, 3}, true},
 		"one missed the creation": {late, []int32{1, 3}, true},
 		"and then a move":         {late.afterMove([]int32{3, 2, 1}), []int32{1, 3}, false},
+		"and then lost power":     {group{sets: late.sets, missed: late.missed, interrupted: []int32{3}}, []int32{1, 3}, false},
 		"one may still copy":      {moving, []int32{2, 3, 4}, false},
 		"the move has finished":   {moving.atRest([]int32{2, 3, 4}), []int32{3, 4}, true},
 	} {

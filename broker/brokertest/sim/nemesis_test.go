@@ -198,6 +198,7 @@ func (n *nemesis) takeDown(ctx context.Context, m *machine, f fault, directories
 		n.check("shut down", m.shutDown())
 	case unplugged, cutAll:
 		m.crash(f.mode, f.seed)
+		n.ledger.interrupt(m.node)
 	default:
 		m.crash(vfs.Killed, f.seed)
 	}
