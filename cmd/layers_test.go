@@ -122,6 +122,7 @@ var commandPackages = map[string][]string{
 	"admin":   {"cli"},
 	"logdump": {"cli"},
 	"records": {"cli"},
+	"scripts": {"cli"},
 	"serve":   {"cli", "admin"},
 	"control": {"cli", "serve"},
 	"check":   {"cli", "admin", "logdump", "serve"},

@@ -23,6 +23,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/control"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/logdump"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/records"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/scripts"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/trycmd"
 )
@@ -57,6 +58,9 @@ func main() {
 // run executes one command line and returns its exit code.
 func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer) int {
 	a := &cli.App{In: in, Out: cli.ForPeople(out), Err: errOut, Args: args}
+	if len(args) > 0 && args[0] == scripts.Command {
+		return scripts.Run(ctx, a, args[1:])
+	}
 	return a.Report(ctx, cli.Execute(ctx, rootFor(a, args), args))
 }
 

@@ -2,6 +2,8 @@
 FROM scratch
 ADD root.tar /
 ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/home/appuser
+# An unsupported call of one of Kafka's scripts also writes its hint to this file.
+ENV ONCELOG_CONTAINER_LOG=/proc/1/fd/2
 USER 1000
 WORKDIR /home/appuser
 EXPOSE 9092 10092

@@ -77,7 +77,7 @@ root() { # ARCH: writes root.tar
   mkdir -p "$root"/{usr/bin,opt/kafka/bin,opt/bitnami/kafka/bin}
   ln -s /usr/sbin/kafka-topics "$root/usr/bin/cub"
   ln -s ../../bin/busybox "$root/usr/bin/env" # for scripts that begin with #!/usr/bin/env
-  for tool in kafka-{topics,broker-api-versions,cluster,configs,acls,consumer-groups,console-producer,console-consumer}; do
+  for tool in kafka-{topics,broker-api-versions,cluster,configs,acls,consumer-groups,console-producer,console-consumer} zookeeper-shell; do
     for link in {bin,usr/bin}/$tool {usr/bin,opt/kafka/bin,opt/bitnami/kafka/bin}/$tool.sh; do ln -s /usr/sbin/kafka-topics "$root/$link"; done
   done
   if [ -n "${BINARIES-}" ]; then

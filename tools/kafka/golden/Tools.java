@@ -1,4 +1,6 @@
 import java.io.*;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.*;
 import java.util.*;
@@ -20,7 +22,7 @@ import org.apache.kafka.common.utils.Exit;
  * Runs a file of steps in one JVM, each a command line of Kafka's own tools, and writes what each printed and how it ended.
  *
  * <p>Usage: java -cp KAFKA Tools.java BOOTSTRAP LOG_DIR SCRATCH_DIR STEPS TRANSCRIPT. A step is a line "kafka-topics --list ...";
- * $B is the broker, $DIR the scratch folder, $LOG(topic-0) the first segment of a partition. Lines "< text" below it are its standard input.
+ * $B is the broker, $DOWN an address without one, $DIR the scratch folder, $LOG(topic-0) the first segment of a partition. Lines "< text" below it are its standard input.
  * "sorted " before it is for the comparison: the tool prints lines in no order.
  * Steps that begin with "@" make state with a client and print nothing: see state.
  *
@@ -96,10 +98,12 @@ public class Tools {
     final Path logs;
     final Path scratch;
     final Admin admin;
+    final Socket closedPort = new Socket(); // bound, but not listening
     final Map<String, String> segments = new HashMap<>(); // paths that $LOG stood for
     final Map<String, AutoCloseable> held = new HashMap<>(); // members and open transactions, by name
 
-    Tools(String bootstrap, Path logs, Path scratch) {
+    Tools(String bootstrap, Path logs, Path scratch) throws IOException {
+        closedPort.bind(new InetSocketAddress("127.0.0.1", 0));
         this.bootstrap = bootstrap;
         this.logs = logs;
         this.scratch = scratch;
@@ -190,7 +194,7 @@ public class Tools {
     }
 
     String filled(String word) throws Exception {
-        word = word.replace("$B", bootstrap).replace("$DIR", scratch.toString());
+        word = word.replace("$B", bootstrap).replace("$DOWN", "127.0.0.1:" + closedPort.getLocalPort()).replace("$DIR", scratch.toString());
         int at = word.indexOf("$LOG(");
         if (at < 0) return word;
         int end = word.indexOf(')', at);

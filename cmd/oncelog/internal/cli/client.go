@@ -145,6 +145,31 @@ func (c *ClientFlags) readFile() (*auth.Client, error) {
 	if c.file == "" {
 		return new(auth.Client), nil
 	}
+	properties, err := c.properties()
+	if err != nil {
+		return nil, err
+	}
+	configured, err := auth.ReadClient(properties, os.ReadFile)
+	if err != nil {
+		return nil, Usage("--command-config %s: %w", c.file, err)
+	}
+	given := slices.ContainsFunc(c.FlagSets, func(f *pflag.FlagSet) bool { return f.Changed("brokers") })
+	if len(configured.Bootstrap) > 0 && !given {
+		c.Brokers = configured.Bootstrap
+	}
+	return configured, nil
+}
+
+// UseFile has the effect of --command-config with the named file, and returns the file's properties. The name may be empty.
+func (c *ClientFlags) UseFile(name string) (map[string]string, error) {
+	if c.file = name; name == "" {
+		return nil, nil
+	}
+	return c.properties()
+}
+
+// properties returns the properties in the --command-config file, with the values of its config providers.
+func (c *ClientFlags) properties() (map[string]string, error) {
 	file, err := os.Open(c.file)
 	if err != nil {
 		return nil, Usage("--command-config: %w", err)
@@ -160,15 +185,7 @@ func (c *ClientFlags) readFile() (*auth.Client, error) {
 	if properties, _, err = broker.ResolveProperties(properties, nil, os.Environ()); err != nil {
 		return nil, Usage("--command-config %s: %w", c.file, err)
 	}
-	configured, err := auth.ReadClient(properties, os.ReadFile)
-	if err != nil {
-		return nil, Usage("--command-config %s: %w", c.file, err)
-	}
-	given := slices.ContainsFunc(c.FlagSets, func(f *pflag.FlagSet) bool { return f.Changed("brokers") })
-	if len(configured.Bootstrap) > 0 && !given {
-		c.Brokers = configured.Bootstrap
-	}
-	return configured, nil
+	return properties, nil
 }
 
 // mechanismOf returns the SASL mechanism with the credentials of c, or nil if c configures no supported mechanism.
