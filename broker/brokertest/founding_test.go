@@ -259,10 +259,13 @@ func TestOnlyAnEmptyBrokerWithoutPeersWaitsForItsCluster(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			disk := vfs.NewMem()
 			for start, want := range []time.Duration{c.want, 0} {
-				began := time.Now()
-				s := brokertest.Start(t, brokertest.Options{Properties: c.properties, FS: disk})
+				began, log := time.Now(), new(journal)
+				s := brokertest.Start(t, brokertest.Options{Properties: c.properties, FS: disk, Logger: log.logger()})
 				if took := time.Since(began).Truncate(time.Second); took != want {
 					t.Errorf("start %d with %v took %v, want %v", start+1, c.properties, took, want)
+				}
+				if warnings := log.take(); strings.Contains(warnings, "set oncelog.founding.wait.ms=0") != (want > 0) {
+					t.Errorf("start %d with %v waited %v, and warned %q; want a warning only for a wait", start+1, c.properties, want, warnings)
 				}
 				if err := s.Stop(); err != nil {
 					t.Fatal(err)

@@ -48,7 +48,8 @@ func ignoreNotExist(err error) error {
 // awaitExistingCluster reports whether a broker of an existing cluster dials this one within wait, and if so, stores
 // that broker's address. Brokers dial a member that is down about once a second.
 func (m *Member) awaitExistingCluster(ctx context.Context, wait time.Duration) (bool, error) {
-	m.cfg.Logger.Info("this broker has no metadata; it founds a new cluster unless an existing one connects to it first",
+	m.cfg.Logger.Warn("this broker has no data, so it waits for a cluster that it may belong to before it founds a new one. "+
+		"If it is the only broker, set oncelog.founding.wait.ms=0 (KAFKA_ONCELOG_FOUNDING_WAIT_MS=0)",
 		"oncelog.founding.wait.ms", wait.Milliseconds())
 	select {
 	case <-time.After(wait):
