@@ -3,6 +3,8 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -41,5 +43,20 @@ func TestServeInAContainer(t *testing.T) {
 	if code, out, errOut := execute(t, "", "health", "--http", strings.TrimPrefix(at.HTTP, "http://")); code != cli.ExitOK ||
 		out != "ready\n" {
 		t.Errorf("health: exit %d, %s%s", code, out, errOut)
+	}
+}
+
+// As its help says, dev keeps its data in the log.dirs of a properties file.
+func TestDevKeepsItsDataInTheLogDirsOfAFile(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	file := filepath.Join(dir, "server.properties")
+	if err := os.WriteFile(file, []byte("log.dirs="+filepath.ToSlash(dir)+"/data\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	stopCleanly(t, start(t, "dev", "--headless", "--port", "0", "--config", file, "--topic", "kept"))
+	again := start(t, "dev", "--headless", "--port", "0", "--config", file)
+	if code, out, errOut := execute(t, "", "topic", "list", "-b", again.Bootstrap); code != cli.ExitOK || !strings.Contains(out, "kept") {
+		t.Errorf("topic list after a restart: exit %d, %s%s", code, out, errOut)
 	}
 }

@@ -61,10 +61,12 @@ func DevCommand(a *cli.App) *cobra.Command {
 		SuggestFor: []string{"start"},
 		Short:      "Run a development broker that needs no configuration",
 		Long: `Run a development broker on localhost. It deletes its data when it ends, unless you pass
---log-dirs. It has Kafka's default settings, with three exceptions: the first member of a
-group does not wait for others (group.initial.rebalance.delay.ms=0), the broker keeps its
-events for oncelog why and the web console (oncelog.events), and oncelog reset may delete all
-topics (oncelog.reset.enable).
+--log-dirs. log.dirs in the file of --config, in --set or as KAFKA_LOG_DIRS also keeps the data.
+
+It has Kafka's default settings, with three exceptions: the first member of a group does not
+wait for others (group.initial.rebalance.delay.ms=0), the broker keeps its events for oncelog
+why and the web console (oncelog.events), and oncelog reset may delete all topics
+(oncelog.reset.enable).
 
 Data that will be deleted is never synced to the disk, unless you set oncelog.fsync.
 
