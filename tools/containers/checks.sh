@@ -75,15 +75,38 @@ client() { # the client of the example ends the run; its exit code is that of th
   compose -p "$name" -f examples/compose/compose.yaml up --exit-code-from client
 }
 cluster() {
-  compose -p "$name" -f examples/compose/cluster.yaml up -d || return 1
+  compose -p "$name" -f examples/compose/cluster.yaml up --wait || return 1
   local i
   for i in 9092 9093 9094; do
-    for _ in $(seq 50); do bin/oncelog cluster status -b "localhost:$i" --timeout 1s && break; done
     writes "$i" 7 "orders-$i" || return 1
   done
 }
 ok "Compose: the example with a client" client
 compose -p "$name" -f examples/compose/compose.yaml down -v >/dev/null 2>&1
+
+# The examples of "Networks" in docs/guides/containers.md.
+greet() { test "$(echo hello | bin/oncelog produce greetings -b "localhost:$1")" = "greetings 0 0"; } # PORT
+read_greeting=(oncelog consume greetings --exit-at-end --format '%v\n' --timeout 3s -b)
+both_sides() { # FILE PORT: the host writes to this port, and another container reads
+  compose -p "$name" -f "$1" up --wait kafka && greet "$2" &&
+    test "$(compose -p "$name" -f "$1" run --rm -T client "${read_greeting[@]}" kafka:9092)" = hello
+}
+for example in compose.yaml:9092 listeners.yaml:19092; do
+  file=examples/compose/${example%:*}
+  ok "Compose: the host and another container reach the broker of ${example%:*}" both_sides "$file" "${example#*:}"
+  compose -p "$name" -f "$file" down -v >/dev/null 2>&1
+done
+
+from_host_network() { greet "$a" && test "$(docker run --rm --network host "$IMAGE" "${read_greeting[@]}" "localhost:$a")" = hello; }
+from_own_network() { # exit code 3 means that no broker responds
+  docker run --rm --add-host host.docker.internal:host-gateway "$IMAGE" "${read_greeting[@]}" "host.docker.internal:$a"
+  test $? = 3
+}
+coproc dev { exec bin/oncelog dev --port "$a" --headless --until-eof -o json; } # ends with this script
+ok "oncelog dev starts on the host" read -r -t 30 -u "${dev[0]}"
+ok "a container with --network host reaches it" from_host_network
+ok "a container with its own network does not" from_own_network
+
 ok "Compose: three brokers, clients on this machine reach each" cluster
 compose -p "$name" -f examples/compose/cluster.yaml down -v >/dev/null 2>&1
 test "$failures" = 0 || { echo "$failures failed"; exit 1; }
