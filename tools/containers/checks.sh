@@ -26,6 +26,9 @@ ok "a second container runs beside it" up 2 "$b"
 ok "clients write to the first" writes "$a" 3 orders
 ok "clients write to the second" writes "$b" 5 orders
 ok "the health check passes" docker exec "$name-1" oncelog health
+ok "nc -z succeeds for an open port" docker exec "$name-1" sh -c 'nc -z localhost 9092 && nc -zvw1 localhost 9092 && nc localhost 9092 -w 1 -z'
+ok "nc -z fails for a closed port, and with an unknown option" docker exec "$name-1" sh -c '! nc -z localhost 9 && ! nc -zu localhost 9092'
+ok "nc without -z exchanges data" docker exec "$name-1" sh -c 'printf "GET /readyz HTTP/1.0\r\n\r\n" | nc localhost 10092 | grep ^HTTP/'
 ok "a script with /usr/bin/env runs from /opt/kafka, as that of Testcontainers for Rust does" docker exec "$name-1" \
   sh -ec 'echo "#!/usr/bin/env bash" >/opt/kafka/start.sh; chmod +x /opt/kafka/start.sh; /opt/kafka/start.sh'
 down 1; down 2
