@@ -192,7 +192,9 @@ func (b *Broker) start(ctx context.Context, s *settings.Broker) error {
 	background, cancel := context.WithCancel(context.Background())
 	b.life.cancel = cancel
 	b.clock.ahead = b.ClockAhead() // a broker that has just started has no clock changes to apply
-	if err := b.removeStalePartitions(ctx, s.LogDirs[0]); err != nil {
+	// The same image decides which replicas are removed and which are opened, so that none is left out of both.
+	image := b.image()
+	if err := b.removeStalePartitions(ctx, s.LogDirs[0], image); err != nil {
 		return fmt.Errorf("log.dirs: %w", err)
 	}
 	release, err := b.reserveFilesAtStart()
@@ -201,7 +203,7 @@ func (b *Broker) start(ctx context.Context, s *settings.Broker) error {
 		return err
 	}
 	close(b.life.serving)
-	b.topics.reconcile(ctx, b.metadata.Image())
+	b.topics.reconcile(ctx, image)
 	b.life.following.Store(true)
 	b.member.MarkStarted()
 	b.life.tasks.Go(func() { b.topics.run(background) })

@@ -13,16 +13,15 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// removeStalePartitions deletes the partitions in dir that no longer belong on this broker: those of topics that were
-// deleted while it was down, replicas that moved to other brokers, and those whose removal a crash interrupted. It runs
-// once, at startup. Moved replicas are deleted only if the metadata is as recent as the controller's, because they may
-// have moved back.
-func (b *Broker) removeStalePartitions(ctx context.Context, dir string) error {
+// removeStalePartitions deletes the partitions in dir that do not belong on this broker according to image: those of
+// topics that were deleted while it was down, replicas that moved to other brokers, and those whose removal a crash
+// interrupted. It runs once, at startup. Moved replicas are deleted only if the metadata is as recent as the
+// controller's, because they may have moved back.
+func (b *Broker) removeStalePartitions(ctx context.Context, dir string, image *cluster.Image) error {
 	entries, err := b.cfg.FS.ReadDir(dir)
 	if err != nil {
 		return err
 	}
-	image := b.image()
 	for _, entry := range entries {
 		name, removed := log.RemovedFolder(entry.Name())
 		id, ok := parsePartitionDir(name)
