@@ -146,6 +146,9 @@ func TestExamplesOfOthersStart(t *testing.T) {
 			if got, want := strings.Contains(p.errs.String(), alone), os.Getenv("KAFKA_ZOOKEEPER_CONNECT") != ""; got != want {
 				t.Errorf("the log contains %q: %t, want %t\n%s", alone, got, want, p.errs)
 			}
+			if log := p.errs.String(); strings.Contains(log, alone) && !strings.Contains(log, "KAFKA_CONTROLLER_LISTENER_NAMES") {
+				t.Errorf("the warning does not name the controller listener:\n%s", log)
+			}
 			if example.client == "" {
 				return
 			}

@@ -46,7 +46,10 @@ func (s *Broker) warnOfZooKeeper(logger *slog.Logger) {
 	}
 	logger.Warn("this broker is a cluster of its own, because oncelog does not use ZooKeeper; other brokers with the same "+
 		"zookeeper.connect do not see its records. To form one cluster, give all brokers the same cluster.id (CLUSTER_ID) and "+
-		"controller.quorum.voters (KAFKA_CONTROLLER_QUORUM_VOTERS). If this is the only broker, remove zookeeper.connect",
+		"controller.quorum.voters (KAFKA_CONTROLLER_QUORUM_VOTERS, with ID@HOST:PORT of each broker). Also give each broker a controller "+
+		"listener on that port: name it in controller.listener.names (KAFKA_CONTROLLER_LISTENER_NAMES), add it to "+
+		"listener.security.protocol.map (KAFKA_LISTENER_SECURITY_PROTOCOL_MAP), and list it with all other listeners in "+
+		"listeners (KAFKA_LISTENERS). If this is the only broker, remove zookeeper.connect",
 		"zookeeper.connect", address, "node.id", s.NodeID)
 }
 
