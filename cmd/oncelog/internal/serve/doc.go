@@ -8,6 +8,7 @@
 //	image_java_options.go  KAFKA_OPTS
 //	image_key_stores.go    the key stores of Kafka's images
 //	container.go           the network and the memory limit of a container
+//	orphans_linux.go       removes the processes that health checks leave in a container
 //	dev.go                 oncelog dev
 //	dev_cluster.go         plans a cluster of several brokers
 //	dev_processes.go       runs each broker in a process of its own

@@ -207,6 +207,7 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 		ctx = cancelAtEOF(ctx, a)
 	}
 	obeyMemoryLimit(memoryLimit(os.DirFS("/")), properties)
+	reapOrphans()
 	several := hasSeveralVoters(properties)
 	var files []string
 	if f.inImage && !several {
