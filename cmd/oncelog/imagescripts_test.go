@@ -133,7 +133,7 @@ func TestHintsOfScriptsAppearOnceInTheLog(t *testing.T) {
 			t.Errorf("%s: want %q once in the log:\n%s", c.line, c.hint, log)
 		}
 	}
-	if _, log, _ := shell.run("kafka-topics --version 2>>" + shell.log + "; cat " + shell.log); strings.Count(log, "--version") != 1 {
+	if _, log, _ := shell.run("kafka-topics --unknown 2>>" + shell.log + "; cat " + shell.log); strings.Count(log, "--unknown") != 1 {
 		t.Errorf("a call whose standard error is the log: want its hint once:\n%s", log)
 	}
 	code, _, errOut := shell.run("rm " + shell.log + "; kafka-topics --help")

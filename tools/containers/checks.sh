@@ -31,10 +31,29 @@ ok "nc -z fails for a closed port, and with an unknown option" docker exec "$nam
 ok "nc without -z exchanges data" docker exec "$name-1" sh -c 'printf "GET /readyz HTTP/1.0\r\n\r\n" | nc localhost 10092 | grep ^HTTP/'
 ok "a script with /usr/bin/env runs from /opt/kafka, as that of Testcontainers for Rust does" docker exec "$name-1" \
   sh -ec 'echo "#!/usr/bin/env bash" >/opt/kafka/start.sh; chmod +x /opt/kafka/start.sh; /opt/kafka/start.sh'
+hinted() { # HINT COMMAND: the command fails with 127, and the container's log has the hint
+  docker exec "$name-1" sh -c "$2 >/dev/null 2>&1"
+  test $? = 127 || return 1
+  for _ in $(seq 100); do docker logs "$name-1" 2>&1 | grep "$1" && return; sleep 0.1; done
+  return 1
+}
+ok "the log names a missing command" hinted "has no kcat" "kcat -L"
+ok "the log names a missing script that is called by its path" hinted "has no kafka-metadata-quorum" /opt/kafka/bin/kafka-metadata-quorum.sh
 down 1; down 2
 
 ok "the root file system is read-only" up 1 "$a" --read-only
 ok "clients write to it" writes "$a" 3 orders
+down 1
+
+checks_time_out() { # each check waits for the advertised port, which is right only on the host
+  up 1 "$a" --memory 64m --memory-swap 64m --health-interval 100ms --health-timeout 2s --health-retries 8 --health-start-period 1ms \
+    --health-cmd 'kafka-topics --bootstrap-server localhost:9092 --list >/dev/null 2>&1 || exit 1' || return 1
+  for _ in $(seq 300); do test "$(docker inspect -f '{{.State.Health.Status}}' "$name-1")" = starting || break; sleep 0.1; done
+  docker logs "$name-1" 2>&1 | grep KAFKA_ADVERTISED_LISTENERS &&
+    test "$(docker inspect -f '{{.State.Health.Status}} {{.State.Running}}' "$name-1")" = "unhealthy true" &&
+    test "$(docker exec "$name-1" ps -o comm | grep -c oncelog)" -le 4
+}
+ok "health checks that time out log their cause, and leave no processes" checks_time_out
 down 1
 
 under_load() { # 64 MB of memory, and four producers at full speed

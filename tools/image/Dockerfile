@@ -4,6 +4,10 @@ ADD root.tar /
 ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/home/appuser
 # An unsupported call of one of Kafka's scripts also writes its hint to this file.
 ENV ONCELOG_CONTAINER_LOG=/proc/1/fd/2
+# So does a shell that cannot find a command, unless it is interactive.
+# Bash imports this function also as sh, where it reads no file at its start.
+ENV BASH_FUNC_command_not_found_handle%%='() { [[ $- != *i* ]] || ONCELOG_CONTAINER_LOG=; \
+  PATH=$PATH:/usr/local/bin oncelog kafka-script command-not-found "$0" "$BASH_LINENO" "$1"; }'
 USER 1000
 WORKDIR /home/appuser
 EXPOSE 9092 10092

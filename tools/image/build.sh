@@ -77,7 +77,8 @@ root() { # ARCH: writes root.tar
   mkdir -p "$root"/{usr/bin,opt/kafka/bin,opt/bitnami/kafka/bin}
   ln -s /usr/sbin/kafka-topics "$root/usr/bin/cub"
   ln -s ../../bin/busybox "$root/usr/bin/env" # for scripts that begin with #!/usr/bin/env
-  for tool in kafka-{topics,broker-api-versions,cluster,configs,acls,consumer-groups,console-producer,console-consumer} zookeeper-shell; do
+  for tool in kafka-{topics,broker-api-versions,cluster,configs,acls,consumer-groups,console-producer,console-consumer} zookeeper-shell \
+    kafka-{metadata-quorum,features,log-dirs,get-offsets,delete-records,leader-election,reassign-partitions,transactions,run-class}; do
     for link in {bin,usr/bin}/$tool {usr/bin,opt/kafka/bin,opt/bitnami/kafka/bin}/$tool.sh; do ln -s /usr/sbin/kafka-topics "$root/$link"; done
   done
   if [ -n "${BINARIES-}" ]; then

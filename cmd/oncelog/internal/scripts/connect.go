@@ -34,6 +34,7 @@ type target struct {
 	bootstrap []string
 	options   []kgo.Opt
 	timeout   time.Duration
+	watch     *advertisedWatch
 }
 
 // target returns the cluster with the given bootstrap servers. file names the client's properties, and may be empty.
@@ -48,6 +49,7 @@ func (c *call) target(servers, file string) (t target, err error) {
 	if t.timeout, err = timeoutOf(properties); err != nil {
 		return t, err
 	}
+	t.watch = &advertisedWatch{call: c}
 	c.Client.Timeout = defaultTimeout // the context of a call has the real timeout
 	t.options, err = c.Client.Options()
 	t.options = append(t.options, kgo.DialTimeout(dialTimeout))
@@ -111,6 +113,7 @@ func (t target) do(ctx context.Context, work func(context.Context, connection) e
 func (t target) attempt(ctx context.Context, work func(context.Context, connection) error) error {
 	bootstrap, err := t.connect(ctx, t.bootstrap)
 	if err != nil {
+		t.watch.reset()
 		return fmt.Errorf("no response from %s: %w", strings.Join(t.bootstrap, ","), err)
 	}
 	bootstrap.client.Close()
@@ -118,7 +121,7 @@ func (t target) attempt(ctx context.Context, work func(context.Context, connecti
 	for _, b := range bootstrap.cluster.Brokers {
 		advertised = append(advertised, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
 	}
-	conn, err := t.connect(ctx, advertised)
+	conn, err := t.watch.connect(t.bootstrap, advertised, func() (connection, error) { return t.connect(ctx, advertised) })
 	if err != nil {
 		return fmt.Errorf("%s sends clients to %s, which does not respond; check advertised.listeners: %w",
 			strings.Join(t.bootstrap, ","), strings.Join(advertised, ","), err)

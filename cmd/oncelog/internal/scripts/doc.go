@@ -11,4 +11,8 @@
 //	cluster.go          kafka-broker-api-versions and kafka-cluster
 //	cub.go              cub
 //	hint.go             the hint for any other call, and its copy in the container's log
+//	advertised.go       the hint for an advertised address that does not respond
+//	notfound.go         the hint for a command that the shell cannot find
+//	caller.go           ends a check when its shell is killed
+//	version.go          --version
 package scripts

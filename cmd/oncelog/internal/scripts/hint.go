@@ -92,10 +92,19 @@ func (c *call) printHint(e *unsupportedError) {
 	if e.what != "" {
 		problem = fmt.Sprintf("whose %s does not support %s", c.tool, e.what)
 	}
-	hint := protocol.PrintableLines(fmt.Sprintf("This is the image of oncelog, %s. %s\n\nMore: %s", problem, e.advice, reference)) + "\n"
-	fmt.Fprint(c.Err, hint)
+	c.showHint(fmt.Sprintf("This is the image of oncelog, %s. %s\n\nMore: %s", problem, e.advice, reference))
+}
+
+// showHint prints hint on standard error, and once in the container's log.
+func (c *call) showHint(hint string) {
+	fmt.Fprintln(c.Err, protocol.PrintableLines(hint))
+	c.logHint(hint, c.Err)
+}
+
+// logHint writes hint once to the container's log, unless the log is shown, which has the hint already.
+func (c *call) logHint(hint string, shown io.Writer) {
 	if log := os.Getenv(LogVariable); log != "" {
-		if err := logOnce(log, hint, c.Err); err != nil {
+		if err := logOnce(log, protocol.PrintableLines(hint)+"\n", shown); err != nil {
 			c.warn("cannot copy this hint to the container's log: " + err.Error())
 		}
 	}

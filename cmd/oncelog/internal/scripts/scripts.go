@@ -29,10 +29,21 @@ func Run(ctx context.Context, a *cli.App, args []string) int {
 		return a.Report(ctx, cli.Usage("%s needs the name of a script", Command))
 	}
 	c := &call{App: a, tool: strings.TrimSuffix(path.Base(args[0]), ".sh")}
+	if c.tool == notFoundTool {
+		return c.commandNotFound(args[1:])
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	if !changesTopics(args) {
+		go watchCaller(ctx, cancel)
+	}
 	return c.report(ctx, c.run(ctx, args[1:]))
 }
 
 func (c *call) run(ctx context.Context, args []string) error {
+	if printed, err := c.version(args); printed || err != nil {
+		return err
+	}
 	switch c.tool {
 	case "kafka-topics":
 		return c.topics(ctx, args)
@@ -52,6 +63,8 @@ func (c *call) report(ctx context.Context, err error) int {
 	switch {
 	case err == nil:
 		return cli.ExitOK
+	case errors.Is(context.Cause(ctx), errCallerEnded):
+		err = errCallerEnded
 	case ctx.Err() != nil:
 		return cli.ExitInterrupted
 	case errors.As(err, &unsupported):

@@ -211,7 +211,7 @@ func TestAnUnsupportedCallChangesNothing(t *testing.T) {
 		"kafka-topics --bootstrap-server %s --delete --topic (?!kept).*":               "the regular expression",
 		"kafka-topics --bootstrap-server %s --delete --topic [a-z&&[^k]]?.*":           "the regular expression",
 		"/opt/kafka/bin/kafka-topics.sh --zookeeper %s --create --topic t":             "--bootstrap-server",
-		"kafka-broker-api-versions --bootstrap-server %s --version":                    "does not support --version",
+		"kafka-broker-api-versions --bootstrap-server %s --help":                       "does not support --help",
 		"kafka-cluster cluster-id --bootstrap-controller %s":                           "does not support --bootstrap-controller",
 		"kafka-configs --bootstrap-server %s --describe":                               "oncelog topic config --help",
 		"kafka-console-consumer --bootstrap-server=%s --topic t":                       "oncelog consume t -b " + address,
