@@ -46,7 +46,8 @@ ok "clients write to it" writes "$a" 3 orders
 down 1
 
 checks_time_out() { # each check waits for the advertised port, which is right only on the host
-  up 1 "$a" --memory 64m --memory-swap 64m --health-interval 100ms --health-timeout 2s --health-retries 8 --health-start-period 1ms \
+  up 1 "$a" -e KAFKA_LISTENERS=PLAINTEXT://:9092 --memory 64m --memory-swap 64m \
+    --health-interval 100ms --health-timeout 2s --health-retries 8 --health-start-period 1ms \
     --health-cmd 'kafka-topics --bootstrap-server localhost:9092 --list >/dev/null 2>&1 || exit 1' || return 1
   for _ in $(seq 300); do test "$(docker inspect -f '{{.State.Health.Status}}' "$name-1")" = starting || break; sleep 0.1; done
   docker logs "$name-1" 2>&1 | grep KAFKA_ADVERTISED_LISTENERS &&
