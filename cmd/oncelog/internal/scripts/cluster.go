@@ -5,25 +5,34 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+// versionsTimeout is the default of request.timeout.ms in kafka-broker-api-versions.
+const versionsTimeout = 5 * time.Second
 
 var (
 	apiVersionsSyntax = syntax{options: map[string]arity{"--bootstrap-server": oneValue, "--command-config": oneValue}}
 	clusterIDSyntax   = syntax{
 		options: apiVersionsSyntax.options,
 		aliases: map[string]string{"-b": "--bootstrap-server", "-c": "--command-config", "--config": "--command-config"},
+
+		lastCounts: true,
 	}
 )
 
 // targetOf returns the cluster of a command line with --bootstrap-server and --command-config.
-func (c *call) targetOf(line commandLine) (target, error) {
+func (c *call) targetOf(line commandLine, timeout timeoutRule) (target, error) {
 	if !line.has("--bootstrap-server") {
 		return target{}, usage("--bootstrap-server is required")
 	}
-	return c.target(line.value("--bootstrap-server"), line.value("--command-config"))
+	if line.has("--command-config") && line.value("--command-config") == "" {
+		return target{}, usage("--command-config needs the name of a file")
+	}
+	return c.target(line.value("--bootstrap-server"), line.value("--command-config"), timeout)
 }
 
 // clusterID runs kafka-cluster cluster-id.
@@ -38,7 +47,7 @@ func (c *call) clusterID(ctx context.Context, args []string) error {
 	if len(line.words) > 0 {
 		return usage("unrecognized arguments: %s", quoted(line.words...))
 	}
-	cluster, err := c.targetOf(line)
+	cluster, err := c.targetOf(line, timeoutOf)
 	if err != nil {
 		return err
 	}
@@ -51,33 +60,42 @@ func (c *call) clusterID(ctx context.Context, args []string) error {
 }
 
 // apiVersions runs kafka-broker-api-versions. Unlike Kafka's other tools, it does not wait for a bootstrap server, and it
-// succeeds although an advertised address does not respond.
+// succeeds although an advertised address does not respond. Its timeout applies to each request.
 func (c *call) apiVersions(ctx context.Context, args []string) error {
 	line, err := apiVersionsSyntax.parse(args)
 	if err != nil {
 		return err
 	}
-	cluster, err := c.targetOf(line)
+	cluster, err := c.targetOf(line, func(properties map[string]string) (time.Duration, error) {
+		return milliseconds(properties, requestTimeoutName, versionsTimeout)
+	})
 	if err != nil {
 		return err
 	}
 	c.warnOfWords(line)
 	isStarting := func(err error) bool { return errors.Is(err, kerr.BrokerNotAvailable) }
-	return retry(ctx, cluster.timeout, isStarting, func(ctx context.Context) error {
-		conn, err := cluster.connect(ctx, cluster.bootstrap)
-		if err != nil {
-			return fmt.Errorf("no response from %s: %w", strings.Join(cluster.bootstrap, ","), err)
-		}
-		defer conn.client.Close()
-		return c.printVersions(ctx, conn)
+	var conn connection
+	err = retry(ctx, defaultTimeout, isStarting, func(ctx context.Context) (err error) {
+		ctx, cancel := context.WithTimeout(ctx, cluster.timeout)
+		defer cancel()
+		conn, err = cluster.connect(ctx, cluster.bootstrap)
+		return err
 	})
+	if err != nil {
+		return fmt.Errorf("no response from %s: %w", strings.Join(cluster.bootstrap, ","), err)
+	}
+	defer conn.client.Close()
+	return c.printVersions(ctx, conn, cluster.timeout)
 }
 
-// printVersions prints the versions of the requests that each broker serves.
-func (c *call) printVersions(ctx context.Context, conn connection) error {
+// printVersions prints the versions of the requests that each broker serves. The timeout applies to each broker.
+func (c *call) printVersions(ctx context.Context, conn connection, timeout time.Duration) error {
 	var text strings.Builder
 	for _, b := range conn.cluster.Brokers {
-		versions, err := versionsOf(ctx, conn.client.Broker(int(b.NodeID)))
+		versions, err := versionsOf(ctx, conn.client.Broker(int(b.NodeID)), timeout)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
 		if err != nil {
 			c.warn(fmt.Sprintf("broker %d: %v", b.NodeID, err))
 			versions = "ERROR: the request has failed"
@@ -88,7 +106,9 @@ func (c *call) printVersions(ctx context.Context, conn connection) error {
 }
 
 // versionsOf returns the versions of the requests that a broker serves, one on each line.
-func versionsOf(ctx context.Context, broker kmsg.Requestor) (string, error) {
+func versionsOf(ctx context.Context, broker kmsg.Requestor, timeout time.Duration) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	request := kmsg.NewPtrApiVersionsRequest()
 	request.ClientSoftwareName, request.ClientSoftwareVersion = "oncelog", "1"
 	response, err := request.RequestWith(ctx, broker)

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +26,8 @@ const (
 	defaultTimeout = time.Minute // default.api.timeout.ms of Kafka's admin client
 	dialTimeout    = 5 * time.Second
 	retryPause     = 200 * time.Millisecond
+
+	requestTimeoutName = "request.timeout.ms"
 )
 
 // errTimeout reports that a call has not succeeded before its timeout.
@@ -38,7 +42,7 @@ type target struct {
 }
 
 // target returns the cluster with the given bootstrap servers. file names the client's properties, and may be empty.
-func (c *call) target(servers, file string) (t target, err error) {
+func (c *call) target(servers, file string, timeout timeoutRule) (t target, err error) {
 	if t.bootstrap, err = parseServers(servers); err != nil {
 		return t, err
 	}
@@ -46,7 +50,10 @@ func (c *call) target(servers, file string) (t target, err error) {
 	if err != nil {
 		return t, err
 	}
-	if t.timeout, err = timeoutOf(properties); err != nil {
+	if needsJAASFile(properties) {
+		return t, &unsupportedError{"a login from the JAAS file in KAFKA_OPTS", "Set sasl.jaas.config in " + quoted(file) + " instead."}
+	}
+	if t.timeout, err = timeout(properties); err != nil {
 		return t, err
 	}
 	t.watch = &advertisedWatch{call: c}
@@ -58,41 +65,57 @@ func (c *call) target(servers, file string) (t target, err error) {
 
 // parseServers returns the addresses in a value of bootstrap.servers. Each needs a port, and may begin with a listener's name.
 func parseServers(list string) (addresses []string, err error) {
+	form := regexp.MustCompile(`^(?:[\w%.-]*://)?\[?([\w%.:-]*)\]?:(\d+)$`) // Kafka's Utils.HOST_PORT_PATTERN
 	for server := range strings.SplitSeq(list, ",") {
-		address := strings.TrimSpace(server)
-		if _, rest, ok := strings.Cut(address, "://"); ok {
-			address = rest
+		parts := form.FindStringSubmatch(strings.TrimSpace(server))
+		if parts != nil {
+			_, err = strconv.ParseUint(parts[2], 10, 16)
 		}
-		_, port, err := net.SplitHostPort(address)
-		if err == nil {
-			_, err = strconv.ParseUint(port, 10, 16)
-		}
-		if err != nil {
+		if parts == nil || err != nil {
 			return nil, fmt.Errorf("a bootstrap server must be HOST:PORT, not %q", server)
 		}
-		addresses = append(addresses, address)
+		addresses = append(addresses, net.JoinHostPort(parts[1], parts[2]))
 	}
 	return addresses, nil
 }
 
+// needsJAASFile reports whether a Java client with the given properties would read its login from a JAAS file.
+func needsJAASFile(properties map[string]string) bool {
+	hasLogin := properties["sasl.jaas.config"] != "" || properties["sasl.username"] != "" ||
+		properties["sasl.oauthbearer.token.endpoint.url"] != ""
+	return !hasLogin && strings.Contains(strings.ToUpper(properties["security.protocol"]), "SASL") &&
+		strings.Contains(os.Getenv("KAFKA_OPTS"), "-Djava.security.auth.login.config=")
+}
+
+// A timeoutRule returns a tool's timeout for the given properties of its client.
+type timeoutRule func(properties map[string]string) (time.Duration, error)
+
 // timeoutOf returns the timeout of a call for an admin client with the given properties. Source:
 // KafkaAdminClient.configureDefaultApiTimeoutMs.
 func timeoutOf(properties map[string]string) (time.Duration, error) {
-	const whole, request = "default.api.timeout.ms", "request.timeout.ms"
-	timeouts := map[string]time.Duration{whole: defaultTimeout, request: defaultTimeout / 2}
-	for _, name := range []string{whole, request} {
-		if value, ok := properties[name]; ok {
-			ms, err := parseNumber(name, strings.TrimSpace(value))
-			if err != nil || ms < 0 {
-				return 0, fmt.Errorf("%s must be a number of milliseconds, not %q", name, value)
-			}
-			timeouts[name] = time.Duration(ms) * time.Millisecond
-		}
+	const name = "default.api.timeout.ms"
+	whole, errWhole := milliseconds(properties, name, defaultTimeout)
+	request, errRequest := milliseconds(properties, requestTimeoutName, defaultTimeout/2)
+	if err := errors.Join(errWhole, errRequest); err != nil {
+		return 0, err
 	}
-	if _, ok := properties[whole]; ok && timeouts[whole] < timeouts[request] {
-		return 0, fmt.Errorf("%s must not be smaller than %s", whole, request)
+	if _, ok := properties[name]; ok && whole < request {
+		return 0, fmt.Errorf("%s must not be smaller than %s", name, requestTimeoutName)
 	}
-	return max(timeouts[whole], timeouts[request]), nil
+	return max(whole, request), nil
+}
+
+// milliseconds returns the duration in the named property, or fallback if it is not set.
+func milliseconds(properties map[string]string, name string, fallback time.Duration) (time.Duration, error) {
+	value, ok := properties[name]
+	if !ok {
+		return fallback, nil
+	}
+	ms, err := parseNumber(name, strings.TrimSpace(value))
+	if err != nil || ms < 0 {
+		return 0, fmt.Errorf("%s must be a number of milliseconds, not %q", name, value)
+	}
+	return time.Duration(ms) * time.Millisecond, nil
 }
 
 // A connection is a client of which one broker has responded.

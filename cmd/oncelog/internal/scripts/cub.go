@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 )
@@ -14,6 +15,8 @@ import (
 var kafkaReadySyntax = syntax{
 	options: map[string]arity{"-b": oneValue, "-c": oneValue},
 	aliases: map[string]string{"--bootstrap_broker_list": "-b", "--config": "-c"},
+
+	lastCounts: true,
 }
 
 // A service describes how cub checks an HTTP server: the response to a GET of path must be a success, and contain text.
@@ -29,6 +32,10 @@ var services = map[string]service{
 func (c *call) cub(ctx context.Context, args []string) error {
 	if len(args) == 0 {
 		return &unsupportedError{"a call without a check", "Name one, such as kafka-ready."}
+	}
+	args = slices.Clone(args)
+	for i := range args {
+		args[i] = strings.TrimSpace(args[i]) // Python allows a carriage return after a number
 	}
 	if s, ok := services[args[0]]; ok {
 		return s.ready(ctx, args[1:])
@@ -60,7 +67,7 @@ func (c *call) kafkaReady(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	cluster, err := c.target(line.value("-b"), line.value("-c"))
+	cluster, err := c.target(line.value("-b"), line.value("-c"), timeoutOf)
 	if err != nil {
 		return err
 	}

@@ -30,6 +30,9 @@ func (e *unsupportedError) Error() string { return "unsupported call: " + e.advi
 
 // unsupportedOption returns the error for an option that a tool does not support.
 func unsupportedOption(name string) error {
+	if strings.HasSuffix(name, "\r") {
+		return &unsupportedError{name, "The option ends in a carriage return. Save the script with Unix line endings (LF)."}
+	}
 	switch name {
 	case "--version", "--help":
 		return &unsupportedError{name, "Remove the option."}

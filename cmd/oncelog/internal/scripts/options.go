@@ -26,6 +26,8 @@ const (
 type syntax struct {
 	options map[string]arity
 	aliases map[string]string // other spellings of the options
+	// lastCounts is set if an option with one value may be repeated, and its last value is used, as in Python's argparse.
+	lastCounts bool
 }
 
 // A commandLine holds the parsed arguments of a call.
@@ -53,7 +55,7 @@ func (s syntax) parse(args []string) (commandLine, error) {
 			return line, unsupportedOption(name)
 		case takes == noValue && joined:
 			return line, unsupportedOption(name + " with a value")
-		case takes == oneValue && line.has(name):
+		case takes == oneValue && line.has(name) && !s.lastCounts:
 			return line, usage("%s must be given only once", name)
 		case takes != noValue && !joined:
 			if i++; i == len(args) {
@@ -69,12 +71,12 @@ func (s syntax) parse(args []string) (commandLine, error) {
 // has reports whether the option was given.
 func (l commandLine) has(option string) bool { return len(l.values[option]) > 0 }
 
-// value returns the option's value, or "" if it was not given.
+// value returns the option's last value, or "" if it was not given.
 func (l commandLine) value(option string) string {
 	if !l.has(option) {
 		return ""
 	}
-	return l.values[option][0]
+	return l.values[option][len(l.values[option])-1]
 }
 
 // number returns the option's value as a number, or -1 if it was not given.

@@ -26,8 +26,12 @@ type result struct {
 
 // run runs a command line, whose arguments contain no spaces.
 func run(ctx context.Context, format string, args ...any) result {
+	return runWords(ctx, strings.Fields(fmt.Sprintf(format, args...))...)
+}
+
+func runWords(ctx context.Context, words ...string) result {
 	var out, errOut bytes.Buffer
-	code := Run(ctx, &cli.App{Out: &out, Err: &errOut}, strings.Fields(fmt.Sprintf(format, args...)))
+	code := Run(ctx, &cli.App{Out: &out, Err: &errOut}, words)
 	return result{code, out.String(), errOut.String()}
 }
 
@@ -227,4 +231,61 @@ func TestAnUnsupportedCallChangesNothing(t *testing.T) {
 		t.Errorf("the topics afterwards: %+v, want only kept", got)
 	}
 	run(t.Context(), "kafka-topics --list --bootstrap-server %s || exit 1", address).check(t, 0, "belong to no option, as Kafka's tool does: '||' exit 1")
+}
+
+// Go compiles these expressions, but Java reads them differently or rejects them.
+func TestExpressionsWithAnotherMeaningInJavaAreUnsupported(t *testing.T) {
+	t.Setenv(LogVariable, "")
+	address := closedAddress(t)
+	startAt(t, address)
+	for _, expression := range []string{`\157rders`, `\0157rders`, `o{01}rders`, `.{1001}`, `\Qa.b`, `\p{Greek}`, `(?P<n>orders)`} {
+		run(t.Context(), "kafka-topics --bootstrap-server %s --delete --if-exists --topic %s", address, expression).check(t, 127, "the regular expression")
+	}
+}
+
+func TestCarriageReturnsAndRepeatedOptions(t *testing.T) {
+	t.Setenv(LogVariable, "")
+	address := closedAddress(t)
+	startAt(t, address)
+	runWords(t.Context(), "kafka-topics", "--bootstrap-server", address, "--list\r").check(t, 127, "line endings")
+	runWords(t.Context(), "cub", "kafka-ready", "-b", address, "1", "60\r").check(t, 0, "")
+	run(t.Context(), "cub kafka-ready -b %s -b %s 1 60", closedAddress(t), address).check(t, 0, "")
+}
+
+func TestALoginFromAJAASFileIsUnsupported(t *testing.T) {
+	t.Setenv(LogVariable, "")
+	t.Setenv("KAFKA_OPTS", "-Djava.security.auth.login.config=jaas.conf")
+	address := closedAddress(t)
+	startAt(t, address)
+	file := propertiesFile(t, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN")
+	run(t.Context(), "kafka-topics --list --bootstrap-server %s --command-config %s", address, file).check(t, 127, "sasl.jaas.config")
+	run(t.Context(), "cub kafka-ready -b %s -c %s 1 60", address, file).check(t, 127, "sasl.jaas.config")
+	run(t.Context(), "kafka-topics --list --bootstrap-server %s", address).check(t, 0, "")
+}
+
+// A broker that hangs delays the call only by request.timeout.ms, and an interrupted call is not a success.
+func TestAPIVersionsWithABrokerThatHangs(t *testing.T) {
+	t.Parallel()
+	silent, err := freeport.Listen()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	address := closedAddress(t)
+	startAt(t, address, "advertised.listeners", "PLAINTEXT://"+silent.Addr().String())
+
+	interrupted, interrupt := context.WithCancel(t.Context())
+	done := make(chan result, 1)
+	go func() { done <- run(interrupted, "kafka-broker-api-versions --bootstrap-server %s", address) }()
+	conn, err := silent.Accept()
+	interrupt()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	(<-done).check(t, cli.ExitInterrupted, "")
+
+	file := propertiesFile(t, "request.timeout.ms=2000")
+	run(t.Context(), "kafka-broker-api-versions --bootstrap-server %s --command-config %s", address, file).check(t, 0, "context deadline exceeded")
+	run(t.Context(), "kafka-broker-api-versions --bootstrap-server %s --command-config %s", silent.Addr(), file).check(t, 1, "context deadline exceeded")
 }

@@ -46,7 +46,7 @@ func (c *call) topics(ctx context.Context, args []string) error {
 		return err
 	}
 	c.warnOfWords(line)
-	cluster, err := c.targetOf(line)
+	cluster, err := c.targetOf(line, timeoutOf)
 	if err != nil {
 		return err
 	}
@@ -131,22 +131,33 @@ func selectionOf(line commandLine) (selection, error) {
 		return s, nil
 	}
 	expression := strings.Trim(strings.NewReplacer(",", "|", " ", "").Replace(strings.TrimSpace(s.text)), `"'`)
+	var err error
+	s.pattern, err = compileJava(expression)
+	return s, err
+}
+
+// compileJava compiles a regular expression in Java's syntax, to match a whole name. It returns an unsupportedError if Go
+// has no such syntax, or gives it another meaning.
+func compileJava(expression string) (*regexp.Regexp, error) {
+	// These escapes and counts mean the same in both languages.
+	rest := regexp.MustCompile(`\\Q.*?\\E|\\x\{\w+\}|\\[^\dpPQv]|\{(0|[1-9]\d*)\}`).ReplaceAllString(expression, "x")
+	// Other escapes and counts, the groups (?P and (?U, and nested classes do not.
+	differs := regexp.MustCompile(`\\.|\{\d+\}|\(\?[a-z-]*[PU]|\[[^\]]*(\[|&&)`).MatchString(rest)
 	_, err := regexp.Compile(expression)
 	var invalid *regexpsyntax.Error
-	onlyJava := []regexpsyntax.ErrorCode{regexpsyntax.ErrInvalidPerlOp, regexpsyntax.ErrInvalidEscape,
-		regexpsyntax.ErrInvalidRepeatOp, regexpsyntax.ErrInvalidNamedCapture, regexpsyntax.ErrInvalidCharRange}
-	nestedClass := regexp.MustCompile(`\[[^\]]*(\[|&&)`) // Go accepts it, with another meaning
-	if errors.As(err, &invalid) && slices.Contains(onlyJava, invalid.Code) || nestedClass.MatchString(expression) {
-		return s, &unsupportedError{"the regular expression " + quoted(s.text),
-			"Write --topic without lookaround, backreferences, possessive quantifiers and nested classes."}
+	onlyJava := []regexpsyntax.ErrorCode{regexpsyntax.ErrInvalidPerlOp, regexpsyntax.ErrInvalidEscape, regexpsyntax.ErrInvalidRepeatOp,
+		regexpsyntax.ErrInvalidRepeatSize, regexpsyntax.ErrInvalidNamedCapture, regexpsyntax.ErrInvalidCharRange}
+	switch {
+	case differs || errors.As(err, &invalid) && slices.Contains(onlyJava, invalid.Code):
+		return nil, &unsupportedError{"the regular expression " + quoted(expression),
+			`Write --topic without lookaround, backreferences, possessive quantifiers, nested classes and escapes such as \p.`}
+	case err != nil:
+		return nil, reject("--topic must be a regular expression: %v", err)
+	case strings.Contains(regexp.MustCompile(`\[\^?\]?[^\]]*\]`).ReplaceAllString(rest, "x"), "{"):
+		// Go would match the brace itself, so a variable that no shell has expanded would select nothing.
+		return nil, reject("--topic must be a regular expression, in which { begins a count such as {3}")
 	}
-	if err == nil {
-		s.pattern, err = regexp.Compile("^(?:" + expression + ")$")
-	}
-	if err != nil {
-		return s, reject("--topic must be a regular expression: %v", err)
-	}
-	return s, nil
+	return regexp.Compile("^(?:" + expression + ")$")
 }
 
 // names returns the sorted names of the selected topics.

@@ -80,7 +80,7 @@ func newTopic(line commandLine) (kmsg.CreateTopicsRequestTopic, error) {
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = line.value("--topic"), partitions, int16(replicas)
 	configs := map[string]string{} // the last value of a name counts
 	for _, pair := range line.values["--config"] {
-		name, value, _ := strings.Cut(pair, "=")
+		name, value, _ := strings.Cut(strings.TrimRight(pair, "= "), "=") // Java's split drops empty parts at the end
 		if strings.TrimSpace(value) == "" || strings.Contains(value, "=") {
 			return topic, reject("--config must be NAME=VALUE, not %q", pair)
 		}
