@@ -32,6 +32,8 @@ type framework struct {
 
 	// Known holds the conditions that follow from the settings of "default" and "safe", for verdicts that have none stored.
 	Known map[string]conditions.Set `json:"known_conditions,omitempty"`
+	// Caveats holds what a check on Apache Kafka has shown about the verdicts of "default" and "safe", worded as a condition.
+	Caveats map[string]string `json:"caveats,omitempty"`
 
 	Verdicts []verdict `json:"-"` // verdicts.json
 	failures string    // of Client, worded as a condition; "" if it has none

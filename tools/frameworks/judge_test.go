@@ -73,7 +73,7 @@ func TestAMissedHarmGetsASecondSeed(t *testing.T) {
 func TestALateTryIsDropped(t *testing.T) {
 	j, f := fakeJudge(t, "exec tail -f /dev/null")
 	j.limit = 50 * time.Millisecond
-	judgeAndRead(t, j, f, "safe", "| no verdict: the try did not finish in ten minutes |", "!old pause", "!does not help", "old kill")
+	judgeAndRead(t, j, f, "safe", "| no verdict: the try did not finish in ten minutes |", "!old pause", "!got no better verdict", "old kill")
 	if got := (selection{}).programs(f, "new"); len(got) > 0 {
 		t.Errorf("%q would be judged again without -again", got)
 	}

@@ -44,7 +44,7 @@ func (r row) Conditions(program string) string {
 	if r.together(program).Tries == 0 {
 		return ""
 	}
-	return conditions.Describe(tries, r.Known[program], r.framework.failures)
+	return conditions.Describe(tries, r.Known[program], r.Caveats[program], r.framework.failures)
 }
 
 // judged combines all verdicts on one program: a failure that happened once can happen.

@@ -88,7 +88,7 @@ var changes = map[Change]string{
 	Started:     "starts",
 	Killed:      "is killed",
 	Interrupted: "is asked to end",
-	Paused:      "is paused until its session has timed out",
+	Paused:      "is paused, and removed from its group",
 	Resumed:     "goes on",
 	Exited:      "ends",
 	Stalled:     "is stopped, because it makes no progress",
