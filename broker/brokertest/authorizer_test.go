@@ -355,7 +355,7 @@ func TestMalformedBatchWithoutPermission(t *testing.T) {
 // A broker logs a warning if a listener is open to the network without a login, if anyone could join as a broker while
 // clients must log in, or if it has an authorizer but no super user. Safe settings cause no warning.
 func TestOpenListenersAreWarnedOf(t *testing.T) {
-	nodes := map[string]string{"cluster.id": "c", "controller.listener.names": "CONTROLLER"}
+	nodes := map[string]string{"cluster.id": "c", "controller.listener.names": "CONTROLLER", "oncelog.founding.wait.ms": "0"}
 	for name, c := range map[string]struct {
 		settings map[string]string
 		want     string
