@@ -1,11 +1,12 @@
 #!/bin/bash
-# lint.sh: checks all shell scripts, and the programs in examples/frameworks, examples/patterns, tools/waits, tools/followers,
+# lint.sh [console]: checks all shell scripts, and the programs in examples/frameworks, examples/patterns, tools/waits, tools/followers,
 # tools/outages and tools/try/python, the driven clients of tools/interop, and the console, each with the usual tools of its language.
 # make check does the same for Go. This script installs the tools into a cache outside of the repository.
+# With the argument console, it checks only the console.
 # Needs python3, npm, java and mvn, and for ShellCheck either that version of it, or micromamba, or apt-get.
 set -euo pipefail
 cd "$(dirname "$0")/../examples/frameworks"
-ruff=0.17.8 mypy=2.5.0 prettier=3.10.3 eslint=10.17.0 globals=16 format=1.25.2 shellcheck=0.9.0 # versions
+ruff=0.17.8 mypy=2.5.0 prettier=3.10.3 eslint=10.17.0 globals=16 typescript=6.0.3 format=1.25.2 shellcheck=0.9.0 # versions
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/oncelog/lint
 mkdir -p "$cache"
 once() { # NAME VERSIONS COMMAND...: runs the command unless it has already installed these versions
@@ -16,7 +17,8 @@ once() { # NAME VERSIONS COMMAND...: runs the command unless it has already inst
 }
 install_python() { python3 -m venv --clear "$cache/python"; "$cache/python/bin/pip" install -q --disable-pip-version-check "ruff==$ruff" "mypy==$mypy"; }
 install_js() {
-  npm install --prefix "$cache/js" --silent --no-audit --no-fund "prettier@$prettier" "eslint@$eslint" "@eslint/js@10" "globals@$globals"
+  npm install --prefix "$cache/js" --silent --no-audit --no-fund "prettier@$prettier" "eslint@$eslint" "@eslint/js@10" "globals@$globals" \
+    "typescript@$typescript"
 }
 install_java() { mvn -q -B dependency:copy -Dartifact="com.google.googlejavaformat:google-java-format:$format:jar:all-deps" -DoutputDirectory="$cache/java"; }
 install_shell() { # Debian 12 and Ubuntu 24.04 have this version
@@ -40,6 +42,17 @@ scripts() { # those named *.sh, and those with a shell in their first line
   files '*.sh'
   git grep -InE '^#!.*[/ ](ba)?sh( |$)' -- ':!*.sh' | awk -F : '$2 == 1 {print $1}'
 }
+
+once js "prettier $prettier, eslint $eslint, globals $globals, typescript $typescript" install_js
+(
+  cd ../..
+  cp tools/pages/eslint.config.mjs "$cache/js/console.config.mjs" # beside the packages that it imports
+  "$cache/js/node_modules/.bin/eslint" --config "$cache/js/console.config.mjs" broker/console/page cmd/oncelog/playground/site
+  "$cache/js/node_modules/.bin/tsc" --project tools/pages
+  grep -rlx '// @ts-check' broker/console/page |
+    xargs "$cache/js/node_modules/.bin/prettier" --log-level warn --no-semi --single-quote --print-width 140 --arrow-parens avoid --check
+)
+test "${1-}" != console || exit 0
 
 once shell "shellcheck $shellcheck" install_shell
 (cd ../.. && scripts | xargs "$cache/shell/bin/shellcheck" --external-sources --source-path=SCRIPTDIR)
@@ -76,7 +89,6 @@ done
   "$cache/python/bin/mypy" --strict --allow-subclassing-any --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" driven
 )
 
-once js "prettier $prettier, eslint $eslint, globals $globals" install_js
 files '*.js' '*.ts' | xargs "$cache/js/node_modules/.bin/prettier" --log-level warn --check
 cat >"$cache/js/eslint.config.mjs" <<'END'
 import js from '@eslint/js'
@@ -88,11 +100,6 @@ files '*.js' | xargs "$cache/js/node_modules/.bin/eslint" --config "$cache/js/es
   cd ../../tools/interop/js
   "$cache/js/node_modules/.bin/prettier" --log-level warn --no-semi --single-quote --print-width 140 --check ./*.js
   "$cache/js/node_modules/.bin/eslint" --config "$cache/js/eslint.config.mjs" --global require,module ./*.js
-)
-(
-  cd ../..
-  cp tools/pages/eslint.config.mjs "$cache/js/console.config.mjs" # beside the packages that it imports
-  "$cache/js/node_modules/.bin/eslint" --config "$cache/js/console.config.mjs" broker/console/page cmd/oncelog/playground/site
 )
 
 once java "google-java-format $format" install_java

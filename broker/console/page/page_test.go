@@ -47,7 +47,7 @@ func TestABrowserIsToldWhatDidNotChange(t *testing.T) {
 // file has inline scripts or styles, which the content security policy disables.
 func TestEachFileFindsWhatItNeeds(t *testing.T) {
 	h := Handler()
-	needs := regexp.MustCompile(`(?m)(?:^import .* from '|src="|href=")([^'"#]+)['"]`)
+	needs := regexp.MustCompile(`(?m)(?:^(?:import .*|\}) from '|src="|href=")([^'"#]+)['"]`)
 	inline := regexp.MustCompile(`<style|<script>| style="| on[a-z]+="|innerHTML|setAttribute\('style'`)
 	err := fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
@@ -86,7 +86,7 @@ func TestASavedPageHasAllModules(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, found := range regexp.MustCompile(`(?m)^(?:import|export)\b.* from '([^']+)'$`).FindAllSubmatch(content, -1) {
+		for _, found := range regexp.MustCompile(`(?m)^[^ /].* from '([^']+)'$`).FindAllSubmatch(content, -1) {
 			if _, known := modules.Imports[string(found[1])]; !known {
 				t.Errorf("%s imports %s, which is not in the file", name, found[1])
 			}

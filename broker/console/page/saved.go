@@ -15,8 +15,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
-// imports finds the relative names by which modules import each other.
-var imports = lazy.Regexp(`(?m)^((?:import|export)\b.* from )'(\.[^']*)'`)
+// imports finds the relative names by which modules import each other. An import of several lines ends with a brace.
+var imports = lazy.Regexp(`(?m)^((?:import\b|export\b|\}).* from )'(\.[^']*)'`)
 
 // place is the placeholder in saved.html for the session's JSON, which must contain no literal <.
 const place = "{session}"
