@@ -113,8 +113,8 @@ func TestADemoDrawsTheBrokersState(t *testing.T) {
 // walk steps through a demo with the keyboard. It returns what is drawn at each explanation, by step, and the text of all pictures.
 func (tb *tab) walk(t *testing.T, demo string) (pictures [][]string, text string) {
 	t.Helper()
-	tb.choose(t, "demo", demo)
-	eval[any](t, tb, `document.querySelector('[data-do="demo"]').click()
+	tb.offer(t, demo, false)
+	eval[any](t, tb, `document.querySelector('#stage [data-do="demo"]').click()
 		document.body.dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowLeft', bubbles: true }))`) // paused from the start
 	tb.until(t, patience, "the first step", shownSteps+` === 1`)
 	pictures = make([][]string, 2)

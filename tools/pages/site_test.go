@@ -100,7 +100,7 @@ func TestThePlaygroundRunsInAFrame(t *testing.T) {
 	defer server.Close()
 	tb := open(t, browser, server.URL+"/lesson", looks[2])
 	tb.until(t, patience, "broker in the frame", `frames[0].document.documentElement.dataset.broker === 'ready'`)
-	tb.until(t, patience, "its demo, and three brokers", `frames[0].document.getElementById('demo')?.value === 'lost-answer' && frames[0].document.querySelectorAll('#cluster [data-node]').length === 3`)
+	tb.until(t, patience, "its demo, and three brokers", `frames[0].document.querySelector('[data-offered="lost-answer"]') && frames[0].document.querySelector('#place b')?.textContent.includes('3 brokers')`)
 }
 
 // The in-browser playground shows the progress of the download of its broker, and reports a failure if the connection

@@ -9,12 +9,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// offer opens the named demo with its link, and sets its option "fast". The demo is then ready to be started.
+func (tb *tab) offer(t *testing.T, demo string, fast bool) {
+	t.Helper()
+	eval[any](t, tb, fmt.Sprintf(`document.querySelector('[data-do="leave"]')?.click()
+		location.hash = new URLSearchParams({ ...Object.fromEntries(new URLSearchParams(location.hash.slice(1))), view: 'logs', demo: %q })
+		0`, demo))
+	const option = `#stage [data-do="option"][data-arg="fast"]`
+	tb.until(t, patience, "the offer of "+demo, fmt.Sprintf(`document.querySelector('[data-offered=%q]')`, demo))
+	if eval[string](t, tb, fmt.Sprintf(`document.querySelector(%q).ariaChecked`, option)) != fmt.Sprint(fast) {
+		tb.hit(t, option)
+	}
+}
+
 // run makes the console page run the named demo: to its end if fast is set, and otherwise up to its first question to the user.
 func (tb *tab) run(t *testing.T, demo string, fast bool) {
 	t.Helper()
-	tb.until(t, patience, "button that runs a demo", `document.querySelector('[data-do="demo"]:not([aria-disabled])')`)
-	eval[any](t, tb, fmt.Sprintf(`document.getElementById('demo').value = %q; document.getElementById('fast').checked = %t; 0`, demo, fast))
-	tb.hit(t, `[data-do="demo"]`)
+	tb.offer(t, demo, fast)
+	tb.hit(t, `#stage [data-do="demo"]`)
 	if fast {
 		tb.ended(t, demo)
 	} else {
@@ -45,9 +57,8 @@ const counted = `[...document.querySelectorAll('.steps [data-counted]')].map(e =
 func TestEachLessonIsInSight(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--brokers", "3", "--faults")
-	tb := openFor(t, 3*patience, browse(t), b.HTTP+"#view=logs", looks[2])
-	tb.until(t, patience, "choice of demos", `document.getElementById('demo')`)
-	demos := eval[[]string](t, tb, `[...document.getElementById('demo').options].map(o => o.value)`)
+	tb := openFor(t, 3*patience, browse(t), b.HTTP+"#view=start", looks[2])
+	demos := eval[[]string](t, tb, `[...document.querySelectorAll('[data-do="watch"]')].map(e => e.dataset.arg)`)
 	if len(demos) < 20 {
 		t.Fatalf("only these demos: %v", demos)
 	}
@@ -78,7 +89,7 @@ func TestEachLessonIsInSight(t *testing.T) {
 func TestALostRecordLeavesAGhost(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP+"/?demo=lost-answer", looks[2])
-	tb.until(t, patience, "the demo of the link", `document.getElementById('demo')?.value === 'lost-answer'`)
+	tb.until(t, patience, "the demo of the link", `document.querySelector('[data-offered="lost-answer"]')`)
 	tb.run(t, "lost-answer", true)
 	tb.until(t, soon, "the record that was lost", `document.querySelector('[data-scene="1"] [data-ghost="order-2"]')`)
 	tb.until(t, soon, "the record that is stored twice",
@@ -137,7 +148,6 @@ func TestADemoIsPaced(t *testing.T) {
 func TestADemoRunsBesideADeadBroker(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t, "--brokers", "3", "--faults")
-	tb.until(t, patience, "choice of demos", `document.getElementById('demo')`)
 	tb.on(t, 2, "Kill")
 	tb.until(t, patience, "the dead broker", `document.querySelector('[data-node="2"]:not([data-state="up"])')`)
 	tb.run(t, "zombie", true)
@@ -170,7 +180,7 @@ func TestADemoIsStopped(t *testing.T) {
 // without scrolling sideways.
 func TestAPhoneShowsAllOfADemo(t *testing.T) {
 	t.Parallel()
-	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", look{390, false})
+	tb := open(t, browse(t), dev(t).HTTP+"#demo=payments", look{390, false})
 	tb.until(t, patience, "button that runs the demo", `document.querySelector('[data-do="demo"]')?.getBoundingClientRect().bottom < innerHeight`)
 	tb.judge(t)
 	tb.run(t, "payments", false)
@@ -240,7 +250,7 @@ func TestALinkOffersFaults(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--faults", "--topic", topic+":1")
 	tb := open(t, browse(t), b.HTTP+"/#demo=billing&topic=orders&faults=lose-answer%20api%3DProduce&faults=drop%20api%3DProduce", looks[2])
-	tb.until(t, soon, "two faults, a demo and a topic", `document.querySelectorAll('[data-do="inject"]').length === 2 && document.getElementById('demo').value === 'billing' && document.getElementById('topic').value === 'orders'`)
+	tb.until(t, soon, "two faults, a demo and a topic", `document.querySelectorAll('[data-do="inject"]').length === 2 && document.querySelector('[data-offered="billing"]') && document.getElementById('topic').value === 'orders'`)
 	if eval[bool](t, tb, `Boolean(document.querySelector('[data-rule]'))`) {
 		t.Error("a fault is in force that nobody has clicked")
 	}

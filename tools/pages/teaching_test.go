@@ -45,7 +45,6 @@ func TestTheLastGuessIsJudged(t *testing.T) {
 func TestADemoThatFailsTeachesNothing(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", looks[2])
-	tb.until(t, patience, "the demos", `document.getElementById('demo')`)
 	shown := await[string](t, tb, `(async () => {
 		const load = name => import(new URL(name, document.querySelector('script[type=module]').src))
 		const files = ['dom.js', 'panels/stage.js', 'view.js', 'store.js', 'run.js']

@@ -6,7 +6,6 @@ import { ask, place } from './server.js'
 import * as cluster from './panels/cluster.js'
 import { counts } from './panels/counts.js'
 import * as course from './panels/course.js'
-import { demos } from './panels/demos.js'
 import { asTest, faults, fill, stepping, test } from './panels/faults.js'
 import { finding, followed } from './panels/finding.js'
 import { groups } from './panels/groups.js'
@@ -17,7 +16,6 @@ import * as saving from './panels/saving.js'
 import * as sending from './panels/sending.js'
 import { details, story } from './panels/story.js'
 import { past } from './panels/past.js'
-import { outages, stage } from './panels/stage.js'
 import { start } from './panels/start.js'
 import { offered, status, topicChoice, welcome } from './panels/top.js'
 import { transactions } from './panels/transactions.js'
@@ -26,8 +24,8 @@ import { held, wire } from './panels/wire.js'
 import { announce } from './announce.js'
 import { hasLocks } from './deliveries.js'
 import { linked, remember } from './link.js'
+import * as player from './player.js'
 import { parseRecord, showsRecords } from './records/address.js'
-import { Run } from './run.js'
 import { Store } from './store.js'
 import { chooseFirstView, showsStart, showView } from './tabs.js'
 import { View } from './view.js'
@@ -39,7 +37,7 @@ const byId = id => document.getElementById(id)
 const link = linked(location)
 const page = {
   topic: link.topic, chosen: null, rules: [], offered: link.faults, demos: [], clicks: [], trouble: '', test: '', copied: false, ready: false,
-  running: null, played: null, closing: null, unfolded: false, asking: true, speed: 1, lesson: link.lesson, only: link.only,
+  running: null, played: null, unfolded: false, lesson: link.lesson, only: link.only,
   view: 'wire', acting: false, sought: parseRecord(link.record),
 }
 
@@ -56,18 +54,15 @@ function draw() {
   if (run) store.seekTime(run.moment)
   const view = new View(store, page.topic, page.chosen)
   if (!run) view.scene = course.sceneOf(view)
-  document.body.classList.toggle('staged', Boolean(run))
-  document.body.classList.toggle('folded', Boolean(run) && !page.unfolded)
   course.arrange(document.body, page)
-  drawStage(run)
+  const covered = player.drawStage(page, store)
   if (showsStart()) show(byId('start'), start(store, page.demos))
-  else if (!run || page.unfolded) drawPanels(view)
+  else if (!covered) drawPanels(view)
   show(byId('place'), place(store))
   show(byId('status'), status(view, run))
   show(byId('topics'), topicChoice(view))
   byId('topic').value = page.topic
   show(byId('trouble'), page.trouble)
-  show(byId('demos'), demos(page.demos, run, link.demo, page.asking))
   const chosen = run && details(new View(store, '', page.chosen, run)) || details(view)
   byId('details').closest('section').hidden = !chosen
   show(byId('details'), chosen)
@@ -123,23 +118,6 @@ function drawPanels(view) {
 const more = ({ live }, acting) => (live.records || live.faults) &&
   h('button', { type: 'button', 'data-do': 'more', 'aria-expanded': String(acting) }, acting ? 'Less' : 'More')
 
-// drawStage shows the run, scrolled to its newest step, log and request.
-function drawStage(run) {
-  const measure = () => ({
-    logs: (byId('scenes') ?? byId('stage')).clientWidth, wire: byId('requests')?.clientWidth || byId('stage').clientWidth,
-    height: byId('requests')?.clientHeight ?? 0,
-  })
-  const view = run && new View(store, '', page.chosen, run), sizes = run && measure()
-  show(byId('stage'), run && stage(view, sizes, page.rules))
-  if (run && JSON.stringify(measure()) !== JSON.stringify(sizes)) {
-    show(byId('stage'), stage(view, measure(), page.rules)) // again in the same frame, now that its columns have their size
-    store.changed() // the rest of the page can still change their height
-  }
-  if (!run || run.seen === run.shown) return
-  run.seen = run.shown
-  for (const id of ['told', 'scenes']) byId(id).scrollTop = byId(id).scrollHeight
-}
-
 // does maps each name to the handler for a click on an element with data-do="name".
 const does = {
   choose(what) { page.chosen = page.chosen === what ? null : what },
@@ -169,66 +147,9 @@ const does = {
     page.copied = await copy(page.test)
   },
   forgetTest() { [page.test, page.clicks] = ['', []] },
-  demo(name) { return begin(page.demos.find(d => d.name === (name || byId('demo').value))) },
-  // watch runs a demo from the start, to which Close and the browser's Back return.
-  watch(name) {
-    history.pushState({ fromStart: true }, '', `#demo=${name}`)
-    showView()
-    byId('demo').value = name
-    return does.demo(name)
-  },
-  again() {
-    const { demo } = page.running
-    closeDemo()
-    return begin(demo)
-  },
-  async recover() {
-    await Promise.all(outages(page.rules).map(rule => ask('POST', `api/faults/${rule.id}/end`))) // waits for the brokers
-    await askFaults()
-    if (page.running) await does.again()
-  },
-  leave() {
-    closeDemo()
-    if (history.state?.fromStart) history.back()
-  },
-  pause() { page.running.paused ? page.running.resume() : page.running.pause() },
-  forward() { page.running.forward() },
-  pace(by) {
-    page.running.change(Number(by))
-    page.speed = page.running.speed
-  },
-  guess(answer) { page.running.answer(answer) },
-  noQuestions() {
-    page.asking = page.running.asking = byId('asking').checked = false
-    page.running.forward()
-  },
-  back() { page.running.rewind(page.running.shown - 1) },
-  scene(end) { page.running.rewind(Number(end)) },
-  tab(id) { Object.assign(page.running, { tab: id, seen: null }) },
-  unfold() { page.unfolded = !page.unfolded },
 }
 
-function closeDemo() {
-  Object.assign(page, { closing: page.running.close(), running: null, unfolded: false })
-  store.seek(null)
-}
-
-// begin runs a demo on the stage, where it stays until the user leaves it.
-async function begin(demo) {
-  const options = { fast: byId('fast').checked, asking: page.asking, speed: page.speed, lastEvent: () => store.events.at(-1) }
-  const run = page.running = page.played = new Run(demo, options, () => store.changed())
-  Object.assign(page, { chosen: null, unfolded: false })
-  store.changed()
-  try {
-    await page.closing // the server runs one demo at a time
-    run.demo = (await ask('GET', 'api/demos')).find(d => d.name === demo.name) // where it plays depends on which brokers are running
-    if (page.running === run) await run.play()
-  } finally {
-    if (run.steps.length === 0 && page.running === run) page.running = null // it never started
-  }
-}
-
-for (const part of Object.values(parts)) Object.assign(does, part.actions)
+for (const part of [...Object.values(parts), player]) Object.assign(does, part.actions)
 
 // act runs the action of an element. Sending a record or injecting a fault returns the page from the past to the present.
 function act(element) {
@@ -274,16 +195,7 @@ document.addEventListener('keydown', key => {
   key.preventDefault()
 })
 
-// The left and right arrows pause a demo and step through it. So do Page Up and Page Down, which presentation remotes send.
-document.addEventListener('keydown', key => {
-  const move = { ArrowLeft: does.back, PageUp: does.back, ArrowRight: does.forward, PageDown: does.forward }[key.key]
-  const taken = key.defaultPrevented || key.altKey || key.ctrlKey || key.metaKey || key.shiftKey ||
-    key.target.closest('input:not([type=checkbox]), select, textarea')
-  if (!move || taken || !page.running || showsRecords()) return
-  key.preventDefault()
-  page.running.pause()
-  attempt(move, 0)
-})
+document.addEventListener('keydown', key => player.stepWithKey(key, page, store))
 
 function beside(element, way) {
   do element = element[way]
@@ -301,7 +213,6 @@ function chooseTopic(topic) {
 
 document.addEventListener('input', input => {
   if (input.target.id === 'topic') chooseTopic(input.target.value)
-  else if (input.target.id === 'asking') page.asking = input.target.checked
   else if (input.target.id === 'when') store.seek(input.target.valueAsNumber >= (store.events.at(-1)?.n ?? 0) ? null : input.target.valueAsNumber)
   else if (!input.target.closest('#sending')) return
   store.changed()
@@ -314,16 +225,13 @@ addEventListener('hashchange', () => {
     drawAroundRecords()
     return attempt(() => course.open(page, store)) // this stops the consumers of a lesson
   }
-  const { demo, topic, faults, lesson, only, record } = linked(location)
+  const { topic, faults, lesson, only, record } = linked(location)
   Object.assign(page, { topic, offered: faults, lesson, only, sought: parseRecord(record) })
   sending.aim(topic)
-  const replacesDemo = lesson || record || showsStart()
-  if (replacesDemo && page.running) closeDemo()
+  player.followAddress(page, store)
   if (record || showsStart()) store.seek(null)
   if (started) attempt(() => course.open(page, store))
   else startLogs()
-  if (demo && byId('demo')) byId('demo').value = demo
-  else if (demo) link.demo = demo // the list of demos is not drawn yet
   store.changed()
 })
 

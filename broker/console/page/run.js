@@ -9,12 +9,18 @@ const perWord = 230, fewest = 2500 // for an explanation
 const ledgerTime = 5000 // for the picture of a scene's result, in addition to its verdict
 export const speeds = [0.25, 0.5, 1, 2, 4, 8]
 
+/** @typedef {{ name: string, question: string, here: boolean, needs: any, moral: string[], correction?: string }} Demo */
+
+// options are the user's choices for the next run.
+export const options = { asking: true, fast: false, speed: 1 }
+
 // A Run is one run of a demo, as the user sees it.
 export class Run {
   steps = [] // as received from the server, and finally one of the kind 'end', which shows the conclusion
   shown = 0 // number of steps shown
   scenes = [] // the scenes in the steps shown, with their names, topics, code, crashes and results
   tab = null // what the user has chosen to see beside the logs
+  seen = null // the number of steps at which the stage was last scrolled
   ended = false // whether the server's stream has ended
   paused = false
   question = null // the step with a question, until the user has answered
@@ -27,7 +33,13 @@ export class Run {
   #due = false // whether the next step is due but has not arrived
 
   constructor(demo, { fast, asking, speed, lastEvent }, changed) {
-    Object.assign(this, { demo, name: demo.name, fast, asking, speed, lastEvent, changed })
+    this.demo = /** @type {Demo} */ (demo)
+    this.name = this.demo.name
+    this.fast = fast
+    this.asking = asking
+    this.speed = speed
+    this.lastEvent = lastEvent
+    this.changed = changed
   }
 
   // play runs the demo, and returns a promise that settles when it has ended.

@@ -1,15 +1,33 @@
-// The menu of demos: small programs with real clients that lose, duplicate and keep records on this cluster. The stage shows the
-// running demo.
+// @ts-check
+// What the page shows of a demo before it runs: its question, and the options of a run.
 import { h } from '../dom.js'
+import { options } from '../run.js'
 
-export function demos(list, run, asked, asking) {
-  if (list.length === 0) return null
-  const busy = run && !run.ended
-  return [
-    h('label', { for: 'demo' }, 'Demo'),
-    h('select', { id: 'demo' }, list.map(d => h('option', { value: d.name, title: d.question, selected: d.name === asked }, d.name))),
-    h('label', { title: 'The demo asks what will happen, and waits for your answer' }, h('input', { type: 'checkbox', id: 'asking', checked: asking }), ' questions'),
-    h('label', { title: 'Run without pauses between the steps' }, h('input', { type: 'checkbox', id: 'fast' }), ' fast'),
-    h('button', { type: 'button', class: 'main', 'data-do': 'demo', 'aria-disabled': busy }, busy ? 'Running…' : 'Run it'),
-  ]
-}
+/**
+ * @param {'asking' | 'fast'} name
+ * @param {string} text
+ */
+export const option = (name, text) =>
+  h('button', { type: 'button', role: 'switch', 'aria-checked': String(options[name]), 'data-do': 'option', 'data-arg': name }, text)
+
+export const runOptions = () => h('p', { class: 'options' }, option('asking', 'Ask me questions'), option('fast', 'Fast, without pauses'))
+
+/**
+ * poster offers a demo.
+ * @param {import('../run.js').Demo} demo
+ * @param {boolean} alone whether it has the window to itself
+ */
+export const poster = (demo, alone) =>
+  h(
+    'div',
+    { class: 'poster', 'data-offered': demo.name },
+    h('p', { class: 'soft' }, `Demo ${demo.name}`),
+    h('h2', {}, demo.question),
+    h(
+      'p',
+      { class: 'options' },
+      h('button', { type: 'button', class: 'main', 'data-do': 'demo', 'data-arg': demo.name }, 'Start the demo'),
+      alone && h('a', { class: 'button', href: '#view=start' }, 'All demos'),
+    ),
+    runOptions(),
+  )

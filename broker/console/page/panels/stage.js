@@ -248,6 +248,7 @@ function elsewhere({ store, run: { demo } }, rules) {
 }
 
 // outages returns the fault rules that keep a broker down, paused or isolated.
+/** @type {(rules: any[]) => any[]} */
 export const outages = rules => rules.filter(r => r.lasting > 0 && /^(kill|pause|isolate) /.test(r.rule))
 
 function howToWatch(store, demo, rules) {

@@ -4,6 +4,7 @@ import { h } from '../dom.js'
 import { bootstrap, command, reach } from '../reach.js'
 import { plural } from '../words.js'
 import { invitation } from './course.js'
+import { runOptions } from './demos.js'
 
 const firstDemos = 6 // the others are folded
 
@@ -49,5 +50,6 @@ function questions(demos) {
   return [
     h('ul', {}, demos.slice(0, firstDemos).map(item)),
     others.length > 0 && h('details', {}, h('summary', {}, plural(others.length, 'more demo')), h('ul', {}, others.map(item))),
+    runOptions(),
   ]
 }

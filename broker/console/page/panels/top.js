@@ -52,7 +52,7 @@ export function welcome(view, page) {
   return [
     h('p', {}, 'This view shows what happens to each record: where it is stored, which consumers can read it, and what a failure does to it. To begin:'),
     h('ul', {},
-      page.demos.length > 0 && h('li', {}, 'choose a demo above and press “Run it”, or'),
+      page.demos.length > 0 && h('li', {}, 'watch a demo on ', h('a', { href: '#view=start' }, 'Start'), ', or'),
       view.store.live.records && h('li', {}, 'press “Send” below', reached === 'terminal' && ', or'),
       reached === 'terminal' && h('li', {}, 'paste this into a terminal: ', h('code', {}, `seq 3 | ${command(view.store, `produce ${view.anyTopic()}`)}`)),
       view.store.live.faults && h('li', {}, 'then press “Lose its response” and “Send”, with and without “Idempotent”.'),

@@ -1,0 +1,195 @@
+// @ts-check
+// Plays demos in the page: starts and stops them, draws the stage, and handles its buttons and keys.
+import { show } from './dom.js'
+import { linked, remember } from './link.js'
+import { poster } from './panels/demos.js'
+import { outages, stage } from './panels/stage.js'
+import { showsRecords } from './records/address.js'
+import { options, Run } from './run.js'
+import { ask } from './server.js'
+import { showsStart, showView } from './tabs.js'
+import { View } from './view.js'
+
+/** @typedef {import('./store.js').Store} Store */
+/** @typedef {import('./run.js').Demo} Demo */
+/**
+ * The fields of the page's state that the player uses.
+ * @typedef {object} Page
+ * @property {Demo[]} demos
+ * @property {Run | null} running the demo on the stage
+ * @property {Run | null} played the last demo, which a saved session includes
+ * @property {boolean} unfolded whether the other panels are shown below the stage
+ * @property {string | null} chosen
+ * @property {any[]} rules the active fault rules
+ */
+
+/** @type {Promise<void> | null} settles when the server has stopped the previous demo */
+let closing = null
+
+/** @param {string} id */
+const byId = id => /** @type {HTMLElement} */ (document.getElementById(id))
+
+/**
+ * drawStage draws the running demo, or offers the one that the address names. It reports whether that hides the other panels.
+ * @param {Page} page
+ * @param {Store} store
+ */
+export function drawStage(page, store) {
+  const run = page.running
+  const waiting = run || showsStart() ? null : offered(page)
+  const folded = run ? !page.unfolded : Boolean(waiting) && linksOnlyToDemo()
+  document.body.classList.toggle('staged', Boolean(run) || folded)
+  document.body.classList.toggle('folded', folded)
+  if (run) drawRun(run, page, store)
+  else show(byId('stage'), waiting && poster(waiting, folded))
+  return folded
+}
+
+/**
+ * offered returns the demo that the address names. A saved session has no start, so it offers its demo here.
+ * @param {Page} page
+ */
+const offered = page => page.demos.find(demo => demo.name === linked(location).demo || document.body.classList.contains('saved'))
+
+function linksOnlyToDemo() {
+  const { demo, topic, faults, lesson, record } = linked(location)
+  return Boolean(demo) && !topic && !lesson && !record && faults.length === 0
+}
+
+/**
+ * drawRun shows the run, scrolled to its newest step, log and request.
+ * @param {Run} run
+ * @param {Page} page
+ * @param {Store} store
+ */
+function drawRun(run, page, store) {
+  const measure = () => ({
+    logs: (byId('scenes') ?? byId('stage')).clientWidth,
+    wire: byId('requests')?.clientWidth || byId('stage').clientWidth,
+    height: byId('requests')?.clientHeight ?? 0,
+  })
+  const view = new View(store, '', page.chosen, run)
+  const sizes = measure()
+  show(byId('stage'), stage(view, sizes, page.rules))
+  if (JSON.stringify(measure()) !== JSON.stringify(sizes)) {
+    show(byId('stage'), stage(view, measure(), page.rules)) // again in the same frame, now that its columns have their size
+    store.changed() // the rest of the page can still change their height
+  }
+  if (run.seen === run.shown) return
+  run.seen = run.shown
+  for (const id of ['told', 'scenes']) byId(id).scrollTop = byId(id).scrollHeight
+}
+
+/**
+ * begin runs a demo on the stage, where it stays until the user leaves it.
+ * @param {string} name
+ * @param {Page} page
+ * @param {Store} store
+ */
+async function begin(name, page, store) {
+  const named = (/** @type {Demo[]} */ demos) => /** @type {Demo} */ (demos.find(demo => demo.name === name))
+  close(page, store)
+  const run = new Run(named(page.demos), { ...options, lastEvent: () => store.events.at(-1) }, () => store.changed())
+  Object.assign(page, { running: run, played: run, chosen: null })
+  store.changed()
+  try {
+    await closing // the server runs one demo at a time
+    run.demo = named(await ask('GET', 'api/demos')) // where it plays depends on which brokers are running
+    if (page.running === run) await run.play()
+  } finally {
+    if (run.steps.length === 0 && page.running === run) page.running = null // it never started
+  }
+}
+
+/**
+ * close stops the running demo, if there is one.
+ * @param {Page} page
+ * @param {Store} store
+ */
+function close(page, store) {
+  if (!page.running) return
+  closing = page.running.close()
+  Object.assign(page, { running: null, unfolded: false })
+  store.seek(null)
+}
+
+/**
+ * followAddress closes the running demo if the address has changed to something else.
+ * @param {Page} page
+ * @param {Store} store
+ */
+export function followAddress(page, store) {
+  const { demo, lesson, record } = linked(location)
+  const anotherDemo = demo && demo !== page.running?.name
+  if (anotherDemo || lesson || record || showsStart()) close(page, store)
+}
+
+/**
+ * onRun makes an action that needs a running demo.
+ * @param {(run: Run, arg: string) => void} action
+ */
+const onRun = action => (/** @type {string} */ arg, /** @type {Page} */ page) => page.running && action(page.running, arg)
+
+/** @type {Record<string, (arg: string, page: Page, store: Store) => unknown>} the handlers of clicks on data-do="name" */
+export const actions = {
+  demo: begin,
+  // watch runs a demo from the start, to which Close and the browser's Back return.
+  watch(name, page, store) {
+    history.pushState({ fromStart: true }, '', `#demo=${name}`)
+    showView()
+    return begin(name, page, store)
+  },
+  again: (_, page, store) => page.running && begin(page.running.name, page, store),
+  async recover(_, page, store) {
+    await Promise.all(outages(page.rules).map(rule => ask('POST', `api/faults/${rule.id}/end`))) // waits for the brokers
+    page.rules = (await ask('GET', 'api/faults')).rules
+    await actions.again('', page, store)
+  },
+  leave(_, page, store) {
+    close(page, store)
+    if (history.state?.fromStart) return history.back()
+    remember('demo', '')
+    if (showsStart()) remember('view', 'logs') // the demo was all that the address selected
+  },
+  option(name, page) {
+    if (name === 'fast') options.fast = !options.fast
+    else options.asking = !options.asking
+    if (page.running) page.running.asking = options.asking
+  },
+  unfold(_, page) {
+    page.unfolded = !page.unfolded
+  },
+  pause: onRun(run => (run.paused ? run.resume() : run.pause())),
+  forward: onRun(run => run.forward()),
+  back: onRun(run => run.rewind(run.shown - 1)),
+  scene: onRun((run, end) => run.rewind(Number(end))),
+  guess: onRun((run, answer) => run.answer(answer)),
+  tab: onRun((run, id) => Object.assign(run, { tab: id, seen: null })),
+  pace: onRun((run, by) => {
+    run.change(Number(by))
+    options.speed = run.speed
+  }),
+  noQuestions: onRun(run => {
+    options.asking = run.asking = false
+    run.forward()
+  }),
+}
+
+/** @type {Record<string, string>} Presentation remotes send Page Up and Page Down. */
+const moves = { ArrowLeft: 'back', PageUp: 'back', ArrowRight: 'forward', PageDown: 'forward' }
+
+/**
+ * stepWithKey pauses the running demo and steps through it, if key is an arrow that nothing else has used.
+ * @param {KeyboardEvent} key
+ * @param {Page} page
+ * @param {Store} store
+ */
+export function stepWithKey(key, page, store) {
+  const modified = key.altKey || key.ctrlKey || key.metaKey || key.shiftKey
+  const typing = /** @type {Element} */ (key.target).closest('input:not([type=checkbox]), select, textarea')
+  if (!moves[key.key] || key.defaultPrevented || modified || typing || !page.running || showsRecords()) return
+  key.preventDefault()
+  page.running.pause()
+  actions[moves[key.key]]('', page, store)
+  store.changed(0)
+}
