@@ -22,10 +22,11 @@ type GroupOverview struct {
 	// "missed" if Deleted is positive, or else "partial" if Uncommitted is. It is "none" if the group has committed nothing, and
 	// "unknown" if the lag cannot be computed.
 	Progress    string `json:"progress"`
-	Lag         int64  `json:"lag"`             // the sum for the partitions with a committed offset; -1 for "none" and "unknown"
-	Deleted     int64  `json:"deleted"`         // the offsets that were deleted before the group committed them, which Lag does not count
-	Uncommitted int    `json:"uncommitted"`     // the partitions of its topics that are not empty and have no committed offset
-	Error       string `json:"error,omitempty"` // why the offsets are not known
+	Lag         int64  `json:"lag"`                 // the sum for the partitions with a committed offset; -1 for "none" and "unknown"
+	ExactLag    bool   `json:"exact_lag,omitempty"` // Lag is the number of records, and not only an upper bound
+	Deleted     int64  `json:"deleted"`             // the offsets that were deleted before the group committed them, which Lag does not count
+	Uncommitted int    `json:"uncommitted"`         // the partitions of its topics that are not empty and have no committed offset
+	Error       string `json:"error,omitempty"`     // why the offsets are not known
 
 	Clients []Member         `json:"clients,omitempty"`
 	Offsets []groupPartition `json:"offsets,omitempty"` // all partitions of the topics in which it has offsets or members
@@ -35,11 +36,12 @@ type GroupOverview struct {
 // committed and open records after it.
 type groupPartition struct {
 	Offset
-	Start   int64    `json:"start"`
-	End     int64    `json:"end"`
-	Skipped int64    `json:"skipped,omitempty"` // markers and aborted records near the end, which Lag does not count
-	Blocked bool     `json:"blocked,omitempty"` // the next record is in or after an open transaction
-	Clients []string `json:"clients,omitempty"` // the client ids of the members that have the partition
+	Start    int64    `json:"start"`
+	End      int64    `json:"end"`
+	ExactLag bool     `json:"exact_lag,omitempty"` // each offset of the log has a record, so Lag is exact
+	Skipped  int64    `json:"skipped,omitempty"`   // markers and aborted records near the end, which Lag does not count
+	Blocked  bool     `json:"blocked,omitempty"`   // the next record is in or after an open transaction
+	Clients  []string `json:"clients,omitempty"`   // the client ids of the members that have the partition
 }
 
 // shortLags returns, for each partition in logs, the largest lag of any of groups that is positive and at most
@@ -150,6 +152,7 @@ func (v *survey) partitionsOf(g *Group, logs map[TopicAndPart]*led) []groupParti
 	all := make([]groupPartition, 0, len(rows))
 	for at, p := range rows {
 		p.measure(logs[at])
+		p.ExactLag = p.Lag > 0 && g.Type != "share" && logs[at].exactCount() == p.End-p.Start
 		all = append(all, *p)
 	}
 	slices.SortFunc(all, func(a, b groupPartition) int {
@@ -187,14 +190,15 @@ func (p *groupPartition) measure(l *led) {
 	p.Blocked = p.Lag > 0 && l.LastStableOffset >= 0 && blocked >= l.LastStableOffset
 }
 
-// summarize sets the group's Progress and its totals Lag, Deleted and Uncommitted from the per-partition Offsets and from Error.
+// summarize sets the group's Progress and its totals Lag, ExactLag, Deleted and Uncommitted from Offsets and Error.
 func (g *GroupOverview) summarize() {
 	g.Lag, g.Deleted = 0, 0
 	g.Uncommitted = 0
-	committed := false
+	committed, exact := false, true
 	for _, p := range g.Offsets {
 		if p.Committed >= 0 {
 			g.Deleted += max(p.Start-p.Committed, 0)
+			exact = exact && (p.ExactLag || p.Lag == 0)
 		}
 		switch {
 		case p.Committed >= 0 || p.End < 0:
@@ -218,4 +222,5 @@ func (g *GroupOverview) summarize() {
 	default:
 		g.Progress = "current"
 	}
+	g.ExactLag = exact && g.Lag > 0
 }

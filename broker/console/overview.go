@@ -36,7 +36,9 @@ type TopicOverview struct {
 	Partitions int    `json:"partitions"`
 	// Records is the sum of end minus start offsets. It also counts transaction markers, aborted records and compacted records.
 	Records int64 `json:"records"`
-	Bytes   int64 `json:"bytes"` // of the leaders' logs, without other replicas
+	// Count is the exact number of records, including aborted ones. It is known only for small logs in the console's process.
+	Count int64 `json:"count"`
+	Bytes int64 `json:"bytes"` // of the leaders' logs, without other replicas
 
 	Logs      []logOverview   `json:"logs,omitempty"`
 	Settings  []setting       `json:"settings,omitempty"`   // those that are set for this topic come first

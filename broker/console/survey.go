@@ -39,6 +39,7 @@ type survey struct {
 type surveyor struct {
 	*view
 	newest *survey
+	counts map[logVersion]int64 // the records of the logs that the newest survey has counted
 }
 
 func (v *survey) topic(name string) *TopicOverview {
@@ -129,6 +130,7 @@ func (v *surveyor) fill(ctx context.Context, into *survey) error {
 	}
 	if v.cfg.Inside != nil {
 		v.addShareDeliveries(state)
+		v.countRecords(logs)
 	}
 	wanted := shortLags(state.Groups, logs)
 	queryAll(ctx, nodes, func(n *node) []queryStep {
@@ -200,7 +202,7 @@ func (v *survey) addTopics(topics []Topic, metadata *kmsg.MetadataResponse, logs
 	for _, t := range topics {
 		one := TopicOverview{Name: t.Name, Internal: t.Internal || t.Name == "_schemas", Partitions: partitions[t.Name]}
 		if len(t.Partitions) < one.Partitions {
-			one.Records, one.Bytes = -1, -1
+			one.Records, one.Count, one.Bytes = -1, -1, -1
 		}
 		for _, p := range t.Partitions {
 			l := logs[TopicAndPart{t.Name, p.Partition}]
@@ -209,6 +211,7 @@ func (v *survey) addTopics(topics []Topic, metadata *kmsg.MetadataResponse, logs
 				records, unknown = -1, append(unknown, l)
 			}
 			one.Records, one.Bytes = addKnown(one.Records, records), addKnown(one.Bytes, l.size)
+			one.Count = addKnown(one.Count, l.exactCount())
 			one.Logs = append(one.Logs, logOverview{
 				p.Partition, p.Leader, p.Replicas, p.ISR, p.LogStartOffset, p.LastStableOffset, p.HighWatermark, l.size,
 			})

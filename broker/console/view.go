@@ -340,6 +340,9 @@ type led struct {
 	tail *tail
 	err  error // of ListOffsets
 	size int64 // of the leader's log in bytes, -1 if unknown; only a survey sets it
+
+	counted bool  // a survey has read all its batches
+	count   int64 // the records in them
 }
 
 // nodeTimeout limits the time for querying one broker, so that a hanging broker does not hide the results of the others.

@@ -59,6 +59,14 @@ export const byOffsets = 'Counted by offsets, so transaction markers, aborted re
  */
 export const atMost = offsets => `${offsets > 0 ? '≤\u202f' : ''}${number(offsets)}`
 
+export const exactly = 'The exact number of records. Aborted records are included, and transaction markers are not.'
+
+/**
+ * lagOf formats the lag of a group, or of one of its partitions.
+ * @type {(of: {lag: number, exact_lag?: boolean}) => string}
+ */
+export const lagOf = of => of.exact_lag ? number(of.lag) : atMost(of.lag)
+
 // progress describes a group's lag. If error is set, a later request has failed, and the lag is shown as unknown.
 export function progress(group, error) {
   if (error) return h('span', { class: 'note', title: error }, 'lag unknown')
@@ -69,8 +77,8 @@ export function progress(group, error) {
   const [style, text, title] = {
     current: ['soft', 'up to date', 'No record is left after its committed offsets.'],
     behind: ['note behind',
-      [`${atMost(group.lag)} behind`, uncounted, missed].filter(Boolean).join(', '),
-      `${deleted}${byOffsets} ${uncommitted}`],
+      [`${lagOf(group)} behind`, uncounted, missed].filter(Boolean).join(', '),
+      `${deleted}${group.exact_lag ? 'The records after its committed offsets.' : byOffsets} ${uncommitted}`],
     missed: ['note', missed, `${deleted}${byOffsets} ${uncommitted}`],
     partial: ['note', 'partly committed', uncommitted],
     none: ['soft', 'no commits', 'It has no committed offsets.'],

@@ -2,7 +2,7 @@
 import { h, make } from '../dom.js'
 import { href } from './address.js'
 import { groupButtons } from './changes.js'
-import { atMost, counted, draw, number, poll, problem, progress, query, table } from './glance.js'
+import { counted, draw, lagOf, number, poll, problem, progress, query, table } from './glance.js'
 
 const statusInterval = 4000 // in ms; each request reads the ends of the logs
 const kinds = { classic: 'Consumer group (classic protocol)', consumer: 'Consumer group (KIP-848)', share: 'Share group' }
@@ -63,7 +63,7 @@ function row(o) {
     h('a', { href: href({ topic }) }, topic), partition,
     o.lag > 0 ? h('a', { href: href({ topic, partition, offset: next }), title: 'Show the next record' }, committed) : committed,
     number(o.end),
-    o.committed < 0 ? '–' : h('span', { class: o.lag ? 'note behind' : null }, atMost(o.lag)),
+    o.committed < 0 ? '–' : h('span', { class: o.lag ? 'note behind' : null }, lagOf(o)),
     (o.clients ?? []).join(', '), note && h('span', { class: 'soft' }, note),
   ]
 }

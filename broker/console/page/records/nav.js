@@ -1,7 +1,7 @@
 // The list of topics, groups and schemas, and the overview behind it, which other modules share.
 import { h, make } from '../dom.js'
 import { href, place } from './address.js'
-import { atMost, byOffsets, counted, draw, number, poll, pollAll, problem, progress } from './glance.js'
+import { atMost, byOffsets, counted, draw, exactly, number, poll, pollAll, problem, progress } from './glance.js'
 
 const maxListed = 1000 // of each kind; the filter finds the others
 const listeners = new Set()
@@ -70,9 +70,9 @@ function sections(all, wanted) {
   const item = (kind, name, label, beside) => h('li', { 'data-key': `:${name}` },
     h('a', { href: href({ [kind]: name }), 'aria-current': chosen[kind] === name ? 'page' : null },
       h('span', { class: 'name', title: label }, label), ' ', beside))
-  const records = n =>
-    h('span', { class: n < 0 ? 'note' : 'soft', title: n < 0 ? 'A leader did not return its offsets.' : byOffsets }, atMost(n))
-  const topic = t => item('topic', t.name, t.name, records(t.records))
+  const records = (n, count) => count >= 0 ? h('span', { class: 'soft', title: exactly }, number(count))
+    : h('span', { class: n < 0 ? 'note' : 'soft', title: n < 0 ? 'A leader did not return its offsets.' : byOffsets }, atMost(n))
+  const topic = t => item('topic', t.name, t.name, records(t.records, t.count))
   const own = all.topics.filter(t => !t.internal), internal = all.topics.filter(t => t.internal && matches(t))
   const groups = all.groups.filter(matches), subjects = all.subjects.filter(matches), topics = own.filter(matches)
   const none = text => wanted ? 'No name matches.' : text
@@ -80,7 +80,7 @@ function sections(all, wanted) {
     all.warnings.length > 0 && h('details', { class: 'warnings note', 'data-key': 'warnings' },
       h('summary', {}, 'Some of this is not known'), all.warnings.map(text => h('p', {}, text))),
     section('Topics', own.length, [
-      list(topics, topic, !wanted && item('topic', '', 'All topics', records(total(own, 'records')))),
+      list(topics, topic, !wanted && item('topic', '', 'All topics', records(total(own, 'records'), total(own, 'count')))),
       !topics.length && !(wanted && internal.length) && remark(none('No topics yet.')),
       internal.length > 0 && h('details', { 'data-key': 'internal' },
         h('summary', { class: 'soft' }, counted(internal.length, 'internal topic')), list(internal, topic)),

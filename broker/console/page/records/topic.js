@@ -2,7 +2,7 @@
 import { h, make } from '../dom.js'
 import { href } from './address.js'
 import { topicButtons } from './changes.js'
-import { byOffsets, bytes, counted, draw, number, poll, problem, progress, query, table } from './glance.js'
+import { byOffsets, bytes, counted, draw, exactly, number, poll, problem, progress, query, table } from './glance.js'
 import { onOverview, total } from './nav.js'
 
 const maxGroups = 8 // in the header; the details list all
@@ -32,11 +32,12 @@ export function showTopic(element, name) {
 
 function allTopics(all) {
   const topics = all.topics.filter(t => !t.internal)
-  return h('p', { class: 'soft' }, size(total(topics, 'records'), total(topics, 'bytes'), counted(topics.length, 'topic')))
+  const sums = { records: total(topics, 'records'), count: total(topics, 'count'), bytes: total(topics, 'bytes') }
+  return h('p', { class: 'soft' }, size(sums, counted(topics.length, 'topic')))
 }
 
-const size = (records, stored, parts) => [
-  h('span', { title: byOffsets },
+const size = ({ records, count, bytes: stored }, parts) => [
+  count >= 0 ? h('span', { title: exactly }, counted(count, 'record')) : h('span', { title: byOffsets },
     records < 0 ? 'Number of records unknown' : `${records > 0 ? 'At most ' : ''}${counted(records, 'record')}`),
   ` · ${parts} · ${stored < 0 ? 'size unknown' : bytes(stored)}`,
 ]
@@ -47,7 +48,7 @@ function describe(topic, subjects, error) {
   const link = g => h('a', { href: href({ group: g.name }) }, g.name)
   return [
     h('p', { class: 'soft', 'data-key': 'size' },
-      size(topic.records, topic.bytes, counted(topic.partitions, 'partition')), compacted && ' · compacted',
+      size(topic, counted(topic.partitions, 'partition')), compacted && ' · compacted',
       subjects.map(s => [' · schema ', h('a', { href: href({ subject: s.name }) }, s.name)])),
     topic.two_replicas && twoReplicas(),
     h('p', { class: 'readers-of', 'data-key': 'groups' },
@@ -57,8 +58,8 @@ function describe(topic, subjects, error) {
       !topic.all_groups ? h('span', { class: 'note' }, 'Some groups may be missing.')
         : !groups.length && h('span', { class: 'soft' }, 'No group has offsets or members in this topic.')),
     h('details', { 'data-key': 'details' }, h('summary', {}, 'Partitions and settings', changed(settings)),
-      h('p', { class: 'soft' }, 'The number of records is end minus start, so it can include transaction markers, ',
-        'aborted records and compacted records. The size is that of one replica.'),
+      h('p', { class: 'soft' }, 'A partition can have fewer records than end minus start, because transaction markers ',
+        'and compacted records have offsets too. The size is that of one replica.'),
       table('Partitions', ['Partition', 'Start#', 'End#', 'Size#', 'Leader', 'Replicas', 'In sync'],
         (topic.logs ?? []).map(l => partition(topic, l))),
       groups.length > maxGroups && table('Groups of the topic', ['Group', 'Lag'], groups.map(g => [link(g), progress(g, error)])),
