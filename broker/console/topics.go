@@ -62,6 +62,15 @@ func (c *clients) create(ctx context.Context, req NewTopic) error {
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
+	if !req.OnlyNew { // a rejected CreateTopics would show as an error among the requests
+		listed, err := admin.ListTopics(ctx, req.Topic)
+		if err != nil {
+			return err
+		}
+		if listed.Has(req.Topic) && listed[req.Topic].Err == nil {
+			return nil
+		}
+	}
 	admin.SetTimeoutMillis(int32(creationTime.Milliseconds()))
 	configs := map[string]*string{}
 	if req.Compacted {
