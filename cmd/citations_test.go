@@ -14,9 +14,9 @@ const hazardsPage = "docs/concepts/how-delivery-goes-wrong.md"
 
 var (
 	citedFunction = regexp.MustCompile("\\[`(?:(\\w+)\\.)?(\\w+)`\\]\\(([^)]+\\.go)\\)")
-	citedName     = regexp.MustCompile("\\b(demo|rule|id) `([^`]+)`")
+	citedName     = regexp.MustCompile("\\b(demo|rule|hazard) `([^`]+)`")
 	citedCode     = regexp.MustCompile("(?s)```go\n(.*?)```")
-	hazardNumber  = regexp.MustCompile(`(?m)^\| (\d+) \|`)
+	hazardRow     = regexp.MustCompile("(?m)^\\| `([^`]+)`")
 )
 
 // citableNames returns the names of the demos, the conformance rules and the hazards of oncelog try, by the word that
@@ -24,8 +24,8 @@ var (
 func citableNames(t *testing.T) map[string][]string {
 	t.Helper()
 	names := map[string][]string{
-		"rule": captures(regexp.MustCompile(`(?m)^(\S+)\t`), readFile(t, "conformance/ids.txt")),
-		"id":   captures(regexp.MustCompile("(?m)^\\| `([^`]+)`"), readFile(t, "docs/reference/try-hazards.md")),
+		"rule":   captures(regexp.MustCompile(`(?m)^(\S+)\t`), readFile(t, "conformance/ids.txt")),
+		"hazard": captures(hazardRow, readFile(t, hazardsPage)),
 	}
 	demoName := regexp.MustCompile(`(?m)^\tName: +"([^"]+)"`)
 	for _, file := range files(t, ".go") {
@@ -86,7 +86,8 @@ func TestCitationsExist(t *testing.T) {
 }
 
 func TestWrongCitationsAreFound(t *testing.T) {
-	const right = "[`producer.check`](../../log/producers.go), demo `window`, rule `read/lso/1`, id `shutdown`\n```go\npackage log\n```\n"
+	const right = "[`producer.check`](../../log/producers.go), demo `window`, rule `read/lso/1`, hazard `shutdown`\n" +
+		"```go\npackage log\n```\n"
 	names := citableNames(t)
 	if wrong := wrongCitations(right, names); len(wrong) != 0 {
 		t.Fatalf("correct citations were rejected: %q", wrong)
@@ -99,7 +100,7 @@ func TestWrongCitationsAreFound(t *testing.T) {
 		"[`producer.check`](../../log/missing.go)",
 		"demo `shutdown`",
 		"rule `read/lso`",
-		"id `window`",
+		"hazard `window`",
 		"```go\npackage txn\n```",
 	} {
 		if wrong := wrongCitations(right+citation, names); len(wrong) != 1 {
@@ -108,18 +109,10 @@ func TestWrongCitationsAreFound(t *testing.T) {
 	}
 }
 
-func TestHazardsPageIsComplete(t *testing.T) {
+// TestHazardsAreDocumented in cmd/oncelog/try/verdict compares the rows with the hazards of oncelog try.
+func TestHazardsPageStatesItsCount(t *testing.T) {
 	page := readFile(t, hazardsPage)
-	got := captures(hazardNumber, page)
-	want := slices.Compact(captures(hazardNumber, readFile(t, "docs/results/verdicts.md")))
-	slices.Sort(got)
-	slices.Sort(want)
-	if !slices.Equal(got, want) || !strings.Contains(page, " "+strconv.Itoa(len(want))+" hazards") {
-		t.Errorf("the page has the hazards %v, want %v and their count", got, want)
-	}
-	for _, id := range citableNames(t)["id"] {
-		if !strings.Contains(page, "id `"+id+"`") {
-			t.Errorf("the page has no repair for %s", id)
-		}
+	if want := " " + strconv.Itoa(len(captures(hazardRow, page))) + " hazards"; !strings.Contains(page, want) {
+		t.Errorf("the page does not say that it lists%s", want)
 	}
 }

@@ -3,7 +3,8 @@ package main
 import "slices"
 
 // guarantee returns the true delivery guarantee of the consumer in the spelling of --expect, apart from its conditions.
-// It follows from the switches and the hazards of docs/results/verdicts.md, and not from the failures of oncelog try.
+// It follows from the switches and the hazards of docs/concepts/how-delivery-goes-wrong.md, and not from the failures of
+// oncelog try.
 func (c combination) guarantee() string {
 	switch loses, duplicates := c.loses(), c.duplicates(); {
 	case loses && duplicates:
@@ -18,30 +19,31 @@ func (c combination) guarantee() string {
 
 // loses reports whether an offset can be committed while its record has no result, and is stored nowhere else.
 func (c combination) loses() bool {
-	commitsEarly := c.is("commit", "before", "timer", "completion")                          // hazard 17
-	dropsFailed := c.is("error", "give-up", "skip", "no-seek", "memory", "retry-topic-once") // hazards 1, 20 and 25
+	commitsEarly := c.is("commit", "before", "timer", "completion") // commit-before-work
+	// unchecked-send, gives-up, dead-letter-failure and commit-after-failed-send
+	dropsFailed := c.is("error", "give-up", "skip", "no-seek", "memory", "retry-topic-once")
 	severalResults := !c.is("pace", "one") && c.is("records", "one")
 	retries := c.is("error", "retry-topic") || c.is("error", "retry") && !c.is("commit", "transaction")
-	abandons := c.is("shutdown", "commit") && (severalResults || retries) // hazard 19
+	abandons := c.is("shutdown", "commit") && (severalResults || retries) // shutdown
 	return commitsEarly || dropsFailed || abandons
 }
 
 // duplicates reports whether the result of a record can be stored twice.
 func (c combination) duplicates() bool {
-	redelivered := !c.is("commit", "before") // hazard 18
+	redelivered := !c.is("commit", "before") // crash-before-commit
 	forwarded := c.is("error", "retry-topic", "retry-topic-once")
 	switch {
-	case c.is("result", "topic"): // hazard 3, because acks=1 rules out idempotence
+	case c.is("result", "topic"): // retry-without-idempotence, because acks=1 rules out idempotence
 		return redelivered && !c.is("commit", "transaction") || c.is("setting", "acks-1")
-	case c.is("dedup", "no"): // hazard 21, also after a lost response
+	case c.is("dedup", "no"): // repeated-side-effect, also after a lost response
 		return redelivered || forwarded || c.is("error", "retry", "give-up", "memory")
 	}
-	// Hazard 22: the Idempotency-Key names a batch, and a record that is read again can be in another one.
+	// changed-key: the Idempotency-Key names a batch, and a record that is read again can be in another one.
 	return c.is("result", "calls") && c.is("records", "many") && (redelivered || forwarded)
 }
 
 // conditions returns the IDs of the settings that must stand beside the verdict, because they break the guarantee when a
-// leader fails (hazard 2), a request comes late (8), or the input has aborted records (15).
+// leader fails, a request comes late, or the input has aborted records.
 func (c combination) conditions() []string {
 	if c.is("setting", "safe") {
 		return nil

@@ -10,13 +10,13 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
 )
 
-// A Caveat limits a verdict. Its ID is stable; its text may change.
+// A Caveat is a condition or an unchecked hazard, which limits a verdict. Its ID is stable; its text may change.
 type Caveat struct {
 	ID   string `json:"id"`
 	Text string `json:"text"`
 }
 
-// A hazard is a known way in which delivery goes wrong. docs/reference/try-hazards.md describes each.
+// A hazard is a known way in which delivery goes wrong. docs/concepts/how-delivery-goes-wrong.md describes each.
 type hazard struct {
 	id        string
 	applies   judge.Traits // to a program with all of these

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -46,14 +47,37 @@ func TestAHazardIsNamedUntilARunHasHadItsSituation(t *testing.T) {
 	}
 }
 
-func TestHazardsAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/reference/try-hazards.md")
+// hazardRows returns the last cell of each row in the manual's list of hazards, by id. It fails the test if a row lacks a
+// harm or a repair, or if an id has two rows.
+func hazardRows(t *testing.T) map[string]string {
+	t.Helper()
+	page, err := os.ReadFile("../../../../docs/concepts/how-delivery-goes-wrong.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	rows := map[string]string{}
+	for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\| (.*) \\|\r?$").FindAllStringSubmatch(string(page), -1) {
+		id, cells := m[1], strings.Split(m[2], " | ")
+		if len(cells) != 3 || slices.Contains(cells, "") || rows[id] != "" {
+			t.Fatalf("%s must have one row with its harm, its repair and what finds it: %q", id, cells)
+		}
+		rows[id] = cells[2]
+	}
+	return rows
+}
+
+func TestHazardsAreDocumented(t *testing.T) {
+	rows := hazardRows(t)
+	if len(rows) != len(hazards) {
+		t.Errorf("the page has %d hazards, want %d", len(rows), len(hazards))
+	}
 	for _, h := range hazards {
-		if !strings.Contains(string(page), "| `"+h.id+"` |") {
-			t.Errorf("%s is not documented", h.id)
+		want, wrong := "`try` with ", "`try` "+asNotChecked
+		if h.checkedBy == nil {
+			want, wrong = wrong, want
+		}
+		if row := rows[h.id]; !strings.Contains(row, want) || strings.Contains(row, wrong) {
+			t.Errorf("%s is documented as %q, want %q", h.id, row, want)
 		}
 	}
 }

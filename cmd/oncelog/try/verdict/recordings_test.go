@@ -33,7 +33,7 @@ var (
 	versionedUpsert = twin{"twin-versioned-upsert", EffectivelyOnce, ""}
 )
 
-// The ways in which a try reports a hazard, in the words of docs/results/verdicts.md.
+// The ways in which a try reports a hazard, in the words of docs/concepts/how-delivery-goes-wrong.md.
 const (
 	asLoss       = "finds the loss"
 	asDuplicate  = "finds the duplicate"
@@ -45,7 +45,7 @@ const (
 
 // A faulty program has one hazard more than its twin.
 type faulty struct {
-	row    int // in docs/results/verdicts.md
+	hazard string // its id
 	name   string
 	twin   twin
 	report string
@@ -54,40 +54,41 @@ type faulty struct {
 }
 
 var faultyPrograms = []faulty{
-	{1, "acks-0", neverLoses, asLoss, "acks", "no-idempotence"},
-	{1, "unchecked-send", neverLoses, asLoss, "gives-up", "committed-in-outage"},
-	{2, "acks-1", neverLoses, asCondition, "acks-1", "no-idempotence"},
-	{3, "no-idempotence", neverDuplicates, asDuplicate, "no-idempotence", ""},
-	{4, "new-producer", neverDuplicates, asDuplicate, "sent-as-new", ""},
-	{5, "reuses-sequence", neverLoses, asLoss, "reused-sequence", ""},
-	{6, session.name, session, asNotChecked, "unclean-election", ""}, // a setting of the brokers, so it affects each program
-	{7, "repeats-transaction", transactor, asDuplicate, "transaction-repeated", ""},
-	{8, "tv1", session, asCondition, "tv1", ""},
-	{9, "no-seek", transactor, asLoss, "abort-without-seek", ""},
-	{10, "last-offset", transactor, asDuplicate, "offset-one-behind", ""},
-	{11, "offsets-outside", transactor, asDuplicate, "offset-outside-transaction", ""},
-	{12, "shared-id", transactor, asNotChecked, "shared-transactional-id", ""},
-	{13, "slow-work", transactor, asNotChecked, "transaction-timeout", ""},
-	{14, "long-timeout", transactor, asNotChecked, "open-transaction", ""},
-	{15, "read-uncommitted", idempotentCall, asAborted, "reads-uncommitted", ""},
-	{16, "delivers-aborted", idempotentCall, asAborted, "client-delivers-aborted", ""},
-	{17, "commit-first", idempotentCall, asLoss, "commit-before-work", ""},
-	{17, "commit-by-timer", idempotentCall, asLoss, "commit-before-work", "committed-in-outage committed-at-shutdown"},
-	{18, "no-transaction", session, asDuplicate, "output-and-offset-apart", "revoked-partition"},
-	{19, "shutdown-in-batch", uniqueRow, asLoss, "committed-at-shutdown", ""},
-	{19, "shutdown-in-outage", idempotentCall, asLoss, "committed-at-shutdown", ""},
-	{20, "gives-up", idempotentCall, asLoss, "ignores-service-error", ""},
-	{20, "ignores-dead-letter", neverLoses, asLoss, "dead-letter-failed", ""},
-	{21, "no-idempotency-key", idempotentCall, asDuplicate, "no-idempotency-key", ""},
-	{21, "no-unique-key", uniqueRow, asDuplicate, "retry-not-idempotent", "effect-and-offset-apart"},
-	{22, "key-of-process", idempotentCall, asDuplicate, "key-changed-after-restart", ""},
-	{22, "key-of-batch", idempotentCall, asDuplicate, "batch-key-changed", ""},
-	{23, "plain-upsert", versionedUpsert, asOldValue, "stale-overwrite", ""},
-	{24, "no-generation", transactor, asDuplicate, "offsets-without-generation", ""},
-	{25, "ignores-send", transactor, asLoss, "commit-after-failed-send", "abort-without-seek"}, // franz-go aborts if all sends fail
-	{26, "keeps-producer", transactor, asNotChecked, "expired-transactional-id", ""},
-	{27, "offsets-later", transactor, asDuplicate, "offsets-in-later-transaction", ""},
-	{28, "bumps-epoch", neverDuplicates, asDuplicate, "sent-as-new", ""},
+	{"unchecked-send", "acks-0", neverLoses, asLoss, "acks", "no-idempotence"},
+	{"unchecked-send", "unchecked-send", neverLoses, asLoss, "gives-up", "committed-in-outage"},
+	{"leader-failure", "acks-1", neverLoses, asCondition, "acks-1", "no-idempotence"},
+	{"retry-without-idempotence", "no-idempotence", neverDuplicates, asDuplicate, "no-idempotence", ""},
+	{"application-resend", "new-producer", neverDuplicates, asDuplicate, "sent-as-new", ""},
+	{"reused-sequence", "reuses-sequence", neverLoses, asLoss, "reused-sequence", ""},
+	{"unclean-election", session.name, session, asNotChecked, "unclean-election", ""}, // a setting of the brokers
+	{"commit-timeout", "repeats-transaction", transactor, asDuplicate, "transaction-repeated", ""},
+	{"late-end-txn", "tv1", session, asCondition, "tv1", ""},
+	{"abort-without-seek", "no-seek", transactor, asLoss, "abort-without-seek", ""},
+	{"offset-one-behind", "last-offset", transactor, asDuplicate, "offset-one-behind", ""},
+	{"offset-outside-transaction", "offsets-outside", transactor, asDuplicate, "offset-outside-transaction", ""},
+	{"shared-transactional-id", "shared-id", transactor, asNotChecked, "shared-transactional-id", ""},
+	{"transaction-timeout", "slow-work", transactor, asNotChecked, "transaction-timeout", ""},
+	{"open-transaction", "long-timeout", transactor, asNotChecked, "open-transaction", ""},
+	{"aborted-input", "read-uncommitted", idempotentCall, asAborted, "reads-uncommitted", ""},
+	{"transaction-markers", "delivers-aborted", idempotentCall, asAborted, "client-delivers-aborted", ""},
+	{"commit-before-work", "commit-first", idempotentCall, asLoss, "commit-before-work", ""},
+	{"commit-before-work", "commit-by-timer", idempotentCall, asLoss, "commit-before-work", "committed-in-outage committed-at-shutdown"},
+	{"crash-before-commit", "no-transaction", session, asDuplicate, "output-and-offset-apart", "revoked-partition"},
+	{"shutdown", "shutdown-in-batch", uniqueRow, asLoss, "committed-at-shutdown", ""},
+	{"shutdown", "shutdown-in-outage", idempotentCall, asLoss, "committed-at-shutdown", ""},
+	{"gives-up", "gives-up", idempotentCall, asLoss, "ignores-service-error", ""},
+	{"dead-letter-failure", "ignores-dead-letter", neverLoses, asLoss, "dead-letter-failed", ""},
+	{"repeated-side-effect", "no-idempotency-key", idempotentCall, asDuplicate, "no-idempotency-key", ""},
+	{"repeated-side-effect", "no-unique-key", uniqueRow, asDuplicate, "retry-not-idempotent", "effect-and-offset-apart"},
+	{"changed-key", "key-of-process", idempotentCall, asDuplicate, "key-changed-after-restart", ""},
+	{"changed-key", "key-of-batch", idempotentCall, asDuplicate, "batch-key-changed", ""},
+	{"stale-overwrite", "plain-upsert", versionedUpsert, asOldValue, "stale-overwrite", ""},
+	{"offsets-without-generation", "no-generation", transactor, asDuplicate, "offsets-without-generation", ""},
+	// franz-go aborts if all sends fail.
+	{"commit-after-failed-send", "ignores-send", transactor, asLoss, "commit-after-failed-send", "abort-without-seek"},
+	{"expired-transactional-id", "keeps-producer", transactor, asNotChecked, "expired-transactional-id", ""},
+	{"offsets-in-later-transaction", "offsets-later", transactor, asDuplicate, "offsets-in-later-transaction", ""},
+	{"epoch-bump", "bumps-epoch", neverDuplicates, asDuplicate, "sent-as-new", ""},
 }
 
 // rejudge returns the verdict on a try that make hazards has recorded. It judges the stored observations again; the other
@@ -240,18 +241,41 @@ func TestWrongReportsOfHazardsFail(t *testing.T) {
 }
 
 func TestThePublishedHazardsAreTheTestedOnes(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/results/verdicts.md")
-	if err != nil {
-		t.Fatal(err)
+	tested, rows := testedFindings(), hazardRows(t)
+	for id := range tested {
+		if rows[id] == "" {
+			t.Errorf("the page lacks %s", id)
+		}
 	}
-	var published, tested []string
-	for _, cells := range regexp.MustCompile(`(?m)^\| (\d+) \|.*\| (.*) \|\r?$`).FindAllStringSubmatch(string(page), -1) {
-		published = append(published, cells[1]+" "+cells[2])
+	for id, row := range rows {
+		if published := publishedFindings(row); !slices.Equal(published, tested[id]) {
+			t.Errorf("%s: the page has %q, want %q", id, published, tested[id])
+		}
 	}
 	for _, f := range faultyPrograms {
-		tested = append(tested, fmt.Sprintf("%d %s: `%s`", f.row, f.report, f.id))
+		if f.report == asNotChecked && (f.id != f.hazard || !strings.Contains(rows[f.hazard], asNotChecked)) {
+			t.Errorf("%s: the page must say that a try %s", f.hazard, asNotChecked)
+		}
 	}
-	if !slices.Equal(published, tested) {
-		t.Errorf("the page has\n%s\nwant\n%s", strings.Join(published, "\n"), strings.Join(tested, "\n"))
+}
+
+// testedFindings returns the distinct causes and conditions that the faulty programs get, by hazard.
+func testedFindings() map[string][]string {
+	findings := map[string][]string{}
+	for _, f := range faultyPrograms {
+		if finding := f.report + ": " + f.id; f.report != asNotChecked && !slices.Contains(findings[f.hazard], finding) {
+			findings[f.hazard] = append(findings[f.hazard], finding)
+		}
 	}
+	return findings
+}
+
+// publishedFindings returns the findings in a row of the page, such as "(finds the loss: `acks`, `gives-up`)".
+func publishedFindings(row string) (findings []string) {
+	for _, m := range regexp.MustCompile("\\(([a-z ]+): (`[^)]+`)\\)").FindAllStringSubmatch(row, -1) {
+		for id := range strings.SplitSeq(m[2], ", ") {
+			findings = append(findings, m[1]+": "+strings.Trim(id, "`"))
+		}
+	}
+	return findings
 }
