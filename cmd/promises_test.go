@@ -18,13 +18,13 @@ const (
 	promiseTestsPage = "../docs/internals/guarantee-tests.md"
 )
 
-// Each page has this many numbered guarantees, and after them this many named rules.
+// Both pages have this many numbered guarantees. After them, the page of tests has this many named rules.
 const (
 	numberedPromises = 41
 	namedPromises    = 49
 )
 
-// A promise is one guarantee, with its entries on both pages.
+// A promise is one numbered guarantee or named rule.
 type promise struct {
 	rule       string // its number or name
 	conditions []string
@@ -46,23 +46,30 @@ func promiseEntries(t *testing.T, path string) []string {
 	return strings.Split(string(page), "\n- **")[1:]
 }
 
-// promises returns the documented guarantees in order, each with its conditions and tests.
-// It fails the test unless both pages list the same guarantees in the same order.
+// promises returns the documented guarantees and rules in order, each with its conditions and tests.
+// It fails the test unless both pages list the numbered guarantees in the same order.
 func promises(t *testing.T) (rows []promise) {
 	t.Helper()
-	entries, testLists := promiseEntries(t, promisesPage), promiseEntries(t, promiseTestsPage)
-	if len(entries) != len(testLists) {
-		t.Fatalf("%s has %d entries, but %s has %d", promisesPage, len(entries), promiseTestsPage, len(testLists))
+	numbered, testLists := promiseEntries(t, promisesPage), promiseEntries(t, promiseTestsPage)
+	if len(numbered) != numberedPromises {
+		t.Fatalf("%s has %d entries, want %d", promisesPage, len(numbered), numberedPromises)
 	}
-	for i, entry := range entries {
+	for i, testList := range testLists {
+		entry := testList
+		if i < numberedPromises {
+			entry = numbered[i]
+		}
 		head := promiseHead.FindStringSubmatch(entry)
 		if head == nil {
 			t.Fatalf("an entry must begin with its number or name, and its conditions: %s", entry)
 		}
 		row := promise{rule: head[1], conditions: strings.Split(head[2], ", ")}
-		tests, ok := strings.CutPrefix(testLists[i], row.rule+"**:")
+		_, tests, ok := strings.Cut(testList, "\n  - Tests: ")
+		if i < numberedPromises {
+			tests, ok = strings.CutPrefix(testList, row.rule+"**:")
+		}
 		if !ok {
-			t.Fatalf("entry %d of %s must be for %q: %s", i+1, promiseTestsPage, row.rule, testLists[i])
+			t.Fatalf("entry %d of %s must have the tests of %q: %s", i+1, promiseTestsPage, row.rule, testList)
 		}
 		for _, m := range quoted.FindAllStringSubmatch(tests, -1) {
 			directory, names, _ := strings.Cut(m[1], " ")
