@@ -189,7 +189,8 @@ func recordOfCall(m *match.Matcher, r *http.Request, body []byte, key string) st
 // fixedSegment matches the parts of a path that are words or a version, and so are unlikely to vary by record.
 var fixedSegment = lazy.Regexp(`^(v\d\w{0,8}|([A-Z]?[a-z]+|[_.:-])*)$`)
 
-// endpointOf returns the escaped path of a call for record, with {id} in place of each part that may vary by record.
+// endpointOf returns the escaped path of a call for record, with {id} in place of each part that may vary by record:
+// one that has the record's key, or is neither a word nor a version such as v1.
 func endpointOf(path, record string) string {
 	const maxPath = 200
 	parts := strings.Split(path, "/")

@@ -52,7 +52,14 @@ func Choose(l *Learned, s *config.Settings) []Failure {
 	return chosen
 }
 
-// Planned returns the default plan: the failures that a final verdict requires.
+// Planned returns the default plan: the failures that a final verdict requires. It follows the writes that belong to a
+// record, and its commit:
+//
+//   - Each kind of failure is tried once for each service before any kind is repeated.
+//   - Each further topic, endpoint or transaction gets a crash, an error and a pause. Long outages and SIGTERM come only
+//     at a service's first write.
+//   - A database transaction has two steps, its first write and its COMMIT, however many tables it changes.
+//   - One crash comes at a later record, which the seed chooses.
 func Planned(l *Learned, s *config.Settings) []Failure {
 	planned, _ := ranked(l, s)
 	return planned

@@ -20,10 +20,10 @@ type Failure struct {
 
 // A Case is a kind of failure at the broker, or at one endpoint or table of a service.
 type Case struct {
-	Act     Act    `json:"act"`
-	Service string `json:"service,omitempty"` // as in Step
+	Act     Act    `json:"act"`               // a kind of docs/reference/try.md, "What fails"
+	Service string `json:"service,omitempty"` // as in Step; "" at the broker
 	Target  string `json:"target,omitempty"`  // such as "POST /refunds", if the service has several
-	Handler string `json:"handler,omitempty"` // Failure.Handler in words
+	Handler string `json:"handler,omitempty"` // the write of an error handler: Failure.Handler in words
 }
 
 // Case returns the kind of f.

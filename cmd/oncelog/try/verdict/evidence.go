@@ -12,10 +12,10 @@ import (
 
 // MissingEvidence explains why the runs of a try can neither show nor rule out some harm to an output.
 type MissingEvidence struct {
-	ID     string       `json:"id"` // stable, unlike the texts
-	Harms  []judge.Harm `json:"harms"`
-	What   string       `json:"what"`
-	Advice string       `json:"advice"`
+	ID     string       `json:"id"`     // stable, unlike the texts
+	Harms  []judge.Harm `json:"harms"`  // that it leaves open
+	What   string       `json:"what"`   // the reason, in sentences
+	Advice string       `json:"advice"` // what to do
 }
 
 // The ids of missing evidence.

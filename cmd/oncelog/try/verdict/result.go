@@ -15,6 +15,10 @@ import (
 )
 
 // A Result is the outcome of one try. Its JSON is printed by -o json and kept in the store.
+//
+// The comments of this type, and of the types of its fields, are the reference for that JSON. A released field keeps its
+// name and meaning. The types that are not in this file are in badrecords.go, evidence.go, hazards.go and transactions.go,
+// and in the packages config, judge and plan.
 type Result struct {
 	Try      string          `json:"try"` // its name in the store, such as 20260102-150405
 	Began    time.Time       `json:"began"`
@@ -44,6 +48,7 @@ type Result struct {
 	BadRecords *BadRecords `json:"bad_records,omitempty"` // the run after those in Tried; nil if it was not requested
 	Tombstone  *BadRecords `json:"tombstone,omitempty"`   // the next run, with a null value; it does not count in the verdict
 
+	// DuplicateEvent has the same event twice in its input. Its outcome is Kept or Broken if it was judged.
 	DuplicateEvent *Run `json:"duplicate_event,omitempty"` // the last run, beside the verdict; nil if the program reads no topic
 
 	CutShort  bool `json:"-"` // Budget or an interruption kept some runs from finishing
@@ -64,7 +69,7 @@ const (
 // An Effect is the verdict on one output of the program, such as a topic, a file or a table.
 type Effect struct {
 	Name        string        `json:"name"`                          // the topic, --effects or its name, or the variable of --calls
-	Guarantee   Guarantee     `json:"guarantee,omitempty"`           // "" if the runs show none
+	Guarantee   Guarantee     `json:"guarantee,omitempty"`           // "" for "cannot tell", or if it only stops or differs
 	Lost        int           `json:"lost"`                          // runs in which a record had fewer results than without a failure
 	Doubled     int           `json:"doubled"`                       // runs in which a record had more
 	Uncommitted int           `json:"doubled_uncommitted,omitempty"` // runs in which only readers of uncommitted records find some twice
@@ -116,7 +121,7 @@ type Run struct {
 	Crowded   bool                `json:"-"` // it failed before its injected failure, during concurrent runs
 	Diverged  bool                `json:"-"` // Missed: it did not get as far as the run that it repeats
 
-	Beside        bool         `json:"beside_verdict,omitempty"` // it does not count in the verdict
+	Beside        bool         `json:"beside_verdict,omitempty"` // it is reported separately, as in Result.Transactions
 	HandlerWrites []story.Step `json:"-"`                        // the kinds of writes that the baseline run lacks
 	FallbackTable string       `json:"-"`                        // Untried: its records went to this table, which --effects lacks
 

@@ -8,13 +8,14 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
 )
 
-// Transactions is the result of the runs whose input comes from committed and aborted transactions.
+// Transactions is the result of the runs whose input comes from committed and aborted transactions. JUnit
+// reports have a suite for it.
 type Transactions struct {
-	Outcome Outcome       `json:"outcome"` // Kept, Broken or Untried
-	What    string        `json:"what"`
+	Outcome Outcome       `json:"outcome"`           // Kept, Broken or Untried
+	What    string        `json:"what"`              // what happened, in words
 	Run     int           `json:"run,omitempty"`     // that shows the harm
 	Aborted []string      `json:"aborted,omitempty"` // keys of the aborted records that have a result in it
-	Causes  []judge.Cause `json:"causes,omitempty"`
+	Causes  []judge.Cause `json:"causes,omitempty"`  // of that harm
 }
 
 // SetTransactions sets r.Transactions, if the program reads a topic. After SIGTERM, only a harm counts that no run with plain
@@ -50,6 +51,7 @@ func (r *Result) SetTransactions(planned []plan.Failure) {
 }
 
 // ownHarms describes what went wrong in run, whose input comes from transactions, unless its failure alone may explain it.
+// So a harm after SIGTERM counts only if no run with plain input had the same kind of harm.
 func (r *Result) ownHarms(run *Run) (all []string) {
 	isNew := func(shows func(Run) bool) bool {
 		return run.Failure.Act == plan.TxnInput ||
