@@ -64,7 +64,7 @@ type Figures struct {
 	Recovery       time.Duration // the longest time from a heal to the next acknowledgement
 	RecoveryOfEach time.Duration // the longest such time for any single partition
 
-	// Compared counts the comparisons that the checks made, by kind (docs/reference/verify.md).
+	// Compared counts the comparisons that the checks made, by kind. coverage.go describes the kinds.
 	Compared map[string]int
 }
 

@@ -8,35 +8,35 @@ import (
 
 // The kinds of comparisons that the checks count. They are the keys of Figures.Compared.
 const (
-	comparedWrites           = "writes"
-	comparedOrder            = "send-order"
-	comparedLogEnds          = "log-ends"
-	comparedCommittedReads   = "committed-reads"
-	comparedUncommittedReads = "uncommitted-reads"
-	comparedProducerIDs      = "producer-ids"
-	comparedIsolation        = "isolation"
-	comparedTransactions     = "transactions"
-	comparedTxnOffsets       = "txn-offsets"
-	comparedMarkers          = "markers"
-	comparedEpochBumps       = "epoch-bumps"
-	comparedZombies          = "zombie-requests"
-	comparedZombieEpochs     = "zombie-epochs"
-	comparedHighWatermarks   = "high-watermarks"
-	comparedStableOffsets    = "last-stable-offsets"
-	comparedTimeouts         = "txn-timeouts"
-	comparedRecoveries       = "recoveries"
-	comparedOffsets          = "group-offsets"
-	comparedOffsetOrder      = "offset-order"
-	comparedAssignments      = "assignments"
-	comparedGroupRecords     = "group-records"
-	comparedRedeliveries     = "share-redeliveries"
-	comparedShareAcks        = "share-acknowledgements"
-	comparedShareRecords     = "share-records"
-	comparedDeadLetters      = "dead-letters"
-	comparedPipeline         = "pipeline-records"
-	comparedTransfers        = "transfers"
-	comparedPolls            = "polls"
-	comparedDependencies     = "read-dependencies"
+	comparedWrites           = "writes"                 // acknowledged records
+	comparedOrder            = "send-order"             // records that follow another of their producer
+	comparedLogEnds          = "log-ends"               // partitions searched for gaps
+	comparedCommittedReads   = "committed-reads"        // records that the read_committed consumer has read
+	comparedUncommittedReads = "uncommitted-reads"      // records that the read_uncommitted consumer has read
+	comparedProducerIDs      = "producer-ids"           // granted ids, and ids of records
+	comparedIsolation        = "isolation"              // records of transactions that were read with read_committed
+	comparedTransactions     = "transactions"           // transactions with records
+	comparedTxnOffsets       = "txn-offsets"            // offsets of committed transactions
+	comparedMarkers          = "markers"                // transaction markers
+	comparedEpochBumps       = "epoch-bumps"            // markers with a new epoch
+	comparedZombies          = "zombie-requests"        // attempts of fenced clients to write or commit
+	comparedZombieEpochs     = "zombie-epochs"          // responses to fenced clients that requested a new epoch (InitProducerId v3)
+	comparedHighWatermarks   = "high-watermarks"        // those in responses that had an earlier value to be compared with
+	comparedStableOffsets    = "last-stable-offsets"    // likewise
+	comparedTimeouts         = "txn-timeouts"           // partitions seen without an open transaction after the last client had left
+	comparedRecoveries       = "recoveries"             // waits for an acknowledgement after a broker's fault
+	comparedOffsets          = "group-offsets"          // those in responses that had an earlier value to be compared with
+	comparedOffsetOrder      = "offset-order"           // group offsets whose commits and reads were searched for an order
+	comparedAssignments      = "assignments"            // assigned partitions of the workload upgrade
+	comparedGroupRecords     = "group-records"          // committed records of the workload upgrade
+	comparedRedeliveries     = "share-redeliveries"     // repeated deliveries of the workload share
+	comparedShareAcks        = "share-acknowledgements" // its confirmed acknowledgements
+	comparedShareRecords     = "share-records"          // its committed records
+	comparedDeadLetters      = "dead-letters"           // dead letters
+	comparedPipeline         = "pipeline-records"       // records of the pipeline that were read with read_committed
+	comparedTransfers        = "transfers"              // records of transfers that were read with read_committed
+	comparedPolls            = "polls"                  // records that a transaction has read
+	comparedDependencies     = "read-dependencies"      // pairs of transactions of which one read the other
 )
 
 // requiredComparisons returns the comparisons without which the work that f requires proves nothing.
