@@ -91,7 +91,7 @@ func TestTheLogShowsWhatAShareGroupDid(t *testing.T) {
 		t.Error("the page shows share groups before there is one")
 	}
 	w := deliver(t, b)
-	tb.until(t, soon, "the state of each record", fates+` === '✓,given up,worker-1 N s 2×,available'`)
+	tb.until(t, soon, "the state of each record", fates+` === '✓ accepted,given up,worker-1 N s 2×,available'`)
 	tb.press(t, "Groups")
 	const queue = `/0–1\s*done.*2\s*locked for worker-1, \d+ s left\s*2.*3\s*available\s*0/s.test(document.querySelector('.queue').innerText)`
 	tb.until(t, soon, "the same in the panel of groups", queue)
@@ -106,12 +106,12 @@ func TestTheLogShowsWhatAShareGroupDid(t *testing.T) {
 	}
 	tb.do(t, chromedp.EmulateViewport(1440, 900))
 
-	for eval[string](t, tb, fates) != "✓,available,available,available" {
+	for eval[string](t, tb, fates) != "✓ accepted,available,available,available" {
 		tb.hit(t, `[aria-label="One event back"]`)
 	}
 	tb.hit(t, `[data-do="now"]`)
 	w.Close()
-	tb.until(t, soon, "what the events tell when the broker has forgotten the group", fates+` === '✓,given up,available 2×,available'`)
+	tb.until(t, soon, "what the events tell when the broker has forgotten the group", fates+` === '✓ accepted,given up,available 2×,available'`)
 	tb.quiet(t)
 }
 

@@ -32,7 +32,7 @@ export function nameOf(b) {
   return name ? firstOf(name, n) : n > 1 ? plural(n, 'record') : '…'
 }
 
-export const firstOf = (name, n) => n > 1 ? `${name} … (${n})` : name
+export const firstOf = (name, n) => n > 1 ? `${name} +${n - 1} more` : name
 
 // records returns the number of records from one offset to another, in words.
 export const records = (first, last) => last > first ? `${last - first + 1} records` : 'one record'

@@ -1,229 +1,215 @@
-// Partition logs: a lane for each partition, a box for each batch, a diamond for each COMMIT or ABORT marker, and below them the
-// offsets that limit what consumers read.
-import { demoOf, lessonOf, makerOf } from '../demotopics.js'
-import { h, s, widthOf } from '../dom.js'
-import { bands, lookOf, shade, swatch, userOf, writerOf } from '../producers.js'
-import { as, nameOf, plural, range, short } from '../words.js'
+// @ts-check
+// Partition logs: a lane for each partition. Those with a problem come first, and the empty ones share one line.
+import { lessonOf, makerOf } from '../demotopics.js'
+import { h } from '../dom.js'
+import { lookOf, swatch, writerOf } from '../producers.js'
+import { partitionName, plural } from '../words.js'
+import { boxesOf } from './batches.js'
+import { boxRow } from './boxes.js'
 import { sources } from './followers.js'
-import { lineHeight, marksOf, ruler } from './marks.js'
+import { marksOf } from './marks.js'
 import { remembered } from './remembered.js'
-import { below, cellOf, hasAccepted, widthOfNames, rowHeight, rowsOf, widthOfCell } from './shares.js'
+import { rowsOf, trackOf } from './shares.js'
 
-const gap = 6, top = 18, diamond = 34
-const plainHeight = 48, stampHeight = 14 // of a box, and of its line with a sequence number or an epoch
-const maxLanes = 12, maxOfTopic = 100
-const side = 130, wideEnough = 800 // pixels: a title is placed beside its log if the panel is wide enough
+/** @import { View } from '../view.js' */
+/** @import { Topic, Transaction } from '../types.js' */
+/** @import { Ghost, Log, Scene } from './batches.js' */
+/** @import { Box } from './boxes.js' */
+
+/**
+ * @typedef {object} Stage How a demo draws a log. boxes.js describes the scales and the lines.
+ * @property {Scene} scene
+ * @property {unknown} [title]
+ * @property {Ghost[]} [ghosts]
+ * @property {number} [zoom]
+ * @property {number} [leastZoom]
+ * @property {number} [maxLines]
+ */
+
+const maxLanes = 12
+const maxOfTopic = 100
+const titleWidth = 130 // pixels, as in drawing.css
+const wideEnough = 640 // pixels: a wider panel has the titles beside the logs
+const longOpen = 5000 // milliseconds after which an open transaction is a problem; shorter ones would reorder the lanes all the time
 export const longestUser = 40 // a certificate's subject may be longer
-const smallest = 0.7 // the minimum scale of a long log; beyond it, the oldest batches are omitted
 
+/**
+ * lanes draws the logs of the view's partitions. A lesson shows all of them in their own order.
+ * @param {View} view
+ * @param {number} width in pixels
+ */
 export function lanes(view, width) {
+  /** @type {Log[]} */
   const partitions = view.partitions()
-  const shown = partitions.slice(0, view.topic ? maxOfTopic : maxLanes), more = partitions.length - shown.length
+  const empty = new Set(view.scene ? [] : partitions.filter(p => isEmpty(view, p)))
+  const others = partitions.filter(p => !empty.has(p))
+  const troubled = new Set(view.scene ? [] : others.filter(p => hasProblem(view, p)))
+  const shown = [...troubled, ...others.filter(p => !troubled.has(p))].slice(0, view.topic ? maxOfTopic : maxLanes)
   const beside = width >= wideEnough && !view.scene
-  const old = view.state.topics.filter(t => view.isOld(t.name)).length, made = view.state.topics.some(t => makerOf(t.name))
+  const draw = (/** @type {Log} */ p) => lane(view, p, beside ? width - titleWidth : width)
   return [
     view.topic && !lessonOf(view.topic) && partitions.length === 0 && view.store.loaded && h('p', { class: 'soft' }, absence(view)),
-    h('div', { class: beside ? 'beside' : null }, shown.map(p => lane(view, p, beside ? width - side : width))),
+    h(
+      'div',
+      { class: beside ? 'beside' : null },
+      shown.map(draw),
+      notShown(view, others.length - shown.length),
+      empty.size > 1 ? folded(view, [...empty], draw) : [...empty].map(draw),
+    ),
     view.scene && remembered(view, shown, view.scene),
-    more > 0 && h('p', { class: 'soft' }, `${plural(more, 'more partition')} ${more > 1 ? 'are' : 'is'} not shown.`, !view.topic && ' Choose a topic above.'),
-    h('div', { class: 'legends' }, legend(shown), signs(view, shown)),
-    made && !view.topic && h('p', { class: 'soft left-by-demos' },
-      old > 0 && `${plural(old, 'topic')} of earlier demos and lessons ${old === 1 ? 'is' : 'are'} not shown. `,
-      !view.state.read_only && h('button', { type: 'button', 'data-do': 'clean' }, 'Delete the topics of demos and lessons')),
+    !view.topic && leftByDemos(view),
   ]
 }
 
-// absence explains why the selected topic has no logs. Those of an internal topic are omitted while they are empty.
+/**
+ * isEmpty reports whether a partition is known to have had no record. Without a leader, that is not known.
+ * @param {View} view
+ * @param {Log} p
+ */
+const isEmpty = (view, p) => p.leader >= 0 && p.leo === 0 && view.lost(p).length === 0
+
+/**
+ * hasProblem reports whether a partition has no leader, a lost or duplicated record, or a transaction that keeps consumers waiting.
+ * @param {View} view
+ * @param {Log} p
+ */
+function hasProblem(view, p) {
+  const blocks = (/** @type {Transaction} */ t) =>
+    t.state === 'Ongoing' && view.now() - t.started_ms > longOpen && t.partitions.some(q => partitionName(q) === p.name)
+  if (p.leader < 0 || p.leo < 0 || view.lost(p).length > 0) return true
+  return p.batches.some(b => b.copies || b.mistaken || view.mark(p, b)) || (p.lso < p.hw && view.state.transactions.some(blocks))
+}
+
+/**
+ * folded draws the line that stands for the empty partitions, and opens to show them.
+ * @param {View} view
+ * @param {Log[]} empty
+ * @param {(p: Log) => unknown} draw
+ */
+function folded(view, empty, draw) {
+  return h(
+    'details',
+    { class: 'empty-lanes', 'data-key': 'empty lanes' },
+    h('summary', {}, `${empty.length} partitions are empty`),
+    empty.slice(0, maxOfTopic).map(draw),
+    notShown(view, empty.length - maxOfTopic),
+  )
+}
+
+/**
+ * @param {View} view
+ * @param {number} more partitions
+ */
+function notShown(view, more) {
+  const text = `${plural(more, 'more partition')} ${more > 1 ? 'are' : 'is'} not shown.`
+  return more > 0 && h('p', { class: 'soft not-shown', 'data-key': 'not shown' }, text, !view.topic && ' Choose a topic to see its logs.')
+}
+
+/**
+ * absence explains why the selected topic has no logs. Those of an internal topic are omitted while they are empty.
+ * @param {View} view
+ */
 function absence({ topic, state, store }) {
-  if (state.topics.some(t => t.name === topic)) return `The topic ${topic} is empty.`
-  if (store.live.topics.some(t => t.name === topic)) return `The topic ${topic} did not exist at that time.`
-  return `There is no topic ${topic}. ${store.live.records ? 'Press “Send” to create it, or choose another one above.' : 'Choose another one above.'}`
+  const isSelected = (/** @type {{ name: string }} */ t) => t.name === topic
+  if (state.topics.some(isSelected)) return `The topic ${topic} is empty.`
+  if (store.live.topics.some(isSelected)) return `The topic ${topic} did not exist at that time.`
+  return `There is no topic ${topic}. ${store.live.records ? 'Press “Send” to create it, or choose another one.' : 'Choose another one.'}`
 }
 
-// signs returns the key to the special styles of batches, limited to the styles in use.
-function signs(view, partitions) {
-  const batches = partitions.flatMap(p => p.batches.map(b => ({ p, b, state: b.control ? 'marker' : stateOf(p, b) })))
-  const letters = { again: h('b', { class: 'note' }, '↺'), accepted: h('b', { class: 'good' }, '✓') }
-  const drawn = look => letters[look] ?? h('i', { class: `k ${look}` })
-  const sign = (there, look, text) => there && h('li', { 'data-sign': look }, drawn(look), text)
-  const all = [
-    sign(batches.some(x => x.state === 'uncommitted'), 'uncommitted', 'not replicated yet'),
-    sign(batches.some(x => x.state === 'open'), 'open', 'transaction open'),
-    sign(batches.some(x => x.state === 'aborted'), 'aborted', 'aborted'),
-    sign(batches.some(x => x.state === 'marker'), 'diamond', 'commit or abort marker'),
-    sign(batches.some(x => view.resent(x.p, x.b) > 0), 'again', 'retry, not stored again'),
-    sign(partitions.some(p => rowsOf(view, p).some(hasAccepted)), 'accepted', 'accepted by a worker of a share group'),
-    sign(batches.some(x => view.twin(x.p, x.b)), 'copy', 'a duplicate'),
-    sign(partitions.some(p => view.lost(p).length > 0), 'ghost', 'lost'),
-  ].filter(Boolean)
-  return all.length > 0 && h('ul', { class: 'legend key', 'aria-label': 'Signs' }, all)
+/**
+ * leftByDemos offers to delete the topics of demos and lessons, if there are any.
+ * @param {View} view
+ */
+function leftByDemos(view) {
+  /** @type {Topic[]} */
+  const topics = view.state.topics
+  if (!topics.some(t => makerOf(t.name))) return null
+  const old = topics.filter(t => view.isOld(t.name)).length
+  return h(
+    'p',
+    { class: 'soft left-by-demos' },
+    old > 0 && `${plural(old, 'topic')} of earlier demos and lessons ${old === 1 ? 'is' : 'are'} not shown. `,
+    !view.state.read_only && h('button', { type: 'button', 'data-do': 'clean' }, 'Delete the topics of demos and lessons'),
+  )
 }
 
-// legend names the clients that wrote the visible batches.
-export function legend(partitions) {
-  const written = partitions.flatMap(p => p.batches.filter(b => !b.control).map(b => ({ look: lookOf(p, b), client: clientName(p, b) })))
-  return written.length > 0 && h('ul', { class: 'legend', 'aria-label': 'Clients' }, [...Map.groupBy(written, w => w.look)].map(([look, all]) =>
-    h('li', { 'data-key': look }, swatch(look), [...new Set(all.map(w => w.client))].join(', '))))
-}
-
-// clientName returns the label of a batch's writer, with its user and producer id to distinguish programs with the same client id.
-function clientName(p, b) {
-  const client = writerOf(p, b)
-  if (demoOf(p.topic) && client) return client
-  return `${client || 'unknown client'}${as(short(userOf(p, b), longestUser))} (${b.pid < 0 ? 'no producer id' : `producer id ${b.pid}`})`
-}
-
-// lane draws one partition. On a demo's stage, it scales the log to fit, and adds ghosts for missing records.
+/**
+ * lane draws one partition.
+ * @param {View} view
+ * @param {Log} p
+ * @param {number} width in pixels
+ * @param {Stage | null} stage
+ */
 export function lane(view, p, width, stage = null) {
-  const title = stage ? stage.title : titleOf(p), ghosts = stage?.ghosts ?? ghostsOf(view, p)
   const attributes = { class: 'lane', 'data-key': p.name, 'data-partition': p.name }
-  if (p.leo === 0 && ghosts.length === 0 && !stage) return h('div', attributes, title, h('p', { class: 'soft' }, 'empty'), sources(view, p))
-  if (p.leo < 0 && p.batches.length + ghosts.length === 0 && !stage) {
-    return h('div', attributes, title, h('p', { class: 'note' }, 'its records and offsets are not known'), sources(view, p))
-  }
   const scene = stage?.scene ?? view.scene
-  const shared = rowsOf(view, p), names = widthOfNames(shared)
-  const all = [...p.batches.map(b => measured(view, p, b, shared, scene)), ...ghosts.map(measuredGhost)]
-  const zoom = stage?.zoom ?? 1
-  const whole = 12 + names + all.reduce((sum, b) => sum + b.width + gap, 0)
-  const span = stage ? Math.min(width / zoom / smallest, Math.max(width / zoom, whole)) : width
-  const height = plainHeight + (all.some(b => b.stamp) ? stampHeight : 0)
-  const boxes = place(all.map(b => ({ ...b, height })), span - names), bottom = top + height + shared.length * rowHeight
-  const rows = ruler(marksOf(view, p, scene), offset => edge(boxes, offset), { width: span, top, bottom })
-  const full = bottom + 8 + rows.count * lineHeight + 2
-  const newest = boxes.findLast(b => !b.ghost)
+  const shared = rowsOf(view, p)
+  const boxes = boxesOf(view, p, { scene, shared, ghosts: stage?.ghosts ?? ghostsOf(view, p) })
+  if (!stage && boxes.length === 0 && p.leo <= 0) {
+    const text = isEmpty(view, p) ? h('p', { class: 'soft' }, 'empty') : h('p', { class: 'note' }, blankOf(p))
+    return h('div', attributes, titleOf(p), text, sources(view, p))
+  }
+  const offsets = p.leo >= 0 ? `, last stable offset ${p.lso}, high watermark ${p.hw}, log end offset ${p.leo}` : ''
+  const { drawing, omitted } = boxRow(boxes, {
+    width,
+    zoom: stage?.zoom,
+    leastZoom: stage?.leastZoom,
+    maxLines: stage ? (stage.maxLines ?? 3) : 1,
+    marks: marksOf(view, p, scene),
+    tracks: shared.map(trackOf),
+    blank: blankOf(p),
+    label: `${p.name}: ${plural(p.batches.length, 'batch', 'batches')}${offsets}`,
+  })
+  const head = [stage ? stage.title : titleOf(p), omitted > 0 && omission(p, boxes.slice(0, omitted))]
+  return h('div', attributes, head.some(Boolean) && h('div', { 'data-key': 'title' }, head), drawing, !stage && sources(view, p))
+}
+
+/**
+ * omission says which boxes of a log are not drawn.
+ * @param {Log} p
+ * @param {Box[]} boxes
+ */
+function omission(p, boxes) {
   const countable = !(p.batches[0]?.base > p.start) // the state has only the newest batches
-  const omitted = `${countable ? plural(boxes.hidden, 'earlier batch', 'earlier batches') : 'earlier batches'} not drawn`
-  return h('div', attributes,
-    stage ? title : h('div', {}, title, boxes.hidden > 0 && h('p', { class: 'soft omitted' }, omitted)),
-    s('svg', { width, height: full * zoom, viewBox: `0 0 ${span} ${full}`, preserveAspectRatio: 'xMinYMid', role: 'group', 'aria-label': `${p.name}: ${plural(p.batches.length, 'batch', 'batches')}, last stable offset ${p.lso}, high watermark ${p.hw}, log end offset ${p.leo}` },
-      s('line', { class: 'rail', x1: 0, x2: span, y1: bottom + 6, y2: bottom + 6 }),
-      boxes.length === 0 && s('text', { class: 'soft', x: 12, y: top + height / 2 + 4 }, p.leo === 0 ? 'no records yet' : p.leo > p.start || p.leo < 0 ? 'its batches could not be read' : 'all records were deleted'),
-      stage && boxes.hidden > 0 && s('text', { class: 'soft', x: 0, y: 11 }, omitted),
-      boxes.map(b => b.ghost ? ghost(b) : b.control ? marker(view, p, b, b === newest) : box(view, p, b, b === newest)),
-      below(shared, boxes, top + height),
-      rows.marks),
-    !stage && sources(view, p))
+  const earlier = countable ? plural(boxes.length, 'earlier batch', 'earlier batches') : 'earlier batches'
+  const bases = new Set(boxes.map(box => box.base))
+  const copies = p.batches.flatMap(b => (bases.has(b.base) && b.copies) || []).reduce((sum, copy) => sum + copy.count, 0)
+  const duplicates = copies > 0 && h('span', { class: 'bad' }, `, with ${plural(copies, 'duplicate')}`)
+  return h('p', { class: 'soft omitted' }, `${earlier} not drawn`, duplicates)
 }
 
-const titleOf = p => h('h3', {}, p.name, ' ', p.leader >= 0
-  ? h('span', { class: 'soft', title: `leader epoch ${p.leader_epoch}` }, `leader: broker ${p.leader}`)
-  : h('span', { class: 'bad' }, 'no leader'))
-
-// ghostsOf returns a ghost for each acknowledged batch that a new leader does not have.
-const ghostsOf = (view, p) => view.lost(p).map(e => ({ after: e.offset - 1, name: plural(e.last_offset - e.offset + 1, 'record'), key: e.n }))
-
-// place returns the newest boxes that fit the width, each with its x set.
-function place(boxes, width) {
-  const sorted = boxes.sort((a, b) => a.at - b.at)
-  const placed = []
-  let free = width - 8
-  while (sorted.length && free >= sorted.at(-1).width) {
-    free -= sorted.at(-1).width + gap
-    placed.unshift(sorted.pop())
-  }
-  let x = 4
-  for (const b of placed) {
-    b.x = x
-    x += b.width + gap
-  }
-  placed.hidden = sorted.length
-  return placed
+/**
+ * blankOf explains why a log has no boxes.
+ * @param {Log} p
+ */
+function blankOf(p) {
+  if (p.leader < 0 || p.leo < 0) return 'its records and offsets are not known'
+  if (p.leo === 0) return 'no records yet'
+  return p.leo > p.start ? 'its batches could not be read' : 'all records were deleted'
 }
 
-// measured returns a copy of a batch with its labels and its width.
-function measured(view, p, b, shared, scene) {
-  if (b.control) return { ...b, at: b.base, width: diamond }
-  const again = view.resent(p, b), twin = view.twin(p, b)
-  const name = nameOf(b), place = `offset ${range(b.base, b.last)}`
-  const note = scene?.noteOn?.(p, b) ?? noteOf(view, p, b, scene), stamp = stampOf(b, scene?.about)
-  const cells = shared.map(row => ({ ...cellOf(view, row, b), group: row.group.id }))
-  const texts = widest([name, 14, 650], [place, 12], [stamp, 12, 650], [note?.text ?? '', 12, 650])
-  const width = Math.max(texts, ...cells.map(c => Math.ceil(widthOfCell(c) + 6)))
-  return { ...b, at: b.base, again, twin, name, place, stamp, note, cells, width }
+/** @param {Log} p */
+function titleOf(p) {
+  const leader = h('span', { class: 'soft', title: `leader epoch ${p.leader_epoch}` }, `leader: broker ${p.leader}`)
+  return h('h3', {}, p.name, ' ', p.leader >= 0 ? leader : h('span', { class: 'bad' }, 'no leader'))
 }
 
-// stampOf returns the number in a batch that a scene is about: the epoch of a transactional producer, or else the sequence.
-function stampOf(b, about) {
-  if (!about?.producer || b.pid < 0) return ''
-  return b.txn ? `epoch ${b.epoch}` : `sequence ${range(b.seq, b.last_seq)}`
+/**
+ * ghostsOf returns a ghost for each acknowledged batch that a new leader does not have.
+ * @param {View} view
+ * @param {Log} p
+ */
+function ghostsOf(view, p) {
+  /** @type {{ n: number, offset: number, last_offset: number }[]} */
+  const lost = view.lost(p)
+  return lost.map(e => ({ after: e.offset - 1, name: plural(e.last_offset - e.offset + 1, 'record'), key: e.n }))
 }
 
-const measuredGhost = g => ({ ...g, ghost: true, at: g.after + 0.5, width: widest([g.name, 14, 650], [g.why ?? 'lost', 12]) })
-
-const widest = (...texts) => Math.ceil(Math.max(58, ...texts.map(text => widthOf(...text) + 14)))
-
-// stateOf returns the style of a batch: 'uncommitted' if it is not below the high watermark, and otherwise its outcome.
-function stateOf(p, b) {
-  if (b.base >= p.hw) return 'uncommitted'
-  return b.outcome
-}
-
-const meaning = {
-  plain: 'stored', committed: 'committed', aborted: 'aborted: read_committed consumers skip it', open: 'its transaction is open: read_committed consumers wait',
-  uncommitted: 'not replicated to a majority yet: no consumer can read it',
-}
-
-function box(view, p, b, last) {
-  const state = stateOf(p, b), { height } = b
-  const sequence = b.pid >= 0 ? `producer ${b.pid} epoch ${b.epoch}, sequence ${range(b.seq, b.last_seq)}` : 'no producer id'
-  const label = `${b.name}, ${b.place}, from ${writerOf(p, b) || 'an unknown client'}${as(userOf(p, b))} (${sequence}): ${meaning[state]}` +
-    (b.again ? `, sent again ${plural(b.again, 'time')} but stored once` : '') + (b.twin ? `, ${b.twin.whole ? '' : 'with '}a duplicate of offset ${b.twin.of}` : '') +
-    b.cells.map(c => `; in share group ${c.group}: ${c.words}`).join('')
-  return s('g', {
-    class: `batch ${state} ${lookOf(p, b)} ${shade(b.epoch)}`, 'data-key': `${p.name}/${b.base}`, 'data-offset': b.base, 'data-outcome': state, 'data-resent': b.again || null, 'data-twin': b.twin?.base,
-    transform: `translate(${b.x} ${top})`, ...pressable(view, p, b, last),
-  },
-    s('title', {}, label),
-    s('rect', { class: 'body', width: b.width, height, rx: 4 }),
-    state === 'aborted' && s('rect', { class: 'hatch', width: b.width, height, rx: 4 }),
-    bands(b.width, height),
-    s('text', { class: 'name', x: b.width / 2, y: 25 }, b.name),
-    s('text', { class: 'small', x: b.width / 2, y: 39 }, b.place),
-    b.stamp && s('text', { class: 'stamp', x: b.width / 2, y: 52 }, b.stamp),
-    b.again > 0 && s('rect', { class: 'flying', 'data-key': `again${b.again}`, width: b.width, height, rx: 4 }),
-    b.note && s('g', { class: `remark ${b.note.class}` }, s('rect', { width: b.width, height, rx: 4 }), s('text', { x: b.width / 2, y: -5 }, b.note.text)))
-}
-
-// ghost draws a lost record at the position where it would be.
-const ghost = g => s('g', { class: g.why === 'deleted' ? 'ghost deleted' : 'ghost', 'data-key': `ghost ${g.key}`, 'data-ghost': g.name, role: 'img', 'aria-label': `${g.name}: ${g.why ?? 'lost'}`, transform: `translate(${g.x} ${top})` },
-  s('rect', { width: g.width, height: g.height, rx: 4 }),
-  s('text', { class: 'name', x: g.width / 2, y: 22 }, g.name),
-  s('text', { x: g.width / 2, y: 38 }, g.why ?? 'lost'))
-
-function marker(view, p, b, last) {
-  const label = `offset ${b.base}: ${b.control.toUpperCase()} marker of ${writerOf(p, b) || 'producer'} ${b.pid}`
-  const half = diamond / 2
-  return s('g', {
-    class: `marker ${b.control} ${lookOf(p, b)}`, 'data-key': `${p.name}/${b.base}`, 'data-offset': b.base, 'data-control': b.control,
-    transform: `translate(${b.x} ${top + (b.height - diamond) / 2})`, ...pressable(view, p, b, last),
-  },
-    s('title', {}, label),
-    s('path', { class: 'body', d: `M${half} 0L${diamond} ${half}L${half} ${diamond}L0 ${half}Z` }),
-    s('path', { class: 'sign', d: b.control === 'commit' ? `M${half - 6} ${half}l4 5l8 -10` : `M${half - 5} ${half - 5}l10 10m0 -10l-10 10` }))
-}
-
-// pressable returns the attributes that make a batch a button, named by its title. The Tab key reaches only the newest batch of a lane;
-// the arrow keys move on from there.
-const pressable = (view, p, b, last) => ({
-  role: 'button', tabindex: last ? 0 : -1, 'aria-pressed': String(view.chosen === `batch ${p.name}/${b.base}`),
-  'data-do': 'choose', 'data-arg': `batch ${p.name}/${b.base}`,
-})
-
-// edge returns the x position of an offset: before or within its batch, or after the last one.
-function edge(boxes, offset) {
-  const next = boxes.find(b => !b.ghost && b.last >= offset)
-  if (next) return next.x - gap / 2 + (next.width + gap) * Math.max(0, offset - next.base) / (next.last - next.base + 1)
-  const last = boxes.findLast(b => !b.ghost)
-  return last ? last.x + last.width + gap / 2 : 2
-}
-
-// noteOf returns the note above a batch, or null.
-function noteOf(view, p, b, scene) {
-  const mark = view.mark(p, b), twin = view.twin(p, b), equal = view.equal(p, b), again = view.resent(p, b)
-  if (mark) return { class: 'twin', text: mark }
-  if (twin) return { class: 'twin', text: `${twin.whole ? '' : `${twin.at}: `}duplicate of offset ${twin.of}` }
-  if (b.mistaken) return { class: 'twin', text: 'id used twice' }
-  if (equal) return { class: 'bounced', text: `equal to ${range(equal.base, equal.last)}` }
-  return again > 0 ? { class: 'bounced', text: `↺ ${scene ? `${plural(again, 'retry', 'retries')} dropped` : `${again}×`}` } : null
+/**
+ * legend names the clients that wrote the batches of some partitions.
+ * @param {Log[]} partitions
+ */
+export function legend(partitions) {
+  const looks = new Map(partitions.flatMap(p => p.batches.map(b => [writerOf(p, b), lookOf(p, b)])))
+  return [...looks].map(([client, look]) => h('span', {}, swatch(look), ` ${client}`))
 }

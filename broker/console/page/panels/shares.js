@@ -1,12 +1,11 @@
 // Share groups: the state of each record, below the batches of a log and in the panel of groups.
 import { fatesOf, isDone } from '../deliveries.js'
-import { h, s, widthOf } from '../dom.js'
+import { h, widthOf } from '../dom.js'
 import { partitionName, plural, range, short } from '../words.js'
 
 const maxRows = 2 // groups below a log
 const maxRanges = 8 // of a partition in a table
 const longestName = 18 // characters of a group or a client
-export const rowHeight = 18
 
 // rowsOf returns the share groups that read a partition, each with the states of the records that are drawn.
 export function rowsOf(view, p) {
@@ -20,7 +19,8 @@ export function rowsOf(view, p) {
   }))
 }
 
-export const hasAccepted = row => row.fates.some(f => f.state === 'acknowledged')
+// trackOf returns the line of cells that a row has below the boxes of a log.
+export const trackOf = ({ group }) => ({ id: group.id, name: short(group.id, longestName) })
 
 // cellOf returns a row's cell for one batch: its class, a short text, a full description, and a key that changes with its state.
 export function cellOf(view, { group, fates }, b) {
@@ -59,7 +59,7 @@ const often = (n, least) => n >= least ? ` ${n}×` : ''
 
 function shortly(view, group, f) {
   if (f.state === 'acquired') return `${holder(view, group, f)} ${secondsLeft(view, f)} s${often(f.deliveries, 2)}`
-  if (f.state === 'acknowledged') return `✓${often(f.deliveries, 2)}`
+  if (f.state === 'acknowledged') return `✓ accepted${often(f.deliveries, 2)}`
   if (f.state === 'archiving') return 'dead letter pending'
   if (f.letter) return wentTo(f) ? `→ ${short(wentTo(f), longestName)}` : 'dead letter lost'
   if (f.state === 'archived') return f.deliveries > 0 ? `given up${often(f.deliveries, 2)}` : 'skipped'
@@ -76,17 +76,6 @@ function stateOf(view, group, f) {
   if (f.state === 'available') return f.deliveries > 0 ? 'can be delivered again' : 'was not delivered yet'
   return { acknowledged: 'is acknowledged', before: 'is older than the group', done: 'is done', unknown: 'has no known state' }[f.state]
 }
-
-// below draws the rows under the batches. The name of a group follows the newest batch.
-export const below = (rows, boxes, top) => rows.map(({ group }, i) => {
-  const y = top + i * rowHeight + 13, told = boxes.filter(b => b.cells?.[i]), last = boxes.at(-1)
-  return told.length > 0 && s('g', { class: 'shared', 'data-key': `shared ${group.id}`, 'data-shared': group.id, 'aria-hidden': 'true' },
-    told.map(b => s('text', { class: b.cells[i].class, 'data-key': b.base, 'data-of': b.base, x: b.x + b.width / 2, y }, b.cells[i].text)),
-    s('text', { class: 'by', 'data-key': 'by', x: last.x + last.width + 8, y }, short(group.id, longestName)))
-})
-
-// widthOfNames returns the width that the names of the groups need.
-export const widthOfNames = rows => Math.ceil(Math.max(0, ...rows.map(r => widthOf(short(r.group.id, longestName), 12) + 10)))
 
 // table lists the records of a group that are not done, partition by partition.
 export const table = (view, group) => h('table', { class: 'queue' },

@@ -1,81 +1,244 @@
-// The wire timeline: time runs downward, each client and node has a line, and requests and responses are arrows between them. The arrow
-// of a lost message breaks off.
-import { demoOf } from '../demotopics.js'
+// @ts-check
+// The diagram of requests: time runs downward, each client and broker has a line, and requests and responses are arrows between them.
+// The labels stand above their arrows, between the clients and the brokers. The arrow of a lost message breaks off.
 import { h, s, widthOf } from '../dom.js'
+import { bold, canvas, lineHeight, textSize, vertical } from '../drawing.js'
 import { requestOf, responseOf } from '../labels.js'
-import { lookOfClient } from '../producers.js'
 import { rowsOf } from '../timeline.js'
-import { as, clock, short, shortName } from '../words.js'
+import { as, clock, shortName } from '../words.js'
 
-const row = 42, actionRow = 26, headHeight = 30, userHeight = 14, timeWidth = 92
-const maxRows = 14, lessonRows = 3
+/** @import { View } from '../view.js' */
+/** @import { Area } from '../drawing.js' */
+/** @import { Event } from '../types.js' */
 
-// rowsIn returns the number of requests that fit in a height.
-export const rowsIn = height => Math.max(5, (height - headHeight - 8) / row)
+/** @typedef {string | number} End A client id, or the id of a broker. */
 
-const heightOf = rows => rows.reduce((sum, e) => sum + (e.action ? actionRow : row), 0)
+/**
+ * @typedef {object} Row An exchange of exchanges.js, or an action of timeline.js.
+ * @property {string} key
+ * @property {End} [client] an action without one concerns everybody
+ * @property {number} [node]
+ * @property {string} [action]
+ * @property {boolean} [crash]
+ * @property {string} [at]
+ * @property {string} [principal]
+ * @property {number} [code]
+ * @property {string} [fault]
+ * @property {boolean} [held]
+ * @property {boolean} [oneWay]
+ * @property {boolean} [responded]
+ * @property {boolean} [requestLost]
+ * @property {boolean} [answerLost]
+ */
 
-// newest returns the last rows that fit in a height.
+/**
+ * @typedef {object} Layout
+ * @property {Map<End | undefined, { x: number, width: number }>} columns
+ * @property {number} left the edge beyond which no label reaches
+ * @property {number} right
+ * @property {{ from: number, to: number }} middle the space between the last client and the first broker
+ * @property {Area[]} labels those drawn so far, which the vertical lines avoid
+ */
+
+const exchangeHeight = 52
+const actionHeight = 28
+const headHeight = 26
+const timeWidth = 92
+const labelSize = 13
+const widestMiddle = 480
+const maxRows = 12
+const lessonRows = 3
+
+/**
+ * rowsIn returns the number of requests that fit in a height, in units of the drawing.
+ * @param {number} height
+ */
+export const rowsIn = height => Math.max(3, (height - headHeight - 4) / exchangeHeight)
+
+/** @param {Row[]} rows */
+const heightOf = rows => rows.reduce((sum, row) => sum + (row.action ? actionHeight : exchangeHeight), 0)
+
+/**
+ * newest returns the last rows that fit in a height.
+ * @param {Row[]} rows
+ * @param {number} height
+ */
 function newest(rows, height) {
-  const last = rows.slice(-Math.ceil(height / actionRow))
+  const last = rows.slice(-Math.ceil(height / actionHeight))
   while (heightOf(last) > height) last.shift()
   return last
 }
 
-// wire draws the newest exchanges. A scene or a lesson has only those that it is about, and what its clients do between them.
-export function wire(view, full, all = view.exchanges(), { rows = view.scene ? lessonRows : maxRows, zoom = 1 } = {}) {
-  const exchanges = newest(view.scene ? rowsOf(view.scene, all) : all, rows * row), width = full / zoom
-  if (exchanges.length === 0) return h('p', { class: 'soft' }, 'No requests yet. Successful fetches are not shown.')
-  const clients = [...new Set([...all, ...exchanges].map(x => x.client))].filter(client => exchanges.some(x => x.client === client))
-  const ends = [...clients, ...[...new Set(exchanges.flatMap(x => x.node ?? []))].sort((a, b) => a - b)]
-  const times = view.scene ? 8 : timeWidth // a demo shows its steps instead of times
-  const column = (width - times) / ends.length
-  const x = end => times + column * (ends.indexOf(end) + 0.5)
-  const users = new Map(view.run ? [] : ends.map(end => [end, view.userOf(end)])) // a demo's clients are all one user
-  const head = headHeight + ([...users.values()].some(Boolean) ? userHeight : 0)
-  const y = i => head + heightOf(exchanges.slice(0, i)), height = y(exchanges.length) + 6
-  return s('svg', { width: full, height: height * zoom, viewBox: `0 0 ${width} ${height}`, role: 'group', 'aria-label': 'requests and responses, newest last' },
-    ends.map(end => s('g', { class: 'life', 'data-key': `life ${end}` },
-      s('line', { x1: x(end), x2: x(end), y1: head - 8, y2: height }),
-      view.run && typeof end === 'string' && s('rect', { class: `underline ${lookOfClient(end, runOf(view))}`, x: x(end) - 24, width: 48, y: 18, height: 4, rx: 2 }),
-      s('text', { class: 'name', x: x(end), y: 14 },
-        typeof end !== 'number' ? shortName(labelOf(end), column / 8.8) : column < 70 ? `br. ${end}` : `broker ${end}`),
-      users.get(end) && s('text', { class: 'user', x: x(end), y: 14 + userHeight }, short(users.get(end), column / 7)))),
-    exchanges.map((e, i) => e.action ? action(e, x(e.client), y(i), width)
-      : exchange(view, e, x(e.client), x(e.node), y(i), e === exchanges.findLast(one => !one.action), width)))
+/**
+ * wire draws the newest exchanges. A scene or a lesson has only those that it is about, and what its clients do between them.
+ * @param {View} view
+ * @param {number} pixels the width
+ * @param {Row[]} all
+ * @param {{ rows?: number, zoom?: number }} options the number of requests, and the scale, at which labels are 13 pixels high if it is 1
+ */
+export function wire(view, pixels, all = view.exchanges(), { rows: most = view.scene ? lessonRows : maxRows, zoom = 1 } = {}) {
+  const rows = newest(view.scene ? rowsOf(view.scene, all) : all, most * exchangeHeight)
+  if (rows.length === 0) return h('p', { class: 'soft' }, 'No requests yet. Successful fetches are not shown.')
+  const width = pixels / zoom
+  const ends = endsOf(rows, all)
+  const users = new Map(ends.map(end => [end, view.run ? '' : view.userOf(end)])) // a demo's clients are all one user
+  const layout = layOut(users, view.scene ? 2 : timeWidth, width - 2) // a scene has steps instead of times
+  const top = headHeight + ([...users.values()].some(Boolean) ? lineHeight : 0)
+  const height = top + heightOf(rows) + 4
+  const last = rows.findLast(row => !row.action)
+  const drawn = rows.map((row, i) => {
+    const y = top + heightOf(rows.slice(0, i))
+    return row.action ? action(layout, row, y) : exchange(view, layout, row, y, row === last)
+  })
+  const lines = ends.map(end => lifeline(layout, end, users.get(end) ?? '', { top: top - 4, bottom: height }))
+  return canvas({ width, height, zoom, label: 'requests and responses, newest last' }, lines, drawn)
 }
 
-// labelOf returns the heading of a client's line. The client id of oncelog's commands alone would look like the name of the broker.
-const labelOf = client => client === 'oncelog' ? 'oncelog CLI' : client
-
-// action draws a crash, or the processing of a record, on its client's line.
-const action = (e, x, y, width) => s('g', { class: e.crash ? 'action crashed' : 'action', 'data-key': e.key },
-  caption(x, y + 17, e.action, [2, width - 2]))
-
-const runOf = view => demoOf(view.run.scenes[0]?.topic)?.run
-
-// held lists the requests that are held until the user releases them.
-export function held(view) {
-  const waiting = view.exchanges().filter(x => x.held && x.events.some(e => e.state === 'hold'))
-  return waiting.map(x => h('p', { 'data-key': x.key }, h('b', {}, requestOf(view, x)), ` from ${x.client} waits on its way to broker ${x.node}. The broker has not seen it. `, h('b', {}, 'Next'), ' lets it go on.'))
+/**
+ * endsOf returns the clients of the rows in the order of their first requests among all, and then the brokers.
+ * @param {Row[]} rows
+ * @param {Row[]} all
+ * @returns {End[]}
+ */
+function endsOf(rows, all) {
+  const here = new Set(rows.flatMap(row => [row.client ?? [], row.node ?? []].flat()))
+  const clients = new Set([...all, ...rows].flatMap(row => (typeof row.client === 'string' && here.has(row.client) ? [row.client] : [])))
+  return [...clients, ...[...here].filter(end => typeof end === 'number').sort((a, b) => a - b)]
 }
 
-function exchange(view, e, from, to, y, last, width) {
-  const asks = requestOf(view, e), label = `${e.client}${as(e.principal)} to broker ${e.node}: ${asks}. ${fateOf(e)}`
-  const span = [view.scene ? 2 : timeWidth, width - 2], arrived = !e.requestLost && !e.held
-  return s('g', {
-    class: `exchange${e.code ? ' failed' : ''}${e.fault ? ' faulty' : ''}${e.held ? ' held' : ''}`, 'data-key': e.key, 'data-lost': e.requestLost ? 'request' : e.answerLost ? 'answer' : null,
-    role: 'button', tabindex: last ? 0 : -1, 'aria-pressed': String(view.chosen === `exchange ${e.key}`), 'data-do': 'choose', 'data-arg': `exchange ${e.key}`,
-  },
-    s('title', {}, label),
-    s('rect', { class: 'row', x: 0, y, width, height: row, rx: 4 }),
-    !view.scene && s('text', { class: 'soft time', x: 6, y: y + 18 }, clock(e.at)),
-    e.held ? waits(from, to, y + 18, asks, span) : arrow(from, to, y + 18, asks, e.requestLost, span),
-    arrived && e.responded && arrow(to, from, y + 37, responseOf(e), e.answerLost, span),
-    arrived && e.oneWay && s('g', { class: 'whole' }, caption((from + to) / 2, y + 34, fateOf(e), span)))
+/**
+ * layOut gives each end a column as wide as its heading, and the remaining width to the labels in the middle.
+ * @param {Map<End, string>} users of each end
+ * @param {number} left
+ * @param {number} right
+ * @returns {Layout}
+ */
+function layOut(users, left, right) {
+  const share = (right - left) / users.size
+  const widths = [...users].map(([end, user]) => {
+    const heading = Math.max(widthOf(headingOf(end), labelSize, bold), widthOf(user, textSize))
+    return Math.min(share, 180, Math.max(64, heading + 14))
+  })
+  const clients = [...users.keys()].filter(end => typeof end === 'string').length
+  const free = right - left - widths.reduce((sum, width) => sum + width, 0)
+  const spare = Math.min(widestMiddle, free)
+  const columns = new Map()
+  let x = left + (free - spare) / 2
+  for (const [i, end] of [...users.keys()].entries()) {
+    if (i === clients) x += spare
+    columns.set(end, { x: x + widths[i] / 2, width: widths[i] })
+    x += widths[i]
+  }
+  const xs = [...columns.values()].map(column => column.x)
+  return { columns, left, right, middle: { from: xs[clients - 1] ?? left, to: xs[clients] ?? right }, labels: [] }
 }
 
-// fateOf describes what became of a request.
+/**
+ * headingOf returns the heading of a line. The client id of oncelog's commands alone would look like the name of the broker.
+ * @param {End} end
+ */
+const headingOf = end => (typeof end === 'number' ? `broker ${end}` : end === 'oncelog' ? 'oncelog CLI' : end)
+
+/**
+ * @param {Layout} layout
+ * @param {End | undefined} end
+ */
+const xOf = (layout, end) => layout.columns.get(end)?.x ?? (layout.left + layout.right) / 2
+
+/**
+ * @param {Layout} layout
+ * @param {End} end
+ * @param {string} user
+ * @param {{ top: number, bottom: number }} extent
+ */
+function lifeline(layout, end, user, { top, bottom }) {
+  const x = xOf(layout, end)
+  const space = (layout.columns.get(end)?.width ?? 0) - 6
+  const isTight = typeof end === 'number' && widthOf(headingOf(end), labelSize, bold) > space
+  return s(
+    'g',
+    { class: 'life', 'data-key': `life ${end}` },
+    s('path', { d: vertical(x, top, bottom, layout.labels) }),
+    s('text', { class: 'name', x, y: 14 }, isTight ? `br. ${end}` : fitted(headingOf(end), space, bold)),
+    user && s('text', { class: 'user', x, y: 14 + lineHeight }, fitted(user, space, 400, textSize)),
+  )
+}
+
+/**
+ * fitted shortens a text in its middle until it fits a width.
+ * @param {string} whole
+ * @param {number} width
+ * @param {number} weight
+ */
+function fitted(whole, width, weight, size = labelSize) {
+  let text = whole
+  for (let most = Math.min(whole.length - 1, Math.floor(width / 3)); most >= 4 && widthOf(text, size, weight) > width; most--) {
+    text = shortName(whole, most)
+  }
+  return text
+}
+
+/**
+ * label draws a text as near to x as the edges allow, and reserves its place. It may be longer than its arrow, to keep its numbers.
+ * @param {Layout} layout
+ * @param {string} whole
+ * @param {number} near
+ * @param {number} y
+ */
+function label({ left, right, labels }, whole, near, y, weight = 400) {
+  const text = fitted(whole, right - left, weight)
+  const half = widthOf(text, labelSize, weight) / 2
+  const x = Math.max(left + half, Math.min(near, right - half))
+  labels.push({ left: x - half - 3, right: x + half + 3, top: y - labelSize, bottom: y + 5 })
+  return s('text', { x, y }, text)
+}
+
+/**
+ * action draws a crash, or the processing of a record, on its client's line.
+ * @param {Layout} layout
+ * @param {Row} row
+ * @param {number} y
+ */
+function action(layout, { key, client, crash, action = '' }, y) {
+  return s('g', { class: crash ? 'action crashed' : 'action', 'data-key': key }, label(layout, action, xOf(layout, client), y + 19, bold))
+}
+
+/**
+ * exchange draws a request and its response as one button. The Tab key reaches only the last one; the arrow keys move on from there.
+ * @param {View} view
+ * @param {Layout} layout
+ * @param {Row} e
+ * @param {number} y
+ * @param {boolean} last
+ */
+function exchange(view, layout, e, y, last) {
+  const request = requestOf(view, e)
+  const [client, broker] = [xOf(layout, e.client), xOf(layout, e.node)]
+  const arrived = !e.requestLost && !e.held
+  const item = `exchange ${e.key}`
+  const attributes = {
+    class: ['exchange', e.code && 'failed', e.fault && 'faulty', e.held && 'held'].filter(Boolean).join(' '),
+    'data-key': e.key,
+    'data-lost': e.requestLost ? 'request' : e.answerLost ? 'answer' : null,
+    ...{ role: 'button', tabindex: last ? 0 : -1, 'aria-pressed': String(view.chosen === item), 'data-do': 'choose', 'data-arg': item },
+  }
+  const fate = (/** @type {boolean | undefined} */ lost) => (lost ? 'lost' : 'arrived')
+  return s(
+    'g',
+    attributes,
+    s('title', {}, `${e.client}${as(e.principal)} to broker ${e.node}: ${request}. ${fateOf(e)}`),
+    s('rect', { class: 'row', x: 0, y, width: layout.right + 2, height: exchangeHeight, rx: 4 }),
+    !view.scene && s('text', { class: 'soft time', x: 4, y: y + 28 }, clock(e.at)),
+    arrow(layout, request, { from: client, to: broker, y: y + 24, fate: e.held ? 'held' : fate(e.requestLost) }),
+    arrived && e.responded && arrow(layout, responseOf(e), { from: broker, to: client, y: y + 47, fate: fate(e.answerLost) }),
+    arrived && e.oneWay && s('g', { class: 'whole response' }, label(layout, fateOf(e), (client + broker) / 2, y + 41)),
+  )
+}
+
+/**
+ * fateOf describes what became of a request.
+ * @param {Row} e
+ */
 function fateOf(e) {
   if (e.held) return 'The request waits'
   if (e.requestLost) return 'The request was lost'
@@ -84,27 +247,45 @@ function fateOf(e) {
   return `${e.answerLost ? 'The response was lost' : 'Response'}: ${responseOf(e)}`
 }
 
-// caption draws a text as near to x as the span allows. It may be longer than its arrow, so that its numbers are not cut off.
-function caption(x, y, whole, [left, right]) {
-  const excess = widthOf(whole, 12, 650) / (right - left), text = excess > 1 ? shortName(whole, whole.length / excess) : whole
-  const half = widthOf(text, 12, 650) / 2
-  return s('text', { x: Math.max(left + half, Math.min(x, right - half)), y }, text)
+/** The styles of an arrow by the fate of its message: how far before its goal it ends, and the path of its end at x and y. */
+const styles = {
+  arrived: { class: 'whole', suffix: '', short: 2, end: (/** @type {number} */ way) => `m${-8 * way} -3.5l${8 * way} 3.5l${-8 * way} 3.5` },
+  lost: { class: 'broken', suffix: ' (lost)', short: 28, end: () => 'm-4 -4l8 8m0 -8l-8 8' },
+  held: { class: 'waiting', suffix: ' waits here', short: 28, end: () => 'm3 -4v8m5 -8v8' },
 }
 
-// waits draws a request that is held in transit.
-function waits(from, to, y, text, span) {
-  const half = (from + to) / 2
-  return s('g', { class: 'whole' },
-    s('line', { x1: from + Math.sign(to - from) * 3, x2: half, y1: y, y2: y }),
-    s('path', { class: 'pause', d: `M${half + 4} ${y - 6}v12m6 -12v12` }),
-    caption(half, y + 18, `${text} waits here`, span))
-}
-
-function arrow(from, to, y, text, lost, span) {
+/**
+ * @param {Layout} layout
+ * @param {string} name
+ * @param {{ from: number, to: number, y: number, fate: keyof typeof styles }} message
+ */
+function arrow(layout, name, { from, to, y, fate }) {
+  const style = styles[fate]
+  const text = name + style.suffix
   const way = Math.sign(to - from)
-  const end = lost ? from + (to - from) * 0.8 : to - way * 3
-  return s('g', { class: lost ? 'broken' : 'whole' },
-    s('line', { x1: from + way * 3, x2: end, y1: y, y2: y, 'marker-end': lost ? null : 'url(#head)' }),
-    lost && s('path', { class: 'cross', d: `M${end - 4} ${y - 4}l8 8m0 -8l-8 8` }),
-    caption((from + end) / 2, y - 4, lost ? `${text} (lost)` : text, span))
+  const end = to - way * Math.min(style.short, Math.abs(to - from) / 2)
+  const { middle } = layout
+  const fitsMiddle = widthOf(text, labelSize) + 8 <= middle.to - middle.from
+  return s(
+    'g',
+    { class: `${style.class} ${way > 0 ? 'request' : 'response'}` },
+    s('line', { x1: from + way * 2, x2: end, y1: y, y2: y }),
+    s('path', { class: 'end', d: `M${end} ${y}${style.end(way)}` }),
+    label(layout, text, fitsMiddle ? (middle.from + middle.to) / 2 : (from + to) / 2, y - 7),
+  )
+}
+
+/**
+ * held lists the requests that are held until the user releases them.
+ * @param {View} view
+ */
+export function held(view) {
+  /** @type {(Row & { events: Event[] })[]} */
+  const all = view.exchanges()
+  return all
+    .filter(x => x.held && x.events.some(e => e.state === 'hold'))
+    .map(x => {
+      const where = ` from ${x.client} waits on its way to broker ${x.node}. The broker has not seen it. `
+      return h('p', { 'data-key': x.key }, h('b', {}, requestOf(view, x)), where, h('b', {}, 'Next'), ' lets it go on.')
+    })
 }
