@@ -48,10 +48,10 @@ func axe(t *testing.T) string {
 	return string(text)
 }
 
-// judge fails the test for each readability or accessibility problem of the page in its current state.
+// judge fails the test for each readability, layout or accessibility problem of the page in its current state.
 func (tb *tab) judge(t *testing.T) {
 	t.Helper()
-	problems := eval[[]string](t, tb, readable)
+	problems := append(eval[[]string](t, tb, readable), tb.layoutProblems(t, "body", leastText)...)
 	if judge := axe(t); judge != "" {
 		if eval[bool](t, tb, `typeof axe === 'undefined'`) {
 			eval[any](t, tb, judge+";0")

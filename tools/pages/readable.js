@@ -1,5 +1,5 @@
 // What keeps a reader from reading this page, as a list of sentences: text that is
-// broken inside of a word, wider than the window, too small, or too near to the color behind it (WCAG 2.2,
+// broken inside of a word, wider than the window, or too near to the color behind it (WCAG 2.2,
 // 1.4.3: 4.5 to 1). Code that keys can scroll may be wider, and so may a line that ends in an ellipsis.
 (() => {
   const channel = v => (v /= 255) <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4
@@ -26,7 +26,6 @@
     const [a, b] = [luminance(color(style.color)), luminance(behind(e))].sort((x, y) => y - x)
     const contrast = (a + 0.05) / (b + 0.05)
     if (contrast < 4.5) found.add(`${what}: ${style.color} has a contrast of ${contrast.toFixed(1)} to 1`)
-    if (parseFloat(style.fontSize) < 12) found.add(`${what}: text of ${style.fontSize}`)
     const range = document.createRange()
     range.selectNodeContents(walker.currentNode)
     const box = range.getBoundingClientRect()
