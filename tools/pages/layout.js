@@ -92,7 +92,7 @@ async (scope, least) => {
   const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT), range = document.createRange()
   while (walker.nextNode()) {
     const node = walker.currentNode, e = node.parentElement, what = `"${node.data.trim().slice(0, 40)}"`
-    if (!node.data.trim() || !isShown(e)) continue
+    if (!node.data.trim() || !isShown(e) || e.matches('details:not([open])')) continue
     const drawn = e instanceof SVGGraphicsElement
     const size = parseFloat(styleOf(e).fontSize) * (drawn ? e.getScreenCTM().d : e.currentCSSZoom)
     if (size < least - 0.05 && e.closest(scope)) found.add(`${what} is ${size.toFixed(1)} px high, want at least ${least}`)

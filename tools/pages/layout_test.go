@@ -53,6 +53,7 @@ func TestTheLayoutCheckSaysNo(t *testing.T) {
 		{"cut line", `<p style="height: 24px; overflow: hidden">one<br>two</p>`, `"two" is cut off by p`},
 		{"ellipsis", tight + `overflow: hidden; text-overflow: ellipsis">a long text</p>`, ""},
 		{"scrolled text", `<p style="height: 20px; margin: 0; overflow: auto">one<br>two</p>three`, ""},
+		{"folded text", `<details><summary>one</summary>two</details>three`, ""},
 		{"covered text", above + `"></div>`, `"text" is covered by div`},
 		{"floating panel", above + `box-shadow: 0 0 9px"><p>panel</p></div>`, ""},
 		{"small text", `<p style="font-size: 15px">text</p>`, `"text" is 15.0 px high, want at least 16`},
