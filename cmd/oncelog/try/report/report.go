@@ -104,7 +104,7 @@ func (p *htmlPage) badRecords(r *verdict.BadRecords) {
 	p.Put("<dt>See each request</dt><dd><code>oncelog try show %s</code></dd>\n</dl></section>\n", fmt.Sprint(r.Run))
 }
 
-// strip writes a row of boxes, one for each judged run, colored by the harm that the run did to the output e.
+// strip writes a row of boxes, one for each judged run, with a sign for the harm that the run did to the output e.
 func (p *htmlPage) strip(e *verdict.Effect) {
 	p.Put(`<p class="strip" aria-hidden="true">`)
 	for i := range p.result.Tried {
@@ -112,20 +112,20 @@ func (p *htmlPage) strip(e *verdict.Effect) {
 		if !run.Judged() {
 			continue
 		}
-		class := ""
+		class, sign := "", "✓"
 		switch w := run.Wrong(e.Name); {
 		case len(w.Lost)+len(w.Aborted)+len(w.Differs) > 0 || run.Stops != nil:
-			class = "lost"
+			class, sign = "lost", "✕"
 		case len(w.Doubled) > 0:
-			class = "doubled"
+			class, sign = "doubled", "2×"
 		}
-		p.Put(`<i class="%s"></i>`, class)
+		p.Put(`<i class="%s">%s</i>`, class, sign)
 	}
 	p.Put("</p>\n")
 	if len(proofs(e)) > 0 {
-		p.Put(`<p class="soft legend"><span>A box for each run:</span> <span><i></i> right</span>
-<span><i class="lost"></i> lost a record, changed a value or stopped</span>
-<span><i class="doubled"></i> duplicated one</span></p>` + "\n")
+		p.Put(`<p class="soft legend"><span>A box for each run:</span> <span><i>✓</i> right</span>
+<span><i class="lost">✕</i> lost a record, changed a value or stopped</span>
+<span><i class="doubled">2×</i> duplicated one</span></p>` + "\n")
 	}
 }
 
