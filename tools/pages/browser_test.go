@@ -210,13 +210,14 @@ func (tb *tab) quiet(t *testing.T) {
 	}
 }
 
-// keep resizes the window to the height of the whole page and writes a screenshot to file.
+// keep resizes the window to the height of the whole page, with what its logs and requests have scrolled away, and
+// writes a screenshot to file.
 func (tb *tab) keep(t *testing.T, file string) {
 	t.Helper()
 	await[bool](t, tb, `Promise.allSettled(document.getAnimations().map(moving => moving.finished)).then(() => true)`)
-	size := eval[[]int64](t, tb, `(board => [
-		innerWidth, document.documentElement.scrollHeight + (board ? board.scrollHeight - board.clientHeight : 0),
-	])(document.querySelector('.board'))`)
+	size := eval[[]int64](t, tb, `(panes => [
+		innerWidth, document.documentElement.scrollHeight + panes.reduce((sum, pane) => sum + pane.scrollHeight - pane.clientHeight, 0),
+	])([...document.querySelectorAll('.board, .board > .logs, .board > [data-view]')])`)
 	tb.do(t, chromedp.EmulateViewport(size[0], size[1]))
 	eval[bool](t, tb, `document.body.scrollTop = 0, document.getAnimations().forEach(moving => moving.finish()), true`)
 	picture, err := chromedp.Run(tb.ctx, chromedp.FullScreenshot(100))

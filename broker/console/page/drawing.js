@@ -10,12 +10,12 @@ export const bold = 650
 
 /**
  * canvas draws an SVG of the given size in units, enlarged by zoom.
- * @param {{ width: number, height: number, zoom: number, label: string }} frame label is the accessible name
+ * @param {{ width: number, height: number, zoom: number, label: string, kind?: string }} frame its accessible name is label
  * @param {...unknown} children
  */
-export function canvas({ width, height, zoom, label }, ...children) {
+export function canvas({ width, height, zoom, label, kind = '' }, ...children) {
   const size = { width: width * zoom, height: height * zoom, viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'xMinYMin' }
-  return s('svg', { class: 'drawing', ...size, role: 'group', 'aria-label': label }, children)
+  return s('svg', { class: `drawing ${kind}`, ...size, role: 'group', 'aria-label': label }, children)
 }
 
 /**

@@ -49,6 +49,7 @@ import { range } from '../words.js'
 /** @typedef {Box & { x: number, width: number, notes: string[] }} Placed */
 
 const gap = 8
+const lineGap = 12 // between the lines of a row that wraps
 const margin = 5 // around the boxes, for their frames and the marks
 const nameSize = 14
 const leastWidth = 84
@@ -77,16 +78,18 @@ export function boxRow(boxes, options) {
     const captions = boxHeight + lineHeight * (1 + Math.max(0, ...line.map(box => box.notes.length))) + 3
     const bottom = top + (line.length > 0 ? captions + tracks.length * lineHeight : boxHeight)
     const here = marks.filter(mark => (mark.offset < 0 ? lines.at(-1) : lineOf(mark)) === line)
-    const ruler = rulerOf(here, line, { left: 0, right: width, top, bottom })
+    const below = top + boxHeight
+    const taken = tracks.length > 0 ? [{ left: 0, right: width, top: below, bottom }] : line.map(box => captionArea(box, below))
+    const ruler = rulerOf(here, line, { left: 0, right: width, top, bottom: below }, taken)
     parts.push(
       line.map(box => draw(box, top, boxHeight, box === drawn.find(one => one.base !== undefined))),
       line.length > 0 && tracks.map((track, i) => cells(track, i, line, top + captions + (i + 1) * lineHeight - 3)),
       ruler.marks,
     )
-    top = ruler.bottom + margin
+    top = Math.max(bottom, ruler.bottom) + lineGap
   }
   const nothing = boxes.length === 0 && s('text', { class: 'soft', x: 3 * margin, y: margin + boxHeight / 2 + 4 }, blank)
-  return { drawing: canvas({ width, height: top - margin + 2, zoom, label }, parts, nothing), omitted: boxes.length - drawn.length }
+  return { drawing: canvas({ width, height: top - lineGap + 2, zoom, label }, parts, nothing), omitted: boxes.length - drawn.length }
 }
 
 /**
@@ -141,6 +144,14 @@ function arrange(boxes, widths, space, maxLines) {
   }
   return lines
 }
+
+/**
+ * captionArea returns the place of the offsets and the note below a box.
+ * @param {Placed} box
+ * @param {number} top
+ * @returns {Area}
+ */
+const captionArea = ({ x, width, notes }, top) => ({ left: x, right: x + width, top, bottom: top + (1 + notes.length) * lineHeight + 2 })
 
 /**
  * draw draws a box with its captions. The first one of a row spells out that its number is an offset.
@@ -224,8 +235,9 @@ function cells(track, i, line, y) {
  * @param {Mark[]} marks
  * @param {Placed[]} line
  * @param {Area} area
+ * @param {Area[]} captions
  */
-function rulerOf(marks, line, area) {
+function rulerOf(marks, line, area, captions) {
   /** @type {Area[]} */
   const labels = []
   const placed = marks
@@ -233,7 +245,7 @@ function rulerOf(marks, line, area) {
     .map(mark => {
       const at = positionOf(mark.offset, line)
       const lines = wrap(mark.text, area.right - 2 * gap)
-      const label = labelArea(at?.x ?? 0, lines, area, labels)
+      const label = labelArea(at?.x ?? 0, lines, area, [...captions, ...labels])
       labels.push(label)
       return { mark, at, lines, label }
     })
@@ -242,15 +254,18 @@ function rulerOf(marks, line, area) {
       'g',
       { class: `mark ${mark.class ?? ''}`, 'data-mark': mark.name, 'data-key': mark.name, 'data-offset': mark.offset },
       mark.title && s('title', {}, mark.title),
-      at && s('path', { d: vertical(at.x, at.within ? area.bottom : area.top - 4, label.bottom, labels) }),
-      paragraph(lines, { x: label.left + 2, y: label.top + 14 }),
+      at &&
+        s('path', {
+          d: vertical(at.x, at.within ? area.bottom : area.top - 4, label.bottom, at.within ? [...captions, ...labels] : labels),
+        }),
+      paragraph(lines, { x: label.left + 2, y: label.top + lineHeight }),
     ),
   )
   return { marks: drawn, bottom: Math.max(area.bottom, ...labels.map(label => label.bottom)) }
 }
 
 /**
- * labelArea returns the first free place below an area for the label of a mark at x: right of the mark, left of it, or else below it.
+ * labelArea places the label of a mark at x below an area and what is taken: right of the mark, left of it, or else below it.
  * @param {number} x
  * @param {string[]} lines
  * @param {Area} area
@@ -258,12 +273,12 @@ function rulerOf(marks, line, area) {
  * @returns {Area}
  */
 function labelArea(x, lines, area, taken) {
-  const width = Math.max(...lines.map(line => widthOf(line, textSize, bold))) + 4
+  const width = Math.max(...lines.map(line => widthOf(`${line} `, textSize, bold))) + 4
   const beside = [x + 4, x - 4 - width].find(left => left >= 0 && left + width <= area.right)
   const left = beside ?? Math.max(0, Math.min(x - width / 2, area.right - width))
-  const near = taken.filter(other => other.left - gap < left + width && left < other.right + gap)
-  const top = Math.max(area.bottom + (beside === undefined ? 6 : 0), ...near.map(other => other.bottom))
-  return { left, right: left + width, top, bottom: top + lines.length * lineHeight + 3 }
+  const near = taken.filter(other => other.left < left + width + 2 && left - 2 < other.right)
+  const top = Math.max(area.bottom, ...near.map(other => other.bottom)) + (beside === undefined ? 6 : 0)
+  return { left, right: left + width, top, bottom: top + lines.length * lineHeight + 4 }
 }
 
 /**

@@ -28,6 +28,7 @@ import { rowsOf, trackOf } from './shares.js'
 
 const maxLanes = 12
 const maxOfTopic = 100
+const sceneLines = 3 // over which the log of a scene or a lesson may wrap
 const titleWidth = 130 // pixels, as in drawing.css
 const wideEnough = 640 // pixels: a wider panel has the titles beside the logs
 const longOpen = 5000 // milliseconds after which an open transaction is a problem; shorter ones would reorder the lanes all the time
@@ -154,7 +155,7 @@ export function lane(view, p, width, stage = null) {
     width,
     zoom: stage?.zoom,
     leastZoom: stage?.leastZoom,
-    maxLines: stage ? (stage.maxLines ?? 3) : 1,
+    maxLines: stage?.maxLines ?? (scene ? sceneLines : 1),
     marks: marksOf(view, p, scene),
     tracks: shared.map(trackOf),
     blank: blankOf(p),

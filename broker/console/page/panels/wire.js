@@ -42,7 +42,7 @@ import { as, clock, shortName } from '../words.js'
 
 const exchangeHeight = 52
 const actionHeight = 28
-const headHeight = 26
+const headHeight = 22
 const timeWidth = 92
 const labelSize = 13
 const widestMiddle = 480
@@ -82,16 +82,21 @@ export function wire(view, pixels, all = view.exchanges(), { rows: most = view.s
   const width = pixels / zoom
   const ends = endsOf(rows, all)
   const users = new Map(ends.map(end => [end, view.run ? '' : view.userOf(end)])) // a demo's clients are all one user
-  const layout = layOut(users, view.scene ? 2 : timeWidth, width - 2) // a scene has steps instead of times
-  const top = headHeight + ([...users.values()].some(Boolean) ? lineHeight : 0)
-  const height = top + heightOf(rows) + 4
+  const hasTimes = !view.scene && width >= 5 * timeWidth // a scene has steps instead
+  const layout = layOut(users, hasTimes ? timeWidth : 2, width - 2)
+  const height = heightOf(rows) + 4
   const last = rows.findLast(row => !row.action)
   const drawn = rows.map((row, i) => {
-    const y = top + heightOf(rows.slice(0, i))
+    const y = heightOf(rows.slice(0, i))
     return row.action ? action(layout, row, y) : exchange(view, layout, row, y, row === last)
   })
-  const lines = ends.map(end => lifeline(layout, end, users.get(end) ?? '', { top: top - 4, bottom: height }))
-  return canvas({ width, height, zoom, label: 'requests and responses, newest last' }, lines, drawn)
+  const lines = ends.map(end => s('path', { class: 'lifeline', d: vertical(xOf(layout, end), 0, height, layout.labels) }))
+  const headings = ends.map(end => heading(layout, end, users.get(end)))
+  const top = headHeight + ([...users.values()].some(Boolean) ? lineHeight : 0)
+  return [
+    canvas({ width, height: top, zoom, label: 'clients and brokers', kind: 'headings' }, headings), // apart, so that they stay in sight
+    canvas({ width, height, zoom, label: 'requests and responses, newest last' }, s('g', {}, lines), drawn),
+  ]
 }
 
 /**
@@ -116,8 +121,8 @@ function endsOf(rows, all) {
 function layOut(users, left, right) {
   const share = (right - left) / users.size
   const widths = [...users].map(([end, user]) => {
-    const heading = Math.max(widthOf(headingOf(end), labelSize, bold), widthOf(user, textSize))
-    return Math.min(share, 180, Math.max(64, heading + 14))
+    const widest = Math.max(widthOf(headingOf(end), labelSize, bold), widthOf(user, textSize))
+    return Math.min(share, 180, Math.max(64, widest + 14))
   })
   const clients = [...users.keys()].filter(end => typeof end === 'string').length
   const free = right - left - widths.reduce((sum, width) => sum + width, 0)
@@ -149,18 +154,16 @@ const xOf = (layout, end) => layout.columns.get(end)?.x ?? (layout.left + layout
  * @param {Layout} layout
  * @param {End} end
  * @param {string} user
- * @param {{ top: number, bottom: number }} extent
  */
-function lifeline(layout, end, user, { top, bottom }) {
+function heading(layout, end, user) {
   const x = xOf(layout, end)
   const space = (layout.columns.get(end)?.width ?? 0) - 6
   const isTight = typeof end === 'number' && widthOf(headingOf(end), labelSize, bold) > space
   return s(
     'g',
     { class: 'life', 'data-key': `life ${end}` },
-    s('path', { d: vertical(x, top, bottom, layout.labels) }),
-    s('text', { class: 'name', x, y: 14 }, isTight ? `br. ${end}` : fitted(headingOf(end), space, bold)),
-    user && s('text', { class: 'user', x, y: 14 + lineHeight }, fitted(user, space, 400, textSize)),
+    s('text', { class: 'name', x, y: 15 }, isTight ? `br. ${end}` : fitted(headingOf(end), space, bold)),
+    user && s('text', { class: 'user', x, y: 15 + lineHeight }, fitted(user, space, 400, textSize)),
   )
 }
 
@@ -228,7 +231,7 @@ function exchange(view, layout, e, y, last) {
     attributes,
     s('title', {}, `${e.client}${as(e.principal)} to broker ${e.node}: ${request}. ${fateOf(e)}`),
     s('rect', { class: 'row', x: 0, y, width: layout.right + 2, height: exchangeHeight, rx: 4 }),
-    !view.scene && s('text', { class: 'soft time', x: 4, y: y + 28 }, clock(e.at)),
+    layout.left >= timeWidth && s('text', { class: 'soft time', x: 4, y: y + 28 }, clock(e.at)),
     arrow(layout, request, { from: client, to: broker, y: y + 24, fate: e.held ? 'held' : fate(e.requestLost) }),
     arrived && e.responded && arrow(layout, responseOf(e), { from: broker, to: client, y: y + 47, fate: fate(e.answerLost) }),
     arrived && e.oneWay && s('g', { class: 'whole response' }, label(layout, fateOf(e), (client + broker) / 2, y + 41)),
