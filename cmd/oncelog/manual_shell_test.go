@@ -20,6 +20,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
+	"github.com/oncelog/oncelog/protocol/freeport"
 )
 
 // A manualShell runs the commands of one page of the manual in a temporary directory, against the page's own broker.
@@ -31,15 +32,16 @@ type manualShell struct {
 }
 
 // manualPrelude carries variables and the working directory from one command to the next. Go runs in the repository, where
-// it finds the module and can use its build cache.
+// it finds the module and can use its build cache. It skips go vet, which make check runs.
 const manualPrelude = `. "$TMPDIR/state"
 trap '{ export -p; printf "cd %q\n" "$PWD"; } >"$TMPDIR/state"' EXIT
-go() { (cd "$REPOSITORY" && command go "$@"); }
+go() { (cd "$REPOSITORY" && GOFLAGS="${GOFLAGS-$(command go env GOFLAGS)} -vet=off" command go "$@"); }
 set -a -o pipefail
 `
 
 var (
 	devLine       = regexp.MustCompile(`^oncelog dev\s`)
+	startedBroker = regexp.MustCompile(`--start 'oncelog dev --port (\d+)`)
 	usesFixedPort = regexp.MustCompile(`(?m)^[^#\n]*\boncelog (dev|serve|proxy|console|health)\b|--listen\b`)
 	localAddress  = regexp.MustCompile(`(?:localhost|127\.0\.0\.1):\d+`)
 	goBuildOutput = regexp.MustCompile(`(\bgo build .*?-o )([\w.])`)
@@ -61,7 +63,7 @@ func newManualShell(t *testing.T) *manualShell {
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "KAFKA_") || strings.HasPrefix(v, "ONCELOG_") })
 	// Commands find running brokers through files in TMPDIR, so each page has its own.
 	env = append(env, asProgram+"=1", "TMPDIR="+tmp, "REPOSITORY="+root, "TZ=UTC", "LC_ALL=C", "PATH="+dir+"/bin:"+os.Getenv("PATH"))
-	return &manualShell{dir: dir, env: env, stopBroker: func() {}}
+	return &manualShell{dir: dir, env: env, addresses: map[string]string{}, stopBroker: func() {}}
 }
 
 // run runs one command, with the broker's addresses in place of the default ones, and returns its output.
@@ -69,8 +71,17 @@ func (s *manualShell) run(ctx context.Context, script string) (_ string, err err
 	if devLine.MatchString(script) {
 		return s.startBroker(ctx, script)
 	}
-	if usesFixedPort.MatchString(script) {
+	if usesFixedPort.MatchString(startedBroker.ReplaceAllString(script, "")) {
 		return "", errors.New("the command may use a default port; show it in an sh block")
+	}
+	if m := startedBroker.FindStringSubmatch(script); m != nil { // the command starts a broker of its own
+		address, err := freeport.Address()
+		if err != nil {
+			return "", err
+		}
+		s.addresses[m[1]] = address
+		_, port, _ := strings.Cut(address, ":")
+		script = startedBroker.ReplaceAllString(script, "--start 'oncelog dev --port "+port)
 	}
 	script = localAddress.ReplaceAllStringFunc(script, func(shown string) string {
 		_, port, _ := strings.Cut(shown, ":")

@@ -6,11 +6,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
+	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -18,32 +21,57 @@ import (
 // TestManual runs the console blocks of the README and the manual, and compares their output. CONTRIBUTING.md has the rules.
 func TestManual(t *testing.T) {
 	if testing.Short() {
-		t.Skip("runs all commands of the guides")
+		t.Skip("runs all commands of the manual")
 	}
 	// The pages run beside each other, but not beside other tests: oncelog try needs a minimum of progress.
-	for _, pattern := range []string{"README.md", "docs/first-steps.md", "docs/concepts/how-*.md", "docs/guides/*.md", "docs/guides/*/*.md"} {
-		files, err := filepath.Glob("../../" + pattern)
+	// Most commands wait rather than compute, so twice as many pages run as t.Parallel would allow.
+	var running sync.WaitGroup
+	slots := make(chan struct{}, 2*runtime.GOMAXPROCS(0))
+	for _, page := range manualPages(t) {
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			t.Run(strings.ReplaceAll(strings.TrimPrefix(page.file, "docs/"), "/", "-"), func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute) // go test may have to compile the broker
+				defer cancel()
+				if err := runManualPage(ctx, t, page.text); err != nil {
+					t.Errorf("%s: %v", page.file, err)
+				}
+			})
+		})
+	}
+	running.Wait()
+}
+
+// A manualPage is a Markdown file with console blocks.
+type manualPage struct {
+	file string // relative to the root of the repository
+	text string
+}
+
+// manualPages returns the pages that TestManual runs. Those with the most go commands come first, because they take longest.
+func manualPages(t *testing.T) (pages []manualPage) {
+	t.Helper()
+	root := os.DirFS("../..")
+	for _, pattern := range []string{
+		"README.md", "docs/first-steps.md", "docs/concepts/how-*.md", "docs/guides/*.md", "docs/guides/*/*.md", "docs/reference/*.md",
+	} {
+		files, err := fs.Glob(root, pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("no page matches %s: %v", pattern, err)
 		}
 		for _, file := range files {
-			text, err := os.ReadFile(file)
+			text, err := fs.ReadFile(root, file)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if strings.Contains(pattern, "*") && !strings.Contains(string(text), "```console") {
-				continue
+			if !strings.Contains(pattern, "*") || strings.Contains(string(text), "```console") {
+				pages = append(pages, manualPage{file, string(text)})
 			}
-			t.Run(filepath.Base(file), func(t *testing.T) {
-				t.Parallel()
-				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute) // go test may have to compile the broker
-				defer cancel()
-				if err := runManualPage(ctx, t, string(text)); err != nil {
-					t.Errorf("%s: %v", file, err)
-				}
-			})
 		}
 	}
+	slices.SortStableFunc(pages, func(a, b manualPage) int { return strings.Count(b.text, "$ go ") - strings.Count(a.text, "$ go ") })
+	return pages
 }
 
 // runManualPage runs the commands of a page in order, and returns the first difference from what the page shows.
@@ -179,6 +207,7 @@ func TestManualRunnerVerdicts(t *testing.T) {
 		{"wrong banner", "$ oncelog dev\nhello", "differs"},
 		{"foreign address", "$ echo localhost:9092\n...", "did not start"},
 		{"default port", "$ oncelog proxy --help\n...", "default port"},
+		{"default port beside --start", "$ echo --start 'oncelog dev --port 19092'; oncelog serve\n...", "default port"},
 		{"shell state", "$ mkdir d; cd d; A=1\n$ cat \\\n >f <<END\n$ $A\nEND\n$ tr '$' x <../d/f\nx 1", ""},
 		{"open here-document", "$ cat <<END", "does not end"},
 		{"no command", "hello", "without a command"},
