@@ -269,6 +269,9 @@ func TestImportsPointDown(t *testing.T) {
 		if i.test && target == "protocol/testseed" || target == "internal/library" && (under(dir, "broker") || under(dir, "cmd")) {
 			continue
 		}
+		if target == "internal/manual" { // any message may link to the manual
+			continue
+		}
 		if !allowed(layers[from], dir, target) && !(i.test && allowed(forTests[from], dir, target)) {
 			t.Errorf("%s imports %s; %s may import only %s", i.file, target, from, strings.Join(layers[from], ", "))
 		}

@@ -3,6 +3,8 @@ package replication
 import (
 	"slices"
 	"time"
+
+	"github.com/oncelog/oncelog/internal/manual"
 )
 
 // This file contains the detector's part of the rule in forgetful.go: it queries the other replicas on behalf of a
@@ -106,7 +108,7 @@ func (w *readmissionWait) isOver(d readmissionDecision, now time.Time) bool {
 func (p *Partition) warnOfWait(missing []int32) {
 	if p.replicas() == nil {
 		p.logger.Warn("this broker has no copy of the metadata and waits for the other voters; "+
-			"if one will not return, see \"Replace a disk\" in docs/guides/operating.md", "not_responding", missing)
+			"if one will not return, see "+manual.URL+"guides/operating.md#replace-a-disk", "not_responding", missing)
 		return
 	}
 	p.logger.Warn("this replica waits for replicas that have the partition's data; "+

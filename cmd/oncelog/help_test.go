@@ -15,9 +15,10 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/demo"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance"
+	"github.com/oncelog/oncelog/internal/manual"
 )
 
-// The help of every command fits into 80 columns, except for examples. Only oncelog help connection describes the
+// The help of every command fits into 80 columns, except for examples and URLs. Only oncelog help connection describes the
 // security flags; the other commands refer to it.
 func TestHelpFitsATerminal(t *testing.T) {
 	t.Parallel()
@@ -31,7 +32,9 @@ func TestHelpFitsATerminal(t *testing.T) {
 		}
 		_, help, _ := execute(t, "", append(strings.Fields(cmd.CommandPath())[1:], "--help")...)
 		for line := range strings.Lines(help) {
-			if example := strings.Contains(cmd.Example, strings.TrimRight(line, "\n")); len([]rune(line)) > cli.LineWidth+1 && !example {
+			example := strings.Contains(cmd.Example, strings.TrimRight(line, "\n"))
+			onlyURL := strings.HasPrefix(line, "https://") && !strings.Contains(line, " ")
+			if len([]rune(line)) > cli.LineWidth+1 && !example && !onlyURL {
 				t.Errorf("%s: %d columns: %s", cmd.CommandPath(), len([]rune(line))-1, line)
 			}
 		}
@@ -46,10 +49,26 @@ func TestHelpFitsATerminal(t *testing.T) {
 	}
 }
 
-func TestHelpBeginsWithDev(t *testing.T) {
+func TestHelpBeginsWithTheCommandsOfTheReadme(t *testing.T) {
 	t.Parallel()
-	if _, help, _ := execute(t, "", "--help"); !strings.Contains(help, "Begin here:\n  dev ") {
-		t.Errorf("the first command is not dev:\n%s", help)
+	_, help, _ := execute(t, "", "--help")
+	if !strings.Contains(help, "Begin here:\n  dev ") || !strings.Contains(help, manual.URL+"README.md\n") {
+		t.Errorf("the first command is not dev, or the manual is not named:\n%s", help)
+	}
+	readme, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, first, _ := strings.Cut(help, "Begin here:")
+	first, _, _ = strings.Cut(first, "\n\n")
+	shown := regexp.MustCompile(`(?m)^(?:\$ )?oncelog (\w+) .*--`).FindAllStringSubmatch(string(readme), -1)
+	if len(shown) == 0 {
+		t.Error("the README shows no command")
+	}
+	for _, command := range shown {
+		if !strings.Contains(first, "\n  "+command[1]+" ") {
+			t.Errorf("the README shows oncelog %s, but the help begins with:%s", command[1], first)
+		}
 	}
 }
 

@@ -26,6 +26,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/scripts"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/trycmd"
+	"github.com/oncelog/oncelog/internal/manual"
 )
 
 func main() {
@@ -80,9 +81,10 @@ func rootFor(a *cli.App, args []string) *cobra.Command {
 
 // program returns the root command without any subcommands.
 func program(a *cli.App) *cobra.Command {
+	const summary = "A Kafka-compatible broker for tests. It injects faults, and explains why a record was lost or duplicated."
 	root := &cobra.Command{
 		Use:           "oncelog",
-		Short:         "A Kafka-compatible broker that shows what its delivery guarantees do",
+		Long:          summary + "\n\nThe manual: " + manual.URL + "README.md",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Version:       strings.TrimPrefix(cli.VersionLine(), "oncelog "),
@@ -101,16 +103,19 @@ func rootCommand(a *cli.App) *cobra.Command {
 		title    string
 		commands []*cobra.Command
 	}{
-		{"Begin here:", []*cobra.Command{serve.DevCommand(a), trycmd.TryCommand(a), trycmd.DemoCommand(a), serve.ConsoleCommand(a)}},
+		{"Begin here:", []*cobra.Command{
+			serve.DevCommand(a), control.FaultCommand(a), admin.WhyCommand(a),
+			trycmd.TryCommand(a), trycmd.DemoCommand(a), check.ConformanceCommand(a),
+		}},
 		{"Test your program:", []*cobra.Command{
 			control.WaitCommand(a), records.SaveCommand(a), control.ResetCommand(a), control.ClockCommand(a),
 		}},
 		{"Write, read and look inside:", []*cobra.Command{
 			admin.TopicCommand(a), records.ProduceCommand(a), records.ConsumeCommand(a), records.FindCommand(a),
-			admin.GroupCommand(a), admin.TxnCommand(a), admin.WhyCommand(a), logdump.Command(a),
+			admin.GroupCommand(a), admin.TxnCommand(a), serve.ConsoleCommand(a), logdump.Command(a),
 		}},
-		{"Break things:", []*cobra.Command{control.FaultCommand(a), serve.ProxyCommand(a), control.MonitorCommand(a)}},
-		{"Test a broker:", []*cobra.Command{check.ConformanceCommand(a), check.VerifyCommand(a), check.BenchCommand(a)}},
+		{"Disturb and watch requests:", []*cobra.Command{serve.ProxyCommand(a), control.MonitorCommand(a)}},
+		{"Test a broker under load:", []*cobra.Command{check.VerifyCommand(a), check.BenchCommand(a)}},
 		{"Run a durable broker:", []*cobra.Command{
 			serve.Command(a), admin.ClusterCommand(a), admin.UserCommand(a), admin.ACLCommand(a), serve.HealthCommand(a),
 		}},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -18,6 +19,7 @@ var golden = flag.Bool("golden", false, "rewrite docs/reference/commands.md")
 const commandReferenceHead = "# Commands and flags\n\n" +
 	"<!-- make golden writes this page from the help texts. Do not edit it. -->\n\n" +
 	"This page has the text that `--help` prints for each command. [The guide](../guides/commands.md) shows the daily ones at work.\n" +
+	"A subcommand also takes the flags of the command above it: those of `oncelog topic list` include those of `oncelog topic`.\n" +
 	"Most commands also work with other Kafka-compatible brokers: pass `-b host:port`.\n" +
 	"Commands that print lists or reports accept `-o json`.\n" + `
 | exit code | meaning |
@@ -33,9 +35,12 @@ const commandReferenceHead = "# Commands and flags\n\n" +
 |---|---|
 `
 
+// inheritedHelp matches the parts of a help text that the reference states only once.
+var inheritedHelp = regexp.MustCompile(`\nGlobal Flags:\n( .*\n)+|\nHelp about one command: .*\n`)
+
 // commandReference returns the text of docs/reference/commands.md.
 func commandReference() string {
-	var index, sections strings.Builder
+	var index, sections, help strings.Builder
 	var describe func(parent *cobra.Command, heading string)
 	describe = func(parent *cobra.Command, heading string) {
 		for _, cmd := range parent.Commands() {
@@ -49,12 +54,13 @@ func commandReference() string {
 				fmt.Fprintf(&index, "| [`%s`](#%s) | %s |\n", name, strings.ReplaceAll(name, " ", "-"), cmd.Short)
 			}
 			fmt.Fprintf(&sections, "\n%s %s\n\n```text\n", heading, name)
+			help.Reset()
 			cmd.HelpFunc()(cmd, nil)
-			sections.WriteString("```\n")
+			sections.WriteString(inheritedHelp.ReplaceAllString(help.String(), "") + "```\n")
 			describe(cmd, heading+"#")
 		}
 	}
-	describe(rootCommand(&cli.App{Out: &sections, Err: io.Discard}), "##")
+	describe(rootCommand(&cli.App{Out: &help, Err: io.Discard}), "##")
 	return commandReferenceHead + index.String() + sections.String()
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/connfail"
 	"github.com/oncelog/oncelog/internal/library"
+	"github.com/oncelog/oncelog/internal/manual"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -29,7 +30,7 @@ const (
 	newProducer = "create a new producer, unless a newer instance has replaced this one. " +
 		"If both must run, give each its own transactional.id. If the transaction took too long, raise transaction.timeout.ms"
 	checkLogin       = "check the user and the password or token (sasl.jaas.config). The user must exist for the client's SASL mechanism"
-	negotiateVersion = library.NoFixedVersion + ". Otherwise compare the client with the versions in docs/reference/apis.md"
+	negotiateVersion = library.NoFixedVersion + ". Otherwise compare the client with the versions in " + manual.URL + "reference/apis.md"
 )
 
 // verdicts has the verdicts that follow from an error code alone.

@@ -21,6 +21,9 @@ func TestReferencePageOfSettings(t *testing.T) {
 	}))
 	page.WriteString("\n## Topic\n\n" + settingsTable(topicKeys, hasEffect, "broker setting", synonymNames))
 	page.WriteString("\n## Group\n\n" + settingsTable(groupKeys, hasEffect, "broker setting", synonymNames))
+	page.WriteString("\n## Settings without effect\n\n| setting | of | default | reason |\n|---|---|---|---|\n")
+	page.WriteString(rowsWithoutEffect(brokerKeys, brokerEffect, "broker"))
+	page.WriteString(rowsWithoutEffect(topicKeys, hasEffect, "topic") + rowsWithoutEffect(groupKeys, hasEffect, "group"))
 	testutil.CheckPage(t, "../../../docs/reference/settings.md", page.String(), *golden)
 }
 
@@ -82,22 +85,39 @@ func topicSettingOf(name string) *key[Topic] {
 	return nil
 }
 
-// settingsTable formats settings as a Markdown table with each one's name, default, description and whether effect
-// reports that it has an effect. A further column has the heading column and the text that cell returns.
+// settingsTable formats the settings for which effect reports true as a Markdown table, with each one's name, default and
+// description. A further column has the heading column and the text that cell returns.
 func settingsTable[S any](table keyTable[S], effect func(*key[S]) bool, column string, cell func(*key[S]) string) string {
 	var out strings.Builder
-	fmt.Fprintf(&out, "| setting | default | effect | %s | description |\n|---|---|---|---|---|\n", column)
+	fmt.Fprintf(&out, "| setting | default | %s | description |\n|---|---|---|---|\n", column)
 	for i := range table.keys {
-		k := &table.keys[i]
-		value := "`" + k.def + "`"
-		if k.null {
-			value = "not set"
-		} else if k.def == "" {
-			value = "empty"
+		if k := &table.keys[i]; effect(k) {
+			fmt.Fprintf(&out, "| `%s` | %s | %s | %s |\n", k.name, defaultText(k), cell(k), markdownText.Replace(k.doc))
 		}
-		fmt.Fprintf(&out, "| `%s` | %s | %s | %s | %s |\n", k.name, value, yesOrNo(effect(k)), cell(k), markdownText.Replace(k.doc))
 	}
 	return out.String()
+}
+
+// rowsWithoutEffect formats the settings for which effect reports false as rows of a Markdown table.
+func rowsWithoutEffect[S any](table keyTable[S], effect func(*key[S]) bool, scope string) string {
+	var out strings.Builder
+	for i := range table.keys {
+		if k := &table.keys[i]; !effect(k) {
+			reason := strings.TrimLeft(strings.TrimPrefix(k.doc, "Has no effect"), ":. ")
+			fmt.Fprintf(&out, "| `%s` | %s | %s | %s |\n", k.name, scope, defaultText(k), markdownText.Replace(reason))
+		}
+	}
+	return out.String()
+}
+
+func defaultText[S any](k *key[S]) string {
+	switch {
+	case k.null:
+		return "not set"
+	case k.def == "":
+		return "empty"
+	}
+	return "`" + k.def + "`"
 }
 
 var markdownText = strings.NewReplacer("|", `\|`, "__", `\_\_`, "*", `\*`, "<", `\<`)

@@ -12,9 +12,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/oncelog/oncelog/internal/manual"
 )
 
 type object = map[string]any
+
+const introduction = "The HTTP API of the web console. The manual has examples: " + manual.URL + "reference/api.md"
 
 // inPath matches the parameters of a path.
 var inPath = regexp.MustCompile(`\{(\w+)\}`)
@@ -59,7 +63,7 @@ func describe(t *testing.T) []byte {
 	encoder.SetIndent("", "  ")
 	err := encoder.Encode(object{
 		"openapi":    "3.1.0",
-		"info":       object{"title": "oncelog", "version": "1", "description": "The HTTP API of the web console. docs/reference/api.md explains it."},
+		"info":       object{"title": "oncelog", "version": "1", "description": introduction},
 		"servers":    []any{object{"url": "http://localhost:10092"}},
 		"paths":      paths,
 		"components": object{"schemas": s.all},
@@ -148,7 +152,7 @@ func (s *schemas) fields(t reflect.Type, into object) {
 		}
 		schema := s.of(field.Type)
 		if comment := s.commentOf(t, field.Name); comment != "" {
-			schema["description"] = comment
+			schema["description"] = strings.ReplaceAll(comment, " docs/", " "+manual.URL)
 		}
 		into[name] = schema
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance"
 	"github.com/oncelog/oncelog/conformance/report"
+	"github.com/oncelog/oncelog/internal/manual"
 )
 
 // ConformanceCommand returns the command "oncelog conformance".
@@ -84,6 +85,8 @@ registry.
 With an earlier JSON report, --expect allows the differences in that report, and a check
 that newly differs fails the run.
 
+The report of --json has this schema: ` + manual.URL + `conformance-report.schema.json
+
 Exit codes: 0: every case passed or was skipped. 1: the broker died, or a case failed, or
 passed although it was listed as failing. 2: the command line is wrong. 3: no broker
 responded. 4: a case did not run, or a case was skipped and you passed --strict-skip.
@@ -117,7 +120,7 @@ responded. 4: a case did not run, or a case was skipped and you passed --strict-
 	flags.DurationVar(&f.Timeout, "timeout", time.Minute, "time limit of one case")
 	flags.StringVar(&f.registryURL, "registry-url", "", "judge this schema registry instead of a broker")
 	f.files = map[string]*string{
-		"json":     flags.String("json", "", "also write the report to this file as JSON (docs/conformance-report.schema.json)"),
+		"json":     flags.String("json", "", "also write the report to this file as JSON"),
 		"junit":    flags.String("junit", "", "also write it as JUnit XML"),
 		"markdown": flags.String("md", "", "also write it as Markdown"),
 		"html":     flags.String("html", "", "also write it as one HTML page"),

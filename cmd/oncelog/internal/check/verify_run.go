@@ -20,6 +20,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance"
 	"github.com/oncelog/oncelog/conformance/verify"
+	"github.com/oncelog/oncelog/internal/manual"
 )
 
 // runFlags are the flags of verify run.
@@ -56,6 +57,9 @@ id), abort (most transactions are aborted or abandoned), churn (group members co
 and go), upgrade (five members of a group change to the new group protocol and back, one
 by one), share (ten workers of a share group; some are slow, and some records always fail).
 
+The manual has the anomalies, the reason why lso-above-hw is tolerated, and the format of
+the history: ` + manual.URL + `reference/verify.md
+
 Exit codes: 0: no guarantee was broken. 1: one was; the history is kept. 2: the command
 line is wrong. 3: no broker responded. 4: not proven, because too little happened, or
 because a check was given up; in that case the history is kept.`,
@@ -78,8 +82,8 @@ because a check was given up; in that case the history is kept.`,
 	flags.Float64Var(&f.Cut, "cut", 0.005, "share of these requests that are cut off in the middle")
 	flags.DurationVar(&f.settle, "settle", ChaosSettle,
 		"how long after its timeout an abandoned transaction may stay open; Apache Kafka looks every 10 s")
-	flags.StringSliceVar(&f.tolerate, "tolerate", []string{"lso-above-hw"}, "list these anomalies, but do not fail; why lso-above-hw: docs/reference/verify.md")
-	flags.StringVar(&f.history, "history", "", "write the history to this file, one JSON object a line (docs/reference/verify.md)")
+	flags.StringSliceVar(&f.tolerate, "tolerate", []string{"lso-above-hw"}, "list these anomalies, but do not fail")
+	flags.StringVar(&f.history, "history", "", "write the history to this file, one JSON object a line")
 	flags.StringVar(&f.view, "view", "", "also draw one committed offset, as an HTML page in this file")
 	flags.BoolVar(&f.keep, "keep", false, "do not delete the topics and groups of the run")
 	return cmd

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/oncelog/oncelog/internal/manual"
 )
 
 // advertisedDelay is the time after which a call reports advertised addresses that do not respond. It is shorter than
@@ -47,6 +49,6 @@ func (w *advertisedWatch) connect(bootstrap, advertised []string, dial func() (c
 func advertisedHint(tool string, bootstrap, advertised []string) string {
 	return fmt.Sprintf("%s has reached %s, but the broker sends clients to %s, which does not respond from this container. "+
 		"In KAFKA_ADVERTISED_LISTENERS, give containers a listener with an address that they can reach, and pass that address to %[1]s."+
-		"\n\nMore: https://github.com/oncelog/oncelog/blob/main/docs/guides/containers.md#networks",
+		"\n\nMore: "+manual.URL+"guides/containers.md#networks",
 		tool, strings.Join(bootstrap, ","), strings.Join(slices.Sorted(slices.Values(advertised)), ","))
 }

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/oncelog/oncelog/internal/manual"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -18,7 +19,7 @@ import (
 // error of process 1.
 const LogVariable = "ONCELOG_CONTAINER_LOG"
 
-const reference = "https://github.com/oncelog/oncelog/blob/main/docs/reference/image.md#kafkas-scripts"
+const reference = manual.URL + "guides/containers.md#kafkas-scripts"
 
 // An unsupportedError reports a call that the original tool may accept, but the image does not.
 type unsupportedError struct {

@@ -19,6 +19,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/tempdir"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/internal/manual"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/freeport"
 )
@@ -63,10 +64,10 @@ func DevCommand(a *cli.App) *cobra.Command {
 		Long: `Run a development broker on localhost. It deletes its data when it ends, unless you pass
 --log-dirs. log.dirs in the file of --config, in --set or as KAFKA_LOG_DIRS also keeps the data.
 
-It has Kafka's default settings, with three exceptions: the first member of a group does not
-wait for others (group.initial.rebalance.delay.ms=0), the broker keeps its events for oncelog
-why and the web console (oncelog.events), and oncelog reset may delete all topics
-(oncelog.reset.enable).
+Unlike with oncelog serve, the first member of a group does not wait for others
+(group.initial.rebalance.delay.ms=0), the broker keeps its events for oncelog why and the web
+console (oncelog.events), and oncelog reset may delete all topics (oncelog.reset.enable).
+Most other defaults are Kafka's. The manual lists them all: ` + manual.URL + `reference/settings.md
 
 Data that will be deleted is never synced to the disk, unless you set oncelog.fsync.
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/manual"
 	"github.com/oncelog/oncelog/protocol/lazy"
 	"github.com/oncelog/oncelog/protocol/spelling"
 )
@@ -69,7 +70,7 @@ func environmentProperties(environ []string, asImage bool) (map[string]string, e
 		bitnami, isBitnami := strings.CutPrefix(name, "KAFKA_CFG_")
 		switch {
 		case instead != "" && value != "":
-			return nil, cli.Usage("%s is not supported; use %s (docs/reference/security.md)", name, instead)
+			return nil, cli.Usage("%s is not supported; use %s (see %s)", name, instead, manual.URL+"reference/security.md")
 		case linked && ofLinks().MatchString(name):
 		case isBitnami:
 			others = append(others, "KAFKA_"+bitnami+"="+value)

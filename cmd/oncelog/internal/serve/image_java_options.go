@@ -11,6 +11,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/manual"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
@@ -35,7 +36,8 @@ func applyJavaOptions(properties map[string]string, options string) error {
 		name, _, _ := strings.Cut(option, "=")
 		_, trusts := properties["ssl.truststore.location"]
 		if strings.HasPrefix(name, tlsOption) && !trusts && slices.ContainsFunc(slices.Collect(maps.Values(protocols)), usesTLS) {
-			return cli.Usage("KAFKA_OPTS: %s is not supported; set ssl.truststore.location and ssl.keystore.location (docs/reference/security.md)", name)
+			return cli.Usage("KAFKA_OPTS: %s is not supported; set ssl.truststore.location and ssl.keystore.location (see %s)",
+				name, manual.URL+"reference/security.md#tls")
 		}
 	}
 	return nil
