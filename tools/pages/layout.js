@@ -66,9 +66,10 @@ async (scope, least) => {
     : isOpaque(styleOf(e).backgroundColor)
 
   function checkCover({ r, e, what, layer }) {
-    for (const x of [r.left + 1, (r.left + r.right) / 2, r.right - 1]) {
+    if (r.bottom - r.top < 4) return // the rest is scrolled away, and a point so near to the pane's edge also hits its neighbor
+    for (const x of [r.left + 2, (r.left + r.right) / 2, r.right - 2]) {
       const stack = document.elementsFromPoint(x, (r.top + r.bottom) / 2)
-      const above = stack.slice(0, Math.max(0, stack.findIndex(one => one.contains(e))))
+      const above = stack.slice(0, Math.max(0, stack.findIndex(one => one === e || one === e.closest('text'))))
       const cover = above.find(one => !e.contains(one) && paints(one) && isShown(one) && layerOf(one) === layer)
       if (cover) found.add(`${what} is covered by ${nameOf(cover)}`)
     }

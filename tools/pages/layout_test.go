@@ -55,6 +55,7 @@ func TestTheLayoutCheckSaysNo(t *testing.T) {
 		{"scrolled text", `<p style="height: 20px; margin: 0; overflow: auto">one<br>two</p>three`, ""},
 		{"folded text", `<details><summary>one</summary>two</details>three`, ""},
 		{"covered text", above + `"></div>`, `"text" is covered by div`},
+		{"covered label", svg + `<rect width="90" height="50" fill="white"/></svg>`, `"label" is covered by rect`},
 		{"floating panel", above + `box-shadow: 0 0 9px"><p>panel</p></div>`, ""},
 		{"small text", `<p style="font-size: 15px">text</p>`, `"text" is 15.0 px high, want at least 16`},
 		{"shrunk drawing", `<svg width="100" viewBox="0 0 200 60"><text y="30">label</text></svg>`, `"label" is 8.0 px high`},

@@ -51,7 +51,8 @@ func axe(t *testing.T) string {
 // judge fails the test for each readability, layout or accessibility problem of the page in its current state.
 func (tb *tab) judge(t *testing.T) {
 	t.Helper()
-	problems := append(eval[[]string](t, tb, readable), tb.layoutProblems(t, "body", leastText)...)
+	problems := tb.layoutProblems(t, "body", leastText) // first, because it waits until the drawings stand still
+	problems = append(problems, eval[[]string](t, tb, readable)...)
 	if judge := axe(t); judge != "" {
 		if eval[bool](t, tb, `typeof axe === 'undefined'`) {
 			eval[any](t, tb, judge+";0")

@@ -27,7 +27,8 @@ const numbersOf = (batch, about) => batch.pid >= 0 ? [
 export function responseOf(x) {
   if (x.code) return errorName(x.code) + (x.batch?.want_seq >= 0 ? `: expected ${x.batch.want_seq}` : '')
   if (x.batch?.offset >= 0) {
-    return `${x.batch.kind === 'duplicate' ? 'already stored' : 'ok'}, offset ${range(x.batch.offset, x.batch.last_offset)}`
+    const { kind, offset, last_offset: last } = x.batch
+    return `${kind === 'duplicate' ? 'already stored' : 'ok'}, ${last > offset ? 'offsets' : 'offset'} ${range(offset, last)}`
   }
   const granted = /^InitProducer/.test(apiName(x.api)) && x.events.findLast(e => e.kind === 'transaction')
   return granted ? `ok, epoch ${granted.epoch}` : 'ok'
