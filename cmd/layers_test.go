@@ -144,6 +144,7 @@ var forTests = map[string][]string{
 	"replication":            {"broker/brokertest/planted"}, // it imports nothing of the project
 	"broker/proxy":           {"broker", "log/vfs"},
 	"broker/console":         {"broker/proxy"},
+	"conformance":            {"broker/brokertest"}, // for the examples
 	"broker/internal/search": {"broker/brokertest", "broker/fault", "broker/proxy", "broker/internal/readtest"},
 	"broker/group/consumer":  {"protocol/scenario"},
 	"broker/share/delivery":  {"protocol"},
