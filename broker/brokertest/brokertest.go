@@ -62,7 +62,7 @@ type Options struct {
 	// Racks are the racks of a cluster's brokers 1, 2 and so on. Consumers with a rack
 	// then read from the replica in it. Only StartCluster uses them.
 	Racks []string
-	// Logger receives the broker's log. If nil, it goes to the test's output when the test runs with -v.
+	// Logger receives the broker's log. If it is nil, warnings and errors go to the test's output when the test runs with -v.
 	Logger *slog.Logger
 	// Events receives the broker's events. If it is nil, the broker keeps them itself, to explain a failure of the test.
 	Events *event.Ring
@@ -101,9 +101,7 @@ var properties = map[string]string{
 // Options.TCP, so its clients can return.
 func Start(t testing.TB, options Options) *Server {
 	t.Helper()
-	if options.Logger == nil && testing.Verbose() {
-		options.Logger = slog.New(slog.NewTextHandler(t.Output(), nil))
-	}
+	options.Logger = loggerOf(t, options)
 	s, err := openForTest(t, options)
 	if err != nil {
 		t.Fatal(err)
@@ -150,6 +148,9 @@ func open(ctx context.Context, options Options, faults *faults) (*Server, error)
 		s.Network = cmp.Or(options.Network, memnet.New())
 		host := s.Network.Host(options.Host)
 		config.Listen, config.Dial = s.tapped(host.Listen), host.Dial
+		if options.Logger != nil {
+			config.Logger = slog.New(memoryLog{options.Logger.Handler()})
+		}
 	}
 	if _, inMemory := s.FS.(*vfs.Mem); !inMemory && s.FS != vfs.OS {
 		s.properties["oncelog.first.producer.id"] = "0" // the broker cannot see that a wrapped file system is in memory

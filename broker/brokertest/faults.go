@@ -26,7 +26,8 @@ const faultTime = 30 * time.Second
 // topic=receipts". It fails the test if the fault has not happened by then. It also affects clients that are connected
 // already and, in a cluster, the requests to all brokers. A reset removes the rule.
 //
-// The rules are those of docs/reference/faults.md for requests. To break a broker, use the methods of Cluster.
+// It takes the rules for requests in https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md. To break a
+// broker, use the methods of Cluster.
 func (s *Server) Fault(t testing.TB, rule string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), faultTime)

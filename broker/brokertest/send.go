@@ -34,7 +34,7 @@ func (s *Server) Send(ctx context.Context, topic string, values ...string) error
 }
 
 // SendRecords writes records to a topic, which it creates if it is missing. It returns when all are acknowledged, or with
-// an error after 30 s. No rule of Fault hits these records.
+// an error after 30 s. The rules of Fault do not apply to these writes.
 func (s *Server) SendRecords(ctx context.Context, topic string, records ...Record) error {
 	var lines bytes.Buffer
 	encoder := json.NewEncoder(&lines)

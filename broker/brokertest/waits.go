@@ -14,11 +14,11 @@ import (
 )
 
 // This file contains waits that replace sleeps in tests. Each method returns as soon as its condition holds. When ctx
-// ends, or after 30 s, it returns an error that describes what is missing and why.
+// ends, or after 30 s if ctx has no deadline, it returns an error that describes what is missing and why.
 
-// WaitFor waits until a group has read all committed records that are in the topics now. If a Fault has hit the last
-// commit, it also waits until the client has had a successful response, or says in the log of the test that it has had none.
-// It allows 200 ms for input if there is no new one, and follows a stream processor through its repartition topics.
+// WaitFor waits until a group has read all committed records that are in the topics now. If a Fault has affected the
+// last commit, it also waits until the client has received a successful response, or logs a note if the client does not retry.
+// If the topics have no new records, it first waits 200 ms for one. It follows a stream processor through its repartition topics.
 func (s *Server) WaitFor(ctx context.Context, group string, topics ...string) error {
 	return s.await(func(c *await.Cluster) error { return c.Group(ctx, group, topics...) })
 }
@@ -40,8 +40,8 @@ func (s *Server) WaitForTransaction(ctx context.Context, id string) (committed b
 }
 
 // Records waits until a topic has count committed records, and returns the oldest ones, sorted by partition and offset.
-// If there are more, it says so in the log of the test. A count of 0 returns all current records, as a test needs them
-// to find duplicates. Committed records behind an open transaction are included.
+// If there are more, it logs a note. A count of 0 returns all current records; use that to find duplicates.
+// Committed records behind an open transaction are included.
 func (s *Server) Records(ctx context.Context, topic string, count int) (records []*kgo.Record, err error) {
 	err = s.await(func(c *await.Cluster) (err error) {
 		records, err = c.Records(ctx, topic, count)
