@@ -128,6 +128,36 @@ class FaultScopeTest {
     }
 
     @Test
+    void endFaultsEndsTheRulesOfOneBroker() {
+        assertEquals(new Run(2, List.of()), Run.of(EndedEarly.class));
+    }
+
+    @TestMethodOrder(MethodOrderer.MethodName.class)
+    static class EndedEarly {
+        @BeforeAll
+        static void inject(@Oncelog Broker kafka) throws Exception {
+            kafka.fault(rejecting("of-class"));
+        }
+
+        @Test
+        void a(@Oncelog Broker kafka, @Oncelog(flags = "--topic=second") Broker second) throws Exception {
+            second.fault(rejecting("second"));
+            kafka.fault(rejecting("of-test"));
+            assertFalse(stores(kafka, "of-class") || stores(kafka, "of-test"));
+            kafka.endFaults();
+            assertTrue(stores(kafka, "of-class") && stores(kafka, "of-test"));
+            assertFalse(stores(second, "second"));
+        }
+
+        @Test
+        void bFailsOnceForARuleThatMissed(@Oncelog Broker kafka) throws Exception {
+            kafka.fault("drop topic=unused");
+            AssertionError failure = assertThrows(AssertionError.class, kafka::endFaults);
+            assertTrue(failure.getMessage().contains("never happened"), failure.getMessage());
+        }
+    }
+
+    @Test
     void aConstructorCannotAddARule() {
         Run.of(InAConstructor.class).assertOneFailure(0, "cannot be called in a constructor");
     }
@@ -180,12 +210,15 @@ class FaultScopeTest {
             BOTH.await(1, TimeUnit.MINUTES);
             assertTrue(refusal.getMessage().contains("several tests are running"), refusal.getMessage());
             assertFalse(stores(kafka, "hit"));
+            kafka.endFaults(); // It must leave the rule of the other test alone.
+            BOTH.await(1, TimeUnit.MINUTES);
         }
 
         @Test
         void misses(@Oncelog Broker kafka) throws Exception {
             BOTH.await(1, TimeUnit.MINUTES);
             kafka.fault("drop topic=missed");
+            BOTH.await(1, TimeUnit.MINUTES);
             BOTH.await(1, TimeUnit.MINUTES);
         }
     }

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import io.github.oncelog.BinaryRecord;
 import io.github.oncelog.Broker;
 import io.github.oncelog.NewRecord;
 import io.github.oncelog.Oncelog;
@@ -64,6 +65,29 @@ class SendTest {
         assertEquals(0, got.get(1).headers().toArray().length);
         assertArrayEquals(new byte[] {'k'}, got.get(2).key());
         assertNull(got.get(2).value());
+    }
+
+    @Test
+    void binaryRecordsReturnsTheStoredBytes() throws Exception {
+        NewRecord binary = NewRecord.of(BINARY).key(BINARY).header("z", BINARY).header("a", "1").header("z", (String) null);
+        kafka.send("bytes", binary, NewRecord.of("ü").header("a", "1"), NewRecord.tombstone("k"));
+        List<String> want = List.of(
+                "0 [-1, 0] [-1, 0] [z=[-1, 0], a=[49], z=null]", "1 null [-61, -68] [a=[49]]", "2 [107] null []");
+        assertEquals(want, kafka.binaryRecords("bytes").stream().map(SendTest::describe).toList());
+        assertEquals(want.subList(0, 1), kafka.binaryRecords("bytes", 1).stream().map(SendTest::describe).toList());
+    }
+
+    private static String describe(BinaryRecord record) {
+        var headers = record.headers().stream().map(header -> header.key() + "=" + Arrays.toString(header.value())).toList();
+        return record.offset() + " " + Arrays.toString(record.key()) + " " + Arrays.toString(record.value()) + " " + headers;
+    }
+
+    @Test
+    void storesTheKeyThatWasSetLast() throws Exception {
+        NewRecord json = NewRecord.of("a").key("text").keyJson("{\"id\": 1}");
+        kafka.send("keys", json, json.key("text"), json.key((String) null));
+        assertEquals(Arrays.asList("{\"id\":1}", "text", null), kafka.records("keys").stream().map(StoredRecord::key).toList());
+        assertThrows(IllegalArgumentException.class, () -> json.keyJson("{id: 1}"));
     }
 
     @Test

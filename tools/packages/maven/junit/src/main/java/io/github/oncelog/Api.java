@@ -33,9 +33,10 @@ final class Api {
         this.console = console;
     }
 
-    /** Sends names and values, and returns the response. */
-    JsonElement get(String path, String... query) throws IOException, InterruptedException {
-        String body = body(send(request(target(path, query)).GET()));
+    /** Waits for the condition that a path and a query of names and values describe, and returns the response. */
+    JsonElement await(Duration timeout, String path, String... query) throws IOException, InterruptedException {
+        String target = target(path, query) + "&timeout=" + timeout.toMillis() + "ms";
+        String body = body(send(request(target).timeout(TIMEOUT.plus(timeout.abs())).GET())); // the broker ends the wait first
         return body.isEmpty() ? JsonNull.INSTANCE : JsonParser.parseString(body);
     }
 
@@ -59,7 +60,7 @@ final class Api {
         return Optional.empty();
     }
 
-    /** Prints a note if a topic has got records since it was read. */
+    /** Prints a note if a topic has received records since it was read. */
     void checkUnread(String topic) throws IOException, InterruptedException {
         body(send(cleanUpRequest(target("/api/wait/unread", "topic", topic, "timeout", "2s")).GET()));
     }

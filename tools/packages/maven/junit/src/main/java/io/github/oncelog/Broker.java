@@ -1,6 +1,7 @@
 package io.github.oncelog;
 
 import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import io.github.oncelog.internal.BrokerProcess;
 import java.io.IOException;
@@ -8,16 +9,23 @@ import java.io.UncheckedIOException;
 import java.net.URI;
 import java.net.http.HttpRequest;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** A broker that {@link Oncelog} injects. It ends with the JVM, or when Spring ends its embedded broker. */
+/**
+ * A broker that {@link Oncelog} injects. It stops when the JVM exits, or when Spring stops its embedded broker.
+ *
+ * <p>Wait methods return once their condition holds. After their timeout, by default 30 s, they throw a {@link MissingException}.
+ */
 public final class Broker {
+    private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(30);
     private static final int LOG_LINES = 13;
     private static final Map<List<String>, Broker> RUNNING = new HashMap<>();
     private static final Map<BrokerProcess, Broker> EMBEDDED = new ConcurrentHashMap<>();
@@ -59,9 +67,24 @@ public final class Broker {
         }
     }
 
-    /** Returns where clients connect: host:port, or for a cluster several of these, separated by commas. */
+    /** Returns the bootstrap servers: host:port, or for a cluster a comma-separated list. */
     public String bootstrap() {
         return process.banner("bootstrap").orElseThrow();
+    }
+
+    /** Returns the URL of the web console. It is empty with {@code --headless}. */
+    public String console() {
+        return process.banner("console").orElse("");
+    }
+
+    /** Returns the broker's process id. */
+    public long pid() {
+        return Long.parseLong(process.banner("pid").orElseThrow());
+    }
+
+    /** Returns what the broker has logged so far. */
+    public String log() {
+        return process.log();
     }
 
     /**
@@ -75,7 +98,8 @@ public final class Broker {
     }
 
     /**
-     * Injects a fault, such as {@code lose-response api=Produce topic=receipts}. docs/reference/faults.md describes the rules.
+     * Injects a fault, such as {@code lose-response api=Produce topic=receipts}.
+     * The manual describes <a href="https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md">the rules</a>.
      *
      * <p>The rule ends with the running test, and fails the test if the fault never happened. A rule from {@code @BeforeAll} ends
      * with the class. It affects all clients of the broker, so tests that run in parallel must name their own topics or clients.
@@ -89,7 +113,19 @@ public final class Broker {
     }
 
     /**
-     * Writes one record without a key for each value, and waits until all are acknowledged. No rule for requests hits them.
+     * Ends the faults that the running test has added to this broker, so that a killed broker runs again, for example.
+     * It also ends those of the class's {@code @BeforeAll}, but not those of tests that run in parallel.
+     *
+     * @throws AssertionError if one of these faults has not happened
+     * @throws IllegalStateException if the call belongs to no test
+     */
+    public void endFaults() {
+        FaultScope.endRules(api());
+    }
+
+    /**
+     * Writes one record without a key for each value, and waits until all are acknowledged. Fault rules do not apply to
+     * these writes. A missing topic is created.
      *
      * <p>Unlike in Spring's {@code KafkaTemplate}, the first of two strings is not a key. For keys, use {@link NewRecord}.
      *
@@ -99,48 +135,85 @@ public final class Broker {
         send(topic, Stream.of(values).map(NewRecord::of).toArray(NewRecord[]::new));
     }
 
-    /** Does the same for records that can have keys, headers, partitions, timestamps and binary data. */
+    /** Like {@link #send(String, String...)}, for records with keys, headers, partitions, timestamps and binary data. */
     public void send(String topic, NewRecord... records) throws IOException, InterruptedException {
         String lines = Stream.of(records).map(record -> record.line(topic)).collect(Collectors.joining());
         api().post("/api/send", HttpRequest.BodyPublishers.ofString(lines));
     }
 
-    /**
-     * Waits until a consumer group has read all records that are in a topic now.
-     *
-     * @throws MissingException after 30 s; it says what is missing
-     */
+    /** Waits until a consumer group has read all records that are in a topic now. */
     public void waitFor(String group, String topic) throws IOException, InterruptedException {
-        api().get("/api/wait/group", "group", group, "topic", topic);
+        waitFor(group, topic, DEFAULT_TIMEOUT);
+    }
+
+    /** Like {@link #waitFor(String, String)}, with a timeout. */
+    public void waitFor(String group, String topic, Duration timeout) throws IOException, InterruptedException {
+        api().await(timeout, "/api/wait/group", "group", group, "topic", topic);
         checkAtEnd(topic);
     }
 
     /**
-     * Waits until a consumer group has a number of members, and they fetch their partitions, so that they receive the next record.
-     * If one has not fetched after 5 s, it returns, and prints a note that names the member.
+     * Waits until a consumer group has the given number of members and they fetch their partitions, so that they receive the next
+     * record. If a member has not fetched after 5 s, the method returns, and prints a note that names the member.
      */
     public void waitForMembers(String group, int members) throws IOException, InterruptedException {
-        api().get("/api/wait/group", "group", group, "members", String.valueOf(members));
+        waitForMembers(group, members, DEFAULT_TIMEOUT);
     }
 
-    /** Waits until the newest transaction has ended and consumers can read on. Returns whether it was committed. */
+    /** Like {@link #waitForMembers(String, int)}, with a timeout. */
+    public void waitForMembers(String group, int members, Duration timeout) throws IOException, InterruptedException {
+        api().await(timeout, "/api/wait/group", "group", group, "members", String.valueOf(members));
+    }
+
+    /** Waits until the id's newest transaction has ended and no longer blocks consumers. Returns whether it was committed. */
     public boolean waitForTransaction(String transactionalId) throws IOException, InterruptedException {
-        return api().get("/api/wait/transaction", "id", transactionalId).getAsJsonObject().get("committed").getAsBoolean();
+        return waitForTransaction(transactionalId, DEFAULT_TIMEOUT);
     }
 
-    /** Returns the committed records that are in a topic now. */
+    /** Like {@link #waitForTransaction(String)}, with a timeout. */
+    public boolean waitForTransaction(String transactionalId, Duration timeout) throws IOException, InterruptedException {
+        return api().await(timeout, "/api/wait/transaction", "id", transactionalId).getAsJsonObject().get("committed").getAsBoolean();
+    }
+
+    /** Returns the committed records that are in a topic now, as text. For other data, use {@link #binaryRecords(String)}. */
     public List<StoredRecord> records(String topic) throws IOException, InterruptedException {
         return records(topic, 0);
     }
 
     /**
-     * Waits until a topic has a number of committed records, and returns the oldest ones. To find duplicates, wait for
-     * the group and use {@link #records(String)}.
+     * Waits until a topic has the given number of committed records, and returns the oldest ones. A count of 0 returns all.
+     * To find duplicates, wait for the group and use {@link #records(String)}.
      */
     public List<StoredRecord> records(String topic, int count) throws IOException, InterruptedException {
-        List<StoredRecord> records = new ArrayList<>();
-        for (JsonElement line : api().get("/api/wait/records", "topic", topic, "count", String.valueOf(count)).getAsJsonArray()) {
-            records.add(StoredRecord.of(line.getAsJsonObject()));
+        return records(topic, count, DEFAULT_TIMEOUT);
+    }
+
+    /** Like {@link #records(String, int)}, with a timeout. */
+    public List<StoredRecord> records(String topic, int count, Duration timeout) throws IOException, InterruptedException {
+        return read(topic, count, timeout, StoredRecord::of);
+    }
+
+    /** Like {@link #records(String)}, but returns keys, values and headers as bytes. */
+    public List<BinaryRecord> binaryRecords(String topic) throws IOException, InterruptedException {
+        return binaryRecords(topic, 0);
+    }
+
+    /** Like {@link #records(String, int)}, but returns keys, values and headers as bytes. */
+    public List<BinaryRecord> binaryRecords(String topic, int count) throws IOException, InterruptedException {
+        return binaryRecords(topic, count, DEFAULT_TIMEOUT);
+    }
+
+    /** Like {@link #binaryRecords(String, int)}, with a timeout. */
+    public List<BinaryRecord> binaryRecords(String topic, int count, Duration timeout) throws IOException, InterruptedException {
+        return read(topic, count, timeout, BinaryRecord::of);
+    }
+
+    private <R> List<R> read(String topic, int count, Duration timeout, Function<JsonObject, R> recordOf)
+            throws IOException, InterruptedException {
+        JsonElement lines = api().await(timeout, "/api/wait/records", "topic", topic, "count", String.valueOf(count));
+        List<R> records = new ArrayList<>();
+        for (JsonElement line : lines.getAsJsonArray()) {
+            records.add(recordOf.apply(line.getAsJsonObject()));
         }
         checkAtEnd(topic);
         return records;
@@ -153,17 +226,20 @@ public final class Broker {
         }
     }
 
-    /** Lets a time such as {@code 1h} or {@code 8d} go by at once: records, offsets and transactions expire. A reset sets the clock back. */
+    /**
+     * Advances the broker's clock by a duration such as {@code 1h} or {@code 8d}, so that records, offsets and transactions expire.
+     * A reset sets the clock back.
+     */
     public void clock(String by) throws IOException, InterruptedException {
         api().post("/api/clock", HttpRequest.BodyPublishers.ofString("{\"by\": " + new JsonPrimitive(by) + "}"));
     }
 
-    /** Deletes all topics, groups and transactions, so that the next test starts with an empty broker. */
+    /** Deletes all topics, groups, transactions and faults, so that the next test starts with an empty broker. */
     public void reset() throws IOException, InterruptedException {
         api().post("/api/reset", HttpRequest.BodyPublishers.noBody());
     }
 
-    /** Does the same, and then starts from a file with topics, records and offsets of groups, such as {@code oncelog save} writes it. */
+    /** Resets the broker, and loads a fixture: a file with topics, records and group offsets, as {@code oncelog save} writes it. */
     public void reset(Path fixture) throws IOException, InterruptedException {
         api().post("/api/reset?keep_times=false", HttpRequest.BodyPublishers.ofFile(fixture)); // so that an empty file is refused
     }

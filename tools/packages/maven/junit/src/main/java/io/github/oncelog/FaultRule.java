@@ -17,6 +17,10 @@ final class FaultRule {
         id = api.addFault(rule);
     }
 
+    boolean belongsTo(Api broker) {
+        return api == broker;
+    }
+
     /** Ends the rule, and keeps the result for {@link #failure}. Later calls do nothing. */
     synchronized void end() {
         if (ended) {

@@ -46,7 +46,7 @@ final class FaultScope {
             throw new IllegalStateException("no test with @Oncelog is running, so the rule would never end; put it on the test class");
         }
         if (innermost.size() > 1) {
-            throw new IllegalStateException("several tests are running; call fault() in the thread of the test that the rule belongs to");
+            throw new IllegalStateException("several tests are running; call this method in the thread of the test that the rule belongs to");
         }
         return innermost.get(0);
     }
@@ -62,6 +62,25 @@ final class FaultScope {
         synchronized (scope) {
             return scope.reads.stream().noneMatch(read::repeats) && scope.reads.add(read);
         }
+    }
+
+    /** Ends the rules that the current scope and those around it have on one broker. It fails if a fault never happened. */
+    static void endRules(Api api) {
+        FaultScope current = current();
+        List<FaultScope> scopes;
+        synchronized (OPEN) {
+            scopes = OPEN.stream().filter(scope -> scope == current || scope.contains(current)).toList();
+        }
+        List<FaultRule> rules = scopes.stream().flatMap(scope -> scope.takeRules(api).stream()).toList();
+        rules.forEach(FaultRule::end);
+        check(rules, true);
+    }
+
+    /** Removes the rules of one broker from this scope, so that its end does not report them again, and returns them. */
+    private synchronized List<FaultRule> takeRules(Api api) {
+        List<FaultRule> taken = rules.stream().filter(rule -> rule.belongsTo(api)).toList();
+        rules.removeAll(taken);
+        return taken;
     }
 
     private boolean contains(FaultScope other) {
@@ -92,7 +111,11 @@ final class FaultScope {
         }
         rules.forEach(FaultRule::end);
         reads.forEach(TopicRead::end);
-        List<String> failures = rules.stream().flatMap(rule -> rule.failure(mustHappen).stream()).toList();
+        check(rules, mustHappen);
+    }
+
+    private static void check(List<FaultRule> ended, boolean mustHappen) {
+        List<String> failures = ended.stream().flatMap(rule -> rule.failure(mustHappen).stream()).toList();
         if (!failures.isEmpty()) {
             throw new AssertionError(String.join("\n", failures));
         }

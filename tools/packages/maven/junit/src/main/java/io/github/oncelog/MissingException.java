@@ -2,7 +2,7 @@ package io.github.oncelog;
 
 import java.io.IOException;
 
-/** Says what a test has waited for in vain, and why it was missing. */
+/** Thrown when a wait times out. The message describes the unmet condition and its cause. */
 public final class MissingException extends IOException {
     private static final long serialVersionUID = 1;
 

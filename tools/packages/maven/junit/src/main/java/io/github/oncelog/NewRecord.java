@@ -46,7 +46,7 @@ public final class NewRecord {
      * @throws IllegalArgumentException if the value is not JSON
      */
     public static NewRecord ofJson(String value) {
-        return EMPTY.with("value_json", parse(value));
+        return EMPTY.with("value_json", parse("value", value));
     }
 
     /** Returns a record with this key and a null value. */
@@ -59,14 +59,24 @@ public final class NewRecord {
         return of((byte[]) null).key(key);
     }
 
-    /** Returns a copy with this key. Unless it has a partition, it goes where Java's producer sends that key. */
+    /** Returns a copy with this key. By default, the key selects the partition, as in Java's producer. */
     public NewRecord key(String key) {
         return key(utf8(key));
     }
 
-    /** Returns a copy with this key. Unless it has a partition, it goes where Java's producer sends that key. */
+    /** Returns a copy with this key. By default, the key selects the partition, as in Java's producer. */
     public NewRecord key(byte[] key) {
-        return with("key_base64", base64(key));
+        return with("key_json", JsonNull.INSTANCE).with("key_base64", base64(key));
+    }
+
+    /**
+     * Returns a copy whose key the broker encodes with the newest schema of the subject {@code TOPIC-key}. Without such a schema,
+     * it stores the JSON text.
+     *
+     * @throws IllegalArgumentException if the key is not JSON
+     */
+    public NewRecord keyJson(String key) {
+        return key((byte[]) null).with("key_json", parse("key", key));
     }
 
     /** Returns a copy with one more header. Headers keep their order, and a name can repeat. */
@@ -105,18 +115,18 @@ public final class NewRecord {
         return new NewRecord(copy);
     }
 
-    private static JsonElement parse(String json) {
+    private static JsonElement parse(String part, String json) {
         if (json.isBlank()) { // Gson would return null, which is a tombstone.
-            throw new IllegalArgumentException("the value is not JSON: it is empty");
+            throw new IllegalArgumentException("the " + part + " is not JSON: it is empty");
         }
         try {
             return new GsonBuilder().setStrictness(Strictness.STRICT).create().fromJson(json, JsonElement.class);
         } catch (JsonParseException e) {
-            throw new IllegalArgumentException("the value is not JSON: " + json, e);
+            throw new IllegalArgumentException("the " + part + " is not JSON: " + json, e);
         }
     }
 
-    private static byte[] utf8(String text) {
+    static byte[] utf8(String text) {
         return text == null ? null : text.getBytes(StandardCharsets.UTF_8);
     }
 

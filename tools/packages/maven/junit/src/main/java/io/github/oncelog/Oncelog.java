@@ -19,7 +19,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * test class to the next. It ends with the JVM. If a test fails, the problems that the broker has found during that test
  * are added to the failure as a suppressed exception.
  *
- * <p>In a class with Spring's {@code @EmbeddedKafka}, the annotation without flags stands for the embedded broker. This requires
+ * <p>In a class with Spring's {@code @EmbeddedKafka}, the annotation without flags refers to the embedded broker. This requires
  * oncelog-spring. Without it, the annotation starts a second broker, and prints a note.
  */
 @Documented
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @ExtendWith({FailureExtension.class, OncelogExtension.class}) // In this order, a fault that never happened is explained too.
 public @interface Oncelog {
     /**
-     * Returns more flags of {@code oncelog dev}, such as {@code {"--brokers", "3"}}. Each distinct list has its own broker.
+     * Returns additional flags for {@code oncelog dev}, such as {@code {"--brokers", "3"}}. Each distinct list has its own broker.
      *
      * <p>A parameter without flags gets the broker of its class. Flags on a parameter do not change the properties of Spring and
      * Quarkus. Spring keeps one application context for each list. Quarkus keeps one application, so its test classes must all

@@ -7,7 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * A record of a topic.
+ * A record of a topic, as text. {@link BinaryRecord} has the exact bytes.
  *
  * @param topic its topic
  * @param partition its partition
@@ -28,10 +28,16 @@ public record StoredRecord(
                 line.get("topic").getAsString(),
                 line.get("partition").getAsInt(),
                 line.get("offset").getAsLong(),
-                line.has("timestamp") ? Instant.parse(line.get("timestamp").getAsString()) : Instant.ofEpochMilli(line.get("timestamp_ms").getAsLong()),
+                timestampOf(line),
                 text(line.get("key")),
                 text(line.get("value")),
                 headers);
+    }
+
+    private static Instant timestampOf(JsonObject line) {
+        return line.has("timestamp")
+                ? Instant.parse(line.get("timestamp").getAsString())
+                : Instant.ofEpochMilli(line.get("timestamp_ms").getAsLong());
     }
 
     private static String text(JsonElement value) {
