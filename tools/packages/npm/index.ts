@@ -23,56 +23,61 @@ export interface Patience {
 /**
  * A running broker.
  *
- * What waits returns as soon as it is true. If the time is over first, it fails and says what is missing.
+ * Wait methods resolve once their condition holds. After their timeout, they reject with an error that describes the unmet condition.
  */
 export interface Broker {
-  /** Where clients connect: host:port, or for a cluster several of these with commas. KafkaJS needs `bootstrap.split(',')`. */
+  /** The bootstrap servers: host:port, or for a cluster a comma-separated list. KafkaJS needs `bootstrap.split(',')`. */
   readonly bootstrap: string
-  /** The address of the web console, which shows its records, groups and transactions. It is empty with `--headless`. */
+  /** The URL of the web console, which shows the records, groups and transactions. It is empty with `--headless`. */
   readonly console: string
   /** The URL of the schema registry, which the flag `--schema-registry` starts. Without that flag, reading it throws an error. */
   readonly schemaRegistry: string
-  /** Its process id. */
+  /** The broker's process id. */
   readonly pid: number
-  /** What it has logged. It is printed if the broker crashes. */
+  /** Returns the broker's log so far. The package prints it if the broker crashes. */
   log(): string
   /**
-   * Returns the problems that the broker has found, as a short text, and never fails. since is in milliseconds since 1970.
-   * Node's test runner, Vitest, Jest and Mocha show this text for a failed test without a call.
+   * Returns the problems that the broker has found, as a short text, and never fails. `since` is in milliseconds since 1970.
+   * Node's test runner, Vitest, Jest and Mocha show this text automatically when a test fails.
    */
   problems(during?: { since?: number }): Promise<string>
   /**
-   * Writes records, or values without a key, and waits until all are acknowledged. No rule for requests hits them.
+   * Writes records, or values without a key, and waits until all are acknowledged. Fault rules do not apply to these writes.
    * A missing topic is created.
    */
   send(topic: string, ...records: (string | Uint8Array | NewRecord)[]): Promise<void>
   /**
-   * Waits until a consumer group has read all records that are in a topic now, or has a number of members. The members then fetch
-   * their partitions, so they receive the next record. If one has not fetched after 5 s, it resolves, and a process warning names it.
+   * Waits until a consumer group has read all records that are in `topic` now, or has that many `members`.
+   * The wait for members also waits until they fetch their partitions, so that they receive the next record. If a member has not
+   * fetched after 5 s, the promise resolves, and a process warning names the member.
    */
   waitFor(group: string, until: { topic?: string, members?: number } & Patience): Promise<void>
-  /** Waits until the newest transaction has ended and consumers can read on. Returns whether it was committed. */
+  /** Waits until the id's newest transaction has ended and no longer blocks consumers. Returns whether it was committed. */
   waitForTransaction(transactionalId: string, patience?: Patience): Promise<boolean>
   /**
-   * Returns all committed records of a topic. With a count, it waits until there are so many, and returns only the oldest.
-   * A process warning then reports further ones.
+   * Returns all committed records of a topic. With a count, it waits for that many records, and returns the oldest.
+   * If there are more, it emits a process warning.
    */
   records(topic: string, count?: number, patience?: Patience): Promise<StoredRecord[]>
   /**
    * Injects a fault, such as `lose-response api=Produce topic=receipts`, until the test ends. The test fails if the fault has not
    * happened by then. With a test runner other than Node's, Vitest, Jest and Mocha, call `endFaults` or `stop` after each test.
+   * The rules are described in https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md.
    */
   fault(rule: string): Promise<void>
   /** Ends all faults now, and fails if one has not happened. */
   endFaults(): Promise<void>
-  /** Lets a time such as `1h` or `8d` go by at once: records, offsets and transactions expire. A reset sets the clock back. */
+  /**
+   * Advances the broker's clock by a duration such as `1h` or `8d`, so that records, offsets and transactions expire.
+   * A reset sets the clock back.
+   */
   clock(by: string): Promise<void>
   /**
-   * Deletes all topics, groups, transactions and faults. Then it starts from a file, if one is given: `oncelog save` writes such a file,
-   * with topics, records and offsets of groups.
+   * Deletes all topics, groups, transactions and faults. Then it loads the fixture, if one is given: a file with topics, records and
+   * group offsets, as `oncelog save` writes it.
    */
   reset(from?: { fixture?: string | URL }): Promise<void>
-  /** Ends the broker, and fails if one of its faults has not happened. The broker also ends when this process does. */
+  /** Stops the broker, and fails if one of its faults has not happened. The broker also stops when this process exits. */
   stop(): Promise<void>
 }
 

@@ -32,9 +32,12 @@ let vitest: { onTestFinished(hook: Hook): void } | Error = new Error('Vitest is 
 
 /** Loads Vitest, if it runs the tests. atEndOfTest cannot wait for that, because a test may end without waiting for its fault. */
 export async function loadRunner(): Promise<void> {
+  if (!inVitest) return
+  // This is the module of the running Vitest. In its pools vmThreads and vmForks, a CommonJS package cannot import that by name.
+  const { __vitest_index__: loaded } = globalThis as { __vitest_index__?: typeof vitest }
   const name = 'vitest' // in a variable, because only its users have it
   // Only faults need it, so only they report that it is missing.
-  if (inVitest) vitest = await import(name).catch((cause: unknown) => new Error('faults cannot import vitest', { cause })) as typeof vitest
+  vitest = loaded ?? await import(name).catch((cause: unknown) => new Error('faults cannot import vitest', { cause })) as typeof vitest
 }
 
 /** Arranges that hook runs when the current test ends, and that the test fails if the hook does. It may run twice. */

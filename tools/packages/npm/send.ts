@@ -8,13 +8,13 @@ export interface NewRecord {
   key?: unknown
   /** Text, bytes, or null for a tombstone. Anything else is JSON, and is encoded with the topic's schema if it has one. */
   value?: unknown
-  /** In place of key: JSON even if it is a string. */
+  /** Replaces `key`, and is sent as JSON even if it is a string. */
   keyJSON?: unknown
-  /** In place of value: JSON even if it is a string. */
+  /** Replaces `value`, and is sent as JSON even if it is a string. */
   valueJSON?: unknown
   /** An array repeats a header. */
   headers?: Partial<Record<string, HeaderValue | HeaderValue[]>>
-  /** By default, the key chooses it, as in KafkaJS and Java. */
+  /** By default, the key selects the partition, as in KafkaJS and Java. */
   partition?: number
   /** A date, or milliseconds since 1970. By default, now. */
   timestamp?: Date | number

@@ -83,7 +83,7 @@ runs_faults '^# fail 3' node --test --test-reporter=tap node.js
 echo "require('oncelog').start().then(kafka => kafka.fault('drop topic=odrers'))" >plain.js
 fails 'never happened' node plain.js
 if test -n "${ALL-}"; then
-  npm install --silent --save-dev vitest@3 jest@30 mocha@11
+  npm install --silent --save-dev vitest@4 jest@30 mocha@11 # Vitest 5 needs Node 22
   echo "require('./faults')({ describe, it, beforeEach, before, after })" >mocha.js
   fails '1 failing' npx mocha mocha.js # Mocha stops at a hook that fails
   grep -q '"after each" hook.*fails with a misspelled topic' "$scratch/failed.log"
@@ -93,6 +93,7 @@ if test -n "${ALL-}"; then
   npx jest late.spec.js
   echo "import * as v from 'vitest'; import faults from './faults.js'; faults({ ...v, before: v.beforeAll, after: v.afterAll })" >vitest.spec.mjs
   runs_faults '3 failed \| 4 passed' npx vitest run vitest.spec.mjs
+  runs_faults '3 failed \| 4 passed' npx vitest run --pool=vmThreads vitest.spec.mjs
   sed -i.old s/faults/failures/g mocha.js jest.spec.js vitest.spec.mjs
   sed -i.old s/beforeEach/afterEach/ mocha.js jest.spec.js
   explains npx mocha --timeout=60000 mocha.js

@@ -32,16 +32,16 @@ _STOP_TIME = 30
 class Broker:
     """A running broker.
 
-    What waits returns as soon as it is true. After ``timeout`` seconds, it raises a TimeoutError that says what is
-    missing.
+    Wait methods return once their condition holds. After ``timeout`` seconds, they raise a TimeoutError that describes
+    the unmet condition.
     """
 
     bootstrap: str
-    """Where clients connect: host:port, or for a cluster several of these, separated by commas."""
+    """The bootstrap servers: host:port, or for a cluster a comma-separated list."""
     console: str
-    """The address of its web console. It is empty with ``--headless``."""
+    """The URL of the web console. It is empty with ``--headless``."""
     pid: int
-    """Its process id."""
+    """The broker's process id."""
     _registry: str | None = field(default=None, repr=False)
 
     @property
@@ -63,10 +63,11 @@ class Broker:
         partition: int | None = None,
         timestamp: datetime | int | None = None,
     ) -> None:
-        """Write one record for each value, and wait until all are acknowledged. No rule for requests hits them.
+        """Write one record for each value, and wait until all are acknowledged.
 
         A value or key is text, bytes or None. Anything else is JSON, and is encoded with the topic's schema if it has
         one. The keyword arguments apply to all records. A missing topic is created.
+        Fault rules do not apply to these writes.
         """
         if key is not None and not values:
             raise TypeError("a record needs a value, which is None for a tombstone")
@@ -83,6 +84,7 @@ class Broker:
         """Inject a fault, such as ``lose-response api=Produce topic=receipts``, until the test ends.
 
         The test fails if the fault has not happened by then. Without pytest, the end of ``oncelog.start`` checks that.
+        The rules are described in https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md.
         """
         _faults.add(self.console, rule)
 
@@ -93,10 +95,10 @@ class Broker:
     def wait_for(
         self, group: str, *, topic: str | None = None, members: int | None = None, timeout: float = 30
     ) -> None:
-        """Wait until a consumer group has read all records that are in a topic now, or has a number of members.
+        """Wait until a consumer group has read all records that are in ``topic`` now, or has that many ``members``.
 
-        The members then fetch their partitions, so they receive the next record. If one has not fetched after 5 s,
-        the method returns, and a RuntimeWarning names the member.
+        The wait for members also waits until they fetch their partitions, so that they receive the next record. If a
+        member has not fetched after 5 s, the method returns, and a RuntimeWarning names the member.
         """
         if members and topic is not None:  # two requests, because -W error applies only to the notes of the first
             deadline = time.monotonic() + timeout
@@ -107,30 +109,33 @@ class Broker:
             _reads.add(self.console, topic)
 
     def wait_for_transaction(self, transactional_id: str, *, timeout: float = 30) -> bool:
-        """Wait until the newest transaction has ended and consumers can read on. Return whether it was committed."""
+        """Wait until the id's newest transaction has ended and no longer blocks consumers.
+
+        Return whether it was committed.
+        """
         answer = ask(self.console, "GET", "/api/wait/transaction", timeout=timeout, id=transactional_id)
         return bool(json.loads(answer)["committed"])
 
     def records(self, topic: str, count: int = 0, *, timeout: float = 30) -> list[Record]:
         """Return all committed records of a topic.
 
-        With a count, wait until there are so many, and return only the oldest. A RuntimeWarning reports further ones.
+        With a count, wait for that many records, and return the oldest. If there are more, issue a RuntimeWarning.
         """
         response = ask(self.console, "GET", "/api/wait/records", timeout=timeout, topic=topic, count=count)
         _reads.add(self.console, topic)
         return records_of(response)
 
     def clock(self, by: str) -> None:
-        """Let a time such as ``1h`` or ``8d`` go by at once: records, offsets and transactions expire.
+        """Advance the broker's clock by a duration such as ``1h`` or ``8d``.
 
-        A reset sets the clock back.
+        Records, offsets and transactions expire accordingly. A reset sets the clock back.
         """
         ask(self.console, "POST", "/api/clock", json.dumps({"by": by}).encode())
 
     def reset(self, *, fixture: str | PathLike[str] | None = None) -> None:
-        """Delete all topics, groups, transactions and faults. Then start from a file, if one is given.
+        """Delete all topics, groups, transactions and faults. Then load the fixture, if one is given.
 
-        ``oncelog save`` writes such a file, with topics, records and offsets of groups.
+        A fixture is a file with topics, records and group offsets, as ``oncelog save`` writes it.
         """
         _problems.before_reset(self.console)
         if fixture is None:
@@ -144,7 +149,7 @@ def start(*flags: str) -> Iterator[Broker]:
     """Run an empty broker on free ports until the block ends.
 
     The flags are those of ``oncelog dev``, such as ``"--topic", "orders:3"``. The broker logs to standard error.
-    It also ends when this process dies, because its standard input ends then.
+    It also stops if this process dies, because that closes its standard input.
     """
     faults = [] if any(_WITHOUT_FAULTS.match(str(flag)) for flag in flags) else ["--faults"]
     command = [str(BINARY), "dev", "--until-eof", "--isolated", "--port", "0", "-o", "json", *faults, *flags]
@@ -167,7 +172,7 @@ def _await_banner(process: "subprocess.Popen[bytes]") -> Broker:
     assert process.stdout
     banner = process.stdout.readline()
     if not banner:
-        raise RuntimeError(f"oncelog did not start (exit code {process.wait()}); standard error says why")
+        raise RuntimeError(f"oncelog did not start (exit code {process.wait()}); see its standard error")
     content = json.loads(banner)
     for warning in content.get("warnings", []):
         warnings.warn(f"oncelog: {warning}", RuntimeWarning, stacklevel=4)  # at the caller's "with"

@@ -11,7 +11,7 @@ Headers = Mapping[str, str | bytes | None] | Iterable[tuple[str, str | bytes | N
 
 @dataclass(frozen=True)
 class JSON:
-    """Marks a key or value for ``send`` as JSON. Only a string needs this, to be encoded with the topic's schema."""
+    """Marks a key or value for ``send`` as JSON. Use it to encode a string with the topic's schema."""
 
     content: object
 

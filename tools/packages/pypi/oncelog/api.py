@@ -19,7 +19,7 @@ class Record:
     partition: int
     offset: int
     timestamp: datetime | None
-    """None for a year that Python does not have."""
+    """None if the year is outside the range of ``datetime``."""
     key: bytes | None
     value: bytes | None
     headers: list[tuple[str, bytes | None]]
@@ -44,7 +44,7 @@ def ask(
     socket_timeout: float | None = None,
     **query: object,
 ) -> bytes:
-    """Send a request to the page of a broker, and return the response.
+    """Send a request to the console of a broker, and return the response.
 
     The broker ends a wait after ``timeout`` seconds. With ``socket_timeout``, this process ends the request instead.
     """
@@ -92,7 +92,7 @@ def _warn(note: str, *, may_fail: bool) -> None:
 
 
 def records_of(answer: bytes) -> list[Record]:
-    """Read what /api/wait/records answers."""
+    """Parse the response of /api/wait/records."""
     return [_record_of(line) for line in json.loads(answer)]
 
 
