@@ -16,6 +16,13 @@
 //	status.go       what a group is waiting for, from package diagnosis
 //	account.go      the facts that follow the message of a timeout, from package account
 //	handler.go      serves all of this by HTTP
+//
+// docs/reference/waits.md states the guarantees. These grace periods decide when a wait ends without one:
+//
+//	inputTime, lateInputTime     for input that a producer has not sent yet
+//	fetchTimeout, pollTimeout    for members that do not fetch
+//	retryTime                    for a client whose commit has failed
+//	markerTime, coordinatorTime  for a transaction that hides records from a read
 package await
 
 import (

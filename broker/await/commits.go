@@ -16,7 +16,8 @@ import (
 )
 
 // retryTime is how long a client may take to repeat a commit that has failed. It is longer than the first backoff of
-// common clients, and leaves a test time to end within Jest's default timeout of 5 s.
+// common clients, and leaves a test time to end within Jest's default timeout of 5 s. It begins again when a producer
+// aborts or restarts.
 const retryTime = 2 * time.Second
 
 // A confirmation is a wait for the clients of a group or a transactional ID to learn that their commits have succeeded.

@@ -1,6 +1,6 @@
 // Package diagnosis finds out whether a group makes progress, and what stops it. oncelog why, the waits, the commands about
 // groups and the page all print its result. It works with any broker, and is more precise with oncelog's events, sessions and
-// history of fetches. Decision 0515 explains the design.
+// history of fetches. Decision 0512 explains the design.
 //
 //	examine.go       collects the facts; past.go takes those of the events, deliveries.go those of the fetches
 //	transactions.go  the facts and rules about open transactions

@@ -23,7 +23,7 @@ func (d Diagnosis) WithHints() *Diagnosis {
 }
 
 // newTopic finds a topic that a pattern may not have found yet. A classic member resolves its pattern by itself, so the
-// broker sees only the result.
+// broker sees only the result: a topic with a similar name that got its first record after the last rebalance.
 func newTopic(f *facts) finding {
 	if f.Type != progress.Classic || !f.isSettled() || f.stabilized == 0 {
 		return finding{}
@@ -50,7 +50,7 @@ func firstWord(topic string) string {
 	return topic
 }
 
-// changingGroupID finds a program that may take a new group id for each run.
+// changingGroupID finds a program that may take a new group id for each run: groups that had ended were sent the same records.
 func changingGroupID(f *facts) finding {
 	for _, p := range slices.SortedFunc(maps.Keys(f.deliveries), progress.Place.Compare) {
 		if earlier := f.deliveries[p].earlierGroups; len(earlier) > 0 {

@@ -12,6 +12,9 @@ import (
 //   - both have the same key, value and headers, and come from the same client, and
 //   - the events show that the client had no successful response for one of them, or that its request arrived twice.
 //
+// An acknowledged record counts only if the client repeats its whole request after an error for another partition, as KafkaJS
+// does. The later request must then have the rejected records too.
+//
 // If a producer with another client id then sends the record on a new connection, the two are only known to be equal.
 //
 // Each record without a response accounts for one copy at most. Batches, timestamps and partitions can differ: librdkafka builds

@@ -23,6 +23,7 @@ func (a *Audit) isBeingRetried(r *history.Rejection) bool {
 }
 
 // recovered reports whether the rejection r is temporary, and later events show that its client has got past it.
+// That is so if its records were stored later or, for other requests, if the same client id had a successful request afterwards.
 // An injected error never counts, because the user wants to see its effect.
 func (a *Audit) recovered(r *history.Rejection) bool {
 	code := r.Err()

@@ -17,6 +17,16 @@ import (
 )
 
 // This file finds the repeated deliveries that healthy programs cause. The text counts them, and JSON lists them like all others.
+// A repeat gets an entry of its own instead if
+//
+//   - the consumer had not committed at all. The exceptions are a retry topic, and a member that had held the records for less
+//     than stopTime, if it commits later or another instance has committed;
+//   - its last commit was rejected, or a fault rule dropped it;
+//   - it crashed, timed out, or left the group while it kept running. A member that leaves within a second of committing a new
+//     offset has stopped cleanly, however long its shutdown takes;
+//   - it ended without leaving the group or ending its fetch session. Kafka Streams only ends the session when it is closed;
+//   - it went back behind its committed offset, or has no group, except in a changelog;
+//   - its offset seems to be one too low; see isOneShort.
 
 // A habit is a way in which healthy programs get records again.
 type habit int

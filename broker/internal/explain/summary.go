@@ -120,13 +120,13 @@ func (s *Summary) listRejections(a *Audit, wanted func(*event.Event) bool) (list
 
 // The severities of problems, the worst first.
 const (
-	certainLoss = iota
-	certainHarm
-	noProgress
-	possibleHarm
-	reportedError
-	redelivery
-	oftenIntended
+	certainLoss   = iota // lost records
+	certainHarm          // stored duplicates, partly committed transactions, and aborted records that a consumer was sent
+	noProgress           // partitions that take no records, and stuck groups
+	possibleHarm         // possible losses and duplicates, such as skipped input, or rejected records that were not stored later
+	reportedError        // other rejected requests, fenced producers, and records that were sent again after a rejected commit
+	redelivery           // other records that were sent again; they share one entry
+	oftenIntended        // records that are only equal, or older than their group
 )
 
 func (x *Explanation) severity() int {

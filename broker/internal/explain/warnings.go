@@ -16,6 +16,7 @@ import (
 
 // Warning returns a cause and advice if e alone shows that a member or a transaction has timed out, or that a client cannot recover
 // by itself. Otherwise it returns empty strings. The causes are a fixed set of texts.
+// Errors that clients retry, rebalances, resets and clean restarts have no warning.
 func Warning(e *event.Event) (cause, do string) {
 	switch {
 	case e.Kind == event.Group:

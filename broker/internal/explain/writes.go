@@ -73,6 +73,7 @@ func retryReasonOf(b *history.Batch) (Cause, *history.Event) {
 }
 
 // retryReasonOfCommit returns why a client may repeat the transaction t although it is committed, and the evidence.
+// If the commit was only slow, or its retry succeeded, repeated records are only called equal.
 func retryReasonOfCommit(t *history.Transaction) (Cause, *history.Event) {
 	if !t.Committed || !t.EndedByClient() {
 		return "", nil
