@@ -17,7 +17,7 @@ import (
 func (tb *tab) on(t *testing.T, broker int, button string) {
 	t.Helper()
 	if !eval[bool](t, tb, fmt.Sprintf(`document.querySelector('[data-node="%d"] .sheet').checkVisibility()`, broker)) {
-		tb.hit(t, fmt.Sprintf(`[data-node="%d"] .pill`, broker))
+		tb.hit(t, fmt.Sprintf(`[data-node="%d"] [data-do=broker]`, broker))
 	}
 	tb.hit(t, fmt.Sprintf(`//*[@data-node="%d"]//button[normalize-space()=%q]`, broker, button))
 }
@@ -111,7 +111,7 @@ func TestTheRecordsOfThePageMeetFaults(t *testing.T) {
 func TestAReaderOfThePageWaits(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t)
-	tb.press(t, "More")
+	tb.press(t, "More options")
 	tb.do(t, chromedp.SendKeys(chromedp.CSS("#send-transaction"), "leave open"))
 	tb.press(t, "Send")
 	tb.told(t, "The transaction is open.")
@@ -142,6 +142,8 @@ func TestWithoutAMajorityThereIsNoLeader(t *testing.T) {
 	tb.on(t, follower, "Kill")
 	says(fmt.Sprintf("Broker %d was killed. It led no partition, so nothing moved.", follower))
 	tb.until(t, soon, "the head", `document.querySelector('#status .down') && document.querySelector('#status').innerText.includes('2 of 3 brokers up')`)
+	tb.untilText(t, fmt.Sprintf(`[data-node="%d"] [data-do=broker]`, follower), "killed")
+	tb.fitsAProjector(t, "logs-broker-down.png")
 	leader = tb.leader(t) // the same, unless the machine is busy
 	tb.on(t, leader, "Kill")
 	says(fmt.Sprintf("Broker %d was killed. orders-0 has no leader: 2 of its 3 replicas are down.", leader))

@@ -89,7 +89,7 @@ func TestAnOpenTransactionHoldsReaders(t *testing.T) {
 	if err := client.EndTransaction(tb.ctx, kgo.TryCommit); err != nil {
 		t.Fatal(err)
 	}
-	tb.until(t, soon, "diamond and the line behind it", `document.querySelector('[data-control="commit"]') && document.querySelector('[data-mark="LSO HW LEO"][data-offset="2"]') && document.querySelector('[data-level=read_committed][data-records="1"]')`)
+	tb.until(t, soon, "the marker, and no line", `document.querySelector('[data-control="commit"]') && !document.querySelector('.mark') && document.querySelector('[data-level=read_committed][data-records="1"]')`)
 	tb.quiet(t)
 }
 
@@ -192,9 +192,9 @@ func TestTheReaderGoesBack(t *testing.T) {
 	const batches = `document.querySelectorAll('.batch').length`
 	tb.until(t, soon, "both batches", batches+` === 2`)
 	for eval[int](t, tb, batches) == 2 {
-		then := eval[string](t, tb, `document.querySelector('.moment').innerText`)
+		then := eval[string](t, tb, `moment.innerText`)
 		tb.hit(t, `[aria-label="One event back"]`)
-		tb.until(t, soon, "earlier event", fmt.Sprintf(`document.querySelector('.moment').innerText !== %q`, then))
+		tb.until(t, soon, "earlier event", fmt.Sprintf(`moment.innerText !== %q`, then))
 	}
 	tb.until(t, soon, "the first alone", batches+` === 1 && document.querySelector('.readers').innerText.includes('first') && document.querySelector('[data-count="stored"][data-value="1"]')`)
 	tb.hit(t, `[data-do="now"]`)
@@ -279,8 +279,8 @@ func TestOddNamesAreShownAsTheyAre(t *testing.T) {
 	tb, b := watch(t, "--topic", "__proto__:1")
 	send(tb.ctx, t, producer(t, b, "__proto__", kgo.DefaultProduceTopic("__proto__")), "one")
 	send(tb.ctx, t, producer(t, b, "shop\u202e"), "two")
-	const legend = `[...document.querySelectorAll('.legend li')].map(li => li.innerText).join()`
-	tb.until(t, soon, "both writers", legend+`.includes('__proto__ (producer') && `+legend+`.includes('shop\\u202e (producer')`)
+	const writers = `[...document.querySelectorAll('.batch .about')].map(e => e.textContent).sort().join()`
+	tb.until(t, soon, "both writers", writers+` === '__proto__,shop\\u202e'`)
 	if eval[bool](t, tb, `document.body.textContent.includes('\u202e')`) {
 		t.Error("the page contains U+202E")
 	}

@@ -261,6 +261,7 @@ func TestEachLessonTurnsGreen(t *testing.T) {
 	for _, lesson := range lessons {
 		t.Run(lesson.id, func(t *testing.T) {
 			tb := open(t, browser, b.HTTP+"/#lesson="+lesson.id, looks[2])
+			tb.do(t, chromedp.EmulateViewport(1366, 768))
 			l := learner{t, tb}
 			tb.until(t, patience, "the lesson and its log", fmt.Sprintf(`document.querySelector('[data-lesson=%q]:not([data-done])') && document.querySelector('#lanes [data-partition^="lesson-"]')`, lesson.id))
 			l.steps(0)
@@ -269,8 +270,8 @@ func TestEachLessonTurnsGreen(t *testing.T) {
 			tb.until(t, lessonTime, "green lesson", `document.querySelector('[data-lesson][data-done]') && !document.querySelector('.todo li:not(.done)')`)
 			tb.until(t, lessonTime, "the names of the records", `![...document.querySelectorAll('.name')].some(e => e.textContent === '…')`)
 			tb.judge(t)
-			if height := eval[int](t, tb, `document.documentElement.scrollHeight`); height > 900 {
-				t.Errorf("the lesson is %d pixels high, want at most 900", height)
+			if height := eval[int](t, tb, `course.offsetTop + course.scrollHeight`); height > 768 {
+				t.Errorf("the lesson is %d pixels high, want at most 768", height)
 			}
 			tb.keep(t, filepath.Join(pictures(t), "lesson-"+lesson.id+".png"))
 			tb.do(t, chromedp.EmulateViewport(390, 800))
@@ -326,7 +327,7 @@ func TestALessonInAnotherPage(t *testing.T) {
 	tb := open(t, browse(t), dev(t, "--faults").HTTP+"/#lesson=duplicates&only", look{390, true})
 	tb.until(t, patience, "the lesson", `document.querySelector('[data-lesson="duplicates"]').checkVisibility()`)
 	tb.until(t, patience, "its log", `document.querySelector('#lanes [data-partition^="lesson-"]')?.checkVisibility()`)
-	const seen = `['header', 'footer', '.lesson nav', '#sending', '#faults', '#lanes', '#wire', '#story', '#counts'].filter(s => document.querySelector(s)?.checkVisibility()).join()`
+	const seen = `['header', '#lists', '#past', '.lesson nav', '#sending', '#faults', '#lanes', '#wire', '#story', '#counts'].filter(s => document.querySelector(s)?.checkVisibility()).join()`
 	if got := eval[string](t, tb, seen); got != "#sending,#faults,#lanes,#wire" {
 		t.Errorf("beside the lesson there are %s", got)
 	}
@@ -383,7 +384,7 @@ func TestLessonsLeaveNoTopics(t *testing.T) {
 	learn("partitions")
 	tb.press(t, "Send")
 	learn("transactions")
-	tb.choose(t, "topic", "")
+	tb.chooseTopic(t, "")
 	tb.until(t, lessonTime, "people's own topic first", topics+` === 'orders-0,lesson-partitions-0' && document.querySelector('#lanes').innerText.includes('1 topic of earlier demos and lessons is not shown')`)
 	tb.click(t, `[data-do="clean"]`)
 	tb.until(t, lessonTime, "the open lesson without the other", topics+` === 'orders-0,lesson-transactions-0'`)

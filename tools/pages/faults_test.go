@@ -81,7 +81,7 @@ func TestARequestWaitsForNext(t *testing.T) {
 	tb, b := watch(t, "--faults")
 	client := producer(t, b, "shop")
 	send(tb.ctx, t, client, "before")
-	tb.press(t, "More")
+	tb.press(t, "More faults")
 	tb.press(t, "Hold requests")
 	tb.until(t, soon, "step mode", `document.querySelector('[data-do="heal"][aria-pressed="true"]')`)
 	done := make(chan error, 1)
@@ -101,7 +101,7 @@ func TestARequestWaitsForNext(t *testing.T) {
 func TestAFaultHitsTheChosenTopic(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults", "--topic", "labels:1")
-	tb.choose(t, "topic", "labels")
+	tb.chooseTopic(t, "labels")
 	tb.untilText(t, "#faults", "The next produce request to labels")
 	tb.press(t, "Lose its response")
 	tb.press(t, "Copy as test (1 fault)")

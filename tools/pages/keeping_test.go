@@ -8,17 +8,17 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// The console page keeps the topic that was chosen in the send form or the menu across a reload, and follows the topic
+// The console page keeps the topic that was chosen in the send form or the list across a reload, and follows the topic
 // named in the URL, even one that does not exist yet.
 func TestThePageKeepsItsTopic(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t)
 	const command = `seq 3 | bin/oncelog produce orders -b ${document.querySelector('#status code').innerText}`
 	tb.until(t, soon, "a command to paste", "document.querySelector('#welcome code')?.innerText === `"+command+"`")
-	names := func(what, menu, form string) {
+	names := func(what, list, form string) {
 		t.Helper()
-		const chosen = `['topic', 'send-topic'].map(id => document.getElementById(id)?.value).join()`
-		tb.until(t, patience, what, fmt.Sprintf(`%s === '%s,%s'`, chosen, menu, form))
+		const chosen = `[document.querySelector('#index [aria-current]').dataset.arg, document.getElementById('send-topic').value].join()`
+		tb.until(t, patience, what, fmt.Sprintf(`%s === '%s,%s'`, chosen, list, form))
 	}
 	tb.choose(t, "send-topic", "shop")
 	tb.press(t, "Send")
@@ -26,10 +26,10 @@ func TestThePageKeepsItsTopic(t *testing.T) {
 	tb.do(t, chromedp.Reload())
 	names("the topic that was sent to", "", "shop")
 	tb.choose(t, "send-topic", "typed")
-	tb.choose(t, "topic", topic)
-	names("the topic of the menu", topic, topic)
+	tb.hit(t, `#index [data-arg=orders]`)
+	names("the topic of the list", topic, topic)
 	tb.do(t, chromedp.Reload())
-	names("the topic of the menu again", topic, topic)
+	names("the topic of the list again", topic, topic)
 
 	eval[any](t, tb, `location.hash = 'topic=none', 0`)
 	names("a topic that does not exist", "none", "none")

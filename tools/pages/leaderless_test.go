@@ -20,7 +20,7 @@ func TestAPartitionWithoutALeaderIsNotCalledEmpty(t *testing.T) {
 	}
 	tb := open(t, browser, b.Console+"#view=logs", looks[2])
 	tb.until(t, patience, "one unknown lane and two empty ones", `[...document.querySelectorAll('.lane > p:first-of-type')]
-		.map(p => p.innerText).sort().join() === 'empty,empty,its records and offsets are not known'`)
+		.map(p => p.textContent).sort().join() === 'empty,empty,its records and offsets are not known'`)
 	tb.until(t, patience, "the note", `document.querySelector('[data-unread="1"]')`)
 	if got := eval[string](t, tb, `document.querySelector('.verdict').innerText`); got == "No records yet" {
 		t.Errorf("the headline is %q", got)

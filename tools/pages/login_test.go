@@ -29,7 +29,7 @@ func uses(t *testing.T, b broker, name string, opts ...kgo.Opt) {
 func (tb *tab) saysWho(t *testing.T, user string) {
 	t.Helper()
 	for place, selector := range map[string]string{
-		"the head of its requests": `#wire .life .user`, "its arrow": `#wire .exchange title`, "the legend": `#lanes .legend`, "its batch": `#lanes .batch title`, "its group": `#groups .tag`,
+		"the head of its requests": `#wire .life .user`, "its arrow": `#wire .exchange title`, "its batch": `#lanes .batch title`, "its group": `#groups .tag`,
 	} {
 		tb.until(t, patience, place, `[...document.querySelectorAll('`+selector+`')].some(one => one.textContent.includes('User:`+user+`'))`)
 	}

@@ -61,7 +61,7 @@ func TestThePlaygroundSuggestsWhatWorks(t *testing.T) {
 	t.Parallel()
 	tb := play(t, patience, "")
 	tb.hit(t, `//a[.="Send records and inject faults"]`)
-	tb.until(t, patience, "first steps", `document.querySelector('#welcome').innerText.includes('press “Send” below')`)
+	tb.until(t, patience, "first steps", `document.querySelector('#welcome').innerText.includes('press “Send”')`)
 	for _, command := range eval[[]string](t, tb, `[...document.querySelectorAll('main code')].map(e => e.innerText).filter(text => text.includes('oncelog'))`) {
 		t.Errorf("the page suggests %q", command)
 	}

@@ -19,7 +19,7 @@ func TestManyTabs(t *testing.T) {
 	}
 	send(tabs[0].ctx, t, producer(t, b, "shop"), "behind")
 	tabs[0].hide(t, false)
-	tabs[0].until(t, soon, `the record`, `document.querySelector('[data-partition="orders-0"]').textContent.includes('HW LEO 1')`)
+	tabs[0].until(t, soon, `the record`, `document.querySelector('[data-partition="orders-0"] .batch[data-offset="0"]')`)
 }
 
 // hide simulates hiding or showing a tab. In a headless browser all tabs are visible.

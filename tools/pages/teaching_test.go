@@ -106,7 +106,7 @@ func TestTheLogsComeFirst(t *testing.T) {
 			t.Errorf("%s is %d of 900 pixels, want at most %d", what, got, most)
 		}
 	}
-	if below := eval[int](t, tb, `[...document.querySelectorAll('.dock button, footer button')]
+	if below := eval[int](t, tb, `[...document.querySelectorAll('.dock button, #past button')]
 		.filter(e => e.checkVisibility() && e.getBoundingClientRect().bottom > innerHeight).length`); below > 0 {
 		t.Errorf("%d buttons of the bar are below the window", below)
 	}

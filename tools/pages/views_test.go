@@ -115,7 +115,7 @@ func TestTheRecordsOfAnotherBrokerAreReadOnly(t *testing.T) {
 	outside := start(t, "console", "-b", b.Bootstrap, "--listen", "127.0.0.1:0")
 	tb := open(t, browse(t), outside.Console, looks[2])
 	tb.hit(t, `//nav//a[span="orders"]`)
-	tb.untilText(t, "#topic-head", "orders")
+	tb.untilText(t, "#topic-head", "At most 250 records")
 	tb.enter(t, "#q", "number=7")
 	tb.untilRows(t, "orders:1@3", 1)
 	tb.hit(t, "#rows td.key")

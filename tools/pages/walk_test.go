@@ -48,7 +48,7 @@ func TestTheFirstWalk(t *testing.T) {
 	tb.until(t, patience, "the retry", `document.querySelector('[data-resent="1"]')`)
 	tb.until(t, patience, "the copy", `document.querySelector('[data-offset="6"][data-twin="3"]')`)
 	tb.until(t, patience, "the open transaction", `document.querySelector('.mark.held[data-offset="9"]')`)
-	tb.choose(t, "topic", topic) // hide the demo's requests
+	tb.chooseTopic(t, topic) // hide the demo's requests
 	tb.until(t, patience, "its requests alone", `!document.querySelector('#wire').textContent.includes('LeaveGroup')`)
 	tb.keepWindow(t, "lost-answer.png")
 }

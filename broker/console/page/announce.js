@@ -1,4 +1,5 @@
 // A summary for screen readers, at most once a second.
+import { withoutMemberIds } from './lines.js'
 
 const pause = 1000
 let told = -1, timer = 0
@@ -14,6 +15,7 @@ export function announce(view) {
     told = news.at(-1)?.n ?? told
     timer = 0
     const more = news.length > 1 ? `, and ${news.length - 1} more` : ''
-    document.getElementById('summary').textContent = news.length ? news.at(-1).text + more : ''
+    const plain = withoutMemberIds(view.events, view.state.groups)
+    document.getElementById('summary').textContent = news.length ? plain(news.at(-1).text) + more : ''
   }, pause)
 }

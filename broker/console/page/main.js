@@ -1,6 +1,6 @@
 // The page's entry point: a store that follows the cluster, the panels that are drawn from it, and the click handlers.
 import { copy } from './clipboard.js'
-import { h, show } from './dom.js'
+import { show } from './dom.js'
 import { follow } from './feed.js'
 import { ask, place } from './server.js'
 import * as cluster from './panels/cluster.js'
@@ -9,15 +9,16 @@ import * as course from './panels/course.js'
 import { asTest, faults, fill, stepping, test } from './panels/faults.js'
 import { finding, followed } from './panels/finding.js'
 import { groups } from './panels/groups.js'
+import { index } from './panels/index.js'
 import { lanes } from './panels/lanes.js'
 import { memory } from './panels/memory.js'
 import { readers } from './panels/readers.js'
 import * as saving from './panels/saving.js'
 import * as sending from './panels/sending.js'
 import { details, story } from './panels/story.js'
-import { past } from './panels/past.js'
+import { moment, past } from './panels/past.js'
 import { start } from './panels/start.js'
-import { offered, status, topicChoice, welcome } from './panels/top.js'
+import { offered, status, welcome } from './panels/top.js'
 import { transactions } from './panels/transactions.js'
 import { views } from './panels/views.js'
 import { held, wire } from './panels/wire.js'
@@ -38,10 +39,10 @@ const link = linked(location)
 const page = {
   topic: link.topic, chosen: null, rules: [], offered: link.faults, demos: [], clicks: [], trouble: '', test: '', copied: false, ready: false,
   running: null, played: null, unfolded: false, lesson: link.lesson, only: link.only,
-  view: 'wire', acting: false, sought: parseRecord(link.record),
+  view: 'wire', group: null, more: { options: false, faults: false }, names: false, sought: parseRecord(link.record),
 }
 
-const panels = { counts, lanes, memory, transactions, groups, readers, wire, story }
+const panels = { counts, lanes, memory, transactions, readers, wire, story, lists: index }
 
 // parts are the panels with their own buttons. Each draws itself from the view and the page; a click on data-do="name" calls its action
 // of that name.
@@ -59,13 +60,10 @@ function draw() {
   if (showsStart()) show(byId('start'), start(store, page.demos))
   else if (!covered) drawPanels(view)
   show(byId('place'), place(store))
-  show(byId('status'), status(view, run))
-  show(byId('topics'), topicChoice(view))
-  byId('topic').value = page.topic
+  show(byId('status'), status(view))
   show(byId('trouble'), page.trouble)
   const chosen = run && details(new View(store, '', page.chosen, run)) || details(view)
-  byId('details').closest('section').hidden = !chosen
-  show(byId('details'), chosen)
+  drawDetails(chosen)
   document.body.classList.toggle('back-then', store.at !== null)
   document.body.classList.toggle('untold', store.loaded && !store.live.live)
   if (page.ready) document.body.removeAttribute('aria-busy')
@@ -74,6 +72,15 @@ function draw() {
   // gets the focus.
   const heir = focused.isConnected ? focused : log?.querySelector('[data-do]')
   if (heir && heir !== document.activeElement) heir.focus({ preventScroll: true })
+}
+
+let revealed = null // the item whose details were last scrolled into sight
+
+function drawDetails(content) {
+  byId('chosen').hidden = !content
+  show(byId('details'), content)
+  if (content && revealed !== page.chosen && !store.finding) byId('chosen').scrollIntoView({ block: 'nearest' })
+  revealed = content ? page.chosen : null
 }
 
 // drawAroundRecords draws what all views share. The view of records draws itself.
@@ -94,18 +101,20 @@ function chooseRecord() {
 }
 
 function drawPanels(view) {
-  const wide = byId('views').clientWidth // also that of its panels, of which one is shown
+  const wide = byId('lanes').clientWidth // also that of a tab that is not shown
   const all = [...Object.keys(panels), ...Object.keys(parts)]
   const widths = new Map(all.map(id => [id, byId(id).clientWidth || wide])) // read first: a change forces a new layout
   for (const [id, panel] of Object.entries(panels)) show(byId(id), panel(view, widths.get(id)))
   for (const [id, part] of Object.entries(parts)) show(byId(id), part.draw(view, page, widths.get(id)))
   show(byId('views'), views(page.view, store.live.live))
-  show(byId('acting'), more(store, page.acting))
-  document.body.classList.toggle('acting', page.acting)
+  show(byId('groups'), groups(view, page.group))
+  show(byId('names'), page.topic ? `Topic ${page.topic}` : 'Topics, groups and brokers')
+  byId('names').setAttribute('aria-expanded', page.names)
   show(byId('past'), past(store))
+  show(byId('moment'), moment(store))
   const when = byId('when')
   if (when) when.value = store.at ?? when.max
-  show(byId('faults'), store.live.faults && faults(view, page.rules, page.clicks))
+  show(byId('faults'), faults(view, page))
   show(byId('held'), held(view))
   show(byId('offered'), offered(view, page.offered))
   show(byId('test'), test(page.test, page.copied))
@@ -113,10 +122,6 @@ function drawPanels(view) {
   show(byId('finding'), finding(view))
   show(byId('followed'), followed(view))
 }
-
-// more returns the button that shows or hides the less common controls.
-const more = ({ live }, acting) => (live.records || live.faults) &&
-  h('button', { type: 'button', 'data-do': 'more', 'aria-expanded': String(acting) }, acting ? 'Less' : 'More')
 
 // does maps each name to the handler for a click on an element with data-do="name".
 const does = {
@@ -127,7 +132,18 @@ const does = {
     page.chosen = null
   },
   view(name) { page.view = name },
-  more() { page.acting = !page.acting },
+  more(what) { page.more[what] = !page.more[what] },
+  names() { page.names = !page.names },
+  topic(name) {
+    chooseTopic(name)
+    closeNames()
+  },
+  group(id) {
+    Object.assign(page, { view: 'groups', group: id })
+    closeNames()
+    byId('groups').parentElement.scrollTop = 0
+    byId('views').scrollIntoView({ block: 'nearest' })
+  },
   seek(n) { store.seek(Number(n)) },
   now() { store.seek(null) },
   fault(rule) { return does.inject(fill(rule)) },
@@ -211,10 +227,15 @@ function chooseTopic(topic) {
   sending.aim(topic)
 }
 
+// closeNames closes the lists in a narrow window, where they are behind a button.
+function closeNames() {
+  if (page.names) byId('names').focus()
+  page.names = false
+}
+
 document.addEventListener('input', input => {
-  if (input.target.id === 'topic') chooseTopic(input.target.value)
-  else if (input.target.id === 'when') store.seek(input.target.valueAsNumber >= (store.events.at(-1)?.n ?? 0) ? null : input.target.valueAsNumber)
-  else if (!input.target.closest('#sending')) return
+  if (input.target.id === 'when') store.seek(input.target.valueAsNumber >= (store.events.at(-1)?.n ?? 0) ? null : input.target.valueAsNumber)
+  else if (!input.target.closest('#sending, #filter')) return
   store.changed()
 })
 

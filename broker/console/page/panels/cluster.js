@@ -1,6 +1,7 @@
-// The brokers: the state of each, and a card with its leaderships, its replicas' lag and buttons that inject faults.
+// The list of brokers: the state of each, and a card with its leaderships, its replicas' lag and buttons that inject faults.
 import { h, s } from '../dom.js'
 import { plural } from '../words.js'
+import { section } from './index.js'
 
 const fewRows = 3, maxRows = 100
 
@@ -20,43 +21,36 @@ export const actions = {
   broker(id) { open = open === Number(id) ? null : Number(id) },
 }
 
-document.addEventListener('keydown', key => { if (key.key === 'Escape') close()?.focus() })
-document.addEventListener('click', click => { if (!click.target.closest('#cluster')) close() }, { capture: true })
-
-// close hides the card without waiting for a redraw, so that it does not cover a clicked element. It returns the card's button.
-function close() {
-  open = null
-  const shown = document.querySelector('#cluster .open'), button = shown?.querySelector('.pill')
-  shown?.classList.remove('open')
-  button?.setAttribute('aria-expanded', 'false')
-  return button
-}
-
 export function draw(view, page) {
   const nodes = [...view.state.nodes].sort((a, b) => a.id - b.id)
   if (nodes.length === 0) return null
   const partitions = view.partitions().filter(p => p.replicas.length > 0 || p.raft?.length > 0)
   const shown = partitions.slice(0, all ? maxRows : fewRows)
-  return [
-    h('h2', { class: 'label' }, nodes.length > 1 ? 'Brokers' : 'Broker'),
-    h('div', { class: 'brokers' }, nodes.map(n => card(view, page, n, shown, partitions))),
-  ]
+  return section('Brokers', nodes.length, h('ul', { class: 'brokers' }, nodes.map(n => card(view, page, n, shown, partitions))))
 }
 
 // card returns a button that shows the broker's state, and the card that it opens, with replicas and fault buttons.
 function card(view, page, node, shown, partitions) {
   const many = view.state.nodes.length > 1, more = partitions.length - fewRows
-  const leads = partitions.some(p => p.leader === node.id)
+  const leads = partitions.filter(p => p.leader === node.id).length
   const canBreak = view.store.live.faults && view.store.at === null
-  return h('div', { class: `broker ${node.state}${open === node.id ? ' open' : ''}`, 'data-key': node.id, 'data-node': node.id, 'data-state': node.state },
-    h('button', { type: 'button', class: 'pill', 'data-do': 'broker', 'data-arg': node.id, 'aria-expanded': String(open === node.id), 'aria-label': `Broker ${node.id}, ${node.state}${leads ? ', a leader' : ''}` },
-      node.id, leads && h('span', { class: 'crown', 'aria-hidden': 'true' }, '♛'), node.state !== 'up' && ` ${node.state}`),
+  return h('li', { class: `broker ${node.state}${open === node.id ? ' open' : ''}`, 'data-key': node.id, 'data-node': node.id, 'data-state': node.state },
+    h('button', { type: 'button', 'data-do': 'broker', 'data-arg': node.id, 'aria-expanded': String(open === node.id) },
+      h('span', { class: 'name' }, `broker ${node.id}`), ' ',
+      node.state === 'up' ? h('span', { class: 'soft' }, many && leads ? `leads ${leads}` : 'up') : h('span', { class: 'bad' }, stateOf(view, node))),
     h('div', { class: 'sheet' },
-      h('h3', {}, `Broker ${node.id} `, h('span', { class: node.state === 'up' ? 'soft' : 'bad' }, node.state === 'up' ? 'up' : `✕ ${node.state}`), h('code', {}, node.address)),
+      h('h3', {}, `Broker ${node.id} `, node.state !== 'up' && h('span', { class: 'bad' }, `✕ ${stateOf(view, node)}`)),
+      h('p', { class: 'number soft' }, node.address),
       node.rack && h('p', { class: 'soft', 'data-rack': node.rack }, `rack ${node.rack}`),
       h('ul', { class: 'held' }, shown.map(p => replica(p, node, many))),
       more > 0 && h('button', { type: 'button', class: 'plain', 'data-do': 'allReplicas', 'aria-expanded': String(all) }, all ? 'Show fewer partitions' : `and ${plural(more, 'more partition')}`),
       canBreak && h('div', { class: 'breaks' }, breaks.filter(b => many || !b.many).map(b => button(b, node, page.rules)))))
+}
+
+// stateOf returns the state of a broker that is not up. It says “killed” only if an event shows that.
+function stateOf(view, node) {
+  const newest = view.events.findLast(e => e.kind === 'broker' && e.node === node.id && /^(started|stopped|killed)$/.test(e.state))
+  return node.state === 'down' && newest?.state === 'killed' ? 'killed' : node.state
 }
 
 // button returns the button that injects a broker fault, or ends it if it is active.
@@ -75,14 +69,15 @@ function replica(p, node, many) {
   const end = known?.leo ?? -1
   const lag = end >= 0 ? p.leo - end : 0
   const row = (what, ...more) => h('li', { 'data-key': p.name, 'data-replica': p.name, 'data-leads': leads && 'true', 'data-term': p.leader_epoch, 'data-lag': there && node.state !== 'down' && !leads ? lag : null, title: end >= 0 && `log end offset ${end}` },
-    h('span', { class: leads ? 'crown' : 'crown none', 'aria-hidden': 'true' }, leads ? '♛' : ''), h('span', { class: 'partition' }, p.name), what, ...more)
+    h('span', { class: leads ? 'crown' : 'crown none', 'aria-hidden': 'true' }, leads ? '♛' : ''), h('span', { class: 'partition', title: p.name }, p.name), what, ...more)
   if (!there) return row(h('span', { class: 'soft' }, 'no replica here'))
   if (leads) return row(many && h('span', { class: 'soft' }, node.state === 'up' ? `leader, epoch ${p.leader_epoch}` : 'was the leader'))
-  if (end < 0) return row(h('span', { class: 'soft' }, node.state === 'down' ? 'not running' : p.isr.includes(node.id) ? 'in sync' : 'behind'))
+  if (node.state === 'down') return row(h('span', { class: 'soft' }, 'not running'))
+  if (end < 0) return row(h('span', { class: 'soft' }, p.isr.includes(node.id) ? 'in sync' : 'behind'))
   return row(bar(lag), h('span', { class: lag === 0 ? 'soft' : 'note' }, lag > 0 ? `${lag} behind` : lag < 0 ? `${-lag} only here` : 'in sync'))
 }
 
-const barWidth = 60, half = 4 // half is the lag at which the bar is half empty
+const barWidth = 28, half = 4 // half is the lag at which the bar is half empty
 
 const bar = lag => s('svg', { class: 'lag', width: barWidth, height: 8, viewBox: `0 0 ${barWidth} 8`, 'aria-hidden': 'true' },
   s('rect', { class: 'rest', width: barWidth, height: 8, rx: 3 }),

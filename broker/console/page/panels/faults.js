@@ -1,6 +1,8 @@
-// The fault bar: each button adds a rule, in the syntax of `oncelog fault add`.
+// The fault buttons: each button adds a rule, in the syntax of `oncelog fault add`.
 import { h } from '../dom.js'
+import { program, reach } from '../reach.js'
 import { plural, short } from '../words.js'
+import { more } from './sending.js'
 
 const longestTopic = 28 // characters in a legend
 
@@ -11,7 +13,7 @@ const produceFaults = [
   ['Delay it 2 s', 'delay api=Produce for=2s', 'The broker gets the request 2 s later.'],
 ]
 
-// buttons returns the faults of the bar for the chosen topic, or for all if topic is ''. Brokers have their own buttons (cluster.js).
+// buttons returns the faults for the chosen topic, or for all if topic is ''. Brokers have their own buttons (cluster.js).
 const buttons = topic => [
   {
     title: `The next produce request to ${topic ? short(topic, longestTopic) : 'any topic'}`,
@@ -27,21 +29,27 @@ const buttons = topic => [
 // stepping is the rule of step mode.
 export const stepping = 'hold api=Produce,InitProducerId,AddPartitionsToTxn,EndTxn,TxnOffsetCommit times=all'
 
-export function faults(view, rules, clicked) {
+export function faults(view, page) {
+  const { rules, clicks } = page, { store } = view, rare = !page.more.faults && 'more'
+  if (!store.live.faults) return store.live.records && reach(store) === 'terminal' && [
+    h('h2', {}, 'Faults'),
+    h('p', { class: 'soft' }, 'To inject faults here, start the broker with ', h('code', {}, `${program(store)} dev --faults`), '.'),
+  ]
   const step = rules.find(isStep)
   const due = rules.filter(r => !isStep(r) && (r.lasting > 0 ? !ofBroker.test(r.rule) : !spent(r)))
   return [
-    h('div', { class: 'bar' }, buttons(view.topic).map((group, i) => h('fieldset', { 'data-key': group.title, class: i > 0 && 'more' },
+    h('div', { class: 'split', 'data-key': 'title' }, h('h2', {}, 'Faults'), more(page, 'faults')),
+    buttons(view.topic).map((group, i) => h('fieldset', { 'data-key': group.title, class: i > 0 ? rare : 'common' },
       h('legend', {}, group.title),
       group.title === 'Transaction' && choice(view.state.transactions),
       group.actions.map(([name, rule, what]) => h('button', { type: 'button', title: `${what}\n${rule}`, 'data-do': 'fault', 'data-arg': rule, 'aria-disabled': group.title === 'Transaction' && view.state.transactions.length === 0 }, name)))),
-    h('fieldset', { 'data-key': 'step', class: !step && 'more' },
+    h('fieldset', { 'data-key': 'step', class: !step && rare },
       h('legend', {}, 'Step by step'),
       h('button', { type: 'button', title: 'Each request that changes something waits until you press Next.', 'aria-pressed': String(Boolean(step)), 'data-do': step ? 'heal' : 'fault', 'data-arg': step ? step.id : stepping }, 'Hold requests'),
       h('button', { type: 'button', 'aria-disabled': !(step?.lasting > 0), 'data-do': 'next', 'data-arg': step?.id }, 'Next')),
-    clicked.length > 0 &&
-      h('button', { type: 'button', 'data-do': 'copy', 'data-key': 'copy' }, `Copy as test (${plural(clicked.length, 'fault')})`)),
-    due.length > 0 && h('div', { class: 'rules' }, due.map(tag)),
+    due.length > 0 && h('div', { class: 'rules', 'data-key': 'rules' }, due.map(tag)),
+    clicks.length > 0 &&
+      h('button', { type: 'button', class: 'plain', 'data-do': 'copy', 'data-key': 'copy' }, `Copy as test (${plural(clicks.length, 'fault')})`),
   ]
 }
 

@@ -1,6 +1,6 @@
 // The deduplication window: a partition's state for each producer, with which it distinguishes a retried batch from a new one.
 import { h } from '../dom.js'
-import { look, shade } from '../producers.js'
+import { look } from '../producers.js'
 import { errorName, plural, range } from '../words.js'
 
 const windowSize = 5, maxRows = 12
@@ -12,7 +12,7 @@ export function memory(view) {
     h('table', {},
       h('thead', {}, h('tr', {}, ...['Producer', 'Partition', 'Sequence numbers of the last five batches', 'Next', 'Last request'].map(t => h('th', { scope: 'col' }, t)))),
       h('tbody', {}, rows.slice(-maxRows).map(({ p, q }) => h('tr', { 'data-key': `${p.name}/${q.pid}`, 'data-producer': q.pid },
-        h('td', {}, h('span', { class: `chip ${look(q.pid, q.epoch)} ${shade(q.epoch)}` }, q.pid), h('span', { class: 'soft' }, ` epoch ${q.epoch}`)),
+        h('td', {}, h('span', { class: `chip ${look(q.pid, q.epoch)}` }, q.pid), h('span', { class: 'soft' }, ` epoch ${q.epoch}`)),
         h('td', {}, p.name),
         h('td', { class: 'window' }, slots(p, q)),
         h('td', { class: 'number' }, next(q)),

@@ -38,7 +38,7 @@ export const actions = {
 export function draw(view) {
   const { live, loaded } = view.store
   if (!loaded || !live.live || live.saved) return null
-  return h('button', { type: 'button', 'data-do': 'save', 'aria-disabled': saving, title: 'Download this session as one HTML file, with its time bar. It needs no server.' }, saving ? 'Saving…' : 'Save')
+  return h('button', { type: 'button', 'data-do': 'save', 'aria-disabled': saving, title: 'Download this session as one HTML file, with its events. It needs no server.' }, saving ? 'Saving…' : 'Save')
 }
 
 const stamp = date => `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${two(date.getHours())}:${two(date.getMinutes())}`

@@ -63,18 +63,21 @@ async function post(store, path, what, order) {
 }
 
 // draw always uses the current state of the cluster, even while the user looks at the past.
-export function draw(view) {
+export function draw(view, page) {
   const state = view.store.live
   if (!state.records) return null
   return [
-    h('div', { class: 'side' },
+    h('div', { class: page.more.options ? 'writing all' : 'writing' },
+      h('div', { class: 'split' }, h('h2', {}, 'Send a record'), more(page, 'options')),
       // Enter presses its button, without a real submit.
       h('form', { method: 'dialog', class: 'send', 'aria-label': 'Send records' }, form(view, state)),
-      open(state),
-      answers.length > 0 && h('ul', { class: 'answers', 'aria-live': 'polite' }, shownAnswers().map(answer))),
-    h('div', { class: reader ? 'side' : 'side more' },
+      answers.length > 0
+        ? h('ul', { class: 'answers', 'aria-live': 'polite' }, shownAnswers().map(answer))
+        : h('p', { class: 'unanswered soft' }, '{n} counts up with each record. The broker’s response appears here.'),
+      open(state)),
+    h('div', { class: reader || page.more.options ? 'reading' : 'reading more' },
+      h('h2', {}, 'Read the topic'),
       h('div', { class: 'send', role: 'group', 'aria-label': 'Read records' },
-        h('h2', {}, 'Read'),
         select('read-isolation', 'isolation.level', [['read_committed'], ['read_uncommitted']]),
         select('read-from', 'From', [['beginning'], ['end']], 'end: only records that are sent from now on'),
         reader && !reader.ended ? h('button', { type: 'button', 'data-do': 'stopReading' }, 'Stop') : h('button', { type: 'button', 'data-do': 'read' }, 'Read')),
@@ -82,7 +85,12 @@ export function draw(view) {
   ]
 }
 
-// simple lists the fields that are always shown; the others are behind “More”.
+// more returns the button that shows or hides the less common options or faults.
+export const more = (page, what) =>
+  h('button', { type: 'button', class: 'plain', 'data-do': 'more', 'data-arg': what, 'aria-expanded': String(page.more[what]) },
+    `${page.more[what] ? 'Fewer' : 'More'} ${what}`)
+
+// simple lists the fields that are always shown; the others are behind “More options”.
 const simple = ['send-topic', 'send-value', 'send-idempotent', 'read-isolation', 'read-from']
 
 const labeled = (id, name, control, title) =>
@@ -98,16 +106,15 @@ function form(view, state) {
   const inTransaction = idempotent && Boolean(field('transaction')?.value)
   const waiting = answers.filter(a => !a.sent && !a.error).length
   return [
-    h('h2', {}, 'Send'),
     labeled('send-topic', 'Topic', h('input', { id: 'send-topic', list: 'known-topics', value: firstTopic(view, topics), size: 8, maxlength: 249 }), 'An existing topic, or a new one'),
     h('datalist', { id: 'known-topics' }, topics.map(t => h('option', { value: t.name }))),
+    labeled('send-value', 'Value', h('input', { id: 'send-value', size: 9, value: 'order-{n}' }), '{n} is the number of the record. It counts up.'),
     select('send-partition', 'Partition', [[-1, 'any'], ...partitions.map(p => [p.partition])]),
     labeled('send-key', 'Key', h('input', { id: 'send-key', size: 4, placeholder: 'none' }), 'Records with the same key go to the same partition'),
-    labeled('send-value', 'Value', h('input', { id: 'send-value', size: 9, value: 'order-{n}' }), '{n} is the number of the record. It counts up.'),
     labeled('send-count', 'How many', h('input', { id: 'send-count', type: 'number', min: 1, max: 100, value: 1 })),
-    labeled('send-idempotent', 'Idempotent', h('input', { id: 'send-idempotent', type: 'checkbox', checked: true, disabled: inTransaction }), inTransaction ? 'A transaction needs an idempotent producer' : 'The broker recognizes a retry by its producer id and sequence number'),
     select('send-acks', 'acks', idempotent ? [['all']] : [['all'], ['1'], ['0']]),
     select('send-transaction', 'Transaction', [['', 'none'], ...['commit', 'abort', 'open'].map(end => [end, end === 'open' ? 'leave open' : end, !idempotent])]),
+    labeled('send-idempotent', 'Idempotent', h('input', { id: 'send-idempotent', type: 'checkbox', checked: true, disabled: inTransaction }), inTransaction ? 'A transaction needs an idempotent producer' : 'The broker recognizes a retry by its producer id and sequence number'),
     h('button', { type: 'submit', class: 'main', 'data-do': 'send', 'aria-disabled': waiting >= maxWaiting }, 'Send'),
   ]
 }

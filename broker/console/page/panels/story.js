@@ -1,18 +1,32 @@
 // The list of events in words, newest first, and the details of the selected item.
 import { h } from '../dom.js'
+import { linesOf, withoutMemberIds } from '../lines.js'
 import { userOf, writerOf } from '../producers.js'
-import { apiName, clock, errorMeaning, errorName, records } from '../words.js'
+import { apiName, clock, errorMeaning, errorName, plural, records } from '../words.js'
 import { why } from '../why.js'
 import { cellOf, rowsOf } from './shares.js'
 
-const maxLines = 40
+const maxLines = 40, maxSteps = 100
 
 export function story(view) {
-  const lines = view.story().slice(-maxLines).reverse()
+  const lines = linesOf(view.story()).slice(-maxLines).reverse()
   if (lines.length === 0) return h('p', { class: 'soft' }, 'No events yet.')
-  return h('ol', { class: 'story' }, lines.map(e => h('li', { 'data-key': e.n, class: `told-${e.kind}` },
+  const plain = withoutMemberIds(view.events, view.state.groups)
+  const time = e => h('time', {}, clock(e.at).slice(0, 8))
+  const one = e => h('li', { 'data-key': e.n, class: toneOf([e]) },
     h('button', { type: 'button', 'data-do': 'choose', 'data-arg': aboutOf(e), 'aria-pressed': String(view.chosen === aboutOf(e)) },
-      h('time', {}, clock(e.at).slice(0, 8)), h('span', {}, e.text)))))
+      time(e), h('span', {}, plain(e.text))))
+  const series = ({ text, events }) => h('li', { 'data-key': `from ${events[0].n}`, class: toneOf(events) },
+    h('details', {},
+      h('summary', {}, time(events.at(-1)), h('span', {}, plain(text), ' ', h('u', {}, plural(events.length, 'step')))),
+      h('ol', {}, events.length > maxSteps && h('li', { class: 'soft' }, `The newest ${maxSteps}:`), events.slice(-maxSteps).map(one))))
+  return h('ol', { class: 'story' }, lines.map(line => line.events.length > 1 ? series(line) : one(line.events[0])))
+}
+
+// toneOf returns the classes of a line: the kind of its events, and whether a broker or a member of a group has failed.
+function toneOf(events) {
+  const failed = e => e.kind === 'group' ? e.action === 'expire' : e.kind === 'broker' && /^(killed|paused|isolated)$/.test(e.state)
+  return `told-${events[0].kind}${events.some(failed) ? ' failure' : ''}`
 }
 
 // aboutOf returns the item that a click on an event's line selects.

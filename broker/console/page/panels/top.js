@@ -1,35 +1,18 @@
-// The page's header: the cluster's status, the topic menu, and first steps as long as nothing has happened.
-import { makerOf } from '../demotopics.js'
+// The cluster's status in the header, the faults that a link suggests, and first steps as long as nothing has happened.
 import { h } from '../dom.js'
 import { brokersUp } from '../failure.js'
-import { bootstrap, command, program, reach } from '../reach.js'
-import { isInternal } from '../words.js'
+import { bootstrap, command, reach } from '../reach.js'
 
-// status draws the cluster's status. It omits the current event and warnings during a demo, since they change constantly. In the
-// playground, the header already shows the number of brokers, and their addresses are unusable.
-export function status(view, staged) {
+// status draws the cluster's status. In the playground, the header already shows the number of brokers, and their addresses are
+// unusable.
+export function status(view) {
   const { state, store } = view
   if (store.lost) return h('span', { class: 'bad' }, `✕ The server does not respond: ${store.lost}`)
   if (!store.loaded) return h('span', { class: 'soft' }, 'Connecting…')
   const brokers = brokersUp(state.nodes), broker = bootstrap(state), inTab = reach(store) === 'tab'
   return [
-    store.at !== null && !staged && h('span', { class: 'note then' }, `as of event ${store.at}`),
     !(inTab && brokers.ok) && h('span', { class: brokers.ok ? null : 'bad down', title: state.software }, brokers.text),
     !inTab && broker?.state === 'up' && h('code', {}, broker.address),
-    !staged && (state.warnings ?? []).map(w => h('span', { class: 'note' }, `! ${w}`)),
-  ]
-}
-
-export function topicChoice(view) {
-  const names = view.store.live.topics.map(t => t.name).sort()
-  const option = n => h('option', { value: n }, n)
-  const group = (label, some) => some.length > 0 && h('optgroup', { label }, some.map(option))
-  return [
-    h('label', { for: 'topic' }, 'Topic'),
-    h('select', { id: 'topic' },
-      h('option', { value: '' }, 'all'),
-      view.topic && !names.includes(view.topic) && option(view.topic), // lanes.js reports that it does not exist
-      names.filter(n => !isInternal(n) && !makerOf(n)).map(option), group('of demos and lessons', names.filter(makerOf)), group('internal', names.filter(isInternal))),
   ]
 }
 
@@ -49,13 +32,14 @@ export function welcome(view, page) {
   const reached = reach(view.store)
   const written = view.state.topics.some(t => !t.internal && t.partitions.some(p => p.leo > 0))
   if (!view.store.loaded || reached === 'nobody' || written || view.exchanges().length > 0) return null
+  const { records, faults } = view.store.live
+  const line = h('code', {}, `seq 3 | ${command(view.store, `produce ${view.anyTopic()}`)}`)
   return [
-    h('p', {}, 'This view shows what happens to each record: where it is stored, which consumers can read it, and what a failure does to it. To begin:'),
-    h('ul', {},
-      page.demos.length > 0 && h('li', {}, 'watch a demo on ', h('a', { href: '#view=start' }, 'Start'), ', or'),
-      view.store.live.records && h('li', {}, 'press “Send” below', reached === 'terminal' && ', or'),
-      reached === 'terminal' && h('li', {}, 'paste this into a terminal: ', h('code', {}, `seq 3 | ${command(view.store, `produce ${view.anyTopic()}`)}`)),
-      view.store.live.faults && h('li', {}, 'then press “Lose its response” and “Send”, with and without “Idempotent”.'),
-      !view.store.live.faults && page.demos.length > 0 && h('li', {}, 'To inject faults here, start the broker with ', h('code', {}, `${program(view.store)} dev --faults`), '.')),
+    h('p', { class: 'soft' }, 'This view shows where each record is stored, who can read it, and what a failure does to it.'),
+    h('ol', {},
+      h('li', {}, records ? 'To write a record, press “Send”' : 'To write records, run ', records && (reached === 'terminal' ? ', or run ' : '.'), reached === 'terminal' && line),
+      faults && records && h('li', {}, 'Press “Lose its response”, and send another record.'),
+      faults && records && h('li', {}, 'Switch “Idempotent” off, and do the same again.')),
+    page.demos.length > 0 && h('p', {}, 'Or ', h('a', { href: '#view=start' }, 'watch a demo'), '.'),
   ]
 }

@@ -1,6 +1,6 @@
 // The state machine of each transactional id: its state, the time until its timeout, and the partitions that still wait for a marker.
 import { h, s } from '../dom.js'
-import { look, shade } from '../producers.js'
+import { look } from '../producers.js'
 import { command, reach } from '../reach.js'
 import { errorName, partitionName, plural } from '../words.js'
 
@@ -36,7 +36,7 @@ function one(view, t) {
   const newest = kind => view.events.findLast(e => e.kind === kind && e.txid === t.id)
   const refused = newest('refused'), fence = newest('fence')
   return h('div', { class: 'transaction', 'data-key': t.id, 'data-txid': t.id, 'data-state': t.state },
-    h('h3', {}, t.id, ' ', h('span', { class: `chip ${look(t.pid, t.epoch)} ${shade(t.epoch)}` }, t.pid), h('span', { class: 'soft' }, ` epoch ${t.epoch}, coordinator ${t.coordinator}`), timer(view, t)),
+    h('h3', {}, t.id, ' ', h('span', { class: `chip ${look(t.pid, t.epoch)}` }, t.pid), h('span', { class: 'soft' }, ` epoch ${t.epoch}, coordinator ${t.coordinator}`), timer(view, t)),
     machine(t),
     h('p', { class: 'parts' }, t.partitions.length ? t.partitions.map(p => part(view, t, p)) : h('span', { class: 'soft' }, 'no partitions')),
     refused && h('p', { class: 'bad reason' }, `✕ The broker rejected a request from ${refused.client || 'a client'}: ${errorName(refused.code)}. ${refused.reason ?? ''}`, fence?.reason && `. Cause: ${fence.reason}.`))

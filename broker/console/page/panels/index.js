@@ -1,0 +1,171 @@
+// @ts-check
+// The lists of topics and groups beside the logs, each name with its state in a few words. The list of brokers is in cluster.js.
+import { makerOf } from '../demotopics.js'
+import { h } from '../dom.js'
+import { View } from '../view.js'
+import { partitionName, plural } from '../words.js'
+/** @import { Group, State, Topic } from '../types.js' */
+
+/** @typedef {{ text: string, tone: 'soft' | 'note' | 'bad', title?: string }} Brief the state of a name, and its color */
+
+const fewNames = 15 // more names get a filter
+
+/**
+ * index draws the lists. The list of topics has today's names also while the user looks at the past, so that nothing moves.
+ * @param {View} view
+ */
+export function index(view) {
+  /** @type {{ live: State }} */
+  const { live } = view.store
+  const filter = /** @type {HTMLInputElement | null} */ (document.getElementById('filter'))
+  const wanted = filter?.value.trim().toLowerCase() ?? ''
+  const many = live.topics.filter(t => !t.internal).length + live.groups.length > fewNames
+  const warnings = /** @type {State} */ (view.state).warnings ?? []
+  return [
+    (many || wanted !== '') &&
+      h('input', { type: 'search', id: 'filter', 'data-key': 'filter', placeholder: 'Filter', 'aria-label': 'Filter topics and groups' }),
+    warnings.length > 0 &&
+      h(
+        'details',
+        { class: 'warnings note', 'data-key': 'warnings' },
+        h('summary', {}, 'Not everything is shown'),
+        warnings.map(text => h('p', {}, text)),
+      ),
+    topics(view, wanted),
+    groups(view, wanted),
+  ]
+}
+
+/**
+ * @param {View} view
+ * @param {string} wanted
+ */
+function topics(view, wanted) {
+  const whole = view.topic ? new View(view.store, '', null) : view
+  /** @type {Topic[]} */
+  const all = view.store.live.topics
+  /** @type {Map<string, Topic>} */
+  const shown = new Map(view.state.topics.map((/** @type {Topic} */ t) => [t.name, t]))
+  const item = (/** @type {string} */ name) => {
+    const topic = shown.get(name)
+    return row('topic', name, name, name === view.topic, topic && briefOfTopic(whole, topic))
+  }
+  /** @param {(topic: Topic) => unknown} test */
+  const names = test =>
+    all
+      .filter(t => test(t) && t.name.toLowerCase().includes(wanted))
+      .map(t => t.name)
+      .sort()
+  const own = names(t => !t.internal && !makerOf(t.name))
+  const absent = view.topic && !all.some(t => t.name === view.topic) // lanes.js says that it does not exist
+  return section('Topics', all.filter(t => !t.internal).length, [
+    h('ul', { 'data-key': 'own' }, row('topic', '', 'All topics', !view.topic), absent && item(view.topic), own.map(item)),
+    folder(
+      'of demos and lessons',
+      names(t => makerOf(t.name)),
+      view.topic,
+      item,
+    ),
+    folder(
+      'internal',
+      names(t => t.internal),
+      view.topic,
+      item,
+    ),
+  ])
+}
+
+/**
+ * @param {View} view
+ * @param {string} wanted
+ */
+function groups(view, wanted) {
+  /** @type {Group[]} */
+  const all = view.state.groups
+  const shown = all.filter(g => g.id.toLowerCase().includes(wanted))
+  const item = (/** @type {Group} */ g) => row('group', g.id, g.id || '(no name)', false, briefOfGroup(view.state, g))
+  const none = view.isUnread('__consumer_offsets') ? 'Not known.' : 'No groups yet.'
+  return section('Groups', all.length, all.length ? h('ul', {}, shown.map(item)) : h('p', { class: 'soft' }, none))
+}
+
+/** @type {(title: string, count: number, items: unknown) => unknown} */
+export const section = (title, count, items) =>
+  h(
+    'section',
+    { 'data-key': title, 'aria-label': title },
+    h('h2', {}, title, count > 0 && h('span', {}, ` ${count}`)),
+    h('div', { class: 'items' }, items),
+  )
+
+/** @type {(title: string, names: string[], chosen: string, item: (name: string) => unknown) => unknown} */
+const folder = (title, names, chosen, item) =>
+  names.length > 0 &&
+  h(
+    'details',
+    { 'data-key': title, open: names.includes(chosen) },
+    h('summary', { class: 'soft' }, `${names.length} ${title}`),
+    h('ul', {}, names.map(item)),
+  )
+
+/** @type {(action: string, name: string, label: string, current: boolean, brief?: Brief) => unknown} */
+const row = (action, name, label, current, brief) =>
+  h(
+    'li',
+    { 'data-key': `:${name}` },
+    h(
+      'button',
+      { type: 'button', 'data-do': action, 'data-arg': name, 'aria-current': current },
+      h('span', { class: 'name', title: label }, label),
+      ' ',
+      brief && h('span', { class: brief.tone, title: brief.title }, brief.text),
+    ),
+  )
+
+/** @type {<T>(list: T[], of: (one: T) => number) => number} */
+const sum = (list, of) => list.reduce((n, one) => n + of(one), 0)
+
+/**
+ * briefOfTopic returns the worst problem of a topic, or else the number of its records.
+ * @param {View} view of all topics
+ * @param {Topic} topic
+ * @returns {Brief}
+ */
+function briefOfTopic(view, { name, partitions }) {
+  const batches = partitions.flatMap(p => p.batches)
+  const dropped = partitions.flatMap(p => view.lost({ ...p, name: `${name}-${p.partition}` }))
+  const lost = sum(dropped, e => e.last_offset - e.offset + 1) + sum(batches, b => (b.last - b.base + 1) * (b.mistaken ?? 0))
+  const copies = sum(batches, b => sum(b.copies ?? [], c => c.count))
+  if (lost) return { text: `${lost} lost`, tone: 'bad' }
+  if (partitions.some(p => p.leader < 0)) return { text: 'no leader', tone: 'bad' }
+  if (copies) return { text: plural(copies, 'duplicate'), tone: 'note', title: 'Among the newest batches' }
+  if (partitions.some(p => p.hw < 0)) return { text: 'unknown', tone: 'note' }
+  if (batches.some(b => b.outcome === 'open')) return { text: 'in transaction', tone: 'note', title: 'A transaction is open.' }
+  if (partitions.some(p => (p.batches[0]?.base ?? p.leo) > p.start)) {
+    const offsets = sum(partitions, p => p.leo - p.start)
+    return { text: `≤\u202f${offsets.toLocaleString('en-US')}`, tone: 'soft', title: 'Records, counted by their offsets' }
+  }
+  const stored = sum(partitions, p => sum(p.batches, b => (b.control ? 0 : b.last - Math.max(b.base, p.start) + 1)))
+  return { text: stored.toLocaleString('en-US'), tone: 'soft', title: 'Stored records' }
+}
+
+/**
+ * briefOfGroup says whether a group is rebalancing, or else how far its committed offsets are behind the ends of their logs.
+ * @param {State} state
+ * @param {Group} group
+ * @returns {Brief}
+ */
+function briefOfGroup(state, group) {
+  if (/Rebalance$|^Reconciling$|^Assigning$/.test(group.state)) return { text: 'rebalancing', tone: 'note' }
+  if (group.offsets.length === 0) return { text: 'no commits', tone: 'soft' }
+  const read = new Set([...group.offsets, ...group.members.flatMap(m => m.assignment ?? [])].map(o => o.topic))
+  const logs = new Map(state.topics.filter(t => read.has(t.name)).flatMap(t => t.partitions.map(p => [`${t.name}-${p.partition}`, p])))
+  const lags = group.offsets.map(o => (group.type === 'share' ? o.lag : (logs.get(partitionName(o))?.hw ?? -1) - o.committed))
+  if (lags.some(lag => lag < 0)) return { text: 'lag unknown', tone: 'note' }
+  for (const o of group.offsets) logs.delete(partitionName(o))
+  if ([...logs.values()].some(p => p.hw !== p.start)) {
+    return { text: 'partly committed', tone: 'note', title: 'A partition with records has no committed offset.' }
+  }
+  const lag = sum(lags, n => n)
+  if (lag === 0) return { text: 'up to date', tone: 'soft' }
+  return { text: `≤\u202f${lag.toLocaleString('en-US')} behind`, tone: 'note', title: 'Counted by offsets, which markers have too' }
+}
