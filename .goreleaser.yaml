@@ -36,7 +36,7 @@ archives:
           group: root
           mode: 0644
           mtime: "{{ .CommitDate }}"
-      - src: dist/README.md # tools/release/README.md, whose links lead to the pages of this version
+      - src: dist/README.md # tools/release/archive-readme.md, whose links lead to the pages of this version
         strip_parent: true
         info: *info
       - src: dist/third-party-licenses.txt

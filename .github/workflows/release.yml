@@ -1,5 +1,5 @@
 # A tag v1.2.3 tests, builds and publishes a release, under the names of tools/release/names. `make release` does the same up to the publishing.
-# CONTRIBUTING.md says what the owner of the repository has to do once. Each job has only the rights that it needs.
+# tools/release/README.md says what the owner of the repository has to do once. Each job has only the rights that it needs.
 name: release
 on:
   push:
@@ -98,7 +98,7 @@ jobs:
       - if: env.MAVEN_CENTRAL_TOKEN != ''
         run: tools/packages/maven/publish.sh --upload
       - if: env.MAVEN_CENTRAL_TOKEN == ''
-        run: echo "::notice::The Java package was not published, because there is no secret MAVEN_CENTRAL_TOKEN. CONTRIBUTING.md says how to get one."
+        run: echo "::notice::The Java package was not published, because there is no secret MAVEN_CENTRAL_TOKEN. tools/release/README.md says how to get one."
   homebrew: # finds the formula in the folder Formula of the default branch
     if: ${{ !contains(github.ref_name, '-') }}
     needs: files

@@ -19,7 +19,7 @@ GOBIN=$PWD/bin go install -trimpath "github.com/CycloneDX/cyclonedx-gomod/cmd/cy
 
 rm -rf dist/build dist/release; mkdir -p dist/release
 tools/release/licenses.sh collect >dist/third-party-licenses.txt
-sed "s|PAGES|https://github.com/$repository/blob/${tag:-$(git rev-parse HEAD)}|" tools/release/README.md >dist/README.md
+sed "s|PAGES|https://github.com/$repository/blob/${tag:-$(git rev-parse HEAD)}|" tools/release/archive-readme.md >dist/README.md
 sed "s|github.com/oncelog/oncelog|github.com/$repository|" .goreleaser.yaml >dist/goreleaser.yaml
 "${GORELEASER:-goreleaser}" release --timeout 6h --config dist/goreleaser.yaml "$(test -n "$tag" && echo --skip=publish || echo --snapshot)"
 mv dist/build/{oncelog_*,checksums.txt,homebrew/oncelog.rb,scoop/oncelog.json} dist/release
