@@ -1,11 +1,12 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/tools/try/conditions"
 )
 
 func TestReadVerdict(t *testing.T) {
@@ -68,9 +69,21 @@ func TestThePageIsOfTheseVerdicts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := os.ReadFile(filepath.Join(root, "docs", "results", "frameworks.md"))
-	if err != nil || string(got) != want {
+	got, _, err := conditions.ReadPage(root)
+	if err != nil || got != want {
 		t.Errorf("docs/results/frameworks.md is not what make frameworks writes (%v)", err)
+	}
+}
+
+func TestOtherTestsCanContradictEffectivelyOnce(t *testing.T) {
+	for failures, want := range map[string]string{
+		"[clean shutdown](clients.md#clean-shutdown)":                         "**effectively once**",
+		"[consume, transform, produce](clients.md#consume-transform-produce)": "**effectively once only in this try**",
+	} {
+		r := row{framework: &framework{failures: failures}}
+		if got := r.Cell(judged{Guarantee: "effectively once", Tries: 1, finished: true}); got != want {
+			t.Errorf("if the client broke %s: %s, want %s", failures, got, want)
+		}
 	}
 }
 

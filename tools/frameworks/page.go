@@ -4,7 +4,6 @@ import (
 	"cmp"
 	_ "embed"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"text/template"
@@ -12,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/tools/try/conditions"
 )
 
-// page is docs/results/frameworks.md without its table.
+// page is the first part of docs/results/frameworks.md, without its table.
 //
 //go:embed page.md.tmpl
 var page string
@@ -47,6 +46,15 @@ func (r row) Conditions(program string) string {
 	return conditions.Describe(tries, r.Known[program], r.Caveats[program], r.framework.failures)
 }
 
+// Cell returns the cell of j. If the client library has broken its guarantee in the other tests of consume, transform, produce,
+// those contradict "effectively once", and the cell says so.
+func (r row) Cell(j judged) string {
+	if j.Guarantee == "effectively once" && strings.Contains(r.failures, "#consume-transform-produce") {
+		return "**" + j.Verdict() + " only in this try**"
+	}
+	return j.Cell()
+}
+
 // judged combines all verdicts on one program: a failure that happened once can happen.
 type judged struct {
 	Guarantee   string
@@ -78,7 +86,7 @@ func (j judged) Verdict() string {
 	return j.Guarantee
 }
 
-// writePage writes docs/results/frameworks.md with the table of all frameworks that have verdicts. It reads them anew,
+// writePage writes the first part of docs/results/frameworks.md, with all frameworks that have verdicts. It reads them anew,
 // because another process may judge other frameworks.
 func writePage(root string) error {
 	all, err := readFrameworks(root)
@@ -89,7 +97,11 @@ func writePage(root string) error {
 	if err != nil {
 		return err
 	}
-	return writeFile(filepath.Join(root, "docs", "results", "frameworks.md"), []byte(text))
+	_, patterns, err := conditions.ReadPage(root)
+	if err != nil {
+		return err
+	}
+	return writeFile(conditions.PagePath(root), []byte(text+conditions.PatternsMarker+patterns))
 }
 
 // A table holds the rows of the page.

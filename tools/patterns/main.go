@@ -1,7 +1,7 @@
 //go:build unix
 
-// Command patterns runs oncelog try on the programs of examples/patterns, and writes docs/results/patterns.md. It fails if a
-// verdict is not the true one. run.sh installs the Python packages for it.
+// Command patterns runs oncelog try on the programs of examples/patterns, and writes their part of docs/results/frameworks.md. It
+// fails if a verdict is not the true one. run.sh installs the Python packages for it.
 //
 // Each true verdict is stored as soon as it is known, so an interrupted run continues where it was.
 //

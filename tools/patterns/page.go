@@ -6,7 +6,6 @@ import (
 	_ "embed"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"text/template"
 
@@ -31,12 +30,17 @@ type row struct {
 	Seeds, Runs int
 }
 
+// writePage writes the second part of docs/results/frameworks.md.
 func writePage(root string, stored verdicts) error {
 	text, err := render(root, stored)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(root, "docs", "results", "patterns.md"), []byte(text), 0o644)
+	frameworks, _, err := conditions.ReadPage(root)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(conditions.PagePath(root), []byte(frameworks+conditions.PatternsMarker+text), 0o644)
 }
 
 // library is the Kafka client of all patterns, as docs/results/clients.md names it.
@@ -68,7 +72,7 @@ func render(root string, stored verdicts) (string, error) {
 	return text.String(), err
 }
 
-// newRow combines the results of oncelog try for the example program p, which all agree, into a row of docs/results/patterns.md.
+// newRow combines the results of oncelog try for the example program p, which all agree, into a row of the page.
 func newRow(p pattern, all []verdict) row {
 	r := row{pattern: p, Seeds: len(all)}
 	var failures []string

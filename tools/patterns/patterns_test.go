@@ -4,9 +4,10 @@ package main
 
 import (
 	"flag"
-	"os"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/tools/try/conditions"
 )
 
 var oncelog = flag.String("oncelog", "", "the program for TestVerdicts; run.sh sets it, and installs the Python packages")
@@ -80,11 +81,11 @@ func TestThePageHasTheStoredVerdicts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := os.ReadFile("../../docs/results/patterns.md")
+	_, got, err := conditions.ReadPage("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if string(got) != want {
-		t.Error("docs/results/patterns.md is outdated; make patterns writes it")
+	if got != want {
+		t.Error("the patterns in docs/results/frameworks.md are outdated; make patterns writes them")
 	}
 }

@@ -1,5 +1,6 @@
 #!/bin/bash
-# run.sh [FLAG...]: has oncelog try judge the programs of examples/patterns, and writes docs/results/patterns.md. The flags are those of main.go.
+# run.sh [FLAG...]: has oncelog try judge the programs of examples/patterns, and writes their part of docs/results/frameworks.md.
+# The flags are those of main.go.
 # run.sh test [FLAG...]: runs the tests, which need no PostgreSQL and no Redis. The flags are those of go test.
 # Needs bin/oncelog (make build) or another one in ONCELOG, go and python3. The Python packages go into a cache outside of the repository.
 set -euo pipefail
