@@ -73,8 +73,9 @@ if pending "librdkafka's mock cluster" librdkafka-mock; then
   "$here/interop/install" python
   judge "127.0.0.1:$PORT" --parallel 1 --timeout 10s --start "exec '$CACHE/python/bin/python' '$here/interop/python/mock_cluster.py' 127.0.0.1:$PORT 2>/dev/null"
 fi
+"$oncelog" conformance matrix "${columns[@]}" >"$scratch/tables.md"
 { cat <<'HEAD'
-# Which rules each broker keeps
+# Conformance results
 
 Each row below is one of Kafka's delivery rules, and each column a broker. ✓: the broker keeps the rule. –: the broker does not offer what the rule needs (a version, a feature, a login, a number of brokers, or racks). "setup fails": the broker failed before the case reached its rule.
 
@@ -86,16 +87,17 @@ oncelog conformance run -b HOST:9092 --yes-this-cluster --md result.md   # a bro
 ```
 
 - **If the last line says `0 failed`, the broker keeps the rules of all cases that passed.** Skipped cases need something that it does not offer. Cases that were `not run` say nothing: the broker stopped before them.
-- Each line with `FAIL` is a rule that the broker breaks, unless the case says that [its setup failed](../reference/conformance.md#a-setup-that-fails). `oncelog conformance explain txn/zombie/3` shows what this case sends, and what Apache Kafka returns.
+- Each line with `FAIL` is a rule that the broker breaks, unless the case says that [its setup failed](../guides/check-a-broker.md#a-setup-that-fails). `oncelog conformance explain txn/zombie/3` shows what this case sends, and what Apache Kafka returns.
 - If clients must log in, add `--command-config FILE`, with the same settings as for Kafka's own commands. [`oncelog verify run`](../reference/verify.md) also tests what the broker does when clients are killed or disconnected.
 
 ## Results
 
 `make matrix` writes this page. It tests the brokers on one machine, one after the other, and runs four cases at the same time. Clusters of three brokers have three racks and the rack-aware replica selector.
 kfake and librdkafka's mock cluster get one case at a time, because some cases make them stop.
-The mock cluster supports only a few requests, and accepts any sequence number. The times in seconds were measured on a busy machine with two cores. They do not show how fast a broker is.
+The mock cluster supports only a few requests, and accepts any sequence number.
 The rules `txn/overflow/*` are also marked – if a broker did not use up the epochs of a producer within five minutes.
+The column "oncelog" stands for its three targets. If only some of them offer what a rule needs, the cell names them.
 
 HEAD
-  "$oncelog" conformance matrix "${columns[@]}"; } >"$scratch/matrix.md"
+  go run -C "$here" ./matrix <"$scratch/tables.md"; } >"$scratch/matrix.md"
 cp "$scratch/matrix.md" "$root/docs/results/conformance-matrix.md"

@@ -3,6 +3,7 @@ package main
 import (
 	_ "embed"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -19,16 +20,18 @@ func page(oncelog, kafka results) string {
 	}
 	return strings.NewReplacer(
 		"{same}", fmt.Sprintf("%d of %d", same, len(allCells())),
-		"{stopped}", tableRows("stopped", oncelog, kafka),
-		"{killed}", tableRows("killed", oncelog, kafka),
-		"{empty}", tableRows("empty", oncelog, kafka),
+		"{different}", differentRows(oncelog, kafka),
 	).Replace(pageTemplate)
 }
 
-func tableRows(outage string, oncelog, kafka results) string {
+// differentRows returns a table row for each outage in which a result differs. After a start with an empty disk, compare allows none.
+func differentRows(oncelog, kafka results) string {
 	var lines []string
-	for _, r := range rowsOf(outage) {
-		line := fmt.Sprintf("| %d | %d | %s |", r.replicas, r.minInSync, r.role)
+	for _, r := range rowsOf("stopped", "killed") {
+		if !slices.ContainsFunc(r.cells(), func(c cell) bool { return oncelog[c] != kafka[c] }) {
+			continue
+		}
+		line := fmt.Sprintf("| %s | %d | %d | %s |", r.outage, r.replicas, r.minInSync, r.role)
 		for _, c := range r.cells() {
 			switch {
 			case oncelog[c] == kafka[c]:

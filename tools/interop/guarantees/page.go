@@ -124,13 +124,13 @@ func (a *archive) defaults() string {
 }
 
 // details returns the table of a guarantee's situations, and those of its failures and of its cells without a verdict.
+// A situation in which every library keeps the guarantee without a condition gets no row, and is named below the table.
 func (a *archive) details(guarantee string) string {
 	titles := []string{"situation", "attempts"}
 	for _, l := range a.libraries {
 		titles = append(titles, l.Facts["title"])
 	}
-	text := header(titles...)
-	var failures, doubts []string
+	var rows, allKept, failures, doubts []string
 	for _, s := range situations {
 		if s.guarantee != guarantee {
 			continue
@@ -142,9 +142,9 @@ func (a *archive) details(guarantee string) string {
 			case m == cross:
 				failures = append(failures, a.failure(c))
 			case m == unknown && own.Broken > 0:
-				doubts = append(doubts, row(c.command(), "seen only on oncelog, in "+own.count()+": "+own.Example))
+				doubts = append(doubts, row(c.selector(), "seen only on oncelog, in "+own.count()+": "+own.Example))
 			case m == unknown && own.Unfinished:
-				doubts = append(doubts, row(c.command(), "`"+strings.NewReplacer("`", "'", "|", `\|`).Replace(own.Error)+"`"))
+				doubts = append(doubts, row(c.selector(), "`"+strings.NewReplacer("`", "'", "|", `\|`).Replace(own.Error)+"`"))
 			case m == tick && own.Partial > 0:
 				note = " " + ifYouAbort
 			case m == tick && own.Reported > 0:
@@ -152,10 +152,24 @@ func (a *archive) details(guarantee string) string {
 			}
 			texts = append(texts, a.mark(c).String()+note)
 		}
-		text += row(texts...)
+		if slices.ContainsFunc(texts[2:], isNotable) {
+			rows = append(rows, row(texts...))
+		} else {
+			allKept = append(allKept, fmt.Sprintf("%s (%d)", s.name, s.attempts))
+		}
 	}
-	text += optionalTable(failures, "to repeat a failure", "what happened", "on oncelog", "on Kafka "+kafkaVersion, "tested workaround")
+	text := header(titles...) + strings.Join(rows, "")
+	if len(allKept) > 0 {
+		text += "\n" + `Each library has "✓", "✓ error" or "–" in the other situations (attempts in parentheses): `
+		text += strings.Join(allKept, "; ") + ".\n"
+	}
+	text += optionalTable(failures, "`CELLS=`", "what happened", "on oncelog", "on Kafka "+kafkaVersion, "tested workaround")
 	return text + optionalTable(doubts, "no verdict", "reason")
+}
+
+// isNotable reports whether the text of a cell shows a failure, a condition, or that there is no verdict.
+func isNotable(text string) bool {
+	return !slices.Contains([]string{notOffered.String(), tick.String(), tick.String() + " error"}, text)
 }
 
 // optionalTable returns a table with the sorted rows, or "" without rows.
@@ -167,10 +181,10 @@ func optionalTable(rows []string, titles ...string) string {
 	return "\n" + header(titles...) + strings.Join(rows, "")
 }
 
-// command returns the command that runs the cell, as Markdown.
-func (c cell) command() string {
+// selector returns the value of CELLS that runs the cell, as Markdown.
+func (c cell) selector() string {
 	_, name, _ := strings.Cut(c.name(), "/")
-	return "`make interop CELLS=" + name + "`"
+	return "`" + name + "`"
 }
 
 // failure returns the row of a broken cell. It names a workaround only if that kept the guarantee on both brokers.
@@ -182,7 +196,7 @@ func (a *archive) failure(c cell) string {
 		}
 	}
 	own, onKafka := a.oncelog[c.name()], a.kafka[c.name()]
-	return row(c.command(), onKafka.Example, own.count(), onKafka.count(), advice)
+	return row(c.selector(), onKafka.Example, own.count(), onKafka.count(), advice)
 }
 
 // pages returns the new text of each page by its path.

@@ -144,6 +144,27 @@ func TestAShortCellCarriesItsCondition(t *testing.T) {
 	}
 }
 
+func TestOnlyPlainTicksLoseTheirRow(t *testing.T) {
+	for _, c := range []struct {
+		own, onKafka result
+		hasRow       bool
+	}{
+		{own: result{Kept: 1}},
+		{own: result{Kept: 1, Reported: 1}},
+		{own: result{Kept: 1, Partial: 1}, hasRow: true},
+		{own: result{Broken: 1}, onKafka: result{Broken: 1}, hasRow: true},
+		{hasRow: true},
+	} {
+		a := allKept(t)
+		first := cellsOf(a.libraries...)[0]
+		a.oncelog[first.name()], a.kafka[first.name()] = c.own, c.onKafka
+		text := a.details(first.situation.guarantee)
+		if strings.Contains(text, "\n| "+first.situation.name+" | ") != c.hasRow || !strings.Contains(text, first.situation.name) {
+			t.Errorf("%+v: got\n%s", c, text)
+		}
+	}
+}
+
 func TestACellWithoutAVerdictGivesTheErrorOfTheLibrary(t *testing.T) {
 	log := "Error: the send got INVALID_TXN_STATE\n    at a line of the stack trace\n}"
 	s := &scene{programs: []*program{{Program: &harness.Program{Warnings: log}, reported: errors.New("PRODUCER_FENCED")}}}

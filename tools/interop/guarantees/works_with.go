@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/tools/interop/internal/driver"
 )
 
-// A feature is a column of works-with.md.
+// A feature is a column of works-with.md. The guarantees that do not depend on the kind of group are only in clients.md.
 type feature struct {
 	title     string
 	scenario  string               // of ../basics, which must pass
@@ -18,22 +18,15 @@ type feature struct {
 }
 
 var features = []feature{
-	{"idempotent producer", "records", idempotence, nil},
 	{"consumer group", "group", shutdown, func(s situation) bool { return !s.newGroups }},
 	{"the same with `group.protocol=consumer`", "group-848", shutdown, func(s situation) bool { return s.newGroups }},
-	{"transactions", "txn", transactions, nil},
-	{"`read_committed`", "txn", isolation, nil},
-	{"offsets in transactions", "etl", pipelines, nil},
 	{"share group", "share-explicit", "", nil},
 }
 
 var languages = map[string]string{"java": "Java", "python": "Python", "js": "JavaScript", "go": "Go"}
 
 // sections are the anchors of the guarantees in clients.md.
-var sections = map[string]string{
-	idempotence: "idempotence", isolation: "read_committed", transactions: "transactions",
-	pipelines: "consume-transform-produce", shutdown: "clean-shutdown",
-}
+var sections = map[string]string{shutdown: "clean-shutdown"}
 
 // worksWith returns the table of works-with.md.
 func (a *archive) worksWith() (string, error) {

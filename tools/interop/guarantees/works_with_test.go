@@ -8,7 +8,7 @@ import (
 
 func TestAFeatureNeedsItsScenarioAndItsGuarantee(t *testing.T) {
 	a := allKept(t)
-	l, classic, newGroups := a.libraries[0], features[1], features[2]
+	l, classic, newGroups := a.libraries[0], features[0], features[1]
 	passed := []string{l.Name + "-" + l.Version + "/group-848"}
 	for _, version := range l.versions {
 		passed = append(passed, l.Name+"-"+version+"/group")
