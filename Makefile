@@ -114,6 +114,9 @@ chaos: build ## kill, pause and partition three brokers under load for a minute
 pages: build site ## open the web pages in headless Chromium; check errors, links and layout
 	tools/pages/run.sh $(if $(ONLY),-run '$(value ONLY)')
 
+pictures: build site ## make the pictures in docs/pictures anew, with the browser tests
+	tools/pages/pictures.sh
+
 help: ## list the targets
 	@awk -F ':.*## ' '/^##@ / {print "\n" substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' Makefile
 	@printf '\ntools/README.md explains the variables of each target, and the programs that it needs.\n'
@@ -176,7 +179,7 @@ test-patterns: build ## check the verdicts of oncelog try on ten programs of exa
 	tools/patterns/run.sh test
 	cd tools && $(GO) test -count=1 -parallel 8 -timeout 30m -run '^TestVerdicts$$' -v ./try/family -oncelog $(CURDIR)/bin/oncelog
 
-patterns: build ## have oncelog try judge the programs of examples/patterns, and write docs/results/patterns.md
+patterns: build ## have oncelog try judge the programs of examples/patterns, and write their part of docs/results/frameworks.md
 	tools/patterns/run.sh -only "$(ONLY)" $(if $(JOBS),-jobs $(JOBS))
 
 soak: site ## run demos and faults in the playground for ten minutes, and measure the tab's memory
@@ -254,7 +257,7 @@ outages: build ## compare with Apache Kafka what Java's client can do when a bro
 	tools/outages/run.sh bin/oncelog tools/outages/oncelog.tsv
 	$(GO) run -C tools/outages .
 
-interop: build ## run client libraries in several languages, and write docs/results/works-with.md; CELLS=. checks their guarantees
+interop: build ## run client libraries in several languages, and write docs/results/works-with.md; CELLS=. checks their guarantees for clients.md
 ifdef CELLS
 	cd tools && $(GO) run ./interop/guarantees -only '$(value CELLS)' $(if $(JOBS),-jobs $(JOBS)) $(if $(V),-v) $(if $(QUICK),-quick) \
 		$(if $(LIBRARY),-library $(LIBRARY)) $(if $(ATTEMPTS),-attempts $(ATTEMPTS)) $(if $(MISSING),-missing) \
@@ -263,7 +266,7 @@ else
 	tools/interop/run
 endif
 
-explanations: build ## check oncelog why and the page against what happened to those clients; write docs/results/explanations.md
+explanations: build ## check oncelog why and the console against what happened to those clients; write tools/interop/explanations/README.md
 	cd tools && $(GO) run ./interop/explanations -only '$(value ONLY)' $(if $(JOBS),-jobs $(JOBS)) $(if $(V),-v) $(if $(PROGRAM),-program $(abspath $(PROGRAM)))
 
 registry: build ## write and read records with client libraries for schema registries

@@ -39,7 +39,7 @@ const (
 
 // TestFloods sends, for each array of each request that the broker serves, a request with very many elements. The
 // broker's memory must stay bounded, its CPU time must grow about linearly, and it must keep serving another client.
-// docs/results/limits.md describes the method.
+// docs/internals/testing.md describes the method.
 func TestFloods(t *testing.T) {
 	long(t)
 	if _, err := exec.LookPath("prlimit"); err != nil || raceDetector() {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -83,15 +82,8 @@ Measured %s. Other processes and the kernel's threads used %.0f %% of one core.
 In each round, a broker received and served %s records, and committed transactions for %g s with each back-off.
 
 Kafka warmed up in %d rounds that do not count. After each, both Kafka processes committed transactions of 32 producers for %g s.
-These are its values in the order of time:
-
-| %s | warm-up rounds | measured rounds |
-|---|---|---|
 `, s.conditions.versions, 100*s.conditions.otherLoad, number(float64(s.rateRecords)), s.commitTime.Seconds(),
-		s.warmUps, s.warmUpLoad.Seconds(), kafka)
-	for _, f := range warmFigures {
-		details += fmt.Sprintf("| %s | %s | %s |\n", f.title, series(s.warmUp[cell{kafka, f}]), series(s.measured[cell{kafka, f}]))
-	}
+		s.warmUps, s.warmUpLoad.Seconds())
 	return summary, details, nil
 }
 
@@ -129,14 +121,6 @@ func (f figure) better(a, b []float64, factor float64) bool {
 		a, b = b, a
 	}
 	return slices.Min(a) > factor*slices.Max(b)
-}
-
-func series(values []float64) string {
-	var texts []string
-	for _, v := range values {
-		texts = append(texts, number(v))
-	}
-	return strings.Join(texts, "; ")
 }
 
 // number formats a positive value: with two significant digits below 10, and otherwise as an integer with commas.

@@ -1,6 +1,6 @@
 // Package history turns the brokers' events into requests, batches, transactions and the changes of groups. It is the only place
 // that decides what became of a request, and it is a pure function of the events. It does not know the contents of the logs, and
-// it names no causes: package explain does that. Decision 0514 has the reasons.
+// it names no causes: package explain does that. Decision 0512 has the reasons.
 //
 //	requests.go      what became of each request and its response
 //	partitions.go    the batches that leaders have appended, and whether they were acknowledged or truncated

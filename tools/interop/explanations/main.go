@@ -1,5 +1,5 @@
 // Command explanations compares what oncelog why and the page say with what happened to the clients of ../clients.txt, and
-// writes the tables of docs/results/explanations.md. Run it in the directory tools.
+// writes the tables of README.md. Run it in the directory tools.
 //
 // A cell is one client in one situation (cells.go). It has its own broker (broker.go), and sends commands to the client's
 // program (producers.go, consumers.go). Then check.go compares the statements (statements.go) with the truth.
@@ -76,7 +76,7 @@ func run() error {
 	fmt.Printf("%d cells passed, %d failed, %d are not supported (%.0f s)\n",
 		len(supported)-failed, failed, len(cells)-len(supported), time.Since(began).Seconds())
 	if *only == "" {
-		err = writePage("../docs/results/explanations.md", cells)
+		err = writePage("interop/explanations/README.md", cells)
 	}
 	if failed > 0 {
 		return errors.Join(err, errors.New("cells have failed; repeat one with make explanations ONLY=name V=1"))

@@ -49,7 +49,7 @@ func TestThePageShowsFailedAndUnsupportedCells(t *testing.T) {
 }
 
 func TestThePageDescribesEachHazard(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/results/explanations.md")
+	page, err := os.ReadFile("README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
