@@ -207,7 +207,7 @@ func TestSurvivorAloneRefusesWritesThatNeedTwoReplicas(t *testing.T) {
 }
 
 // A cluster of three in which one broker never returns and another has an empty disk recovers with all its records by
-// the steps in docs/reference/recovery.md: copy the survivor's metadata log to the empty disk, and request an unclean election.
+// the steps in docs/guides/operating.md: copy the survivor's metadata log to the empty disk, and request an unclean election.
 func TestMetadataContinuesFromACopy(t *testing.T) {
 	inScene(t, 3, []int32{1, 2, 3}, func(s *scene) {
 		s.write("on all", 1)

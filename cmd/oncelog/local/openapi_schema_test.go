@@ -6,6 +6,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -18,6 +19,8 @@ import (
 
 type object = map[string]any
 
+const descriptionsFile = "openapi_descriptions.md"
+
 const introduction = "The HTTP API of the web console. The manual has examples: " + manual.URL + "reference/api.md"
 
 // inPath matches the parameters of a path.
@@ -27,7 +30,7 @@ var inPath = regexp.MustCompile(`\{(\w+)\}`)
 func describe(t *testing.T) []byte {
 	t.Helper()
 	s := schemas{t: t, all: object{}, comments: map[string]map[string]string{}}
-	paths := object{}
+	paths, descriptions := object{}, readDescriptions(t)
 	for _, o := range operations {
 		method, path, _ := strings.Cut(o.route, " ")
 		done := s.content("The request is done.", o.answer)
@@ -38,6 +41,10 @@ func describe(t *testing.T) []byte {
 		one := object{"summary": o.summary, "responses": object{"2XX": done, "default": object{
 			"description": `The request failed: {"error": "why"}, or why as text. 504: what was waited for is missing.`,
 		}}}
+		if details, ok := descriptions[o.route]; ok {
+			one["description"] = details
+			delete(descriptions, o.route)
+		}
 		parameters := []any{}
 		for _, found := range inPath.FindAllStringSubmatch(path, -1) {
 			parameters = append(parameters, object{"name": found[1], "in": "path", "required": true, "schema": object{"type": "string"}})
@@ -57,6 +64,9 @@ func describe(t *testing.T) []byte {
 		}
 		paths[path].(object)[strings.ToLower(method)] = one
 	}
+	for route := range descriptions {
+		t.Errorf("%s describes %s, which is no operation", descriptionsFile, route)
+	}
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out)
 	encoder.SetEscapeHTML(false)
@@ -72,6 +82,21 @@ func describe(t *testing.T) []byte {
 		t.Fatal(err)
 	}
 	return out.Bytes()
+}
+
+// readDescriptions returns the sections of descriptionsFile by their routes, with URLs for their links to the manual.
+func readDescriptions(t *testing.T) map[string]string {
+	t.Helper()
+	page, err := os.ReadFile(descriptionsFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	descriptions := map[string]string{}
+	for _, section := range strings.Split(string(page), "\n## ")[1:] {
+		route, details, _ := strings.Cut(section, "\n")
+		descriptions[route] = strings.ReplaceAll(strings.TrimSpace(details), "](../../../docs/", "]("+manual.URL)
+	}
+	return descriptions
 }
 
 // schemas collects the schemas of the types that the operations use.

@@ -30,8 +30,8 @@ func (c *Cluster) sendHandler() http.HandlerFunc {
 	}
 }
 
-// sendAlone acquires the mutex running, and writes the records in the body of r directly to the brokers, so that no
-// rule of the proxy hits them.
+// sendAlone acquires the mutex running, and writes the records in the body of r directly to the brokers, so that
+// fault rules do not apply to them.
 func (c *Cluster) sendAlone(running iomutex.Mutex, w http.ResponseWriter, r *http.Request) error {
 	if r.ContentLength > fixture.MaxSize {
 		return fixture.ErrTooLarge

@@ -1,6 +1,6 @@
 // Package scripts implements the calls of Kafka's scripts and of Confluent's cub that Compose files make in health checks
 // and set-up containers. The container image has no Java, and runs [Run] under their names. Exit codes and standard
-// output are those of the originals; docs/reference/image.md lists the calls.
+// output are those of the originals; docs/guides/containers.md lists the calls.
 //
 //	scripts.go          chooses the tool, and reports its result
 //	options.go          parses a command line
