@@ -39,7 +39,7 @@ rm "$licenses"
 fails 'license of Go, ' check_licenses
 
 if test -n "${ALL-}"; then
-  pip install --force-reinstall "git+file://$root#subdirectory=tools/packages/pypi"
+  snippet sh 'With pip, without a clone' ../install.md | sed "s|https://[^#]*|file://$root|" | PIP_FORCE_REINSTALL=1 sh -eux
   pytest -q test_billing.py
 fi
 
