@@ -20,7 +20,7 @@ export class Reads {
     for (const topic of topics.filter(name => this.topics.delete(name))) {
       const timeout = cleanUpTimeout(this.console)
       await ask(this.console, 'GET', '/api/wait/unread', { topic, timeout: '2s' }, undefined, timeout).catch((error: unknown) => {
-        process.emitWarning(`could not check whether ${topic} has received records since it was read: ${String(error)}`, 'OncelogWarning')
+        process.emitWarning(`could not check whether ${topic} has grown since it was read: ${String(error)}`, 'OncelogWarning')
       })
     }
   }

@@ -19,4 +19,4 @@ def end(console: str | None = None) -> None:
             try:
                 ask(page, "GET", "/api/wait/unread", timeout=2, socket_timeout=_cleanup_timeout(page), topic=topic)
             except (RuntimeError, OSError, HTTPException) as error:
-                _warn(f"could not check whether {topic} has received records since it was read: {error}", may_fail=False)
+                _warn(f"could not check whether {topic} has grown since it was read: {error}", may_fail=False)

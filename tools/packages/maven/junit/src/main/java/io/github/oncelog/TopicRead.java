@@ -29,7 +29,7 @@ final class TopicRead {
             if (e instanceof InterruptedException) {
                 Thread.currentThread().interrupt();
             }
-            System.err.println("oncelog: note: could not check whether " + topic + " has received records since it was read: " + e);
+            System.err.println("oncelog: note: could not check whether " + topic + " has grown since it was read: " + e);
         }
     }
 }
