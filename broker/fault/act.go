@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/spelling"
 )
 
@@ -124,11 +125,11 @@ func actOf(name string) (Act, error) {
 }
 
 // Sentence describes the fault rule in words, such as "the next Produce request loses its answer". For a rule that is
-// too complex for that, it returns the rule's text.
+// too complex for that, it returns the rule's text, with today's names of faults and errors.
 func (r *Rule) Sentence() string {
 	does := kinds[r.Act].does
 	if does == "" || r.Nth > 1 || r.Times > 1 || r.Chance > 0 || r.Per != "all" {
-		return r.String()
+		return event.TodaysNames(r.String())
 	}
 	words := []string{"the next"}
 	if r.Times == 0 {

@@ -425,6 +425,7 @@ func TestARuleIsASentence(t *testing.T) {
 		"error code=1 api=Fetch,Produce times=all": "each Fetch or Produce request gets an error",
 		"drop topic=orders partition=0":            "the next request with topic=orders with partition=0 does not reach the broker",
 		"drop api=Produce nth=2":                   "drop api=Produce nth=2 times=1",
+		"error code=6 times=2":                     "error times=2 code=NOT_LEADER_OR_FOLLOWER",
 		"kill api=Produce":                         "kill api=Produce times=1",
 	} {
 		rule := parse(t, line)
