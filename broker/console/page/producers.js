@@ -79,9 +79,6 @@ const classOf = n => `hue-${n % colors}`
 
 const sumOf = name => [...name].reduce((sum, letter) => (sum * 31 + letter.codePointAt(0)) % 65521, 7)
 
-// shade returns the CSS class of a producer epoch: each new epoch is a little darker.
-export const shade = epoch => epoch > 0 ? `shade-${epoch % 4}` : 'shade-0'
-
 // swatch shows a color beside the name of its client.
 export const swatch = look => s('svg', { class: `swatch ${look}`, width: 18, height: 18, viewBox: '0 0 18 18', 'aria-hidden': 'true' },
   s('rect', { class: 'body', x: 1, y: 1, width: 16, height: 16, rx: 3 }))

@@ -44,8 +44,7 @@ export function lanes(view, width) {
   const partitions = view.partitions()
   const empty = new Set(view.scene ? [] : partitions.filter(p => isEmpty(view, p)))
   const others = partitions.filter(p => !empty.has(p))
-  const troubled = new Set(view.scene ? [] : others.filter(p => hasProblem(view, p)))
-  const shown = [...troubled, ...others.filter(p => !troubled.has(p))].slice(0, view.topic ? maxOfTopic : maxLanes)
+  const shown = (view.scene ? others : problemsFirst(view, others)).slice(0, view.topic ? maxOfTopic : maxLanes)
   const beside = width >= wideEnough && !view.scene
   const draw = (/** @type {Log} */ p) => lane(view, p, beside ? width - titleWidth : width)
   return [
@@ -68,6 +67,19 @@ export function lanes(view, width) {
  * @param {Log} p
  */
 const isEmpty = (view, p) => p.leader >= 0 && p.leo === 0 && view.lost(p).length === 0
+
+/**
+ * problemsFirst orders partitions: those with a problem and records, those with only a problem, the others of their topics, which may
+ * have the original of a duplicate, and then the rest.
+ * @param {View} view
+ * @param {Log[]} partitions
+ */
+function problemsFirst(view, partitions) {
+  const troubled = partitions.filter(p => hasProblem(view, p))
+  const topics = new Set(troubled.map(p => p.topic))
+  const withRecords = troubled.filter(p => p.batches.length > 0)
+  return [...new Set([...withRecords, ...troubled, ...partitions.filter(p => topics.has(p.topic)), ...partitions])]
+}
 
 /**
  * hasProblem reports whether a partition has no leader, a lost or duplicated record, or a transaction that keeps consumers waiting.
