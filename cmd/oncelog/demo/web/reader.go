@@ -11,8 +11,9 @@ import (
 
 // A reader is the user who follows a demo on the page. With the pace "step", the demo waits for the user after each explanation.
 type reader struct {
-	demo string
-	stop context.CancelFunc
+	demo  string
+	stop  context.CancelFunc
+	ended chan struct{} // closed when another demo can start
 
 	explained atomic.Int64  // the number of the newest explanation
 	read      atomic.Int64  // the number of the last explanation that the user has read
@@ -71,10 +72,17 @@ func (s *stage) next(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// stop handles a request to stop the running demo. It responds when the demo has ended its faults and another one can start.
 func (s *stage) stop(w http.ResponseWriter, r *http.Request) {
-	if follower := s.reader(w, r); follower != nil {
-		follower.stop()
+	follower := s.reader(w, r)
+	if follower == nil {
+		return
+	}
+	follower.stop()
+	select {
+	case <-follower.ended:
 		w.WriteHeader(http.StatusNoContent)
+	case <-r.Context().Done():
 	}
 }
 

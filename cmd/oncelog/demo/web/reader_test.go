@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 	"time"
 
@@ -113,5 +114,50 @@ func TestADemoIsStopped(t *testing.T) {
 		if !stopped {
 			t.Error("nothing was explained")
 		}
+	}
+}
+
+// playing returns the names of the demos that are listed as playing.
+func (f follower) playing() (names []string) {
+	f.t.Helper()
+	response, err := http.Get(f.page.URL + "/api/demos")
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	defer response.Body.Close()
+	var all []Demo
+	if err := json.NewDecoder(response.Body).Decode(&all); err != nil {
+		f.t.Fatal(err)
+	}
+	for _, d := range all {
+		if d.Playing {
+			names = append(names, d.Name)
+		}
+	}
+	return names
+}
+
+// A demo whose user has left without closing its stream is listed as playing. Once it is stopped, another one can start.
+func TestADemoThatWasLeftIsReplaced(t *testing.T) {
+	f := newFollower(t)
+	left, err := http.Post(f.page.URL+"/api/demos/window?pace=step", "", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer left.Body.Close()
+	if got := f.playing(); !slices.Equal(got, []string{"window"}) {
+		t.Errorf("%q are playing, want window", got)
+	}
+	if got := f.post("/api/demos/payments?pace=fast"); got != http.StatusConflict {
+		t.Errorf("a second demo: %d, want 409", got)
+	}
+	if got := f.post("/api/demos/window/stop"); got != http.StatusNoContent {
+		t.Errorf("stop: %d", got)
+	}
+	if got := f.playing(); len(got) > 0 {
+		t.Errorf("%q is playing after the stop", got)
+	}
+	if got := f.post("/api/demos/payments?pace=fast"); got != http.StatusOK {
+		t.Errorf("a demo after the stop: %d, want 200", got)
 	}
 }

@@ -34,7 +34,9 @@ type stage struct {
 // A Demo is a demo as the page lists it.
 type Demo struct {
 	demo.Demo
-	Here bool `json:"here"` // it plays on the brokers that the console shows
+	Here       bool `json:"here"`    // it plays on the brokers that the console shows
+	Playing    bool `json:"playing"` // it is playing now, so no demo can start
+	SceneCount int  `json:"scene_count"`
 }
 
 // Handler returns the HTTP handler that lists, plays and controls the demos, on the given brokers where possible:
@@ -43,7 +45,7 @@ type Demo struct {
 //	POST   /api/demos/{name}      plays one, and streams its steps as server-sent events. ?pace=slow pauses
 //	                              after each explanation, fast does not, and step waits for the next route
 //	POST   /api/demos/{name}/next continues after the explanation with the number ?step=N
-//	POST   /api/demos/{name}/stop ends it
+//	POST   /api/demos/{name}/stop ends it, and responds when another one can start
 //	DELETE /api/demos/topics      deletes the topics and groups that demos have left. ?lesson=acks also deletes
 //	                              those of that lesson, and may be repeated
 //
@@ -63,9 +65,9 @@ func (s *stage) here(d *demo.Demo) bool {
 }
 
 func (s *stage) list(w http.ResponseWriter, _ *http.Request) {
-	all := []Demo{}
+	all, playing := []Demo{}, s.playing.Load()
 	for _, d := range demo.All() {
-		all = append(all, Demo{d, s.here(&d)})
+		all = append(all, Demo{Demo: d, Here: s.here(&d), Playing: playing != nil && playing.demo == d.Name, SceneCount: len(d.Scenes)})
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(all) // fails only if the client has disconnected
@@ -81,7 +83,7 @@ func (s *stage) play(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, stop := context.WithCancel(r.Context())
 	defer stop()
-	follower := &reader{demo: d.Name, stop: stop, moved: make(chan struct{}, 1)}
+	follower := &reader{demo: d.Name, stop: stop, moved: make(chan struct{}, 1), ended: make(chan struct{})}
 	options := demo.Options{Keep: true, Network: s.network}
 	switch pace := r.FormValue("pace"); pace {
 	case "", "slow":
@@ -98,9 +100,10 @@ func (s *stage) play(w http.ResponseWriter, r *http.Request) {
 		options.Inside, options.Events = s.inside, s.events
 	}
 	if !s.playing.CompareAndSwap(nil, follower) {
-		http.Error(w, "another demo plays: wait for its end", http.StatusConflict)
+		http.Error(w, "another demo is playing: stop it, or wait for its end", http.StatusConflict)
 		return
 	}
+	defer close(follower.ended)
 	defer s.playing.Store(nil)
 	w.Header().Set("Content-Type", "text/event-stream")
 	writeStep := stepWriter(w)
