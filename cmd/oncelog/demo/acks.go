@@ -12,6 +12,8 @@ var acks = Demo{
 	Title:     "Acknowledged, but lost",
 	Question:  "Which records do acks=0, acks=1 and acks=all lose when the leader is replaced?",
 	Scenarios: []int{5, 9, 10, 11, 30, 51},
+	Summary: "With acks=0 and acks=1, records that only the old leader had are lost; with acks=all, they are not " +
+		"acknowledged, and are sent again.",
 	Moral: []string{
 		"With acks=1, only the leader confirms a record. If another broker becomes the leader, records that only the old one had are lost, acknowledged or not.",
 		"With acks=all, the next leader has every acknowledged record, unless its election is unclean. On Kafka, also set " +
@@ -67,7 +69,8 @@ func replaceLeader(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	leader := sc.Leader(ctx, 0)
 	sc.stream(ctx, producer, "before", cutOffRecords)
 	sc.Reaches(ctx, 0, cutOffRecords)
-	sc.awaitReplication(ctx)
+	sc.awaitReplication(ctx, 3)
+	sc.reportReplicas("before the failure", leader)
 	sc.Ask("cut-off-1", "Broker %d is the leader. It loses contact with its followers, but does not notice yet. The producer sends it %d more records, from cut-off-1.", leader, cutOffRecords)
 	sc.Part(ctx, leader)
 	sc.stream(ctx, producer, "cut-off", cutOffRecords)
@@ -81,7 +84,7 @@ func replaceLeader(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	sc.Heal(ctx, leader)
 	sc.Agreed(ctx)
 	sc.must(producer.Flush(ctx))
-	sc.awaitReplication(ctx)
+	sc.awaitReplication(ctx, 3)
 	sc.Does(hostName(leader), "", "becomes a follower, and deletes the records that only it had")
 	sc.reportReplicas("at the end", sc.Leader(ctx, 0))
 }

@@ -12,6 +12,7 @@ var autoCommit = Demo{
 	Title:     "What does auto-commit commit?",
 	Question:  "Does enable.auto.commit=true lose records?",
 	Scenarios: []int{26, 27},
+	Summary:   "Auto-commit can lose records if it commits them before their work is done, and can repeat them otherwise.",
 	Moral: []string{
 		"Auto-commit commits the records of earlier polls, in Kafka's Java client and in franz-go. If you process records in " +
 			"the loop that polls, they are done by then. On close, librdkafka can commit past unread records of transactions, " +

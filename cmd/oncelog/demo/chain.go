@@ -12,6 +12,7 @@ var chain = Demo{
 	Title:     "A pipeline with a weak stage",
 	Question:  "What does a pipeline guarantee if its three stages give different guarantees?",
 	Scenarios: []int{57},
+	Summary:   "Transactions in later stages do not repair what an earlier stage has lost or duplicated.",
 	Moral: []string{
 		"A pipeline is only as good as its weakest stage: transactions in later stages do not repair what one stage has lost or " +
 			"duplicated.",

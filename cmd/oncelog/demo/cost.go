@@ -16,6 +16,8 @@ var cost = Demo{
 	Title:     "What each guarantee costs",
 	Question:  "How much time does each delivery guarantee cost?",
 	Scenarios: []int{41, 43, 56},
+	Summary: "Idempotence adds no round trip to a write, while a transaction adds at least one and delays its " +
+		"records until the commit.",
 	Moral: []string{
 		"With acks=0, the producer does not wait, and records can be lost without an error. This can be acceptable for " +
 			"measurements, because the next one comes soon.",
@@ -105,7 +107,7 @@ func playOneByOne(ctx context.Context, sc *Scene) {
 // reportTime adds a client's time per record to the demo's narration, and returns it with the client's name.
 func (sc *Scene) reportTime(client string, perRecord time.Duration) string {
 	ms := fmt.Sprintf("%.2f ms", perRecord.Seconds()*1000)
-	sc.Does(client, "", "%s per record", ms)
+	sc.finds(client, timed("Time per record", client, perRecord), "%s per record", ms)
 	return client + " " + ms
 }
 
@@ -142,13 +144,14 @@ func playCommitInterval(ctx context.Context, sc *Scene) {
 		age := relay(ctx, producer, reader, fmt.Sprint("of-", size), n, size)
 		markers := sc.size(ctx) - before - n
 		ages = append(ages, age)
-		sc.Does(reader.Name, "", "with transactions of %d: gets records after %d ms; the log has %d records and %d markers",
-			size, age.Milliseconds(), n, markers)
+		finding := timed("Age of a record when it is read", fmt.Sprint("transactions of ", size), age.Round(time.Millisecond))
+		sc.finds(reader.Name, finding, "with transactions of %d: gets records after %d ms; the log has %d records and %d markers",
+			size, age.Round(time.Millisecond).Milliseconds(), n, markers)
 	}
 	// On average, half of the transaction follows a record. The ages for short transactions depend on the machine.
 	sc.Check(ages[2] > n*4*time.Millisecond/3, "records of long transactions are to be read when those end: %v", ages)
 	sc.EndsBadly("long transactions delay records",
-		fmt.Sprintf("In a transaction of %d, records were read after %d ms on average", n, ages[2].Milliseconds()))
+		fmt.Sprintf("In a transaction of %d, records were read after %d ms on average", n, ages[2].Round(time.Millisecond).Milliseconds()))
 }
 
 // relay writes n records with keys that start with name, one every 4 ms, in transactions of size records each, and

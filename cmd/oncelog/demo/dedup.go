@@ -22,6 +22,7 @@ var dedup = Demo{
 	Title:     "Three ways to detect duplicates",
 	Question:  "How does a consumer recognize a record that it has already processed?",
 	Scenarios: []int{45, 58, 59, 60},
+	Summary:   "To skip duplicates, a consumer stores what it has processed in the same database transaction as the results.",
 	Moral: []string{
 		"Store which records are done in the database that holds the results, and write both in one database transaction.",
 		"Keys that are unique to each order detect every duplicate, but you must store all of them. If each source numbers its " +

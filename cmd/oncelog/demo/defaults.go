@@ -16,6 +16,8 @@ var defaults = Demo{
 	Title:     "Read a producer's guarantee from its requests",
 	Question:  "Which guarantee does a producer give with its default settings?",
 	Scenarios: []int{8, 16, 46},
+	Summary: "The defaults of franz-go and Java make retries safe, but acks=0, acks=1 or disabled idempotence can " +
+		"lose or duplicate records.",
 	Moral: []string{
 		"Look at the requests, not at the configuration: acks, the producer id and the transactional id of a Produce request " +
 			"show what the producer can guarantee. The topic also needs enough replicas (demo min-insync).",
@@ -97,7 +99,8 @@ func playDefaults(ctx context.Context, sc *Scene) {
 			sc.EndsBadly(fmt.Sprintf("%d of %d producers can lose or duplicate", unsafe, len(all)),
 				"Nothing failed here, so even the producers without idempotence stored their records once")
 		}
-		sc.Does("wire", "", "acks=%d, producer id %d, transactional id %v: %s", seen.Acks, id, seen.TransactionID != nil, promised)
+		finding := &Finding{Of: "What each producer guarantees", Name: p.name, Text: promised}
+		sc.finds("wire", finding, "acks=%d, producer id %d, transactional id %v: %s", seen.Acks, id, seen.TransactionID != nil, promised)
 	}
 }
 

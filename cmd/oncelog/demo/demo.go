@@ -37,7 +37,8 @@ type Demo struct {
 	Title      string   `json:"title"`
 	Question   string   `json:"question"`
 	Scenarios  []int    `json:"scenarios"` // numbers in the list in docs/guides/demos/README.md
-	Moral      []string `json:"moral"`     // three lines
+	Summary    string   `json:"summary"`   // what the scenes show, in one sentence
+	Moral      []string `json:"moral"`     // its details and limits, in three lines
 	Correction string   `json:"correction,omitempty"`
 	Needs      Needs    `json:"needs"`
 	Code       []string `json:"-"` // the functions and variables that Source prints

@@ -64,6 +64,9 @@ func TestDemosAreWhole(t *testing.T) {
 		if len(d.Moral) != 3 || d.Title == "" || !strings.HasSuffix(d.Question, "?") || len(d.Scenarios) == 0 || d.Needs.Brokers < 1 {
 			t.Errorf("%s: wants a title, a question, scenarios, three lines of moral and the number of brokers", d.Name)
 		}
+		if !strings.HasSuffix(d.Summary, ".") || strings.Contains(d.Summary, ". ") || len(d.Summary) > 140 {
+			t.Errorf("%s: its summary is %q, want one sentence of at most 140 characters", d.Name, d.Summary)
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package demo
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,42 +13,51 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the lists of docs/guides/demos/README.md")
 
-// listed returns the Markdown tables of demos and scenarios that belong between the two marks of docs/guides/demos/README.md.
+// listed returns the Markdown table that belongs between the two marks of docs/guides/demos/README.md: each demo with its
+// scenarios, and then the commands that show the others.
 func listed() string {
 	var b strings.Builder
-	b.WriteString("| demo | the question it answers | runs on | scenarios |\n|---|---|---|---|\n")
-	shows := map[int][]string{}
-	for _, d := range All() {
-		on := "any brokers"
-		if d.Needs.Brokers > 1 {
-			on = fmt.Sprintf("any %d brokers", d.Needs.Brokers)
+	b.WriteString("| demo | its question, and the scenarios that it shows |\n|---|---|\n")
+	seen := map[int]string{}
+	list := func(name string, numbers []int) {
+		for _, n := range numbers {
+			text := scenarios[n]
+			if first, ok := seen[n]; ok {
+				text = "See `" + first + "`."
+			} else {
+				seen[n] = name
+			}
+			fmt.Fprintf(&b, "| | %d. %s |\n", n, text)
 		}
-		if !d.Anywhere() {
-			on = fmt.Sprintf("%d brokers that it starts itself", d.Needs.Brokers)
-		}
-		if len(d.Needs.Users) > 0 {
-			on = "a broker with users that it starts itself"
-		}
-		var numbers []string
-		for _, n := range d.Scenarios {
-			shows[n] = append(shows[n], "`"+d.Name+"`")
-			numbers = append(numbers, fmt.Sprint(n))
-		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", d.Name, d.Question, on, strings.Join(numbers, ", "))
 	}
-	b.WriteString("\n| | scenario | shown by |\n|---|---|---|\n")
-	for n, what := range scenarios {
-		if n > 0 {
-			fmt.Fprintf(&b, "| %d | %s | %s |\n", n, what, strings.Join(append(shows[n], elsewhere[n]...), ", "))
-		}
+	for _, d := range All() {
+		fmt.Fprintf(&b, "| `%s` | **%s**%s |\n", d.Name, d.Question, requirement(&d))
+		list(d.Name, d.Scenarios)
+	}
+	for _, n := range slices.Sorted(maps.Keys(elsewhere)) {
+		fmt.Fprintf(&b, "| `%s` | **This command runs a client that the demos do not have.** |\n", elsewhere[n])
+		list(elsewhere[n], []int{n})
 	}
 	return b.String()
 }
 
+// requirement returns the sentence about a demo's brokers, with a leading space, or "" if any broker will do.
+func requirement(d *Demo) string {
+	switch {
+	case len(d.Needs.Users) > 0:
+		return " It starts its own broker, with users."
+	case !d.Anywhere():
+		return fmt.Sprintf(" It breaks brokers, and needs %d.", d.Needs.Brokers)
+	case d.Needs.Brokers > 1:
+		return fmt.Sprintf(" It needs %d brokers.", d.Needs.Brokers)
+	}
+	return ""
+}
+
 // elsewhere lists the scenarios that need clients that demos do not have, with the command that shows each.
-var elsewhere = map[int][]string{
-	21: {"`make interop`"},
-	54: {"`make streams`"},
+var elsewhere = map[int]string{
+	21: "make interop",
+	54: "make streams",
 }
 
 func TestDocsListAllDemos(t *testing.T) {
@@ -88,7 +98,7 @@ func TestScenariosAreShown(t *testing.T) {
 		}
 	}
 	for n := range scenarios {
-		if n > 0 && !shown[n] && elsewhere[n] == nil {
+		if n > 0 && !shown[n] && elsewhere[n] == "" {
 			t.Errorf("scenario %d is shown by no demo: %s", n, scenarios[n])
 		}
 	}

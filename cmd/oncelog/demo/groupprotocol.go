@@ -20,6 +20,8 @@ var groupProtocol = Demo{
 	Title:     "A rebalance that stops nobody",
 	Question:  "Which consumers must stop when another one joins their group?",
 	Scenarios: []int{62},
+	Summary: "With the classic protocol, a rebalance can stop all consumers; with the new protocol, only the " +
+		"partitions that move must wait.",
 	Moral: []string{
 		"With the classic protocol and the default assignor of Java and librdkafka, all consumers give up all partitions, and " +
 			"wait for the slowest one. With a cooperative assignor, franz-go's default, they keep those that do not move.",
@@ -270,6 +272,7 @@ func (t *team) settle(ctx context.Context) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, w := range t.clerks {
-		t.sc.Does(w.Name, "", "charged no invoice for %v", w.longest.Round(time.Millisecond))
+		pause := w.longest.Round(time.Millisecond)
+		t.sc.finds(w.Name, timed("Longest time without charging an invoice", w.Name, pause), "charged no invoice for %v", pause)
 	}
 }

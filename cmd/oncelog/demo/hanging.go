@@ -14,6 +14,8 @@ var hanging = Demo{
 	Title:     "One producer pauses, and all consumers wait",
 	Question:  "How long can an open transaction stop consumers, and what ends it?",
 	Scenarios: []int{28, 35, 56},
+	Summary: "An open transaction stops read_committed consumers until it ends, for example by its timeout or a " +
+		"restart of its producer.",
 	Moral: []string{
 		"read_committed consumers stop where an open transaction begins. They do not get later records either, even from other producers.",
 		"After transaction.timeout.ms, the coordinator aborts the transaction and raises the producer epoch. The broker then " +
@@ -42,7 +44,7 @@ func patient(id string, timeout time.Duration) []kgo.Opt {
 // transaction. ends tells the learner what will end it, and is shown first, so that pausing the demo does not lengthen
 // the consumer's measured wait.
 func (sc *Scene) leaveOpen(ctx context.Context, timeout time.Duration, ends string) (sleeper, reader *Client, since time.Time) {
-	sc.Ask("order-1", "A producer writes order-1 in a transaction, and then pauses. After that, another producer commits order-2 and order-3. %s", ends)
+	sc.Ask("order-1", "A producer pauses with order-1 in an open transaction, and another one commits order-2 and order-3. %s", ends)
 	sleeper = sc.Producer("sleeper", patient(sc.Group, timeout)...)
 	sc.must(sleeper.BeginTransaction())
 	since = time.Now()
@@ -58,6 +60,7 @@ func (sc *Scene) awaitReleased(ctx context.Context, reader *Client, since time.T
 	seen := reader.Take(ctx, 2)
 	waited = time.Since(since)
 	sc.Aborted("order-1")
+	sc.Mark(markDelayed, seen...)
 	sc.Does(reader.Name, "", "had to wait %v for the committed orders", waited.Round(time.Millisecond))
 	sc.Check(slices.Equal(seen, []string{"order-2", "order-3"}), "the warehouse sees %v, want order-2 and order-3", seen)
 	return waited
@@ -66,7 +69,7 @@ func (sc *Scene) awaitReleased(ctx context.Context, reader *Client, since time.T
 func playTimeout(ctx context.Context, sc *Scene) {
 	const timeout = 500 * time.Millisecond
 	sleeper, reader, since := sc.leaveOpen(ctx, timeout,
-		fmt.Sprintf("The open transaction times out after %v. The warehouse gets nothing until the coordinator has aborted it. (The coordinator of Apache Kafka checks every 10 s.)", timeout))
+		fmt.Sprintf("The warehouse gets nothing until the transaction times out, after %v (Apache Kafka checks every 10 s).", timeout))
 	waited := sc.awaitReleased(ctx, reader, since)
 	sc.Check(waited >= timeout, "the transaction was aborted after %v, before its timeout of %v", waited, timeout)
 	sc.Explain("The paused producer continues, and sends order-4.")
@@ -78,7 +81,7 @@ func playTimeout(ctx context.Context, sc *Scene) {
 
 func playSuccessor(ctx context.Context, sc *Scene) {
 	_, reader, since := sc.leaveOpen(ctx, time.Minute,
-		"The open transaction times out only after a minute. But the producer is started again, with the same transactional.id, and its first request ends the old transaction.")
+		"Long before the timeout, the first one restarts with the same transactional.id, which ends the old transaction.")
 	successor := sc.Producer("successor", patient(sc.Group, time.Minute)...)
 	successor.requestID(ctx)
 	waited := sc.awaitReleased(ctx, reader, since)

@@ -12,6 +12,7 @@ var idempotence = Demo{
 	Title:     "A retry is stored once",
 	Question:  "Which duplicates does enable.idempotence prevent, and which not?",
 	Scenarios: []int{7, 15, 17, 18, 20, 33, 53},
+	Summary:   "Idempotence prevents duplicates from the library's own retries, but not when your program sends a record again.",
 	Moral: []string{
 		"An idempotent producer has a producer id, and numbers its batches for each partition. So the broker recognizes a retry.",
 		"This works only for retries by the client library. If your program calls send twice, two records are stored.",

@@ -12,6 +12,7 @@ var isolation = Demo{
 	Title:     "Aborted, but shipped",
 	Question:  "Which consumers get records of open and aborted transactions?",
 	Scenarios: []int{28, 36},
+	Summary:   "Aborted records stay in the log, and a consumer skips them only if it uses read_committed.",
 	Moral: []string{
 		"An aborted record stays in the log. Only consumers with isolation.level=read_committed skip it. The client does the " +
 			"skipping: kafka-go 0.4.51 and KafkaJS 2.2.4 can deliver aborted records despite this setting.",

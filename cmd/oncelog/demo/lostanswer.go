@@ -12,6 +12,8 @@ var lostAnswer = Demo{
 	Title:     "Was the request lost, or the response?",
 	Question:  "What does a producer know if it gets no response?",
 	Scenarios: []int{6, 12, 50},
+	Summary: "Without a response, a producer cannot know whether its record is stored, so a retry without " +
+		"idempotence can duplicate it.",
 	Moral: []string{
 		"A lost request and a lost response look the same to the producer. But if only the response was lost, the record is stored.",
 		"A producer that does not retry delivers at most once. It can report an error for a record that is stored.",

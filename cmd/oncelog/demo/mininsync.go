@@ -14,6 +14,8 @@ var minInSync = Demo{
 	Title:     "How many replicas must have a record",
 	Question:  "Which writes does min.insync.replicas reject, and which not?",
 	Scenarios: []int{11, 30},
+	Summary: "min.insync.replicas rejects writes with acks=all while too few replicas are in sync, but does not " +
+		"protect a topic with one replica.",
 	Moral: []string{
 		"In Kafka, acks=all waits for the replicas that are in sync. If there are fewer than min.insync.replicas, the leader " +
 			"rejects the write. oncelog's brokers always wait for a majority, so they need two of three replicas even with " +
@@ -35,12 +37,16 @@ var minInSync = Demo{
 
 func playMinInSync(ctx context.Context, sc *Scene) {
 	h := sc.byHand(ctx)
-	sc.Explain("The topic has three replicas, and two must have a record before it is acknowledged. (Kafka needs " +
-		"min.insync.replicas=2 for this; oncelog's brokers always need a majority.) Both followers are killed, one after the other.")
 	h.mustSend(ctx, 0)
-	followers := sc.others(h.topic.Partitions[0].Leader)
+	leader := h.topic.Partitions[0].Leader
+	followers := sc.others(leader)
+	sc.awaitReplication(ctx, 3)
+	sc.reportReplicas("before the failures", leader)
+	sc.Explain("Two of the three replicas must have a record before it is acknowledged (Kafka needs min.insync.replicas=2 for " +
+		"this; oncelog always needs a majority). Both followers are killed, one after the other.")
 	sc.Kill(ctx, followers[0])
 	h.mustSend(ctx, 1)
+	sc.reportReplicas("with one follower", leader)
 	sc.Kill(ctx, followers[1])
 	h.timeout = 500 * time.Millisecond
 	err := error(kerr.RequestTimedOut)
@@ -48,6 +54,7 @@ func playMinInSync(ctx context.Context, sc *Scene) {
 		_, err = h.send(ctx, 2)
 	}
 	sc.Check(errors.Is(err, kerr.NotEnoughReplicas) || errors.Is(err, kerr.NotEnoughReplicasAfterAppend), "with one replica of three: %v, want NOT_ENOUGH_REPLICAS", err)
+	sc.reportReplicas("without followers", leader)
 	sc.Explain("The write is rejected, and the producer gets an error. One follower comes back, and the producer retries " +
 		"until it succeeds.")
 	sc.Heal(ctx, followers[0])
@@ -56,6 +63,8 @@ func playMinInSync(ctx context.Context, sc *Scene) {
 		return err
 	}))
 	sc.Heal(ctx, followers[1])
+	sc.awaitReplication(ctx, 3)
+	sc.reportReplicas("at the end", sc.Leader(ctx, 0))
 	sc.EndsWell("rejected until a follower was back", "batch-2 was acknowledged only when two replicas had it, and was stored once")
 }
 
@@ -64,8 +73,9 @@ func playOneReplica(ctx context.Context, sc *Scene) {
 	sc.Explain("The topic has one replica, but min.insync.replicas=3. You might expect that every write is rejected.")
 	_, err := h.send(ctx, 0)
 	sc.Check(err == nil, "with one replica: %v, want that it is taken", err)
-	sc.Ask("batch-0", "The write is accepted. Now the only broker that has the record is killed.")
 	only := h.topic.Partitions[0].Leader
+	sc.reportReplicas("before the failure", only)
+	sc.Ask("batch-0", "The write is accepted. Now the only broker that has the record is killed.")
 	sc.Kill(ctx, only)
 	sc.must(until(ctx, func() error {
 		leader, err := sc.reportedLeader(ctx, sc.others(only)[0], 0)

@@ -14,6 +14,8 @@ var missed = Demo{
 	Title:     "A consumer that was away too long",
 	Question:  "What does a consumer miss if its offset or its records were deleted?",
 	Scenarios: []int{32},
+	Summary: "A consumer that stays away for too long can miss or repeat records, because the broker deletes old " +
+		"offsets and old records.",
 	Moral: []string{
 		"If a group is away for longer than offsets.retention.minutes, the broker deletes its offsets. Then auto.offset.reset " +
 			"decides: skip records (latest, the default in Java and librdkafka) or process them again (earliest, as franz-go does).",

@@ -16,6 +16,7 @@ var oneMessage = Demo{
 	Title:     "Follow one message",
 	Question:  "How often is a message processed if its consumer is killed?",
 	Scenarios: []int{1, 2, 3, 4, 39},
+	Summary:   "Whether a crash loses a record or repeats its work depends on when the consumer commits its offset.",
 	Moral: []string{
 		"At most once means 0 or 1 times. At least once means 1 or more times. Without a guarantee, it is 0, 1 or more times.",
 		"Exactly once describes the effect. Here too, the message is processed twice, but the result of the first attempt is aborted.",

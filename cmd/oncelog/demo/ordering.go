@@ -18,6 +18,8 @@ var ordering = Demo{
 	Title:     "A retry that comes too late",
 	Question:  "When do records change their order, and what does it cost to prevent this?",
 	Scenarios: []int{13, 14, 37, 38},
+	Summary: "With several requests in flight, a retry can change the order of a partition's records, unless the " +
+		"producer is idempotent.",
 	Moral: []string{
 		"If a producer has several requests in flight, a retry can arrive after later requests. Then the records are stored in another order.",
 		"With one request in flight, the order is kept, but the producer waits for each response, and a lost response still " +
@@ -195,7 +197,7 @@ func playWaiting(ctx context.Context, sc *Scene) {
 		producer.steps(ctx, way.name, 1, batches)
 		took := time.Since(began).Round(time.Millisecond)
 		times = append(times, fmt.Sprint(way.name, " ", took))
-		sc.Does(way.name, "", "%d requests in %v", batches, took)
+		sc.finds(way.name, timed(fmt.Sprintf("Time for %d requests", batches), way.name, took), "%d requests in %v", batches, took)
 		sc.Check((requests.peak == 1) == (way.name == "one-at-a-time"), "%s: %d requests were in flight", way.name, requests.peak)
 	}
 	sc.EndsWell("idempotence need not wait", fmt.Sprintf("Time for %d requests: %s", batches, strings.Join(times, ", ")))

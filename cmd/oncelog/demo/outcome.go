@@ -12,6 +12,7 @@ type Mark string
 const (
 	markLate     Mark = "late"     // it is stored after a record that was sent later
 	markBlocked  Mark = "blocked"  // it is still in the log, but its consumer does not advance
+	markDelayed  Mark = "delayed"  // its consumer had to wait for an open transaction
 	markRejected Mark = "rejected" // the broker was right not to store it
 )
 

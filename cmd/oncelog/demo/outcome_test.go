@@ -24,6 +24,7 @@ func TestScenesStateTheirOwnOutcome(t *testing.T) {
 		{"min-insync", 1, "acknowledged with only 1 replica", false, ""},
 		{"defaults", 0, "3 of 5 producers can lose or duplicate", false, ""},
 		{"poison", 0, "3 blocked", false, "order-3 blocked, order-4 blocked, order-5 blocked"},
+		{"hanging", 0, "2 blocked until the timeout", false, "order-2 delayed, order-3 delayed"},
 		{"isolation", 0, "1 shipped although aborted", false, ""},
 		{"isolation", 1, "only committed records shipped", true, ""},
 		{"one-message", 2, "processed twice, 1 result committed", true, ""},

@@ -13,6 +13,7 @@ var payments = Demo{
 	Title:     "A payment is never charged",
 	Question:  "What does a consumer lose if it commits its offset before the work?",
 	Scenarios: []int{22, 40, 42},
+	Summary:   "A consumer that commits before the work loses the record if it crashes in between.",
 	Moral: []string{
 		"A consumer that commits, waits for the response, and only then works delivers at most once.",
 		"After a crash in between, the record is lost for good: the group continues after it, and there is no error.",

@@ -16,6 +16,8 @@ var permission = Demo{
 	Title:     "A permission that disappears in a transaction",
 	Question:  "What becomes of an open transaction if its producer may write no more?",
 	Scenarios: []int{63},
+	Summary: "Without permission for a topic, a producer can still abort its transaction; without permission for " +
+		"its transactional.id, it cannot end it.",
 	Moral: []string{
 		"The broker checks permissions at each request. What it stored before stays in the transaction, until somebody ends it.",
 		"Without the permission for the topic, a producer gets TOPIC_AUTHORIZATION_FAILED. It can still abort, and must.",
@@ -112,6 +114,7 @@ func playIDForbidden(ctx context.Context, sc *Scene) {
 	warehouse := sc.Reader("warehouse", seeCommitted()...)
 	seen := warehouse.Take(ctx, 1)
 	sc.Aborted("order-1")
+	sc.Mark(markDelayed, seen...)
 	sc.Does(warehouse.Name, "", "had to wait %v for order-2", time.Since(since).Round(time.Millisecond))
 	sc.Check(slices.Equal(seen, []string{"order-2"}), "the warehouse sees %v, want order-2", seen)
 	sc.EndsBadly("1 blocked until the timeout", "order-2 was committed, but had to wait until order-1 was aborted")

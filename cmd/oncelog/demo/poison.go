@@ -13,6 +13,7 @@ var poison = Demo{
 	Title:     "A record that always fails",
 	Question:  "What can a consumer do with a record that fails every time?",
 	Scenarios: []int{61},
+	Summary:   "A record that always fails blocks its partition, until the consumer skips it or moves it to a dead-letter topic.",
 	Moral: []string{
 		"If the consumer retries forever, it loses no record, but it never reaches the records after this one.",
 		"If the consumer skips the record, it can continue. But the record is lost, and at best a log line says so.",

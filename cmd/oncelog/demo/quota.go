@@ -19,6 +19,7 @@ var quota = Demo{
 	Title:     "A quota slows a producer down",
 	Question:  "What does a producer notice when it exceeds its quota?",
 	Scenarios: []int{64},
+	Summary:   "A quota slows a producer down, but the broker rejects none of its records.",
 	Moral: []string{
 		"A quota rejects no record. The broker stores the records, and tells the client how long to wait (throttle_time_ms).",
 		"The producer gets no error: its sends only take longer. In Java, the metric produce-throttle-time-avg shows why.",
@@ -84,7 +85,7 @@ func uploads(ctx context.Context, sc *Scene, quota float64) {
 	if times > 0 {
 		waits = fmt.Sprintf(", because the broker told it %d times to wait. It got no error", times)
 	}
-	sc.Does(camera.Name, "", "needed %v%s", took.Round(time.Millisecond), waits)
+	sc.finds(camera.Name, timed("Time for the upload", sc.plan.Name, took), "needed %v%s", took.Round(time.Millisecond), waits)
 	sc.Check((times > 0) == (quota > 0), "the client was told %d times to wait", times)
 	if times > 0 {
 		sc.EndsWell("throttled, none lost", fmt.Sprintf("The upload took %.2f s, and each record was stored once", took.Seconds()))

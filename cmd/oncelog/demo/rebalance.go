@@ -13,6 +13,7 @@ var rebalance = Demo{
 	Title:     "Two consumers with the same invoice",
 	Question:  "What happens to a record if its partition moves to another consumer during the work?",
 	Scenarios: []int{24, 26, 52, 61},
+	Summary:   "If a partition moves before its consumer has committed, the next consumer does the same work again.",
 	Moral: []string{
 		"The group removes a consumer that is slow, paused or disconnected. Other consumers get its partitions and start at the committed offset, so its work is done twice.",
 		"It does not help to disable auto-commit: the late commit is rejected, but the work is already done. If the work " +

@@ -17,12 +17,12 @@ type Replica struct {
 	CutOff       bool  `json:"cut_off,omitempty"`
 }
 
-// replicas returns the running replicas of partition 0 of sc.Topic. It returns nil for brokers in other processes,
+// replicas returns the running replicas of partition 0 of sc.Topic. visible is false for brokers in other processes,
 // because no request returns the end of a follower's log.
-func (sc *Scene) replicas() (all []Replica) {
+func (sc *Scene) replicas() (all []Replica, visible bool) {
 	brokers, ok := sc.stage.inside.(interface{ Broker(int32) *broker.Broker })
 	if !ok {
-		return nil
+		return nil, false
 	}
 	for _, node := range slices.Sorted(slices.Values(sc.stage.nodes)) {
 		b := brokers.Broker(node)
@@ -34,23 +34,28 @@ func (sc *Scene) replicas() (all []Replica) {
 			all = append(all, Replica{Node: node, LogEndOffset: end, CutOff: sc.brokerFaults[node] != nil})
 		}
 	}
-	return all
+	return all, true
 }
 
-// awaitReplication waits until the logs of all replicas end at the same offset.
-func (sc *Scene) awaitReplication(ctx context.Context) {
+// awaitReplication waits until at least n replicas are running, and their logs end at the same offset. It does not wait for brokers
+// in other processes.
+func (sc *Scene) awaitReplication(ctx context.Context, n int) {
 	sc.must(until(ctx, func() error {
-		all := sc.replicas()
-		if slices.ContainsFunc(all, func(r Replica) bool { return r.LogEndOffset != all[0].LogEndOffset }) {
-			return fmt.Errorf("the replicas of %s-0 differ: %+v: %w", sc.Topic, all, errNotYet)
+		all, visible := sc.replicas()
+		differs := func(r Replica) bool { return r.LogEndOffset != all[0].LogEndOffset }
+		if visible && (len(all) < n || slices.ContainsFunc(all, differs)) {
+			return fmt.Errorf("%s-0 has the replicas %+v, want %d equal ones: %w", sc.Topic, all, n, errNotYet)
 		}
 		return nil
 	}))
 }
 
+// noLeader is the leader of a partition that has none.
+const noLeader = -1
+
 // reportReplicas adds the number of records in each replica to the demo's narration. moment names the point in the scene.
 func (sc *Scene) reportReplicas(moment string, leader int32) {
-	all := sc.replicas()
+	all, _ := sc.replicas()
 	if len(all) == 0 {
 		return
 	}

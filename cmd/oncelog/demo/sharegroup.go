@@ -17,6 +17,8 @@ var shareGroup = Demo{
 	Title:     "A queue that counts deliveries",
 	Question:  "When does a share group deliver a record again, and when does it give the record up?",
 	Scenarios: []int{65, 66},
+	Summary: "A share group delivers a record again if its lock expires or its worker releases it, and gives it " +
+		"up at the delivery limit.",
 	Moral: []string{
 		"A share group locks each record for one worker, by default for 30 s. If the worker needs longer, another one gets the record too.",
 		"A worker can renew its lock, since Kafka 4.2. But make the work safe to repeat as well: a killed worker may have done half of it.",

@@ -15,6 +15,7 @@ var sideEffects = Demo{
 	Title:     "An e-mail cannot be undone",
 	Question:  "What happens to an e-mail if its transaction is aborted or repeated?",
 	Scenarios: []int{55, 61},
+	Summary:   "A transaction cannot take back an e-mail: it stays sent after an abort, and is sent again if the work is repeated.",
 	Moral: []string{
 		"A transaction contains only writes to Kafka. An e-mail that your program sends meanwhile stays sent, even if the transaction is aborted.",
 		"With an outbox, the e-mail is a record in the transaction. If the mailer uses read_committed, customers get no " +

@@ -42,6 +42,25 @@ type Step struct {
 	Effect   bool      `json:"effect,omitempty"`   // for Does: the application processes the record
 	Replicas []Replica `json:"replicas,omitempty"` // for Does: the replicas of the scene's partition
 	Moment   string    `json:"moment,omitempty"`   // when Replicas was measured, such as "at the end"
+	Finding  *Finding  `json:"finding,omitempty"`  // for Does
+}
+
+// A Finding is what a scene has found out about one of the things that it compares. The console draws them as a table.
+type Finding struct {
+	Of   string        `json:"of"` // what is compared, such as "Time per record"
+	Name string        `json:"name"`
+	Text string        `json:"text"`
+	Took time.Duration `json:"took_ns,omitempty"` // if the text is a duration
+}
+
+// timed returns the finding that something took a time.
+func timed(of, name string, took time.Duration) *Finding {
+	unit := time.Millisecond
+	if took < 100*time.Millisecond {
+		unit = 10 * time.Microsecond
+	}
+	ms := float64(took.Round(unit)) / float64(time.Millisecond)
+	return &Finding{Of: of, Name: name, Text: fmt.Sprint(ms, " ms"), Took: took}
 }
 
 // About names the parts of the brokers' state that explain the outcome of a scene.
@@ -94,6 +113,11 @@ func (sc *Scene) Does(who, record, format string, args ...any) {
 // works is like Does, for the processing of a record, which the console draws between the requests.
 func (sc *Scene) works(who, record, format string, args ...any) {
 	sc.narrate(Step{Who: who, Record: record, What: fmt.Sprintf(format, args...), Effect: true})
+}
+
+// finds is like Does, for a step with a finding.
+func (sc *Scene) finds(who string, finding *Finding, format string, args ...any) {
+	sc.narrate(Step{Who: who, What: fmt.Sprintf(format, args...), Finding: finding})
 }
 
 func (sc *Scene) narrate(step Step) {

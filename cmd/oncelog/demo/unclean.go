@@ -13,6 +13,7 @@ var uncleanElection = Demo{
 	Title:     "Available again, without the newest records",
 	Question:  "What do you lose with unclean.leader.election.enable?",
 	Scenarios: []int{31},
+	Summary:   "An unclean election gives a partition a leader again, but can lose acknowledged records, even with acks=all.",
 	Moral: []string{
 		"If all replicas with the newest records are down, a partition can wait for them, or continue without those records.",
 		"By default, the partition waits: no acknowledged record is lost, but no client can write until an up-to-date replica " +
@@ -44,7 +45,7 @@ func electSurvivor(
 	return results[topic][0].Err
 }
 
-// behindRecords is the minimum number of records that broker 3 lacks; it may already have been slightly behind.
+// behindRecords is the number of records that broker 3 lacks. In another process, it may have been behind before, and lack more.
 const behindRecords = 5
 
 // loseNewest runs the demo scene that writes records while broker 3 is down, and then kills the other two replicas and
@@ -57,12 +58,17 @@ func loseNewest(ctx context.Context, sc *Scene, elect bool) {
 		}
 	}
 	send("early")
+	sc.awaitReplication(ctx, 3)
+	sc.reportReplicas("before the failure", sc.Leader(ctx, 0))
 	sc.Ask("late-1", "Brokers 1, 2 and 3 have the partition. Broker 3 is killed, and misses %d records, from late-1. Then brokers 1 and 2 are killed, and broker 3 comes back.", behindRecords)
 	sc.Kill(ctx, 3)
 	send("late")
+	sc.reportReplicas("without broker 3", sc.Leader(ctx, 0))
 	sc.Kill(ctx, 1)
 	sc.Kill(ctx, 2)
 	sc.Heal(ctx, 3)
+	sc.awaitReplication(ctx, 1)
+	sc.reportReplicas("with only broker 3", noLeader)
 	if elect {
 		sc.must(until(ctx, func() error { // rejected until the cluster has noticed that the brokers are down
 			return electSurvivor(ctx, kadm.NewClient(sc.stage.plain), sc.Topic)
@@ -71,4 +77,6 @@ func loseNewest(ctx context.Context, sc *Scene, elect bool) {
 	sc.Heal(ctx, 1)
 	sc.Heal(ctx, 2)
 	sc.Agreed(ctx)
+	sc.awaitReplication(ctx, 3)
+	sc.reportReplicas("at the end", sc.Leader(ctx, 0))
 }

@@ -13,6 +13,7 @@ var unsent = Demo{
 	Title:     "Lost before it was sent",
 	Question:  "Which records are lost before they reach a broker?",
 	Scenarios: []int{29, 49},
+	Summary:   "A record that is still in the producer's buffer is lost in a crash, so flush, and check the result of each send.",
 	Moral: []string{
 		"In Java, librdkafka and franz-go, an asynchronous send only puts a record into the client's buffer. If the process is " +
 			"killed, the records in the buffer are lost.",

@@ -19,6 +19,7 @@ var window = Demo{
 	Title:     "The last five batches",
 	Question:  "How does a broker distinguish a retry from a gap?",
 	Scenarios: []int{14, 19},
+	Summary:   "A partition recognizes a retry of an idempotent producer's last five batches, and rejects older batches and gaps.",
 	Moral: []string{
 		"A partition remembers the last five batches of each producer. If one of them comes again, the broker does not store " +
 			"it, and responds with the old offset.",

@@ -14,6 +14,7 @@ var zombie = Demo{
 	Title:     "Half a transfer, and a producer that comes back",
 	Question:  "What does a transactional.id protect against, and what not?",
 	Scenarios: []int{34, 35},
+	Summary:   "A new producer fences the old one if it has the same transactional.id; with different ids, both can commit.",
 	Moral: []string{
 		"A transaction can include several partitions: read_committed consumers get both sides of a transfer, or neither. But " +
 			"with the older transaction protocol (TV1), which librdkafka and Java 3 use, a late commit or abort can end the next " +
