@@ -7,8 +7,8 @@ const withLongLines = [
   'apply.js', 'exchanges.js', 'facts.js', 'failure.js', 'lessons.js', 'main.js', 'panels/cluster.js', 'panels/consumers.js',
   'panels/counts.js', 'panels/course.js', 'panels/faults.js', 'panels/finding.js', 'panels/groups.js',
   'panels/memory.js', 'panels/readers.js', 'panels/remembered.js', 'panels/saving.js',
-  'panels/sending.js', 'panels/stage.js', 'panels/story.js', 'panels/top.js', 'panels/transactions.js',
-  'reach.js', 'saved/network.js', 'store.js', 'verdict.js', 'view.js',
+  'panels/sending.js', 'panels/story.js', 'panels/top.js', 'panels/transactions.js',
+  'reach.js', 'saved/network.js', 'store.js', 'view.js',
 ]
 
 export default [

@@ -57,7 +57,7 @@ func (tb *tab) shows(t *testing.T, selector string, texts ...string) {
 	}
 }
 
-const shownSteps = `(document.querySelectorAll('#told > li').length + document.querySelectorAll('.headline[data-done]').length)`
+const shownSteps = `Number(document.querySelector('.headline').dataset.shown)`
 
 // stepTo presses an arrow key as often as it takes to show n steps of the demo.
 func (tb *tab) stepTo(t *testing.T, n int) {
@@ -123,6 +123,9 @@ func (tb *tab) walk(t *testing.T, demo string) (pictures [][]string, text string
 		var picture []string
 		if eval[bool](t, tb, `Boolean(document.querySelector('#told > .step-explain:last-child'))`) {
 			picture = tb.agrees(t)
+			for _, problem := range tb.stageProblems(t) {
+				t.Errorf("at step %d: %s", len(pictures), problem)
+			}
 			if height := eval[int](t, tb, `document.querySelector('.scenery').clientHeight`); height < 720*6/10 {
 				t.Errorf("at step %d, the picture has %d of 720 pixels", len(pictures), height)
 			}
@@ -131,6 +134,7 @@ func (tb *tab) walk(t *testing.T, demo string) (pictures [][]string, text string
 		text += eval[string](t, tb, `[...document.querySelectorAll('.scenery text, .remembered')].map(e => e.textContent).join('\n')`)
 	}
 	tb.ended(t, demo)
+	tb.stepTo(t, len(pictures)-2)
 	if len(tb.agrees(t)) == 0 {
 		t.Error("nothing was compared")
 	}
@@ -197,12 +201,15 @@ func TestCountsAfterFailedResponses(t *testing.T) {
 	tb.counts(t, "2 sent, 1 acknowledged, 3 stored, 3 readable")
 }
 
-// With several requests in flight, a rejected one has the name of its own record. The title of a scene leads back to its end.
+// With several requests in flight, a rejected one has the name of its own record. The name of a scene leads back to its end.
 func TestRejectedRequestsNameTheirRecords(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t, "--faults")
+	tb.do(t, chromedp.EmulateViewport(1440, 1200)) // for all requests of the scene
 	tb.run(t, "ordering", true)
+	end := tb.showScene(t, 1)
 	tb.shows(t, `[data-scene="1"] .fate-marked`, "late")
+	tb.stepTo(t, end)
 	tb.hit(t, `[data-scene="3"] [data-do="scene"]`)
 	tb.shows(t, "#requests", "Produce step-3: epoch 0, sequence 2. Response: OUT_OF_ORDER_SEQUENCE_NUMBER: expected 1")
 	tb.agrees(t)
@@ -213,6 +220,7 @@ func TestDeletionsMoveTheMarks(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t)
 	tb.run(t, "missed", true)
+	tb.showScene(t, 4)
 	for who, want := range map[string]string{"group": "no committed offset", "retention": "log start offset 3"} {
 		const find = `[...document.querySelectorAll('#told > li')].findIndex(e => e.querySelector('b')?.textContent.trim() === %q)`
 		end := eval[int](t, tb, shownSteps)

@@ -148,39 +148,27 @@ var varying = map[string]bool{
 }
 
 // Every demo of the in-browser playground ends with the same counts of lost, duplicated and dirty records as in the
-// oncelog binary, except where they depend on timing.
+// oncelog binary, except where they depend on timing. Its scenes fit a projector.
 func TestDemosEndInTheBrowserAsInTheBinary(t *testing.T) {
 	t.Parallel()
-	const limit = 4 * time.Minute
+	const limit = 3 * patience
 	want := inBinary(t)
 	tb := play(t, limit, "")
-	demos := await[[]struct{ Name string }](t, tb, `(async () => { `+inServer+` return ask('GET', 'api/demos') })()`)
+	tb.project(t)
+	demos := eval[[]string](t, tb, `[...document.querySelectorAll('[data-do="watch"]')].map(e => e.dataset.arg)`)
 	if len(demos) < 20 {
 		t.Fatalf("the playground has %d demos", len(demos))
 	}
-	for _, d := range demos {
-		got := await[struct {
-			Scenes map[string]outcome
-			Failed string
-		}](t, tb, fmt.Sprintf(`(async () => {
-			%s
-			const result = { Scenes: {}, Failed: '' }
-			await stream('POST', 'api/demos/%s?pace=fast', step => {
-				if (step.kind === 'count') result.Scenes[step.scene] = { Lost: step.result.lost, Doubled: step.result.doubled, Dirty: step.result.dirty ?? 0 }
-				if (step.kind === 'failed') result.Failed = step.what
-			})
-			return result
-		})()`, inServer, d.Name))
-		if got.Failed != "" {
-			t.Errorf("%s: %s", d.Name, got.Failed)
-		}
-		for scene := range got.Scenes {
-			if varying[d.Name+": "+scene] {
-				got.Scenes[scene] = want[d.Name][scene]
+	for _, demo := range demos {
+		tb.run(t, demo, true)
+		got := tb.tour(t, demo)
+		for scene := range got {
+			if varying[demo+": "+scene] {
+				got[scene] = want[demo][scene]
 			}
 		}
-		if !maps.Equal(got.Scenes, want[d.Name]) {
-			t.Errorf("%s ends with\n%+v, in the binary with\n%+v", d.Name, got.Scenes, want[d.Name])
+		if !maps.Equal(got, want[demo]) {
+			t.Errorf("%s ends with\n%+v, in the binary with\n%+v", demo, got, want[demo])
 		}
 	}
 	tb.quiet(t)

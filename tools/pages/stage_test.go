@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -37,51 +38,19 @@ func (tb *tab) run(t *testing.T, demo string, fast bool) {
 func (tb *tab) ended(t *testing.T, demo string) {
 	t.Helper()
 	tb.until(t, patience, "end of "+demo, fmt.Sprintf(`document.querySelector('.headline[data-demo=%q][data-done]')`, demo))
-	if failed := eval[string](t, tb, `[...document.querySelectorAll('.step-failed')].map(e => e.textContent).join()`); failed != "" {
+	if failed := eval[string](t, tb, `[...document.querySelectorAll('[data-failure]')].map(e => e.textContent).join()`); failed != "" {
 		t.Errorf("%s failed: %s", demo, failed)
 	}
 }
 
-// unread is an expression for the parts of a lesson that are not visible in the window.
-const unread = `[...document.querySelectorAll('.moral li, .correction')].filter(e => {
-	const box = e.getBoundingClientRect()
-	return box.top < 0 || box.bottom > innerHeight || !e.contains(document.elementFromPoint(box.left + 5, box.bottom - 5))
-}).map(e => e.innerText)`
-
-// counted is an expression for the sum of the counts of the demo's scenes.
-const counted = `[...document.querySelectorAll('.steps [data-counted]')].map(e => e.dataset.counted.split(' ').map(Number))
-	.reduce((sum, [lost, doubled]) => [sum[0] + lost, sum[1] + doubled], [0, 0]).join(' lost, ')`
-
-// TestEachLessonIsInSight runs all demos on the console page. At the end of each, its conclusions must be on the
-// screen, and the headline must show its own counts of lost and duplicated records, not those of the previous demo.
-func TestEachLessonIsInSight(t *testing.T) {
-	t.Parallel()
-	b := dev(t, "--brokers", "3", "--faults")
-	tb := openFor(t, 3*patience, browse(t), b.HTTP+"#view=start", looks[2])
-	demos := eval[[]string](t, tb, `[...document.querySelectorAll('[data-do="watch"]')].map(e => e.dataset.arg)`)
-	if len(demos) < 20 {
-		t.Fatalf("only these demos: %v", demos)
+// hurry presses Faster in the menu of the stage until the demo has the highest speed.
+func (tb *tab) hurry(t *testing.T) {
+	t.Helper()
+	tb.hit(t, `.toolbar [aria-label="More"]`)
+	for range 3 {
+		tb.press(t, "Faster")
 	}
-	for _, demo := range demos {
-		tb.run(t, demo, true)
-		if demo == "acks" {
-			tb.shows(t, `[data-scene="2"] .replica-logs`, "20 records+ 20 only here cut off", "20 records ♛ leader")
-			tb.shows(t, "#requests", "No response (acks=0)")
-		}
-		for _, line := range eval[[]string](t, tb, unread) {
-			t.Errorf("%s: its reader does not see %q", demo, line)
-		}
-		headline := eval[string](t, tb, `(({ lost, doubled }) => lost + ' lost, ' + doubled)(document.querySelector('.headline').dataset)`)
-		if want := eval[string](t, tb, counted); headline != want {
-			t.Errorf("%s: the headline has %s duplicated, the demo has counted %s", demo, headline, want)
-		}
-		for _, outcome := range eval[[]string](t, tb, `[...document.querySelectorAll('.outcome')].map(e => e.textContent)`) {
-			if outcome == "" || strings.Contains(outcome, "exactly once") {
-				t.Errorf("%s: a scene's outcome is %q, want what happened in it", demo, outcome)
-			}
-		}
-	}
-	tb.quiet(t)
+	tb.hit(t, `.toolbar [aria-label="More"]`)
 }
 
 // TestALostRecordLeavesAGhost checks that, after a demo, the console page shows its lost and duplicated records in the
@@ -91,22 +60,43 @@ func TestALostRecordLeavesAGhost(t *testing.T) {
 	tb := open(t, browse(t), dev(t).HTTP+"/?demo=lost-answer", looks[2])
 	tb.until(t, patience, "the demo of the link", `document.querySelector('[data-offered="lost-answer"]')`)
 	tb.run(t, "lost-answer", true)
+	end := tb.showScene(t, 1)
 	tb.until(t, soon, "the record that was lost", `document.querySelector('[data-scene="1"] [data-ghost="order-2"]')`)
+	tb.stepTo(t, end)
+	tb.showScene(t, 4)
 	tb.until(t, soon, "the record that is stored twice",
 		`document.querySelector('[data-scene="4"] [data-twin="1"]')?.textContent.includes('duplicate of offset 1')`)
 	tb.until(t, soon, "the answer that was lost", `document.querySelector('#requests [data-lost="answer"]')`)
 	tb.keep(t, filepath.Join(pictures(t), "demo.png"))
-	tb.keepForReadme(t)
-	tb.hit(t, `[data-scene="4"] [data-twin]`)
+	tb.keepExcerpt(t)
+	tb.hit(t, `[data-scene="4"] [data-twin] .name`)
 	tb.until(t, soon, "details", `document.querySelector('#details').checkVisibility() && document.querySelector('#details').innerText.includes('order-2')`)
 	tb.judge(t)
-	tb.hit(t, `[data-do="unfold"]`)
-	tb.until(t, soon, "all panels", `document.querySelector('#memory').checkVisibility()`)
 	tb.hit(t, `[data-do="leave"]`)
 	tb.until(t, soon, "the page without a demo", `!document.querySelector('#stage').hasChildNodes() && document.querySelector('#lanes [data-twin]')`)
 	tb.hit(t, `[data-do="clean"]`)
 	tb.until(t, soon, "the page without topics of demos", `!document.querySelector('#lanes [data-partition]')`)
 	tb.quiet(t)
+}
+
+// excerptStyle reduces the stage to the requests and the log of a scene, and gives each a caption.
+const excerptStyle = `.toolbar, .act > h2, .said, .panels, .beneath, .scenery > h3 { display: none !important } .act { padding: 10px 16px }
+	.scenery { grid-template: "tabs caption" auto "aside picture" minmax(0, 1fr) / 44fr 56fr !important }
+	.scenery::before, .scenery::after { font-size: 18px; font-weight: 650; white-space: nowrap }
+	.scenery::before { grid-area: tabs; content: 'A response is lost. The producer retries.' }
+	.scenery::after { grid-area: caption; content: 'Now the log has order-2 twice.' }`
+
+// keepExcerpt writes readme.png, an excerpt of the last scene of the demo lost-answer, at a higher resolution.
+func (tb *tab) keepExcerpt(t *testing.T) {
+	t.Helper()
+	eval[any](t, tb, fmt.Sprintf(`document.adoptedStyleSheets = [new CSSStyleSheet()]
+		document.adoptedStyleSheets[0].replaceSync(%q), 0`, excerptStyle))
+	tb.do(t, chromedp.EmulateViewport(1040, 376, chromedp.EmulateScale(1.5)))
+	tb.until(t, soon, "the narrow diagram", `document.querySelector('#requests svg').getAttribute('width') < 450`)
+	tb.judgeLayout(t, "#stage", leastOnStage)
+	tb.capture(t, "readme.png")
+	eval[any](t, tb, `document.adoptedStyleSheets = [], 0`)
+	tb.do(t, chromedp.EmulateViewport(looks[2].width, 900))
 }
 
 // On the console page, a paused demo advances only one step per click, confirms the user's correct guess after it
@@ -129,9 +119,7 @@ func TestADemoIsPaced(t *testing.T) {
 		tb.hit(t, `[data-do="forward"]`)
 		tb.until(t, soon, "next step", fmt.Sprintf(`%s === %d`, steps, want))
 	}
-	for range 3 {
-		tb.hit(t, `[data-do="pace"][data-arg="1"]`)
-	}
+	tb.hurry(t)
 	tb.hit(t, `[data-do="pause"]`)
 	tb.until(t, patience, "verdict on the guess", `document.querySelector('.headline[data-lost="1"]')?.innerText.includes('You were right')`)
 	tb.until(t, patience, "second question", `document.querySelector('.question')`)
@@ -151,15 +139,15 @@ func TestADemoRunsBesideADeadBroker(t *testing.T) {
 	tb.on(t, 2, "Kill")
 	tb.until(t, patience, "the dead broker", `document.querySelector('[data-node="2"]:not([data-state="up"])')`)
 	tb.run(t, "zombie", true)
+	tb.showScene(t, 4)
 	tb.shows(t, ".elsewhere", "Your broker 2 is down")
-	if eval[bool](t, tb, `Boolean(document.querySelector('.scene .batch'))`) {
+	if eval[bool](t, tb, `Boolean(document.querySelector('#scenes .batch'))`) {
 		t.Error("the console draws a log that it cannot read")
 	}
 	tb.press(t, "Restart it and repeat the demo")
-	tb.until(t, patience, "the aborted debit", `document.querySelector('.scene .batch.aborted')`)
 	tb.ended(t, "zombie")
 	tb.press(t, "← Back")
-	tb.until(t, soon, "the last scene alone", `document.querySelectorAll('.scene').length === 1`)
+	tb.until(t, patience, "the aborted debit of the last scene", `document.querySelector('[data-scene="4"] .batch.aborted')`)
 }
 
 // After the user leaves a running demo on the console page, another demo can start immediately and run without an error.
@@ -167,7 +155,8 @@ func TestADemoIsStopped(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", looks[2])
 	tb.run(t, "lost-answer", false)
-	tb.hit(t, `[data-do="again"]`)
+	tb.hit(t, `.toolbar [aria-label="More"]`)
+	tb.press(t, "Run again")
 	tb.until(t, patience, "question", `document.querySelector('.question')`)
 	tb.hit(t, `[data-do="leave"]`)
 	tb.run(t, "billing", true)
@@ -189,7 +178,9 @@ func TestAPhoneShowsAllOfADemo(t *testing.T) {
 	tb.hit(t, `[data-do="leave"]`)
 	tb.run(t, "payments", true)
 	tb.judge(t)
-	for _, part := range []string{".moral", `[data-arg="told"]`, "#scenes", "#requests", `[data-do="again"]`} {
+	tb.showScene(t, 1)
+	tb.judge(t)
+	for _, part := range []string{".fates", `[data-arg="told"]`, "#scenes", "#requests", `.toolbar [aria-label="More"]`} {
 		if !eval[bool](t, tb, fmt.Sprintf(`(e => { e.scrollIntoView(); const box = e.getBoundingClientRect(); return box.left >= 0 && box.right <= innerWidth && box.height > 0 })(document.querySelector(%q))`, part)) {
 			t.Errorf("%s cannot be reached", part)
 		}
@@ -211,7 +202,7 @@ func TestAClientKeepsItsColor(t *testing.T) {
 			send(t.Context(), t, client, fmt.Sprint("second of ", clients))
 		}
 	}
-	const looksOf = `Object.fromEntries([...document.querySelectorAll('#lanes .batch')].map(b => [b.querySelector('.name').textContent, b.getAttribute('class').match(/hue-\S+ bands-\d/)?.[0]]))`
+	const looksOf = `Object.fromEntries([...document.querySelectorAll('#lanes .batch')].map(b => [b.querySelector('.name').textContent, b.getAttribute('class').match(/hue-\S+/)?.[0]]))`
 	browser := browse(t)
 	var all map[string]string
 	for _, l := range []look{{1440, false}, {1920, true}} {
@@ -231,7 +222,7 @@ func TestAClientKeepsItsColor(t *testing.T) {
 		if len(different) != clients {
 			t.Errorf("%d clients have %d colors", clients, len(different))
 		}
-		eval[any](t, tb, `(select => { select.value = 'payments'; select.dispatchEvent(new Event('input', { bubbles: true })) })(document.getElementById('topic'))`)
+		tb.chooseTopic(t, "payments")
 		tb.until(t, soon, "one topic", `document.querySelectorAll('#lanes .batch').length === 4`)
 		for name, look := range eval[map[string]string](t, tb, looksOf) {
 			if look != all[name] {
@@ -250,7 +241,9 @@ func TestALinkOffersFaults(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--faults", "--topic", topic+":1")
 	tb := open(t, browse(t), b.HTTP+"/#demo=billing&topic=orders&faults=lose-answer%20api%3DProduce&faults=drop%20api%3DProduce", looks[2])
-	tb.until(t, soon, "two faults, a demo and a topic", `document.querySelectorAll('[data-do="inject"]').length === 2 && document.querySelector('[data-offered="billing"]') && document.getElementById('topic').value === 'orders'`)
+	tb.until(t, soon, "two faults, a demo and a topic", `document.querySelectorAll('[data-do="inject"]').length === 2 &&
+		document.querySelector('[data-offered="billing"]') && document.querySelector('#index [aria-current]').dataset.arg === 'orders'`)
+	tb.judge(t)
 	if eval[bool](t, tb, `Boolean(document.querySelector('[data-rule]'))`) {
 		t.Error("a fault is in force that nobody has clicked")
 	}
@@ -264,6 +257,7 @@ func TestTheFirstFrameOfADemoHasItsWidth(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t, "--faults").Console+"/#view=logs", look{1280, false})
 	tb.run(t, "lost-answer", true)
+	tb.showScene(t, 4)
 	tb.until(t, patience, "diagram", `document.querySelector('#requests svg')`)
 	share := await[float64](t, tb, `new Promise(resolve => {
 		const stage = document.getElementById('stage')

@@ -12,10 +12,12 @@ func TestASuccessorHasItsOwnMarker(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", looks[2])
 	tb.run(t, "zombie", true)
+	tb.showScene(t, 4)
+	tb.shows(t, "#requests", "bank is fenced")
 	tb.until(t, soon, "the successor's commit marker", `document.querySelector('[data-scene="4"] [data-control="commit"] title')
 		?.textContent.includes('COMMIT marker of successor')`)
 	if same := eval[bool](t, tb, `(scene => {
-		const look = e => e.getAttribute('class').match(/hue-\S+ bands-\d/)[0]
+		const look = e => e.getAttribute('class').match(/hue-\S+/)[0]
 		const written = [...scene.querySelectorAll('.batch')].find(e => e.querySelector('title').textContent.includes('from successor'))
 		return look(written) === look(scene.querySelector('[data-control="commit"]'))
 	})(document.querySelector('[data-scene="4"]'))`); !same {
@@ -28,16 +30,14 @@ func TestTheLastGuessIsJudged(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", looks[2])
 	tb.run(t, "lost-answer", false)
-	for range 3 { // to the highest speed
-		tb.hit(t, `[data-do="pace"][data-arg="1"]`)
-	}
+	tb.hurry(t)
 	for scene, guess := range []string{"never", "once", "once", "more"} {
 		tb.until(t, patience, "the scene", fmt.Sprintf(`document.querySelector('[data-scene="%d"]')`, scene+1))
 		tb.until(t, patience, "its question", `document.querySelector('.question')`)
 		tb.hit(t, fmt.Sprintf(`[data-do="guess"][data-arg=%q]`, guess))
 	}
 	tb.ended(t, "lost-answer")
-	tb.until(t, soon, "the last verdict", `document.querySelector('.headline').innerText.includes('You were right in the last scene.')`)
+	tb.until(t, soon, "the last verdict", `document.querySelector('[data-scene="4"]').innerText.includes('You were right.')`)
 }
 
 // TestADemoThatFailsTeachesNothing checks that the console page shows an error instead of a demo's conclusion if the
@@ -49,11 +49,11 @@ func TestADemoThatFailsTeachesNothing(t *testing.T) {
 		const load = name => import(new URL(name, document.querySelector('script[type=module]').src))
 		const files = ['dom.js', 'panels/stage.js', 'view.js', 'store.js', 'run.js']
 		const [{ show }, { stage }, { View }, { Store }, { Run }] = await Promise.all(files.map(load))
-		const demo = { name: 'acks', question: 'Is it there?', moral: ['The moral.'], needs: { brokers: 1 }, here: true }
+		const demo = { name: 'acks', question: 'Is it there?', summary: 'The moral.', moral: ['The moral.'] }
 		const steps = [{ kind: 'failed', what: 'acks-1-0 ends at 0, want 20: not yet: context deadline exceeded' }]
 		const run = Object.assign(new Run(demo, { fast: true, speed: 1 }, () => {}), { steps, shown: 1, ended: true })
 		const place = document.createElement('div')
-		show(place, stage(new View(new Store(), '', null, run), { logs: 500, wire: 500, height: 300 }))
+		show(place, stage(new View(new Store(), '', null, run), {}))
 		return place.textContent
 	})()`)
 	for text, want := range map[string]bool{"Is this computer busy": true, "Run it again": true, "The moral.": false} {

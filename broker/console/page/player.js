@@ -1,9 +1,11 @@
 // @ts-check
 // Plays demos in the page: starts and stops them, draws the stage, and handles its buttons and keys.
 import { show } from './dom.js'
+import { drawFitting } from './layouts.js'
 import { linked, remember } from './link.js'
 import { poster } from './panels/demos.js'
-import { outages, stage } from './panels/stage.js'
+import { outages } from './panels/picture.js'
+import { stage } from './panels/stage.js'
 import { showsRecords } from './records/address.js'
 import { options, Run } from './run.js'
 import { ask } from './server.js'
@@ -57,27 +59,19 @@ function linksOnlyToDemo() {
 }
 
 /**
- * drawRun shows the run, scrolled to its newest step, log and request.
+ * drawRun shows the run, scrolled to its newest step.
  * @param {Run} run
  * @param {Page} page
  * @param {Store} store
  */
 function drawRun(run, page, store) {
-  const measure = () => ({
-    logs: (byId('scenes') ?? byId('stage')).clientWidth,
-    wire: byId('requests')?.clientWidth || byId('stage').clientWidth,
-    height: byId('requests')?.clientHeight ?? 0,
-  })
   const view = new View(store, '', page.chosen, run)
-  const sizes = measure()
-  show(byId('stage'), stage(view, sizes, page.rules))
-  if (JSON.stringify(measure()) !== JSON.stringify(sizes)) {
-    show(byId('stage'), stage(view, measure(), page.rules)) // again in the same frame, now that its columns have their size
-    store.changed() // the rest of the page can still change their height
-  }
+  const following = page.demos[page.demos.findIndex(demo => demo.name === run.name) + 1]
+  const next = linked(location).demo ? following : undefined // a lesson's demo leads back to the lesson
+  drawFitting(byId('stage'), run, layout => show(byId('stage'), stage(view, layout, { rules: page.rules, next })))
   if (run.seen === run.shown) return
   run.seen = run.shown
-  for (const id of ['told', 'scenes']) byId(id).scrollTop = byId(id).scrollHeight
+  document.getElementById('told')?.scrollTo(0, byId('told').scrollHeight)
 }
 
 /**
@@ -89,15 +83,19 @@ function drawRun(run, page, store) {
 async function begin(name, page, store) {
   const named = (/** @type {Demo[]} */ demos) => /** @type {Demo} */ (demos.find(demo => demo.name === name))
   close(page, store)
+  if (linked(location).demo) remember('demo', name)
   const run = new Run(named(page.demos), { ...options, lastEvent: () => store.events.at(-1) }, () => store.changed())
   Object.assign(page, { running: run, played: run, chosen: null })
   store.changed()
   try {
     await closing // the server runs one demo at a time
-    run.demo = named(await ask('GET', 'api/demos')) // where it plays depends on which brokers are running
-    if (page.running === run) await run.play()
+    /** @type {Demo[]} */
+    const demos = await ask('GET', 'api/demos')
+    run.demo = named(demos) // where it plays depends on which brokers are running
+    run.blocker = demos.find(demo => demo.playing)
+    if (page.running === run && !run.blocker) await run.play()
   } finally {
-    if (run.steps.length === 0 && page.running === run) page.running = null // it never started
+    if (run.steps.length === 0 && !run.blocker && page.running === run) page.running = null // it never started
   }
 }
 
@@ -140,6 +138,14 @@ export const actions = {
     return begin(name, page, store)
   },
   again: (_, page, store) => page.running && begin(page.running.name, page, store),
+  // replace stops the demo that is in the way, if it still plays.
+  async replace(_, page, store) {
+    /** @type {Demo[]} */
+    const demos = await ask('GET', 'api/demos')
+    const other = demos.find(demo => demo.playing)
+    if (other) await ask('POST', `api/demos/${encodeURIComponent(other.name)}/stop`)
+    await actions.again('', page, store)
+  },
   async recover(_, page, store) {
     await Promise.all(outages(page.rules).map(rule => ask('POST', `api/faults/${rule.id}/end`))) // waits for the brokers
     page.rules = (await ask('GET', 'api/faults')).rules
@@ -164,7 +170,7 @@ export const actions = {
   back: onRun(run => run.rewind(run.shown - 1)),
   scene: onRun((run, end) => run.rewind(Number(end))),
   guess: onRun((run, answer) => run.answer(answer)),
-  tab: onRun((run, id) => Object.assign(run, { tab: id, seen: null })),
+  tab: onRun((run, id) => Object.assign(run, { tab: id, seen: 0 })),
   pace: onRun((run, by) => {
     run.change(Number(by))
     options.speed = run.speed

@@ -7,22 +7,77 @@ const soonest = 220, longest = 800 // milliseconds for a step without an explana
 const passage = 4500 // approximate total for the steps between two explanations
 const perWord = 230, fewest = 2500 // for an explanation
 const ledgerTime = 5000 // for the picture of a scene's result, in addition to its verdict
+const stoppedText = 'It was stopped, for example to start another demo in another tab.'
 export const speeds = [0.25, 0.5, 1, 2, 4, 8]
 
-/** @typedef {{ name: string, question: string, here: boolean, needs: any, moral: string[], correction?: string }} Demo */
+/**
+ * @typedef {object} Demo as the server lists it
+ * @property {string} name
+ * @property {string} question
+ * @property {string} summary
+ * @property {string[]} moral
+ * @property {string} [correction]
+ * @property {{ brokers: number, inside: boolean, users?: string[] }} needs
+ * @property {number} scene_count
+ * @property {boolean} here
+ * @property {boolean} playing
+ */
+
+/**
+ * @typedef {object} Step demo.Step. The page adds the kind 'end', and sets stopped on a failure that is no fault of the demo.
+ * @property {string} kind
+ * @property {string} what
+ * @property {string} [who]
+ * @property {string} [ask]
+ * @property {Result} [result]
+ * @property {Replica[]} [replicas]
+ * @property {Finding} [finding]
+ * @property {boolean} [stopped]
+ */
+
+/** @typedef {{ of: string, name: string, text: string, took_ns?: number }} Finding demo.Finding */
+/** @typedef {{ node: number, leo: number, leader?: boolean, cut_off?: boolean }} Replica demo.Replica */
+
+/**
+ * @typedef {{ rows: Row[], effect?: string, verdict: string, outcome: string, good: boolean, lost: number, doubled: number,
+ *   dirty?: number }} Result demo.SceneResult
+ * @typedef {{ record: string, sent: number, acked: number, stored: number, processed: number, often: number, offsets?: number[],
+ *   aborted?: boolean, fate?: string, mark?: string, words?: string }} Row demo.Row
+ */
+
+/**
+ * @typedef {object} Scene as far as it has been shown
+ * @property {string} name
+ * @property {string} topic
+ * @property {string} code
+ * @property {Record<string, any>} about
+ * @property {number} began
+ * @property {Step[]} steps
+ * @property {boolean} [recordsDeleted]
+ * @property {Result} [result]
+ * @property {number} [end] the number of the demo's steps up to its result
+ * @property {{ guess: string, record: string }} [guess]
+ */
 
 // options are the user's choices for the next run.
 export const options = { asking: true, fast: false, speed: 1 }
 
 // A Run is one run of a demo, as the user sees it.
 export class Run {
+  /** @type {Step[]} */
   steps = [] // as received from the server, and finally one of the kind 'end', which shows the conclusion
   shown = 0 // number of steps shown
+  /** @type {Scene[]} */
   scenes = [] // the scenes in the steps shown, with their names, topics, code, crashes and results
+  /** @type {Demo | undefined} */
+  blocker // another demo that is playing, so that this one cannot start
+  rewinds = 0
+  /** @type {string | null} */
   tab = null // what the user has chosen to see beside the logs
-  seen = null // the number of steps at which the stage was last scrolled
+  seen = 0 // the number of steps at which the stage was last scrolled
   ended = false // whether the server's stream has ended
   paused = false
+  /** @type {Step | null} */
   question = null // the step with a question, until the user has answered
   #guesses = [] // the user's answers, by scene
   #reached = 0 // the highest number of steps shown so far
@@ -51,6 +106,7 @@ export class Run {
       await stream('POST', `api/demos/${encodeURIComponent(this.name)}?pace=${this.fast ? 'fast' : 'step'}`, step => {
         if (step.kind !== 'end') this.#receive(step) // a saved session contains its end
       })
+      if (this.#isCutShort()) this.#receive({ kind: 'failed', stopped: true, what: stoppedText, time: this.steps.at(-1).time })
     } catch (error) {
       if (this.steps.length > 0) this.#receive({ kind: 'failed', what: error.message, time: this.steps.at(-1).time })
       throw error
@@ -61,6 +117,12 @@ export class Run {
     }
   }
 
+  // isCutShort reports whether the steps end before the last result without an error, as they do if the demo was stopped.
+  #isCutShort() {
+    const results = this.steps.filter(step => step.result).length
+    return this.steps.length > 0 && results < this.demo.scene_count && !this.steps.some(step => step.kind === 'failed')
+  }
+
   #receive(step) {
     this.steps.push(step)
     if (this.#due) this.#next()
@@ -68,6 +130,9 @@ export class Run {
 
   // done reports whether the demo has ended and all steps have been shown.
   get done() { return this.ended && this.shown === this.steps.length }
+
+  // failure returns the step that ended the demo prematurely, once it is shown.
+  get failure() { return this.steps.slice(0, this.shown).findLast(step => step.kind === 'failed') }
 
   // newest returns the last step shown.
   get newest() { return this.steps[this.shown - 1] }
@@ -117,7 +182,7 @@ export class Run {
     if (count < 1) return
     this.pause()
     this.#due = false
-    Object.assign(this, { shown: 0, scenes: [], question: null })
+    Object.assign(this, { shown: 0, scenes: [], question: null, rewinds: this.rewinds + 1 })
     for (const step of this.steps.slice(0, count)) this.#show(step)
   }
 
@@ -172,7 +237,8 @@ export class Run {
   async close() {
     this.pause()
     await this.#told // the server would reject it after the stop
-    if (!this.ended) await ask('POST', `api/demos/${encodeURIComponent(this.name)}/stop`).catch(() => {}) // it has already ended
+    const playing = this.#played && !this.ended
+    if (playing) await ask('POST', `api/demos/${encodeURIComponent(this.name)}/stop`).catch(() => {}) // it has just ended
     await this.#played?.catch(() => {}) // the caller of play reports the error
   }
 }

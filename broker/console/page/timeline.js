@@ -1,4 +1,5 @@
 // Chooses and orders the rows of a scene's diagram: the requests that the scene is about, and what its clients do between them.
+import { demoOf } from './demotopics.js'
 import { exact } from './store.js'
 import { apiName } from './words.js'
 
@@ -6,14 +7,46 @@ import { apiName } from './words.js'
 export function rowsOf(scene, exchanges) {
   const hit = new Set(exchanges.filter(x => x.fault).map(x => x.client))
   const rows = followed(scene, exchanges.filter(x => matters(scene, x) || x.batch && hit.has(x.client)))
-  const effects = scene.about.group && scene.steps?.filter(step => step.effect) || []
-  const steps = [...scene.crashes ?? [], ...effects].sort((a, b) => (a.n ?? 0) - (b.n ?? 0))
+  const effects = scene.steps?.filter(step => step.effect) ?? []
+  const faults = scene.steps?.filter(isFault) ?? scene.crashes ?? []
+  const steps = [...faults, ...effects].sort((a, b) => (a.n ?? 0) - (b.n ?? 0))
   for (const [i, step] of steps.entries()) {
     const before = rows.findLastIndex(row => row.action || precedes(row, step))
-    rows.splice(before + 1, 0, { key: `action ${i}`, client: step.who, crash: !step.effect, action: step.effect ? step.what : '✕ crashes' })
+    rows.splice(before + 1, 0, { key: `action ${i}`, ...actionOf(step) })
   }
-  return rows
+  return scene.steps ? withoutRepeats(rows).flatMap(withFence) : rows
 }
+
+// isFault reports whether a step of a demo is a fault that no arrow shows.
+const isFault = step => step.kind === 'break' && step.who !== 'network' && !demoOf(step.who)
+
+// actionOf returns the row of a step. Those about neither a client nor a broker stand on no line.
+function actionOf({ who, what = 'crashes', effect }) {
+  if (effect) return { client: who, action: what }
+  if (/^(group|retention|admin)$/.test(who)) return { crash: true, action: `✕ ${who} ${what}` }
+  const node = /^broker (\d+)$/.exec(who)?.[1]
+  if (node) return { client: Number(node), crash: true, action: `✕ ${who} ${what === 'is killed' ? what : 'is cut off'}` }
+  return { client: who, crash: true, action: `✕ ${what}` }
+}
+
+// withoutRepeats replaces the further attempts of a batch that fails again and again in the same way by their number.
+function withoutRepeats(rows) {
+  const attempt = x => x.code && x.batch?.pid >= 0 && [x.client, x.node, x.code, x.batch.partition, x.batch.seq].join()
+  const runs = []
+  for (const row of rows) {
+    if (attempt(row) && runs.length > 0 && attempt(row) === attempt(runs.at(-1)[0])) runs.at(-1).push(row)
+    else runs.push([row])
+  }
+  const summary = ([x, ...more]) => [x, { key: `repeats ${x.key}`, crash: true, action: `rejected ${more.length} more times` }]
+  return runs.flatMap(run => run.length > 2 ? summary(run) : run)
+}
+
+const isFenced = x => [47, 90].includes(x.code) // INVALID_PRODUCER_EPOCH or PRODUCER_FENCED
+
+// withFence spells out the first error which means that a producer is fenced.
+const withFence = (x, _, rows) => x === rows.find(one => one.client === x.client && isFenced(one))
+  ? [x, { key: `fence ${x.key}`, client: x.client, crash: true, action: `✕ ${x.client} is fenced` }]
+  : [x]
 
 // precedes reports whether a request began before a step. A browser's clock is so coarse that both can have the same time.
 function precedes(x, step) {

@@ -1,20 +1,38 @@
+// @ts-check
 // Summarizes the ledgers of a demo's scenes. The server determines the outcome of each scene and record.
+import { h } from './dom.js'
 
-// moodOf returns the CSS class of a scene's outcome.
-export const moodOf = result => result.good ? 'good' : result.lost || result.dirty ? 'bad' : 'note'
+/** @import { Result, Scene } from './run.js' */
 
-// totals adds up the lost, duplicated and dirty records of all scenes.
-export const totals = results => results.reduce((sum, r) => ({ lost: sum.lost + r.lost, doubled: sum.doubled + r.doubled, dirty: sum.dirty + (r.dirty ?? 0) }), { lost: 0, doubled: 0, dirty: 0 })
+/**
+ * moodOf returns the CSS class of a scene's outcome.
+ * @param {Result} result
+ */
+export const moodOf = result => (result.good ? 'good' : result.lost || result.dirty ? 'bad' : 'note')
 
-// guesses lists the answers that the user can choose, each with a test for whether it is right.
+/**
+ * totals adds up the lost, duplicated and dirty records of scenes.
+ * @param {Result[]} results
+ */
+export function totals(results) {
+  const sum = (/** @type {'lost' | 'doubled' | 'dirty'} */ count) => results.reduce((n, result) => n + (result[count] ?? 0), 0)
+  return { lost: sum('lost'), doubled: sum('doubled'), dirty: sum('dirty') }
+}
+
+/** The answers that the user can choose, by how often a record has its effect. */
 export const guesses = [
-  ['never', 'Never', often => often === 0],
-  ['once', 'Once', often => often === 1],
-  ['more', 'More than once', often => often > 1],
+  { name: 'never', text: 'Never' },
+  { name: 'once', text: 'Once' },
+  { name: 'more', text: 'More than once' },
 ]
 
-// judge reports whether a guess about a record was right. It returns null if the ledger lacks the record.
-export function judge(result, record, guess) {
-  const row = result.rows.find(r => r.record === record)
-  return row ? guesses.find(([name]) => name === guess)[2](row.often) : null
+/**
+ * guessed shows whether the user's guess about a scene was right, if there was one.
+ * @param {Scene} scene
+ */
+export function guessed({ result, guess }) {
+  const row = result?.rows.find(r => r.record === guess?.record)
+  if (!row) return null
+  const right = guesses[Math.min(row.often, 2)].name === guess?.guess
+  return h('span', { class: 'guessed soft' }, right ? '✓ You were right.' : '✕ Not as you expected.')
 }
