@@ -42,5 +42,5 @@ func TestAPhoneLetsRequestsGo(t *testing.T) {
 	tb.press(t, "Stop")
 	tb.press(t, "Close")
 	tb.press(t, "Fewer options")
-	tb.until(t, soon, "the page without the consumer", `!document.querySelector('.got') && !document.querySelector('.reading').checkVisibility()`)
+	tb.until(t, soon, "no consumer", `!document.querySelector('.got') && !document.querySelector('.reading').checkVisibility()`)
 }

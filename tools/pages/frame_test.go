@@ -87,7 +87,8 @@ func TestTheFrameOfThirtyTopics(t *testing.T) {
 	tb.hit(t, `#index [data-arg=billing]`)
 	tb.until(t, soon, "the tab of the group", `document.querySelector('[data-group=billing]').checkVisibility()`)
 	tb.do(t, chromedp.SendKeys(chromedp.CSS("#filter"), "shop-13"))
-	tb.until(t, soon, "one topic", `[...document.querySelectorAll('[data-do=topic]')].map(e => e.textContent).join() === 'All topics ,shop-13 1'`)
+	const listed = `[...document.querySelectorAll('[data-do=topic]')].map(e => e.textContent.trim()).join()`
+	tb.until(t, soon, "one topic", listed+` === 'All topics,shop-13 1'`)
 	tb.do(t, chromedp.KeyEvent(kb.Tab), chromedp.KeyEvent(kb.Tab), chromedp.KeyEvent(kb.Enter))
 	tb.until(t, soon, "its logs alone", `location.hash.endsWith('topic=shop-13') && document.querySelectorAll('#lanes .batch').length === 1`)
 	tb.quiet(t)

@@ -25,7 +25,7 @@ func TestWhichViewOpens(t *testing.T) {
 	early.untilView(t, "start")
 
 	for address, view := range map[string]string{
-		"": "records", "#topic=orders": "logs", "?demo=lost-answer": "logs", "#faults=drop": "logs", "#lesson=acks": "logs", "#view=logs": "logs",
+		"": "records", "#topic=orders": "logs", "#faults=drop": "logs", "#lesson=acks": "logs", "#view=logs": "logs",
 		"#record=orders:0@0": "logs",
 	} {
 		t.Run(address, func(t *testing.T) {
@@ -34,6 +34,7 @@ func TestWhichViewOpens(t *testing.T) {
 			tb.quiet(t)
 		})
 	}
+	open(t, browser, b.HTTP+"/?demo=lost-answer", looks[2]).untilText(t, `[data-offered="lost-answer"]`, "Start the demo")
 }
 
 func TestEachPlaceHasAnAddress(t *testing.T) {

@@ -42,7 +42,7 @@ const page = {
   view: 'wire', group: null, more: { options: false, faults: false }, names: false, sought: parseRecord(link.record),
 }
 
-const panels = { counts, lanes, memory, transactions, readers, wire, story, lists: index }
+const panels = { counts, lanes, memory, transactions, readers, wire, story, lists: index, clients: course.clients }
 
 // parts are the panels with their own buttons. Each draws itself from the view and the page; a click on data-do="name" calls its action
 // of that name.

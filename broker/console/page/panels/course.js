@@ -99,13 +99,19 @@ export function draw(view, page) {
     h('p', { class: 'text' }, marked(lesson.text)),
     lacks ? h('div', { class: 'lacks' }, lacks) : [
       h('ol', { class: 'todo' }, lesson.steps.map((s, i) => step(s, i))),
-      lesson.consumers && consumers(view, topicOf(lesson)),
-      lesson.processor && processor(topicOf(lesson)),
-      lesson.workers && workers(view, topicOf(lesson)),
       h('div', { class: 'feedback', role: 'status' }, feedback(lesson, facts, done)),
       done && lesson.limits && h('details', { class: 'limits' }, h('summary', {}, 'Versions and limits'), marked(lesson.limits)),
     ],
     h('div', { class: 'onward' }, onward(lesson, page, done)))
+}
+
+// clients draws the consumers that the user controls in the open lesson, if it has any.
+export function clients(view) {
+  if (!current || lack(current.lesson, view.store.live)) return null
+  const { lesson } = current, topic = topicOf(lesson)
+  if (lesson.consumers) return [h('h2', {}, 'Consumers'), consumers(view, topic)]
+  if (lesson.workers) return [h('h2', {}, 'Workers'), workers(view, topic)]
+  return lesson.processor && [h('h2', {}, 'Consumer'), processor(topic)]
 }
 
 // repairs draws the end of the course.

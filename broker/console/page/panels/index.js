@@ -61,13 +61,13 @@ function topics(view, wanted) {
   return section('Topics', all.filter(t => !t.internal).length, [
     h('ul', { 'data-key': 'own' }, row('topic', '', 'All topics', !view.topic), absent && item(view.topic), own.map(item)),
     folder(
-      'of demos and lessons',
+      'demo or lesson topic',
       names(t => makerOf(t.name)),
       view.topic,
       item,
     ),
     folder(
-      'internal',
+      'internal topic',
       names(t => t.internal),
       view.topic,
       item,
@@ -103,7 +103,7 @@ const folder = (title, names, chosen, item) =>
   h(
     'details',
     { 'data-key': title, open: names.includes(chosen) },
-    h('summary', { class: 'soft' }, `${names.length} ${title}`),
+    h('summary', { class: 'soft' }, plural(names.length, title)),
     h('ul', {}, names.map(item)),
   )
 
