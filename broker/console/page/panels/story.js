@@ -15,13 +15,16 @@ export function story(view) {
   const time = e => h('time', {}, clock(e.at).slice(0, 8))
   const one = e => h('li', { 'data-key': e.n, class: toneOf([e]) },
     h('button', { type: 'button', 'data-do': 'choose', 'data-arg': aboutOf(e), 'aria-pressed': String(view.chosen === aboutOf(e)) },
-      time(e), h('span', {}, plain(e.text))))
+      time(e), h('span', {}, breakable(plain(e.text)))))
   const series = ({ text, events }) => h('li', { 'data-key': `from ${events[0].n}`, class: toneOf(events) },
     h('details', {},
-      h('summary', {}, time(events.at(-1)), h('span', {}, plain(text), ' ', h('u', {}, plural(events.length, 'step')))),
+      h('summary', {}, time(events.at(-1)), h('span', {}, breakable(plain(text)), ' ', h('u', {}, plural(events.length, 'step')))),
       h('ol', {}, events.length > maxSteps && h('li', { class: 'soft' }, `The newest ${maxSteps}:`), events.slice(-maxSteps).map(one))))
   return h('ol', { class: 'story' }, lines.map(line => line.events.length > 1 ? series(line) : one(line.events[0])))
 }
+
+// breakable lets a line break between the words of a long name, such as share.auto.offset.reset=earliest.
+const breakable = text => text.split(/(?<=\S{12}[._=])(?=\w)/).map((part, i) => [i > 0 && h('wbr'), part])
 
 // toneOf returns the classes of a line: the kind of its events, and whether a broker or a member of a group has failed.
 function toneOf(events) {
