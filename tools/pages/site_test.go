@@ -160,16 +160,18 @@ func TestDemosEndInTheBrowserAsInTheBinary(t *testing.T) {
 		t.Fatalf("the playground has %d demos", len(demos))
 	}
 	for _, demo := range demos {
-		tb.run(t, demo, true)
-		got := tb.tour(t, demo)
-		for scene := range got {
-			if varying[demo+": "+scene] {
-				got[scene] = want[demo][scene]
+		t.Run(demo, func(t *testing.T) {
+			tb.run(t, demo, true)
+			got := tb.tour(t, demo)
+			for scene := range got {
+				if varying[demo+": "+scene] {
+					got[scene] = want[demo][scene]
+				}
 			}
-		}
-		if !maps.Equal(got, want[demo]) {
-			t.Errorf("%s ends with\n%+v, in the binary with\n%+v", demo, got, want[demo])
-		}
+			if !maps.Equal(got, want[demo]) {
+				t.Errorf("%s ends with\n%+v, in the binary with\n%+v", demo, got, want[demo])
+			}
+		})
 	}
 	tb.quiet(t)
 }

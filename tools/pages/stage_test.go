@@ -205,7 +205,7 @@ func TestAClientKeepsItsColor(t *testing.T) {
 	const looksOf = `Object.fromEntries([...document.querySelectorAll('#lanes .batch')].map(b => [b.querySelector('.name').textContent, b.getAttribute('class').match(/hue-\S+/)?.[0]]))`
 	browser := browse(t)
 	var all map[string]string
-	for _, l := range []look{{1440, false}, {1920, true}} {
+	for _, l := range []look{{1800, false}, {1920, true}} {
 		tb := open(t, browser, b.HTTP+"#view=logs", l)
 		tb.until(t, soon, "all batches by name", fmt.Sprintf(`Object.keys(%s).filter(name => name.includes('of')).length === %d`, looksOf, 2*clients))
 		got := eval[map[string]string](t, tb, looksOf)

@@ -46,7 +46,7 @@ func playMinInSync(ctx context.Context, sc *Scene) {
 		"this; oncelog always needs a majority). Both followers are killed, one after the other.")
 	sc.Kill(ctx, followers[0])
 	h.mustSend(ctx, 1)
-	sc.reportReplicas("with one follower", leader)
+	sc.reportReplicas("after the first failure", leader)
 	sc.Kill(ctx, followers[1])
 	h.timeout = 500 * time.Millisecond
 	err := error(kerr.RequestTimedOut)
@@ -54,7 +54,7 @@ func playMinInSync(ctx context.Context, sc *Scene) {
 		_, err = h.send(ctx, 2)
 	}
 	sc.Check(errors.Is(err, kerr.NotEnoughReplicas) || errors.Is(err, kerr.NotEnoughReplicasAfterAppend), "with one replica of three: %v, want NOT_ENOUGH_REPLICAS", err)
-	sc.reportReplicas("without followers", leader)
+	sc.reportReplicas("after the second failure", leader)
 	sc.Explain("The write is rejected, and the producer gets an error. One follower comes back, and the producer retries " +
 		"until it succeeds.")
 	sc.Heal(ctx, followers[0])

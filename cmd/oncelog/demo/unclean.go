@@ -63,12 +63,12 @@ func loseNewest(ctx context.Context, sc *Scene, elect bool) {
 	sc.Ask("late-1", "Brokers 1, 2 and 3 have the partition. Broker 3 is killed, and misses %d records, from late-1. Then brokers 1 and 2 are killed, and broker 3 comes back.", behindRecords)
 	sc.Kill(ctx, 3)
 	send("late")
-	sc.reportReplicas("without broker 3", sc.Leader(ctx, 0))
+	sc.reportReplicas("while broker 3 is down", sc.Leader(ctx, 0))
 	sc.Kill(ctx, 1)
 	sc.Kill(ctx, 2)
 	sc.Heal(ctx, 3)
 	sc.awaitReplication(ctx, 1)
-	sc.reportReplicas("with only broker 3", noLeader)
+	sc.reportReplicas("while the others are down", noLeader)
 	if elect {
 		sc.must(until(ctx, func() error { // rejected until the cluster has noticed that the brokers are down
 			return electSurvivor(ctx, kadm.NewClient(sc.stage.plain), sc.Topic)

@@ -167,7 +167,7 @@ function effectOn({ effect }, { fate, often, words }) {
  * @param {any[]} rules
  */
 function elsewhere({ store, run: { demo } }, rules) {
-  const own = `This demo runs on ${plural(demo.needs.brokers, 'broker')} of its own, which the console cannot watch. `
+  const own = `This demo runs on ${plural(demo.needs.brokers, 'broker')} of its own, whose requests are not shown. `
   return h('p', { class: 'soft elsewhere' }, own, !demo.needs.users && howToWatch(store, demo, rules))
 }
 
