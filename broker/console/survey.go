@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 const (
@@ -164,7 +166,7 @@ func (v *surveyor) noteNodes(into *survey, nodes []*node) {
 		}
 		into.allGroups = into.allGroups && n.allGroups
 		for _, err := range n.failed {
-			into.warnings = append(into.warnings, fmt.Sprintf("broker %d: %v", n.id, err))
+			into.warnings = append(into.warnings, event.TodaysNames(fmt.Sprintf("broker %d: %v", n.id, err)))
 		}
 	}
 }
@@ -225,7 +227,7 @@ func (v *survey) addTopics(topics []Topic, metadata *kmsg.MetadataResponse, logs
 		l := unknown[0]
 		why := "its leader is not available"
 		if l.err != nil {
-			why = l.err.Error()
+			why = event.TodaysNames(l.err.Error())
 		}
 		v.warnings = append(v.warnings, fmt.Sprintf("partitions without known offsets: %d; %s-%d: %s", len(unknown), l.topic, l.partition, why))
 	}

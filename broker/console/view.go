@@ -18,6 +18,7 @@ import (
 	"github.com/oncelog/oncelog/conformance/wire"
 	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // Limits on the contents of a State. Anything beyond them is omitted, with a warning.
@@ -281,7 +282,7 @@ func (v *view) collect(s *State, nodes []*node) {
 		s.Transactions = append(s.Transactions, n.transactions...)
 		s.Groups = append(s.Groups, n.groups...)
 		for _, err := range n.failed {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("node %d: %v", n.id, err))
+			s.Warnings = append(s.Warnings, event.TodaysNames(fmt.Sprintf("node %d: %v", n.id, err)))
 		}
 		if i := slices.IndexFunc(s.Nodes, func(known Node) bool { return known.ID == n.id }); n.silent {
 			s.Nodes[i].State = "down"
