@@ -108,9 +108,7 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 			ctx := cmd.Context()
 			if f.isolated {
 				f.inherited = inherit(ctx, os.Environ(), f.brokers)
-				for _, warning := range f.inherited.warnings() {
-					fmt.Fprintln(a.Err, "oncelog: warning:", warning)
-				}
+				f.warnings = f.inherited.warnings()
 			}
 			if f.tethered {
 				ctx = cancelAtEOF(ctx, a)
@@ -157,6 +155,9 @@ func dev(ctx context.Context, a *cli.App, f *devFlags, portGiven bool) error {
 		return cli.Usage("--faults cannot be used with --headless: fault rules arrive on the console port")
 	}
 	properties, err := f.devProperties(portGiven)
+	for _, warning := range f.warnings {
+		fmt.Fprintln(a.Err, "oncelog: warning:", warning)
+	}
 	if err != nil {
 		return err
 	}
@@ -285,7 +286,12 @@ func (f *devFlags) devProperties(portGiven bool) (map[string]string, error) {
 		return nil, cli.Usage("the setting listeners=%s cannot be used with --faults; use --port", properties["listeners"])
 	}
 	if f.brokers == 1 && (portGiven || !configured) {
+		wanted := clientProtocol(properties)
 		properties["listeners"] = fmt.Sprintf("%s://localhost:%d", f.security.Protocol(), f.port)
+		if got := clientProtocol(properties); got != wanted && configured && wanted != "PLAINTEXT" {
+			f.warnings = append(f.warnings, fmt.Sprintf("--port has replaced the setting listeners, so clients connect with %s, not %s. "+
+				"To keep it, set listener.security.protocol.map=PLAINTEXT:%[2]s", got, wanted))
+		}
 	}
 	setDefault(properties, RebalanceDelaySetting, "0") // a lone developer's first consumer need not wait for others
 	setDefault(properties, cli.ResetSetting, "true")

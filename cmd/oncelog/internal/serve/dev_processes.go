@@ -40,7 +40,7 @@ const clusterPageFlag = "cluster-page"
 func runProcesses(
 	ctx context.Context, a *cli.App, f *devFlags, properties map[string]string, topics []broker.NewTopic, data *fixture.Prepared, dir string,
 ) (err error) {
-	s := &localBrokers{app: a, began: time.Now(), logger: newLogger(a, f.verbose), warnings: f.inherited.warnings()}
+	s := &localBrokers{app: a, began: time.Now(), logger: newLogger(a, f.verbose), warnings: slices.Clone(f.warnings)}
 	if err := f.setCommon(properties, dir); err != nil {
 		return err
 	}

@@ -115,3 +115,8 @@ func (s *devSecurity) writeACL(w io.Writer, file string) {
 	}
 	fmt.Fprintf(w, "%s may do everything. Other users have no permissions until you grant them:\n  oncelog acl add %s read,write topic:orders --command-config %s\n\n", s.First().Name, other, file)
 }
+
+// clientProtocol returns the security protocol of the first listener for clients, such as SASL_SSL.
+func clientProtocol(properties map[string]string) string {
+	return listenerProtocols(properties)[firstClientListener(properties)]
+}

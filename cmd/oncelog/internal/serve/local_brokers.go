@@ -66,7 +66,7 @@ func runBrokers(
 ) error {
 	r := new(rig.Rig)
 	c.Brokers = local.Here{Rig: r}
-	s := &localBrokers{app: a, began: time.Now(), cluster: c, logger: newLogger(a, f.verbose), warnings: f.inherited.warnings()}
+	s := &localBrokers{app: a, began: time.Now(), cluster: c, logger: newLogger(a, f.verbose), warnings: slices.Clone(f.warnings)}
 	s.pages.Set(f.clusterPage...)
 	err := s.open(ctx, f, r, withConsole)
 	if f.troubles && c.Events != nil {

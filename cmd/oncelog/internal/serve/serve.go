@@ -34,6 +34,7 @@ type brokerFlags struct {
 	registry string        // address of the schema registry; empty if there is none
 
 	inherited    *inherited // replaces the process's KAFKA_* variables; nil without dev --isolated
+	warnings     []string   // about the flags and the environment, for the banner
 	registryFree bool       // the schema registry takes a free port if its default is taken
 
 	troubles bool // log the troubles of clients, if the brokers keep events
