@@ -220,7 +220,14 @@ func (tb *tab) keep(t *testing.T, file string) {
 	])([...document.querySelectorAll('.board, .board > .logs, .board > [data-view]')])`)
 	tb.do(t, chromedp.EmulateViewport(size[0], size[1]))
 	eval[bool](t, tb, `document.body.scrollTop = 0, document.getAnimations().forEach(moving => moving.finish()), true`)
-	picture, err := chromedp.Run(tb.ctx, chromedp.FullScreenshot(100))
+	tb.screenshot(t, file)
+}
+
+// screenshot writes a picture of the window to file. One of the full page would resize the window for a moment, in
+// which the console may redraw.
+func (tb *tab) screenshot(t *testing.T, file string) {
+	t.Helper()
+	picture, err := chromedp.Run(tb.ctx, chromedp.CaptureScreenshot())
 	if err == nil {
 		picture, err = smaller(picture)
 	}

@@ -59,7 +59,7 @@ const crowded = `(async width => {
 			lines: [{ text: 'shop' }], note: i %% 2 ? { class: 'twin', text: 'duplicate of offset 999999 in orders-12' } : null })
 	const marks = [-1, 0, 1000045, 1000060, 1000080, 1000080, 1000090]
 		.map((offset, i) => ({ name: 'mark' + i, offset, text: 'last stable offset ' + offset + ': read_committed waits here' }))
-	const row = boxRow(boxes, { width, zoom: 2, leastZoom: 4 / 3, maxLines: 3, marks, label: 'log' })
+	const row = boxRow(boxes, { width, zoom: 4 / 3, maxLines: 3, marks, label: 'log' })
 	const fates = [{ responded: true, code: 45 }, { responded: true, answerLost: true }, { requestLost: true }, { held: true }, { oneWay: true }]
 	const requests = fates.map((fate, i) => ({
 		key: 'request' + i, client: 'consumer-with-a-long-name-' + i %% 4, node: i %% 3 + 1, api: 28, at: '2026-01-01T00:00:00Z',

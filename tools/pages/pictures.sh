@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 tests=(
-  TestPagesAreReadable              # console-*
+  TestPagesAreReadable              # console-1440-*
   TestALostRecordLeavesAGhost       # demo, readme
   TestTheFirstWalk                  # first-demo, lost-answer
   TestEachLessonTurnsGreen          # lessons/*

@@ -68,14 +68,5 @@ func (tb *tab) keepUntil(t *testing.T, selector, file string) {
 	t.Helper()
 	size := eval[[]int64](t, tb, `[innerWidth, Math.ceil(document.querySelector("`+selector+`").getBoundingClientRect().bottom + scrollY) + 4]`)
 	tb.do(t, chromedp.EmulateViewport(size[0], size[1]))
-	picture, err := chromedp.Run(tb.ctx, chromedp.CaptureScreenshot())
-	if err == nil {
-		picture, err = smaller(picture)
-	}
-	if err == nil {
-		err = os.WriteFile(file, picture, 0o644)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	tb.screenshot(t, file)
 }

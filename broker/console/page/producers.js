@@ -1,7 +1,6 @@
 // Knows the client that wrote each batch, and assigns each client a color that all panels share. A color never changes once assigned.
 // It only supports the client's name, since there can be more clients than colors.
 import { demoOf } from './demotopics.js'
-import { s } from './dom.js'
 import { partitionName } from './words.js'
 
 const colors = 8
@@ -78,7 +77,3 @@ export function lookOfClient(client, run = '') {
 const classOf = n => `hue-${n % colors}`
 
 const sumOf = name => [...name].reduce((sum, letter) => (sum * 31 + letter.codePointAt(0)) % 65521, 7)
-
-// swatch shows a color beside the name of its client.
-export const swatch = look => s('svg', { class: `swatch ${look}`, width: 18, height: 18, viewBox: '0 0 18 18', 'aria-hidden': 'true' },
-  s('rect', { class: 'body', x: 1, y: 1, width: 16, height: 16, rx: 3 }))

@@ -39,8 +39,7 @@ import { range } from '../words.js'
  * @property {number} width in pixels
  * @property {string} label the accessible name
  * @property {number} [zoom] the scale: the smallest text is 12 pixels high at 1, and 16 pixels at 4/3
- * @property {number} [leastZoom] the scale to which a row may shrink so that its boxes fit
- * @property {number} [maxLines] the lines over which the boxes may then wrap; older boxes are omitted
+ * @property {number} [maxLines] the lines over which the boxes may wrap; older boxes are omitted
  * @property {Mark[]} [marks]
  * @property {{ id: string, name: string }[]} [tracks] lines of cells below the boxes, such as the states in a share group
  * @property {string} [blank] the text of a row without boxes
@@ -62,11 +61,9 @@ const diamond = 13 // half of its height
  * @param {Options} options
  */
 export function boxRow(boxes, options) {
-  const { width: pixels, label, zoom: wanted = 1, leastZoom = wanted, maxLines = 1, marks = [], tracks = [], blank } = options
+  const { width: pixels, label, zoom = 1, maxLines = 1, marks = [], tracks = [], blank } = options
   const widths = widthsOf(boxes)
   const reserved = 2 * margin + Math.max(0, ...tracks.map(track => widthOf(track.name, textSize) + gap))
-  const needed = widths.reduce((sum, width) => sum + width + gap, reserved)
-  const zoom = Math.min(wanted, Math.max(leastZoom, pixels / needed))
   const width = pixels / zoom
   const lines = arrange(boxes, widths, width - reserved, maxLines)
   const drawn = lines.flat()

@@ -2,7 +2,6 @@
 // Partition logs: a lane for each partition. Those with a problem come first, and the empty ones share one line.
 import { lessonOf, makerOf } from '../demotopics.js'
 import { h } from '../dom.js'
-import { lookOf, swatch, writerOf } from '../producers.js'
 import { partitionName, plural } from '../words.js'
 import { boxesOf } from './batches.js'
 import { boxRow } from './boxes.js'
@@ -17,12 +16,11 @@ import { rowsOf, trackOf } from './shares.js'
 /** @import { Box } from './boxes.js' */
 
 /**
- * @typedef {object} Stage How a demo draws a log. boxes.js describes the scales and the lines.
+ * @typedef {object} Stage How a demo draws a log. boxes.js describes the scale and the lines.
  * @property {Scene} scene
  * @property {unknown} [title]
  * @property {Ghost[]} [ghosts]
  * @property {number} [zoom]
- * @property {number} [leastZoom]
  * @property {number} [maxLines]
  */
 
@@ -166,7 +164,6 @@ export function lane(view, p, width, stage = null) {
   const { drawing, omitted } = boxRow(boxes, {
     width,
     zoom: stage?.zoom,
-    leastZoom: stage?.leastZoom,
     maxLines: stage?.maxLines ?? (scene ? sceneLines : 1),
     marks: marksOf(view, p, scene),
     tracks: shared.map(trackOf),
@@ -216,13 +213,4 @@ function ghostsOf(view, p) {
   /** @type {{ n: number, offset: number, last_offset: number }[]} */
   const lost = view.lost(p)
   return lost.map(e => ({ after: e.offset - 1, name: plural(e.last_offset - e.offset + 1, 'record'), key: e.n }))
-}
-
-/**
- * legend names the clients that wrote the batches of some partitions.
- * @param {Log[]} partitions
- */
-export function legend(partitions) {
-  const looks = new Map(partitions.flatMap(p => p.batches.map(b => [writerOf(p, b), lookOf(p, b)])))
-  return [...looks].map(([client, look]) => h('span', {}, swatch(look), ` ${client}`))
 }
