@@ -18,6 +18,21 @@ func TestPageShowsTheStoredResults(t *testing.T) {
 	}
 }
 
+// The template claims this in a fixed sentence, and the page has no rows for it.
+func TestThreeReplicasSurviveEachOutage(t *testing.T) {
+	for _, name := range []string{"oncelog.tsv", "kafka.tsv"} {
+		works, err := readResults(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range allCells() {
+			if c.replicas == 3 && c.minInSync < 3 && !works[c] {
+				t.Errorf("%s: %v failed, but page.tmpl says that it works", name, c)
+			}
+		}
+	}
+}
+
 func TestEachChangedResultIsReported(t *testing.T) {
 	oncelog, oncelogErr := readResults("oncelog.tsv")
 	kafka, kafkaErr := readResults("kafka.tsv")
