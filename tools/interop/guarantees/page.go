@@ -163,7 +163,7 @@ func (a *archive) details(guarantee string) string {
 		text += "\n" + `Each library has "✓", "✓ error" or "–" in the other situations (attempts in parentheses): `
 		text += strings.Join(allKept, "; ") + ".\n"
 	}
-	text += optionalTable(failures, "`CELLS=`", "what happened", "on oncelog", "on Kafka "+kafkaVersion, "tested workaround")
+	text += optionalTable(failures, "`CELLS=`", "what happened", "tested workaround")
 	return text + optionalTable(doubts, "no verdict", "reason")
 }
 
@@ -195,8 +195,7 @@ func (a *archive) failure(c cell) string {
 			advice = variant.workaround.advice
 		}
 	}
-	own, onKafka := a.oncelog[c.name()], a.kafka[c.name()]
-	return row(c.selector(), onKafka.Example, own.count(), onKafka.count(), advice)
+	return row(c.selector(), a.kafka[c.name()].Example, advice)
 }
 
 // pages returns the new text of each page by its path.
