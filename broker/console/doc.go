@@ -54,7 +54,7 @@
 //	                            names one that they were started with. ?keep_times=true keeps the times of its records.
 //	                            404 if oncelog.reset.enable is off
 //	POST /api/send              appends the records in the body, which are lines of a fixture, and returns 204 when they
-//	                            are acknowledged. No rule for requests hits them
+//	                            are acknowledged. Fault rules do not apply to these writes
 //	POST /api/clock             {"by":"1h"} advances the brokers' clock by an hour, and returns {"ahead":"1h0m0s"} when all due
 //	                            work is done; GET returns how far the clock is ahead. 404 if oncelog.reset.enable is off
 //

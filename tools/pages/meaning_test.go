@@ -180,6 +180,7 @@ func TestBillingKeepsItsAnswerAndItsConsumersApart(t *testing.T) {
 
 	tb = open(t, browse(t), dev(t, "--faults").Console+"/#view=logs", look{1280, false})
 	tb.run(t, "billing", true)
+	tb.showScene(t, 1)
 	names := eval[[]string](t, tb, `[...document.querySelectorAll('.life .name')].map(name => name.textContent)`)
 	if !slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, "-2") }) {
 		t.Errorf("the diagram does not name consumer-2: %q", names)
