@@ -187,6 +187,7 @@ func TestRecordsThatOnlyTheOldLeaderHad(t *testing.T) {
 	if lost == 0 || acked-lost != stored {
 		t.Errorf("%d acknowledged, %d of them lost, %d stored: %s", acked, lost, stored, eval[string](t, tb, `document.querySelector('.effect').innerText`))
 	}
+	tb.untilText(t, `#index [data-arg=orders]`, fmt.Sprintf("%d lost", lost))
 	tb.keep(t, filepath.Join(pictures(t), "cluster-lost.png"))
 	tb.quiet(t)
 }

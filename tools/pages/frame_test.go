@@ -94,6 +94,21 @@ func TestTheFrameOfThirtyTopics(t *testing.T) {
 	tb.quiet(t)
 }
 
+// A group is called up to date only while no partition of its topic has records after a commit, or without one.
+func TestTheListShowsHowFarAGroupIs(t *testing.T) {
+	t.Parallel()
+	tb, b := watch(t, "--topic", "labels:2")
+	client := producer(t, b, "shop", kgo.DefaultProduceTopic("labels"))
+	send(tb.ctx, t, client, "first")
+	printed(t, b, "consume", "labels", "-g", "mailer", "-n", "1")
+	const group = `#index [data-arg=mailer]`
+	tb.untilText(t, group, "up to date")
+	send(tb.ctx, t, client, "second")
+	tb.untilText(t, group, "1 behind")
+	tb.produce(t, client, &kgo.Record{Partition: 1, Value: []byte("third")})
+	tb.untilText(t, group, "partly committed")
+}
+
 // The steps of a rebalance are one line until it is opened, in both protocols, and no line shows the id of a member.
 func TestARebalanceIsOneEvent(t *testing.T) {
 	t.Parallel()
