@@ -96,6 +96,7 @@ func TestASavedSessionNeedsNoServer(t *testing.T) {
 		t.Errorf("%d batches after the time bar was used, %d before", again, all)
 	}
 	tb.run(t, "lost-answer", true)
+	tb.showScene(t, 4)
 	tb.until(t, patience, "the record that is stored twice", `document.querySelector('[data-scene="4"] [data-twin="1"]')`)
 	tb.quiet(t)
 }

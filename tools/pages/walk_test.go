@@ -1,7 +1,6 @@
 package pages
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,9 +18,9 @@ func TestTheFirstWalk(t *testing.T) {
 	tb := open(t, browse(t), b.HTTP+"#view=logs", looks[2])
 	tb.run(t, "one-message", true)
 	tb.hit(t, `[data-scene="2"] [data-do="scene"]`)
-	tb.do(t, chromedp.EmulateViewport(1280, 560))
+	tb.do(t, chromedp.EmulateViewport(1366, 640))
 	tb.shows(t, "#requests", "processes message-3")
-	tb.keepWindow(t, "first-demo.png")
+	tb.capture(t, "first-demo.png")
 	tb.do(t, chromedp.EmulateViewport(looks[2].width, 900))
 	tb.hit(t, `[data-do="leave"]`)
 	tb.hit(t, `[data-do="clean"]`)
@@ -51,28 +50,6 @@ func TestTheFirstWalk(t *testing.T) {
 	tb.chooseTopic(t, topic) // hide the demo's requests
 	tb.until(t, patience, "its requests alone", `!document.querySelector('#wire').textContent.includes('LeaveGroup')`)
 	tb.keepWindow(t, "lost-answer.png")
-}
-
-// excerpt is a style sheet that reduces the stage to the requests and the log of a scene, and gives each a caption.
-const excerpt = `header, .act, .controls, .now, .column > .row { display: none !important }
-	#stage { display: block; padding: 6px } .scenery { grid-template-columns: 45fr 55fr; gap: 6px }
-	.scenery .column + .column { order: -1; height: 258px } #requests { scrollbar-gutter: auto } #scenes { margin: auto 0; min-height: 0 }
-	.column::before { content: 'Now the log has order-2 twice.'; font-size: 13px; font-weight: 650; margin-bottom: 4px }
-	.column + .column::before { content: 'A response is lost. The producer retries.'; white-space: nowrap }`
-
-// keepForReadme writes readme.png, the last scene of the finished demo lost-answer, at twice the usual resolution.
-func (tb *tab) keepForReadme(t *testing.T) {
-	t.Helper()
-	end := eval[int](t, tb, shownSteps)
-	tb.stepTo(t, end-1)
-	eval[any](t, tb, fmt.Sprintf(`document.adoptedStyleSheets = [new CSSStyleSheet()]
-		document.adoptedStyleSheets[0].replaceSync(%q), 0`, excerpt))
-	tb.do(t, chromedp.EmulateViewport(780, 270, chromedp.EmulateScale(2)))
-	tb.until(t, soon, "the narrow diagram", `document.querySelector('#requests svg').getAttribute('width') < 350`)
-	tb.capture(t, "readme.png")
-	eval[any](t, tb, `document.adoptedStyleSheets = [], 0`)
-	tb.do(t, chromedp.EmulateViewport(looks[2].width, 900))
-	tb.stepTo(t, end)
 }
 
 // keepWindow writes a screenshot of the window to the file name in out/pages.
