@@ -379,3 +379,17 @@ func TestDeletedRecordsOfABatchAreNotCounted(t *testing.T) {
 		}
 	})
 }
+
+func TestAShortWaitNamesTheMissingTopic(t *testing.T) {
+	onStage(t, func(s stage) {
+		s.produce(s.client(), 1)
+		for _, timeout := range []time.Duration{100 * time.Millisecond, 500 * time.Millisecond, time.Second, 3 * time.Second} {
+			ctx, cancel := context.WithTimeout(s.Context(), timeout)
+			err := s.server.WaitFor(ctx, "billing", "orders", "order")
+			cancel()
+			if want := "topic order does not exist"; err == nil || !strings.HasPrefix(err.Error(), want) {
+				s.Errorf("within %v: %v, want %q", timeout, err, want)
+			}
+		}
+	})
+}

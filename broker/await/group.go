@@ -43,6 +43,9 @@ func (c *Cluster) Group(ctx context.Context, group string, topics ...string) err
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	err := r.wait(ctx)
+	if err != nil && r.Unknown != "" && !errors.Is(err, context.Canceled) && !errors.As(err, new(*MissingError)) {
+		err = &MissingError{c.noSuchTopic(ctx, r.Unknown)} // the timeout was shorter than the time allowed for a new topic
+	}
 	r.rememberInput(err == nil)
 	return c.withGroupAccount(ctx, err, r.examiner, account.Scope{Group: group, Topics: topics})
 }

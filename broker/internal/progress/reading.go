@@ -32,13 +32,14 @@ func (p Place) Compare(o Place) int {
 
 // A Reading follows how far a group has consumed some topics. Done updates its fields, which callers must only read.
 type Reading struct {
-	Group  string
-	Topics []string
-	Gone   string          // a topic that was deleted since the first call of Done, or ""
-	Ends   map[Place]int64 // the log end offsets at the first call of Done
-	At     map[Place]int64 // the group's committed offsets
-	Stale  map[Place]int64 // committed offsets that were beyond the end of the log, and so do not count
-	Moved  time.Time       // when Done last saw the group's offsets change; zero if it never did
+	Group   string
+	Topics  []string
+	Gone    string          // a topic that was deleted since the first call of Done, or ""
+	Unknown string          // a topic that the broker did not know when it was last asked for the ends
+	Ends    map[Place]int64 // the log end offsets at the first call of Done
+	At      map[Place]int64 // the group's committed offsets
+	Stale   map[Place]int64 // committed offsets that were beyond the end of the log, and so do not count
+	Moved   time.Time       // when Done last saw the group's offsets change; zero if it never did
 
 	client   *kgo.Client
 	admin    *kadm.Client
@@ -159,7 +160,11 @@ func (r *Reading) findEnds(ctx context.Context) error {
 		ends[Place{o.Topic, o.Partition}] = o.At
 	}
 	var failed error
+	r.Unknown = ""
 	listed.Each(func(o kadm.ListedOffset) {
+		if errors.Is(o.Err, kerr.UnknownTopicOrPartition) {
+			r.Unknown = o.Topic
+		}
 		switch {
 		case errors.Is(o.Err, kerr.UnknownTopicOrPartition) && time.Since(r.began) > newTopicTime:
 			failed = UnknownTopicError(o.Topic)
