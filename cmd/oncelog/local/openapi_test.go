@@ -53,7 +53,7 @@ var operations = []operation{
 	{"POST /api/reset", "Deletes all topics, groups, transactions and faults, and then starts from a fixture, if there is one.",
 		"fixture keep_times", text, nil, "/api/reset", `{"topic": "orders", "value": "one"}`},
 	{"POST /api/send", "Appends records in the form of a fixture, and waits for their acknowledgment. " +
-		"Fault rules do not apply to these writes.",
+		"Fault rules for requests do not apply to these writes.",
 		"", text, nil, "/api/send", `{"topic": "payments", "value": "one"}`},
 	{"GET /api/wait/records", "Waits until a topic has a number of committed records, and returns the oldest ones.",
 		"topic* count timeout", nil, []fixture.Record{}, "/api/wait/records?topic=orders&count=1", ""},

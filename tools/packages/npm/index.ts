@@ -42,7 +42,8 @@ export interface Broker {
    */
   problems(during?: { since?: number }): Promise<string>
   /**
-   * Writes records, or values without a key, and waits until all are acknowledged. Fault rules do not apply to these writes.
+   * Writes records, or values without a key, and waits until all are acknowledged.
+   * Fault rules for requests do not apply to these writes.
    * A missing topic is created.
    */
   send(topic: string, ...records: (string | Uint8Array | NewRecord)[]): Promise<void>

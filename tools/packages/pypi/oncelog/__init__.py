@@ -67,7 +67,7 @@ class Broker:
 
         A value or key is text, bytes or None. Anything else is JSON, and is encoded with the topic's schema if it has
         one. The keyword arguments apply to all records. A missing topic is created.
-        Fault rules do not apply to these writes.
+        Fault rules for requests do not apply to these writes.
         """
         if key is not None and not values:
             raise TypeError("a record needs a value, which is None for a tombstone")

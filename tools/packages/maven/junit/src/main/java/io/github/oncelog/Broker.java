@@ -124,8 +124,8 @@ public final class Broker {
     }
 
     /**
-     * Writes one record without a key for each value, and waits until all are acknowledged. Fault rules do not apply to
-     * these writes. A missing topic is created.
+     * Writes one record without a key for each value, and waits until all are acknowledged. Fault rules for requests
+     * do not apply to these writes. A missing topic is created.
      *
      * <p>Unlike in Spring's {@code KafkaTemplate}, the first of two strings is not a key. For keys, use {@link NewRecord}.
      *
