@@ -18,7 +18,7 @@
 //	                            Oncelog-Gap: true means that older ones are missing.
 //	                            404 if State.Live is false
 //	GET  /api/find              server-sent events: the records of ?topic= that match ?q=, newest first, with progress and an end
-//	                            that reports how much was searched; ?follow=true continues with new records. docs/reference/api.md has the details
+//	                            that reports how much was searched; ?follow=true continues with new records (see docs/openapi.json)
 //	GET  /api/record            the whole FoundRecord at ?topic=&partition=&offset=
 //	*    /api/faults, /api/hits the rules of package fault, where the broker was started with faults
 //	                            "hold api=Produce times=all" holds requests until they are released one by one, by
@@ -54,7 +54,7 @@
 //	                            names one that they were started with. ?keep_times=true keeps the times of its records.
 //	                            404 if oncelog.reset.enable is off
 //	POST /api/send              appends the records in the body, which are lines of a fixture, and returns 204 when they
-//	                            are acknowledged. Fault rules do not apply to these writes
+//	                            are acknowledged. Fault rules for requests do not apply to these writes
 //	POST /api/clock             {"by":"1h"} advances the brokers' clock by an hour, and returns {"ahead":"1h0m0s"} when all due
 //	                            work is done; GET returns how far the clock is ahead. 404 if oncelog.reset.enable is off
 //
