@@ -22,11 +22,11 @@ const isFault = step => step.kind === 'break' && step.who !== 'network' && !demo
 
 // actionOf returns the row of a step. Those about neither a client nor a broker stand on no line.
 function actionOf({ who, what = 'crashes', effect }) {
-  if (effect) return { client: who, action: what }
+  if (effect) return { client: who, action: what.replace(/, which .*/, '') } // the rest is too long for a row
   if (/^(group|retention|admin)$/.test(who)) return { crash: true, action: `✕ ${who} ${what}` }
   const node = /^broker (\d+)$/.exec(who)?.[1]
   if (node) return { client: Number(node), crash: true, action: `✕ ${who} ${what === 'is killed' ? what : 'is cut off'}` }
-  return { client: who, crash: true, action: `✕ ${what}` }
+  return { client: who, crash: true, action: what === 'crashes' ? '✕ crashes' : `✕ ${who} ${what}` }
 }
 
 // withoutRepeats replaces the further attempts of a batch that fails again and again in the same way by their number.
