@@ -209,6 +209,7 @@ func TestRejectedRequestsNameTheirRecords(t *testing.T) {
 	tb.run(t, "ordering", true)
 	end := tb.showScene(t, 1)
 	tb.shows(t, `[data-scene="1"] .fate-marked`, "late")
+	tb.shows(t, "#requests", "NOT_LEADER_OR_FOLLOWER") // the cause
 	tb.stepTo(t, end)
 	tb.hit(t, `[data-scene="3"] [data-do="scene"]`)
 	tb.shows(t, "#requests", "Produce step-3: epoch 0, sequence 2. Response: OUT_OF_ORDER_SEQUENCE_NUMBER: expected 1")

@@ -34,6 +34,9 @@ const scrolling = `[...document.querySelectorAll('html, .act, #scenes, .now, #re
 	.filter(e => e.scrollHeight > e.clientHeight + 1 || e.scrollWidth > e.clientWidth + 1)
 	.map(e => (e.id || e.className || 'the page') + ' does not fit')`
 
+// shortened is an expression for the actions in the diagram that have lost a part of their text.
+const shortened = `[...document.querySelectorAll('#requests .action')].map(e => e.textContent).filter(text => text.includes('…'))`
+
 // stageProblems returns what is cut, covered or too small on the stage.
 func (tb *tab) stageProblems(t *testing.T) []string {
 	t.Helper()
@@ -46,6 +49,9 @@ func (tb *tab) tour(t *testing.T, demo string) map[string]outcome {
 	check := func(part string) {
 		for _, problem := range tb.stageProblems(t) {
 			t.Errorf("%s, %s: %s", demo, part, problem)
+		}
+		if cut := eval[[]string](t, tb, shortened); len(cut) > 0 {
+			t.Errorf("%s, %s: %q is shortened", demo, part, cut)
 		}
 		if *keepScenes {
 			tb.capture(t, fmt.Sprintf("demo-%s-%s.png", demo, part))
@@ -114,7 +120,7 @@ func (tb *tab) followReplicas(t *testing.T) {
 	tb.shows(t, "#requests", "No response (acks=0)", "is cut off")
 	tb.stepTo(t, end)
 	tb.showScene(t, 2)
-	want("follower, 20 records; follower, 20 records, 20 records, lost; new leader, 20 records")
+	want("follower, 20 records; new leader, 20 records; old leader, 20 records, 20 records, lost")
 	tb.shows(t, `.fates [data-fate="lost"]`, "20 records", "acknowledged, but lost")
 	tb.stepTo(t, 1+eval[int](t, tb, `[...document.querySelectorAll('#told > li')].findLastIndex(e => /after the election/.test(e.textContent))`))
 	want("cut off, 20 records, 20 records, only here; follower, 20 records; new leader, 20 records")

@@ -4,10 +4,12 @@ import { exact } from './store.js'
 import { apiName } from './words.js'
 
 // rowsOf returns the rows of a scene or a lesson, oldest first. A row is an exchange, or has the text of a client's action.
+// Rows with an action are already in this form, and are returned as they are.
 export function rowsOf(scene, exchanges) {
+  if (exchanges.some(row => row.action)) return exchanges
   const hit = new Set(exchanges.filter(x => x.fault).map(x => x.client))
   const rows = followed(scene, exchanges.filter(x => matters(scene, x) || x.batch && hit.has(x.client)))
-  const effects = scene.steps?.filter(step => step.effect) ?? []
+  const effects = scene.steps?.filter(isWork) ?? []
   const faults = scene.steps?.filter(isFault) ?? scene.crashes ?? []
   const steps = [...faults, ...effects].sort((a, b) => (a.n ?? 0) - (b.n ?? 0))
   for (const [i, step] of steps.entries()) {
@@ -17,12 +19,19 @@ export function rowsOf(scene, exchanges) {
   return scene.steps ? withoutRepeats(rows).flatMap(withFence) : rows
 }
 
+// isWork reports whether a step of a demo is something that a client does with a record without a request.
+const isWork = step => step.effect || step.what?.endsWith(' into its buffer')
+
+// brief shortens the text of a step for a row: it drops a relative clause, and the start of a topic's name.
+const brief = what => what.replace(/, which .*/, '').replace(/oncelog-demo-\S+?-\d+-[0-9a-f]{4}-/, '')
+
 // isFault reports whether a step of a demo is a fault that no arrow shows.
 const isFault = step => step.kind === 'break' && step.who !== 'network' && !demoOf(step.who)
 
 // actionOf returns the row of a step. Those about neither a client nor a broker stand on no line.
-function actionOf({ who, what = 'crashes', effect }) {
-  if (effect) return { client: who, action: what.replace(/, which .*/, '') } // the rest is too long for a row
+function actionOf(step) {
+  const { who, what = 'crashes' } = step
+  if (isWork(step)) return { client: who, action: brief(what) }
   if (/^(group|retention|admin)$/.test(who)) return { crash: true, action: `✕ ${who} ${what}` }
   const node = /^broker (\d+)$/.exec(who)?.[1]
   if (node) return { client: Number(node), crash: true, action: `✕ ${who} ${what === 'is killed' ? what : 'is cut off'}` }

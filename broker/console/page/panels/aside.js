@@ -2,6 +2,7 @@
 // The column beside the picture of a scene: its requests, the steps of the demo, or the client's code.
 import { demoOf } from '../demotopics.js'
 import { h, widthOf } from '../dom.js'
+import { requestOf, responseOf } from '../labels.js'
 import { exact } from '../store.js'
 import { rowsOf } from '../timeline.js'
 import { moodOf } from '../verdict.js'
@@ -14,6 +15,7 @@ import { rowsIn, wire } from './wire.js'
 
 const mostRows = 12 // of a ledger, as on a terminal
 const mostWrong = 5
+const mostDrawn = 30 // rows of the diagram
 const actionShare = 0.54 // the height of an action in the diagram, relative to that of a request
 
 /** @type {Record<string, string>} by the id of its panel */
@@ -56,36 +58,63 @@ export function aside(view, layout, chosen) {
 export function firstTab(view) {
   /** @type {Scene | undefined} */
   const scene = view.run.scenes.at(-1)
-  const isSilent = scene?.result && diagramOf(view).rows.every(row => row.action)
+  const isSilent = scene?.result && diagramOf(view).length < 2
   return view.run.demo.here && !isSilent ? 'requests' : 'told'
 }
 
 /**
- * diagramOf returns the exchanges of the current scene, and the rows of its diagram.
+ * diagramOf returns the rows of the current scene's diagram.
  * @param {View} view
- * @returns {{ exchanges: WireRow[], rows: WireRow[] }}
+ * @returns {WireRow[]}
  */
 function diagramOf(view) {
   const scene = view.run.scenes.at(-1)
   /** @type {WireRow[]} */
   const all = view.exchanges()
-  const exchanges = all.filter(x => exact(x.at) >= scene?.began)
-  return { exchanges, rows: scene ? rowsOf(scene, exchanges) : [] }
+  return scene
+    ? rowsOf(
+        scene,
+        all.filter(x => exact(x.at) >= scene.began),
+      )
+    : []
 }
 
 /**
- * requests draws the newest requests whose clients and brokers have room for their names. A short diagram is enlarged.
+ * requests draws as much of the diagram as fits with whole headings. A short diagram is enlarged.
  * @param {View} view
  * @param {Layout} layout
  */
 function requests(view, { side, unit }) {
-  const { exchanges, rows: all } = diagramOf(view)
-  const first = all.findIndex((_, i) => i >= all.length - 2 || zoomFor(all.slice(i), side.width) >= unit)
-  const rows = all.slice(Math.max(0, first))
-  const count = rows.reduce((sum, row) => sum + (row.action ? actionShare : 1), 0)
-  const fits = (/** @type {number} */ zoom) => zoom <= zoomFor(rows, side.width) && count <= rowsIn(side.height / zoom)
-  const zoom = [1.3 * unit, 1.15 * unit].find(fits) ?? unit
-  return wire(view, side.width, exchanges, { zoom, rows: Math.min(count, rowsIn(side.height / zoom)) })
+  const fits = (/** @type {WireRow[]} */ rows, zoom = unit) =>
+    zoom <= zoomFor(rows, side.width) && heightOf(rows) <= rowsIn(side.height / zoom)
+  const rows = abridged(diagramOf(view), fits)
+  const labels = rows.flatMap(row => row.action ?? [`${requestOf(view, row)} (lost)`, responseOf(row)])
+  const widest = 8 + Math.max(0, ...labels.map(text => widthOf(text, 13, 650)))
+  const zoom = [1.3 * unit, 1.15 * unit].find(larger => fits(rows, larger) && widest * larger <= side.width) ?? unit
+  return wire(view, side.width, rows, { zoom, rows: heightOf(rows) })
+}
+
+/** @param {WireRow[]} rows */
+const heightOf = rows => rows.reduce((sum, row) => sum + (row.action ? actionShare : 1), 0)
+
+/**
+ * abridged returns the newest rows that fit, and shows where others are left out. It keeps the first request that a fault has hit.
+ * @param {WireRow[]} all
+ * @param {(rows: WireRow[]) => boolean} fits
+ */
+function abridged(all, fits) {
+  const gap = (/** @type {number} */ from, /** @type {number} */ to) =>
+    to > from ? [{ key: `gap ${from}`, action: `⋮ ${to - from} not shown` }] : []
+  const cause = all.findIndex(row => row.fault)
+  const withCause = 4 // the newer rows that must fit as well
+  for (const least of cause < 0 ? [0] : [withCause, 0]) {
+    for (let first = Math.max(0, all.length - mostDrawn); first < all.length - least; first++) {
+      const earlier = least > 0 && cause < first ? [...gap(0, cause), all[cause], ...gap(cause + 1, first)] : gap(0, first)
+      const rows = [...earlier, ...all.slice(first)]
+      if (fits(rows)) return rows
+    }
+  }
+  return all.slice(-1)
 }
 
 /**

@@ -15,7 +15,7 @@ export function fates(result) {
   const tile = (/** @type {Row[]} */ [row, ...others]) =>
     h(
       'li',
-      { class: toneOf(row), 'data-fate': row.mark ?? row.fate },
+      { class: toneOf(result, row), 'data-fate': row.mark ?? row.fate },
       h('span', { class: 'record' }, others.length > 0 ? plural(others.length + 1, 'record') : row.record),
       h('b', { class: 'often' }, `${row.often}×`),
       h('span', { class: 'words' }, wordsOf(result, row)),
@@ -30,11 +30,12 @@ export function fates(result) {
 const wordsOf = (result, row) => (!result.effect && row.words === 'lost' && row.acked > 0 ? 'acknowledged, but lost' : (row.words ?? ''))
 
 /**
- * toneOf returns the CSS class of a tile.
+ * toneOf returns the CSS class of a tile, which has the color of the record's frame in the log.
+ * @param {Result} result
  * @param {Row} row
  */
-function toneOf({ mark, fate, words, aborted }) {
-  if (!mark && (fate === 'lost' || fate === 'dirty')) return 'bad'
+function toneOf({ effect }, { mark, fate, words, aborted }) {
+  if (!mark && (fate === 'lost' || fate === 'dirty' || (fate === 'doubled' && !effect))) return 'bad'
   if (aborted) return 'soft'
   return words ? 'note' : null
 }

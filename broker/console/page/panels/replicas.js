@@ -8,7 +8,7 @@ import { boxRow } from './boxes.js'
 /** @import { Replica, Scene } from '../run.js' */
 /** @import { Layout } from '../layouts.js' */
 
-/** @typedef {Replica & { down: boolean, longest: number, elected: boolean }} History longest is the highest log end offset so far. */
+/** @typedef {Replica & { down: boolean, longest: number, ledFirst: boolean }} History longest is the highest log end offset so far. */
 
 /**
  * @param {Scene} scene
@@ -44,15 +44,16 @@ function historyOf(node, { steps }) {
     cut_off: last.cut_off || Boolean(fault && !killed),
     down: killed || !since[0].replicas?.includes(last),
     longest: Math.max(...own.map(replica => replica.leo)),
-    elected: !own[0].leader,
+    ledFirst: Boolean(own[0].leader),
   }
 }
 
 /** @param {History} broker */
-function roleOf({ down, cut_off, leader, elected }) {
+function roleOf({ down, cut_off, leader, ledFirst }) {
   if (down) return h('span', { class: 'bad' }, 'killed')
   if (cut_off) return h('span', { class: 'bad' }, leader ? 'leader, cut off' : 'cut off')
-  return leader ? h('span', { class: 'good' }, elected ? 'new leader' : 'leader') : h('span', { class: 'soft' }, 'follower')
+  if (leader) return h('span', { class: 'good' }, ledFirst ? 'leader' : 'new leader')
+  return h('span', { class: 'soft' }, ledFirst ? 'old leader' : 'follower')
 }
 
 /**

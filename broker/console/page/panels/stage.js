@@ -57,7 +57,7 @@ const button = (action, text, more) => h('button', { type: 'button', 'data-do': 
  */
 function bar(run, next) {
   const playing = [
-    button('pause', run.paused ? 'Continue' : 'Pause', { 'data-key': 'pause' }),
+    button('pause', run.paused ? 'Play' : 'Pause', { 'data-key': 'pause' }),
     button('forward', 'Next →', { class: 'main', title: 'Right arrow' }),
   ]
   const over = next && !run.failure && button('demo', 'Next demo →', { class: 'main', 'data-arg': next.name, title: next.question })
