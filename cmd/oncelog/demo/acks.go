@@ -12,8 +12,8 @@ var acks = Demo{
 	Title:     "Acknowledged, but lost",
 	Question:  "Which records do acks=0, acks=1 and acks=all lose when the leader is replaced?",
 	Scenarios: []int{5, 9, 10, 11, 30, 51},
-	Summary: "With acks=0 and acks=1, records that only the old leader had are lost; with acks=all, they are not " +
-		"acknowledged, and are sent again.",
+	Summary: "A change of leader can lose records with acks=0 or 1, but no acknowledged ones with acks=all, min.insync.replicas=2 " +
+		"and a clean election.",
 	Moral: []string{
 		"With acks=1, only the leader confirms a record. If another broker becomes the leader, records that only the old one had are lost, acknowledged or not.",
 		"With acks=all, the next leader has every acknowledged record, unless its election is unclean. On Kafka, also set " +

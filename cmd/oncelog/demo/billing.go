@@ -13,7 +13,7 @@ var billing = Demo{
 	Title:     "Charge first, then commit",
 	Question:  "What can happen if a consumer commits its offset after the work?",
 	Scenarios: []int{23, 24, 44, 45},
-	Summary:   "A consumer that commits after the work repeats that work if it crashes in between, or if the commit fails.",
+	Summary:   "A consumer that commits after the work can repeat that work if it crashes in between, or if the commit fails.",
 	Moral: []string{
 		"A consumer that works first and commits second delivers at least once.",
 		"After a crash in between, the work is done again. The same happens if the commit fails, because this does not undo the work.",

@@ -16,8 +16,8 @@ var cost = Demo{
 	Title:     "What each guarantee costs",
 	Question:  "How much time does each delivery guarantee cost?",
 	Scenarios: []int{41, 43, 56},
-	Summary: "Idempotence adds no round trip to a write; a transaction adds at least one, and read_committed " +
-		"consumers must wait for its commit.",
+	Summary: "Idempotence adds no round trip to a write; each transaction costs at least one, and read_committed consumers wait for " +
+		"its commit.",
 	Moral: []string{
 		"With acks=0, the producer does not wait, and records can be lost without an error. This can be acceptable for " +
 			"measurements, because the next one comes soon.",

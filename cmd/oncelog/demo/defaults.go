@@ -16,8 +16,8 @@ var defaults = Demo{
 	Title:     "Read a producer's guarantee from its requests",
 	Question:  "Which guarantee does a producer give with its default settings?",
 	Scenarios: []int{8, 16, 46},
-	Summary: "The defaults of franz-go and Java make retries safe, but acks=0, acks=1 or disabled idempotence can " +
-		"lose or duplicate records.",
+	Summary: "By default, franz-go and Java since Kafka 3.0 retry safely, but acks=0, acks=1 or disabled idempotence can lose or " +
+		"duplicate records.",
 	Moral: []string{
 		"Look at the requests, not at the configuration: acks, the producer id and the transactional id of a Produce request " +
 			"show what the producer can guarantee. The topic also needs enough replicas (demo min-insync).",

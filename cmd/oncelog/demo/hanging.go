@@ -14,8 +14,8 @@ var hanging = Demo{
 	Title:     "One producer pauses, and all consumers wait",
 	Question:  "How long can an open transaction stop consumers, and what ends it?",
 	Scenarios: []int{28, 35, 56},
-	Summary: "An open transaction stops read_committed consumers until it ends, for example by its timeout or a " +
-		"restart of its producer.",
+	Summary: "read_committed consumers stop at an open transaction until it ends, for example by its timeout or a restart with the " +
+		"same transactional.id.",
 	Moral: []string{
 		"read_committed consumers stop where an open transaction begins. They do not get later records either, even from other producers.",
 		"After transaction.timeout.ms, the coordinator aborts the transaction and raises the producer epoch. The broker then " +

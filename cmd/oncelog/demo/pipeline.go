@@ -11,7 +11,8 @@ var pipeline = Demo{
 	Title:     "Killed at every step",
 	Question:  "Is each result written once if the worker between two topics is killed again and again?",
 	Scenarios: []int{25, 47, 48, 54},
-	Summary:   "If a worker commits its results and its offset in one transaction, a crash does not duplicate a committed result.",
+	Summary: "If a worker commits its results and its offset in one transaction, its crash duplicates no result for read_committed " +
+		"consumers.",
 	Moral: []string{
 		"The worker commits its results and its offset in one transaction. At whatever step it is killed, either both are " +
 			"committed or neither. With the older transaction protocol (TV1), a late request can break this (demo zombie).",

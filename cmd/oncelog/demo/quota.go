@@ -19,7 +19,7 @@ var quota = Demo{
 	Title:     "A quota slows a producer down",
 	Question:  "What does a producer notice when it exceeds its quota?",
 	Scenarios: []int{64},
-	Summary:   "A quota slows a producer down, but the broker rejects none of its records.",
+	Summary:   "A quota slows a producer down and rejects no record, but records that wait for too long can time out in the producer.",
 	Moral: []string{
 		"A quota rejects no record. The broker stores the records, and tells the client how long to wait (throttle_time_ms).",
 		"The producer gets no error: its sends only take longer. In Java, the metric produce-throttle-time-avg shows why.",
