@@ -6,6 +6,9 @@ const digestLength = 16, maxDigests = 128 // as in record.Batch.Digests
 
 const sizeOf = b => b.last - b.base + 1
 
+// storedIn returns the number of records of a batch that its partition still has.
+export const storedIn = (p, b) => b.last - Math.max(b.base, p.start) + 1
+
 // totalsOf returns the totals of a view. If partial is set, they cover only the newest batches of some log.
 // unread counts the partitions that they leave out, because their leaders did not respond.
 export function totalsOf(view) {
@@ -28,7 +31,7 @@ export function totalsOf(view) {
 
 // add adds a batch to the totals c. writesOf returns the requests that stored a batch of a partition, or found it stored.
 function add(c, view, p, b, writesOf) {
-  const n = b.last - Math.max(b.base, p.start) + 1, doubled = view.twin(p, b)?.count ?? 0
+  const n = storedIn(p, b), doubled = view.twin(p, b)?.count ?? 0
   c.stored += n
   if (b.last < p.lso && b.outcome !== 'aborted') c.readable += n
   c.doubled += doubled

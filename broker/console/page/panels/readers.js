@@ -1,6 +1,7 @@
 // The same records, read twice: what a consumer gets depends on its isolation.level.
 import { h } from '../dom.js'
 import { lookOf } from '../producers.js'
+import { storedIn } from '../totals.js'
 import { plural } from '../words.js'
 
 const maxRows = 15, fewest = 3
@@ -13,7 +14,7 @@ export function readers(view) {
   for (const p of full) {
     for (const b of p.batches) {
       if (b.control) continue
-      const n = b.last - b.base + 1
+      const n = storedIn(p, b)
       if (!waits(p, b)) total.uncommitted += n
       if (!hidden(p, b)) total.committed += n
     }
@@ -27,9 +28,9 @@ export function readers(view) {
 // recordsOf returns a partition's records, each with its batch. For long batches, only the first few are known.
 function recordsOf(p) {
   return p.batches.filter(b => !b.control).flatMap(b => {
-    const known = b.records ?? []
-    const more = b.last - b.base + 1 - known.length
-    return [...known.map(r => ({ ...r, b })), ...more > 0 ? [{ offset: b.base + known.length, key: '', value: `… ${plural(more, 'record')}`, b }] : []]
+    const known = (b.records ?? []).filter(r => r.offset >= p.start)
+    const more = storedIn(p, b) - known.length, offset = known.length ? known.at(-1).offset + 1 : Math.max(b.base, p.start)
+    return [...known.map(r => ({ ...r, b })), ...more > 0 ? [{ offset, key: '', value: `… ${plural(more, 'record')}`, b }] : []]
   })
 }
 
