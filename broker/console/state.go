@@ -72,6 +72,8 @@ type Batch struct {
 	CRC           uint32   `json:"crc"`               // equal for batches with the same bytes
 	Records       []Record `json:"records,omitempty"` // the first few, shortened
 
+	Compacted int64 `json:"compacted,omitempty"` // how many of its records compaction has removed
+
 	Copies   []Repeat `json:"copies,omitempty"`   // its records that a retry has stored again
 	Checked  bool     `json:"checked,omitempty"`  // the events show that it has no other duplicates than these
 	Mistaken int      `json:"mistaken,omitempty"` // how many other batches are lost, because they were taken for its retries

@@ -186,6 +186,7 @@ func batchOf(b record.Batch, show formatter, buffers *record.Buffers) Batch {
 		Base: b.BaseOffset(), Last: b.LastOffset(), ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch(),
 		Sequence: b.BaseSequence(), LastSequence: b.LastSequence(), LeaderEpoch: b.LeaderEpoch(), Transactional: b.IsTransactional(), Outcome: "plain", CRC: b.CRC(),
 	}
+	one.Compacted = b.NextOffset() - b.BaseOffset() - int64(b.Count())
 	if b.BaseSequence() < 0 {
 		one.LastSequence = -1
 	}

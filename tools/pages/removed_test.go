@@ -48,3 +48,16 @@ func TestReadersGetNoDeletedRecordsOfABatch(t *testing.T) {
 		t.Errorf("the readers get %q, want kept-1 and 2 more records", text)
 	}
 }
+
+func TestCompactedRecordsOfABatchAreNotCounted(t *testing.T) {
+	t.Parallel()
+	b := dev(t)
+	printed(t, b, "topic", "create", topic, "--config", "cleanup.policy=compact", "--config", "segment.ms=60000")
+	storeBatch(t, b, "a", "a", "a", "b", "b")
+	printed(t, b, "clock", "+1h")
+	storeBatch(t, b, "c") // begins a new segment, so that the first can be compacted
+	printed(t, b, "clock", "+1h")
+	tb := open(t, browse(t), b.HTTP+"#view=logs&topic="+topic, looks[2])
+	tb.untilStored(t, 3)
+	tb.untilText(t, "#lanes", "a +1 more")
+}

@@ -6,8 +6,9 @@ const digestLength = 16, maxDigests = 128 // as in record.Batch.Digests
 
 const sizeOf = b => b.last - b.base + 1
 
-// storedIn returns the number of records of a batch that its partition still has.
-export const storedIn = (p, b) => b.last - Math.max(b.base, p.start) + 1
+// storedIn returns the number of records of a batch that its partition still has. It is only an upper bound if the log starts
+// inside a compacted batch.
+export const storedIn = (p, b) => Math.min(b.last - Math.max(b.base, p.start) + 1, sizeOf(b) - (b.compacted ?? 0))
 
 // totalsOf returns the totals of a view. If partial is set, they cover only the newest batches of some log.
 // unread counts the partitions that they leave out, because their leaders did not respond.

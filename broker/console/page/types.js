@@ -183,6 +183,7 @@
  * @property {string} outcome
  * @property {number} crc
  * @property {Record[]} [records]
+ * @property {number} [compacted]
  * @property {Repeat[]} [copies]
  * @property {boolean} [checked]
  * @property {number} [mistaken]

@@ -27,7 +27,7 @@ export function shortName(name, most) {
 
 // nameOf returns the label of a batch: the key or value of its first record, and the number of records.
 export function nameOf(b) {
-  const first = b.records?.[0], n = b.last - b.base + 1
+  const first = b.records?.[0], n = b.last - b.base + 1 - (b.compacted ?? 0)
   const name = short((first?.key || first?.value) ?? '', longestName)
   return name ? firstOf(name, n) : n > 1 ? plural(n, 'record') : '…'
 }
