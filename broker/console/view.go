@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -284,7 +285,7 @@ func (v *view) collect(s *State, nodes []*node) {
 		for _, err := range n.failed {
 			s.Warnings = append(s.Warnings, event.TodaysNames(fmt.Sprintf("node %d: %v", n.id, err)))
 		}
-		if i := slices.IndexFunc(s.Nodes, func(known Node) bool { return known.ID == n.id }); n.silent {
+		if i := slices.IndexFunc(s.Nodes, func(known Node) bool { return known.ID == n.id }); n.silent && !n.responded.Load() {
 			s.Nodes[i].State = "down"
 		} else {
 			v.up = append(v.up, n.id)
@@ -330,7 +331,8 @@ type node struct {
 	groups       []Group
 	failed       []error
 	silent       bool
-	allGroups    bool // groups contains every group that the broker lists
+	responded    atomic.Bool // to some request; a coordinator without a majority leaves only some unanswered
+	allGroups    bool        // groups contains every group that the broker lists
 }
 
 // A led is a partition, as queried from its leader.
@@ -384,7 +386,10 @@ func (n *node) queryEach(ctx context.Context, timeout time.Duration, steps []que
 func (n *node) Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
 	response, err := n.broker.Request(ctx, request)
 	if err != nil && ctx.Err() == nil {
-		return n.broker.Request(ctx, request)
+		response, err = n.broker.Request(ctx, request)
+	}
+	if err == nil {
+		n.responded.Store(true)
 	}
 	return response, err
 }
