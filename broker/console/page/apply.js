@@ -30,6 +30,7 @@ const moves = {
   },
   advance(state, e) {
     const p = partitionOf(state, e)
+    if (p.leader_epoch < 0) Object.assign(p, { leader: e.node, leader_epoch: e.leader_epoch }) // its election is no longer an event
     if (e.hw >= 0) p.hw = e.hw
     if (e.lso >= 0) p.lso = e.lso
     if (e.leo >= 0) p.leo = e.leo
@@ -73,7 +74,7 @@ const moves = {
   },
   leader(state, e) {
     const p = partitionOf(state, e)
-    if (e.leader_epoch < p.leader_epoch) return
+    if (e.leader_epoch < p.leader_epoch || onlyLostContact(state, p, e)) return
     Object.assign(p, { leader: e.leader ?? -1, leader_epoch: e.leader_epoch })
     for (const r of p.raft ?? []) {
       if (r.node === e.leader) Object.assign(r, { role: 'leader', term: e.leader_epoch })
@@ -96,6 +97,22 @@ const moves = {
     for (const p of state.topics.flatMap(t => t.partitions)) p.readers &&= p.readers.filter(r => r.node !== e.node)
   },
 }
+
+// onlyLostContact reports whether a leader event is that of a follower which does not know a leader that is still running. Each
+// replica of a broker that stops or is cut off emits one.
+function onlyLostContact(state, p, e) {
+  const runs = state.nodes.some(n => n.id === p.leader && n.state === 'up')
+  return !(e.leader >= 0) && e.node !== p.leader && e.leader_epoch === p.leader_epoch && runs
+}
+
+// priorStates maps the state in a broker's event to the state that the broker had until then.
+const priorStates = { started: 'down', resumed: 'paused', rejoined: 'isolated', stopped: 'up', killed: 'up', paused: 'up', isolated: 'up' }
+
+// nodesBefore returns today's nodes in the states that they had before the events.
+export const nodesBefore = (events, today) => today.nodes.map(node => {
+  const first = events.find(e => e.kind === 'broker' && e.node === node.id && priorStates[e.state])
+  return { ...node, state: first ? priorStates[first.state] : node.state }
+})
 
 function setOffset(state, e) {
   const g = groupOf(state, e)
@@ -148,11 +165,10 @@ function begin(state, g, e) {
   o.lag = lagOf(o, partitionOf(state, e).hw)
 }
 
-// complete fills a state that was built from events with data from today's state that events lack and that has not changed: the nodes,
+// complete fills a state that was built from events with data from today's state that events lack and that has not changed:
 // the replica assignments and the records of batches.
 export function complete(state, today) {
   state.software ||= today.software
-  if (state.nodes.length === 0) state.nodes = today.nodes
   for (const topic of state.topics) {
     for (const p of topic.partitions) {
       const now = today.topics.find(t => t.name === topic.name)?.partitions.find(q => q.partition === p.partition)

@@ -1,4 +1,5 @@
 // Keeps the page's state current: it loads a snapshot, and then applies events to it.
+import { isUserTopic } from './demotopics.js'
 import { showsRecords } from './records/address.js'
 import { ask, listen as listenTo } from './server.js'
 
@@ -9,12 +10,17 @@ const refreshAfter = 250
 // restAfter is the polling interval in ms for a cluster without events, such as one behind `oncelog console`.
 const restAfter = 2000
 
+// countAfter is the time in ms for which the logs must be unchanged before their records are counted. The server reuses an overview
+// for a second.
+const countAfter = 1100
+
 // history is the number of events before the first snapshot to request.
 const history = 3000
 
 // follow keeps a store up to date while the view of logs is shown.
 export async function follow(store) {
   let timer = 0, asking = false, again = false, asked = 0
+  const countSoon = counter(store)
 
   async function refresh() {
     if (showsRecords()) return
@@ -24,6 +30,7 @@ export async function follow(store) {
     try {
       store.snapshot(await ask('GET', 'api/state'))
       store.connected(true)
+      countSoon()
     } catch (error) {
       store.connected(false, error.message)
     }
@@ -70,6 +77,23 @@ export async function follow(store) {
   listenIfSeen()
   document.addEventListener('visibilitychange', listenIfSeen)
   addEventListener('hashchange', listenIfSeen)
+}
+
+// counter returns a function that fetches the exact numbers of records once the user's logs have changed and come to rest.
+function counter(store) {
+  let known = '', timer = 0
+  async function count() {
+    const { topics } = await ask('GET', 'api/overview').catch(() => ({})) // the header reports a server that fails
+    store.counts = new Map(topics?.map(t => [t.name, t]))
+    store.changed()
+  }
+  return () => {
+    const logs = store.live.topics.filter(isUserTopic).flatMap(t => t.partitions.filter(p => p.leo > 0).map(p => [t.name, p.start, p.hw]))
+    if (!store.live.live || store.live.saved || String(logs) === known) return
+    known = String(logs)
+    clearTimeout(timer)
+    timer = setTimeout(count, countAfter)
+  }
 }
 
 // catchesUp reports whether a replica is behind. No event reports when it has caught up.

@@ -90,6 +90,8 @@ const uuid = '[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}'
 
 // The classic protocol appends a UUID to the client id. In the newer ones, the id is a UUID, which most clients write in base64.
 const classicId = new RegExp(`(?<=[^\\s"])-${uuid}`, 'g')
+const anySuffix = new RegExp(`-${uuid}`, 'g')
+const suffixLength = 37
 const newerId = new RegExp(`(?<![\\w+/-])(?:${uuid}|[\\w+/-]{22}(?:==)?)(?![\\w+/-])`, 'g')
 const endsOfMembers = new RegExp(`(?<=(?:member|place of|joins as) "?[^:;,"]*?)${classicId.source}|${classicId.source}(?= assigns)`, 'g')
 
@@ -106,5 +108,15 @@ export function withoutMemberIds(events, groups) {
   for (const e of events) if (e.member && !clients.get(e.member)) clients.set(e.member, e.client ?? '')
   /** @type {(id: string, at: number, text: string) => string} */
   const name = (id, at, text) => clients.get(id) || (clients.has(id) || text.endsWith('member ', at) ? `${id.slice(0, 6)}…` : id)
-  return text => text.replace(endsOfMembers, '').replace(newerId, name)
+  const known = new Map([...clients.keys(), ...events.map(e => joiner(e) ?? '')].map(id => [id.slice(-suffixLength), id]))
+  /** @type {(suffix: string, at: number, text: string) => string} */
+  const unlessKnown = (suffix, at, text) => {
+    const id = known.get(suffix)
+    return id && id !== suffix && text.endsWith(id, at + suffixLength) ? '' : suffix
+  }
+  return text =>
+    text
+      .replace(newerId, name) // first, because a client id without its UUID can look like one
+      .replace(endsOfMembers, '')
+      .replace(anySuffix, unlessKnown)
 }

@@ -1,5 +1,5 @@
 // The page's data: the current state of the cluster, and enough history to go back in time.
-import { apply, complete, PendingOffsets } from './apply.js'
+import { apply, complete, nodesBefore, PendingOffsets } from './apply.js'
 import { meet } from './producers.js'
 import { isInternal } from './words.js'
 
@@ -22,6 +22,7 @@ export class Store {
   lost = '' // the error if the server does not respond
   loaded = false
   fresh = false // whether a snapshot came since the view of logs was last left
+  counts = new Map() // the topics of the newest overview, by name
   finding = null // the problem that a saved page presents, and where it is
   #snapshots = [{ event: 0, state: nothing }]
   #pending = new PendingOffsets()
@@ -160,6 +161,7 @@ export class Store {
     // A snapshot may show what happened while it was taken.
     const base = this.#snapshots.findLast(s => (s.state.last_event ?? s.event) <= n) ?? this.#snapshots[0]
     const state = structuredClone(base.state)
+    if (state.nodes.length === 0) state.nodes = nodesBefore(this.events, this.live)
     for (const e of this.events) if (e.n > base.event && e.n <= n) apply(state, e)
     complete(state, this.live)
     return state

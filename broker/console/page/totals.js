@@ -11,7 +11,7 @@ const sizeOf = b => b.last - b.base + 1
 export const storedIn = (p, b) => Math.min(b.last - Math.max(b.base, p.start) + 1, sizeOf(b) - (b.compacted ?? 0))
 
 // totalsOf returns the totals of a view. If partial is set, they cover only the newest batches of some log.
-// unread counts the partitions that they leave out, because their leaders did not respond.
+// unread counts the partitions that they may not cover, because their leaders did not respond.
 export function totalsOf(view) {
   const c = {
     acked: 0, stored: 0, readable: 0, doubled: 0, lost: 0, unknown: 0, checked: 0, fresh: 0, unread: 0, partial: false, untold: false,
@@ -20,7 +20,7 @@ export function totalsOf(view) {
   const appended = Map.groupBy(view.events.filter(e => ['append', 'marker'].includes(e.kind) && e.offset >= 0), partitionName)
   for (const p of view.partitions()) {
     const batches = withOlder(p, appended.get(p.name) ?? [])
-    if (p.hw < 0 && batches.length === 0) c.unread++
+    if (!view.isLed(p) || p.hw < 0 && batches.length === 0) c.unread++
     c.partial ||= (batches[0]?.base ?? p.leo) > p.start
     for (const e of view.lost(p)) c.lost += e.last_offset - e.offset + 1
     const writesOf = (q, b) => writes.get(`${p.topic}-${q.partition}/${b.base}`) ?? []

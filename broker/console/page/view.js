@@ -61,8 +61,15 @@ export class View {
     return this.topics().flatMap(t => [...t.partitions].sort((a, b) => a.partition - b.partition).map(p => ({ ...p, topic: t.name, name: `${t.name}-${p.partition}` })))
   }
 
-  // isUnread reports whether a partition of a topic has no leader that responds.
-  isUnread(topic) { return this.state.topics.some(t => t.name === topic && t.partitions.some(p => p.hw < 0)) }
+  // isLed reports whether a partition has a leader that is up. Otherwise the state has what was last read, which can lack records.
+  isLed(p) { return p.leader >= 0 && !this.state.nodes.some(n => n.id === p.leader && n.state !== 'up') }
+
+  // isUnread reports whether a partition of an internal topic has no leader that responds. If it was empty, only a warning names it.
+  isUnread(topic) {
+    const { topics, warnings } = this.state
+    const unread = p => p.hw < 0 || !this.isLed(p)
+    return topics.some(t => t.name === topic && t.partitions.some(unread)) || Boolean(warnings?.some(text => text.includes(`${topic}-`)))
+  }
 
   // anyTopic returns a topic to write to.
   anyTopic() { return this.topics()[0]?.name ?? 'orders' }

@@ -83,7 +83,7 @@ function groups(view, wanted) {
   /** @type {Group[]} */
   const all = view.state.groups
   const shown = all.filter(g => g.id.toLowerCase().includes(wanted))
-  const item = (/** @type {Group} */ g) => row('group', g.id, g.id || '(no name)', false, briefOfGroup(view.state, g))
+  const item = (/** @type {Group} */ g) => row('group', g.id, g.id || '(no name)', false, briefOfGroup(view, g))
   const none = view.isUnread('__consumer_offsets') ? 'Not known.' : 'No groups yet.'
   return section('Groups', all.length, all.length ? h('ul', {}, shown.map(item)) : h('p', { class: 'soft' }, none))
 }
@@ -130,7 +130,8 @@ const sum = (list, of) => list.reduce((n, one) => n + of(one), 0)
  * @param {Topic} topic
  * @returns {Brief}
  */
-function briefOfTopic(view, { name, partitions }) {
+function briefOfTopic(view, topic) {
+  const { name, partitions } = topic
   const batches = partitions.flatMap(p => p.batches)
   const dropped = partitions.flatMap(p => view.lost({ ...p, name: `${name}-${p.partition}` }))
   const lost = sum(dropped, e => e.last_offset - e.offset + 1) + sum(batches, b => (b.last - b.base + 1) * (b.mistaken ?? 0))
@@ -138,29 +139,59 @@ function briefOfTopic(view, { name, partitions }) {
   if (lost) return { text: `${lost} lost`, tone: 'bad' }
   if (partitions.some(p => p.leader < 0)) return { text: 'no leader', tone: 'bad' }
   if (copies) return { text: plural(copies, 'duplicate'), tone: 'note', title: 'Among the newest batches' }
-  if (partitions.some(p => p.hw < 0)) return { text: 'unknown', tone: 'note' }
+  if (partitions.some(p => p.hw < 0 || !view.isLed(p))) return { text: 'unknown', tone: 'note' }
   if (batches.some(b => b.outcome === 'open')) return { text: 'in transaction', tone: 'note', title: 'A transaction is open.' }
-  if (partitions.some(p => (p.batches[0]?.base ?? p.leo) > p.start)) {
-    const offsets = sum(partitions, p => p.leo - p.start)
-    return { text: `≤\u202f${offsets.toLocaleString('en-US')}`, tone: 'soft', title: 'Records, counted by their offsets' }
-  }
-  const stored = sum(partitions, p => sum(p.batches, b => (b.control ? 0 : b.last - Math.max(b.base, p.start) + 1)))
-  return { text: stored.toLocaleString('en-US'), tone: 'soft', title: 'Stored records' }
+  return countOf(view, topic)
 }
 
 /**
- * briefOfGroup says whether a group is rebalancing, or else how far its committed offsets are behind the ends of their logs.
+ * countOf returns the number of a topic's records. The server's count goes first, because batches do not show what compaction removed.
+ * @param {View} view
+ * @param {Topic} topic
+ * @returns {Brief}
+ */
+function countOf({ store, state }, topic) {
+  const { partitions } = topic
+  const offsets = sum(partitions, p => p.leo - p.start)
+  /** @type {(n: number) => Brief} */
+  const exactly = n => ({ text: n.toLocaleString('en-US'), tone: 'soft', title: 'Stored records' })
+  const counted = store.counts.get(topic.name)
+  const isCurrent = counted?.partitions === partitions.length && counted.records === offsets
+  if (isCurrent && counted.count >= 0) return exactly(counted.count)
+  if (!isCurrent && mayBeCut(state, topic)) return { text: 'unknown', tone: 'note', title: 'Not all partitions are shown.' }
+  const hasAllBatches = partitions.every(p => (p.batches[0]?.base ?? p.leo) <= p.start)
+  const awaitsCount = store.live.live && !topic.internal && !isCurrent
+  if (offsets === 0 || (hasAllBatches && awaitsCount)) {
+    return exactly(sum(partitions, p => sum(p.batches, b => (b.control ? 0 : b.last - Math.max(b.base, p.start) + 1))))
+  }
+  return { text: `≤\u202f${offsets.toLocaleString('en-US')}`, tone: 'soft', title: 'Records, counted by their offsets' }
+}
+
+/**
+ * mayBeCut reports whether the server's limit on partitions may have left out some of a topic's. It takes the user's topics first, in
+ * the order of their names.
  * @param {State} state
+ * @param {Topic} topic
+ */
+const mayBeCut = ({ warnings, topics }, { name, internal }) =>
+  warnings?.some(text => text.includes('partitions are not shown')) &&
+  (internal || !topics.some(t => !t.internal && t.name > name && t.partitions.length > 0))
+
+/**
+ * briefOfGroup says whether a group is rebalancing, or else how far its committed offsets are behind the ends of their logs.
+ * @param {View} view
  * @param {Group} group
  * @returns {Brief}
  */
-function briefOfGroup(state, group) {
+function briefOfGroup(view, group) {
+  /** @type {State} */
+  const state = view.state
   if (/Rebalance$|^Reconciling$|^Assigning$/.test(group.state)) return { text: 'rebalancing', tone: 'note' }
   if (group.offsets.length === 0) return { text: 'no commits', tone: 'soft' }
   const read = new Set([...group.offsets, ...group.members.flatMap(m => m.assignment ?? [])].map(o => o.topic))
   const logs = new Map(state.topics.filter(t => read.has(t.name)).flatMap(t => t.partitions.map(p => [`${t.name}-${p.partition}`, p])))
   const lags = group.offsets.map(o => (group.type === 'share' ? o.lag : (logs.get(partitionName(o))?.hw ?? -1) - o.committed))
-  if (lags.some(lag => lag < 0)) return { text: 'lag unknown', tone: 'note' }
+  if (lags.some(lag => lag < 0) || [...logs.values()].some(p => !view.isLed(p))) return { text: 'lag unknown', tone: 'note' }
   for (const o of group.offsets) logs.delete(partitionName(o))
   if ([...logs.values()].some(p => p.hw !== p.start)) {
     return { text: 'partly committed', tone: 'note', title: 'A partition with records has no committed offset.' }

@@ -30,6 +30,7 @@ const sceneLines = 3 // over which the log of a scene or a lesson may wrap
 const titleWidth = 130 // pixels, as in drawing.css
 const wideEnough = 640 // pixels: a wider panel has the titles beside the logs
 const longOpen = 5000 // milliseconds after which an open transaction is a problem; shorter ones would reorder the lanes all the time
+const notKnown = 'its records and offsets are not known'
 export const longestUser = 40 // a certificate's subject may be longer
 
 /**
@@ -64,7 +65,7 @@ export function lanes(view, width) {
  * @param {View} view
  * @param {Log} p
  */
-const isEmpty = (view, p) => p.leader >= 0 && p.leo === 0 && view.lost(p).length === 0
+const isEmpty = (view, p) => view.isLed(p) && p.leo === 0 && view.lost(p).length === 0
 
 /**
  * problemsFirst orders partitions: those with a problem and records, those with only a problem, the others of their topics, which may
@@ -87,7 +88,7 @@ function problemsFirst(view, partitions) {
 function hasProblem(view, p) {
   const blocks = (/** @type {Transaction} */ t) =>
     t.state === 'Ongoing' && view.now() - t.started_ms > longOpen && t.partitions.some(q => partitionName(q) === p.name)
-  if (p.leader < 0 || p.leo < 0 || view.lost(p).length > 0) return true
+  if (!view.isLed(p) || p.leo < 0 || view.lost(p).length > 0) return true
   return p.batches.some(b => b.copies || b.mistaken || view.mark(p, b)) || (p.lso < p.hw && view.state.transactions.some(blocks))
 }
 
@@ -122,7 +123,8 @@ function notShown(view, more) {
  */
 function absence({ topic, state, store }) {
   const isSelected = (/** @type {{ name: string }} */ t) => t.name === topic
-  if (state.topics.some(isSelected)) return `The topic ${topic} is empty.`
+  const found = state.topics.find(isSelected)
+  if (found) return found.internal ? `The topic ${topic} is empty.` : `The cluster has too many partitions to show those of ${topic}.`
   if (store.live.topics.some(isSelected)) return `The topic ${topic} did not exist at that time.`
   return `There is no topic ${topic}. ${store.live.records ? 'Press “Send” to create it, or choose another one.' : 'Choose another one.'}`
 }
@@ -157,7 +159,7 @@ export function lane(view, p, width, stage = null) {
   const shared = rowsOf(view, p)
   const boxes = boxesOf(view, p, { scene, shared, ghosts: stage?.ghosts ?? ghostsOf(view, p) })
   if (!stage && boxes.length === 0 && p.leo <= 0) {
-    const text = isEmpty(view, p) ? h('p', { class: 'soft' }, 'empty') : h('p', { class: 'note' }, blankOf(p))
+    const text = isEmpty(view, p) ? h('p', { class: 'soft' }, 'empty') : h('p', { class: 'note' }, view.isLed(p) ? blankOf(p) : notKnown)
     return h('div', attributes, titleOf(p), text, sources(view, p))
   }
   const offsets = p.leo >= 0 ? `, last stable offset ${p.lso}, high watermark ${p.hw}, log end offset ${p.leo}` : ''
@@ -193,7 +195,7 @@ function omission(p, boxes) {
  * @param {Log} p
  */
 function blankOf(p) {
-  if (p.leader < 0 || p.leo < 0) return 'its records and offsets are not known'
+  if (p.leader < 0 || p.leo < 0) return notKnown
   if (p.leo === 0) return 'no records yet'
   return p.leo > p.start ? 'its batches could not be read' : 'all records were deleted'
 }
