@@ -3,6 +3,7 @@
 import { makerOf } from '../demotopics.js'
 import { h } from '../dom.js'
 import { View } from '../view.js'
+import { storedIn } from '../totals.js'
 import { partitionName, plural } from '../words.js'
 /** @import { Group, State, Topic } from '../types.js' */
 
@@ -162,7 +163,7 @@ function countOf({ store, state }, topic) {
   const hasAllBatches = partitions.every(p => (p.batches[0]?.base ?? p.leo) <= p.start)
   const awaitsCount = store.live.live && !topic.internal && !isCurrent
   if (offsets === 0 || (hasAllBatches && awaitsCount)) {
-    return exactly(sum(partitions, p => sum(p.batches, b => (b.control ? 0 : b.last - Math.max(b.base, p.start) + 1))))
+    return exactly(sum(partitions, p => sum(p.batches, b => (b.control ? 0 : storedIn(p, b)))))
   }
   return { text: `≤\u202f${offsets.toLocaleString('en-US')}`, tone: 'soft', title: 'Records, counted by their offsets' }
 }
