@@ -142,3 +142,27 @@ func checkIncompleteAnalyses(t *testing.T, tb *tab) {
 		tb.untilText(t, "#problems [role=status]", c.want)
 	}
 }
+
+// busyServer is a script that removes the results of the check for duplicates from the first three states that have a duplicate.
+const busyServer = `(real => {
+	let left = 3
+	window.fetch = async (path, options) => {
+		const response = await real(path, options)
+		if (path !== 'api/state') return response
+		const text = await response.text(), busy = text.includes('"copies"') && left-- > 0
+		const unchecked = (key, value) => key === 'copies' || key === 'checked' ? undefined : value
+		return new Response(busy ? JSON.stringify(JSON.parse(text), unchecked) : text, response)
+	}
+})(window.fetch), 0`
+
+// If the server has had no time to check a batch, the page asks again, although no more events arrive.
+func TestADuplicateIsShownAfterALateCheck(t *testing.T) {
+	t.Parallel()
+	tb, b := watch(t, "--faults")
+	eval[any](t, tb, busyServer)
+	tb.press(t, "Lose its response")
+	tb.until(t, soon, "the rule", `document.querySelector('[data-rule]')`)
+	send(tb.ctx, t, producer(t, b, "shop", kgo.DisableIdempotentWrite()), "once")
+	tb.until(t, patience, "the duplicate", `document.querySelector('.batch[data-twin]')`)
+	tb.quiet(t)
+}

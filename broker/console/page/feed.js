@@ -14,12 +14,16 @@ const restAfter = 2000
 // for a second.
 const countAfter = 1100
 
+// maxRechecks limits the snapshots after the last event that are requested because a batch is not checked for duplicates. A busy
+// server continues its check in the next snapshot, but it can never check a batch that is older than its events.
+const maxRechecks = 5
+
 // history is the number of events before the first snapshot to request.
 const history = 3000
 
 // follow keeps a store up to date while the view of logs is shown.
 export async function follow(store) {
-  let timer = 0, asking = false, again = false, asked = 0
+  let timer = 0, asking = false, again = false, asked = 0, rechecks = 0
   const countSoon = counter(store)
 
   async function refresh() {
@@ -37,6 +41,7 @@ export async function follow(store) {
     asking = false
     if (store.lost || !store.live.live) later(restAfter)
     else if (again || catchesUp(store.live)) soon()
+    else if (hasUnchecked(store.live) && rechecks++ < maxRechecks) soon()
     again = false
   }
 
@@ -59,7 +64,9 @@ export async function follow(store) {
     source = listenTo(`api/events?after=${after}`)
     source.onmessage = message => {
       const event = JSON.parse(message.data)
-      if (store.add(event)) soon()
+      if (!store.add(event)) return
+      rechecks = 0
+      soon()
     }
     source.addEventListener('gap', () => later(0))
     source.addEventListener('restart', () => { // another broker, whose event numbers start again
@@ -98,5 +105,8 @@ function counter(store) {
 
 // catchesUp reports whether a replica is behind. No event reports when it has caught up.
 const catchesUp = state => state.topics.some(t => t.partitions.some(p => p.raft?.some(r => r.role === 'follower' && r.leo < p.leo)))
+
+const hasUnchecked = state =>
+  state.topics.some(t => !t.internal && t.partitions.some(p => p.batches.some(b => !b.control && !b.checked)))
 
 const rest = () => new Promise(done => setTimeout(() => done(true), restAfter))
