@@ -39,7 +39,7 @@ func (tb *tab) ended(t *testing.T, demo string) {
 	t.Helper()
 	tb.until(t, patience, "end of "+demo, fmt.Sprintf(`document.querySelector('.headline[data-demo=%q][data-done]')`, demo))
 	if failed := eval[string](t, tb, `[...document.querySelectorAll('[data-failure]')].map(e => e.textContent).join()`); failed != "" {
-		t.Errorf("%s failed: %s", demo, failed)
+		t.Fatalf("%s failed: %s", demo, failed)
 	}
 }
 

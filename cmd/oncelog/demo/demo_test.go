@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -151,6 +152,34 @@ func TestASceneWaitsForTheLeaderOfATopicThatItReads(t *testing.T) {
 		sc.stage.plain = hooked
 		defer func() { sc.stage.plain = creator }()
 		sc.must(sc.read(ctx, late, kgo.ReadUncommitted(), func(r *kgo.Record) { t.Errorf("the new topic has the record %v", r) }))
+	}
+	if err := openStage(t).Play(t.Context(), Plan{Name: "late", Play: play}); err != nil {
+		t.Error(err)
+	}
+}
+
+// A scene begins only when the brokers' metadata has the leader of its topic.
+func TestASceneWaitsForTheMetadataOfItsTopic(t *testing.T) {
+	play := func(ctx context.Context, sc *Scene) {
+		creator, late := sc.stage.plain, sc.from(sc.Topic+"-late")
+		var responses atomic.Int32
+		create := func() {
+			if responses.Add(1) != 4 {
+				return
+			}
+			if _, err := kadm.NewClient(creator).CreateTopic(ctx, 1, 1, nil, late.Topic); err != nil {
+				t.Error(err)
+			}
+		}
+		hooked, err := kgo.NewClient(kgo.SeedBrokers(sc.stage.address...), kgo.WithHooks(afterMetadata(create)))
+		sc.must(err)
+		defer hooked.Close()
+		sc.stage.plain = hooked
+		defer func() { sc.stage.plain = creator }()
+		late.awaitMetadata(ctx, map[int32]int64{0: 0})
+		if n := responses.Load(); n < 4 {
+			t.Errorf("it returned after %d responses without the topic", n)
+		}
 	}
 	if err := openStage(t).Play(t.Context(), Plan{Name: "late", Play: play}); err != nil {
 		t.Error(err)

@@ -107,8 +107,34 @@ func (sc *Scene) createTopic(ctx context.Context, name string) {
 		sc.must(fmt.Errorf("create topic %s: %w", name, err))
 	}
 	sc.stage.topics = append(sc.stage.topics, name)
-	_, err := sc.awaitEnds(ctx, name, kgo.ReadUncommitted())
+	ends, err := sc.awaitEnds(ctx, name, kgo.ReadUncommitted())
 	sc.must(err)
+	sc.from(name).awaitMetadata(ctx, ends)
+}
+
+// metadataTime limits how long a scene waits for a broker to learn of a new topic's leaders.
+const metadataTime = 2 * time.Second
+
+// awaitMetadata waits until each broker reports a leader for these partitions of sc.Topic. Otherwise a producer could ask a broker
+// that lags, and lose its first record if it does not retry.
+func (sc *Scene) awaitMetadata(ctx context.Context, partitions map[int32]int64) {
+	ctx, cancel := context.WithTimeout(ctx, metadataTime)
+	defer cancel()
+	cluster, err := kadm.NewClient(sc.stage.plain).BrokerMetadata(ctx)
+	if err != nil {
+		return // the scene's own clients report a cluster that does not respond
+	}
+	for _, node := range cluster.Brokers.NodeIDs() {
+		for partition := range partitions {
+			err := until(ctx, func() error {
+				_, err := sc.reportedLeader(ctx, node, partition)
+				return err
+			})
+			if err != nil {
+				return // the broker is down or paused, and a demo can run without it
+			}
+		}
+	}
 }
 
 func (sc *Scene) createNow(ctx context.Context, name string, configs map[string]*string) error {
