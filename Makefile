@@ -17,7 +17,7 @@ SOAK     ?= 10m
 KGO      := v1.22.2
 # go test starts packages in the order of its arguments, so each list of packages begins with those that take longest.
 RACE     ?= ./broker/brokertest ./replication ./broker ./broker/await ./log ./broker/... ./log/... ./replication/... ./txn/... \
-	./conformance/... ./cmd/oncelog/bench ./cmd/oncelog/processes ./cmd/oncelog/try/...
+	./conformance/... ./cmd/oncelog/internal/bench ./cmd/oncelog/internal/processes ./cmd/oncelog/internal/try/...
 
 # No target is a file.
 .PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' Makefile)
@@ -50,7 +50,7 @@ test: ## run the short tests, with fixed seeds; use it after each edit
 # run_all_tests runs go test without -short. Its argument selects the packages and the tests.
 define run_all_tests
 @mkdir -p bin && : >"$$ONCELOG_SKIPPED"
-$(GO) test -vet=off -shuffle=$(NEW_SEED) -timeout 30m ./cmd/oncelog ./replication ./cmd/oncelog/try ./log $(1) || \
+$(GO) test -vet=off -shuffle=$(NEW_SEED) -timeout 30m ./cmd/oncelog ./replication ./cmd/oncelog/internal/try ./log $(1) || \
 	{ cat "$$ONCELOG_SKIPPED"; echo "To repeat this run: make $@ SEED=$(NEW_SEED)"; exit 1; }
 @cat "$$ONCELOG_SKIPPED"
 endef
@@ -100,7 +100,7 @@ race: ## run the packages with goroutines under the race detector
 
 # It leaves out broker/registry, whose files have the responses of Confluent's registry.
 golden: ## rewrite the files of expected output; read the diff before you commit it
-	$(GO) test ./protocol/event ./log ./txn ./broker ./broker/internal/settings ./broker/group ./broker/group/consumer ./broker/share/delivery ./broker/share/store ./broker/proxy ./broker/console ./cmd/oncelog/bench ./cmd/oncelog/demo ./broker/internal/explain ./cmd/oncelog/local -golden
+	$(GO) test ./protocol/event ./log ./txn ./broker ./broker/internal/settings ./broker/group ./broker/group/consumer ./broker/share/delivery ./broker/share/store ./broker/proxy ./broker/console ./cmd/oncelog/internal/bench ./cmd/oncelog/internal/demo ./broker/internal/explain ./cmd/oncelog/internal/local -golden
 	$(GO) test ./cmd/oncelog -run TestCommandReference -golden
 
 sim: ## break clusters of 1 to 5 brokers in virtual time, with faults drawn from seeds
@@ -163,8 +163,8 @@ family: build ## check the verdicts of oncelog try on generated consumers whose 
 	cd tools && $(GO) run ./try/family $(if $(JOBS),-jobs $(JOBS)) $(if $(DRAW),-draw $(DRAW)) $(ONLY)
 
 hazards: build ## try a faulty program for each hazard and its repaired twin, and store the runs that the tests judge
-	cd tools && $(GO) run ./try/family -record ../cmd/oncelog/try/verdict/testdata/hazards $(if $(JOBS),-jobs $(JOBS)) $(ONLY)
-	$(GO) test -count=1 -run Hazard ./cmd/oncelog/try/verdict
+	cd tools && $(GO) run ./try/family -record ../cmd/oncelog/internal/try/verdict/testdata/hazards $(if $(JOBS),-jobs $(JOBS)) $(ONLY)
+	$(GO) test -count=1 -run Hazard ./cmd/oncelog/internal/try/verdict
 
 waits: build ## check with real clients that oncelog wait is never early, and that consumers survive resets
 	tools/waits/run.sh $(WAITS)

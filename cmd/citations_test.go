@@ -29,7 +29,7 @@ func citableNames(t *testing.T) map[string][]string {
 	}
 	demoName := regexp.MustCompile(`(?m)^\tName: +"([^"]+)"`)
 	for _, file := range files(t, ".go") {
-		if path.Dir(file) == "cmd/oncelog/demo" && !strings.HasSuffix(file, "_test.go") {
+		if path.Dir(file) == "cmd/oncelog/internal/demo" && !strings.HasSuffix(file, "_test.go") {
 			names["demo"] = append(names["demo"], captures(demoName, readFile(t, file))...)
 		}
 	}
@@ -109,7 +109,7 @@ func TestWrongCitationsAreFound(t *testing.T) {
 	}
 }
 
-// TestHazardsAreDocumented in cmd/oncelog/try/verdict compares the rows with the hazards of oncelog try.
+// TestHazardsAreDocumented in cmd/oncelog/internal/try/verdict compares the rows with the hazards of oncelog try.
 func TestHazardsPageStatesItsCount(t *testing.T) {
 	page := readFile(t, hazardsPage)
 	if want := " " + strconv.Itoa(len(captures(hazardRow, page))) + " hazards"; !strings.Contains(page, want) {

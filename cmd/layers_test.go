@@ -69,16 +69,21 @@ var layers = map[string][]string{
 	},
 
 	// The parts of oncelog try that start nothing. None imports the package that performs the runs.
-	"cmd/oncelog/try/story": {"protocol", "broker/fault"},
-	"cmd/oncelog/try/match": {"protocol/lazy", "cmd/oncelog/try/story"},
-	"cmd/oncelog/try/judge": {
-		"protocol", "broker/fault", "cmd/oncelog/try/story", "cmd/oncelog/try/match", "cmd/oncelog/try/internal/values",
+	"cmd/oncelog/internal/try/story": {"protocol", "broker/fault"},
+	"cmd/oncelog/internal/try/match": {"protocol/lazy", "cmd/oncelog/internal/try/story"},
+	"cmd/oncelog/internal/try/judge": {
+		"protocol", "broker/fault", "cmd/oncelog/internal/try/story", "cmd/oncelog/internal/try/match",
+		"cmd/oncelog/internal/try/internal/values",
 	},
-	"cmd/oncelog/try/config":  {"protocol/lazy", "cmd/oncelog/login", "cmd/oncelog/try/match", "cmd/oncelog/try/internal/address"},
-	"cmd/oncelog/try/plan":    {"cmd/oncelog/try/story", "cmd/oncelog/try/match", "cmd/oncelog/try/judge", "cmd/oncelog/try/config"},
-	"cmd/oncelog/try/verdict": slices.Concat(belowVerdict, []string{"protocol", "broker/console", "broker/why"}),
-	"cmd/oncelog/try/report": slices.Concat(belowVerdict,
-		[]string{"protocol", "broker/console", "broker/fault", "conformance", "broker/why", "cmd/oncelog/try/verdict"}),
+	"cmd/oncelog/internal/try/config": {
+		"protocol/lazy", "cmd/oncelog/internal/login", "cmd/oncelog/internal/try/match", "cmd/oncelog/internal/try/internal/address",
+	},
+	"cmd/oncelog/internal/try/plan": {
+		"cmd/oncelog/internal/try/story", "cmd/oncelog/internal/try/match", "cmd/oncelog/internal/try/judge", "cmd/oncelog/internal/try/config",
+	},
+	"cmd/oncelog/internal/try/verdict": slices.Concat(belowVerdict, []string{"protocol", "broker/console", "broker/why"}),
+	"cmd/oncelog/internal/try/report": slices.Concat(belowVerdict,
+		[]string{"protocol", "broker/console", "broker/fault", "conformance", "broker/why", "cmd/oncelog/internal/try/verdict"}),
 
 	// The analysis behind oncelog why.
 	"broker/internal/history":  {"protocol", "txn", "broker/fault", "broker/internal/history"},
@@ -130,7 +135,9 @@ var commandPackages = map[string][]string{
 }
 
 // belowVerdict lists the parts of oncelog try that a verdict is made from.
-var belowVerdict = []string{"cmd/oncelog/try/story", "cmd/oncelog/try/judge", "cmd/oncelog/try/config", "cmd/oncelog/try/plan"}
+var belowVerdict = []string{
+	"cmd/oncelog/internal/try/story", "cmd/oncelog/internal/try/judge", "cmd/oncelog/internal/try/config", "cmd/oncelog/internal/try/plan",
+}
 
 // forTests lists the additional imports allowed in the tests of a part.
 var forTests = map[string][]string{
@@ -161,7 +168,7 @@ var clients = []string{
 // banned lists imports that only the named parts may have.
 var banned = map[string][]string{
 	"github.com/hashicorp/raft":           {"replication"},
-	"go.etcd.io/bbolt":                    {"replication/cluster", "cmd/oncelog/demo"}, // a demo keeps offsets in the database that a consumer writes to
+	"go.etcd.io/bbolt":                    {"replication/cluster", "cmd/oncelog/internal/demo"}, // a demo keeps offsets in it
 	"log":                                 nil,
 	"html/template":                       nil, // both template packages keep all methods of all types in the binary, which bloats a broker
 	"text/template":                       nil,

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/login"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 )
 
 // If TLS or the login fails, oncelog topic list fails with a hint on how to connect, and the broker logs one line with the cause.

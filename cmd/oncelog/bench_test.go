@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/bench"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/bench"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 

@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/cmd/oncelog/demo"
-	"github.com/oncelog/oncelog/cmd/oncelog/demo/web"
-	"github.com/oncelog/oncelog/cmd/oncelog/login"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo/web"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 

@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/bench"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/bench"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 

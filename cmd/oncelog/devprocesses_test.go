@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 )
 
 // A driven is a cluster of three brokers that a test controls with oncelog cluster.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/cmd/oncelog/changes"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/login"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 )
 
 // With oncelog dev --tls or --user, commands connect with the client settings that dev provides, under Java's or

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/login"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 )
 
 // A client with a wrong setting gets one line in the log of dev, however many brokers it tries, and oncelog why gives the same advice.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 )
 
 // storeTry writes r to the store of oncelog try without running a program. Each of its runs gets an empty timeline file.

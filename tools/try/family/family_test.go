@@ -113,7 +113,7 @@ func TestInvalidCombinationsAreRefused(t *testing.T) {
 }
 
 func TestEachProgramHasItsRecording(t *testing.T) {
-	const dir = "../../../cmd/oncelog/try/verdict/testdata/hazards"
+	const dir = "../../../cmd/oncelog/internal/try/verdict/testdata/hazards"
 	for _, p := range programs {
 		text, err := readGzip(filepath.Join(dir, p.name+".json.gz"))
 		if err != nil || !strings.Contains(string(text), fmt.Sprintf("%q", mustParse(t, p.combination))) {

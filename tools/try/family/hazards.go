@@ -17,7 +17,7 @@ var (
 func (c combination) has(variants ...string) bool { return c.is("variant", variants...) }
 
 // A program has one hazard of docs/concepts/how-delivery-goes-wrong.md, or is the repaired twin of such programs. The tests
-// of cmd/oncelog/try/verdict state what oncelog try must find in it.
+// of cmd/oncelog/internal/try/verdict state what oncelog try must find in it.
 type program struct {
 	name        string
 	combination string

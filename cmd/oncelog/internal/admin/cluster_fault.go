@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/tempdir"
-	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
 // ClusterFaultCommands returns the subcommands of cluster that list, kill, pause and partition the brokers of dev --faults and

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/bench"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/bench"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance"
 )

@@ -6,8 +6,8 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/local"
-	"github.com/oncelog/oncelog/cmd/oncelog/processes"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/processes"
 	"github.com/oncelog/oncelog/conformance/nemesis"
 )
 

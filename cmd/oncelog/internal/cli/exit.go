@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/registry/serde"
-	"github.com/oncelog/oncelog/cmd/oncelog/processes"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/processes"
 	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/tempdir"
-	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
 // SendAct sends act to the control endpoint of the oncelog dev process that file describes, and returns the resulting

@@ -15,7 +15,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 )
 
 // resetFlags holds the flags of the reset command: the broker to reset and the fixture to load.

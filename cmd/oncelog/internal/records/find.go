@@ -15,7 +15,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/protocol"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/bench"
-	"github.com/oncelog/oncelog/cmd/oncelog/clients"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/bench"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
 	"github.com/oncelog/oncelog/protocol"
 )
 

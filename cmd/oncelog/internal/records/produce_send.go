@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/fixture"
-	"github.com/oncelog/oncelog/cmd/oncelog/clients"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
 	"github.com/oncelog/oncelog/protocol/oserr"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )

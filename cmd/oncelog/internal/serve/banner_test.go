@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 )
 
 // commandName keeps a bare or relative program name and turns an absolute path into "oncelog", so that people can paste

@@ -14,9 +14,9 @@ import (
 	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/why"
-	"github.com/oncelog/oncelog/cmd/oncelog/changes"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/freeport"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/login"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 )
 
 // devSecurity holds the security options of dev: --tls, --user and --acl.

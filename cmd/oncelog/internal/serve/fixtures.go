@@ -8,7 +8,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 )
 
 // imageFixtures is the directory in which a container looks for fixtures, as database images do for their initial data.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/demo"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 )
 
 // DemoCommand returns the command "oncelog demo".

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"unicode/utf8"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/demo"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/try"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 	"github.com/oncelog/oncelog/protocol"
 )
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/try"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/judge"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 )
 
 func TestEachKindOfHarmIsPrintedOnce(t *testing.T) {

@@ -14,14 +14,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/records"
-	"github.com/oncelog/oncelog/cmd/oncelog/login"
-	"github.com/oncelog/oncelog/cmd/oncelog/try"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/plan"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/report"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/report"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 )
 
 // tryFlags holds the flags of the try command.

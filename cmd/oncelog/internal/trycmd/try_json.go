@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/records"
-	"github.com/oncelog/oncelog/cmd/oncelog/try"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/config"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/match"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 

@@ -12,11 +12,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/login"
-	"github.com/oncelog/oncelog/cmd/oncelog/try"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/report"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/story"
-	"github.com/oncelog/oncelog/cmd/oncelog/try/verdict"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/report"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 )
 
 // tryNameFlag adds the flag --try, which selects one of the stored results of oncelog try by name.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/try"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try"
 )
 
 func TestProgramInThisDirectoryNeedsItsPath(t *testing.T) {

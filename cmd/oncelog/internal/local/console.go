@@ -1,0 +1,133 @@
+package local
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/broker/await"
+	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/broker/why"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo/web"
+)
+
+// Console creates the server of the cluster's web console; it does not connect yet. config supplies the software name
+// and the token, if any. demos enables the demos and lets the console change the cluster, and commands enables the
+// endpoint of the oncelog cluster command.
+func (c *Cluster) Console(config console.Config, demos, commands bool) *console.Server {
+	var direct, public []string
+	for _, n := range c.Nodes {
+		direct = append(direct, n.Address)
+		public = append(public, cmp.Or(n.Public, n.Address)) // not Bootstrap: programs in a browser cannot look up localhost
+	}
+	config.Client = c.clientOptions()
+	config.Events, config.Inside = c.Events, inside{c.Brokers, c.proxy}
+	why.Attach(&config)
+	config.Wait = await.HandlerWithFaults(config.Client, config.Events, &c.rules)
+	config.Fixture = changes.FixtureHandler(config.Client)
+	var breaks proxy.Inside
+	if c.proxy != nil {
+		config.Faults, breaks = c.proxy.Handler(), c.Brokers
+	}
+	if commands {
+		config.Commands = c.Commands()
+	}
+	if demos {
+		config.Records = append([]kgo.Opt{kgo.SeedBrokers(public...)}, c.Access.Options()...)
+		config.Changes = changes.Handler(config.Records, c.encode)
+		config.Demos = web.Handler(direct, c.Access, breaks, config.Events, c.allHealthy)
+	}
+	config.Registry = c.getSchemas
+	config.Text, config.Deserialize = c.text, c.decode
+	if demos || c.Resets {
+		config.Send = c.sendHandler()
+	}
+	if c.Resets {
+		mux := http.NewServeMux()
+		mux.HandleFunc("POST /api/reset", c.resetHandler())
+		config.Reset = mux
+		config.Clock = clockHandler(c.Brokers.MoveClock)
+	}
+	return console.New(config)
+}
+
+// allHealthy reports whether no broker is down, paused or isolated.
+func (c *Cluster) allHealthy() bool {
+	for _, n := range c.Nodes {
+		if c.Brokers.State(n.ID) != "" {
+			return false
+		}
+	}
+	return true
+}
+
+// inside gives the console access to the brokers' internal state.
+type inside struct {
+	Brokers
+	proxy *proxy.Proxy // nil without fault injection
+}
+
+var _ console.Inside = inside{}
+
+// Address returns the address of the fault proxy in front of a broker, or "" if there is no proxy.
+func (i inside) Address(node int32) string {
+	if i.proxy == nil {
+		return ""
+	}
+	return Localhost(i.proxy.AddressOf(node))
+}
+
+// AccessFor returns the dialer and the SASL login with which demos, the console page and the fault proxy connect to a
+// listener, for the given client credentials.
+func AccessFor(as auth.Client) (access demo.Access) {
+	if as.TLS != nil {
+		access.Dial = (&tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTime}, Config: as.TLS}).DialContext
+	}
+	switch {
+	case as.Mechanism == "":
+	case as.User == "":
+		access.Login = missingLogin(as.Mechanism)
+	case as.Mechanism == auth.ScramSHA256:
+		access.Login = scram.Auth{User: as.User, Pass: as.Password}.AsSha256Mechanism()
+	case as.Mechanism == auth.ScramSHA512:
+		access.Login = scram.Auth{User: as.User, Pass: as.Password}.AsSha512Mechanism()
+	default:
+		access.Login = plain.Auth{User: as.User, Pass: as.Password}.AsMechanism()
+	}
+	return access
+}
+
+// A missingLogin is a SASL mechanism for which the broker has no user of its own. Authentication fails with an error
+// that names the setting.
+type missingLogin string
+
+func (m missingLogin) Name() string { return string(m) }
+
+func (m missingLogin) Authenticate(context.Context, string) (sasl.Session, []byte, error) {
+	const problem = "the broker has no user with which it can log in to its first listener"
+	if m == auth.OAuthBearer {
+		return nil, nil, errors.New(problem + ": enable PLAIN or SCRAM there too, with username= and password= in its sasl.jaas.config")
+	}
+	return nil, nil, fmt.Errorf("%s: add username= and password= of one of its users to listener.name.NAME.%s.sasl.jaas.config",
+		problem, strings.ToLower(string(m)))
+}
+
+const dialTime = 10 * time.Second
+
+// ResetTime is the timeout for a reset, which first restarts the brokers that a fault has killed.
+const ResetTime = 30 * time.Second

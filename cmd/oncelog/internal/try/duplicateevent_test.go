@@ -1,0 +1,58 @@
+package try
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
+)
+
+func TestAnOffsetDoesNotIdentifyADuplicateEvent(t *testing.T) {
+	t.Parallel()
+	for byOffset, want := range map[bool]string{false: "every record once", true: "order-5, order-6 reached PAY twice"} {
+		t.Run(fmt.Sprint(byOffset), func(t *testing.T) {
+			t.Parallel()
+			settings := settingsOf(t, "twin")
+			settings.Program = append(settings.Program, "offset key", fmt.Sprint(byOffset))
+			settings.Calls, settings.Records = []string{"PAY"}, 6
+			s := open(Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settings}, "try")
+			defer s.guard.close()
+			if err := s.learn(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			s.result.Effects = []verdict.Effect{{Name: "PAY", Guarantee: verdict.EffectivelyOnce}}
+			if err := s.tryOtherInput(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			again, err := Again(t.Context(), s.Options, s.result, s.result.LastRun())
+			if got := s.result.DuplicateEvent.Result(); err != nil || got != want || again.Result() != want {
+				t.Errorf("got %q, and again %q (%v), want %q", got, again.Result(), err, want)
+			}
+		})
+	}
+}
+
+func TestADuplicateIsTheLastRecordOfAKeyWithResults(t *testing.T) {
+	for _, c := range []struct{ input, withoutResult, want string }{
+		{"a1 b1 c1", "", "c1 b1"},
+		{"a1 b1 c1", "c", "b1 a1"},
+		{"a1 b1 a2 a3", "a a", "b1 a3"},
+		{"a1 b1 c1", "a b c", "c1 b1"}, // The only result is a total.
+		{"a1 a2", "", "a2"},
+	} {
+		var input []*kgo.Record
+		for value := range strings.FieldsSeq(c.input) {
+			input = append(input, kgo.KeyStringRecord(value[:1], value))
+		}
+		var got []string
+		for _, r := range chooseDuplicates(input, strings.Fields(c.withoutResult)) {
+			got = append(got, string(r.Value))
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}

@@ -1,0 +1,117 @@
+package judge
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+)
+
+// doubled returns the name of the mistake that duplicated the record key in the output effect, or "" if the run shows none.
+func (e *Observation) doubled(key, effect string) string {
+	inTopic, writes := slices.Contains(e.Outputs, effect), e.workOn(key, effect)
+	again := e.redelivered(key) || e.usualDeliveries(key) == 1 && byTwoInstances(writes)
+	switch {
+	case !e.Producer && !e.inGroup() && !e.resumes() && e.restarted() && again:
+		return "no-group"
+	case again && e.commitsOneBehind(key):
+		return "offset-one-behind"
+	case !inTopic && again && !e.Producer && !slices.Contains(e.Services, effect):
+		return "effect-and-offset-apart"
+	case !inTopic || len(writes) == 0:
+		return ""
+	case e.readsUncommitted(key):
+		return "reads-uncommitted"
+	}
+	first, last := writes[0], writes[len(writes)-1]
+	readAgain := e.readBetween(key, first, last) && (again || e.usualDeliveries(key) == 1)
+	retried := first.Program == last.Program && !readAgain &&
+		e.has(func(l *story.Line) bool { return l.API == "Produce" && l.Program == first.Program && l.Failed() })
+	switch {
+	case first.Txid != "":
+		return e.doubledInTransaction(key, writes)
+	case retried && first.ProducerID < 0:
+		return "no-idempotence"
+	case retried && first != last:
+		return "sent-as-new"
+	case e.Producer || !again && !readAgain:
+		return ""
+	case e.commitRejected():
+		return "revoked-partition"
+	}
+	return "output-and-offset-apart"
+}
+
+// byTwoInstances reports whether the first and the last of the requests come from different instances.
+func byTwoInstances(requests []*story.Line) bool {
+	return len(requests) > 1 && requests[0].Program != requests[len(requests)-1].Program
+}
+
+// doubledInTransaction is doubled for a record whose results the given requests wrote in transactions.
+func (e *Observation) doubledInTransaction(key string, writes []*story.Line) string {
+	writes = slices.DeleteFunc(writes, func(l *story.Line) bool { return !e.applied(l) })
+	if len(writes) < 2 {
+		return ""
+	}
+	first, last, records := writes[0], writes[len(writes)-1], e.recordsOf(key)
+	end := e.commitOf(first)
+	switch {
+	case end == nil || end == e.commitOf(last):
+		return ""
+	case first.Program == last.Program && end.Failed():
+		return "transaction-repeated"
+	case !e.Producer && e.redelivered(key) && !e.has(func(l *story.Line) bool { return l.API == "TxnOffsetCommit" }):
+		return "offset-outside-transaction"
+	case len(records) != 1 || !e.redelivered(key): // it is not known which record a write belongs to
+		return ""
+	}
+	for _, write := range writes {
+		end := e.commitOf(write)
+		offsets := e.last(func(l *story.Line) bool { return covers(l, records[0]) && e.commitOf(l) == end })
+		replaced := e.has(func(l *story.Line) bool {
+			return offsets != nil && l.Program > write.Program && l.Joins && l.Ms < offsets.AnsweredMs
+		})
+		switch {
+		case offsets == nil && e.onlyRebalanced():
+			return "revoked-in-transaction"
+		case offsets == nil:
+			return "offsets-in-later-transaction"
+		case replaced && offsets.NoGeneration:
+			return "offsets-without-generation"
+		}
+	}
+	return ""
+}
+
+// commitsOneBehind reports whether the program committed the offset of the record key itself, and ended each partition
+// with a commit of its last record's offset.
+func (e *Observation) commitsOneBehind(key string) bool {
+	commitsAt := func(r *kgo.Record) bool {
+		return e.has(func(l *story.Line) bool {
+			return l.Commits() && !l.Acknowledges() && slices.ContainsFunc(l.Parts, func(p story.Part) bool {
+				return p.Topic == r.Topic && p.Partition == r.Partition && p.Offset == r.Offset
+			})
+		})
+	}
+	ends := map[story.TopicPartition]*kgo.Record{}
+	for _, r := range e.Written {
+		ends[story.At(r.Topic, r.Partition)] = r
+	}
+	for _, r := range ends {
+		if !commitsAt(r) || e.firstCommit(r) != nil {
+			return false
+		}
+	}
+	return len(ends) > 0 && slices.ContainsFunc(e.recordsOf(key), commitsAt)
+}
+
+// readsUncommitted reports whether the program wrote the record key in a transaction that it did not commit, and fetched
+// it from that topic with read_uncommitted.
+func (e *Observation) readsUncommitted(key string) bool {
+	return e.has(func(fetch *story.Line) bool {
+		return fetch.Uncommitted && fetch.Delivers(key) && e.has(func(l *story.Line) bool {
+			return l.Txid != "" && carries(l, key, func(topic string) bool { return slices.Contains(fetch.Topics(), topic) }) && !e.applied(l)
+		})
+	})
+}

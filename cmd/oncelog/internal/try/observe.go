@@ -1,0 +1,138 @@
+package try
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/report"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
+)
+
+// evidence returns what the run has observed so far, without its results.
+func (t *trial) evidence() *judge.Observation {
+	s := t.settings
+	e := &judge.Observation{
+		Topics:   s.Copies(),
+		Outputs:  s.Outputs,
+		Services: s.Calls,
+		Sources:  map[string]string{},
+		Ignore:   s.Ignored,
+		Producer: len(s.Inputs) == 0,
+		Posted:   s.Post != "",
+		Sent:     t.sent,
+		Input:    t.input,
+		Plain:    t.plain,
+		Written:  t.cluster.input,
+		Story:    t.cluster.traffic.story(),
+		FromEnd:  t.cluster.traffic.any((*story.Line).AsksForEnd),
+		Aborted:  t.aborted,
+		Control:  t.control,
+		GaveUp:   t.phase == gaveUp,
+		Stop:     t.recovery.stopped,
+
+		DeadLetterTopic:   s.DeadLetterTopic,
+		KilledInOutage:    t.failure.killedInOutage,
+		KilledAfterCommit: t.failure.killedAfterCommit,
+	}
+	for i, source := range s.Effects {
+		e.Sources[s.EffectName(i)] = source
+	}
+	if l := t.learned; l != nil {
+		e.Client = l.Client.Name
+		e.Usual, e.Aggregates = l.Yields, l.Aggregates
+		e.UsualTopics, e.UsualLetters = l.Topics(), l.DeadLetters
+		e.UsualCommits, e.Remembers = l.Commits(), l.Remembers
+		e.CommitsEarly, e.CommitsNever = l.CommitsFirst, l.NeverCommits
+	}
+	return e
+}
+
+// observe returns what the run has observed, with yields as its results. If they deviate, it adds what may excuse that:
+// the copies of missing records in other topics, and the fields that vary even without a failure.
+func (t *trial) observe(ctx context.Context, yields []judge.Yield) (e *judge.Observation, err error) {
+	e = t.evidence()
+	e.Yields = yields
+	if t.control {
+		e.Aggregates = e.FindAggregates(t.learned.AtShutdown)
+		return e, nil
+	}
+	wrong := e.Assess()
+	if slices.ContainsFunc(wrong, func(w judge.Wrong) bool { return len(w.Values)+len(w.Reordered) > 0 }) {
+		if err := t.awaitControl(ctx); err != nil { // waits only now, because it may take a while
+			return nil, err
+		}
+		e.Unstable, e.Unordered = t.learned.Unstable, t.learned.Unordered
+	}
+	if !slices.ContainsFunc(wrong, func(w judge.Wrong) bool { return len(w.Lost) > 0 }) {
+		return e, nil
+	}
+	e.Copies = map[string][]*kgo.Record{}
+	for _, topic := range story.Written(e.Story, t.settings.Inputs) {
+		err := t.cluster.read(ctx, topic, kgo.ReadCommitted(), func(r *kgo.Record) {
+			r.Value = t.settings.Secrets.HideBytes(r.Value)
+			e.Copies[topic] = append(e.Copies[topic], r)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	e.Letters, err = t.cluster.deadLetters(ctx)
+	return e, err
+}
+
+// awaitControl blocks until the control run (run 1, without a failure) has determined which values are unstable, or ctx ends.
+func (t *trial) awaitControl(ctx context.Context) error {
+	if t.controlDone == nil {
+		return nil
+	}
+	select {
+	case <-t.controlDone:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// judgeRun sets the outcome and the causes in r from yields, the outputs of a finished run. If the run broke a
+// guarantee, it saves a snapshot of the brokers.
+func (t *trial) judgeRun(ctx context.Context, r *verdict.Run, yields []judge.Yield) error {
+	e, err := t.observe(ctx, yields)
+	if err != nil {
+		return err
+	}
+	if t.control {
+		r.NeverCommits = e.NeverCommits()
+		r.Unstable, r.Unordered = e.FindUnstable()
+		if t.learned.MayAggregate { // so the other runs still wait in awaitTurn
+			t.learned.Aggregates = e.Aggregates
+		}
+	}
+	r.Outcome = verdict.Kept
+	r.Apply(e)
+	t.withholdLoss(r, e.Story)
+	report.AddSteps(r, e.Story)
+	return errors.Join(t.saveSnapshot(ctx, r, yields), verdict.SaveObservation(t.dir, e))
+}
+
+// salvage kills the program of a run that failed to end, and stores the duplicates found so far in r. A run that cannot
+// be judged must not hide them. After an error, the run is reported with its first one, and counts as not judged.
+func (t *trial) salvage(ctx context.Context, r *verdict.Run) {
+	ctx, cancel := context.WithTimeout(ctx, closeTime)
+	defer cancel()
+	for _, p := range t.programs {
+		p.process.kill()
+	}
+	yields, err := t.yields(ctx)
+	if err != nil {
+		return
+	}
+	if e, err := t.observe(ctx, yields); err == nil {
+		e.Unended, e.Stop = true, nil
+		r.Apply(e)
+	}
+}

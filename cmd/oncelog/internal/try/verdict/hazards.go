@@ -1,0 +1,298 @@
+package verdict
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+)
+
+// A Caveat is a condition or an unchecked hazard, which limits a verdict. Its ID is stable; its text may change.
+type Caveat struct {
+	ID   string `json:"id"`
+	Text string `json:"text"`
+}
+
+// A hazard is a known way in which delivery goes wrong. docs/concepts/how-delivery-goes-wrong.md describes each.
+type hazard struct {
+	id        string
+	applies   judge.Traits // to a program with all of these
+	text      string       // the situation that shows it; hazards may share one
+	checkedBy check        // nil if no run checks it
+}
+
+// A check reports whether the runs have checked a hazard in part, and whether they have checked it in full.
+type check func(*Result) (some, all bool)
+
+const transforms = judge.Consumes | judge.Transacts
+
+const triedInPart = " (tried in part)"
+
+var hazards = []hazard{
+	{"unchecked-send", judge.Produces, "a rejected write", inRuns(judge.RejectedWrite)},
+	{"leader-failure", judge.Acks1, "a leader that fails before replication", nil},
+	{"retry-without-idempotence", judge.Plain, "a lost response to a write", inRuns(judge.LostAck)},
+	{"application-resend", judge.Plain, "a send that times out but is stored", nil},
+	{"reused-sequence", judge.Idempotent, "a lost response to a write", inRuns(judge.LostAck)},
+	{"unclean-election", 0, "an unclean leader election", nil},
+	{"commit-timeout", judge.Transacts, "a commit that times out but succeeds", nil},
+	{"late-end-txn", judge.TV1, "a late EndTxn request", nil},
+	{"abort-without-seek", transforms, "an abort after an error", inRuns(judge.RejectedWrite)},
+	{"offset-one-behind", judge.Consumes, "a restart after a commit", inRuns(judge.RestartAfterCommit)},
+	{"offset-outside-transaction", transforms, "a crash at the end of a transaction", inRuns(judge.CrashBeforeEndTxn, judge.CrashAfterEndTxn)},
+	{"shared-transactional-id", judge.Transacts, "a shared or expired transactional id", nil},
+	{"transaction-timeout", judge.Transacts, "a transaction timeout", nil},
+	{"open-transaction", judge.Consumes, "an open transaction in the input", nil},
+	{"aborted-input", judge.Consumes, "aborted input", inRuns(judge.AbortedInput)},
+	{"transaction-markers", judge.Consumes, "SIGTERM amid input from transactions", inRuns(judge.AbortedInput | judge.Shutdown)},
+	{"commit-before-work", judge.Consumes, "a crash", atEachOutput(judge.CrashBeforeWrite)},
+	{"crash-before-commit", judge.Consumes, "a crash", atEachOutput(judge.CrashAfterWrite)},
+	{"rebalance-before-commit", judge.Consumes, "a rebalance", inRuns(judge.Rebalance)},
+	{"shutdown", 0, "SIGTERM", inRuns(judge.Shutdown)},
+	{"gives-up", 0, "a long outage", inRuns(judge.LongOutage)},
+	{"rate-limit", judge.SideEffects, "a response with status 429", (*Result).checksRateLimit},
+	{"database-error", 0, "a database that returns an error", (*Result).checksServiceErrors},
+	{"dead-letter-failure", judge.Consumes, "an error in an error handler", (*Result).checksHandlers},
+	{"repeated-side-effect", judge.SideEffects, "a crash", atEachOutput(judge.CrashAfterWrite)},
+	{"changed-key", judge.Consumes | judge.SideEffects, "other batches after a restart", inRuns(judge.OtherBatches)},
+	{"stale-overwrite", judge.Consumes | judge.SideEffects, "a paused instance that overwrites a newer result", (*Result).checksOverwrite},
+	{"offsets-without-generation", judge.NoGeneration, "a replaced instance that commits offsets without its generation", nil},
+	{"commit-after-failed-send", judge.Transacts | judge.Produces, "a rejected write", inRuns(judge.RejectedWrite)},
+	{"expired-transactional-id", judge.Transacts, "a shared or expired transactional id", nil},
+	{"offsets-in-later-transaction", transforms, "a crash at the end of a transaction", inRuns(judge.CrashAfterEndTxn)},
+	{"epoch-bump", judge.Idempotent | judge.Plain, "a send that times out but is stored", nil},
+	{"dual-write", judge.Produces | judge.SideEffects, "a crash", atEachOutput(judge.CrashBeforeWrite)},
+	{"repeated-event", judge.Consumes, "an event that is in the input twice", (*Result).checksRepeatedEvent},
+	{"slow-batch", judge.Consumes, "a batch that outlasts the poll interval", nil},
+	{"poison-record", judge.Consumes, "a tombstone or an unreadable record", (*Result).checksBadRecords},
+	{"state-not-restored", judge.Consumes, "a restart between two records of one key", inRuns(judge.RestartWithinKey)},
+}
+
+// weakSettings break a guarantee in situations that the verdict does not cover.
+var weakSettings = []struct {
+	trait judge.Traits
+	Caveat
+}{
+	{judge.Acks0, Caveat{"acks-0", "The program writes with acks=0, so any failed write loses records unnoticed."}},
+	{judge.Acks1, Caveat{"acks-1", "The program writes with acks=1, so it can lose records if a leader fails."}},
+	{judge.ReadsUncommitted, Caveat{"read-uncommitted", "The program reads with read_uncommitted, so it also gets aborted records."}},
+	{judge.TV1, Caveat{"tv1", "The client uses the older transaction protocol (TV1), so a late request can split a transaction."}},
+}
+
+// Qualify sets the conditions of each output's verdict, and the hazards that apply to the program but were not tried.
+func (r *Result) Qualify() {
+	traits := r.traits()
+	for i := range r.Effects {
+		e := &r.Effects[i]
+		e.Conditions, e.OnlyLongOutages = r.abortedWithoutFailure(e.Name), r.losesOnlyInLongOutages(e.Name)
+		for _, s := range weakSettings {
+			if traits.Has(s.trait) {
+				e.Conditions = append(e.Conditions, s.Caveat)
+			}
+		}
+	}
+	r.listHazards()
+	r.Unchecked = append(Unchecked(r), r.HazardsSentence())
+}
+
+// UpdateHazards lists the unchecked hazards again, after the runs that follow r.Tried.
+func (r *Result) UpdateHazards() {
+	at := slices.Index(r.Unchecked, r.HazardsSentence())
+	if r.listHazards(); at >= 0 {
+		r.Unchecked[at] = r.HazardsSentence()
+	}
+}
+
+// traits returns the traits that any run has shown.
+func (r *Result) traits() (all judge.Traits) {
+	for i := range r.Tried {
+		all |= r.Tried[i].Traits
+	}
+	return all
+}
+
+func (r *Result) listHazards() {
+	traits := r.traits()
+	r.UncheckedHazards = nil
+	for _, h := range hazards {
+		some, all := false, r.hasShown(h.id)
+		if h.checkedBy != nil {
+			some, all = h.checkedBy(r)
+		}
+		if some {
+			h.text += triedInPart
+		}
+		if traits.Has(h.applies) && !all {
+			r.UncheckedHazards = append(r.UncheckedHazards, Caveat{h.id, h.text})
+		}
+	}
+}
+
+// inRuns returns a check that requires a run for each of the needs. It holds only in part while the plan has the failure
+// of such a run for another service too.
+func inRuns(needs ...judge.Situations) check {
+	return func(r *Result) (some, all bool) {
+		all = true
+		for _, need := range needs {
+			at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.shows(need) })
+			if at < 0 {
+				all = false
+				continue
+			}
+			leftOut := slices.ContainsFunc(r.UntriedKinds, func(c plan.Case) bool { return c.Act == r.Tried[at].Failure.Act })
+			some, all = true, all && !leftOut
+		}
+		return some, all
+	}
+}
+
+// atEachOutput is like inRuns, and requires that each output was in the situation.
+func atEachOutput(need judge.Situations) check {
+	return func(r *Result) (some, all bool) {
+		some, all = inRuns(need)(r)
+		return some, all && !slices.ContainsFunc(r.Effects, func(e Effect) bool { return !r.situationsOf(e.Name).Has(need) })
+	}
+}
+
+func (r *Result) checksRepeatedEvent() (some, all bool) {
+	all = r.DuplicateEvent != nil && r.DuplicateEvent.wasCompared()
+	return all, all
+}
+
+func (r *Result) checksBadRecords() (some, all bool) {
+	judged := func(bad *BadRecords) bool { return bad != nil && bad.Outcome != BadUnknown }
+	return judged(r.BadRecords) || judged(r.Tombstone), judged(r.BadRecords) && judged(r.Tombstone)
+}
+
+func (r *Result) checksRateLimit() (some, all bool) {
+	if len(r.Settings.Calls) == 0 {
+		return true, true // No other service responds with an HTTP status.
+	}
+	return inRuns(judge.ThrottledWrite)(r)
+}
+
+// checksServiceErrors requires that a write of a record has failed at each service of --uses.
+func (r *Result) checksServiceErrors() (some, all bool) {
+	all = !slices.ContainsFunc(r.Settings.Uses, func(name string) bool { return !r.returnedError(name) })
+	return slices.ContainsFunc(r.Settings.Uses, r.returnedError), all
+}
+
+// returnedError reports whether a run that was compared had an error of the service at a write that names a record. Any
+// other write may be housekeeping, such as a heartbeat, whose error the program handles in another way.
+func (r *Result) returnedError(service string) bool {
+	return slices.ContainsFunc(r.Tried, func(one Run) bool {
+		return one.Failure.Step.Service == service && one.Failure.Step.Keyed && one.shows(judge.ServiceError)
+	})
+}
+
+// serviceErrorGaps returns the services of --uses at which no write of a record could be made to fail. It omits those that got no
+// request or use TLS, which have gaps of their own, and those whose run was left out.
+func (r *Result) serviceErrorGaps() (all []gap) {
+	l := &r.Learned
+	for _, name := range r.Settings.Uses {
+		planned := slices.ContainsFunc(l.FirstWrites, func(step story.Step) bool { return step.Service == name })
+		at := slices.IndexFunc(r.Tried, func(one Run) bool {
+			attempted := one.Outcome != Untried || one.FallbackTable != ""
+			return one.Failure.Act == plan.ServiceError && one.Failure.Step.Service == name && attempted
+		})
+		used := slices.ContainsFunc(l.ServiceSteps, func(step plan.ServiceStep) bool { return step.Service == name })
+		const open = " A program that goes on after such an error loses records."
+		switch {
+		case r.returnedError(name):
+		case at >= 0 && r.Tried[at].FallbackTable != "":
+			table := r.Tried[at].FallbackTable
+			all = append(all, gap{"an error from " + name + " (add the table " + table + " to --effects)",
+				"After an error from " + name + ", the program wrote the record to the table " + table + ". " +
+					"To check that it is stored there, let the query of --effects print the keys of that table too."})
+		case at >= 0 && r.Tried[at].shows(judge.ServiceError):
+			all = append(all, gap{"an error from " + name + " at a record's write (no write names a record)",
+				"The write to " + name + " that failed had no record's key, so it may not have been the work on a record." + open})
+		case at >= 0:
+			all = append(all, gap{"an error from " + name + " (its run did not work)",
+				"The run in which a write to " + name + " was to fail could not be judged." + open})
+		case !planned && used && !slices.Contains(l.Encrypted, name):
+			all = append(all, gap{"an error from " + name + " (no write was recognized)",
+				name + " never returned an error, because oncelog recognized no write of PostgreSQL, MySQL or Redis there." + open})
+		}
+	}
+	return all
+}
+
+func (r *Result) checksOverwrite() (some, all bool) {
+	repeatsKeys := len(r.Tried) > 0 && r.Tried[0].Traits.Has(judge.RepeatsKeys)
+	if !repeatsKeys || len(r.Settings.Calls) > 0 {
+		return false, false // An overwrite shows only in the state of a key with several records, and the service of --calls has none.
+	}
+	return inRuns(judge.OvertakenWrite)(r)
+}
+
+// checksHandlers requires an error that left work undone, and that each write of an error handler has failed after such an error.
+func (r *Result) checksHandlers() (some, all bool) {
+	some, all = inRuns(judge.FailedWrite)(r)
+	for _, one := range r.Tried {
+		if !one.Failure.Kind().Survived {
+			continue
+		}
+		for _, write := range one.HandlerWrites {
+			all = all && slices.ContainsFunc(r.Tried, func(other Run) bool {
+				return other.Failure.Handler == write && (other.shows(judge.FailedWrite) || other.HasLoss())
+			})
+		}
+	}
+	return some, all
+}
+
+// hasShown reports whether a run broke the guarantee with the named cause.
+func (r *Result) hasShown(cause string) bool {
+	return slices.ContainsFunc(r.Tried, func(one Run) bool {
+		return one.Outcome == Broken && slices.ContainsFunc(one.Causes, func(c judge.Cause) bool { return c.Name == cause })
+	})
+}
+
+// HazardsSentence lists the situations of r.UncheckedHazards, each once.
+func (r *Result) HazardsSentence() string {
+	var all []string
+	for _, h := range r.UncheckedHazards {
+		inPart := slices.ContainsFunc(r.UncheckedHazards, func(other Caveat) bool { return other.Text == h.Text+triedInPart })
+		if !inPart && !slices.Contains(all, h.Text) {
+			all = append(all, h.Text)
+		}
+	}
+	return "The effects of " + strings.Join(all, "; ") + "."
+}
+
+// losesOnlyInLongOutages reports whether a long outage lost records of the output, and no other failure did. An outage
+// that ends with a signal counts as long if the program had given the record up by then.
+func (r *Result) losesOnlyInLongOutages(effect string) (long bool) {
+	for _, one := range r.Tried {
+		endsOutage := slices.Contains([]plan.Act{"down-killed", "down-stopped", "reject-killed", "reject-stopped"}, one.Failure.Act)
+		switch {
+		case !one.Judged() || len(one.Wrong(effect).Lost) == 0:
+		case one.Failure.Kind().Long:
+			long = true
+		case !endsOutage || slices.ContainsFunc(one.Causes, func(c judge.Cause) bool { return c.Name == judge.CommittedAtShutdown }):
+			return false
+		}
+	}
+	survivesError := slices.ContainsFunc(r.Tried, func(one Run) bool {
+		return one.shows(judge.FailedWrite) && one.Failure.Kind().Survived && !one.Failure.Kind().Long
+	})
+	_, survivesCrash := inRuns(judge.CrashBeforeWrite)(r)
+	return long && survivesError && survivesCrash
+}
+
+// abortedWithoutFailure returns a condition if the baseline run left results of the output only in aborted transactions.
+// A program may intend that.
+func (r *Result) abortedWithoutFailure(effect string) []Caveat {
+	for _, y := range r.Learned.Yields {
+		keys := slices.DeleteFunc(slices.Sorted(maps.Keys(y.Raw)), func(key string) bool { return y.Counts[key] > 0 })
+		if y.Effect == effect && len(keys) > 0 {
+			return []Caveat{{"aborted-without-failure", "Even without a failure, the results of " + story.ListOf(keys, len(keys)) +
+				" were aborted and not written again. Unless you intend that, they are lost."}}
+		}
+	}
+	return nil
+}

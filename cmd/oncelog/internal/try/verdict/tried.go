@@ -1,0 +1,96 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+)
+
+// A family is the failures that have one name for users.
+type family struct {
+	words string
+	acts  []plan.Act
+	needs story.Change // that the run must show, because the program may have exited before it; "" for none
+}
+
+// families names the failures of the program and the brokers, and those of a connection.
+var families = []family{
+	{"crashes", []plan.Act{
+		plan.KillBefore, plan.KillApplied, plan.KillAnswered, plan.KillNewGroup, plan.Restart, "kill-accepted", "kill-uncommitted",
+		"kill-expired", "kill-overtaken", "kill-unconfirmed", "kill-amid-input", "down-killed", "reject-killed",
+	}, story.Killed},
+	{"shutdowns", []plan.Act{"stop", "down-stopped", "reject-stopped", plan.TxnInputStop}, story.Interrupted},
+	{"pauses", []plan.Act{"zombie"}, story.Paused},
+	{"rebalances", []plan.Act{"rebalance", "rebalance-amid-input"}, ""},
+	{"lost requests", []plan.Act{"lose-request"}, ""},
+	{"lost responses", []plan.Act{"lose-answer"}, ""},
+	{"repeated requests", []plan.Act{plan.Repeat}, ""},
+	{"rejected writes", []plan.Act{"reject", "reject-long"}, ""},
+	{"leader changes", []plan.Act{"move"}, ""},
+	{"broker crashes", []plan.Act{"kill-broker"}, ""},
+	{"expired record locks", []plan.Act{"expire-locks"}, ""},
+}
+
+// serviceFamilies completes "a database that" for the failures of a service.
+var serviceFamilies = []family{
+	{"is down", []plan.Act{"down", "down-long"}, ""},
+	{"returns an error", []plan.Act{plan.ServiceError, "unavailable", "throttled"}, ""},
+}
+
+// TriedInBrief returns a few words for each kind of failure that has happened in a run of the verdict. Other input follows,
+// if it did no harm.
+func (r *Result) TriedInBrief() []string {
+	all := r.happened(families, "")
+	for _, service := range [][2]string{{story.APIRequest, "a database"}, {story.APICall, "an HTTP service"}} {
+		if how := r.happened(serviceFamilies, service[0]); len(how) > 0 {
+			all = append(all, service[1]+" that "+strings.Join(how, " or "))
+		}
+	}
+	if seconds := r.outlastedOutage(); seconds > 0 {
+		all = append(all, fmt.Sprintf("outages of up to %.0fs", seconds))
+	}
+	if r.Transactions != nil && r.Transactions.Outcome == Kept {
+		all = append(all, "input from transactions")
+	}
+	if r.DuplicateEvent != nil && r.DuplicateEvent.Outcome == Kept {
+		all = append(all, "the same event twice in the input")
+	}
+	return all
+}
+
+// happened returns the words of each family that has a judged and finished run at a step of api, or at any step if api is "".
+func (r *Result) happened(families []family, api string) (all []string) {
+	for _, f := range families {
+		shows := func(one Run) bool {
+			fits := slices.Contains(f.acts, one.Failure.Act) && (api == "" || one.Failure.Step.API == api)
+			return fits && one.isEvidence() && !one.Beside && (f.needs == "" || slices.Contains(one.Changes, f.needs))
+		}
+		if slices.ContainsFunc(r.Tried, shows) {
+			all = append(all, f.words)
+		}
+	}
+	return all
+}
+
+// outlastedOutage returns the seconds of the shortest long outage that ended while the program still retried, or 0 if none did.
+func (r *Result) outlastedOutage() (seconds float64) {
+	for i := range r.Tried {
+		if one := &r.Tried[i]; one.Outlasted && one.isEvidence() && (seconds == 0 || one.Outage < seconds) {
+			seconds = one.Outage
+		}
+	}
+	return seconds
+}
+
+// changesIn returns the distinct events of the program's processes in lines.
+func changesIn(lines []story.Line) (all []story.Change) {
+	for i := range lines {
+		if c := lines[i].Change; c != "" && !slices.Contains(all, c) {
+			all = append(all, c)
+		}
+	}
+	return all
+}

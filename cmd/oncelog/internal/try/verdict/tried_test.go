@@ -1,0 +1,72 @@
+package verdict
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+)
+
+// hitBy returns a harmless run with the failure act at a step of api, in which the program was killed, paused and asked to end.
+func hitBy(act plan.Act, api string) Run {
+	r := Run{Failure: plan.Failure{Act: act, Step: story.Step{API: api}}, Outcome: Kept}
+	r.Apply(&judge.Observation{Story: []story.Line{{Change: story.Killed}, {Change: story.Paused}, {Change: story.Interrupted}}})
+	return r
+}
+
+func TestEachKindOfFailureHasWordsIfItHappened(t *testing.T) {
+	for _, act := range plan.Acts() {
+		words := func(change func(*Run)) []string {
+			r := &Result{Tried: []Run{hitBy(act, story.APIRequest)}}
+			change(&r.Tried[0])
+			if act == plan.TxnInput && !r.Tried[0].Beside { // It has a result of its own.
+				r.Settings.Inputs = []string{"orders"}
+				r.SetTransactions(nil)
+			}
+			return r.TriedInBrief()
+		}
+		if got := words(func(*Run) {}); len(got) != 1 {
+			t.Errorf("%s has the words %q; add it to one of the families", act, got)
+		}
+		for name, change := range map[string]func(*Run){
+			"missed":     func(r *Run) { r.Outcome = Missed },
+			"untried":    func(r *Run) { r.Outcome = Untried },
+			"crashed":    func(r *Run) { r.Outcome = Crashed },
+			"late":       func(r *Run) { r.Outcome = Late },
+			"unfinished": func(r *Run) { r.Unfinished = true },
+			"beside":     func(r *Run) { r.Beside = true },
+		} {
+			if got := words(change); len(got) > 0 {
+				t.Errorf("%s, %s: %q", act, name, got)
+			}
+		}
+	}
+}
+
+func TestAProgramThatExitedFirstHadNoCrash(t *testing.T) {
+	for _, act := range []plan.Act{plan.KillBefore, "down-killed", "stop", "zombie"} {
+		run := Run{Failure: plan.Failure{Act: act}, Outcome: Kept}
+		run.Apply(&judge.Observation{Story: []story.Line{{Change: story.Started}, {Change: story.Exited}}})
+		if got := (&Result{Tried: []Run{run}}).TriedInBrief(); len(got) > 0 {
+			t.Errorf("%s: %q", act, got)
+		}
+	}
+}
+
+func TestEachServiceHasItsOwnFailures(t *testing.T) {
+	long, cut := hitBy("down-long", story.APIRequest), hitBy("down-long", story.APICall)
+	long.Outlasted, long.Outage, cut.Outlasted, cut.Outage = true, 30, true, 4.2
+	runs := []Run{hitBy("throttled", story.APICall), hitBy(plan.KillBefore, "Produce"), hitBy(plan.KillApplied, story.APICall), long}
+	more := append(slices.Clone(runs), cut)
+	for want, runs := range map[string][]Run{
+		"crashes, a database that is down, an HTTP service that returns an error, outages of up to 30s":           runs,
+		"crashes, a database that is down, an HTTP service that is down or returns an error, outages of up to 4s": more,
+	} {
+		if got := strings.Join((&Result{Tried: runs}).TriedInBrief(), ", "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

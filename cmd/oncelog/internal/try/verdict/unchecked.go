@@ -1,0 +1,183 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// A gap is something that the verdict does not cover.
+type gap struct {
+	brief string // a few words for the terminal
+	text  string // sentences for the reports
+}
+
+// Unchecked returns sentences on what the verdict in r does not cover, such as a database that never failed, an
+// unjudged output topic, or values that were not compared.
+func Unchecked(r *Result) (all []string) {
+	for _, g := range slices.Concat(r.setupGaps(), r.outageGaps(), r.valueGaps()) {
+		all = append(all, g.text)
+	}
+	return all
+}
+
+// hazardBriefs has the terminal's words for the hazards whose own text would contradict TriedInBrief, or needs the manual.
+// The terminal omits those with "".
+var hazardBriefs = map[string]string{
+	"poison-record": "", "state-not-restored": "", "stale-overwrite": "", // the input of most tries does not allow their checks
+	"database-error": "", // setupGaps has it with the reason
+
+	"commit-before-work":      "a crash before a write",
+	"dual-write":              "a crash before a write",
+	"crash-before-commit":     "a crash after a write",
+	"repeated-side-effect":    "a crash after a write",
+	"rebalance-before-commit": "a rebalance during the work",
+	"shutdown":                "a shutdown during the work",
+	"transaction-markers":     "a shutdown with input from transactions",
+	"aborted-input":           "input from aborted transactions",
+	"changed-key":             "a restart after which the program gets larger batches",
+	"repeated-event":          "the same event twice in the input",
+}
+
+// UncheckedInBrief returns a few words for each gap that is specific to this program or this try, the most important first.
+// own is what the try or its setup left out. other has the hazards that a try normally checks, and the values that it
+// normally compares.
+func (r *Result) UncheckedInBrief() (own, other []string) {
+	own = briefs(r.setupGaps())
+	if !r.HasGuaranteeLeft() {
+		return own, nil // No further failure could make the verdict worse.
+	}
+	if r.Untried > 0 {
+		own = slices.Insert(own, 0, r.untriedInBrief())
+	}
+	for _, h := range r.UncheckedHazards {
+		if brief := r.hazardInBrief(h); brief != "" && !slices.Contains(other, brief) {
+			other = append(other, brief)
+		}
+	}
+	return own, append(other, briefs(r.valueGaps())...)
+}
+
+// hazardInBrief returns the terminal's words for an unchecked hazard, or "" if the terminal omits it.
+func (r *Result) hazardInBrief(c Caveat) string {
+	at := slices.IndexFunc(hazards, func(h hazard) bool { return h.id == c.ID && h.checkedBy != nil })
+	brief, renamed := hazardBriefs[c.ID]
+	switch {
+	case at < 0, renamed && brief == "":
+		return ""
+	case !renamed:
+		return c.Text
+	}
+	if some, _ := hazards[at].checkedBy(r); some {
+		return brief + triedInPart
+	}
+	return brief
+}
+
+// HasGuaranteeLeft reports whether some output may have a guarantee.
+func (r *Result) HasGuaranteeLeft() bool {
+	return slices.ContainsFunc(r.Effects, func(e Effect) bool { return e.Guarantee != None })
+}
+
+// Interrupted reports whether the user ended the try before its last run.
+func (r *Result) Interrupted() bool { return r.CutShort && !r.OutOfTime }
+
+// untriedInBrief returns how many failures were not tried. It names the reason unless a note does.
+func (r *Result) untriedInBrief() string {
+	text := fmt.Sprintf("%d of %s", r.Untried, protocol.Count(r.Planned, "failure"))
+	switch {
+	case r.Interrupted():
+		return text + " (interrupted)"
+	case r.OutOfTime:
+		return text + " (raise --budget)"
+	case r.Settings.Runs > 0 && r.Settings.Runs < r.Planned:
+		return text + " (raise --runs)"
+	}
+	return text
+}
+
+func briefs(gaps []gap) (all []string) {
+	for _, g := range gaps {
+		all = append(all, g.brief)
+	}
+	return all
+}
+
+// setupGaps returns the failures and outputs that were left out because of the flags, the program or the system.
+func (r *Result) setupGaps() (all []gap) {
+	s, l := &r.Settings, &r.Learned
+	if s.IsProducer() && !l.Remembers {
+		all = append(all, gap{"a crash (the program starts over)",
+			"The program was not killed, because it does not continue where it was when it is started again."})
+	}
+	all = append(all, r.signalGaps()...)
+	if len(s.Uses) == 0 && (len(s.Effects) > 0 || l.Remembers) {
+		all = append(all, gap{"database failures (--uses)",
+			"The program's database did not fail. If it has one on a TCP port, name the variable with its address: --uses DATABASE_URL."})
+	}
+	for _, topic := range l.Topics() {
+		if !story.IsState(topic) && !slices.Contains(slices.Concat(s.Inputs, s.Outputs), topic) {
+			all = append(all, gap{"the topic " + topic + " (--output)",
+				fmt.Sprintf("The program also writes to the topic %s. To judge it, add --output %[1]s.", topic)})
+		}
+	}
+	for _, name := range s.Uses {
+		switch {
+		case !slices.ContainsFunc(l.ServiceSteps, func(step plan.ServiceStep) bool { return step.Service == name }):
+			all = append(all, gap{"failures of " + name + " (it got no request)",
+				name + " did not fail, because the program sent nothing there while it worked on the input."})
+		case slices.Contains(l.Encrypted, name):
+			all = append(all, gap{"an error from " + name + ", and some steps there (turn TLS off)",
+				"TLS hides the steps at " + name + ", so they were only counted, and some may not have failed. " +
+					"No write could be made to fail with an error. Turn TLS off for this test, such as with sslmode=disable."})
+		}
+	}
+	return slices.Concat(all, r.serviceErrorGaps(), r.callGaps())
+}
+
+// signalGaps returns the failures that were left out because the system has no signals.
+func (r *Result) signalGaps() (all []gap) {
+	l := &r.Learned
+	if l.NoSignals && l.Stays {
+		all = append(all, gap{"a shutdown (Windows)", "The program was never asked to end, because Windows has no SIGTERM. " +
+			"It was killed at the end of each run, so its shutdown code did not run."})
+	}
+	if l.NoSignals && plan.StaysInGroup(nil, l, &r.Settings) {
+		all = append(all, gap{"a pause (Windows)", "The program was not paused until a second instance had taken over, " +
+			"because oncelog cannot pause a process on Windows. To try this failure too, run oncelog on Linux or macOS."})
+	}
+	return all
+}
+
+// outageGaps returns the limit of the long outages, if the program still retried when one ended. The terminal has it in
+// TriedInBrief.
+func (r *Result) outageGaps() (all []gap) {
+	const open = " A program that retries for longer may still give a record up."
+	limit := r.Settings.Outage()
+	for _, one := range r.Tried {
+		switch {
+		case !one.Outlasted || one.HasLoss():
+		case one.Outage < limit.Seconds():
+			const early = "The outage of run %d ended after %.0fs, because the program sent too many requests."
+			return []gap{{text: fmt.Sprintf(early+open, one.N, one.Outage)}}
+		default:
+			all = []gap{{text: fmt.Sprintf("No outage lasted longer than %v."+open, limit)}}
+		}
+	}
+	return all
+}
+
+// valueGaps returns the outputs whose values were not all compared.
+func (r *Result) valueGaps() (all []gap) {
+	for i := range r.Learned.Yields {
+		y := &r.Learned.Yields[i]
+		if text := uncompared(&r.Settings, y, &r.Learned); text != "" {
+			all = append(all, gap{"some values in " + protocol.Shorten(y.Effect, judge.MaxName), text})
+		}
+	}
+	return all
+}

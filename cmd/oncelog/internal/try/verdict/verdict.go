@@ -1,0 +1,104 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// Keeps reports whether g is at least as strong as the expected guarantee.
+func (g Guarantee) Keeps(expected Guarantee) bool {
+	return g == EffectivelyOnce || g == expected || expected == None
+}
+
+// Fails returns why the result does not show the expected guarantee, or "" if it does.
+func (r *Result) Fails(expected Guarantee) string {
+	for i := range r.Effects {
+		e := &r.Effects[i]
+		switch {
+		case e.Guarantee == None && expected != None:
+			return fmt.Sprintf("%s has no guarantee, but --expect is %s", e.Name, expected)
+		case e.Guarantee != "" && !e.Guarantee.Keeps(expected):
+			return fmt.Sprintf("%s is %s, but --expect is %s", e.Name, e.Guarantee, expected)
+		case e.Stops > 0:
+			return fmt.Sprintf("the program stops in run %d, but --expect is %s", e.StopsRun, expected)
+		case e.Differs > 0 && expected == EffectivelyOnce:
+			return fmt.Sprintf("%s differs in run %d, but --expect is %s", e.Name, e.DiffersRun, expected)
+		}
+		if why := e.failsWithoutGuarantee(expected); why != "" {
+			return why
+		}
+	}
+	if at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.Unfinished && !one.Beside }); at >= 0 {
+		return fmt.Sprintf("run %d could not be judged after its failure, so --expect %s is not shown: %s", at+1, expected, r.Tried[at].Problem)
+	}
+	if t := r.Transactions; t != nil && t.Outcome == Untried && r.Settings.TransactionalInput {
+		return fmt.Sprintf("--expect %s is not shown with input from transactions: %s", expected, t.What)
+	}
+	if bad := r.BadRecords; bad != nil && bad.Breaks(expected) {
+		return fmt.Sprintf("good records were not processed because of bad ones, but --expect is %s", expected)
+	}
+	return ""
+}
+
+// RejectBaseline stores the causes of losses in a run without a failure, and returns them as an error, or nil if there are none.
+func (r *Result) RejectBaseline(causes []judge.Cause) error {
+	if r.BaselineCauses = causes; len(causes) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the program loses records even without a failure.\n  Why: %s %s\n  See it:  oncelog try show %d",
+		causes[0].What, causes[0].Advice, causes[0].Run)
+}
+
+// Unproven returns a sentence on why the expected guarantee is not proven, because untried failures could still break
+// it or a value differs. It returns "" otherwise.
+func (r *Result) Unproven(expected Guarantee) string {
+	for i := range r.Effects {
+		e := &r.Effects[i]
+		if e.Differs > 0 {
+			return fmt.Sprintf("%s differs in run %d, which may be a loss or a duplicate.", e.Name, e.DiffersRun)
+		}
+		if slices.ContainsFunc(e.Open, expected.forbids) {
+			return r.Shortfall()
+		}
+	}
+	return ""
+}
+
+// uncompared returns a sentence that explains which values of the output y were not compared, or "" if all were.
+func uncompared(s *config.Settings, y *judge.Yield, l *plan.Learned) string {
+	name := protocol.Shorten(y.Effect, judge.MaxName)
+	unstable := slices.DeleteFunc(slices.Clone(l.Unstable[y.Effect]), func(label string) bool { return strings.HasPrefix(label, "the name ") })
+	switch {
+	case y.IsEmpty():
+		return ""
+	case l.Places[y.Effect].Many:
+		return fmt.Sprintf("The records in %s were only counted, because a result holds several of them.", name)
+	case y.Values == nil:
+		return fmt.Sprintf("The results in %s were only counted: they are larger than %d MB.", name, judge.MaxValues>>20)
+	case !y.ComparesValues(s.EffectSource(y.Effect)):
+		return fmt.Sprintf("The lines of %s were only counted, as log lines are.", name)
+	case slices.Contains(l.Aggregates, y.Effect):
+		return fmt.Sprintf("%s is an aggregate, so only the last committed value of each key was compared.", name)
+	case len(unstable) > 0:
+		return fmt.Sprintf("Not compared in %s, because they differ even without a failure: %s.", name, story.ListOf(unstable, len(unstable)))
+	}
+	return ""
+}
+
+// Breaks reports whether the deviations in w violate the expected guarantee.
+func Breaks(w *judge.Wrong, expected Guarantee) bool {
+	switch {
+	case len(w.Lost) > 0 && expected.forbids(judge.Lost), len(w.Doubled) > 0 && expected.forbids(judge.Doubled):
+		return true
+	case len(w.Aborted) > 0:
+		return expected != "" && expected != None
+	}
+	return len(w.Differs) > 0 && expected == EffectivelyOnce
+}
