@@ -44,13 +44,13 @@ build: ## build the program, bin/oncelog
 # Go's test cache skips the packages that a change does not affect. make check runs go vet.
 test: export RAPID_SEED = 1
 test: ## run the short tests, with fixed seeds; use it after each edit
-	$(GO) test -short -vet=off -timeout 15m ./cmd/oncelog ./broker/brokertest ./replication ./log ./...
+	$(GO) test -short -vet=off -timeout 15m ./cmd/oncelog/e2e ./broker/brokertest ./replication ./log ./...
 	@echo "The long tests were skipped, among them those that need the right to mount. make test-all runs them."
 
 # run_all_tests runs go test without -short. Its argument selects the packages and the tests.
 define run_all_tests
 @mkdir -p bin && : >"$$ONCELOG_SKIPPED"
-$(GO) test -vet=off -shuffle=$(NEW_SEED) -timeout 30m ./cmd/oncelog ./replication ./cmd/oncelog/internal/try ./log $(1) || \
+$(GO) test -vet=off -shuffle=$(NEW_SEED) -timeout 30m ./cmd/oncelog/e2e ./replication ./cmd/oncelog/internal/try ./log $(1) || \
 	{ cat "$$ONCELOG_SKIPPED"; echo "To repeat this run: make $@ SEED=$(NEW_SEED)"; exit 1; }
 @cat "$$ONCELOG_SKIPPED"
 endef
@@ -64,7 +64,7 @@ check: build ## run the linters of Go, and check that earlier releases stay comp
 	@! $(MAKE) -n help 2>&1 | grep 'overriding recipe'
 	@test -z "$$(gofmt -l .)" || { echo "gofmt -w these:"; gofmt -l .; exit 1; }
 	$(GO) vet ./...
-	$(GO) vet -tags planted,synctests -overlay "$$($(GO) run ./broker/brokertest/planted/overlay bin/planted)" ./broker/brokertest/sim ./cmd/oncelog ./replication
+	$(GO) vet -tags planted,synctests -overlay "$$($(GO) run ./broker/brokertest/planted/overlay bin/planted)" ./broker/brokertest/sim ./cmd/oncelog/e2e ./replication
 	$(GO) tool -modfile=tools/go.mod staticcheck ./...
 	$(GO) tool -modfile=tools/go.mod actionlint -shellcheck= -pyflakes=
 ifndef TESTED # make test runs these too
@@ -101,7 +101,7 @@ race: ## run the packages with goroutines under the race detector
 # It leaves out broker/registry, whose files have the responses of Confluent's registry.
 golden: ## rewrite the files of expected output; read the diff before you commit it
 	$(GO) test ./protocol/event ./log ./txn ./broker ./broker/internal/settings ./broker/group ./broker/group/consumer ./broker/share/delivery ./broker/share/store ./broker/proxy ./broker/console ./cmd/oncelog/internal/bench ./cmd/oncelog/internal/demo ./broker/internal/explain ./cmd/oncelog/internal/local -golden
-	$(GO) test ./cmd/oncelog -run TestCommandReference -golden
+	$(GO) test ./cmd/oncelog/e2e -run TestCommandReference -golden
 
 sim: ## break clusters of 1 to 5 brokers in virtual time, with faults drawn from seeds
 	overlay=$$($(GO) run ./broker/brokertest/internal/repeatable bin/repeatable) && \
@@ -188,7 +188,7 @@ soak: site ## run demos and faults in the playground for ten minutes, and measur
 ##@ Cause failures, then check every response that clients got
 
 crash: ## kill a broker ROUNDS times under load
-	$(GO) test -count=1 -run '^TestKilledUnderLoad$$' -v -timeout 30m ./cmd/oncelog -rounds $(ROUNDS) -seed $(SEED)
+	$(GO) test -count=1 -run '^TestKilledUnderLoad$$' -v -timeout 30m ./cmd/oncelog/e2e -rounds $(ROUNDS) -seed $(SEED)
 
 judge: ## fuzz how three replicas append, with LEADERSHIPS changes of leader
 	$(GO) test -count=1 -run '^TestAppendFuzz$$' -v -timeout 30m ./replication -leaderships $(LEADERSHIPS)
@@ -197,10 +197,10 @@ members: ## fuzz moves of one partition with lost disks, power failures and brok
 	$(GO) test -C replication -count=1 -run '^TestMembersFuzz$$' -timeout 60m -members $(SEEDS) -members-from $(FROM)
 
 fulldisk: ## fill disks of 24 MB under load, and kill the brokers on them (needs the right to mount)
-	$(GO) test -count=1 -run '^TestFullDisk|^TestKilledOnAFullDisk$$' -v -timeout 60m ./cmd/oncelog -fulldisk $(RUNS) -fulldisk-seed $(SEED)
+	$(GO) test -count=1 -run '^TestFullDisk|^TestKilledOnAFullDisk$$' -v -timeout 60m ./cmd/oncelog/e2e -fulldisk $(RUNS) -fulldisk-seed $(SEED)
 
 baddisk: ## make disks reject writes, then cut the power (needs the right to mount)
-	$(GO) test -count=1 -run '^TestBadDisk$$' -v -timeout 15m ./cmd/oncelog -baddisk 20
+	$(GO) test -count=1 -run '^TestBadDisk$$' -v -timeout 15m ./cmd/oncelog/e2e -baddisk 20
 
 planted: ## put known bugs into the broker, and check that the tests find them
 	$(GO) run ./broker/brokertest/planted/overlay bin/planted
@@ -212,11 +212,11 @@ else ifdef BUG
 		-run '^TestHowOftenABugIsFound$$' -bug $(BUG) -from $(FROM) -seeds $(SEEDS)
 else
 	$(GO) test -count=1 -overlay bin/planted/overlay.json -vet=off -tags planted,synctests -timeout 15m -v \
-		-run '^(TestRulesFindPlantedBugs|TestPlantedBugsAreFound)$$' ./broker/brokertest/sim ./cmd/oncelog ./replication
+		-run '^(TestRulesFindPlantedBugs|TestPlantedBugsAreFound)$$' ./broker/brokertest/sim ./cmd/oncelog/e2e ./replication
 endif
 
 flood: ## send each array of each request with 100,000 elements to a broker that has 1 GiB (Linux)
-	$(GO) test -count=1 -run '^TestFloods$$' -v -timeout 120m ./cmd/oncelog -flood -flood-program '$(abspath $(PROGRAM))' -flood-only '$(ONLY)'
+	$(GO) test -count=1 -run '^TestFloods$$' -v -timeout 120m ./cmd/oncelog/e2e -flood -flood-program '$(abspath $(PROGRAM))' -flood-only '$(ONLY)'
 
 ##@ Measure
 
@@ -227,22 +227,22 @@ figures: build ## measure oncelog beside Apache Kafka and kfake; write the figur
 	$(GO) run -C tools ./figures $(if $(QUICK),-quick) $(if $(WARMUPS),-warmups $(WARMUPS))
 
 failover: ## kill the leader KILLS times, and measure how long writes fail
-	$(GO) test -count=1 -run '^TestFailover$$' -v -timeout 15m ./cmd/oncelog -kills $(KILLS) -beside $(BESIDE)
+	$(GO) test -count=1 -run '^TestFailover$$' -v -timeout 15m ./cmd/oncelog/e2e -kills $(KILLS) -beside $(BESIDE)
 
 follower-latency: build ## measure the time from a producer to a consumer on a follower, on oncelog and on Apache Kafka
 	tools/followers/latency.sh
 
 group: ## have 500 members join one group, and measure time and CPU time until each has a partition
-	$(GO) test -count=1 -run '^TestLargeGroupSettles$$' -v ./cmd/oncelog -members 500
+	$(GO) test -count=1 -run '^TestLargeGroupSettles$$' -v ./cmd/oncelog/e2e -members 500
 
 find-scale: ## search 100 MB and 1 GB, or a tenth of FIND_MB and all of it; memory must not grow, and time only in proportion (Linux)
-	$(GO) test -count=1 -run '^TestFindScales$$' -v -timeout 30m ./cmd/oncelog -find-mb $(or $(FIND_MB),1000)
+	$(GO) test -count=1 -run '^TestFindScales$$' -v -timeout 30m ./cmd/oncelog/e2e -find-mb $(or $(FIND_MB),1000)
 
 idle: ## measure latency and memory with and without 1,000 idle and ten slow connections
-	$(GO) test -count=1 -run '^TestCrowdFigures$$' -v -timeout 30m ./cmd/oncelog -crowd $(IDLETIME)
+	$(GO) test -count=1 -run '^TestCrowdFigures$$' -v -timeout 30m ./cmd/oncelog/e2e -crowd $(IDLETIME)
 
 idle3: ## measure the CPU time of three brokers with 1,000 unused partitions
-	$(GO) test -count=1 -run '^TestIdleNodes$$' -v -timeout 60m ./cmd/oncelog -minute $(MINUTE) -most $(MOST)
+	$(GO) test -count=1 -run '^TestIdleNodes$$' -v -timeout 60m ./cmd/oncelog/e2e -minute $(MINUTE) -most $(MOST)
 
 ##@ Compare with Kafka: other clients and other brokers
 
@@ -323,7 +323,7 @@ released: build ## serve data directories that earlier releases wrote, and check
 	$(GO) test -count=1 -timeout 5m ./broker/brokertest/released -program $(CURDIR)/bin/oncelog
 
 listeners: ## try every mix of security protocols for the three listeners of a broker
-	$(GO) test -count=1 -run '^TestNoListenerIsMoreOpenThanItsSettings$$' -timeout 30m ./cmd/oncelog -listeners
+	$(GO) test -count=1 -run '^TestNoListenerIsMoreOpenThanItsSettings$$' -timeout 30m ./cmd/oncelog/e2e -listeners
 
 rolling: build ## upgrade and downgrade three brokers under load; OLD=program is the earlier release
 	tools/rolling.sh $(OLD)

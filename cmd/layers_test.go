@@ -121,7 +121,7 @@ var belowParts = []string{
 }
 
 // commandPackages lists the packages below cmd/oncelog/internal that make up the command line, each with those of them
-// that it may import. Apart from them, only package main may import one.
+// that it may import. Apart from them, only package program and the end-to-end tests may import one.
 var commandPackages = map[string][]string{
 	"cli":     {},
 	"admin":   {"cli"},
@@ -308,7 +308,7 @@ func keepsOrderOfCommands(dir, target string) bool {
 	const internal = "cmd/oncelog/internal/"
 	from, to := strings.TrimPrefix(dir, internal), strings.TrimPrefix(target, internal)
 	_, guarded := commandPackages[to]
-	return !guarded || dir == "cmd/oncelog" || dir == target || slices.Contains(commandPackages[from], to)
+	return !guarded || from == "program" || dir == "cmd/oncelog/e2e" || dir == target || slices.Contains(commandPackages[from], to)
 }
 
 func TestImportsAgainstTheOrderOfCommandsAreRefused(t *testing.T) {
@@ -317,7 +317,7 @@ func TestImportsAgainstTheOrderOfCommandsAreRefused(t *testing.T) {
 		"internal/admin":   "internal/serve",
 		"internal/records": "internal/admin",
 		"internal/tempdir": "internal/cli",
-		"try":              "internal/cli",
+		"internal/try":     "internal/cli",
 	} {
 		if keepsOrderOfCommands("cmd/oncelog/"+from, "cmd/oncelog/"+to) {
 			t.Errorf("%s may import %s", from, to)

@@ -46,4 +46,4 @@ export GOOS=windows GOARCH=amd64 CGO_ENABLED=0
 flags=(-trimpath -overlay "$work/overlay.json" '-ldflags=-s -w -checklinkname=0')
 "${GO:-go}" build "${flags[@]}" -buildvcs=false -o "$work/oncelog.exe" ./cmd/oncelog
 ONCELOG_PROGRAM=Z:$work/oncelog.exe "${GO:-go}" test "${flags[@]}" -exec wine -vet=off -count=1 -p 1 -timeout 10m "$@" \
-  ./protocol/procgroup ./protocol/oserr ./cmd/oncelog/platformtest
+  ./protocol/procgroup ./protocol/oserr ./cmd/oncelog/e2e/platformtest

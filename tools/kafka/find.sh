@@ -7,4 +7,4 @@ PORT=${1:-29492}
 DIR=$(mktemp -d)
 trap '[ ! -f "$DIR/pid" ] || tools/kafka/down.sh "$(cat "$DIR/pid")"; rm -rf "$DIR"' EXIT
 KAFKA_EXTRA='log.cleaner.backoff.ms=500' tools/kafka/up.sh "$PORT" "$DIR" >/dev/null
-"${GO:-go}" test -count=1 -run '^TestFindOnKafka$' -v -timeout 20m ./cmd/oncelog -find-kafka "127.0.0.1:$PORT"
+"${GO:-go}" test -count=1 -run '^TestFindOnKafka$' -v -timeout 20m ./cmd/oncelog/e2e -find-kafka "127.0.0.1:$PORT"

@@ -2,7 +2,7 @@
 # golden.sh record|compare|accept [STEPS]: Kafka's own tools against a fresh broker, step by step. "record" runs Apache Kafka and writes
 # golden/kafka.txt; "compare" runs bin/oncelog and fails on each difference that golden/oncelog.txt does not explain; "accept" rewrites that file.
 # golden.sh scripts: runs the commands of golden/scripts.txt with Kafka 4.4.0's tools against bin/oncelog, and rewrites their results in that file.
-# TestScriptsAgreeWithKafkas in cmd/oncelog compares the image's scripts with them.
+# TestScriptsAgreeWithKafkas in cmd/oncelog/e2e compares the image's scripts with them.
 # Environment: PORT (30300; Kafka takes the next one too), RAW (keep the transcript in this file).
 set -e
 here=$(cd "$(dirname "$0")" && pwd); root=$here/../..; golden=$here/golden

@@ -116,7 +116,7 @@ func TestAKeyInTwoPartitionsOfATopicGetsARemark(t *testing.T) {
 
 func TestASchemaInAHeaderIsDecoded(t *testing.T) {
 	t.Parallel()
-	b := dev(t, "--schema-registry=localhost:0", "--fixture", "../../cmd/oncelog/testdata/schemas-in-headers.jsonl", "--topic", topic+":1")
+	b := dev(t, "--schema-registry=localhost:0", "--fixture", "../../cmd/oncelog/e2e/testdata/schemas-in-headers.jsonl", "--topic", topic+":1")
 	store(t, b, kgo.KeyStringRecord("ord-1044", "ordered"))
 	tb := open(t, browse(t), b.HTTP+"/#view=records&record=orders:0@0", looks[2])
 	tb.untilText(t, "#rows", `{"weightGrams":750}`)

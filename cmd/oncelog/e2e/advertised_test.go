@@ -1,0 +1,45 @@
+//go:build unix
+
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/protocol/freeport"
+)
+
+func TestCommandsNameAnAdvertisedAddressThatDoesNotRespond(t *testing.T) {
+	t.Parallel()
+	var ports freeport.Reservation
+	t.Cleanup(func() { ports.Release() })
+	silent, err := ports.Address()
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := start(t, "dev", "--port", "0", "--topic", "orders", "--set", "advertised.listeners=PLAINTEXT://"+silent)
+	for _, command := range []string{
+		"why", "consume orders --exit-at-end", "produce orders", "why orders:0@0", "find a", "wait records orders",
+	} {
+		t.Run(command, func(t *testing.T) {
+			t.Parallel()
+			code, _, errOut := execute(t, "a\n", strings.Fields(command+" --timeout 2s -b "+p.Bootstrap)...)
+			if code == cli.ExitOK || strings.Count(errOut, "to "+silent+", where no broker responds. Set advertised.listeners") != 1 {
+				t.Errorf("exit %d: %s", code, errOut)
+			}
+			if strings.Contains(errOut, "is a broker running") || strings.Contains(errOut, "oncelog.events") {
+				t.Errorf("advice that cannot help: %s", errOut)
+			}
+		})
+	}
+}
+
+func TestAnAdvertisedAddressThatRespondsIsNotBlamed(t *testing.T) {
+	t.Parallel()
+	p := start(t, "dev", "--port", "0", "--headless")
+	_, _, errOut := execute(t, "", "why", "-b", p.Bootstrap)
+	if strings.Contains(errOut, "advertised") || !strings.Contains(errOut, "oncelog.events") {
+		t.Error(errOut)
+	}
+}
