@@ -67,7 +67,7 @@ func TestBenchExitCodes(t *testing.T) {
 		"report of another":  {"bench compare " + none + " " + none, cli.ExitUsage, "schema 99"},
 		"record too large":   {"bench produce --size 2000 --batch-bytes 1024 -b " + inProcess(t), cli.ExitFailed, "MESSAGE_TOO_LARGE"},
 		"unknown benchmark":  {"bench prodcue", cli.ExitUsage, "prodcue"},
-		"report that is not": {"bench compare main.go main.go", cli.ExitUsage, "not a report"},
+		"report that is not": {"bench compare main_test.go main_test.go", cli.ExitUsage, "not a report"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, out, errOut := execute(t, "", strings.Fields(test.args)...)

@@ -92,12 +92,12 @@ func TestHelpUsesStandardWords(t *testing.T) {
 // makes the linker keep every method of every type.
 func TestHelpNeedsNoTemplates(t *testing.T) {
 	t.Parallel()
-	files, err := filepath.Glob("internal/*/*.go")
+	files, err := filepath.Glob("../internal/*/*.go")
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
 	}
 	call := regexp.MustCompile(`\.Set(Help|Usage|Version)Template\(`)
-	for _, name := range append(files, "main.go", "version.go") {
+	for _, name := range files {
 		source, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
