@@ -49,7 +49,7 @@ func Copy(first.File, second.File) {}
 	"log/other.go":                "//go:build ignore\n\npackage log\n\nfunc Ignored() {}\n",
 	"log/internal/store/store.go": "package store\n\ntype File struct{ Name string }\n\nfunc Private() {}\n",
 	"txn/store/store.go":          "package store\n\ntype File int\n",
-	"cmd/oncelog/internal/try/try.go":      "package try\n\nfunc Private() {}\n",
+	"cmd/oncelog/try/try.go":      "package try\n\nfunc Private() {}\n",
 	"examples/one/main.go":        "package main\n\nfunc Private() {}\n\nfunc main() {}\n",
 }
 
