@@ -22,6 +22,7 @@ type Batch struct {
 	Outcome       string
 	CRC           uint32
 	Records       []Record
+	Compacted     int64
 	Copies        []Repeat
 	Checked       bool
 	Mistaken      int
@@ -95,6 +96,7 @@ type GroupOverview struct {
 	Members     int
 	Progress    string
 	Lag         int64
+	ExactLag    bool
 	Deleted     int64
 	Uncommitted int
 	Error       string
@@ -284,6 +286,7 @@ type TopicOverview struct {
 	Internal    bool
 	Partitions  int
 	Records     int64
+	Count       int64
 	Bytes       int64
 	Logs        []logOverview
 	Settings    []setting
@@ -309,11 +312,12 @@ type Wait struct {
 type eachDelivered = func(first int64, last int64, state string, deliveries int16, member string, until time.Time)
 type groupPartition struct {
 	Offset
-	Start   int64
-	End     int64
-	Skipped int64
-	Blocked bool
-	Clients []string
+	Start    int64
+	End      int64
+	ExactLag bool
+	Skipped  int64
+	Blocked  bool
+	Clients  []string
 }
 type reference struct {
 	Name    string

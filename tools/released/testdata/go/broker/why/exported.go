@@ -40,6 +40,9 @@ type RecordHistory = explain.RecordHistory
 type Stopped = explain.Stopped
 
 func Summarize(ctx context.Context, client *kgo.Client, q Query) (*Summary, error) { panic(0) }
+func SummarizeEvents(events []event.Event, partial bool, q Query, unreachable error) (*Summary, error) {
+	panic(0)
+}
 
 type Summary = explain.Summary
 

@@ -27,6 +27,7 @@ type Event struct {
 	Kind                Kind
 	Node                int32
 	Client              string
+	Software            string
 	Conn                int64
 	Port                int32
 	Correlation         int32
@@ -60,6 +61,7 @@ type Event struct {
 	Resource            string
 	Member              string
 	Replaces            string
+	Assignor            string
 	Assigned            bool
 	Action              string
 	DeadLetterTopic     string
@@ -68,6 +70,7 @@ type Event struct {
 	Rule                string
 	Outcome             string
 	Lasting             bool
+	ForMillis           int32
 	Forwarded           Transit
 	Delivered           Transit
 	Digests             string
@@ -157,8 +160,9 @@ type Sink struct {
 	_ struct{}
 }
 
-func (Sink) On() bool     { panic(0) }
-func (Sink) Add(e *Event) { panic(0) }
+func (Sink) On() bool                { panic(0) }
+func (Sink) Add(e *Event)            { panic(0) }
+func TodaysNames(text string) string { panic(0) }
 
 const Transaction Kind = 6
 

@@ -91,6 +91,9 @@ type Summary struct {
 	_         [0]func()
 }
 
+func (*Summary) Account(limit int) []string         { panic(0) }
+func (*Summary) KeptDown() string                   { panic(0) }
+func (*Summary) Period() string                     { panic(0) }
 func (*Summary) Write(w io.Writer, limit int) error { panic(0) }
 
 type History struct {
