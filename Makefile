@@ -43,8 +43,9 @@ build: ## build the program, bin/oncelog
 
 # Go's test cache skips the packages that a change does not affect. make check runs go vet.
 test: export RAPID_SEED = 1
-test: ## run the short tests, with fixed seeds; use it after each edit
-	$(GO) test -short -vet=off -timeout 15m ./cmd/oncelog/e2e ./broker/brokertest ./replication ./log ./...
+test: ## run the short tests, with fixed seeds; after each edit, select some with PKG=./txn RUN=TestName
+	$(GO) test -short -vet=off -timeout 15m $(if $(RUN),-run '$(value RUN)') \
+		$(or $(PKG),./cmd/oncelog/e2e ./broker/brokertest ./replication ./log ./...)
 	@echo "The long tests were skipped, among them those that need the right to mount. make test-all runs them."
 
 # run_all_tests runs go test without -short. Its argument selects the packages and the tests.
