@@ -88,6 +88,11 @@ func (b *Broker) createTopic(ctx context.Context, t kmsg.CreateTopicsRequestTopi
 		}
 		spec.Configs[c.Name] = *c.Value
 	}
+	if _, exists := b.image().Topic(t.Topic); !exists { // TOPIC_ALREADY_EXISTS takes precedence
+		if err := b.checkRequested(cluster.Resource{Type: cluster.TopicResource, Name: t.Topic}, spec.Configs); err != nil {
+			return cluster.Topic{}, err
+		}
+	}
 	assignments, err := assignmentsOf(t.ReplicaAssignment)
 	if err != nil {
 		return cluster.Topic{}, err

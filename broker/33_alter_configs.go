@@ -53,6 +53,9 @@ func (b *Broker) replaceConfigs(ctx context.Context, target cluster.Resource, r 
 		values[c.Name] = *c.Value
 		change[c.Name] = c.Value
 	}
+	if err := b.checkRequested(target, values); err != nil {
+		return err
+	}
 	if err := b.endpoints.CheckChange(target, change, b.settings(), b.cfg.providers()); err != nil {
 		return err
 	}

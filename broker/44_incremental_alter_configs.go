@@ -3,6 +3,7 @@ package broker
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -44,7 +45,13 @@ func (b *Broker) alterResource(
 	ctx context.Context, target cluster.Resource, configs []kmsg.IncrementalAlterConfigsRequestResourceConfig, validateOnly bool,
 ) error {
 	ops, change := make([]cluster.ConfigOp, len(configs)), make(map[string]*string, len(configs))
+	requested := map[string]string{}
 	for i, c := range configs {
+		if c.Value != nil && c.Op == kmsg.IncrementalAlterConfigOpSet {
+			requested[c.Name] = *c.Value
+		} else if c.Value != nil && c.Op == kmsg.IncrementalAlterConfigOpAppend {
+			requested[c.Name] = strings.TrimRight(*c.Value, ",") // Java's String.split drops the empty elements at the end
+		}
 		switch c.Op { // the controller validates the result of appending and subtracting
 		case kmsg.IncrementalAlterConfigOpSet:
 			change[c.Name] = c.Value
@@ -53,6 +60,9 @@ func (b *Broker) alterResource(
 		}
 		ops[i] = cluster.ConfigOp{Name: c.Name, Kind: cluster.ConfigOpKind(c.Op), Value: c.Value}
 	}
+	if err := b.checkRequested(target, requested); err != nil {
+		return err
+	}
 	if err := b.endpoints.CheckChange(target, change, b.settings(), b.cfg.providers()); err != nil {
 		return err
 	}
@@ -60,6 +70,12 @@ func (b *Broker) alterResource(
 		return err
 	}
 	return b.topics.awaitNewestMetadata(ctx)
+}
+
+// checkRequested returns an error if a request must not set values for target, although they would be valid as stored ones.
+func (b *Broker) checkRequested(target cluster.Resource, values map[string]string) error {
+	stored, _ := b.image().Configs(target)
+	return b.settings().CheckRequested(target, values, stored)
 }
 
 func configResource(kind kmsg.ConfigResourceType, name string) cluster.Resource {

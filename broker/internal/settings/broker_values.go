@@ -49,7 +49,7 @@ func (s *Broker) CleanerPause() time.Duration { return max(s.cleanerBackoff, tim
 func perIPLimits(v any) error {
 	for _, entry := range auth.SplitList(v.(string)) {
 		address, limit, ok := CutLast(entry, ":")
-		if n, err := strconv.Atoi(limit); !ok || address == "" || err != nil || n < 0 {
+		if n, err := strconv.Atoi(strings.TrimSpace(limit)); !ok || address == "" || err != nil || n < 0 {
 			return kafkaerr.New(kerr.InvalidConfig, "%q is not of the form address:limit", entry)
 		}
 	}
@@ -60,7 +60,7 @@ func perIPLimits(v any) error {
 func (s *Broker) ConnectionsFor(ip string) int {
 	for _, entry := range auth.SplitList(s.maxPerIPOverrides) {
 		address, limit, ok := CutLast(entry, ":")
-		if n, err := strconv.Atoi(limit); ok && err == nil && acl.PlainHost(address) == acl.PlainHost(ip) {
+		if n, err := strconv.Atoi(strings.TrimSpace(limit)); ok && err == nil && acl.PlainHost(strings.TrimSpace(address)) == acl.PlainHost(ip) {
 			return n
 		}
 	}

@@ -28,6 +28,8 @@ type key[S any] struct {
 	doc  string
 	// check validates a parsed value. If nil, all values are valid.
 	check func(any) error
+	// strict is like check, but does not apply to a value that is already stored; see checkNew.
+	strict func(any) error
 	// bind returns a pointer to the field that holds the value. It is nil for a setting that is accepted and described,
 	// but not stored in S.
 	bind func(*S) any
@@ -38,6 +40,8 @@ type key[S any] struct {
 	sensitive bool
 	// wholeList is set if an error message shows the whole list, in brackets.
 	wholeList bool
+	// emptyElements is set if Kafka allows a list to have empty elements.
+	emptyElements bool
 	// internal settings are accepted but not described (Kafka's defineInternal).
 	internal bool
 	// synonyms lists the broker settings that a topic or group config falls back to, in order of precedence.
@@ -110,15 +114,20 @@ func (k *key[S]) parse(value string) (any, error) {
 	if err == nil {
 		return v, nil
 	}
+	return nil, k.invalid(value, err)
+}
+
+// invalid returns the INVALID_CONFIG error for value, which is invalid for the given reason.
+func (k *key[S]) invalid(value string, reason error) error {
 	shown := value
 	if k.sensitive {
 		shown = "[hidden]"
 	}
-	if list, ok := v.([]string); ok && k.wholeList {
-		shown = "[" + strings.Join(list, ", ") + "]"
+	if k.wholeList {
+		shown = "[" + strings.Join(auth.SplitList(value), ", ") + "]"
 	}
-	return nil, kafkaerr.New(kerr.InvalidConfig, "Invalid value %s for configuration %s: %v",
-		protocol.Shorten(strings.TrimSpace(shown), maxShown), k.name, err)
+	return kafkaerr.New(kerr.InvalidConfig, "Invalid value %s for configuration %s: %v",
+		protocol.Shorten(strings.TrimSpace(shown), maxShown), k.name, reason)
 }
 
 // normalize returns value in the canonical form in which Kafka reports it: "TRUE" becomes "true", "007" becomes "7",
@@ -163,15 +172,30 @@ func parseValue(typ kmsg.ConfigType, value string) (any, error) {
 	case kmsg.ConfigTypeLong:
 		return parseInt(value, 64, "LONG")
 	case kmsg.ConfigTypeDouble:
-		v, err := strconv.ParseFloat(value, 64)
-		if err != nil {
-			return nil, kafkaerr.New(kerr.InvalidConfig, "Not a number of type DOUBLE")
-		}
-		return v, nil
+		return parseDouble(value)
 	case kmsg.ConfigTypeList:
 		return auth.SplitList(value), nil
 	}
 	return value, nil
+}
+
+var errNotDouble = kafkaerr.New(kerr.InvalidConfig, "Not a number of type DOUBLE")
+
+// parseDouble reads the numbers of both Go and Java. Java allows a suffix (0.5d) and a signed NaN, and rounds 1e999 to infinity.
+func parseDouble(value string) (any, error) {
+	v, err := strconv.ParseFloat(value, 64)
+	if err != nil && javaDouble().MatchString(value) {
+		if strings.HasSuffix(value, "NaN") {
+			return math.NaN(), nil
+		}
+		if v, err = strconv.ParseFloat(strings.TrimRight(value, "fFdD"), 64); errors.Is(err, strconv.ErrRange) {
+			err = nil
+		}
+	}
+	if err != nil {
+		return nil, errNotDouble
+	}
+	return v, nil
 }
 
 func parseInt(value string, bits int, name string) (any, error) {
@@ -268,20 +292,13 @@ func anyCase(check func(any) error) func(any) error {
 	return func(v any) error { return check(strings.ToLower(v.(string))) }
 }
 
-// someOf returns a validator for a non-empty list of the given words without duplicates.
+// someOf returns a validator for a non-empty list of the given words.
 func someOf(words ...string) func(any) error {
 	all := listOf(words...)
 	return func(v any) error {
 		list := v.([]string)
 		if len(list) == 0 {
 			return kafkaerr.New(kerr.InvalidConfig, "Configuration must not be empty. Valid values include: %s", strings.Join(words, ", "))
-		}
-		seen := map[string]bool{}
-		for _, word := range list {
-			if seen[word] {
-				return kafkaerr.New(kerr.InvalidConfig, "%s is named twice", word)
-			}
-			seen[word] = true
 		}
 		return all(v)
 	}

@@ -25,7 +25,7 @@ func New(static, dynamicDefault, dynamicNode map[string]string, providers *Provi
 	s.Unresolved = providers.resolve(dynamic)
 	maps.Copy(s.Values, static)
 	maps.Copy(s.Values, dynamic)
-	if err := brokerKeys.fill(s, s.Values); err != nil {
+	if err := errors.Join(brokerKeys.fill(s, s.Values), checkProperties(static)); err != nil {
 		return nil, err
 	}
 	if s.NodeID < 0 {

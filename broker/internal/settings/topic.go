@@ -66,14 +66,16 @@ var topicKeys = newKeyTable([]key[Topic]{
 		doc:  "The level if the broker itself compresses with gzip: 1 to 9, or -1 for the library's default."},
 	{name: "compression.lz4.level", typ: typeInt, def: "9", synonyms: same("compression.lz4.level"), check: between(1, 17),
 		bind: func(s *Topic) any { return &s.lz4Level },
-		doc:  "The level if the broker itself compresses with lz4: 1 to 17."},
+		doc: "The level if the broker itself compresses with lz4: 1 to 17. " +
+			"9 selects the fast compressor, and the levels above 9 are all the same."},
 	{name: "compression.type", typ: typeString, def: "producer", synonyms: same("compression.type"),
 		check: oneOf("uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"),
 		bind:  func(s *Topic) any { return &s.compressionType },
 		doc:   "How the broker compresses records. With producer, it stores each batch as the producer sent it."},
 	{name: "compression.zstd.level", typ: typeInt, def: "3", synonyms: same("compression.zstd.level"), check: between(-131072, 22),
 		bind: func(s *Topic) any { return &s.zstdLevel },
-		doc:  "The level if the broker itself compresses with zstd: -131072 to 22."},
+		doc: "The level if the broker itself compresses with zstd: -131072 to 22. " +
+			"The broker has four levels, and uses the nearest one."},
 	{name: "delete.retention.ms", typ: typeLong, def: "86400000", synonyms: same("log.cleaner.delete.retention.ms"), check: atLeast(0),
 		bind: func(s *Topic) any { return &s.Log.DeleteRetention },
 		doc:  "How long compaction keeps a delete marker, so that consumers that started at offset 0 can read it."},
@@ -89,7 +91,7 @@ var topicKeys = newKeyTable([]key[Topic]{
 		check: atLeast(0),
 		bind:  func(s *Topic) any { return &s.Log.FlushInterval },
 		doc:   "The broker forces the log to the disk after this time. With 0, it does so for every write."},
-	{name: "follower.replication.throttled.replicas", typ: typeList, def: "", wholeList: true,
+	{name: "follower.replication.throttled.replicas", typ: typeList, def: "", wholeList: true, emptyElements: true, strict: completePairs,
 		check: throttled("follower.replication.throttled.replicas"), doc: "Has no effect: replication is not throttled."},
 	{name: "index.interval.bytes", typ: typeInt, def: "4096", synonyms: same("log.index.interval.bytes"), check: atLeast(0),
 		bind: func(s *Topic) any { return &s.Log.IndexIntervalBytes },
@@ -97,7 +99,7 @@ var topicKeys = newKeyTable([]key[Topic]{
 	{name: "internal.segment.bytes", typ: typeInt, null: true, internal: true,
 		bind: func(s *Topic) any { return &s.internalSegment },
 		doc:  "Like segment.bytes, but without a lower limit, for tests."},
-	{name: "leader.replication.throttled.replicas", typ: typeList, def: "", wholeList: true,
+	{name: "leader.replication.throttled.replicas", typ: typeList, def: "", wholeList: true, emptyElements: true, strict: completePairs,
 		check: throttled("leader.replication.throttled.replicas"), doc: "Has no effect: replication is not throttled."},
 	{name: "local.retention.bytes", typ: typeLong, def: "-2", synonyms: same("log.local.retention.bytes"), check: atLeast(-2),
 		doc: "Has no effect: there is no tiered storage."},
@@ -112,11 +114,13 @@ var topicKeys = newKeyTable([]key[Topic]{
 	{name: "message.timestamp.after.max.ms", typ: typeLong, def: "3600000", synonyms: same("log.message.timestamp.after.max.ms"),
 		check: atLeast(0),
 		bind:  func(s *Topic) any { return &s.timestampAfterMax },
-		doc:   "How far the timestamp of a record can be after the broker's time."},
+		doc: "How far the timestamp of a record can be after the broker's time. " +
+			"It does not apply with LogAppendTime, or to dead letters."},
 	{name: "message.timestamp.before.max.ms", typ: typeLong, def: maxLong, synonyms: same("log.message.timestamp.before.max.ms"),
 		check: atLeast(0),
 		bind:  func(s *Topic) any { return &s.timestampBeforeMax },
-		doc:   "How far the timestamp of a record can be before the broker's time."},
+		doc: "How far the timestamp of a record can be before the broker's time. " +
+			"It does not apply with LogAppendTime, or to dead letters."},
 	{name: "message.timestamp.type", typ: typeString, def: "CreateTime", synonyms: same("log.message.timestamp.type"),
 		check: oneOf("CreateTime", "LogAppendTime"),
 		bind:  func(s *Topic) any { return &s.timestampType },
@@ -130,7 +134,9 @@ var topicKeys = newKeyTable([]key[Topic]{
 	{name: "min.insync.replicas", typ: typeInt, def: "1", synonyms: same("min.insync.replicas"), check: atLeast(1),
 		bind: func(s *Topic) any { return &s.MinInSyncReplicas },
 		doc: "How many replicas must have a batch before the broker acknowledges it with acks=all. If the topic has fewer " +
-			"replicas, all of them must have it."},
+			"replicas, all of them must have it. " +
+			"It is always at least a majority of the replicas. For the topics of coordinators, a change takes effect when the brokers " +
+			"restart."},
 	{name: "preallocate", typ: typeBoolean, def: "false", synonyms: same("log.preallocate"),
 		bind: func(s *Topic) any { return &s.Log.Preallocate },
 		doc:  "Whether the file of a new segment gets its full size at once."},
@@ -148,10 +154,12 @@ var topicKeys = newKeyTable([]key[Topic]{
 		doc:  "The age at which a segment is deleted. -1 means never."},
 	{name: "segment.bytes", typ: typeInt, def: "1073741824", synonyms: same("log.segment.bytes"), check: atLeast(1 << 20),
 		bind: func(s *Topic) any { return &s.Log.SegmentBytes },
-		doc:  "The size at which a new segment starts."},
+		doc: "The size at which a new segment starts. " +
+			"A larger batch is accepted; Kafka rejects it (RECORD_LIST_TOO_LARGE)."},
 	{name: "segment.index.bytes", typ: typeInt, def: "10485760", synonyms: same("log.index.size.max.bytes"), check: atLeast(4),
 		bind: func(s *Topic) any { return &s.Log.IndexMaxBytes },
-		doc:  "The size of the index at which a new segment starts."},
+		doc: "The size of the index at which a new segment starts. " +
+			"Kafka accepts 8 too, but then cannot write to the topic; oncelog can."},
 	{name: "segment.jitter.ms", typ: typeLong, def: "0", check: atLeast(0),
 		synonyms: []synonym{{name: "log.roll.jitter.ms"}, {name: "log.roll.jitter.hours", scale: 3_600_000}},
 		bind:     func(s *Topic) any { return &s.Log.SegmentJitter },
