@@ -14,89 +14,22 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// errorResponse builds a response to request that has the error code for every topic, partition or group in it. It
-// returns an error if the response has no field for a code.
-//
-// kmsg uses the same field names in a request and its response, so those elements are copied by name.
+// errorResponse builds a response to request that has the error code for every element in it, such as a partition, a
+// group or a resource. It returns an error if the response has no field for a code.
 func errorResponse(request kmsg.Request, code int16) (kmsg.Response, error) {
 	response := request.ResponseKind()
-	response.SetVersion(request.GetVersion())
 	v := reflect.ValueOf(response).Elem()
 	setDefault(v)
 	response.SetVersion(request.GetVersion())
 	copyElements(reflect.ValueOf(request).Elem(), v)
-	if fetch, ok := response.(*kmsg.FetchResponse); ok {
-		setNoRecords(fetch)
-	}
-	plain, err := protocol.Encode(nil, response)
-	if err != nil {
+	completeElements(request, response)
+	if _, err := protocol.Encode(nil, response); err != nil {
 		return nil, err
 	}
-	if !setErrorCodes(response, code) || bytes.Equal(plain, response.AppendTo(nil)) {
+	if !setErrorCodes(response, code) {
 		return nil, fmt.Errorf("a response to %s v%d cannot contain an error code", kmsg.NameForKey(request.Key()), request.GetVersion())
 	}
 	return response, nil
-}
-
-// setNoRecords gives each partition empty records and an unknown high watermark, as Kafka does with an error.
-// librdkafka cannot parse null records, and would never see the code.
-func setNoRecords(response *kmsg.FetchResponse) {
-	for _, topic := range response.Topics {
-		for i := range topic.Partitions {
-			topic.Partitions[i].RecordBatches, topic.Partitions[i].HighWatermark = []byte{}, -1
-		}
-	}
-}
-
-func setDefault(v reflect.Value) {
-	if d, ok := v.Addr().Interface().(interface{ Default() }); ok {
-		d.Default()
-	}
-}
-
-// copyElements copies the topics, partitions and groups of the request struct from into the response struct to,
-// recursively and by field name.
-func copyElements(from, to reflect.Value) {
-	for i := range to.NumField() {
-		name, f := to.Type().Field(i).Name, to.Field(i)
-		source := from.FieldByName(name)
-		if !source.IsValid() || name == "Version" {
-			continue
-		}
-		if f.Kind() != reflect.Slice || f.Type().Elem().Kind() != reflect.Struct {
-			if name == "Topic" || name == "TopicID" || name == "Partition" || name == "Group" {
-				setField(f, source)
-			}
-			continue
-		}
-		if source.Kind() != reflect.Slice {
-			continue
-		}
-		f.Set(reflect.MakeSlice(f.Type(), source.Len(), source.Len()))
-		for j := range source.Len() {
-			setDefault(f.Index(j))
-			if one := source.Index(j); one.Kind() == reflect.Struct {
-				copyElements(one, f.Index(j))
-			} else {
-				setField(f.Index(j).FieldByName(strings.TrimSuffix(name, "s")), one) // Partitions []int32
-			}
-		}
-	}
-}
-
-// setField assigns from to the field to, converting between a value and a pointer if necessary. It does nothing if to
-// is invalid or the types do not fit.
-func setField(to, from reflect.Value) {
-	switch {
-	case !to.IsValid():
-	case to.Type() == from.Type():
-		to.Set(from)
-	case from.Kind() == reflect.Pointer && !from.IsNil() && from.Type().Elem() == to.Type():
-		to.Set(from.Elem())
-	case to.Kind() == reflect.Pointer && to.Type().Elem() == from.Type():
-		to.Set(reflect.New(from.Type()))
-		to.Elem().Set(from)
-	}
 }
 
 // topicErrors are the codes that Kafka's Metadata response has for a whole topic, which then has no partitions.
@@ -105,7 +38,7 @@ var topicErrors = []int16{
 }
 
 // setErrorCodes sets code on the innermost elements of a response, such as its partitions, or on the response itself if
-// no element has an error code. It reports whether it set any.
+// no element has an error code in its version. It reports whether the encoded response contains the code.
 func setErrorCodes(response kmsg.Response, code int16) bool {
 	if metadata, ok := response.(*kmsg.MetadataResponse); ok && slices.Contains(topicErrors, code) {
 		for i := range metadata.Topics {
@@ -113,15 +46,26 @@ func setErrorCodes(response kmsg.Response, code int16) bool {
 		}
 	}
 	v := reflect.ValueOf(response).Elem()
-	within := false
+	var fields []reflect.Value
 	for i := range v.NumField() {
-		within = eachErrorCode(v.Field(i), func(f reflect.Value) { f.SetInt(int64(code)) }) || within
+		eachErrorCode(v.Field(i), func(f reflect.Value) { fields = append(fields, f) })
 	}
-	if top := v.FieldByName("ErrorCode"); !within && top.IsValid() {
-		top.SetInt(int64(code))
+	if setEncoded(response, fields, code) {
 		return true
 	}
-	return within
+	top := v.FieldByName("ErrorCode")
+	return top.IsValid() && setEncoded(response, []reflect.Value{top}, code)
+}
+
+// setEncoded sets fields of response to code, and reports whether the response's version encodes any of them.
+func setEncoded(response kmsg.Response, fields []reflect.Value, code int16) bool {
+	encodeWith := func(code int16) []byte {
+		for _, f := range fields {
+			f.SetInt(int64(code))
+		}
+		return response.AppendTo(nil)
+	}
+	return len(fields) > 0 && !bytes.Equal(encodeWith(^code), encodeWith(code))
 }
 
 // errorFields are the names of the error code fields of elements. The second is for the acknowledgements in a ShareFetch.
