@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -118,12 +119,8 @@ func (s shareStore) ask(ctx context.Context, r sharestore.Request) (delivery.Sna
 // isShareRefusal reports whether err from a share coordinator is permanent, so that a retry would fail too. All other
 // errors end once a coordinator is elected.
 func isShareRefusal(err error) bool {
-	for _, refusal := range []*kerr.Error{kerr.InvalidRequest, kerr.FencedLeaderEpoch, kerr.FencedStateEpoch, kerr.UnknownTopicOrPartition} {
-		if errors.Is(err, refusal) {
-			return true
-		}
-	}
-	return false
+	refusals := []error{kerr.InvalidRequest, kerr.FencedLeaderEpoch, kerr.FencedStateEpoch, kerr.UnknownTopicOrPartition, kerr.MessageTooLarge}
+	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
 }
 
 // A shareStateRequest is a request to the share coordinator on another broker.

@@ -290,6 +290,8 @@ func wireError(ctx, bound context.Context, err error) error {
 		return fmt.Errorf("the state of the transaction could not be stored (%v): %w", err, kerr.CoordinatorNotAvailable)
 	case errors.Is(err, kerr.NotLeaderForPartition), errors.Is(err, kerr.KafkaStorageError):
 		return fmt.Errorf("the state of the transaction could not be stored (%v): %w", err, kerr.NotCoordinator)
+	case errors.Is(err, kerr.MessageTooLarge):
+		return withCode(err, kerr.UnknownServerError)
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/replication/shard"
 )
@@ -128,6 +129,10 @@ func (p *partition) update(ctx context.Context, id string, decide decider) (outc
 			}
 			return p.encodeMove(ctx, v, id, out, now), nil
 		})
+		if errors.Is(err, kerr.MessageTooLarge) {
+			p.logger.Warn("a change of a transaction is too large, so the client gets UNKNOWN_SERVER_ERROR",
+				"transactional_id", id, "err", *protocol.Message(err))
+		}
 		if !errors.Is(err, errNeedProducerID) || newID != NoProducerID {
 			return out, err
 		}
@@ -141,6 +146,8 @@ func (p *partition) update(ctx context.Context, id string, decide decider) (outc
 // it is committed.
 func (p *partition) encodeMove(ctx context.Context, v *view, id string, out outcome, now time.Time) shard.Write {
 	w := shard.Write{Records: []record.Record{encode(id, out.next, now)}}
+	// A transaction that has begun must be able to end, whatever max.message.bytes is by then.
+	w.Limited = out.next != nil && (out.next.State == Empty || out.next.State == Ongoing)
 	if p.c.cfg.Events.On() {
 		before, emitter := v.get(id), v.term.events
 		w.Committed = func(offset int64) { emitter.emitMove(ctx, id, before, out, offset) }

@@ -73,7 +73,7 @@ func (b *commit) refuse(err *kerr.Error) {
 
 // encode returns the offset records to append for the commit, with the coordinator's time now as their commit time.
 func (b *commit) encode(group string, now time.Time) (w shard.Write, err error) {
-	w.Records = make([]record.Record, len(b.offsets))
+	w.Records, w.Limited = make([]record.Record, len(b.offsets)), true
 	for i, o := range b.offsets {
 		o.commitMs = now.UnixMilli()
 		if w.Records[i], err = offsetRecord(group, b.partitions[i], o, now); err != nil {
@@ -87,7 +87,7 @@ func (b *commit) encode(group string, now time.Time) (w shard.Write, err error) 
 // empty group. It counts as a heartbeat. It returns once the offsets are committed.
 //
 // Errors, per partition: UnknownTopicID, UnknownTopicOrPartition,
-// OffsetMetadataTooLarge, InvalidCommitOffsetSize,
+// OffsetMetadataTooLarge, UnknownServerError if the offsets exceed max.message.bytes,
 // IllegalGeneration, UnknownMemberID, FencedInstanceID, RebalanceInProgress,
 // GroupIDNotFound (v9+), StaleMemberEpoch for a member of the new protocol, and those
 // of the shard.
@@ -120,7 +120,7 @@ func (c *Coordinator) OffsetCommit(ctx context.Context, req *kmsg.OffsetCommitRe
 	})
 	if err != nil {
 		c.emitRefusal(ctx, req.Group, req.MemberID, req.Generation, nil, err)
-		b.refuse(c.commitError(err))
+		b.refuse(c.clientError(err))
 		return nil
 	}
 	b.emitCommits(ctx, c, req.Group, req.MemberID, req.Generation, "", -1, -1)
@@ -214,7 +214,7 @@ func (c *Coordinator) TxnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCo
 	}
 	if err := c.txnCommit(ctx, req, b); err != nil {
 		c.emitRefusal(ctx, req.Group, req.MemberID, req.Generation, req, err)
-		refused := c.commitError(err)
+		refused := c.clientError(err)
 		if req.Version < 2 && refused == kerr.CoordinatorLoadInProgress {
 			refused = kerr.CoordinatorNotAvailable // old clients do not handle CoordinatorLoadInProgress
 		}

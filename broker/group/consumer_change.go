@@ -21,12 +21,20 @@ func (c *Coordinator) env(id string, g *consumerGroup, now time.Time) consumer.E
 // runs under the view lock. The records in before are stored ahead of the outcome's.
 type consumerDecision func(v *view, g *consumerGroup, env consumer.Env) (before []record.Record, out consumer.Outcome, err error)
 
+// A changeKind says whether max.message.bytes of __consumer_offsets limits the records of a change.
+type changeKind int8
+
+const (
+	ordinaryChange changeKind = iota
+	removal                   // of members or of share state; has no limit, so that a group can always be emptied and deleted
+)
+
 // changeConsumer calls decide to compute a change to the KIP-848 consumer group or share group id, and appends the
 // resulting records to the log. It then starts the follow-up work (resolving regular expressions, starting a downgraded
 // classic group) and emits events.
 //
 // Errors: those of decide and of the shard (this partition of __consumer_offsets).
-func (s *servedPartition) changeConsumer(ctx context.Context, id string, decide consumerDecision) error {
+func (s *servedPartition) changeConsumer(ctx context.Context, id string, kind changeKind, decide consumerDecision) error {
 	var at *view
 	var out consumer.Outcome
 	var report consumerReport
@@ -34,7 +42,7 @@ func (s *servedPartition) changeConsumer(ctx context.Context, id string, decide 
 	defer cancel()
 	_, err := s.shard.Update(bounded, id, func(v *view, _ int32) (w shard.Write, err error) {
 		now, g := v.now(), v.consumers[id]
-		at = v
+		at, w.Limited = v, kind != removal
 		env := s.c.env(id, g, now)
 		if w.Records, out, err = decide(v, g, env); err != nil {
 			return shard.Write{}, err
@@ -89,12 +97,13 @@ func (s *servedPartition) findPatternsLocked(ctx context.Context, v *view, id st
 	s.c.runInBackground(func() {
 		version, now := s.c.config.Consumer.Topics().Version(), s.c.now()
 		found := consumer.Match(patterns, s.c.config.Consumer.TopicNames(ctx), version, now)
-		err := s.changeConsumer(s.c.ctx, id, func(_ *view, g *consumerGroup, env consumer.Env) ([]record.Record, consumer.Outcome, error) {
+		resolve := func(_ *view, g *consumerGroup, env consumer.Env) ([]record.Record, consumer.Outcome, error) {
 			if g == nil {
 				return nil, consumer.Outcome{}, nil
 			}
 			return nil, g.Resolve(found, env), nil
-		})
+		}
+		err := s.changeConsumer(s.c.ctx, id, ordinaryChange, resolve)
 		s.whileServed(v, func(*view) { g.resolving = false })
 		s.logBackgroundError(notChanged, err, "group", id)
 	})
@@ -115,13 +124,13 @@ const retryRemoval = time.Second
 // removeOverdue removes the members of g whose session or rebalance deadlines have passed, and sets the group's timer
 // again. at is the state of the partition in which the timer was set.
 func (s *servedPartition) removeOverdue(at *view, g *consumerGroup) {
-	err := s.changeConsumer(s.c.ctx, g.ID, func(_ *view, now *consumerGroup, env consumer.Env) ([]record.Record, consumer.Outcome, error) {
+	remove := func(_ *view, now *consumerGroup, env consumer.Env) ([]record.Record, consumer.Outcome, error) {
 		if now != g {
 			return nil, consumer.Outcome{}, nil
 		}
 		return nil, g.Remove(g.overdue(env.Now), env), nil
-	})
-	s.logBackgroundError(notChanged, err, "group", g.ID)
+	}
+	s.logBackgroundError(notChanged, s.changeConsumer(s.c.ctx, g.ID, removal, remove), "group", g.ID)
 	s.whileServed(at, func(v *view) {
 		g.timerAt = time.Time{}
 		g.findNextDeadline(v.now().Add(retryRemoval))

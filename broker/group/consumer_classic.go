@@ -47,7 +47,7 @@ func (s *servedPartition) joinConsumer(
 		out, result, err = g.Join(&requested, unknown, consumer.Client(client), env)
 		return nil, out, err
 	}
-	err = s.changeConsumer(ctx, req.Group, decide)
+	err = s.changeConsumer(ctx, req.Group, ordinaryChange, decide)
 	switch {
 	case err != nil:
 		return result, err
@@ -128,7 +128,7 @@ func (g *consumerGroup) awaitJoin(memberID string, err error, now time.Time) err
 func (s *servedPartition) leaveConsumer(
 	ctx context.Context, group string, members []kmsg.LeaveGroupRequestMember,
 ) (results []kmsg.LeaveGroupResponseMember, err error) {
-	err = s.changeConsumer(ctx, group, func(_ *view, g *consumerGroup, env consumer.Env) ([]record.Record, consumer.Outcome, error) {
+	err = s.changeConsumer(ctx, group, removal, func(_ *view, g *consumerGroup, env consumer.Env) ([]record.Record, consumer.Outcome, error) {
 		if g == nil {
 			return nil, consumer.Outcome{}, errNoConsumerGroup
 		}

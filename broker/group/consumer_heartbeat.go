@@ -85,7 +85,11 @@ func (s *servedPartition) serveHeartbeat(ctx context.Context, h memberHeartbeat)
 			return err
 		}
 	}
-	err := s.changeConsumer(ctx, h.group, func(v *view, g *consumerGroup, env consumer.Env) ([]record.Record, consumer.Outcome, error) {
+	kind := ordinaryChange
+	if h.epoch < 0 { // the member leaves
+		kind = removal
+	}
+	err := s.changeConsumer(ctx, h.group, kind, func(v *view, g *consumerGroup, env consumer.Env) ([]record.Record, consumer.Outcome, error) {
 		env.Config = s.c.config.settings(h.group, h.share)
 		base, before, err := v.groupFor(h, g, env)
 		if h.epoch != 0 {

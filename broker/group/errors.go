@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
@@ -54,7 +55,10 @@ func appendError(err error) *kerr.Error {
 func (c *Coordinator) clientError(err error) *kerr.Error {
 	var known *kerr.Error
 	ended := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, shard.ErrBusy)
-	if !errors.As(err, &known) && !ended {
+	switch {
+	case errors.Is(err, kerr.MessageTooLarge):
+		c.logger.Warn("a change of a group is too large, so the client gets UNKNOWN_SERVER_ERROR", "err", *protocol.Message(err))
+	case !errors.As(err, &known) && !ended:
 		c.logger.Error("group request failed", "err", err)
 	}
 	return appendError(err)
@@ -68,13 +72,4 @@ func (c *Coordinator) refusal(err error) error {
 		return err
 	}
 	return known
-}
-
-// commitError maps err to the error code for an OffsetCommit or TxnOffsetCommit response: InvalidCommitOffsetSize if
-// the offsets do not fit into one batch, and otherwise the general mapping of clientError.
-func (c *Coordinator) commitError(err error) *kerr.Error {
-	if errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) {
-		return kerr.InvalidCommitOffsetSize
-	}
-	return c.clientError(err)
 }

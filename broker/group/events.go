@@ -145,6 +145,9 @@ func (c *Coordinator) emitRefusal(
 	e.Generation = generation
 	e.Code = o.Code
 	e.Reason = o.Reason
+	if errors.Is(err, kerr.MessageTooLarge) {
+		e.Code = appendError(err).Code
+	}
 	if within != nil {
 		e.TransactionalID = within.TransactionalID
 		e.ProducerID = within.ProducerID

@@ -121,7 +121,7 @@ func (s *servedPartition) appendOnce(at *view, id string, st *pendingRecord) (ne
 		}
 		value := transition{group: g, config: &s.c.config, now: now}.groupMetadata(st)
 		r, err := metadataRecord(id, value, now)
-		return shard.Write{Records: []record.Record{r}}, err
+		return shard.Write{Records: []record.Record{r}, Limited: st.kind != recordEmpty}, err
 	})
 	served := s.whileServed(at, func(v *view) {
 		now := v.now()

@@ -195,7 +195,10 @@ func (s *servedPartition) noteStates(
 		}
 		return nil, g.NoteStates(partitions, step, env), nil
 	}
-	return s.changeConsumer(ctx, id, decide)
+	if step == consumer.StateDeleting || step == consumer.StateDeleted {
+		return s.changeConsumer(ctx, id, removal, decide)
+	}
+	return s.changeConsumer(ctx, id, ordinaryChange, decide)
 }
 
 // deleteStatesOfDeletedTopics deletes the state that share groups have for partitions of deleted topics.

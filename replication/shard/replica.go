@@ -55,6 +55,10 @@ func (r replica) watchRemovals() (removed func() bool) {
 	return view.Outdated
 }
 
+func (r replica) sizeLimit() (topic string, maxBytes int) {
+	return r.p.Topic(), int(r.p.Log().Config().MaxMessageBytes)
+}
+
 func (r replica) Read(dst []byte, from, upTo int64, maxBytes int) ([]byte, error) {
 	return r.p.Log().Read(dst, from, upTo, maxBytes, true)
 }

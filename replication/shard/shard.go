@@ -59,6 +59,9 @@ type Batch struct {
 type Write struct {
 	// Records have no offsets yet. The decide function sets their timestamps.
 	Records []record.Record
+	// Limited means that the write fails with MESSAGE_TOO_LARGE if its batch exceeds max.message.bytes of the partition. Leave
+	// it unset for a write that ends or deletes something, so that a low limit cannot keep a group or a transaction alive.
+	Limited bool
 	// Transactional means that the records belong to the transaction of the producer below.
 	Transactional bool
 	ProducerID    int64

@@ -23,8 +23,8 @@ import (
 //
 // Errors: COORDINATOR_LOAD_IN_PROGRESS while loading; NOT_COORDINATOR if this node does not lead, stopped leading or
 // may have been replaced (ErrFenced), or if it is unknown whether an append succeeded (the shard then replays the log
-// before it serves again); COORDINATOR_NOT_AVAILABLE if the log cannot be replayed; otherwise the error with which the
-// partition rejected the append.
+// before it serves again); COORDINATOR_NOT_AVAILABLE if the log cannot be replayed; MESSAGE_TOO_LARGE (see
+// Write.Limited); otherwise the error with which the partition rejected the append.
 func (s *Shard[V]) Update(ctx context.Context, key string, decide func(view V, epoch int32) (Write, error)) (offset int64, err error) {
 	t, err := s.awaitTerm(ctx)
 	if err != nil {
@@ -125,6 +125,11 @@ func (s *Shard[V]) decideAndAppend(t *term[V], decide func(V, int32) (Write, err
 		return nil, -1, cmp.Or(s.checkFenced(s.ctx), err)
 	}
 	appended = w.batch()
+	if w.Limited {
+		if err := checkSize(s.p, appended); err != nil {
+			return nil, -1, cmp.Or(s.checkFenced(s.ctx), err)
+		}
+	}
 	offset, err = s.p.Append(s.ctx, appended, AppendOptions{Epoch: t.epoch, Guard: w.Guard, TV2: w.TV2})
 	if err == nil {
 		if w.Committed != nil {

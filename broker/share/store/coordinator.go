@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/broker/share/delivery"
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/replication/shard"
 )
@@ -94,6 +96,7 @@ type Coordinator struct {
 // A partition is the coordinator of one __share_group_state partition on this node, through all its leaderships.
 type partition struct {
 	shard         *shard.Shard[*view]
+	logger        *slog.Logger
 	deleteRecords DeleteRecords
 	snapshotAfter int                             // number of updates between snapshots
 	dropped       func(Request, []delivery.Batch) // may be nil
@@ -120,6 +123,7 @@ func (c *Coordinator) Lead(number int32, p shard.Partition, deleteRecords Delete
 	logger := c.cfg.Logger.With("share_coordinator_partition", number)
 	c.partitions[number] = &partition{
 		shard:         shard.Open(c.ctx, p, c.newView, shard.Options[*view]{Logger: logger}),
+		logger:        logger,
 		deleteRecords: deleteRecords,
 		snapshotAfter: c.cfg.UpdatesPerSnapshot,
 		dropped:       c.cfg.Dropped,
@@ -220,8 +224,13 @@ func (p *partition) update(ctx context.Context, name string, r Request) (resp de
 			return shard.Write{}, nil
 		}
 		dropped = e.droppedBy(r.Kind)
-		return shard.Write{Records: []record.Record{change.encode(time.Now())}}, nil
+		limited := r.Kind == Initialize || r.Kind == Reset || r.Kind == Write
+		return shard.Write{Records: []record.Record{change.encode(time.Now())}, Limited: limited}, nil
 	})
+	if errors.Is(err, kerr.MessageTooLarge) { // nothing was stored or dropped
+		p.logger.Warn("a change of a share group's state is too large", "key", name, "error", *protocol.Message(err))
+		return delivery.Snapshot{}, err
+	}
 	if len(dropped) > 0 && p.dropped != nil { // also after an error, because the change may be stored
 		p.dropped(r, dropped)
 	}
