@@ -26,6 +26,11 @@ func NewAuthority(name string, valid time.Duration) (*Authority, error) {
 	if err != nil {
 		return nil, err
 	}
+	return selfSigned(template, key)
+}
+
+// selfSigned returns the CA with the given certificate template and key.
+func selfSigned(template *x509.Certificate, key *ecdsa.PrivateKey) (*Authority, error) {
 	template.IsCA, template.BasicConstraintsValid, template.KeyUsage = true, true, x509.KeyUsageCertSign
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {

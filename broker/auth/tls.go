@@ -21,6 +21,7 @@ type TLS struct {
 
 type loadedTLS struct {
 	server, client *tls.Config
+	own            *tls.Certificate // what this process presents to the listener
 	rules          principalRules
 	seen           [sha256.Size]byte // hash of the settings and of all files that were read
 }
@@ -104,9 +105,12 @@ func (t *TLS) NodeServer() *tls.Config {
 }
 
 // OwnClient returns the configuration for connecting to the listener itself from this process. It trusts the listener's
-// certificate regardless of its host names.
+// certificate regardless of its host names. If the listener requires a certificate and would refuse its own, the client
+// presents one with the same subject that only the brokers of this process accept.
 func (t *TLS) OwnClient() *tls.Config {
-	config := t.Client().Clone()
+	loaded := t.current.Load()
+	config := loaded.client.Clone()
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return loaded.own, nil }
 	own, issued := config.Certificates[0].Certificate[0], verifyIssuer(config.RootCAs)
 	config.InsecureSkipVerify = true // VerifyConnection verifies instead
 	config.VerifyConnection = func(state tls.ConnectionState) error {
@@ -184,6 +188,9 @@ func loadTLS(s Settings, withSASL bool, read ReadFile) (*loadedTLS, error) {
 		return nil, fmt.Errorf("ssl.client.auth must be required, requested or none, not %q", wanted)
 	}
 	next := &loadedTLS{server: config, client: client}
+	if next.own, err = ownCertificate(config); err != nil {
+		return nil, err
+	}
 	if next.rules, err = parsePrincipalRules(s.Get("ssl.principal.mapping.rules")); err != nil {
 		return nil, err
 	}
