@@ -65,7 +65,22 @@ killed() {
   done
 }
 gone() { ! kill -0 "$1" 2>/dev/null; }
-export -f snippet variant fails killed gone
+
+# mutual_tls DIRECTORY: writes the settings of a listener that requires certificates, and those of a client, to DIRECTORY/tls.
+# As in many projects, the broker's own certificate is not valid for a client.
+mutual_tls() (
+  mkdir "$1/tls" && cd "$1/tls"
+  for side in server client; do
+    openssl req -x509 -newkey rsa:2048 -nodes -subj "/CN=$side" -keyout $side.key -out $side.crt \
+      -addext subjectAltName=DNS:localhost,IP:127.0.0.1 -addext "extendedKeyUsage=${side}Auth" 2>openssl.log
+    cat $side.key $side.crt >$side.pem
+  done
+  stores() { printf 'ssl.%s\n' {key,trust}store.type=PEM "keystore.location=$PWD/$1.pem" "truststore.location=$PWD/$2.crt"; }
+  { stores client server; echo security.protocol=SSL; } >client.properties
+  stores server client >server.properties
+  printf '%s\n' {,advertised.}listeners=SSL://localhost:9093 listener.name.ssl.ssl.client.auth=required >>server.properties
+)
+export -f snippet variant fails killed gone mutual_tls
 
 ./build.sh "$@" >/dev/null
 export BINARIES=${BINARIES:-$root/dist/packages/binaries}

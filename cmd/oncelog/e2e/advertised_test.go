@@ -18,7 +18,8 @@ func TestCommandsNameAnAdvertisedAddressThatDoesNotRespond(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := start(t, "dev", "--port", "0", "--topic", "orders", "--set", "advertised.listeners=PLAINTEXT://"+silent)
+	p := start(t, "dev", "--console-port", "0", "--topic", "orders",
+		"--set", "listeners=PLAINTEXT://localhost:0", "--set", "advertised.listeners=PLAINTEXT://"+silent)
 	for _, command := range []string{
 		"why", "consume orders --exit-at-end", "produce orders", "why orders:0@0", "find a", "wait records orders",
 	} {

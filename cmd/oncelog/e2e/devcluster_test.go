@@ -89,7 +89,7 @@ func TestDevClusterChoosesForItself(t *testing.T) {
 		{"--brokers 3 --racks a,,c", "empty name"},
 		{"--brokers 3 --racks a,b,c --set broker.rack=x", "broker.rack=x cannot be used with --racks"},
 		{"--brokers 3 --set node.id=7", "node.id=7 cannot be used with --brokers 3"},
-		{"--brokers 3 --set listeners=PLAINTEXT://:0", "oncelog serve"},
+		{"--brokers 3 --processes --set listeners=PLAINTEXT://:0", "oncelog serve"},
 	} {
 		code, _, errOut := execute(t, "", append([]string{"dev", "--headless", "--port", "0"}, strings.Fields(test.args)...)...)
 		if code != cli.ExitUsage || !strings.Contains(errOut, test.want) {

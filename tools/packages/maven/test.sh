@@ -69,6 +69,7 @@ done
 cp plain/src/test/java/orders/Clients.java embedded/src/test/java/orders
 
 cp "$examples/shop.jsonl" plain
+mutual_tls plain
 sed '1s/^/package orders; /' "$examples/AgainTest.java" >plain/src/test/java/orders/AgainTest.java
 billing orders
 # This one bills all orders, and then all again, as a service does that is restarted before it commits.

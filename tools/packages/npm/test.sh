@@ -24,7 +24,8 @@ PATH=$PWD/node_modules/.bin:$PATH "$works"
 cp "$here"/tests/* "$examples/again.test.mjs" .
 { grep '^import' billing.test.mjs; snippet js JavaScript faults.md; } >lost.test.mjs
 sed "s/start(/&'--brokers', '3', /" billing.test.mjs >cluster.test.mjs
-node --test again.test.mjs cluster.test.mjs lost.test.mjs package.test.js
+mutual_tls .
+node --test again.test.mjs cluster.test.mjs listener.test.js lost.test.mjs package.test.js
 killed node waits.js
 
 differs='Expected values to be strictly deep-equal'

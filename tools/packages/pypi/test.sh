@@ -49,6 +49,7 @@ pip install pytest-xdist confluent-kafka
 "$here/readme.sh" & # it waits most of the time
 readme=$!
 cp "$here"/tests/*.py "$examples/test_again.py" .
+mutual_tls .
 { grep '^import' test_billing.py; snippet python Python faults.md; } >test_lost_response.py
 { snippet python Python switch.md; echo 'def test_has_an_address(bootstrap_servers): assert ":" in bootstrap_servers'; } >test_session.py
 { grep '^import' test_billing.py; snippet python 'Send input from the test'; } >test_input.py

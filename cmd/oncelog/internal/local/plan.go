@@ -14,7 +14,7 @@ import (
 type Plan struct {
 	Dir        string            // parent of the brokers' data directories
 	Properties map[string]string // shared by all brokers
-	Protocol   string            // security protocol of the client listener
+	Listener   string            // name of the listener for clients
 	Port       int               // client port of the first broker; the others use the next ports; 0 for any free ports
 	HTTPPort   int               // like Port, for HTTP
 	Headless   bool              // the brokers do not serve HTTP
@@ -67,7 +67,7 @@ func (p *Plan) Node(id int32) (*Node, error) {
 	}
 	n.Properties = map[string]string{
 		"node.id": fmt.Sprint(id), "log.dirs": filepath.Join(p.Dir, fmt.Sprint(id)), "controller.listener.names": "CONTROLLER",
-		"listeners": fmt.Sprintf("%s://%s,CONTROLLER://%s", p.Protocol, n.Address, n.Controller),
+		"listeners": fmt.Sprintf("%s://%s,CONTROLLER://%s", p.Listener, n.Address, n.Controller),
 	}
 	if int(id) <= len(p.Racks) {
 		n.Properties["broker.rack"] = p.Racks[id-1]

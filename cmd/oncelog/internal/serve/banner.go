@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -148,17 +147,6 @@ func otherAdvertised(n *local.Node) string {
 		}
 	}
 	return ""
-}
-
-// firstClientListener returns the name of the first listener that is not a controller's.
-func firstClientListener(properties map[string]string) string {
-	controllers := strings.Fields(strings.ReplaceAll(strings.ToUpper(properties["controller.listener.names"]), ",", " "))
-	for entry := range strings.SplitSeq(strings.ToUpper(properties["listeners"]), ",") {
-		if name, _, found := strings.Cut(strings.TrimSpace(entry), "://"); found && !slices.Contains(controllers, name) {
-			return name
-		}
-	}
-	return "PLAINTEXT"
 }
 
 // describeNodes returns the number of the started brokers, or says that the only one belongs to a larger cluster.

@@ -41,6 +41,7 @@ type devFlags struct {
 	tethered  bool // exit when standard input ends
 	isolated  bool // skip the KAFKA_* variables that are not meant for this broker
 
+	listener string // name of the listener for clients, if dev chooses its address
 	security devSecurity
 	ports    freeport.Reservation // the ports that dev chooses itself
 }
@@ -281,17 +282,8 @@ func (f *devFlags) devProperties(portGiven bool) (map[string]string, error) {
 	if err := f.setRacks(properties); err != nil {
 		return nil, err
 	}
-	_, configured := properties["listeners"]
-	if configured && f.faults && !portGiven {
-		return nil, cli.Usage("the setting listeners=%s cannot be used with --faults; use --port", properties["listeners"])
-	}
-	if f.brokers == 1 && (portGiven || !configured) {
-		wanted := clientProtocol(properties)
-		properties["listeners"] = fmt.Sprintf("%s://localhost:%d", f.security.Protocol(), f.port)
-		if got := clientProtocol(properties); got != wanted && configured && wanted != "PLAINTEXT" {
-			f.warnings = append(f.warnings, fmt.Sprintf("--port has replaced the setting listeners, so clients connect with %s, not %s. "+
-				"To keep it, set listener.security.protocol.map=PLAINTEXT:%[2]s", got, wanted))
-		}
+	if err := f.placeListener(properties, portGiven); err != nil {
+		return nil, err
 	}
 	setDefault(properties, RebalanceDelaySetting, "0") // a lone developer's first consumer need not wait for others
 	setDefault(properties, cli.ResetSetting, "true")

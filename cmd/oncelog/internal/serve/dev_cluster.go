@@ -45,7 +45,7 @@ func (f *devFlags) nodes(properties map[string]string, dir string) ([]*local.Nod
 			return nil, err
 		}
 		n.Public = fmt.Sprintf("localhost:%d", f.port)
-		properties["listeners"] = f.security.Protocol() + "://" + behind
+		properties["listeners"] = f.listener + "://" + behind
 	}
 	return []*local.Node{n}, nil
 }
@@ -53,7 +53,7 @@ func (f *devFlags) nodes(properties map[string]string, dir string) ([]*local.Nod
 // plan returns the plan (ports, racks and shared properties) for a cluster with its data in dir.
 func (f *devFlags) plan(properties map[string]string, dir string) *local.Plan {
 	return &local.Plan{
-		Dir: dir, Properties: properties, Protocol: f.security.Protocol(), Ports: &f.ports,
+		Dir: dir, Properties: properties, Listener: f.listener, Ports: &f.ports,
 		Port: f.port, HTTPPort: f.httpPort, Headless: f.headless, Faults: f.faults, Racks: f.racks,
 	}
 }

@@ -28,7 +28,8 @@ func (s *devSecurity) check(properties map[string]string) (err error) {
 		return cli.Usage("--acl needs --user NAME:PASSWORD: permissions belong to users")
 	}
 	if _, configured := properties["listeners"]; s.On() && configured {
-		return cli.Usage("the setting listeners=%s cannot be used with --tls and --user; use --port", properties["listeners"])
+		return cli.Usage("the setting listeners=%s cannot be used with --tls or --user, which create their own listener; "+
+			"remove the setting or these flags", properties["listeners"])
 	}
 	return nil
 }
@@ -114,9 +115,4 @@ func (s *devSecurity) writeACL(w io.Writer, file string) {
 		other = s.Users[1].Name
 	}
 	fmt.Fprintf(w, "%s may do everything. Other users have no permissions until you grant them:\n  oncelog acl add %s read,write topic:orders --command-config %s\n\n", s.First().Name, other, file)
-}
-
-// clientProtocol returns the security protocol of the first listener for clients, such as SASL_SSL.
-func clientProtocol(properties map[string]string) string {
-	return listenerProtocols(properties)[firstClientListener(properties)]
 }

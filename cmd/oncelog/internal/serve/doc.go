@@ -2,6 +2,7 @@
 //
 //	serve.go               oncelog serve, and the flags that all brokers have
 //	users.go               --add-scram
+//	listeners.go           reads the settings of listeners
 //	image.go               the defaults of the container image, and the topics that it creates
 //	image_environment.go   settings from the variables of Kafka's images
 //	image_format.go        the arguments of kafka-storage format
@@ -13,6 +14,7 @@
 //	dev_cluster.go         plans a cluster of several brokers
 //	dev_processes.go       runs each broker in a process of its own
 //	dev_environment.go     selects the variables that a test's broker inherits
+//	dev_listener.go        gives the listener for clients the address of --port
 //	dev_security.go        the flags for TLS and logins
 //	local_brokers.go       opens, serves and closes the brokers of serve and dev
 //	start_errors.go        explains why a broker or a listener did not start

@@ -48,15 +48,8 @@ func usesTLS(protocol string) bool { return strings.HasSuffix(protocol, "SSL") }
 // listenerProtocols returns the security protocol of each listener, keyed by its upper-case name.
 func listenerProtocols(properties map[string]string) map[string]string {
 	protocols := map[string]string{}
-	for text := range strings.SplitSeq(properties["listeners"], ",") {
-		name, _, _ := strings.Cut(strings.TrimSpace(text), "://")
-		name = strings.ToUpper(name)
-		protocols[name] = name // unless the map has another
-		for entry := range strings.SplitSeq(properties["listener.security.protocol.map"], ",") {
-			if listener, protocol, _ := strings.Cut(strings.TrimSpace(entry), ":"); strings.EqualFold(listener, name) {
-				protocols[name] = strings.ToUpper(protocol)
-			}
-		}
+	for _, l := range splitListeners(properties["listeners"]) {
+		protocols[l.name] = protocolOf(properties, l.name)
 	}
 	return protocols
 }
@@ -74,7 +67,7 @@ func useLoginFile(properties, protocols map[string]string, path string) (err err
 				return err
 			}
 		}
-		prefix := auth.ListenerPrefix + strings.ToLower(listener) + "."
+		prefix := listenerPrefix(listener)
 		lines, err := auth.ReadJAASFile(string(text), listener)
 		configured := slices.ContainsFunc(slices.Collect(maps.Keys(properties)), func(name string) bool {
 			return strings.HasPrefix(name, prefix) && strings.HasSuffix(name, "sasl.jaas.config")

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -38,7 +37,7 @@ func tokenFor(f *cli.TokenFlag, server httpaccess.Server) (string, error) {
 func besideBrokers(properties map[string]string, own auth.Client) httpaccess.Server {
 	return httpaccess.Server{
 		Credentials: own.TLS != nil || own.Mechanism != "", // with TLS, the brokers' pages show the brokers' certificate
-		Restricted:  strings.TrimSpace(properties["authorizer.class.name"]) != "",
+		Restricted:  hasAuthorizer(properties),
 	}
 }
 

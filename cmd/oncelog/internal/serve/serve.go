@@ -186,6 +186,10 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 	if err != nil {
 		return err
 	}
+	f.warnings = append(f.warnings, strayListenerSettings(properties)...)
+	for _, warning := range f.warnings {
+		newLogger(a, false).Warn(warning)
+	}
 	if err := f.applyFormatArguments(os.Getenv("STORAGE_FORMAT_ARGS"), properties); err != nil {
 		return err
 	}

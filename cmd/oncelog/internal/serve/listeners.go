@@ -1,0 +1,79 @@
+package serve
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/broker/auth"
+)
+
+// plaintext is a security protocol, and the name of the default listener.
+const plaintext = "PLAINTEXT"
+
+// A listener is an entry of listeners or advertised.listeners. The broker validates it.
+type listener struct {
+	name    string // in upper case
+	address string // empty if the entry is malformed, or is auto
+	text    string // the whole entry
+}
+
+func (l listener) port() string { return l.address[strings.LastIndex(l.address, ":")+1:] }
+
+// splitListeners returns the entries in a value of listeners or advertised.listeners.
+func splitListeners(value string) (all []listener) {
+	for _, text := range auth.SplitList(value) {
+		name, address, _ := strings.Cut(text, "://")
+		all = append(all, listener{strings.ToUpper(name), address, text})
+	}
+	return all
+}
+
+// clientListeners returns the entries of listeners that are not a controller's.
+func clientListeners(properties map[string]string) []listener {
+	controllers := auth.SplitList(strings.ToUpper(properties["controller.listener.names"]))
+	return slices.DeleteFunc(splitListeners(properties["listeners"]), func(l listener) bool { return slices.Contains(controllers, l.name) })
+}
+
+// firstClientListener returns the name of the first listener that is not a controller's.
+func firstClientListener(properties map[string]string) string {
+	if all := clientListeners(properties); len(all) > 0 {
+		return all[0].name
+	}
+	return plaintext
+}
+
+// protocolOf returns the security protocol of the listener with this name in upper case. That is the name itself, unless
+// listener.security.protocol.map has another.
+func protocolOf(properties map[string]string, name string) string {
+	for _, entry := range auth.SplitList(strings.ToUpper(properties["listener.security.protocol.map"])) {
+		if listener, protocol, _ := strings.Cut(entry, ":"); strings.TrimSpace(listener) == name {
+			return strings.TrimSpace(protocol)
+		}
+	}
+	return name
+}
+
+// listenerPrefix returns the prefix of the settings that apply only to the named listener.
+func listenerPrefix(name string) string { return auth.ListenerPrefix + strings.ToLower(name) + "." }
+
+// strayListenerSettings returns a warning for each setting with the prefix of a listener that does not exist. If its name
+// is misspelled, the listener that was meant may be open. added names the listeners that are not in properties yet.
+func strayListenerSettings(properties map[string]string, added ...string) (warnings []string) {
+	names := slices.Concat(added, []string{firstClientListener(properties)})
+	for _, l := range splitListeners(properties["listeners"]) {
+		names = append(names, l.name)
+	}
+	for _, setting := range []string{"controller.listener.names", "inter.broker.listener.name", "security.inter.broker.protocol"} {
+		names = append(names, auth.SplitList(properties[setting])...)
+	}
+	for _, setting := range slices.Sorted(maps.Keys(properties)) {
+		belongs := slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(setting, listenerPrefix(name)) })
+		if strings.HasPrefix(setting, auth.ListenerPrefix) && !belongs {
+			warnings = append(warnings, fmt.Sprintf("the setting %s has no effect, because it belongs to no listener; "+
+				"the settings of the first listener for clients begin with %s", setting, listenerPrefix(firstClientListener(properties))))
+		}
+	}
+	return warnings
+}
