@@ -107,6 +107,30 @@ cluster() {
 ok "Compose: the example with a client" client
 compose -p "$name" -f examples/compose/compose.yaml down -v >/dev/null 2>&1
 
+# Files for the images of others keep their records through down and up, or the log names the line to change.
+service() { compose -p "$name" -f "$scratch/volume.yaml" "$@"; }
+healthy() {
+  service up -d || return 1
+  for _ in $(seq 100); do service exec -T kafka oncelog health && return; sleep 0.1; done
+  service logs; return 1
+}
+restarted() { # MOUNT [VARIABLE]: writes a record to a broker with a volume at this path, then removes the container and starts another
+  printf '%s\n' "services: {kafka: {image: '$IMAGE', environment: [${2-}], volumes: ['records:$1']}}" 'volumes: {records: {}}' \
+    >"$scratch/volume.yaml"
+  service down -v && healthy && echo job-1 | service exec -T kafka oncelog produce jobs && service down && healthy
+}
+keeps_records() { # MOUNT [VARIABLE]
+  restarted "$@" && test "$(service exec -T kafka oncelog consume jobs --exit-at-end --format '%v\n')" = job-1 &&
+    ! service logs | grep 'is not used'
+}
+names_line() { restarted "$1" && service logs | grep "change $1 to /var/lib/kafka/data"; } # MOUNT
+ok "Compose: Confluent's volume keeps the records through down and up" keeps_records /var/lib/kafka/data
+ok "Compose: so does Bitnami's" keeps_records /bitnami/kafka
+ok "Compose: also with its variable for the directory" keeps_records /bitnami KAFKA_CFG_LOG_DIRS=/bitnami/kafka/data
+ok "Compose: so does Apache's, with its variable" keeps_records /tmp/kraft-combined-logs KAFKA_LOG_DIRS=/tmp/kraft-combined-logs
+ok "Compose: without that variable, the log names the line to change" names_line /tmp/kraft-combined-logs
+service down -v >/dev/null 2>&1
+
 # The examples of "Networks" in docs/guides/containers.md.
 greet() { test "$(echo hello | bin/oncelog produce greetings -b "localhost:$1")" = "greetings 0 0"; } # PORT
 read_greeting=(oncelog consume greetings --exit-at-end --format '%v\n' --timeout 3s -b)

@@ -97,6 +97,7 @@ func (f *brokerFlags) properties() (map[string]string, error) {
 		return nil, cli.Usage("%w", err)
 	}
 	if f.asImage {
+		f.warnings = append(f.warnings, useVolumes(properties, os.DirFS("/"), checkWritable)...)
 		imageDefaults(properties, os.Getenv("CLUSTER_ID")) // before KAFKA_OPTS, which can refer to these listeners
 	}
 	return properties, applyJavaOptions(properties, os.Getenv("KAFKA_OPTS"))
@@ -225,7 +226,7 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 	c := &local.Cluster{
 		Dir: dirs, Fixtures: local.FixtureNames(files), Loads: data != nil, Nodes: []*local.Node{{Properties: properties, HTTP: f.httpAddr}},
 	}
-	return runBrokers(ctx, a, &f.brokerFlags, c, false, func(s *localBrokers, r *rig.Rig) error {
+	err = runBrokers(ctx, a, &f.brokerFlags, c, false, func(s *localBrokers, r *rig.Rig) error {
 		one := r.Brokers()[0]
 		for _, user := range users {
 			if err := user.store(ctx, one); err != nil {
@@ -244,6 +245,10 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 		}
 		return err
 	})
+	if f.inImage {
+		return withVolumeAdvice(err, dirs)
+	}
+	return err
 }
 
 // untilEOF is the flag with which a parent program starts brokers that exit when it does, however it ends. dev
