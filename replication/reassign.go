@@ -257,6 +257,7 @@ func (n *Node) Handover(ctx context.Context) {
 	}
 	n.leaving.Store(true)
 	var all sync.WaitGroup
+	all.Go(func() { n.mesh.AnnounceStop(ctx) })
 	var given, kept atomic.Int32
 	sem := make(chan struct{}, handoverConcurrency)
 	for _, p := range n.foundedPartitions() {

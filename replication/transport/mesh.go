@@ -24,6 +24,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -95,7 +96,8 @@ type Mesh struct {
 	cancel      context.CancelFunc
 	tasks       sync.WaitGroup
 
-	stalls pauses
+	stalls   pauses
+	stopping atomic.Bool // AnnounceStop was called
 
 	mu           sync.Mutex // guards the fields below
 	pinging      bool       // SetPeers started runPings

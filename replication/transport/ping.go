@@ -1,8 +1,10 @@
 package transport
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 )
 
 // pingOnce sends the peer a ping that lists the nodes that this node is in contact with, and updates its liveness on
@@ -24,13 +26,46 @@ func (p *Peer) updateAlive() {
 	if alive {
 		p.mesh.cfg.Logger.Info("node is responding", "peer", p.node)
 	} else {
-		age, _ := p.LastContact()
-		p.mesh.cfg.Logger.Warn("node is silent",
-			"peer", p.node, "silent", age, "own_stalls", p.mesh.pausedFor(age), "limit", p.mesh.cfg.DeadAfter)
+		p.logLoss()
 		p.closeConnections(fmt.Errorf("%w: node %d was silent for %v", ErrUnreachable, p.node, p.mesh.cfg.DeadAfter))
 		p.mesh.pingAllExcept(p)
 	}
 	p.mesh.cfg.Changed()
+}
+
+// logLoss logs that the peer no longer responds. That is a warning unless the peer has announced its stop.
+func (p *Peer) logLoss() {
+	p.mu.Lock()
+	stays, reported := p.reaches[p.node]
+	p.mu.Unlock()
+	if reported && !stays {
+		p.mesh.cfg.Logger.Info("node has stopped", "peer", p.node)
+		return
+	}
+	age, _ := p.LastContact()
+	p.mesh.cfg.Logger.Warn("node is silent",
+		"peer", p.node, "silent", age, "own_stalls", p.mesh.pausedFor(age), "limit", p.mesh.cfg.DeadAfter)
+}
+
+// AnnounceStop reports to the other nodes that this one is about to stop, so that they do not warn of its silence. It
+// waits for their responses until ctx is done, but at most for PingInterval.
+func (m *Mesh) AnnounceStop(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, m.cfg.PingInterval)
+	defer cancel()
+	m.stopping.Store(true)
+	peers := slices.DeleteFunc(m.Peers(), func(p *Peer) bool { return !p.Alive() })
+	responses := make(chan struct{}, len(peers))
+	for _, p := range peers {
+		m.tasks.Go(func() {
+			p.links[control].send(kindPing, Group{}, [][]byte{m.encodeReachability()}, func(any, []byte, error) { responses <- struct{}{} })
+		})
+	}
+	for range peers {
+		select {
+		case <-responses:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // pingAllExcept pings the other peers ahead of time. They start an election only after a majority has reported the leader as lost.
@@ -43,6 +78,7 @@ func (m *Mesh) pingAllExcept(lost *Peer) {
 }
 
 // reachabilitySize is the size of one entry in a ping: a peer's node id (4 bytes) and whether it is alive (1 byte).
+// A node that is about to stop lists itself as not alive. Earlier releases ignore that entry.
 const reachabilitySize = 5
 
 func (m *Mesh) encodeReachability() []byte {
@@ -50,6 +86,9 @@ func (m *Mesh) encodeReachability() []byte {
 	for _, p := range m.Peers() {
 		b = binary.BigEndian.AppendUint32(b, uint32(p.node))
 		b = putBool(b, p.Alive())
+	}
+	if m.stopping.Load() {
+		b = putBool(binary.BigEndian.AppendUint32(b, uint32(m.cfg.NodeID)), false)
 	}
 	return b
 }
