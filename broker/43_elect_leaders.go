@@ -28,7 +28,8 @@ const (
 //   - An unclean election elects a leader from the surviving replicas of a partition that has lost its Raft majority
 //     (see unclean.go).
 //   - A null topic list selects all partitions; those that need no election are then omitted.
-//   - The broker responds when the preferred replicas serve requests, or are about to.
+//   - The broker responds when the preferred replicas serve requests. If the request's timeout passes first, the
+//     result is REQUEST_TIMED_OUT, and the election continues.
 //
 // Versions: v1 type of the election, top-level error (KIP-460). Source:
 // ReplicationControlManager.electLeaders.

@@ -30,6 +30,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/iomutex"
 	"github.com/oncelog/oncelog/protocol/record"
+	"github.com/oncelog/oncelog/protocol/sleep"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/oncelog/oncelog/txn"
@@ -100,6 +101,8 @@ type lifecycle struct {
 	tasks     sync.WaitGroup
 	closed    chan struct{} // closed by the first Close
 	closing   iomutex.Mutex // held during Close
+
+	allowElections func() // lets this broker become the leader of partitions; called once it has registered
 }
 
 // Open starts a broker and returns once it is listening. ctx limits only the startup.
@@ -256,6 +259,7 @@ func (b *Broker) listen(ctx context.Context, s *settings.Broker) error {
 		closeAll()
 		return fmt.Errorf("register the broker: %w", err)
 	}
+	b.life.allowElections()
 	if err := cmp.Or(b.awaitLeaders(ctx), b.member.Conflict()); err != nil {
 		closeAll()
 		return err
@@ -289,6 +293,7 @@ func (b *Broker) disconnectWhenDisplaced(ctx context.Context) {
 }
 
 // register records this broker in the cluster metadata, checks the cluster id, and sets the feature levels of Config.Features.
+// Only ctx limits it.
 func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 	if _, err := b.metadata.RegisterBroker(ctx, node); err != nil {
 		return err
@@ -299,13 +304,16 @@ func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 	}
 	for name, level := range b.cfg.Features {
 		err := b.metadata.SetFeature(ctx, name, level)
+		for kerr.IsRetriable(err) && sleep.For(ctx, coordinatorRetry) { // setting a level twice stores it once
+			err = b.metadata.SetFeature(ctx, name, level)
+		}
 		if name == cluster.ShareVersion && errors.Is(err, kerr.InvalidUpdateVersion) { // in a rolling upgrade, the last broker raises it
 			b.logger.Warn("the feature keeps its level", "feature", name, "level", b.image().Feature(name), "error", err)
 		} else if err != nil {
 			return err
 		}
 	}
-	return b.topics.awaitNewestMetadata(ctx)
+	return b.topics.awaitOffset(ctx, b.image().Offset)
 }
 
 // Close stops the broker. It stops accepting connections, ends waiting requests, and lets requests in progress finish

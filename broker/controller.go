@@ -125,9 +125,9 @@ func (c *controller) continueReassignments(ctx context.Context, moving []placedP
 			requested[state.Leader] = append(requested[state.Leader], p)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*moveTime)
+	asking, cancel := context.WithTimeout(ctx, 2*moveTime)
 	defer cancel()
-	for node, results := range askLeaders(ctx, c.b, peerMoves, moves, c.b.changeLocalVoters) {
+	for node, results := range askLeaders(asking, c.b, peerMoves, moves, c.b.changeLocalVoters) {
 		for i, err := range results {
 			p := requested[node][i]
 			if err == nil {
@@ -180,6 +180,8 @@ func (c *controller) metadataOffsets(ctx context.Context, moving []placedPartiti
 // changeLocalVoters changes the voters of partitions that this node leads, as far as it gets within moveTime. It
 // returns one result for each move.
 func (b *Broker) changeLocalVoters(ctx context.Context, all []partitionMove) []kafkaerr.Remote {
+	ctx, cancel := context.WithTimeout(ctx, moveTime)
+	defer cancel()
 	return runForEach(ctx, all, func(ctx context.Context, m partitionMove) error {
 		p := b.node.Partition(m.ID)
 		if p == nil {
@@ -259,6 +261,8 @@ func (c *controller) balanceLeaders(ctx context.Context) {
 			}
 		}
 	}
+	ctx, cancel := context.WithTimeout(ctx, handoverTime)
+	defer cancel()
 	elected := 0
 	for _, err := range c.b.electPreferred(ctx, all) {
 		if err == nil {

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -43,6 +44,7 @@ func (b *Broker) leadersOf(ctx context.Context, partitions []placedPartition) ma
 		for i, id := range queries[node] {
 			known, ok := found[id]
 			if s := states[i]; s.Leader >= 0 && (!ok || s.Epoch > known.Epoch || s.Epoch == known.Epoch && s.Leader == node) {
+				s.isOwnReport = s.Leader == node
 				found[id] = s
 			}
 		}
@@ -72,7 +74,8 @@ type handoverRequest struct {
 	To int32                   `json:"to"`
 }
 
-// The number of leadership transfers or voter changes that a node runs concurrently, and the time limit for one request.
+// The number of leadership transfers or voter changes that a node runs concurrently, and the time limit for one
+// request that changes voters.
 const (
 	maxConcurrentMoves = 32
 	moveTime           = 2 * time.Second
@@ -93,11 +96,9 @@ func (b *Broker) handOverLocal(ctx context.Context, all []handoverRequest) []kaf
 	})
 }
 
-// runForEach calls do for each element with limited concurrency and a total time limit of moveTime. It returns the
+// runForEach calls do for each element with limited concurrency, until ctx is done. It returns the
 // errors in order, in the form that is sent between brokers.
 func runForEach[T any](ctx context.Context, all []T, do func(context.Context, T) error) []kafkaerr.Remote {
-	ctx, cancel := context.WithTimeout(ctx, moveTime)
-	defer cancel()
 	results := make([]kafkaerr.Remote, len(all))
 	for i, err := range forEachLimited(all, func(one T) error {
 		if err := ctx.Err(); err != nil {
@@ -152,10 +153,10 @@ func askLeaders[Q any](
 }
 
 // electPreferred transfers the leadership of each partition to its preferred replica. It returns one error per
-// partition, in order, which is nil if the transfer succeeded.
+// partition, in order, which is nil if the preferred replica has become the leader. ctx must have a deadline.
 //
-// Errors: ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE. Source:
-// ReplicationControlManager.electLeader.
+// Errors: ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE, and REQUEST_TIMED_OUT if the election may still succeed.
+// Source: ReplicationControlManager.electLeader.
 func (b *Broker) electPreferred(ctx context.Context, partitions []placedPartition) []error {
 	states := b.leadersOf(ctx, partitions)
 	each := make([]error, len(partitions))
@@ -173,43 +174,54 @@ func (b *Broker) electPreferred(ctx context.Context, partitions []placedPartitio
 			requested[state.Leader] = append(requested[state.Leader], i)
 		}
 	}
-	var moved []placedPartition
+	var pending []int
 	for node, results := range askLeaders(ctx, b, peerHandover, yields, b.handOverLocal) {
 		for i, err := range results {
 			at := requested[node][i]
-			if err != nil {
-				b.logger.Info("could not make the preferred replica the leader", "topic", partitions[at].topic.Name, "partition", partitions[at].partition, "error", err)
-				each[at] = kafkaerr.New(kerr.PreferredLeaderNotAvailable, "%v", err)
+			if err == nil || errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, kerr.NetworkException) {
+				pending = append(pending, at)
 				continue
 			}
-			moved = append(moved, partitions[at])
+			b.logger.Info("could not make the preferred replica the leader",
+				"topic", partitions[at].topic.Name, "partition", partitions[at].partition, "error", err)
+			each[at] = kafkaerr.New(kerr.PreferredLeaderNotAvailable, "%v", err)
 		}
 	}
-	b.awaitPreferred(ctx, moved)
+	b.awaitPreferred(ctx, partitions, pending, states, each)
 	return each
 }
 
-// settleElected limits the wait for newly elected leaders to start serving.
-const settleElected = time.Second
-
-// awaitPreferred waits until the preferred replicas lead the partitions, so that the next Metadata request reports
-// them. It gives up after the duration settleElected.
-func (b *Broker) awaitPreferred(ctx context.Context, partitions []placedPartition) {
-	ctx, cancel := context.WithTimeout(ctx, settleElected)
-	defer cancel()
-	for len(partitions) > 0 {
-		states := b.leadersOf(ctx, partitions)
-		partitions = slices.DeleteFunc(partitions, func(p placedPartition) bool {
-			state, led := states[p.id()]
-			return led && state.Leader == p.record().Replicas[0]
-		})
-		if !sleep.For(ctx, moveInterval) {
-			return
+// awaitPreferred waits until the elections of the partitions with the indexes in pending have ended, or ctx is done, and
+// stores their results at the same indexes of each. before has the leaders from before the elections. After a success,
+// the next Metadata request reports the new leader.
+func (b *Broker) awaitPreferred(
+	ctx context.Context, partitions []placedPartition, pending []int, before map[replication.PartitionID]peerState, each []error,
+) {
+	for len(pending) > 0 {
+		var asked []placedPartition
+		for _, at := range pending {
+			asked = append(asked, partitions[at])
 		}
+		states := b.leadersOf(ctx, asked)
+		pending = slices.DeleteFunc(pending, func(at int) bool {
+			p := partitions[at]
+			state, led := states[p.id()]
+			ended := led && state.isOwnReport && state.Epoch > before[p.id()].Epoch // followers name a leader before it serves
+			if ended && state.Leader != p.record().Replicas[0] {
+				each[at] = kafkaerr.New(kerr.PreferredLeaderNotAvailable, "Broker %d has won the election.", state.Leader)
+			}
+			return ended
+		})
+		if len(pending) > 0 && !sleep.For(ctx, moveInterval) {
+			break
+		}
+	}
+	for _, at := range pending {
+		each[at] = kafkaerr.New(kerr.RequestTimedOut, "The election has not ended yet. The preferred replica may still become the leader.")
 	}
 }
 
-// handoverTime limits how long a stopping broker spends transferring its leaderships.
+// handoverTime limits how long a broker spends transferring leaderships when it stops, or when it balances them.
 const handoverTime = 5 * time.Second
 
 // handOver transfers this node's leaderships to other nodes before it stops (Kafka's controlled shutdown).

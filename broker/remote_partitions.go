@@ -22,6 +22,8 @@ type peerState struct {
 	Leader int32   `json:"leader"` // -1 if the node is not in contact with a leader
 	Epoch  int32   `json:"epoch"`
 	InSync []int32 `json:"inSync"`
+
+	isOwnReport bool // the leader itself has reported it; set by leadersOf
 }
 
 func (t *topic) partitionID(i int) replication.PartitionID {
@@ -111,7 +113,7 @@ func (b *Broker) localPeerStates(ids []replication.PartitionID) []peerState {
 				continue // another node may lead, and the caller may be in contact with it
 			}
 			state := b.stateOf(t, int(id.Partition), nil)
-			results[i] = peerState{state.leader, state.epoch, state.inSync}
+			results[i] = peerState{Leader: state.leader, Epoch: state.epoch, InSync: state.inSync}
 		}
 	}
 	return results

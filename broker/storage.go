@@ -57,6 +57,7 @@ func (b *Broker) openStorage(ctx context.Context, s *settings.Broker) error {
 		}
 		return fmt.Errorf("log.dirs: %w", err)
 	}
+	b.life.allowElections = b.node.HoldElections(replication.PartitionID{TopicID: cluster.MetadataTopicID})
 	b.member.AttachNode(b.node)
 	return b.openMetadata(ctx, s, isNew)
 }

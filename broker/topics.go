@@ -276,7 +276,11 @@ func (t *topics) wait(ctx context.Context, ok func(*topicSet) bool) error {
 func (t *topics) awaitNewestMetadata(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
-	offset := t.b.metadata.Image().Offset
+	return t.awaitOffset(ctx, t.b.metadata.Image().Offset)
+}
+
+// awaitOffset blocks until the topic set reflects the metadata up to offset, or ctx is done.
+func (t *topics) awaitOffset(ctx context.Context, offset int64) error {
 	return t.wait(ctx, func(s *topicSet) bool { return s.image.Offset >= offset })
 }
 

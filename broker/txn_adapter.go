@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -111,15 +112,37 @@ func (b *Broker) addOrVerify(ctx context.Context, r txn.AddOrVerifyRequest) []er
 }
 
 // addOrVerifyOnce makes one attempt to have the transaction coordinator that this node knows add or verify the
-// partitions in r, and returns one error per partition. A local call uses ctx, and a remote one uses bounded. responded
+// partitions in r, and returns one error per partition. In a cluster, it waits until bounded is done. responded
 // is false if no coordinator could be reached.
 func (b *Broker) addOrVerifyOnce(ctx, bounded context.Context, r txn.AddOrVerifyRequest) (errs []error, responded bool) {
 	leader := b.coordinatorNode(ctx, txnTopic, b.txns.Partition(r.TransactionalID))
 	if leader >= 0 && leader != b.nodeID() {
 		return b.addOrVerifyAt(bounded, leader, r)
 	}
-	errs = b.txns.AddOrVerify(ctx, r) // this waits briefly for a leadership that is starting
+	if b.plan.Joins {
+		errs = b.addOrVerifyHere(ctx, bounded, r)
+	} else {
+		errs = b.txns.AddOrVerify(ctx, r) // this waits briefly for a leadership that is starting
+	}
 	return errs, leader >= 0 || !slices.ContainsFunc(errs, func(err error) bool { return err != nil })
+}
+
+// addOrVerifyHere passes r to this broker's transaction coordinator. That waits for its commit without a limit, so the
+// result is that of an unresponsive coordinator once bounded is done, and the change goes on in the background.
+func (b *Broker) addOrVerifyHere(ctx, bounded context.Context, r txn.AddOrVerifyRequest) []error {
+	r.TransactionalID, r.Participants = strings.Clone(r.TransactionalID), slices.Clone(r.Participants) // they may outlive the request
+	for i := range r.Participants {
+		r.Participants[i].Topic = strings.Clone(r.Participants[i].Topic)
+	}
+	call, result := newAddOrVerifyCall(ctx, r), make(chan []error, 1)
+	b.server.Detach(func(running context.Context) { result <- b.txns.AddOrVerify(call.withClientRequest(running), r) })
+	select {
+	case errs := <-result:
+		return errs
+	case <-bounded.Done():
+		err := fmt.Errorf("the transaction coordinator has not stored the change in time: %w", kerr.NetworkException)
+		return slices.Repeat([]error{r.Translate(err)}, len(r.Participants))
+	}
 }
 
 // coordinatorNode returns the node that leads a partition of the named internal topic, or -1 if none is known. It
@@ -140,6 +163,15 @@ type addOrVerifyCall struct {
 	Correlation int32  `json:",omitempty"`
 }
 
+// newAddOrVerifyCall returns r with the identity of the client's request in ctx.
+func newAddOrVerifyCall(ctx context.Context, r txn.AddOrVerifyRequest) addOrVerifyCall {
+	call := addOrVerifyCall{AddOrVerifyRequest: r}
+	if client := protocol.RequestFrom(ctx); client.Conn != nil {
+		call.Client, call.Connection, call.Correlation = strings.Clone(client.ClientName()), client.Conn.ID, client.CorrelationID
+	}
+	return call
+}
+
 // withClientRequest returns a context that describes the client's original request, which another broker received.
 func (q *addOrVerifyCall) withClientRequest(ctx context.Context) context.Context {
 	return protocol.WithRequest(ctx, protocol.Request{
@@ -150,11 +182,7 @@ func (q *addOrVerifyCall) withClientRequest(ctx context.Context) context.Context
 // addOrVerifyAt sends r to the transaction coordinator on another node, and returns one error per participant.
 // responded is false if the call failed.
 func (b *Broker) addOrVerifyAt(ctx context.Context, node int32, r txn.AddOrVerifyRequest) (errs []error, responded bool) {
-	call := addOrVerifyCall{AddOrVerifyRequest: r}
-	if client := protocol.RequestFrom(ctx); client.Conn != nil {
-		call.Client, call.Connection, call.Correlation = client.ClientName(), client.Conn.ID, client.CorrelationID
-	}
-	results, err := askPeer[addOrVerifyCall, []kafkaerr.Remote](ctx, b, node, peerEnsure, call)
+	results, err := askPeer[addOrVerifyCall, []kafkaerr.Remote](ctx, b, node, peerEnsure, newAddOrVerifyCall(ctx, r))
 	if err == nil && len(results) != len(r.Participants) {
 		err = fmt.Errorf("node %d returned results for %d of %d partitions: %w", node, len(results), len(r.Participants), kerr.UnknownServerError)
 	}

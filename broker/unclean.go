@@ -217,7 +217,7 @@ func (b *Broker) localLogInfo(id replication.PartitionID) replication.ReplicaLog
 // returns one error per partition, in order.
 //
 // Errors: ELECTION_NOT_NEEDED if the partition has a leader; ELIGIBLE_LEADERS_NOT_AVAILABLE if no replica can be
-// chosen, or the chosen one does not lead before ctx is done; NOT_CONTROLLER.
+// chosen; REQUEST_TIMED_OUT if the chosen one does not lead yet when ctx is done; NOT_CONTROLLER.
 func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition) []error {
 	each := make([]error, len(partitions))
 	states := b.awaitCleanElections(ctx, partitions)
@@ -263,7 +263,7 @@ func (b *Broker) awaitLeader(ctx context.Context, p placedPartition, want uint32
 			}
 		}
 		if !sleep.For(ctx, moveInterval) {
-			return fmt.Errorf("the new leader is not ready yet: %w: %w", ctx.Err(), kerr.EligibleLeadersNotAvailable)
+			return fmt.Errorf("the new leader is not ready yet: %w: %w", ctx.Err(), kerr.RequestTimedOut)
 		}
 	}
 }

@@ -116,6 +116,7 @@ func (d *detector) applyDecision(q *groupStatus, v electionDecision) (leaderless
 	if d.leaderless[p.id] == nil {
 		d.leaderless[p.id] = &leaderlessGroup{since: now}
 	}
+	v.campaign = v.campaign && !q.group.isHeld() // its delay begins afterwards, so brokers that start together keep their order
 	if d.leaderless[p.id].isDue(v, q.own, now) && !p.pausesElections(now) && q.group.campaignIfIdle(q.own.term) {
 		p.logger.Info("standing for election", "leader_before", q.leader, "rank", v.rank)
 	}

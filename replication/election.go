@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"errors"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -13,6 +14,25 @@ import (
 //
 // A replica therefore campaigns only if Raft is idle. To make that visible, each request that can begin an election or a vote is
 // followed by a barrier: a request without an effect, which stays in the queue until Raft has finished the one before it.
+
+var errStarting = errors.New("the broker has not finished its start")
+
+// HoldElections keeps this node's replicas from becoming leaders until release is called, because a starting broker
+// could not serve their clients. They still vote and follow. The partition except is not affected, and neither is one
+// that has no other voter.
+func (n *Node) HoldElections(except PartitionID) (release func()) {
+	n.electsOnly.Store(&except)
+	return func() {
+		n.electsOnly.Store(nil)
+		n.detector.wake()
+	}
+}
+
+// isHeld reports whether HoldElections applies to this replica.
+func (g *group) isHeld() bool {
+	only := g.partition.node.electsOnly.Load()
+	return only != nil && *only != g.partition.id && !g.store.isOnlyVoter.Load()
+}
 
 // An electionQueue orders the requests of elections in Raft's queue.
 type electionQueue struct {

@@ -139,8 +139,12 @@ func (t *groupTransport) refuseCandidate(request *raft.RequestVoteRequest) trans
 	return nil
 }
 
-// checkCampaign returns errForgetful if this replica may have lost entries and must not yet be a candidate in term.
+// checkCampaign returns an error if this replica must not yet be a candidate in term: errForgetful if it may have lost
+// entries, and errStarting while its node holds its elections.
 func (t *groupTransport) checkCampaign(term uint64) error {
+	if t.isHeld != nil && t.isHeld() {
+		return errStarting
+	}
 	return t.checkVote(term, lastPosition(t.store.log))
 }
 

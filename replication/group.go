@@ -107,7 +107,7 @@ func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 		p.proposer.recheckUncommitted, p.proposer.observeTerm)
 	g.transport.prompt, g.transport.catchUpEntries = p.prompt, n.cfg.catchUpEntries
 	g.store.onBehind = func() { p.restartRaft(g, errRaftBehind) }
-	g.transport.onInformant = n.detector.wake
+	g.transport.onInformant, g.transport.isHeld = n.detector.wake, g.isHeld
 	g.store.onTruncated = p.emitTruncateEvent
 	g.store.onStored = func() {
 		g.transport.unquiesce()

@@ -88,6 +88,9 @@ func (d *detector) warnOfLeaderless(statuses []*groupStatus) {
 // whyLeaderless describes what the responses in q show about each voter that is not ready to elect a leader.
 func (q *groupStatus) whyLeaderless(self int32) string {
 	var facts []string
+	if q.group != nil && q.group.isHeld() {
+		facts = append(facts, fmt.Sprintf("broker %d has not finished its start, so it cannot lead yet", self))
+	}
 	for _, node := range slices.Sorted(slices.Values(q.voters)) {
 		w, responded := q.replies[node]
 		if node == self {

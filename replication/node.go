@@ -141,6 +141,8 @@ type Node struct {
 	foundings    chan struct{} // semaphore for partitions that are creating their files
 	leaving      atomic.Bool   // Handover has begun, so no replica of this node campaigns
 	uncleanVotes atomic.Int64
+	// electsOnly is the only group with several voters in which this node campaigns; nil for all. See HoldElections.
+	electsOnly atomic.Pointer[PartitionID]
 	// cleanerBackoff holds the newest value until maintenance reads it.
 	cleanerBackoff chan time.Duration
 

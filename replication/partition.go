@@ -143,6 +143,9 @@ type Append struct {
 	Coordinator bool         // written by a coordinator for a client, and so without a sequence
 	Deadline    time.Time    // if not zero, ends the wait for the commit; the batch is stored even if it has already passed
 	Event       *event.Event // describes the sender; Append completes and emits it, unless it is nil
+	// Timeout, if positive, is used instead of Deadline. It begins when the batch is stored here, so it does not count
+	// this node's own disk. The batch is rejected if it has waited that long for a leadership transfer.
+	Timeout time.Duration
 }
 
 // Appended is the result of a successful Append.
@@ -269,7 +272,10 @@ func (p *Partition) Append(ctx context.Context, a Append) (Appended, error) {
 	if err != nil {
 		return Appended{}, refusedError{err}
 	}
-	q.deadline = a.Deadline
+	q.deadline, q.timeout = a.Deadline, a.Timeout
+	if a.Timeout > 0 {
+		q.deadline = time.Now().Add(a.Timeout)
+	}
 	if err := p.propose(ctx, q); err != nil {
 		return Appended{}, err
 	}

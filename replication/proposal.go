@@ -42,9 +42,10 @@ type proposal struct {
 	marker    *log.Marker // if set, data is its control batch, and checkMarker checks it
 	epoch     int32       // the only leader epoch in which it may be stored; 0 for any
 	acks      int16
-	minInSync int          // number of voters that must hold it; 0 for the majority that commits it
-	deadline  time.Time    // of the wait for the commit; zero for none
-	event     *event.Event // Append.Event
+	minInSync int           // number of voters that must hold it; 0 for the majority that commits it
+	deadline  time.Time     // of the wait for the commit; zero for none
+	timeout   time.Duration // Append.Timeout
+	event     *event.Event  // Append.Event
 
 	// State, guarded by proposer.mu. In the phase checking, the holder of the append token owns the results of the check.
 	phase           phase
@@ -56,9 +57,10 @@ type proposal struct {
 	last            int64
 	appendTime      int64 // in ms; -1 if there is none
 	err             error
-	expired         bool // the caller no longer waits for a commit
-	startsNextRound bool // the caller starts the next round when this one ends
-	roundEnded      bool // the round has ended
+	storedAt        time.Time // when it began to wait for its commit; set only if it has a timeout
+	expired         bool      // the caller no longer waits for a commit
+	startsNextRound bool      // the caller starts the next round when this one ends
+	roundEnded      bool      // the round has ended
 	wake            chan struct{}
 }
 

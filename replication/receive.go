@@ -19,6 +19,9 @@ func (g *group) receive(req any) transport.Wait {
 	if g.transport.forgetful.Load() != nil {
 		return failedWait(errForgetful)
 	}
+	if g.isHeld() {
+		return failedWait(errStarting)
+	}
 	if g.transport.isCampaigning() || !g.campaign() {
 		return failedWait(errors.New("the replica cannot campaign now"))
 	}

@@ -3,6 +3,7 @@ package replication
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -63,6 +64,8 @@ type proposer struct {
 	progress  wakeup // a follower caught up further, or the leadership ended
 
 	elected chan error // not nil while a new group elects this node, which is already published as the leader
+
+	transferring atomic.Bool // Partition.Transfer holds the append token
 
 	view   atomic.Pointer[view] // readers load it without mu; it is replaced with mu held
 	timers sync.Pool            // of *time.Timer; not global, since a timer must stay in the synctest bubble of its test
@@ -276,6 +279,9 @@ func (o *proposer) awaitCommitLocked(q *proposal) {
 	case q.expired:
 		o.completeLocked(q, kerr.RequestTimedOut)
 	default:
+		if q.timeout > 0 {
+			q.storedAt = time.Now()
+		}
 		o.uncommitted = append(o.uncommitted, q)
 	}
 }

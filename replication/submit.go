@@ -35,9 +35,10 @@ func (o *proposer) submit(q *proposal) {
 // being checked or stored, because the store may be reading the batch. q's deadline ends only the wait for the commit.
 func (o *proposer) await(ctx context.Context, q *proposal) {
 	done := ctx.Done()
+	var timer *time.Timer
 	var late <-chan time.Time
 	if !q.deadline.IsZero() {
-		timer := o.takeTimer(time.Until(q.deadline))
+		timer = o.takeTimer(time.Until(q.deadline))
 		defer o.timers.Put(timer)
 		defer timer.Stop()
 		late = timer.C
@@ -57,9 +58,32 @@ func (o *proposer) await(ctx context.Context, q *proposal) {
 			done = nil
 			o.withdraw(q, ctx.Err())
 		case <-late:
-			o.expireProposal(q, context.DeadlineExceeded)
+			if left := o.handleDeadline(q); left > 0 {
+				timer.Reset(left)
+			}
 		}
 	}
+}
+
+// handleDeadline ends the wait of q, whose timer has fired. If q has time left, because its timeout begins when it is
+// stored, it only returns the time until the next call.
+func (o *proposer) handleDeadline(q *proposal) (left time.Duration) {
+	o.mu.Lock()
+	phase, storedAt := q.phase, q.storedAt
+	o.mu.Unlock()
+	switch {
+	case q.timeout > 0 && phase == queued && o.transferring.Load():
+		o.withdraw(q, context.DeadlineExceeded)
+		return 0
+	case q.timeout > 0 && phase < stored:
+		return q.timeout
+	case q.timeout > 0 && phase == stored:
+		if left := q.timeout - time.Since(storedAt); left > 0 {
+			return left
+		}
+	}
+	o.expireProposal(q, context.DeadlineExceeded)
+	return 0
 }
 
 // takeTimer returns a timer that fires after d, reusing one from the pool if possible.

@@ -57,6 +57,7 @@ type groupTransport struct {
 	term           func() uint64     // Raft's current term; set before anything is sent or received
 	voters         func() []int32    // by Raft's newest configuration; set with term
 	onInformant    func()            // called when a forgetful replica learns of another node to query
+	isHeld         func() bool       // group.isHeld; nil if there is no group
 	consumer       chan raft.RPC
 	stop           chan struct{}
 	staging        iomutex.Mutex // held while a snapshot is staged

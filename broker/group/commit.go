@@ -84,7 +84,8 @@ func (b *commit) encode(group string, now time.Time) (w shard.Write, err error) 
 }
 
 // OffsetCommit stores offsets for a member in its generation or, with generation -1, for a standalone consumer in an
-// empty group. It counts as a heartbeat. It returns once the offsets are committed.
+// empty group. It counts as a heartbeat. It returns once the offsets are committed, or with CoordinatorNotAvailable after
+// OffsetCommitTimeout. They may then still take effect, but before those of any later call.
 //
 // Errors, per partition: UnknownTopicID, UnknownTopicOrPartition,
 // OffsetMetadataTooLarge, UnknownServerError if the offsets exceed max.message.bytes,
@@ -189,7 +190,7 @@ func (c *Coordinator) topic(name string, id [16]byte, byID bool) (string, [16]by
 }
 
 // update calls decide with the locked state of the group's partition of __consumer_offsets, and appends the records
-// that it returns there. It waits at most OffsetCommitTimeout for other writers of the same group.
+// that it returns there. It waits at most OffsetCommitTimeout, for other writers of the same group and for the commit together.
 func (c *Coordinator) update(ctx context.Context, group string, decide func(v *view, now time.Time) (shard.Write, error)) error {
 	s, err := c.partitionOf(group)
 	if err != nil {

@@ -42,7 +42,7 @@ type Config struct {
 	OffsetMetadataMaxSize         int           // bytes; default 4096; 0 if negative (offset.metadata.max.bytes)
 	OffsetsRetention              time.Duration // default 7 days (offsets.retention.minutes)
 	OffsetsRetentionCheckInterval time.Duration // default 10 min (offsets.retention.check.interval.ms)
-	OffsetCommitTimeout           time.Duration // longest wait for a busy group; default 5 s (offsets.commit.timeout.ms)
+	OffsetCommitTimeout           time.Duration // longest wait for a change of a group; default 5 s (offsets.commit.timeout.ms)
 
 	Consumer ConsumerConfig // for groups of the new protocol (KIP-848), and share groups
 	Share    ShareConfig    // for share groups (KIP-932)

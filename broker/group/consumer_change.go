@@ -31,13 +31,14 @@ const (
 
 // changeConsumer calls decide to compute a change to the KIP-848 consumer group or share group id, and appends the
 // resulting records to the log. It then starts the follow-up work (resolving regular expressions, starting a downgraded
-// classic group) and emits events.
+// classic group) and emits events. If the records are committed after OffsetCommitTimeout, that happens in the background.
 //
 // Errors: those of decide and of the shard (this partition of __consumer_offsets).
 func (s *servedPartition) changeConsumer(ctx context.Context, id string, kind changeKind, decide consumerDecision) error {
 	var at *view
 	var out consumer.Outcome
 	var report consumerReport
+	finish := func() { s.finishChange(ctx, at, id, out, report) }
 	bounded, cancel := limitWait(ctx, s.c.config.OffsetCommitTimeout)
 	defer cancel()
 	_, err := s.shard.Update(bounded, id, func(v *view, _ int32) (w shard.Write, err error) {
@@ -57,13 +58,19 @@ func (s *servedPartition) changeConsumer(ctx context.Context, id string, kind ch
 			r, err = classicRecord(out.Classic, now)
 			w.Records = append(w.Records, r)
 		}
+		w.CommittedLate = func() { s.c.runInBackground(finish) }
 		return w, err
 	})
-	if err != nil {
-		return err
+	if err == nil {
+		finish()
 	}
+	return err
+}
+
+// finishChange does the follow-up work for out, a change of the group id that was decided on the state at and is committed.
+func (s *servedPartition) finishChange(ctx context.Context, at *view, id string, out consumer.Outcome, report consumerReport) {
 	var next *pendingRecord
-	served := s.whileServed(at, func(v *view) {
+	served := s.afterUpdate(at, func(v *view) {
 		if g := v.groups[id]; g != nil && out.Classic != nil {
 			next = s.startClassicLocked(v, g, out)
 		}
@@ -74,7 +81,6 @@ func (s *servedPartition) changeConsumer(ctx context.Context, id string, kind ch
 	if served {
 		s.c.emitConsumerChange(id, report, out)
 	}
-	return nil
 }
 
 // noteTopics records env's metadata version as the one for which the group's topic hash is up to date, if out says that

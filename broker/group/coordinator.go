@@ -101,9 +101,10 @@ func (c *Coordinator) Lead(index int32, p shard.Partition) error {
 	}
 	s := &servedPartition{c: c, index: index}
 	s.shard = shard.Open(c.ctx, p, func(int32) *view { return newView(c.logger) }, shard.Options[*view]{
-		OnLoad:   s.startCoordinatingLocked,
-		OnUnload: s.stopCoordinatingLocked,
-		Logger:   c.logger.With("topic", "__consumer_offsets", "partition", index),
+		LimitCommits: true,
+		OnLoad:       s.startCoordinatingLocked,
+		OnUnload:     s.stopCoordinatingLocked,
+		Logger:       c.logger.With("topic", "__consumer_offsets", "partition", index),
 	})
 	c.served[index] = s
 	return nil

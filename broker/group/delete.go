@@ -3,11 +3,16 @@ package group
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/replication/shard"
 )
@@ -70,27 +75,55 @@ func (c *Coordinator) deleteOffsetsLocked(
 	return records
 }
 
-// DeleteGroups deletes empty groups with all their offsets.
+// DeleteGroups deletes empty groups with all their offsets. It waits at most OffsetCommitTimeout for all of them.
 //
 // Errors, per group: GroupIDNotFound, NonEmptyGroup, those of the shard and, for a share group, of the share coordinator.
 func (c *Coordinator) DeleteGroups(ctx context.Context, req *kmsg.DeleteGroupsRequest, resp *kmsg.DeleteGroupsResponse) error {
+	ctx, cancel := context.WithTimeout(ctx, c.config.OffsetCommitTimeout)
+	defer cancel()
 	seen := map[string]bool{}
 	for _, id := range req.Groups {
-		if seen[id] {
-			continue
+		if !seen[id] {
+			seen[id] = true
+			protocol.Append(&resp.Groups).Group = id
 		}
-		seen[id] = true
-		result := kmsg.NewDeleteGroupsResponseGroup()
-		result.Group = id
-		if err := c.deleteGroup(ctx, id); err != nil {
-			known := c.clientError(err)
-			result.ErrorCode = known.Code
-			result.ErrorMessage = &known.Description
-		}
-		resp.Groups = append(resp.Groups, result)
 	}
+	forEachConcurrently(len(resp.Groups), maxConcurrentDeletions, func(i int) {
+		result := &resp.Groups[i]
+		if err := c.deleteGroup(ctx, result.Group); err != nil {
+			known := c.clientError(err)
+			result.ErrorCode, result.ErrorMessage = known.Code, &known.Description
+		}
+	})
 	return nil
 }
+
+// forEachConcurrently calls do for 0 to n-1, in at most limit goroutines. If a call panics, so does forEachConcurrently,
+// because only the goroutine of a request recovers.
+func forEachConcurrently(n, limit int, do func(i int)) {
+	var next atomic.Int64
+	var bug atomic.Value
+	var workers sync.WaitGroup
+	for range min(n, limit) {
+		workers.Go(func() {
+			defer func() {
+				if r := recover(); r != nil {
+					bug.Store(fmt.Sprintf("%v\n%s", r, debug.Stack()))
+				}
+			}()
+			for i := int(next.Add(1) - 1); i < n; i = int(next.Add(1) - 1) {
+				do(i)
+			}
+		})
+	}
+	workers.Wait()
+	if r := bug.Load(); r != nil {
+		panic(r)
+	}
+}
+
+// maxConcurrentDeletions is how many groups one request deletes concurrently, so that their commits share its time limit.
+const maxConcurrentDeletions = 64
 
 func (c *Coordinator) deleteGroup(ctx context.Context, id string) error {
 	s, err := c.partitionOf(id)

@@ -209,8 +209,6 @@ func (v *view) forgetVacant(g *group) (forgotten bool) {
 func (s *servedPartition) removeFrom(
 	ctx context.Context, id string, choose func(v *view, g offsetGroup) (records []record.Record, more bool, err error),
 ) error {
-	ctx, cancel := context.WithTimeout(ctx, s.c.config.OffsetCommitTimeout)
-	defer cancel()
 	for more := true; more; {
 		_, err := s.shard.Update(ctx, id, func(v *view, _ int32) (shard.Write, error) {
 			more = false

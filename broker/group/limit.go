@@ -11,24 +11,29 @@ import (
 // commit.
 type waitLimit struct {
 	context.Context
-	limit time.Duration
+	deadline time.Time
 
 	once    sync.Once // sets the fields below
 	limited context.Context
 	cancel  context.CancelFunc
 }
 
-// limitWait returns a context that ends limit after the first call of its Done or Err method, and a cancel function
-// that the caller must call when it no longer needs the context.
+// limitWait returns a context that ends after limit, and a cancel function that the caller must call when it no longer
+// needs the context.
 func limitWait(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
-	l := &waitLimit{Context: ctx, limit: limit}
+	l := &waitLimit{Context: ctx, deadline: time.Now().Add(limit)}
+	if earlier, limited := ctx.Deadline(); limited && earlier.Before(l.deadline) {
+		l.deadline = earlier
+	}
 	return l, l.release
 }
 
 func (l *waitLimit) begin() context.Context {
-	l.once.Do(func() { l.limited, l.cancel = context.WithTimeout(l.Context, l.limit) })
+	l.once.Do(func() { l.limited, l.cancel = context.WithDeadline(l.Context, l.deadline) })
 	return l.limited
 }
+
+func (l *waitLimit) Deadline() (time.Time, bool) { return l.deadline, true }
 
 func (l *waitLimit) Done() <-chan struct{} { return l.begin().Done() }
 

@@ -123,7 +123,7 @@ func (s *servedPartition) appendOnce(at *view, id string, st *pendingRecord) (ne
 		r, err := metadataRecord(id, value, now)
 		return shard.Write{Records: []record.Record{r}, Limited: st.kind != recordEmpty}, err
 	})
-	served := s.whileServed(at, func(v *view) {
+	served := s.afterUpdate(at, func(v *view) {
 		now := v.now()
 		if g := v.groups[id]; g != nil {
 			next = transition{group: g, config: &s.c.config, now: now}.recordAppended(st, failed)
@@ -163,9 +163,19 @@ const viewRetry = 250 * time.Millisecond
 // true. It returns false without running fn if at is no longer the current state, because this node has stopped being
 // the coordinator; the next one starts fresh sessions.
 func (s *servedPartition) whileServed(at *view, fn func(v *view)) bool {
+	return s.retryView(s.shard.View, at, fn)
+}
+
+// afterUpdate is like whileServed, but for processing the result of a write. It does not wait while this coordinator lacks its
+// majority, because requests wait for that result.
+func (s *servedPartition) afterUpdate(at *view, fn func(v *view)) bool {
+	return s.retryView(s.shard.ViewUnfenced, at, fn)
+}
+
+func (s *servedPartition) retryView(access func(context.Context, func(*view)) error, at *view, fn func(v *view)) bool {
 	for {
 		found := false
-		err := s.shard.View(s.c.ctx, func(v *view) {
+		err := access(s.c.ctx, func(v *view) {
 			if found = v == at; found {
 				fn(v)
 			}

@@ -45,6 +45,8 @@ func (c *Coordinator) shareHeartbeat(
 	if err != nil {
 		return result, err
 	}
+	ctx, cancel := limitWait(ctx, c.config.OffsetCommitTimeout)
+	defer cancel()
 	if err := s.initializeFor(ctx, req); err != nil {
 		return result, err
 	}

@@ -44,18 +44,36 @@ func (s *servedPartition) initializeFor(ctx context.Context, req *kmsg.ShareGrou
 	if err != nil {
 		return err
 	}
-	defer unlock()
 	if err := s.shard.Answer(ctx, look); err != nil || len(missing) == 0 { // another member may have initialized them meanwhile
+		unlock()
 		return err
 	}
-	failed, err := s.initialize(ctx, req.GroupID, missing, func(*consumer.Group) error { return nil })
+	group, result := req.GroupID, make(chan error, 1)
+	s.c.runInBackground(func() { // it takes three commits, and goes on if the heartbeat times out
+		defer unlock()
+		result <- s.initializeMissing(s.c.ctx, group, missing)
+	})
+	select {
+	case err := <-result:
+		return err
+	case <-s.c.ctx.Done():
+		return kerr.NotCoordinator
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// initializeMissing initializes the state of partitions for the members of the share group id. It delays the next attempt
+// for those that fail. The caller must hold the group's lock in stateLocks.
+func (s *servedPartition) initializeMissing(ctx context.Context, id string, missing []ShareStart) error {
+	failed, err := s.initialize(ctx, id, missing, func(*consumer.Group) error { return nil })
 	if err != nil || len(failed) == 0 {
 		return err
 	}
 	s.c.logger.Warn("the state of partitions of a share group could not be stored",
-		"group", req.GroupID, "partitions", len(failed), "err", errors.Join(slices.Collect(maps.Values(failed))...))
+		"group", id, "partitions", len(failed), "err", errors.Join(slices.Collect(maps.Values(failed))...))
 	return s.shard.View(ctx, func(v *view) {
-		if g := v.consumers[req.GroupID]; g != nil {
+		if g := v.consumers[id]; g != nil {
 			g.retryStates = v.now().Add(stateRetry)
 		}
 	})

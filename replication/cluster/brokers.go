@@ -32,10 +32,10 @@ func (m *Metadata) RegisterBroker(ctx context.Context, b Broker) (*Broker, error
 }
 
 // retryChange submits the metadata change c, which must be idempotent, and returns its outcome. It retries after
-// retriable errors until ctx is done.
+// retriable errors until ctx is done. An attempt has no time limit, because on a slow disk the next one would take as long.
 func (m *Metadata) retryChange(ctx context.Context, c change) (outcome, error) {
 	for {
-		out, err := m.change(ctx, c)
+		out, err := m.submit(ctx, c)
 		if err == nil || !kerr.IsRetriable(err) {
 			return out, err
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/protocol/acl"
+	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // A change is a node's request to the metadata's leader, which decides it on the newest image. At most one of its
@@ -75,25 +76,37 @@ type outcome struct {
 	refused // the error that rejected the whole change
 }
 
-// changeRetry is the pause before a change is retried while the metadata has no leader, and changeTimeout bounds the total time.
 const (
-	changeRetry   = 20 * time.Millisecond
-	changeTimeout = 5 * time.Second
+	// changeRetry is the pause before a change is retried while the metadata has no leader, and leaderWait bounds these retries.
+	changeRetry = 20 * time.Millisecond
+	leaderWait  = 5 * time.Second
+	// changeTimeout bounds a change whose caller has no deadline. It is the default of request.timeout.ms, after which
+	// Kafka's clients stop waiting for the response.
+	changeTimeout = 30 * time.Second
 )
 
-// change submits c to the metadata's leader, on this or another node, and returns the outcome once this node has
-// applied it. While there is no leader, it retries for up to changeTimeout.
-//
-// Errors: those of the change, NOT_CONTROLLER.
+// change is like submit, but waits at most changeTimeout if ctx has no deadline.
 func (m *Metadata) change(ctx context.Context, c change) (outcome, error) {
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
-	defer cancel()
+	if _, limited := ctx.Deadline(); !limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, changeTimeout)
+		defer cancel()
+	}
+	return m.submit(ctx, c)
+}
+
+// submit sends c to the metadata's leader, on this or another node, and returns the outcome once this node has
+// applied it. While there is no leader, it retries for up to leaderWait. Only ctx limits the wait for the commit.
+//
+// Errors: those of the change, NOT_CONTROLLER, and REQUEST_TIMED_OUT if the change may still take effect.
+func (m *Metadata) submit(ctx context.Context, c change) (outcome, error) {
+	began := time.Now()
 	for again := false; ; again = true {
 		out, err := m.changeOnce(ctx, c)
 		if again && c.Unregister != nil && errors.Is(err, kerr.BrokerIDNotRegistered) {
 			return out, nil // an earlier attempt succeeded, and the leader stepped down because it was that broker
 		}
-		if !errors.Is(err, kerr.NotController) || m.cfg.Forward == nil {
+		if !errors.Is(err, kerr.NotController) || m.cfg.Forward == nil || time.Since(began) >= leaderWait {
 			return out, err
 		}
 		select {
@@ -126,6 +139,9 @@ func (m *Metadata) forward(ctx context.Context, leader int32, c change) (out out
 	if err != nil {
 		return out, fmt.Errorf("metadata: %w", err)
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go m.cancelWhenReplaced(ctx, cancel, leader)
 	response, err := m.cfg.Forward(ctx, leader, request)
 	if err != nil {
 		return out, fmt.Errorf("metadata: the leader, node %d, does not respond: %w: %w", leader, err, kerr.RequestTimedOut)
@@ -134,6 +150,16 @@ func (m *Metadata) forward(ctx context.Context, leader int32, c change) (out out
 		return out, fmt.Errorf("metadata: response from node %d: %w", leader, err)
 	}
 	return out, out.err()
+}
+
+// cancelWhenReplaced calls cancel if the node leader is no longer known as the metadata's leader. It checks every
+// leaderWait until ctx is done. A leader that has lost its majority would otherwise hold a change until its lease ends.
+func (m *Metadata) cancelWhenReplaced(ctx context.Context, cancel context.CancelFunc, leader int32) {
+	for sleep.For(ctx, leaderWait) {
+		if m.cfg.Leader() != leader {
+			cancel()
+		}
+	}
 }
 
 // A remoteError is a Kafka error with a message that must be kept verbatim, because it is another node's or Kafka's own.

@@ -115,7 +115,7 @@ func OpenOn(ctx context.Context, p shard.Partition, cfg Config) (*Metadata, erro
 	m.view = &view{image: first, shared: true, dirty: map[part]struct{}{}}
 	runCtx := context.WithoutCancel(ctx) // ctx bounds only the start; Close stops the background work
 	m.shard = shard.Open(runCtx, p, func(int32) *view { return m.view }, shard.Options[*view]{
-		Follow: true, Persist: m.publishApplied, Park: 5 * time.Second, WakeInterval: followInterval, Logger: cfg.Logger,
+		Follow: true, LimitCommits: true, Persist: m.publishApplied, Park: 5 * time.Second, WakeInterval: followInterval, Logger: cfg.Logger,
 	})
 	return m, nil
 }

@@ -14,11 +14,12 @@ import (
 const blockSize = 1000
 
 // AllocateProducerIDs reserves for this node a block of n producer ids, starting at first. The grant is committed and
-// applied when it returns. A block whose response is lost is never granted again.
+// applied when it returns. A block whose response is lost is never granted again. Only ctx limits the wait for
+// the commit, because on a slow disk another attempt would take as long.
 //
 // Errors: UNKNOWN_SERVER_ERROR when all ids are used, NOT_CONTROLLER.
 func (m *Metadata) AllocateProducerIDs(ctx context.Context) (first int64, n int32, err error) {
-	out, err := m.change(ctx, change{ProducerIDs: &producerIDsRequest{Broker: m.cfg.NodeID}})
+	out, err := m.submit(ctx, change{ProducerIDs: &producerIDsRequest{Broker: m.cfg.NodeID}})
 	if err != nil {
 		return -1, 0, err
 	}

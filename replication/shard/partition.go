@@ -2,6 +2,7 @@ package shard
 
 import (
 	"context"
+	"time"
 
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -58,6 +59,8 @@ type AppendOptions struct {
 	Guard Guard
 	// TV2 means that a transactional batch follows the rules of transaction.version 2 (KIP-890).
 	TV2 bool
+	// Timeout, if positive, limits the wait for the commit once the batch is stored. The error is REQUEST_TIMED_OUT.
+	Timeout time.Duration
 }
 
 // A Guard is the partition's opaque token for a pending verification. Any marker and any change of leadership invalidates it.

@@ -42,7 +42,7 @@ func (r replica) Append(ctx context.Context, batch record.Batch, opts AppendOpti
 	guard, _ := opts.Guard.(*replication.Guard)
 	done, err := r.p.Append(ctx, replication.Append{
 		Batch: batch, Acks: -1, MinInSync: r.minInSync,
-		Epoch: opts.Epoch, Guard: guard, TV2: opts.TV2, Coordinator: true,
+		Epoch: opts.Epoch, Guard: guard, TV2: opts.TV2, Coordinator: true, Timeout: opts.Timeout,
 	})
 	if errors.Is(err, replication.ErrRefused) {
 		return -1, fmt.Errorf("%w: %w", ErrRefused, err)

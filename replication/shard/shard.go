@@ -16,6 +16,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -72,6 +73,9 @@ type Write struct {
 	// Committed, if not nil, is called with the offset of the first record once the records are committed. The view may
 	// not contain them yet, and the next update of the key has not started. It must not block.
 	Committed func(offset int64)
+	// CommittedLate, if not nil, is called in place of Committed if the records are committed after Update has timed out
+	// (Options.LimitCommits), and this node still leads. It must not block.
+	CommittedLate func()
 }
 
 // Options configures a shard. Zero values select the defaults.
@@ -87,6 +91,10 @@ type Options[V View] struct {
 	Persist func(view V, next int64) error
 	// Follow keeps one view up to date across all leaderships, also on followers.
 	Follow bool
+	// LimitCommits makes Update return REQUEST_TIMED_OUT if the deadline of its context passes before the commit. The time
+	// that this node's own disk takes does not count. The records may still take effect, and their key stays locked until
+	// that is decided.
+	LimitCommits bool
 	// Park is how long a request waits for a shard that is loading before it fails with COORDINATOR_LOAD_IN_PROGRESS. The
 	// default is 500 ms; if it is negative, requests do not wait.
 	Park time.Duration
@@ -111,6 +119,8 @@ type Shard[V View] struct {
 	cancel context.CancelFunc
 	done   chan struct{} // closed when run has returned
 	wake   chan struct{} // wakes run; capacity 1
+
+	lateCommits sync.WaitGroup // goroutines that wait for a commit after its timeout; started only under a term that has not ended
 
 	term    atomic.Pointer[term[V]]   // nil while this node may not update
 	replay  atomic.Pointer[replay[V]] // nil while there is no view
@@ -149,6 +159,7 @@ func Open[V View](ctx context.Context, p Partition, newView func(epoch int32) V,
 func (s *Shard[V]) Close() {
 	s.cancel()
 	<-s.done
+	s.lateCommits.Wait()
 }
 
 // Epoch returns the leader epoch under which this shard is serving, or -1 if it is not serving.

@@ -18,8 +18,8 @@ import (
 //
 // The key is locked during the call. Other updates of it wait until their ctx is done, and then fail with ErrBusy.
 // decide runs under the view lock, on a view of everything committed. It must be pure: it neither blocks nor changes
-// the view. If it fails, its error is returned unchanged and nothing is appended. ctx bounds the wait before decide,
-// not the append.
+// the view. If it fails, its error is returned unchanged and nothing is appended. ctx bounds the wait before decide.
+// It bounds the wait for the commit only with Options.LimitCommits.
 //
 // Errors: COORDINATOR_LOAD_IN_PROGRESS while loading; NOT_COORDINATOR if this node does not lead, stopped leading or
 // may have been replaced (ErrFenced), or if it is unknown whether an append succeeded (the shard then replays the log
@@ -34,11 +34,19 @@ func (s *Shard[V]) Update(ctx context.Context, key string, decide func(view V, e
 	if err != nil {
 		return -1, err
 	}
-	defer t.keys.release(key, held)
+	var late *lateCommit
+	defer func() {
+		if late == nil {
+			t.keys.release(key, held)
+		} else {
+			s.finishInBackground(t, late, func() { t.keys.release(key, held) })
+		}
+	}()
 	if err := s.catchUp(ctx, t.replay); err != nil {
 		return -1, err
 	}
-	appended, offset, err := s.decideAndAppend(t, decide)
+	appended, offset, err := s.decideAndAppend(ctx, t, decide)
+	late, _ = err.(*lateCommit)
 	if err != nil || offset < 0 {
 		return -1, err
 	}
@@ -61,6 +69,17 @@ func (s *Shard[V]) View(ctx context.Context, fn func(view V)) error {
 	if s.opts.Follow {
 		return s.viewFollowing(ctx, fn)
 	}
+	return s.viewLeading(ctx, s.checkFenced, fn)
+}
+
+// ViewUnfenced is like View on a shard without Options.Follow, but also calls fn if this leader may have been replaced. It is
+// for processing the result of an Update. No request may be served from what fn reads.
+func (s *Shard[V]) ViewUnfenced(ctx context.Context, fn func(view V)) error {
+	return s.viewLeading(ctx, func(context.Context) error { return nil }, fn)
+}
+
+// viewLeading calls fn with the view of the current term, unless check returns an error.
+func (s *Shard[V]) viewLeading(ctx context.Context, check func(context.Context) error, fn func(view V)) error {
 	t, err := s.awaitTerm(ctx)
 	if err != nil {
 		return err
@@ -68,7 +87,7 @@ func (s *Shard[V]) View(ctx context.Context, fn func(view V)) error {
 	if err := s.catchUp(ctx, t.replay); err != nil {
 		return err
 	}
-	if err := s.checkFenced(ctx); err != nil {
+	if err := check(ctx); err != nil {
 		return err
 	}
 	t.replay.mu.Lock()
@@ -113,9 +132,11 @@ func (s *Shard[V]) viewFollowing(ctx context.Context, fn func(view V)) error {
 
 // decideAndAppend calls decide on the coordinator's state in t, the current period of serving, appends the resulting
 // batch and waits for its commit. It returns the batch and its offset, or an offset of -1 if there is nothing to
-// append. If the outcome of the append is unknown, it ends t, so that the log is replayed. The caller must hold the
-// key's lock.
-func (s *Shard[V]) decideAndAppend(t *term[V], decide func(V, int32) (Write, error)) (appended record.Batch, offset int64, err error) {
+// append. If the outcome of the append is unknown, it ends t, so that the log is replayed. If only the wait has timed
+// out, the error is a *lateCommit. The caller must hold the key's lock.
+func (s *Shard[V]) decideAndAppend(
+	ctx context.Context, t *term[V], decide func(V, int32) (Write, error),
+) (appended record.Batch, offset int64, err error) {
 	if err := t.beginUpdate(); err != nil {
 		return nil, -1, err
 	}
@@ -130,7 +151,11 @@ func (s *Shard[V]) decideAndAppend(t *term[V], decide func(V, int32) (Write, err
 			return nil, -1, cmp.Or(s.checkFenced(s.ctx), err)
 		}
 	}
-	offset, err = s.p.Append(s.ctx, appended, AppendOptions{Epoch: t.epoch, Guard: w.Guard, TV2: w.TV2})
+	timeout, err := s.commitTimeout(ctx)
+	if err != nil {
+		return nil, -1, err
+	}
+	offset, err = s.p.Append(s.ctx, appended, AppendOptions{Epoch: t.epoch, Guard: w.Guard, TV2: w.TV2, Timeout: timeout})
 	if err == nil {
 		if w.Committed != nil {
 			w.Committed(offset)
@@ -139,6 +164,9 @@ func (s *Shard[V]) decideAndAppend(t *term[V], decide func(V, int32) (Write, err
 	}
 	if errors.Is(err, ErrRefused) {
 		return nil, -1, clientError(err)
+	}
+	if timeout > 0 && errors.Is(err, kerr.RequestTimedOut) && s.ctx.Err() == nil {
+		return nil, -1, &lateCommit{end: s.p.EndOffset(), committed: w.CommittedLate}
 	}
 	t.end()
 	s.wakeRun()

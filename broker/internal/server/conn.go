@@ -54,6 +54,7 @@ type conn struct {
 
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
+	backlog backlog
 	account *budget.Account // accounts for the response's memory
 
 	began    time.Time  // when the first byte of the current request arrived
@@ -77,7 +78,7 @@ func newConn(s *Server, socket net.Conn, info *protocol.Conn, e *Endpoint) *conn
 	ctx, cancel := context.WithCancelCause(s.ctx)
 	k.cancel = cancel
 	ctx, k.account = s.responses.Open(ctx, k.dropUnread)
-	k.ctx = protocol.WithConn(ctx, info)
+	k.ctx = context.WithValue(protocol.WithConn(ctx, info), backlogKey{}, &k.backlog)
 	if settings.UsesSASL(e.Protocol) {
 		k.login = &login{endpoint: e, conn: info}
 		k.ctx = context.WithValue(k.ctx, loginKey{}, k.login)
@@ -188,6 +189,7 @@ func (c *conn) handleRequest(frame []byte) error {
 	if err != nil {
 		return c.explainRequest(header, err)
 	}
+	c.backlog.marked = c.backlog.marked && c.reader != nil && c.reader.Buffered() > 0
 	c.server.cfg.Served(key, time.Since(began))
 	if refused := c.account.Err(); refused != nil { // some responses have no field for an error message
 		c.server.LogLimited(slog.LevelWarn, "request refused", "request", c.key.Name(), "peer", c.info.Remote.String(), "error", refused)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"runtime/debug"
@@ -51,4 +52,17 @@ func (c *Tasks) Wait() {
 	if c.err != nil {
 		panic(c.err)
 	}
+}
+
+// Detach runs a part of a request that may outlast it. Stop cancels its context and waits for it. A panic is logged, and
+// ends only that part.
+func (s *Server) Detach(part func(context.Context)) {
+	s.Go(func(ctx context.Context) {
+		defer func() {
+			if err := panicError(recover()); err != nil {
+				s.cfg.Logger.Error("request failed", "error", err)
+			}
+		}()
+		part(ctx)
+	})
 }

@@ -122,7 +122,7 @@ func (c *Coordinator) Lead(number int32, p shard.Partition, deleteRecords Delete
 	}
 	logger := c.cfg.Logger.With("share_coordinator_partition", number)
 	c.partitions[number] = &partition{
-		shard:         shard.Open(c.ctx, p, c.newView, shard.Options[*view]{Logger: logger}),
+		shard:         shard.Open(c.ctx, p, c.newView, shard.Options[*view]{LimitCommits: true, Logger: logger}),
 		logger:        logger,
 		deleteRecords: deleteRecords,
 		snapshotAfter: c.cfg.UpdatesPerSnapshot,

@@ -283,6 +283,11 @@ func (p *Partition) Append(ctx context.Context, batch record.Batch, opts shard.A
 	if err != nil {
 		return -1, err
 	}
+	if opts.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, opts.Timeout, kerr.RequestTimedOut)
+		defer cancel()
+	}
 	return base, p.commit(ctx, batch.NextOffset(), opts.Epoch)
 }
 

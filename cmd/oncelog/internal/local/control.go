@@ -131,7 +131,7 @@ func (c *Cluster) restart(ctx context.Context, node int32) error {
 	defer cancel()
 	err := c.Brokers.AwaitServing(ctx, node)
 	if errors.Is(err, context.DeadlineExceeded) && len(c.Nodes) > 1 {
-		return fmt.Errorf("broker %d has started, but does not serve yet: it needs a majority of the brokers. "+
+		return fmt.Errorf("broker %d has started, but does not serve yet: it needs a majority of the brokers, and a slow disk delays it. "+
 			"Restart others, or reconnect them; oncelog cluster processes shows their state", node)
 	}
 	return err
