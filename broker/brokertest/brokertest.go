@@ -76,6 +76,7 @@ type Server struct {
 	FS      vfs.FS
 	Network *memnet.Network // nil with Options.TCP
 
+	host       string // Options.Host
 	properties map[string]string
 	faults     *faults
 	closed     atomic.Bool
@@ -132,7 +133,7 @@ func Open(ctx context.Context, options Options) (*Server, error) {
 
 // open starts a broker whose clients get the given faults.
 func open(ctx context.Context, options Options, faults *faults) (*Server, error) {
-	s := &Server{FS: cmp.Or[vfs.FS](options.FS, vfs.NewMem()), properties: maps.Clone(properties), faults: faults}
+	s := &Server{FS: cmp.Or[vfs.FS](options.FS, vfs.NewMem()), host: options.Host, properties: maps.Clone(properties), faults: faults}
 	s.note = func(text string) { cmp.Or(options.Logger, slog.Default()).Warn(text) }
 	config := broker.Config{
 		Properties: s.properties, Features: options.Features, FS: s.FS, Logger: options.Logger, Events: options.Events,

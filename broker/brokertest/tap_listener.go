@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/oncelog/oncelog/broker/brokertest/internal/intercept"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
@@ -52,6 +53,7 @@ func (l *tapListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	c = intercept.Wrap(l.server.Network, l.server.host, c)
 	return &tap{
 		Conn:   c,
 		see:    func(head []byte) { l.server.faults.seeRequest(c, head) },

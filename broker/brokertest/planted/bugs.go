@@ -3,7 +3,7 @@ package planted
 import "slices"
 
 // Bugs lists every bug.
-var Bugs = slices.Concat(brokerBugs, boundaryBugs, replicationBugs, returnBugs, electionBugs)
+var Bugs = slices.Concat(brokerBugs, boundaryBugs, replicationBugs, returnBugs, electionBugs, waitBugs)
 
 // brokerBugs starts with the bugs that the simulation finds. The others are left to rules of the conformance suite,
 // because no client of the simulation uses the features that they break.

@@ -25,6 +25,12 @@ const (
 	addedPartitions    = "partitions added during faults"
 	servedAfterReturn  = "partitions served promptly after a return"
 	recreations        = "pipelines that ran on recreated topics"
+	timedResponses     = "responses that were timed"
+	changedSettings    = "settings changed"
+	deletedGroups      = "groups deleted"
+	restartedMembers   = "static members restarted"
+	servedSlowly       = "partitions served beside a very slow disk"
+	slowStarts         = "starts with a very slow disk"
 	longAbsences       = "returns after more than 80 s"
 )
 
@@ -112,6 +118,7 @@ func everything() counts {
 	names := slices.Concat(slices.Collect(maps.Keys(all)), slices.Collect(maps.Keys(logged)),
 		[]string{lostEntries, movedPartitions, canceledPartitions, followerBytes, "worlds that grew from one broker"})
 	names = append(names, addedPartitions, servedAfterReturn, longAbsences, recreations, lostAllCopies(wiped), lostAllCopies(removed))
+	names = append(names, timedResponses, changedSettings, deletedGroups, restartedMembers, servedSlowly, slowStarts)
 	names = append(names, servedBeside(""), servedBeside(slowDisk), servedBeside(slowSyncs), servedBeside(slow))
 	for _, k := range kinds {
 		names = append(names, string(k.kind))

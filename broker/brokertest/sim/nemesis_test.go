@@ -29,6 +29,7 @@ type nemesis struct {
 	addresses []string // of the brokers
 	written   probeLog
 	leftovers *leftovers
+	responses *responseTimer
 	judged    bool // the history is complete
 
 	isParted bool // progress is checked while two brokers that run cannot reach each other
@@ -175,11 +176,11 @@ func (n *nemesis) inject(ctx context.Context, f fault, directories []string) (en
 	case full:
 		ends = append(ends, m.addRules(vfs.Rule{Op: vfs.OpWrite, Error: vfs.ENOSPC, Short: f.rule.Short}))
 	case slowReads:
-		ends = append(ends, m.addRules(delaysOf(f.delay, vfs.OpRead)...))
+		ends = append(ends, n.delayDisk(f, vfs.OpRead))
 	case slowSyncs:
-		ends = append(ends, m.addRules(delaysOf(f.delay, vfs.OpSync, vfs.OpSyncDir)...))
+		ends = append(ends, n.delayDisk(f, vfs.OpSync, vfs.OpSyncDir))
 	case slowDisk:
-		ends = append(ends, m.addRules(delaysOf(f.delay, vfs.OpWrite, vfs.OpSync, vfs.OpSyncDir)...))
+		ends = append(ends, n.delayDisk(f, vfs.OpWrite, vfs.OpSync, vfs.OpSyncDir))
 	case killedAll, cutAll:
 		for _, node := range n.nodes() {
 			ends = append(ends, n.takeDown(ctx, n.machines[node], f, nil))
@@ -188,6 +189,15 @@ func (n *nemesis) inject(ctx context.Context, f fault, directories []string) (en
 		ends = append(ends, n.takeDown(ctx, m, f, directories))
 	}
 	return ends
+}
+
+// delayDisk adds the delay of f to the operations ops of its node's disk, until the returned function is called.
+func (n *nemesis) delayDisk(f fault, ops ...vfs.Op) (end func()) {
+	endDelays, endExcuse := n.machines[f.node].addRules(delaysOf(f.delay, ops...)...), n.responses.excuse(brokertest.HostName(f.node))
+	return func() {
+		endDelays()
+		endExcuse()
+	}
 }
 
 // takeDown stops or crashes the broker on m as the fault f specifies, wipes its disk if f says so, and removes the

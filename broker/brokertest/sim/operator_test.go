@@ -27,6 +27,7 @@ const (
 type operator struct {
 	client     *kgo.Client
 	slack      time.Duration // added to its timeouts
+	created    time.Time
 	background sync.WaitGroup
 }
 
@@ -36,8 +37,9 @@ func newOperator(addresses []string, network *memnet.Network, slack time.Duratio
 	versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), 8)
 	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 7)
 	client, err := kgo.NewClient(kgo.SeedBrokers(addresses...), kgo.Dialer(network.Host(operatorHost).Dial),
-		kgo.MaxVersions(versions), kgo.ProduceRequestTimeout(requestTimeout+slack))
-	return &operator{client: client, slack: slack}, err
+		kgo.MaxVersions(versions), kgo.ProduceRequestTimeout(requestTimeout+slack),
+		kgo.RequestTimeoutOverhead(min(10*time.Second+slack, 15*time.Minute))) // franz-go's default and its maximum
+	return &operator{client: client, slack: slack, created: time.Now()}, err
 }
 
 func (o *operator) close() {

@@ -34,13 +34,14 @@ type world struct {
 
 // A workload describes the clients of a run.
 type workload struct {
-	clients   []string // processes of package verify
-	tidies    bool     // there is a tidier
-	aborts    bool     // there is an aborter
-	shares    bool     // there is a share group
-	upgrades  bool     // there is a group that changes to the protocol of KIP-848 and back
-	recreates bool     // there is a recreator
-	mishaps   verify.Mishaps
+	clients     []string // processes of package verify
+	tidies      bool     // there is a tidier
+	aborts      bool     // there is an aborter
+	shares      bool     // there is a share group
+	upgrades    bool     // there is a group that changes to the protocol of KIP-848 and back
+	recreates   bool     // there is a recreator
+	administers bool     // there is an administrator
+	mishaps     verify.Mishaps
 }
 
 // An epilogue follows when the history has been judged and the replicas compared. It has no other faults and no load,
@@ -72,6 +73,29 @@ type plan struct {
 	end    time.Duration // when the remaining faults end, and a healthy majority must make progress alone
 	// lingering is a slowness that one broker of that majority has meanwhile. Its kind is empty if there is none.
 	lingering fault
+	// restartsSlowly means that the broker with that slowness is killed, and must start again with it.
+	restartsSlowly bool
+}
+
+// The delays of a very slow disk. The guarantees allow the longest one for each write and each sync.
+const (
+	verySlowDisk = 500 * time.Millisecond
+	slowestDisk  = 20 * time.Second
+)
+
+// hasVerySlowDisk reports whether the lingering slowness is such a disk.
+func (p plan) hasVerySlowDisk() bool { return p.lingering.delay >= verySlowDisk }
+
+// slowDownDisk gives one plan in twenty a very slow disk. Its delays rotate, so that any range of seeds has its share of each.
+func (p *plan) slowDownDisk() {
+	if p.seed%20 != 6 {
+		return
+	}
+	r := rand.New(rand.NewPCG(p.seed, 23))
+	delays := []time.Duration{verySlowDisk + between(r, 0, 1500), slowestDisk, between(r, 2000, 4000), between(r, 4000, 10000)}
+	p.lingering = fault{kind: slowDisk, delay: delays[p.seed/20%uint64(len(delays))]}
+	p.restartsSlowly = r.IntN(2) == 0
+	p.epilogue = epilogue{} // the run is long already
 }
 
 // lingeringOf draws the slowness that one broker of the majority has while its progress is checked. It stays within the
@@ -95,6 +119,9 @@ func (p plan) String() string {
 	if p.lingering.kind != "" {
 		fmt.Fprintf(&s, ", and one of its brokers has %s, by %v", p.lingering.kind, p.lingering.delay)
 	}
+	if p.restartsSlowly {
+		s.WriteString(", and restarts")
+	}
 	fmt.Fprintf(&s, "\nepilogue: absence %v, loss of all copies %q", p.absence, p.loss)
 	return s.String()
 }
@@ -103,6 +130,8 @@ func (p plan) String() string {
 func planOf(seed uint64) plan {
 	p := planIn(worldOf(seed), seed)
 	p.epilogue, p.lingering = epilogueOf(seed), lingeringOf(seed)
+	p.slowDownDisk()
+	p.administers = seed%3 == 0
 	p.recreates = !slices.ContainsFunc(p.faults, p.losesEntries) // the ledger does not protect the recreator's topics
 	return p
 }

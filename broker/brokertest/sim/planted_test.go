@@ -132,8 +132,11 @@ func planFor(name string, seed uint64) plan {
 		p.onlyEpilogue(epilogue{absence: time.Second})
 	case "return-unnoticed":
 		p.onlyEpilogue(epilogue{absence: backoffTime + time.Duration(seed%16)*3*time.Second})
-	case "fence-ignored":
+	case "fence-ignored", "commit-unlimited":
 		p.deposeEach()
+	case "registration-repeated":
+		p.faults, p.end = nil, time.Second
+		p.lingering, p.restartsSlowly = fault{kind: slowDisk, delay: 2 * time.Second}, true
 	}
 	return p
 }

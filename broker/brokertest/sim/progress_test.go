@@ -4,6 +4,7 @@ package sim_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/conformance/verify"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/record"
@@ -69,35 +71,25 @@ func (n *nemesis) leaveMajorityAlone(ctx context.Context) []verify.Anomaly {
 	random := rand.New(rand.NewPCG(n.seed, 9))
 	core := n.drawCore(random)
 	n.logger.Info("a majority is left alone", "nodes", core)
-	var faults []fault
-	mayLead := slices.Clone(core)
-	for _, node := range n.nodes() {
-		if slices.Contains(core, node) {
-			continue
-		}
-		k := oneOf(random, killed, killed, killed, killed, stalled, cutOff, deaf, mute, parted, full)
-		// The guarantees require that a leader can finish its start, for which it needs free space and the controller.
-		if k == full && n.isDown(node) || k == parted && slices.ContainsFunc(n.nodes(), n.isDown) {
-			k = killed
-		}
-		faults = append(faults, fault{kind: k, node: node, seed: random.Uint64()})
-		n.isParted = n.isParted || k == parted
-		if k == parted || k == full { // it leads for as long as it reaches a majority, or until a write fails
-			mayLead = append(mayLead, node)
-		}
-	}
-	if f := n.lingering; f.kind != "" {
-		f.node = oneOf(random, core...)
-		faults = append(faults, f)
-	}
+	faults, mayLead := n.drawLastingFaults(random, core)
 	ends := []func(){n.hold()}
 	for _, f := range faults {
 		n.logger.Info("begin", "fault", f)
 		ends = append(ends, n.inject(ctx, f, nil)...)
 	}
+	if n.hasVerySlowDisk() { // the guarantees require that the replicas can keep up with the producers
+		n.network.setClientLatency(n.lingering.delay)
+		ends = append(ends, func() { n.network.setClientLatency(latency) })
+	}
 	n.endReadDelays()
 	n.endAll()
-	stuck := n.awaitMajority(ctx, core, mayLead)
+	var stuck []verify.Anomaly
+	if n.restartsSlowly {
+		stuck = n.restartSlowly(ctx, n.machines[n.lingering.node])
+	}
+	if len(stuck) == 0 {
+		stuck = n.awaitMajority(ctx, core, mayLead)
+	}
 	n.logger.Info("all faults end")
 	n.isParted = false
 	for _, end := range ends {
@@ -106,9 +98,48 @@ func (n *nemesis) leaveMajorityAlone(ctx context.Context) []verify.Anomaly {
 	return stuck
 }
 
+// drawLastingFaults returns a fault for each node outside core, and the lingering slowness, whose node it sets. mayLead
+// has the nodes that can lead a partition meanwhile.
+func (n *nemesis) drawLastingFaults(random *rand.Rand, core []int32) (faults []fault, mayLead []int32) {
+	for _, node := range n.nodes() {
+		if !slices.Contains(core, node) {
+			k := oneOf(random, killed, killed, killed, killed, stalled, cutOff, deaf, mute, parted, full)
+			faults = append(faults, fault{kind: k, node: node, seed: random.Uint64()})
+		}
+	}
+	if n.lingering.kind != "" {
+		n.lingering.node = oneOf(random, core...)
+		faults = append(faults, n.lingering)
+	}
+	mayLead = slices.Clone(core)
+	for i, f := range faults {
+		if f.kind == parted && n.cutsOffAStart(f, core) {
+			faults[i].kind = killed
+			continue
+		}
+		n.isParted = n.isParted || f.kind == parted
+		if f.kind == parted || f.kind == full { // it leads for as long as it reaches a majority, or until a write fails
+			mayLead = append(mayLead, f.node)
+		}
+	}
+	return faults, mayLead
+}
+
+// cutsOffAStart reports whether the fault f parts its node, which may be the controller, from a broker of core that has yet to
+// start. That broker could not register, so the majority would not be running.
+func (n *nemesis) cutsOffAStart(f fault, core []int32) bool {
+	other := linksOf(f, n.nodes())[0][0].to
+	return slices.ContainsFunc(core, func(node int32) bool {
+		return brokertest.HostName(node) == other && (n.isDown(node) || n.restartsSlowly && node == n.lingering.node)
+	})
+}
+
 // awaitMajority returns an anomaly for each partition that has an intact majority on core, but accepts no write on one of
 // mayLead. The bound allows for the plan's lingering slowness.
 func (n *nemesis) awaitMajority(ctx context.Context, core, mayLead []int32) []verify.Anomaly {
+	if n.hasVerySlowDisk() {
+		return n.awaitSlowProgress(ctx, core, mayLead)
+	}
 	o, err := newOperator(n.addresses, n.cluster.Network, n.slack())
 	if err != nil {
 		return []verify.Anomaly{anomaly("broken", "create a client: %v", err)}
@@ -181,14 +212,7 @@ func (n *nemesis) probe(ctx context.Context, o *operator, p partition, leader in
 	}
 	switch p.topic {
 	case offsetsTopic:
-		req := kmsg.NewPtrOffsetCommitRequest()
-		req.Group = "probe"
-		req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "sim-plain", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{}}}}
-		resp, err := ask[*kmsg.OffsetCommitResponse](ctx, o, leader, req)
-		if err != nil {
-			return err
-		}
-		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+		return n.probeOffsets(ctx, o, leader)
 	case transactionsTopic:
 		req := kmsg.NewPtrInitProducerIDRequest()
 		req.TransactionalID, req.TransactionTimeoutMillis = kmsg.StringPtr("probe"), 1000
@@ -204,6 +228,29 @@ func (n *nemesis) probe(ctx context.Context, o *operator, p partition, leader in
 		return nil // it has a leader, which has committed an entry; a write would change a share group
 	}
 	return n.produce(ctx, o, p, leader)
+}
+
+// probeOffsets commits an offset at leader. A follower with a very slow disk can make each commit outlast
+// offsets.commit.timeout.ms, as in Kafka. It then requires that a commit of o has taken effect after its timeout.
+func (n *nemesis) probeOffsets(ctx context.Context, o *operator, leader int32) error {
+	const group = "probe"
+	offset := o.created.UnixMilli()
+	req := kmsg.NewPtrOffsetCommitRequest()
+	req.Group = group
+	req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: plainTopic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset}}}}
+	resp, err := ask[*kmsg.OffsetCommitResponse](ctx, o, leader, req)
+	if err != nil {
+		return err
+	}
+	refusal := kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+	if refusal != kerr.CoordinatorNotAvailable || !n.hasVerySlowDisk() || o.slack == 0 {
+		return refusal
+	}
+	fetched, err := ask[*kmsg.OffsetFetchResponse](ctx, o, leader, &kmsg.OffsetFetchRequest{Group: group})
+	if err == nil && len(fetched.Topics) == 1 && fetched.Topics[0].Partitions[0].Offset == offset {
+		return nil
+	}
+	return errors.Join(refusal, err)
 }
 
 // knownTransactionalID gets its producer id before the first fault.

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/broker/brokertest/internal/intercept"
 	"github.com/oncelog/oncelog/conformance/verify"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/sleep"
@@ -57,6 +58,9 @@ func (o *outcome) run(t *testing.T, out io.Writer) {
 		o.anomalies = n.play(t.Context())
 		o.anomalies = append(o.anomalies, n.problems...)
 		o.history = n.recorder.History()
+		timed, late := n.responses.result()
+		o.counts[timedResponses] += timed
+		o.anomalies = append(o.anomalies, late...)
 		for _, m := range n.machines {
 			m.crash(vfs.Killed, 0)
 		}
@@ -83,7 +87,9 @@ func newNemesis(t *testing.T, p plan, logger *slog.Logger, counted counts) *neme
 		network: newNetwork(c.Network, p), machines: map[int32]*machine{}, operator: operator,
 		ledger:    &ledger{partitions: map[partition]group{}, directories: map[partition]string{}, epochs: map[partition]int32{}},
 		addresses: c.Addresses(), problems: problems, leftovers: newLeftovers(), written: probeLog{late: map[string]position{}},
+		responses: newResponseTimer(),
 	}
+	t.Cleanup(intercept.Register(c.Network, n.responses.wrap))
 	for _, node := range p.nodes() {
 		n.machines[node] = newMachine(c, node, p.diskDelays(), n.logger)
 	}
@@ -162,7 +168,7 @@ func (n *nemesis) judge(ctx context.Context, c *clients) (found []verify.Anomaly
 	n.check("finish the load", c.load.Finish(ctx))
 	for _, side := range c.sides {
 		more, err := side.judge(ctx)
-		n.check("judge the topics that lose records", err)
+		n.check("judge a side", err)
 		found = append(found, more...)
 	}
 	history := n.recorder.History()
@@ -174,7 +180,7 @@ func (n *nemesis) judge(ctx context.Context, c *clients) (found []verify.Anomaly
 	return slices.Concat(v.Anomalies, v.NotJudged, found)
 }
 
-// A side is a workload that is judged without the history, because its topics lose records.
+// A side is a workload that is judged without the history, for example because its topics lose records.
 type side interface {
 	run(context.Context) error
 	judge(context.Context) ([]verify.Anomaly, error)
@@ -224,6 +230,13 @@ func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
 	}
 	if n.recreates {
 		c.sides = append(c.sides, &recreator{options: c.options, random: rand.New(rand.NewPCG(n.seed, 21)), counts: n.counts})
+	}
+	if n.administers {
+		a, err := newAdministrator(n.seed, c.options, n.counts)
+		if err != nil {
+			return nil, err
+		}
+		c.sides = append(c.sides, a)
 	}
 	var sides errgroup.Group
 	running, cancel := context.WithCancel(ctx)

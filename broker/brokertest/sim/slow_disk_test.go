@@ -1,0 +1,74 @@
+//go:build synctests
+
+package sim_test
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/oncelog/oncelog/conformance/verify"
+)
+
+// startOperations is how many times the delay of a slow disk may add to the start of a broker.
+const startOperations = 100
+
+// restartSlowly kills the broker on m, whose disk has the lingering slowness, and returns an anomaly unless it starts again.
+func (n *nemesis) restartSlowly(ctx context.Context, m *machine) []verify.Anomaly {
+	n.takeDown(ctx, m, fault{kind: killed}, nil)()
+	began, limit := time.Now(), progressTime+startOperations*n.lingering.delay
+	select {
+	case <-m.startEnded:
+		n.logger.Info("the slow start has ended", "delays", int(time.Since(began)/n.lingering.delay))
+		n.counts[slowStarts]++
+		return nil
+	case <-time.After(limit):
+		return []verify.Anomaly{anomaly("stuck", "node %d does not finish its start within %v", m.node, limit)}
+	}
+}
+
+// awaitSlowProgress is awaitMajority for a very slow disk. It probes all partitions concurrently, because each write takes long.
+func (n *nemesis) awaitSlowProgress(ctx context.Context, core, mayLead []int32) (stuck []verify.Anomaly) {
+	var required []partition
+	for _, p := range n.ledger.existing() {
+		if n.ledger.partitions[p].hasMajority(core) {
+			required = append(required, p)
+		}
+	}
+	errs, limit := make([]error, len(required)), progressTime+n.slack()
+	var all sync.WaitGroup
+	for i, p := range required {
+		all.Go(func() { errs[i] = n.probeSlowly(ctx, p, mayLead, limit) })
+	}
+	all.Wait()
+	for i, p := range required {
+		if errs[i] == nil {
+			n.counts[servedSlowly]++
+		} else {
+			stuck = append(stuck, anomaly("stuck", "%v accepts no write for %v while %v are available: %v", p, limit, mayLead, errs[i]))
+		}
+	}
+	return stuck
+}
+
+// probeSlowly probes p until it accepts a write on one of nodes. It returns the error of the first attempt that begins after limit.
+func (n *nemesis) probeSlowly(ctx context.Context, p partition, nodes []int32, limit time.Duration) error {
+	o, err := newOperator(n.addresses, n.cluster.Network, n.slack()) // a request that waits would delay the others on its connection
+	if err != nil {
+		return err
+	}
+	defer o.close()
+	began := time.Now()
+	for round := 0; ; round++ {
+		isLast := time.Since(began) >= limit
+		states, err := o.describe(ctx, nodes[round%len(nodes)]) // a broker names no leader that it cannot reach
+		if err == nil {
+			err = n.probe(ctx, o, p, states[p].leader, nodes)
+		}
+		n.logger.Info("probe", "partition", p, "leader", states[p].leader, "delays", int(time.Since(began)/n.lingering.delay), "error", err)
+		if err == nil || isLast {
+			return err
+		}
+		time.Sleep(n.lingering.delay / 2)
+	}
+}
