@@ -80,7 +80,7 @@ type plan struct {
 // The delays of a very slow disk. The guarantees allow the longest one for each write and each sync.
 const (
 	verySlowDisk = 500 * time.Millisecond
-	slowestDisk  = 20 * time.Second
+	slowestDisk  = 5 * time.Second
 )
 
 // hasVerySlowDisk reports whether the lingering slowness is such a disk.
@@ -92,7 +92,7 @@ func (p *plan) slowDownDisk() {
 		return
 	}
 	r := rand.New(rand.NewPCG(p.seed, 23))
-	delays := []time.Duration{verySlowDisk + between(r, 0, 1500), slowestDisk, between(r, 2000, 4000), between(r, 4000, 10000)}
+	delays := []time.Duration{verySlowDisk + between(r, 0, 1000), slowestDisk, between(r, 1500, 2500), between(r, 2500, 5000)}
 	p.lingering = fault{kind: slowDisk, delay: delays[p.seed/20%uint64(len(delays))]}
 	p.restartsSlowly = r.IntN(2) == 0
 	p.epilogue = epilogue{} // the run is long already

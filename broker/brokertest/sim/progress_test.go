@@ -303,7 +303,7 @@ func (n *nemesis) produce(ctx context.Context, o *operator, p partition, leader 
 	}
 	batch.Append(record.Record{Timestamp: time.Now().UnixMilli(), Key: key, Value: []byte(value)})
 	req := kmsg.NewPtrProduceRequest()
-	req.Acks = -1
+	req.Acks, req.TimeoutMillis = -1, max(req.TimeoutMillis, int32(o.slack.Milliseconds()))
 	req.Topics = []kmsg.ProduceRequestTopic{
 		{Topic: p.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p.index, Records: batch.Build()}}},
 	}

@@ -163,9 +163,9 @@ func (c *timedConn) beginLocked() {
 	}
 }
 
-// endLocked checks the time of the first request, if there is one, and removes it.
+// endLocked checks the time of the first request, if that has begun, and removes it.
 func (c *timedConn) endLocked() {
-	if frame := c.firstLocked(); frame != nil {
+	if frame := c.firstLocked(); frame != nil && !c.began.IsZero() {
 		c.timer.check(c.host, frame, c.began)
 		c.unread, c.began = slices.Delete(c.unread, 0, 4+len(frame)), time.Time{}
 	}
@@ -199,9 +199,7 @@ func (c *timedConn) Write(b []byte) (int, error) {
 // Close also checks a request that gets no response.
 func (c *timedConn) Close() error {
 	c.mu.Lock()
-	if !c.began.IsZero() {
-		c.endLocked()
-	}
+	c.endLocked()
 	c.mu.Unlock()
 	return c.Conn.Close()
 }
