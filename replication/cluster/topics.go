@@ -105,7 +105,8 @@ func decideTopic(img *Image, spec TopicSpec, rules ConfigRules, in decisionInput
 		return Topic{}, err
 	}
 	if _, ok := img.Topic(spec.Name); ok {
-		return Topic{}, fmt.Errorf("topic %q already exists: %w", spec.Name, kerr.TopicAlreadyExists)
+		//lint:ignore ST1005 These are Kafka's words, for which scripts search the output of kafka-topics.
+		return Topic{}, fmt.Errorf("Topic '%s' already exists.: %w", spec.Name, kerr.TopicAlreadyExists)
 	}
 	if other, ok := collision(img, spec.Name, spec.Beside); ok {
 		return Topic{}, fmt.Errorf("topic %q collides with existing topic %q: %w", spec.Name, other, kerr.InvalidTopicException)
