@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,6 +25,7 @@ import (
 //     that case the topic exists, and its leaders are elected later.
 //   - After the timeout, or 5 s if that is longer, no further topic is created (REQUEST_TIMED_OUT).
 //   - With a timeout of 0 nothing is created (REQUEST_TIMED_OUT).
+//   - If the request has more than 10,000 topics, partitions and configs together, nothing is created (POLICY_VIOLATION).
 //   - A partition count or replication factor of -1 selects the broker's default (KIP-464).
 //   - Configs are never null, because clients read them whenever there is no error.
 //
@@ -34,6 +36,13 @@ func (b *Broker) createTopics(ctx context.Context, req *kmsg.CreateTopicsRequest
 	defer cancel()
 	named := countNames(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
 	permissions := b.permissionsOf(ctx)
+	tooMany := checkChanges(changing, len(req.Topics))
+	if tooMany == nil {
+		tooMany = b.checkTotals(changing, req.Topics, func(topic string) bool {
+			mayCreate := permissions.May(acl.Create, acl.Cluster, acl.ClusterName) || permissions.May(acl.Create, acl.Topic, topic)
+			return mayCreate && named[topic] == 1
+		})
+	}
 	var created []string
 	for _, t := range req.Topics {
 		if named[t.Topic] == 0 {
@@ -42,7 +51,7 @@ func (b *Broker) createTopics(ctx context.Context, req *kmsg.CreateTopicsRequest
 		result := protocol.Append(&resp.Topics)
 		result.Topic, result.Configs = t.Topic, []kmsg.CreateTopicsResponseTopicConfig{}
 		var made cluster.Topic
-		err := cmp.Or(permissions.RequireCreate(t.Topic), checkTimeout(req.TimeoutMillis), checkChanges(changing, len(req.Topics)))
+		err := cmp.Or(permissions.RequireCreate(t.Topic), checkTimeout(req.TimeoutMillis), tooMany, changing.Err())
 		switch {
 		case err != nil:
 		case named[t.Topic] > 1:
@@ -73,6 +82,49 @@ func (b *Broker) createTopics(ctx context.Context, req *kmsg.CreateTopicsRequest
 		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
 	}
 	return nil
+}
+
+// checkTotals limits what the topics of one request create together. It leaves out those for which counts returns false.
+// As in Kafka, the first limit also counts the partitions of invalid and existing topics, and the second does not.
+//
+// Errors: POLICY_VIOLATION. Source: ReplicationControlManager.validateTotalNumberOfPartitions, and MAX_RECORDS_PER_USER_OP.
+func (b *Broker) checkTotals(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic, counts func(topic string) bool) error {
+	topics = slices.DeleteFunc(slices.Clone(topics), func(t kmsg.CreateTopicsRequestTopic) bool { return !counts(t.Topic) })
+	recordsOf := func(t kmsg.CreateTopicsRequestTopic) int64 { return 1 + int64(len(t.Configs)) + b.requestedPartitions(t) }
+	var partitions, records int64
+	for _, t := range topics {
+		partitions += b.requestedPartitions(t)
+		records += recordsOf(t)
+	}
+	if partitions > maxChanges {
+		return kafkaerr.New(kerr.PolicyViolation,
+			"Excessively large number of partitions per request. It has %d, and the limit is %d.", partitions, maxChanges)
+	}
+	for _, t := range topics {
+		if records <= maxChanges {
+			return nil
+		}
+		// POLICY_VIOLATION means a valid topic for which the brokers lack open files.
+		if _, err := b.createTopic(ctx, t, nil, true); err != nil && !errors.Is(err, kerr.PolicyViolation) {
+			records -= recordsOf(t)
+		}
+	}
+	if records > maxChanges {
+		return kafkaerr.New(kerr.PolicyViolation,
+			"The request has %d topics, partitions and configs together, and the limit is %d. Send them in several requests.", records, maxChanges)
+	}
+	return nil
+}
+
+// requestedPartitions returns the number of partitions that t requests, or 0 if the number is invalid.
+func (b *Broker) requestedPartitions(t kmsg.CreateTopicsRequestTopic) int64 {
+	switch {
+	case len(t.ReplicaAssignment) > 0:
+		return int64(len(t.ReplicaAssignment))
+	case t.NumPartitions == -1:
+		return int64(b.settings().NumPartitions)
+	}
+	return int64(max(t.NumPartitions, 0))
 }
 
 // createTopic creates the topic that t describes, or only validates it if validateOnly is set. beside lists the topics
