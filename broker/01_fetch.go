@@ -41,6 +41,7 @@ type fetchReply struct {
 	rack       string // the consumer's rack
 	minBytes   int
 	maxBytes   int
+	askedBytes int32 // MaxBytes of the request
 	plan       fetchPlan
 	items      []fetchItem
 	postponed  bool  // there is no memory for the first batch, so the response has no records
@@ -87,7 +88,7 @@ func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Re
 	r := fetchReplies.Get().(*fetchReply)
 	r.request = protocol.RequestFrom(ctx)
 	r.b, r.conn, r.version, r.committed, r.measured = b, r.request.Conn, req.Version, req.IsolationLevel == readCommitted, -1
-	r.maxBytes = int(min(max(req.MaxBytes, 0), b.settings().FetchMaxBytes))
+	r.askedBytes, r.maxBytes = req.MaxBytes, int(min(max(req.MaxBytes, 0), b.settings().FetchMaxBytes))
 	r.maxBytes = b.server.Quotas().ConsumerWindow(r.request, r.maxBytes)
 	r.minBytes = min(int(req.MinBytes), r.maxBytes) // as in KafkaApis: the response never exceeds maxBytes
 	r.maxBytes = min(r.maxBytes, max(r.minBytes, replyLimit(b.server.Writing.Load())))
@@ -188,6 +189,7 @@ func (r *fetchReply) checkItems(ctx context.Context, began time.Time, maxWait ti
 			r.moved = append(r.moved, item.partition.Moved())
 		}
 		r.checkItem(ctx, item)
+		r.checkMaxBytes(item)
 		waits = waits && item.isValid()
 		r.atFollower = r.atFollower || item.atFollower
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -91,6 +92,17 @@ func (r *fetchReply) checkItem(ctx context.Context, item *fetchItem) {
 	if (item.diverging || item.err != nil) && p.Fenced() {
 		// Another replica may be the leader by now and have more records. Only a current leader may reject the consumer's offset.
 		item.diverging, item.err = false, fmt.Errorf("this leader cannot reach a majority of the replicas: %w", kerr.NotLeaderForPartition)
+	}
+}
+
+// checkMaxBytes refuses to read records with a negative limit. As in Kafka, a fetch that finds no records succeeds.
+//
+// Errors: UNKNOWN_SERVER_ERROR. Source: LogSegment.read.
+func (r *fetchReply) checkMaxBytes(item *fetchItem) {
+	if limit := min(r.askedBytes, item.part.requested.PartitionMaxBytes); limit < 0 && item.available() {
+		r.b.server.LogLimited(slog.LevelWarn, "fetch refused; fetch.max.bytes and max.partition.fetch.bytes must not be negative",
+			"topic", item.topic.Name, "partition", item.part.key.partition, "limit", limit)
+		item.err = fmt.Errorf("the fetch has a limit of %d bytes: %w", limit, kerr.UnknownServerError)
 	}
 }
 

@@ -152,6 +152,26 @@ func TestFetchErrors(t *testing.T) {
 	}
 }
 
+// A consumer that sets -1 to mean "no limit" gets no records from Kafka.
+func TestFetchWithANegativeLimitIsRefused(t *testing.T) {
+	b, _ := open(t, nil)
+	topic := withTopic(t, b, "t", 1)
+	put(t, b, "t", 0, batchOf(record.NoProducer(), "a"), nil)
+	const refused = -1 // UNKNOWN_SERVER_ERROR
+	for _, c := range []struct {
+		most, perPartition int32
+		offset             int64
+		want               int16
+	}{{-1, 100, 0, refused}, {100, -1, 0, refused}, {0, 0, 0, 0}, {-1, -1, 1, 0}} {
+		r := getting(12, topic, c.offset)
+		r.MaxBytes, r.Topics[0].Partitions[0].PartitionMaxBytes = c.most, c.perPartition
+		got := ask(t, b, r, kmsg.NewPtrFetchResponse()).Topics[0].Partitions[0]
+		if hasRecords := len(got.RecordBatches) > 0; got.ErrorCode != c.want || hasRecords != (c.want == 0 && c.offset == 0) {
+			t.Errorf("%+v: got code %d and %d bytes", c, got.ErrorCode, len(got.RecordBatches))
+		}
+	}
+}
+
 // A Fetch response respects MaxBytes and PartitionMaxBytes, except that its first batch is always returned whole.
 func TestFetchLimits(t *testing.T) {
 	b, _ := open(t, nil)
