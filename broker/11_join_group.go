@@ -2,6 +2,8 @@ package broker
 
 import (
 	"context"
+	"log/slog"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -31,6 +33,11 @@ func (b *Broker) joinGroup(ctx context.Context, req *kmsg.JoinGroupRequest, resp
 	if len(req.Protocols) > maxProtocols {
 		return kafkaerr.New(kerr.PolicyViolation, "a member may have at most %d protocols, not %d", maxProtocols, len(req.Protocols))
 	}
+	if repeatsAllProtocols(req.Protocols) {
+		b.server.LogLimited(slog.LevelWarn, "member refused, because it lists each of its assignors more than once",
+			"group", protocol.Shorten(req.Group, kafkaerr.MaxShownName))
+		return kerr.InconsistentGroupProtocol
+	}
 	b.noteMemberChange(ctx)
 	arrived := fetching.Now()
 	err := b.groups.JoinGroup(ctx, memberClient(ctx), req, resp)
@@ -38,6 +45,13 @@ func (b *Broker) joinGroup(ctx context.Context, req *kmsg.JoinGroupRequest, resp
 		b.noteMember(ctx, req.Group, resp.MemberID, arrived)
 	}
 	return err
+}
+
+// repeatsAllProtocols reports whether a member has protocols, and lists none of them exactly once. Kafka counts each entry as
+// a member that supports the protocol, finds no protocol for the group, and never responds. Source: ClassicGroup.candidateProtocols.
+func repeatsAllProtocols(protocols []kmsg.JoinGroupRequestProtocol) bool {
+	named := countNames(protocols, func(p *kmsg.JoinGroupRequestProtocol) string { return p.Name })
+	return len(protocols) > 0 && !slices.ContainsFunc(protocols, func(p kmsg.JoinGroupRequestProtocol) bool { return named[p.Name] == 1 })
 }
 
 // memberClient returns the client id and host of the request in ctx, which a group stores for its member.

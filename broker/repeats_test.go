@@ -105,6 +105,19 @@ func TestTooManyProtocolsAreRefused(t *testing.T) {
 	}
 }
 
+func TestAMemberThatRepeatsAllProtocolsIsRefused(t *testing.T) {
+	b, _ := open(t, nil)
+	for names, refused := range map[string]bool{"range range": true, "range sticky range": false, "range": false} {
+		r := &kmsg.JoinGroupRequest{Version: 5, Group: "g", ProtocolType: "consumer", SessionTimeoutMillis: 10_000}
+		for name := range strings.FieldsSeq(names) {
+			r.Protocols = append(r.Protocols, kmsg.JoinGroupRequestProtocol{Name: name})
+		}
+		if got := ask(t, b, r, new(kmsg.JoinGroupResponse)).ErrorCode; (got == kerr.InconsistentGroupProtocol.Code) != refused {
+			t.Errorf("%s: got code %d, want refused=%t", names, got, refused)
+		}
+	}
+}
+
 func TestFetchSessionsHaveAMemoryLimit(t *testing.T) {
 	cache := newSessionCache()
 	use := func(id, epoch, first, count int32) (int32, error) {
