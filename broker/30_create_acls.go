@@ -3,6 +3,10 @@ package broker
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,7 +33,7 @@ func (b *Broker) createACLs(ctx context.Context, req *kmsg.CreateACLsRequest, re
 			Resource: acl.ResourceType(c.ResourceType), Pattern: acl.Pattern(c.ResourcePatternType), Name: c.ResourceName,
 			Principal: c.Principal, Host: c.Host, Operation: acl.Operation(c.Operation), Permission: acl.Permission(c.PermissionType),
 		}
-		if err := r.Check(); whole == nil && err != nil {
+		if err := cmp.Or(r.Check(), checkACLHost(r.Host)); whole == nil && err != nil {
 			errs[i] = kafkaerr.New(kerr.InvalidRequest, "%v", err)
 			continue
 		}
@@ -43,6 +47,17 @@ func (b *Broker) createACLs(ctx context.Context, req *kmsg.CreateACLsRequest, re
 		err = cmp.Or(err, whole)
 		result := protocol.Append(&resp.Results)
 		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
+	}
+	return nil
+}
+
+// checkACLHost validates the host of a new ACL. Stored ACLs are not checked. Source: AclControlManager.validateHostPattern in Kafka 4.4.
+func checkACLHost(host string) error {
+	if host == "" {
+		return errors.New("the host of an ACL cannot be empty; use * for all hosts")
+	}
+	if _, err := netip.ParsePrefix(host); strings.Contains(host, "/") && err != nil {
+		return fmt.Errorf("the host %q is not a valid range of addresses", protocol.Shorten(host, kafkaerr.MaxShownName))
 	}
 	return nil
 }

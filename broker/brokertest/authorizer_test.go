@@ -251,8 +251,8 @@ func TestMissingPermissionsAreLogged(t *testing.T) {
 	})
 }
 
-// CreateACLs rejects an invalid principal, resource, pattern type or operation with INVALID_REQUEST. A duplicate ACL or
-// an empty host is not an error.
+// CreateACLs rejects an invalid host, principal, resource, pattern type or operation with INVALID_REQUEST. A duplicate ACL
+// is not an error.
 func TestACLsAreChecked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{Properties: guarded()})
@@ -273,7 +273,7 @@ func TestACLsAreChecked(t *testing.T) {
 		}
 		add(func(*kmsg.CreateACLsRequestCreation) {})
 		add(func(*kmsg.CreateACLsRequestCreation) {})
-		add(func(c *kmsg.CreateACLsRequestCreation) { c.Host = "" }) // has no effect
+		add(func(c *kmsg.CreateACLsRequestCreation) { c.Host = "" })
 		add(func(c *kmsg.CreateACLsRequestCreation) { c.Principal = "alice" })
 		add(func(c *kmsg.CreateACLsRequestCreation) { c.ResourceName = "" })
 		add(func(c *kmsg.CreateACLsRequestCreation) { c.ResourceType = kmsg.ACLResourceTypeCluster })
@@ -285,7 +285,7 @@ func TestACLsAreChecked(t *testing.T) {
 		}
 		for i, r := range answer.Results {
 			want := kerr.InvalidRequest.Code
-			if i < 3 {
+			if i < 2 {
 				want = 0
 			}
 			if r.ErrorCode != want {
