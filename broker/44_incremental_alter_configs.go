@@ -51,6 +51,9 @@ func (b *Broker) alterResource(
 			requested[c.Name] = *c.Value
 		} else if c.Value != nil && c.Op == kmsg.IncrementalAlterConfigOpAppend {
 			requested[c.Name] = strings.TrimRight(*c.Value, ",") // Java's String.split drops the empty elements at the end
+			if target.Type == cluster.TopicResource && c.Name == "cleanup.policy" && strings.TrimSpace(*c.Value) == "" {
+				requested[c.Name] = "," // but a blank value is one empty element
+			}
 		}
 		switch c.Op { // the controller validates the result of appending and subtracting
 		case kmsg.IncrementalAlterConfigOpSet:

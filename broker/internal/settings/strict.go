@@ -91,7 +91,7 @@ func (s *Broker) CheckRequested(target cluster.Resource, values, stored map[stri
 			err = groupKeys.checkNew(name, value)
 		default:
 			one := target.Name != ""
-			if err = cmp.Or(checkScope(name, one), s.checkNewDynamic(name, value, one)); err != nil {
+			if err = cmp.Or(checkScope(name, one), s.checkNewDynamic(name, value, one), s.checkRelated(name, values)); err != nil {
 				err = kafkaerr.New(kerr.InvalidRequest, "%v", err)
 			}
 		}
@@ -160,6 +160,31 @@ func (s *Broker) checkNewDynamic(name, value string, one bool) error {
 		}
 	}
 	return k.checkNew(value)
+}
+
+// checkRelated validates values[name] for the broker settings whose limit depends on another setting, which values may change too.
+// It leaves other errors to Rules.Validate. Source: KafkaConfig.validateValues, DynamicLogConfig.validateReconfiguration.
+func (s *Broker) checkRelated(name string, values map[string]string) error {
+	number := func(name, current string) (int64, bool) {
+		n, err := strconv.ParseInt(javaTrim(cmp.Or(values[name], current)), 10, 64)
+		return n, err == nil
+	}
+	n, isNumber := number(name, "")
+	switch {
+	case !isNumber:
+	case name == "log.cleaner.dedupe.buffer.size":
+		const key = "log.cleaner.threads"
+		if threads, ok := number(key, cmp.Or(s.Values[key], brokerKey(key).def)); ok && threads > 0 && n/threads <= 1<<20 {
+			return fmt.Errorf("%s must be more than 1 MiB for each of %s", name, key)
+		}
+	case name == "log.local.retention.ms":
+		k := topicKeys.byName["retention.ms"]
+		current, _, _ := s.topicDefault(k)
+		if retention, ok := number("log.retention.ms", cmp.Or(current, k.def)); ok && retention >= 0 && (n == -1 || n > retention) {
+			return fmt.Errorf("%s must not be longer than the retention of %d ms", name, retention)
+		}
+	}
+	return nil
 }
 
 // Requestable returns a value with the same effect that a request can set for a config of a topic or group. It is for fixtures,

@@ -83,8 +83,6 @@ func (c edgeCase) knownDifference(value string) bool {
 		return strings.HasSuffix(value, "NaN")
 	case "log.flush.interval.ms":
 		return strings.HasPrefix(value, "-")
-	case "log.local.retention.ms":
-		return slices.Contains([]string{"-1", "2147483647", "2147483648", maxLong}, value)
 	case "max.connections.per.ip.overrides":
 		return value == "a:-1" || value == ":5"
 	}
