@@ -23,7 +23,7 @@ RACE     ?= ./broker/brokertest ./replication ./broker ./broker/await ./log ./br
 .PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' Makefile)
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another directory.
-SAME_BUILD := test test-all test-long test-patterns patterns race check golden released sim members planted pages site cross explanations interop
+SAME_BUILD := test test-all test-long test-patterns patterns race check golden released sim members planted pages site cross explanations interop compare-kafka
 $(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 $(filter-out race,$(SAME_BUILD)): export CGO_ENABLED := 0
 
@@ -311,6 +311,9 @@ tools-golden: ## record that output on Apache Kafka; read the diff before you co
 
 find-kafka: ## write the same records to Apache Kafka and oncelog; compare the table of records and the search
 	tools/kafka/find.sh
+
+compare-kafka: $(if $(PROGRAM),,build) ## send generated requests with edge values to Apache Kafka and oncelog; compare the results
+	GO=$(GO) tools/kafka/compare.sh $(or $(PROGRAM),bin/oncelog) -only '$(value ONLY)' $(if $(V),-v)
 
 reassign: build ## move replicas and elect leaders with Kafka's tools; compare the output
 	tools/reassign.sh

@@ -31,6 +31,7 @@ jobs:
           - {run: make try, apt: sqlite3, minutes: 180}
           - {run: make patterns ONLY=all, apt: postgresql redis-server, minutes: 180}
           - run: make find-kafka
+          - run: make compare-kafka
           - run: make avro-compare protobuf-compare
           - {run: make image containers, apt: debian-archive-keyring, minutes: 45}
           - {run: make test-packages ALL=1, minutes: 45}
