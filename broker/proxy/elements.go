@@ -72,6 +72,9 @@ func hasErrorCodes(t reflect.Type) bool {
 func newElement(t reflect.Type, requested reflect.Value) reflect.Value {
 	element := reflect.New(t).Elem()
 	setDefault(element)
+	if offset := element.FieldByName("Offset"); offset.IsValid() {
+		offset.SetInt(-1) // as in Kafka; a client that overlooks the error must not take 0 for an offset
+	}
 	for field, value := range element.Fields() {
 		if !slices.Contains(nameFields, field.Name) {
 			continue

@@ -181,3 +181,27 @@ func TestAUserWithSeveralChangesGetsOneError(t *testing.T) {
 		t.Errorf("got %+v, want one result for alice", results)
 	}
 }
+
+func TestAnErrorOfTheCoordinatorIsOneOfTheWholeGroup(t *testing.T) {
+	for code, ofGroup := range map[*kerr.Error]int16{kerr.NotCoordinator: kerr.NotCoordinator.Code, kerr.UnstableOffsetCommit: 0} {
+		for _, version := range []int16{7, 9} {
+			request, next := &kmsg.OffsetFetchRequest{Version: version}, 0
+			fillDistinct(reflect.ValueOf(request).Elem(), &next)
+			response, err := errorResponse(request, code.Code)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := overTheWire(t, response.(*kmsg.OffsetFetchResponse), new(kmsg.OffsetFetchResponse))
+			var group int16
+			var partition kmsg.OffsetFetchResponseTopicPartition
+			if version < 8 {
+				group, partition = got.ErrorCode, got.Topics[0].Partitions[0]
+			} else {
+				group, partition = got.Groups[0].ErrorCode, kmsg.OffsetFetchResponseTopicPartition(got.Groups[0].Topics[0].Partitions[0])
+			}
+			if group != ofGroup || partition.ErrorCode != code.Code || partition.Offset != -1 {
+				t.Errorf("%s in v%d: the group has the code %d, and a partition is %+v", code.Message, version, group, partition)
+			}
+		}
+	}
+}

@@ -37,6 +37,32 @@ var topicErrors = []int16{
 	kerr.UnknownTopicOrPartition.Code, kerr.UnknownTopicID.Code, kerr.InvalidTopicException.Code, kerr.TopicAuthorizationFailed.Code,
 }
 
+// groupErrors are the codes that concern a whole group. Kafka has them in the code of the group, or of the whole response, if the
+// API key is one of withGroupCode. Clients retry only if they find the code there.
+var (
+	groupErrors = []int16{
+		kerr.NotCoordinator.Code, kerr.CoordinatorNotAvailable.Code, kerr.CoordinatorLoadInProgress.Code, kerr.GroupAuthorizationFailed.Code,
+		kerr.GroupIDNotFound.Code, kerr.InvalidGroupID.Code, kerr.NonEmptyGroup.Code, kerr.UnknownMemberID.Code, kerr.StaleMemberEpoch.Code,
+	}
+	withGroupCode = []kmsg.Key{
+		kmsg.OffsetFetch, kmsg.OffsetDelete, kmsg.LeaveGroup,
+		kmsg.DescribeShareGroupOffsets, kmsg.AlterShareGroupOffsets, kmsg.DeleteShareGroupOffsets,
+	}
+)
+
+// groupCodes returns the error code fields of a response and of the groups that it lists.
+func groupCodes(response reflect.Value) (fields []reflect.Value) {
+	if top := response.FieldByName("ErrorCode"); top.IsValid() {
+		fields = append(fields, top)
+	}
+	if groups := response.FieldByName("Groups"); groups.IsValid() {
+		for _, group := range groups.Seq2() {
+			fields = append(fields, group.FieldByName("ErrorCode"))
+		}
+	}
+	return fields
+}
+
 // setErrorCodes sets code on the innermost elements of a response, such as its partitions, or on the response itself if
 // no element has an error code in its version. It reports whether the encoded response contains the code.
 func setErrorCodes(response kmsg.Response, code int16) bool {
@@ -49,6 +75,9 @@ func setErrorCodes(response kmsg.Response, code int16) bool {
 	var fields []reflect.Value
 	for i := range v.NumField() {
 		eachErrorCode(v.Field(i), func(f reflect.Value) { fields = append(fields, f) })
+	}
+	if slices.Contains(groupErrors, code) && slices.Contains(withGroupCode, kmsg.Key(response.Key())) {
+		fields = append(fields, groupCodes(v)...)
 	}
 	if setEncoded(response, fields, code) {
 		return true
