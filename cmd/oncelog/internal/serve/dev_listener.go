@@ -65,23 +65,36 @@ func (f *devFlags) placeListener(properties map[string]string, portGiven bool) e
 // keepFirst makes the first of the configured listeners for clients that of dev, and warns of the others.
 func (f *devFlags) keepFirst(properties map[string]string, clients []listener) {
 	first := clients[0].name
-	f.listener = first
 	// Releases up to f10c5dd8 named the listener PLAINTEXT, and advised to secure that name in the protocol map.
-	hasPlaintext := slices.ContainsFunc(clients, func(l listener) bool { return l.name == plaintext })
-	if !hasPlaintext && protocolOf(properties, plaintext) != plaintext {
-		f.listener = plaintext
-		for name, value := range maps.Clone(properties) {
-			if rest, ok := strings.CutPrefix(name, listenerPrefix(first)); ok {
-				setDefault(properties, listenerPrefix(plaintext)+rest, value)
-			}
-		}
+	switch {
+	case protocolOf(properties, plaintext) == plaintext:
+		f.listener = first
+	case slices.ContainsFunc(clients, func(l listener) bool { return l.name == plaintext }):
+		first, f.listener = plaintext, plaintext
+	default:
+		f.renameToPlaintext(properties, first)
 	}
 	for _, l := range clients {
 		if l.name != first {
 			f.warnings = append(f.warnings, fmt.Sprintf("the listener %s is dropped: with --port, which the test packages pass, clients "+
-				"connect only to %s, with %s. To use another listener, put it first in listeners",
+				"connect only to %s, with %s. To use another listener, remove the others from listeners",
 				l.text, first, protocolOf(properties, f.listener)))
 		}
+	}
+}
+
+// renameToPlaintext gives the listener name the name PLAINTEXT, and with that the protocol that the map has for PLAINTEXT.
+func (f *devFlags) renameToPlaintext(properties map[string]string, name string) {
+	f.listener = plaintext
+	for setting, value := range maps.Clone(properties) {
+		if rest, ok := strings.CutPrefix(setting, listenerPrefix(name)); ok {
+			setDefault(properties, listenerPrefix(plaintext)+rest, value)
+		}
+	}
+	own, used := protocolOf(properties, name), protocolOf(properties, plaintext)
+	if own != used && (usesTLS(own) || strings.HasPrefix(own, "SASL")) {
+		f.warnings = append(f.warnings, fmt.Sprintf("clients connect with %s, not %s, because listener.security.protocol.map has "+
+			"PLAINTEXT:%[1]s. Remove that entry to keep the protocol of the listener %[3]s", used, own, name))
 	}
 }
 
