@@ -1,11 +1,13 @@
 package broker_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,6 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/broker/internal/explain"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // A sizeLog collects a broker's warnings.
@@ -46,13 +50,14 @@ type sizeTest struct {
 	client *kgo.Client
 	admin  *kadm.Client
 	log    *sizeLog
+	events *event.Ring
 }
 
 func startSizeTest(t *testing.T) sizeTest {
-	log := &sizeLog{}
-	server := start(t, brokertest.Options{Logger: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))})
+	log, events := &sizeLog{}, event.NewRing(1000)
+	server := start(t, brokertest.Options{Logger: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})), Events: events})
 	c := client(t, server)
-	s := sizeTest{t, server, c, kadm.NewClient(c), log}
+	s := sizeTest{t, server, c, kadm.NewClient(c), log, events}
 	s.must(s.commit("first", ""))
 	s.must(s.startShare("first-share"))
 	s.must(s.initProducer("first"))
@@ -163,6 +168,18 @@ func (s sizeTest) commitInTransaction(id, metadata string) error {
 	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
+// checkExplanation checks that the only rejection is explained by the limit of topic.
+func (s sizeTest) checkExplanation(topic string) {
+	s.Helper()
+	events := func(context.Context) ([]event.Event, []string, error) { return s.events.Kept(), nil, nil }
+	found, _, err := explain.Problems(s.Context(), s.client, explain.Query{Events: events}, 10)
+	s.must(err)
+	found = slices.DeleteFunc(found, func(x explain.Explanation) bool { return x.Error != kerr.UnknownServerError.Message })
+	if len(found) != 1 || !strings.Contains(found[0].Refused.Reason, topic) || !strings.Contains(found[0].Do, "raise max.message.bytes") {
+		s.Errorf("the explanations are %+v, want one with the limit of %s", found, topic)
+	}
+}
+
 func TestCoordinatorsObeyMaxMessageBytes(t *testing.T) {
 	const offsets, transactions, shares = "__consumer_offsets", "__transaction_state", "__share_group_state"
 	for name, c := range map[string]struct {
@@ -190,6 +207,9 @@ func TestCoordinatorsObeyMaxMessageBytes(t *testing.T) {
 				}
 				if cause := "max.message.bytes of " + c.topic + " is 2000"; !strings.Contains(s.log.String(), cause) {
 					t.Errorf("the log must say that %s:\n%s", cause, s.log)
+				}
+				if name != "AlterShareGroupOffsets" { // its partitions have no events
+					s.checkExplanation(c.topic)
 				}
 				s.limit(c.topic, 3000)
 				s.must(c.write(s, "accepted", filler))

@@ -2,8 +2,11 @@ package txn
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -146,5 +149,8 @@ func (c *Coordinator) emitRefusal(ctx context.Context, id string, p ProducerIDAn
 	e.ProducerID = p.ID
 	e.ProducerEpoch = p.Epoch
 	e.Code, e.Reason = protocol.Code(err), *protocol.Message(err)
+	if translated, ok := errors.AsType[*Translated](err); ok && translated.Was == kerr.MessageTooLarge {
+		e.RealCode = translated.Was.Code
+	}
 	c.cfg.Events.Add(&e)
 }

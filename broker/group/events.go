@@ -111,6 +111,27 @@ func (g *group) refusal(err *kerr.Error, memberID string, generation int32) erro
 	return err
 }
 
+// responseError returns the error for the code in a response to JoinGroup or SyncGroup. If the cause is that the group's record was
+// too large, it returns that error, which the response cannot contain.
+func (c *Coordinator) responseError(ctx context.Context, id string, code int16) error {
+	err := kerr.ErrorForCode(code)
+	if err != kerr.UnknownServerError {
+		return err
+	}
+	s, notServed := c.partitionOf(id)
+	if notServed == nil {
+		notServed = s.shard.View(ctx, func(v *view) {
+			if g := v.groups[id]; g != nil && errors.Is(g.storeErr, kerr.MessageTooLarge) {
+				err = g.storeErr
+			}
+		})
+	}
+	if notServed != nil {
+		return kerr.UnknownServerError // the cause is gone with the coordinator's state
+	}
+	return err
+}
+
 // joinRefusal adds the rejected values to the error of a JoinGroup, whose response has no field for them.
 func (c *Coordinator) joinRefusal(req *kmsg.JoinGroupRequest, err error) error {
 	switch err {
@@ -146,7 +167,7 @@ func (c *Coordinator) emitRefusal(
 	e.Code = o.Code
 	e.Reason = o.Reason
 	if errors.Is(err, kerr.MessageTooLarge) {
-		e.Code = appendError(err).Code
+		e.Code, e.RealCode = appendError(err).Code, kerr.MessageTooLarge.Code
 	}
 	if within != nil {
 		e.TransactionalID = within.TransactionalID

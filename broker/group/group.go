@@ -24,6 +24,7 @@ type group struct {
 	protocolType string  // "" for a group that never had members
 	protocol     *string // the assignor all members agreed on; nil while Empty
 	leader       string  // member id; "" for none
+	storeErr     error   // why the group's last record was not stored; nil if it was
 
 	members map[string]*member
 	order   []string          // member ids, oldest first; leadership passes in this order

@@ -27,7 +27,7 @@ func (c *Coordinator) JoinGroup(ctx context.Context, client ClientInfo, req *kms
 		}
 		result = joinRefused("", c.clientError(err))
 	}
-	c.emitRefusal(ctx, req.Group, req.MemberID, -1, nil, c.joinRefusal(req, kerr.ErrorForCode(result.ErrorCode)))
+	c.emitRefusal(ctx, req.Group, req.MemberID, -1, nil, c.joinRefusal(req, c.responseError(ctx, req.Group, result.ErrorCode)))
 	result.Version = resp.Version
 	*resp = result
 	return nil
@@ -111,7 +111,7 @@ func (c *Coordinator) SyncGroup(ctx context.Context, req *kmsg.SyncGroupRequest,
 		}
 		result = syncRefused(c.clientError(err))
 	}
-	c.emitRefusal(ctx, req.Group, req.MemberID, req.Generation, nil, kerr.ErrorForCode(result.ErrorCode))
+	c.emitRefusal(ctx, req.Group, req.MemberID, req.Generation, nil, c.responseError(ctx, req.Group, result.ErrorCode))
 	result.Version = resp.Version
 	*resp = result
 	return nil

@@ -87,6 +87,7 @@ func (t transition) recordAppended(s *pendingRecord, err error) *pendingRecord {
 	if t.isOutdated(s) {
 		return nil
 	}
+	t.storeErr = err
 	switch {
 	case s.kind == recordAssigned && err == nil:
 		t.assign(s.assignment)

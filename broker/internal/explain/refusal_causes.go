@@ -59,7 +59,7 @@ func (p *past) findCause() (cause Cause, do string) {
 	case kerr.InvalidTopicException:
 		return invalidTopic(e.Event.Event), ""
 	case kerr.UnknownServerError:
-		if !e.Detailed {
+		if !e.Detailed && e.Reason != "" { // without a reason, the code is from a response
 			return Closed, ""
 		}
 		if e.API == int16(kmsg.Produce) && e.Topic != "" { // as in Kafka, records that cannot be read have no code of their own

@@ -278,6 +278,9 @@ func requestVerdict(e *event.Event, code *kerr.Error) (verdict, bool) {
 		v.text = "the commit comes from outside the group"
 		v.do = "if it assigns partitions itself, give it its own group.id. If it resets offsets, stop the members first. " +
 			"If it has left the group because its work took too long, " + pollSooner
+	case code == kerr.MessageTooLarge && e.Code == kerr.UnknownServerError.Code:
+		v.text = "the coordinator cannot store the change in one batch"
+		v.do = "raise max.message.bytes of the internal topic that is named above, or make the group, the commit or the transaction smaller"
 	case code == kerr.InvalidRequest && api == kmsg.InitProducerID:
 		v.text, v.do = "the producer cannot start with these values", "if transactional.id is empty, remove the setting or give it a name"
 	case code == kerr.InvalidRequest && api == kmsg.ConsumerGroupHeartbeat:
