@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/protocol/acl"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // A change is a node's request to the metadata's leader, which decides it on the newest image. At most one of its
@@ -155,7 +154,12 @@ func (m *Metadata) forward(ctx context.Context, leader int32, c change) (out out
 // cancelWhenReplaced calls cancel if the node leader is no longer known as the metadata's leader. It checks every
 // leaderWait until ctx is done. A leader that has lost its majority would otherwise hold a change until its lease ends.
 func (m *Metadata) cancelWhenReplaced(ctx context.Context, cancel context.CancelFunc, leader int32) {
-	for sleep.For(ctx, leaderWait) {
+	for {
+		select {
+		case <-time.After(leaderWait):
+		case <-ctx.Done():
+			return
+		}
 		if m.cfg.Leader() != leader {
 			cancel()
 		}

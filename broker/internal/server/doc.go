@@ -11,6 +11,7 @@
 //	request_memory.go  limits the memory of large requests; buffers.go pools it
 //	gate.go            holds other clients while one has exclusive access
 //	tasks.go           runs the parts of a request concurrently, and passes their panics to the connection
+//	backlog.go         marks the requests that wait behind a commit that timed out
 //	quotas.go          throttles clients
 //	api_keys.go        lists the requests that change state
 package server
