@@ -235,7 +235,7 @@ func TestAResponseAfterItsLimitIsLate(t *testing.T) {
 			timer, frame := newResponseTimer(), kmsg.NewRequestFormatter().AppendRequest(nil, c.req, 1)
 			conn := timer.wrap("broker", &scriptedConn{requests: slices.Concat(frame, frame)})
 			if c.slowDisk {
-				time.AfterFunc(time.Second, timer.excuse("broker"))
+				time.AfterFunc(c.takes+time.Second, timer.excuse("broker")) // it ends during the second request
 			}
 			_, err := conn.Read(make([]byte, 2*len(frame)))
 			for i := 0; i < 2 && err == nil; i++ {
