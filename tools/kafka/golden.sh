@@ -20,6 +20,7 @@ if [ "$mode" = record ]; then
 else
   logs=$scratch/log
   write_props 1 "$PORT" $((PORT + 1)) "$logs" "1@127.0.0.1:$((PORT + 1))" 1 1 "$scratch/server.properties" # the file that Kafka gets
+  echo oncelog.first.producer.id=0 >>"$scratch/server.properties" # as in Kafka, because the steps name producer ids
   if [ "$mode" = scripts ]; then
     printf '%s\n' "listeners=PLAINTEXT://127.0.0.1:$PORT" "log.dirs=$logs" >"$scratch/server.properties" # as in the test
     cp "$golden/quick.properties" "$scratch/files"
