@@ -100,6 +100,11 @@ func completeElements(request kmsg.Request, response kmsg.Response) {
 	switch response := response.(type) {
 	case *kmsg.FetchResponse:
 		setNoRecords(response)
+	case *kmsg.FindCoordinatorResponse: // as in Kafka, an error names no broker
+		response.NodeID, response.Port = -1, -1
+		for i := range response.Coordinators {
+			response.Coordinators[i].NodeID, response.Coordinators[i].Port = -1, -1
+		}
 	case *kmsg.AlterReplicaLogDirsResponse: // it lists the topics of all directories together
 		for _, dir := range request.(*kmsg.AlterReplicaLogDirsRequest).Dirs {
 			copyElements(reflect.ValueOf(dir), reflect.ValueOf(response).Elem())
