@@ -129,6 +129,8 @@ func integerEdges(f field) []edge {
 		numbers = append(numbers, 2, 3, 4, 5, 8, 16, 32, 64)
 	case strings.HasSuffix(f.path, ".Timestamp"): // ListOffsets gives small negative ones a meaning
 		numbers = append(numbers, -3, -4, -5, -6, -7)
+	case strings.HasSuffix(f.path, "Partition") || strings.HasSuffix(f.path, "Partitions"):
+		edges, numbers = append(edges, relative("previous", -1)), append(numbers, 2) // the first one that the shared topics lack
 	default:
 		edges = append(edges, relative("previous", -1))
 	}
