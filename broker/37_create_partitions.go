@@ -16,6 +16,7 @@ import (
 //
 //   - The number of a topic's partitions is raised to Count; it cannot be lowered.
 //   - The broker responds once the new partitions have leaders, or when the timeout expires.
+//   - If the request adds more than 10,000 partitions in total, nothing is changed (POLICY_VIOLATION).
 //   - With a timeout of 0 nothing is changed (REQUEST_TIMED_OUT).
 //
 // Versions: v2 flexible; v3 quota error (KIP-599). Source:
@@ -25,6 +26,9 @@ func (b *Broker) createPartitions(ctx context.Context, req *kmsg.CreatePartition
 	defer cancel()
 	named := countNames(req.Topics, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
 	permissions := b.permissionsOf(ctx)
+	tooMany := b.checkAddedTotal(req.Topics, func(topic string) bool {
+		return named[topic] == 1 && permissions.May(acl.Alter, acl.Topic, topic)
+	})
 	for _, t := range req.Topics {
 		if named[t.Topic] == 0 {
 			continue // a duplicate name is rejected only once
@@ -36,11 +40,30 @@ func (b *Broker) createPartitions(ctx context.Context, req *kmsg.CreatePartition
 		case err != nil:
 		case named[t.Topic] > 1:
 			err = kafkaerr.New(kerr.InvalidRequest, "Duplicate topic name.")
+		case tooMany != nil:
+			err = tooMany
 		default:
 			err = b.growTopic(changing, waiting, t, req.Version, req.ValidateOnly)
 		}
 		named[t.Topic] = 0
 		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
+	}
+	return nil
+}
+
+// checkAddedTotal limits the partitions that one request adds to existing topics. It leaves out those for which counts returns false.
+//
+// Errors: POLICY_VIOLATION.
+func (b *Broker) checkAddedTotal(topics []kmsg.CreatePartitionsRequestTopic, counts func(topic string) bool) error {
+	var added int64
+	for _, t := range topics {
+		if topic, exists := b.image().Topic(t.Topic); exists && counts(t.Topic) {
+			added += max(int64(t.Count)-int64(len(topic.Partitions)), 0)
+		}
+	}
+	if added > maxChanges {
+		return kafkaerr.New(kerr.PolicyViolation,
+			"Excessively large number of additional partitions per request. It has %d, and the limit is %d.", added, maxChanges)
 	}
 	return nil
 }

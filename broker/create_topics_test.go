@@ -61,3 +61,21 @@ func TestAnExistingTopicIsRefusedInKafkasWords(t *testing.T) {
 		t.Errorf("got %q, want %q", *got.ErrorMessage, want)
 	}
 }
+
+func TestAllTopicsOfARequestShareTheLimitOfAddedPartitions(t *testing.T) {
+	b, _ := open(t, nil)
+	create := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{
+		{Topic: "a", NumPartitions: 1, ReplicationFactor: 1}, {Topic: "filler", NumPartitions: 1, ReplicationFactor: 1},
+	}}
+	ask(t, b, create, new(kmsg.CreateTopicsResponse))
+	for excess, want := range []int16{0, kerr.PolicyViolation.Code} {
+		// The filler's empty assignment is invalid, but its partitions count.
+		r := &kmsg.CreatePartitionsRequest{Version: 3, TimeoutMillis: 60_000, ValidateOnly: true, Topics: []kmsg.CreatePartitionsRequestTopic{
+			{Topic: "a", Count: 2},
+			{Topic: "filler", Count: int32(10_000 + excess), Assignment: []kmsg.CreatePartitionsRequestTopicAssignment{}},
+		}}
+		if got := ask(t, b, r, new(kmsg.CreatePartitionsResponse)).Topics[0].ErrorCode; got != want {
+			t.Errorf("%d added partitions: got code %d, want %d", 10_000+excess, got, want)
+		}
+	}
+}
