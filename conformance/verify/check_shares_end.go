@@ -6,7 +6,7 @@ import (
 )
 
 // maxUnseen is how many consecutive deliveries of a record may have been in flight to workers that were killed. More
-// are so unlikely that a lost record is the better explanation.
+// are so unlikely that a lost record is the better explanation, unless a dead letter says otherwise.
 const maxUnseen = 2
 
 // ended checks, at the end of the history, that every committed record of the share groups' topics was accepted or
@@ -30,10 +30,13 @@ func (s *shareCheck) ended() {
 				s.report(i, "share-lost-record", "no worker of group %s was given %s at %s", sharing.Group, e.Value, e.place())
 				continue
 			}
-			given := &s.history[r.last]
+			given, unseen := &s.history[r.last], maxUnseen
+			if letters[at] { // beside a slow disk, workers give up on one fetch after another
+				unseen = int(sharing.Deliveries)
+			}
 			switch {
 			case s.mayHaveEndedBy(r, accept):
-			case !s.mayBeGivenUp(r, sharing.Deliveries, maxUnseen):
+			case !s.mayBeGivenUp(r, sharing.Deliveries, unseen):
 				s.report(r.last, "share-lost-record",
 					"%s was given %s at %s as delivery %d, which was neither acknowledged nor the last allowed one",
 					given.Process, e.Value, e.place(), given.Deliveries)

@@ -108,3 +108,20 @@ func TestDeadLettersAreComparedWithTheHistory(t *testing.T) {
 		}
 	}
 }
+
+// A dead letter accounts for any number of deliveries that no worker saw, if a closed connection can explain each of them.
+func TestADeadLetterAccountsForUnseenDeliveries(t *testing.T) {
+	for closed, want := range map[int]string{4: "", 3: "share-lost-record"} {
+		q := newQueue()
+		q.History[1].Deliveries, q.History[1].To = 5, "dlq.t"
+		q.gives("w", 0, 1)
+		q.takes("w", release, 0, 1)
+		for range closed {
+			q.happens(Disconnect, "w")
+		}
+		letter := Event{Kind: DeadLetter, Group: "g", Topic: "t", Value: "a record", Deliveries: 5}
+		if got := namesIn(sharedBadly(append(q.ends(1), letter))); got != want {
+			t.Errorf("four unseen deliveries and %d closed connections: found %q, want %q", closed, got, want)
+		}
+	}
+}
