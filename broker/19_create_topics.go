@@ -90,7 +90,9 @@ func (b *Broker) createTopics(ctx context.Context, req *kmsg.CreateTopicsRequest
 // Errors: POLICY_VIOLATION. Source: ReplicationControlManager.validateTotalNumberOfPartitions, and MAX_RECORDS_PER_USER_OP.
 func (b *Broker) checkTotals(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic, counts func(topic string) bool) error {
 	topics = slices.DeleteFunc(slices.Clone(topics), func(t kmsg.CreateTopicsRequestTopic) bool { return !counts(t.Topic) })
-	recordsOf := func(t kmsg.CreateTopicsRequestTopic) int64 { return 1 + int64(len(t.Configs)) + b.requestedPartitions(t) }
+	recordsOf := func(t kmsg.CreateTopicsRequestTopic) int64 {
+		return 1 + int64(len(t.Configs)) + b.requestedPartitions(t)
+	}
 	var partitions, records int64
 	for _, t := range topics {
 		partitions += b.requestedPartitions(t)
