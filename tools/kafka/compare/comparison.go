@@ -6,6 +6,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,7 +47,7 @@ func (c *comparison) prepare() error {
 	return nil
 }
 
-// versions returns the oldest and the newest version of t that both brokers support.
+// versions returns the versions of t that both brokers support, oldest first.
 func (c *comparison) versions(t *template) ([]int16, error) {
 	oldest, newest := t.oldest, t.key.Request().MaxVersion()
 	if t.key == kmsg.Produce {
@@ -64,8 +65,16 @@ func (c *comparison) versions(t *template) ([]int16, error) {
 		}
 		oldest, newest = max(oldest, keys[i].MinVersion), min(newest, keys[i].MaxVersion)
 	}
-	return slices.Compact([]int16{oldest, newest}), nil
+	var all []int16
+	for version := oldest; version <= newest; version++ {
+		all = append(all, version)
+	}
+	return all, nil
 }
+
+// versionedFields has, for an API key, the end of the path of a field whose valid values depend on the version of the request.
+// Its probes run in every version, and all others only in the oldest and the newest.
+var versionedFields = map[kmsg.Key]string{kmsg.Produce: "Attributes", kmsg.ListOffsets: ".Timestamp"}
 
 // generate returns the selected probes of all templates and settings.
 func (c *comparison) generate() ([]probe, error) {
@@ -79,10 +88,16 @@ func (c *comparison) generate() ([]probe, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, version := range versions {
-			if err := c.kafka.within(c.newName(), version, func(s *session) { probes = append(probes, probesOf(t, s)...) }); err != nil {
+		for at, version := range versions {
+			field, between := versionedFields[t.key], at > 0 && at < len(versions)-1
+			if between && field == "" {
+				continue
+			}
+			var found []probe
+			if err := c.kafka.within(c.newName(), version, func(s *session) { found = probesOf(t, s) }); err != nil {
 				return nil, fmt.Errorf("%v v%d on Kafka: %w", t, version, err)
 			}
+			probes = append(probes, slices.DeleteFunc(found, func(p probe) bool { return between && !strings.HasSuffix(p.path, field) })...)
 		}
 	}
 	return c.selected(probes), nil
