@@ -315,12 +315,21 @@ func (p *Partition) awaitSuccessor(ctx context.Context) {
 // this replica no longer leads.
 func (p *Partition) handOver(ctx context.Context) bool {
 	members := p.Members()
-	for _, node := range p.inPreference() {
+	canLead := func(node int32) bool {
 		at := slices.IndexFunc(members, func(m Member) bool { return m.Node == node })
-		if node == p.node.cfg.NodeID || at < 0 || members[at].CaughtUp.IsZero() || !p.node.Hears(node) || ctx.Err() != nil {
+		return node != p.node.cfg.NodeID && at >= 0 && !members[at].CaughtUp.IsZero() && p.node.Hears(node)
+	}
+	preferred := p.inPreference()
+	for i, node := range preferred {
+		if !canLead(node) || ctx.Err() != nil {
 			continue
 		}
-		err := p.Transfer(ctx, node)
+		attempt, cancel := ctx, func() {}
+		if slices.ContainsFunc(preferred[i+1:], canLead) { // a slow voter must leave time for the others
+			attempt, cancel = context.WithTimeout(ctx, transferCatch+transferMove)
+		}
+		err := p.Transfer(attempt, node)
+		cancel()
 		if err == nil || errors.Is(err, errNotLeader) {
 			return true
 		}

@@ -131,6 +131,21 @@ func TestPreferredElectionOfASlowBroker(t *testing.T) {
 	}
 }
 
+func TestAStoppingBrokerHandsOverPastASlowFollower(t *testing.T) {
+	inScene(t, 5, []int32{1, 2, 3, 4, 5}, func(s *scene) {
+		s.write("before", 1)
+		time.Sleep(time.Second)
+		s.slowDisk(2, 3*time.Second)
+		defer s.Faults(2).SetRules()
+		began := time.Now()
+		s.must(s.Stop(1))
+		took := time.Since(began)
+		if _, leader := s.controllerAndLeader(3); took > 3*time.Second || leader < 3 {
+			s.Errorf("the stop took %v, and broker %d leads; want a healthy broker within 3 s", took, leader)
+		}
+	})
+}
+
 func TestOnlyAKilledBrokerCausesAWarning(t *testing.T) {
 	var log journal
 	inSceneOf(t, brokertest.Options{Logger: log.logger()}, 5, []int32{1, 2, 3}, func(s *scene) {
