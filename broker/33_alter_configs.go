@@ -20,6 +20,8 @@ import (
 //
 // Versions: v2 flexible. Source: ConfigAdminManager, ConfigurationControlManager.legacyAlterConfigs.
 func (b *Broker) alterConfigs(ctx context.Context, req *kmsg.AlterConfigsRequest, resp *kmsg.AlterConfigsResponse) error {
+	ctx, cancel := context.WithTimeout(ctx, alterConfigsTime)
+	defer cancel()
 	permissions := b.permissionsOf(ctx)
 	named := countNames(req.Resources, func(r *kmsg.AlterConfigsRequestResource) cluster.Resource {
 		return configResource(r.ResourceType, r.ResourceName)

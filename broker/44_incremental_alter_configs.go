@@ -23,6 +23,8 @@ import (
 //
 // Versions: v1 flexible. Source: ConfigAdminManager, ConfigurationControlManager.
 func (b *Broker) incrementalAlterConfigs(ctx context.Context, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.IncrementalAlterConfigsResponse) error {
+	ctx, cancel := context.WithTimeout(ctx, alterConfigsTime)
+	defer cancel()
 	permissions := b.permissionsOf(ctx)
 	named := countNames(req.Resources, func(r *kmsg.IncrementalAlterConfigsRequestResource) cluster.Resource {
 		return configResource(r.ResourceType, r.ResourceName)

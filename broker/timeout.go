@@ -10,6 +10,10 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 )
 
+// alterConfigsTime limits a request that changes settings, with all its resources. It is the default of request.timeout.ms,
+// because these requests have no timeout of their own.
+const alterConfigsTime = 30 * time.Second
+
 // withTimeout returns two contexts for a request that changes something within a timeout of millis. changing is for the
 // changes themselves and lasts at least peerWaitTime, so that a short timeout does not hide the outcome of a change
 // that has started. waiting expires with the timeout, and is for what follows a change, such as leader elections.

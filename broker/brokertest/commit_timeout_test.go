@@ -3,6 +3,7 @@ package brokertest_test
 import (
 	"fmt"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -146,6 +147,85 @@ func TestCommitThatTimedOutNeverOverwritesANewerOne(t *testing.T) {
 	}
 }
 
+// The sizes put the end of a request at the end of the connection's read buffers, and beyond them.
+func TestCommitsOfAnySizeAreRefusedBehindOneThatTimedOut(t *testing.T) {
+	atCoordinator(t, func(s *scene, group string) {
+		for _, size := range []int{128, 1024, 1500, 3000, 65536, 70000} {
+			s.hangFollowers(commitTimeout + 2*time.Second)
+			c := s.sendCommits(group)
+			go func() {
+				for offset := range int64(10) {
+					if _, err := c.Write(commitOfSize(group, offset, size)); err != nil {
+						s.Error(err)
+					}
+				}
+			}()
+			s.wantCommit(c, kerr.CoordinatorNotAvailable)
+			s.wantCommit(s.sendCommits(group, 100), nil)
+			for range 9 {
+				s.wantCommit(c, kerr.CoordinatorNotAvailable)
+			}
+		}
+		s.wantOffsetForGood(group, 100)
+	})
+}
+
+// commitOfSize returns a commit whose frame has size bytes. It is padded with topics that do not exist.
+func commitOfSize(group string, offset int64, size int) []byte {
+	req := offsetCommit(group, offset)
+	for {
+		frame := kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)
+		if len(frame) >= size {
+			return frame
+		}
+		const emptyTopic = 6
+		req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: strings.Repeat("x", min(max(size-len(frame)-emptyTopic, 0), 30000))})
+	}
+}
+
+func TestAClientThatCommitsWithoutAPauseRecoversFromATimeout(t *testing.T) {
+	atCoordinator(t, func(s *scene, group string) {
+		s.hangFollowers(commitTimeout + time.Second)
+		c := s.sendCommits(group, 2)
+		time.Sleep(commitTimeout)
+		for range 100 {
+			time.Sleep(time.Millisecond)
+			_, err := c.Write(commitOfSize(group, 3, 0))
+			s.must(err)
+		}
+		for range 100 {
+			_, err := readFrame(c)
+			s.must(err)
+		}
+		s.wantCommit(c, nil)
+	})
+}
+
+func TestAllResourcesOfAChangeOfSettingsShareItsTimeout(t *testing.T) {
+	inScene(t, 3, []int32{1, 2, 3}, func(s *scene) {
+		controller, _ := s.controllerAndLeader(1)
+		s.link(s.Network.Cut, controller)
+		defer s.Network.HealAll()
+		req := &kmsg.IncrementalAlterConfigsRequest{}
+		for _, group := range []string{"a", "b", "c"} {
+			req.Resources = append(req.Resources, kmsg.IncrementalAlterConfigsRequestResource{
+				ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
+				Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
+			})
+		}
+		c, err := s.Network.Dial(s.Context(), "tcp", s.Addresses()[controller-1])
+		s.must(err)
+		defer c.Close()
+		began := time.Now()
+		resp, err := roundTrip(c, req)
+		s.must(err)
+		last := resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[2]
+		if took := time.Since(began); took > 30*time.Second || last.ErrorCode == 0 {
+			s.Errorf("got the code %d after %v, want an error within 30 s", last.ErrorCode, took)
+		}
+	})
+}
+
 func TestOwnDiskDoesNotCountForTheTimeoutOfACommit(t *testing.T) {
 	atCoordinator(t, func(s *scene, group string) {
 		s.slowDisk(1, 2*commitTimeout)
@@ -175,14 +255,13 @@ var groupWrites = map[string]groupWrite{
 			func(r kmsg.Response) int16 { return r.(*kmsg.DeleteGroupsResponse).Groups[1].ErrorCode }
 	},
 	"SyncGroup": func(s *scene, group string) (kmsg.Request, func(kmsg.Response) int16) {
-		resp, err := roundTrip(s.sendCommits(group), &kmsg.JoinGroupRequest{
-			Version: 3, Group: group, SessionTimeoutMillis: 30000, RebalanceTimeoutMillis: 30000,
-			ProtocolType: "test", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "test"}},
-		})
-		s.must(err)
-		joined := resp.(*kmsg.JoinGroupResponse)
+		joined := s.joinAt1(group)
 		return &kmsg.SyncGroupRequest{Group: group, Generation: joined.Generation, MemberID: joined.MemberID},
 			func(r kmsg.Response) int16 { return r.(*kmsg.SyncGroupResponse).ErrorCode }
+	},
+	"LeaveGroup": func(s *scene, group string) (kmsg.Request, func(kmsg.Response) int16) {
+		return &kmsg.LeaveGroupRequest{Version: 1, Group: group, MemberID: s.joinAt1(group).MemberID},
+			func(r kmsg.Response) int16 { return r.(*kmsg.LeaveGroupResponse).ErrorCode }
 	},
 	"ConsumerGroupHeartbeat": func(_ *scene, group string) (kmsg.Request, func(kmsg.Response) int16) {
 		req := &kmsg.ConsumerGroupHeartbeatRequest{
@@ -196,6 +275,16 @@ var groupWrites = map[string]groupWrite{
 		return &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: group, MemberID: "member", SubscribedTopicNames: []string{"t"}},
 			func(r kmsg.Response) int16 { return r.(*kmsg.ShareGroupHeartbeatResponse).ErrorCode }
 	},
+}
+
+// joinAt1 joins a classic group at broker 1, as its only member.
+func (s *scene) joinAt1(group string) *kmsg.JoinGroupResponse {
+	resp, err := roundTrip(s.sendCommits(group), &kmsg.JoinGroupRequest{
+		Version: 3, Group: group, SessionTimeoutMillis: 30000, RebalanceTimeoutMillis: 30000,
+		ProtocolType: "test", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "test"}},
+	})
+	s.must(err)
+	return resp.(*kmsg.JoinGroupResponse)
 }
 
 // commitsAt1 reports whether broker 1 accepts a commit for group.
@@ -218,7 +307,9 @@ func TestWritesToAGroupRespondAtTheirTimeout(t *testing.T) {
 					began := time.Now()
 					resp, err := roundTrip(s.sendCommits(group), req)
 					s.must(err)
-					if got, took := kerr.ErrorForCode(code(resp)), time.Since(began); got != kerr.CoordinatorNotAvailable || took != commitTimeout {
+					// After a commit, the broker looks for 50 ms whether others wait behind it.
+					got, took := kerr.ErrorForCode(code(resp)), time.Since(began).Truncate(100*time.Millisecond)
+					if got != kerr.CoordinatorNotAvailable || took != commitTimeout {
 						s.Errorf("got %v after %v, want COORDINATOR_NOT_AVAILABLE after %v", got, took, commitTimeout)
 					}
 				})

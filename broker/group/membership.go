@@ -221,10 +221,14 @@ func (c *Coordinator) leave(
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.runTransition(ctx, group, false, func(t transition) (next *pendingRecord) {
-		results, next = t.leave(members)
-		return next
+	var pending *pendingRecord
+	_, err = s.runTransition(ctx, group, false, func(t transition) *pendingRecord {
+		results, pending = t.leave(members)
+		return pending
 	})
+	if pending != nil && pending.err != nil {
+		return nil, pending.err // the next coordinator may still have the members
+	}
 	if errors.Is(err, errNewProtocol) {
 		return s.leaveConsumer(ctx, group, members)
 	}

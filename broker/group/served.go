@@ -123,6 +123,7 @@ func (s *servedPartition) appendOnce(at *view, id string, st *pendingRecord) (ne
 		r, err := metadataRecord(id, value, now)
 		return shard.Write{Records: []record.Record{r}, Limited: st.kind != recordEmpty}, err
 	})
+	st.err = failed
 	served := s.afterUpdate(at, func(v *view) {
 		now := v.now()
 		if g := v.groups[id]; g != nil {

@@ -12,7 +12,7 @@ import (
 type recordKind int8
 
 const (
-	recordEmpty    recordKind = iota // the last member has left; no request waits
+	recordEmpty    recordKind = iota // the last member has left; at most its LeaveGroup waits
 	recordAssigned                   // the leader's assignment; the generation becomes stable
 	recordReplaced                   // a static member's new member id; its JoinGroup waits
 )
@@ -25,6 +25,7 @@ type pendingRecord struct {
 	generation int32
 	assignment map[string][]byte // recordAssigned: member id -> assignment
 	replaced   replacement       // recordReplaced
+	err        error             // the result of the append, once it has ended
 }
 
 // A replacement saves the previous state of a static member, to restore it if the append fails.

@@ -103,6 +103,8 @@ func refusedBy(err error) refused {
 	var code *kerr.Error
 	if errors.As(err, &code) {
 		r.Code = code.Code
+	} else if errors.Is(err, context.DeadlineExceeded) {
+		r.Code = kerr.RequestTimedOut.Code
 	}
 	return r
 }

@@ -189,7 +189,7 @@ func (c *conn) handleRequest(frame []byte) error {
 	if err != nil {
 		return c.explainRequest(header, err)
 	}
-	c.backlog.marked = c.backlog.marked && c.reader != nil && c.reader.Buffered() > 0
+	c.continueBacklog()
 	c.server.cfg.Served(key, time.Since(began))
 	if refused := c.account.Err(); refused != nil { // some responses have no field for an error message
 		c.server.LogLimited(slog.LevelWarn, "request refused", "request", c.key.Name(), "peer", c.info.Remote.String(), "error", refused)
