@@ -105,7 +105,7 @@ func decideTopic(img *Image, spec TopicSpec, rules ConfigRules, in decisionInput
 		return Topic{}, err
 	}
 	if _, ok := img.Topic(spec.Name); ok {
-		//lint:ignore ST1005 These are Kafka's words, for which scripts search the output of kafka-topics.
+		// These are Kafka's words, for which scripts search the output of kafka-topics.
 		return Topic{}, fmt.Errorf("Topic '%s' already exists.: %w", spec.Name, kerr.TopicAlreadyExists)
 	}
 	if other, ok := collision(img, spec.Name, spec.Beside); ok {
