@@ -55,6 +55,9 @@ func (p *Partition) openGroup() (*group, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := p.checkCanVote(v); err != nil {
+		return nil, err
+	}
 	if err := p.enterGeneration(v); err != nil {
 		return nil, err
 	}
@@ -83,6 +86,15 @@ func (p *Partition) openGroup() (*group, error) {
 	}
 	p.rewriteUnsynced, v.opened = false, true
 	return g, nil
+}
+
+// checkCanVote returns an error if the slot v could not be saved, and still cannot. The replica must then stay offline. Otherwise
+// a candidate would count on its vote again and again, and each new term would end the election that waits for a slow voter.
+func (p *Partition) checkCanVote(v *slot) error {
+	if !v.unwritable || len(p.Voters()) <= 1 {
+		return nil
+	}
+	return p.node.slots.save(v, v.value)
 }
 
 func (p *Partition) openLog(v *slot) (*log.Log, error) {

@@ -79,6 +79,8 @@ type slot struct {
 	id     PartitionID
 	value  hardState
 	opened bool // this process has opened the group's log
+
+	unwritable bool // the last save has failed
 }
 
 // openSlots opens or creates the slot file in dir, which holds the Raft term and vote of all groups. It detects an
@@ -348,10 +350,11 @@ func (s *slots) writeAndSync(b []byte, at int64) error {
 // of v may call it, one call at a time. After an error, the copy with the last saved state is still valid, and the next
 // call writes the other copy again. A failed attempt uses up its sequence number, so anything that it left in the file
 // is never mistaken for a later state.
-func (s *slots) save(v *slot, b hardState) error {
+func (s *slots) save(v *slot, b hardState) (err error) {
 	if len(b.candidate) > maxCandidate {
 		return fmt.Errorf("candidate name has %d bytes, at most %d fit a slot", len(b.candidate), maxCandidate)
 	}
+	defer func() { v.unwritable = err != nil }()
 	v.seq++
 	next := slot{number: v.number, seq: v.seq, copy: 1 - v.copy, id: v.id, value: b}
 	if err := s.writeAndSync(next.encode(), next.offsetOf(next.copy)); err != nil {

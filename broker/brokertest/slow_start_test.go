@@ -146,6 +146,27 @@ func TestAStoppingBrokerHandsOverPastASlowFollower(t *testing.T) {
 	})
 }
 
+func TestAVoterThatCannotStoreAVoteCausesNoFurtherElections(t *testing.T) {
+	inScene(t, 3, []int32{1, 3, 2}, func(s *scene) {
+		s.write("before", 1)
+		time.Sleep(time.Second)
+		epoch := func() int32 {
+			resp, err := s.ask(3, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}})
+			s.must(err)
+			return resp.(*kmsg.MetadataResponse).Topics[0].Partitions[0].LeaderEpoch
+		}
+		before := epoch()
+		s.Faults(2).SetRules(vfs.Rule{Op: vfs.OpWrite, Error: vfs.ENOSPC})
+		s.must(s.Kill(1))
+		time.Sleep(time.Minute)
+		s.Faults(2).SetRules()
+		time.Sleep(10 * time.Second)
+		if _, leader := s.controllerAndLeader(3); leader < 2 || epoch()-before > 6 {
+			s.Errorf("broker %d leads after %d more terms, want a leader after at most three elections", leader, epoch()-before)
+		}
+	})
+}
+
 func TestOnlyAKilledBrokerCausesAWarning(t *testing.T) {
 	var log journal
 	inSceneOf(t, brokertest.Options{Logger: log.logger()}, 5, []int32{1, 2, 3}, func(s *scene) {

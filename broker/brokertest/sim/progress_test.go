@@ -230,7 +230,7 @@ func (n *nemesis) probe(ctx context.Context, o *operator, p partition, leader in
 	return n.produce(ctx, o, p, leader)
 }
 
-// probeOffsets commits an offset at leader. A follower with a very slow disk can make each commit outlast
+// probeOffsets commits an offset at leader. A slow follower that must catch up can make each commit outlast
 // offsets.commit.timeout.ms, as in Kafka. It then requires that a commit of o has taken effect after its timeout.
 func (n *nemesis) probeOffsets(ctx context.Context, o *operator, leader int32) error {
 	const group = "probe"
@@ -243,7 +243,7 @@ func (n *nemesis) probeOffsets(ctx context.Context, o *operator, leader int32) e
 		return err
 	}
 	refusal := kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
-	if refusal != kerr.CoordinatorNotAvailable || !n.hasVerySlowDisk() || o.slack == 0 {
+	if refusal != kerr.CoordinatorNotAvailable || o.slack == 0 {
 		return refusal
 	}
 	fetched, err := ask[*kmsg.OffsetFetchResponse](ctx, o, leader, &kmsg.OffsetFetchRequest{Group: group})
