@@ -31,8 +31,9 @@ var resultFile = flag.String("result", "", "the file for the result of TestChild
 // hasOverlay reports whether the test was built with the overlay of ../internal/repeatable.
 func hasOverlay() bool { return strings.HasSuffix(runtime.Version(), " repeatable") }
 
-// memoryLimit is the size at which a repeatable run must collect garbage. Any run fails if half as much is still in use.
-const memoryLimit = 2 << 30
+// memoryLimit is the size at which a repeatable run must collect garbage. Five brokers beside the slowest disk allocate more
+// than half of it. Any run fails if a quarter as much is still in use.
+const memoryLimit = 4 << 30
 
 // A child describes the process that runs one seed.
 type child struct {
@@ -55,7 +56,7 @@ func TestChildProcess(t *testing.T) {
 	if *resultFile == "" {
 		t.Skip("TestSimulation starts it")
 	}
-	limitHeap(memoryLimit / 2)
+	limitHeap(memoryLimit / 4)
 	cryptotest.SetGlobalRandom(t, *oneSeed)
 	o := &outcome{plan: planOf(*oneSeed), counts: counts{}}
 	o.run(t, os.Stderr)
