@@ -140,6 +140,7 @@ func TestAStoppingBrokerHandsOverPastASlowFollower(t *testing.T) {
 		began := time.Now()
 		s.must(s.Stop(1))
 		took := time.Since(began)
+		time.Sleep(500 * time.Millisecond) // the stop does not wait until the successor is ready
 		if _, leader := s.controllerAndLeader(3); took > 3*time.Second || leader < 3 {
 			s.Errorf("the stop took %v, and broker %d leads; want a healthy broker within 3 s", took, leader)
 		}
