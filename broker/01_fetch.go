@@ -51,6 +51,8 @@ type fetchReply struct {
 	inspects   bool // the client is one of oncelog's tools, not a consumer
 	recorded   bool // the history has the fetch offsets
 
+	deadline time.Time // ends all waits for other brokers; see peerGrace
+
 	chosen  []*fetchItem      // the items that the response includes
 	moved   []<-chan struct{} // the channels that wait blocks on
 	aborted []log.AbortedTxn  // aborted transactions of the records that were read last
@@ -140,6 +142,7 @@ func (r *fetchReply) refuseAll(err error) {
 // error or a redirect, or maxWait has passed.
 func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 	began := time.Now()
+	r.deadline = began.Add(max(maxWait, 0) + peerGrace)
 	waits := r.checkItems(ctx, began, maxWait)
 	if r.track(ctx, maxWait) {
 		maxWait = min(maxWait, fetching.HeldPoll)
@@ -151,7 +154,7 @@ func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 	var timer *time.Timer
 	for waits && len(r.moved) > 0 && !r.hasMinBytes(ctx) {
 		if timer == nil {
-			timer = time.NewTimer(maxWait)
+			timer = time.NewTimer(maxWait - time.Since(began))
 			defer timer.Stop()
 			r.tracked.Poll(timer)
 			r.emitReaders()
@@ -167,6 +170,8 @@ func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 // checkItems refreshes the state of every partition of a fetch that arrived at began. It reports whether the fetch may
 // keep waiting for records, which it may not if maxWait is 0 or a known partition has an error.
 func (r *fetchReply) checkItems(ctx context.Context, began time.Time, maxWait time.Duration) (waits bool) {
+	ctx, cancel := r.limitLeaseWait(ctx)
+	defer cancel()
 	set := r.b.topics.load()
 	r.moved = r.moved[:0]
 	waits = maxWait > 0
@@ -242,6 +247,11 @@ func (r *fetchReply) findLeaders(ctx context.Context) {
 			away = append(away, wanted)
 		}
 	}
+	if len(lost)+len(away) == 0 {
+		return
+	}
+	ctx, cancel := context.WithDeadline(ctx, r.deadline)
+	defer cancel()
 	if len(lost) > 0 {
 		r.b.askForLeaders(ctx, lost)
 	}

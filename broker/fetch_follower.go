@@ -21,6 +21,14 @@ const followerFetch = 11
 // unreadablePause is how long a follower that could not read its log sends all consumers to the leader.
 const unreadablePause = 30 * time.Second
 
+const (
+	// leaseWait limits how long one check of a fetch's partitions waits for all their read leases together.
+	leaseWait = 500 * time.Millisecond
+	// peerGrace is how long a fetch may outlast its MaxWaitMillis while it waits for other brokers: for read leases, for a
+	// follower that would take over, and for the names of leaders. Even a fetch that must not wait can thus be redirected.
+	peerGrace = offerTimeout
+)
+
 // A followerRefusal is the error with which a follower sends a consumer back to the leader.
 type followerRefusal struct{ cause error }
 
@@ -38,10 +46,24 @@ func (b *Broker) isFollower(l replication.Leadership) bool {
 	return l.Leader >= 0 && l.Leader != b.nodeID()
 }
 
+// mayUseLeases reports whether this broker could serve a partition of the fetch as a follower.
+func (r *fetchReply) mayUseLeases() bool {
+	return r.version >= followerFetch && r.b.member.Address() != ""
+}
+
+// limitLeaseWait returns the context for one check of all partitions. Each lease limits only its own wait, and a replica that
+// is reopened meanwhile begins a new one.
+func (r *fetchReply) limitLeaseWait(ctx context.Context) (context.Context, context.CancelFunc) {
+	if !r.mayUseLeases() {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, min(leaseWait, time.Until(r.deadline)))
+}
+
 // renewLeases requests a read lease (the leader's time-limited permission to serve consumers) for each partition of the
 // fetch that this broker follows, so that the fetch waits only once for all of them.
 func (r *fetchReply) renewLeases() {
-	if r.version < followerFetch || len(r.plan.parts) == 1 || r.b.member.Address() == "" {
+	if !r.mayUseLeases() || len(r.plan.parts) == 1 {
 		return
 	}
 	set := r.b.topics.load()

@@ -56,6 +56,8 @@ func (r *fetchReply) redirect(ctx context.Context) (redirected bool) {
 	if len(byFollower) == 0 {
 		return false
 	}
+	ctx, cancel := context.WithDeadline(ctx, r.deadline)
+	defer cancel()
 	responses := gather(maps.Keys(byFollower), func(node int32) ([]bool, bool) { return r.b.offerReads(ctx, node, byFollower[node]), true })
 	for node, items := range byFollower {
 		for i, item := range items {
@@ -139,6 +141,8 @@ func (b *Broker) acceptReads(ctx context.Context, offers []readOffer) []bool {
 		}
 		item.partition.RenewReadLease()
 	}
+	ctx, cancel := context.WithTimeout(ctx, leaseWait)
+	defer cancel()
 	accepted := make([]bool, len(offers))
 	for i := range items {
 		if items[i].err == nil {
