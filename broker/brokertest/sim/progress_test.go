@@ -84,8 +84,8 @@ func (n *nemesis) leaveMajorityAlone(ctx context.Context) []verify.Anomaly {
 	n.endReadDelays()
 	n.endAll()
 	var stuck []verify.Anomaly
-	if n.restartsSlowly {
-		stuck = n.restartSlowly(ctx, n.machines[n.lingering.node])
+	if n.hasVerySlowDisk() {
+		stuck = n.awaitSlowStart(ctx, n.machines[n.lingering.node])
 	}
 	if len(stuck) == 0 {
 		stuck = n.awaitMajority(ctx, core, mayLead)

@@ -13,9 +13,14 @@ import (
 // startOperations is how many times the delay of a slow disk may add to the start of a broker.
 const startOperations = 100
 
-// restartSlowly kills the broker on m, whose disk has the lingering slowness, and returns an anomaly unless it starts again.
-func (n *nemesis) restartSlowly(ctx context.Context, m *machine) []verify.Anomaly {
-	n.takeDown(ctx, m, fault{kind: killed}, nil)()
+// awaitSlowStart returns an anomaly unless the broker on m, whose disk is very slow, runs or finishes its start. The guarantees
+// count no broker before that. It first kills the broker if the plan says so, but an earlier fault may have ended it too.
+func (n *nemesis) awaitSlowStart(ctx context.Context, m *machine) []verify.Anomaly {
+	if n.restartsSlowly {
+		n.takeDown(ctx, m, fault{kind: killed}, nil)()
+	} else if m.server() != nil {
+		return nil
+	}
 	began, limit := time.Now(), progressTime+startOperations*n.lingering.delay
 	select {
 	case <-m.startEnded:
