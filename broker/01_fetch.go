@@ -336,7 +336,7 @@ func (r *fetchReply) countBytes() int {
 func (r *fetchReply) read(dst []byte, item *fetchItem, left int, first bool) []byte {
 	requested := &item.part.requested
 	maxBytes := min(int(max(requested.PartitionMaxBytes, 0)), left)
-	r.aborted = r.aborted[:0]
+	r.aborted, item.cut = r.aborted[:0], 0
 	if maxBytes == 0 && !first {
 		return dst
 	}
@@ -352,5 +352,8 @@ func (r *fetchReply) read(dst []byte, item *fetchItem, left int, first bool) []b
 		return dst
 	}
 	item.takeOffsets() // the read may have moved the view
+	if r.b.strict != nil {
+		return r.appendCutBatch(read, len(dst), item, maxBytes)
+	}
 	return read
 }

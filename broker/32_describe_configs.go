@@ -26,12 +26,21 @@ import (
 // Versions: v1 source and synonyms (KIP-226); v3 type and documentation
 // (KIP-569); v4 flexible. Source: ConfigHelper.
 func (b *Broker) describeConfigs(ctx context.Context, req *kmsg.DescribeConfigsRequest, resp *kmsg.DescribeConfigsResponse) error {
+	b.describeConfigsWith(ctx, req, resp, b.image().Topic)
+	return nil
+}
+
+// A topicLookup returns the topic with the given name, and reports whether it exists.
+type topicLookup func(name string) (*cluster.Topic, bool)
+
+// describeConfigsWith is describeConfigs for the topics that lookup returns.
+func (b *Broker) describeConfigsWith(ctx context.Context, req *kmsg.DescribeConfigsRequest, resp *kmsg.DescribeConfigsResponse, lookup topicLookup) {
 	permissions := b.permissionsOf(ctx)
 	resp.Resources = budget.Map(ctx, req.Resources, func(requested kmsg.DescribeConfigsRequestResource) kmsg.DescribeConfigsResponseResource {
 		if err := permissions.RequireConfigs(acl.DescribeConfigs, requested.ResourceType, requested.ResourceName); err != nil {
 			return resourceResult(requested, err)
 		}
-		configs, err := b.describeResource(requested)
+		configs, err := b.describeResource(requested, lookup)
 		result := resourceResult(requested, err)
 		result.Configs = slices.Clone(configs) // without spare capacity
 		for i := range result.Configs {
@@ -44,7 +53,6 @@ func (b *Broker) describeConfigs(ctx context.Context, req *kmsg.DescribeConfigsR
 		}
 		return result
 	}, resourceResult)
-	return nil
 }
 
 // resourceResult returns a DescribeConfigs result that holds only the resource's type and name, and the code and message of err.
@@ -56,7 +64,7 @@ func resourceResult(requested kmsg.DescribeConfigsRequestResource, err error) km
 }
 
 // describeResource returns the requested configs of a topic, a broker or a group.
-func (b *Broker) describeResource(requested kmsg.DescribeConfigsRequestResource) ([]settings.Entry, error) {
+func (b *Broker) describeResource(requested kmsg.DescribeConfigsRequestResource, lookup topicLookup) ([]settings.Entry, error) {
 	only := settings.Filter{}
 	for _, name := range requested.ConfigNames {
 		only[name] = true
@@ -66,7 +74,7 @@ func (b *Broker) describeResource(requested kmsg.DescribeConfigsRequestResource)
 		if err := cluster.CheckTopicName(requested.ResourceName); err != nil {
 			return nil, err
 		}
-		t, ok := b.image().Topic(requested.ResourceName)
+		t, ok := lookup(requested.ResourceName)
 		if !ok {
 			return nil, errUnknownTopic
 		}

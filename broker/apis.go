@@ -78,7 +78,12 @@ func (b *Broker) apis() []protocol.API {
 
 // newTable builds the dispatch table of API handlers, with versions capped by Config.APIMax.
 func (b *Broker) newTable() (*protocol.Table, error) {
-	table, err := protocol.NewTable(b.apis()...)
+	apis, answered := b.apis(), b.emitRequest
+	if b.strict != nil {
+		b.strict.wrap(apis)
+		answered = b.strict.emitRequest
+	}
+	table, err := protocol.NewTable(apis...)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +97,7 @@ func (b *Broker) newTable() (*protocol.Table, error) {
 		b.logger.Error("request failed", "api_key", r.Key, "api_version", r.Version, "client_id", r.ClientName(), "error", err)
 	}
 	if b.events.On() {
-		table.Answered = b.emitRequest
+		table.Answered = answered
 	}
 	return table, nil
 }

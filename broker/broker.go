@@ -91,6 +91,7 @@ type Broker struct {
 	authorizer    *access.Authorizer // nil if every client may do everything
 	decompressing decompressions
 	fetches       fetchState
+	strict        *strictMode // nil unless oncelog.strict is set
 }
 
 // A lifecycle tracks how far a broker has started or stopped, and owns its background tasks.
@@ -156,6 +157,9 @@ func Open(ctx context.Context, cfg Config) (*Broker, error) {
 	b.checkInternal(s)
 	if b.events.On() {
 		b.fetches.history = fetching.NewHistory(s.NodeID)
+	}
+	if s.Strict {
+		b.startStrictMode()
 	}
 	b.metrics = newMetrics(b)
 	b.topics = newTopics(b, s)

@@ -79,6 +79,7 @@ package broker
 //	reset.go                deletes everything between two tests; reset_check.go checks what can be loaded afterwards
 //	exclusive_access.go     lets one client go first, on all brokers
 //	clock.go                moves the cluster's clock forward
+//	strict.go               shows Kafka's races in every run; it lists the other files of that mode
 //	topic_rules.go          validates topics and groups without a running broker
 //
 // Files:

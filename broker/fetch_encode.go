@@ -45,7 +45,7 @@ func (r *fetchReply) AppendTo(dst []byte) ([]byte, error) {
 		e.count(len(group))
 		for _, item := range group {
 			r.encodePart(&e, item, left, total == 0 && !r.postponed)
-			left = max(0, left-item.sent)
+			left = max(0, left-item.sent-item.cut)
 			total += item.sent
 		}
 		e.tags()
@@ -212,11 +212,11 @@ func (r *fetchReply) encodeRecords(e *encoder, item *fetchItem, left int, first 
 	if item.err != nil {
 		return
 	}
-	item.sent = len(e.b) - begin
+	item.sent = len(e.b) - begin - item.cut
 	if r.isRecorded() {
 		item.sentEnd = endOfBatches(e.b[begin:])
 	}
-	e.putLength(begin, prefix, item.sent)
+	e.putLength(begin, prefix, item.sent+item.cut)
 	e.insertAborted(at, r.aborted)
 }
 

@@ -37,7 +37,8 @@ type fetchItem struct {
 	redirected bool // the consumer should read from replica, and gets no records here
 	replica    int32
 
-	sent    int   // bytes of records in the response
+	sent    int   // bytes of whole batches in the response
+	cut     int   // bytes of a cut batch after them; only in the strict mode
 	sentEnd int64 // the offset after these records; only set for the history
 }
 

@@ -47,6 +47,7 @@ const (
 	peerDeadLetters               // partition leader: append a batch of dead letters
 	peerResumeLetters             // partition leader: write the dead letters that stored states require
 	peerFeatures                  // any node: report the supported feature levels
+	peerLateTopics                // any node: begin or end a late change of topics, in the strict mode
 )
 
 // servePeer handles a call from the broker from and returns the encoded response. The first byte of body selects the
@@ -75,7 +76,7 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 	case peerEnsure:
 		return handlePeerCall(body, func(q addOrVerifyCall) []kafkaerr.Remote {
 			var out []kafkaerr.Remote
-			for _, err := range b.txns.AddOrVerify(q.withClientRequest(ctx), q.AddOrVerifyRequest) {
+			for _, err := range b.addOrVerifyLocal(q.withClientRequest(ctx), q.AddOrVerifyRequest) {
 				out = append(out, kafkaerr.ToRemote(err))
 			}
 			return out
@@ -138,6 +139,8 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 		return handlePeerCall(body, b.resumeLocal)
 	case peerFeatures:
 		return json.Marshal(cluster.SupportedFeatures())
+	case peerLateTopics:
+		return handlePeerCall(body, b.receiveLateNotice)
 	default:
 		return nil, fmt.Errorf("node %d sent request type %d, which this version does not support: upgrade this broker", from, what)
 	}

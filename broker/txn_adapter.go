@@ -122,9 +122,17 @@ func (b *Broker) addOrVerifyOnce(ctx, bounded context.Context, r txn.AddOrVerify
 	if b.plan.Joins {
 		errs = b.addOrVerifyHere(ctx, bounded, r)
 	} else {
-		errs = b.txns.AddOrVerify(ctx, r) // this waits briefly for a leadership that is starting
+		errs = b.addOrVerifyLocal(ctx, r) // this waits briefly for a leadership that is starting
 	}
 	return errs, leader >= 0 || !slices.ContainsFunc(errs, func(err error) bool { return err != nil })
+}
+
+// addOrVerifyLocal calls this broker's transaction coordinator.
+func (b *Broker) addOrVerifyLocal(ctx context.Context, r txn.AddOrVerifyRequest) []error {
+	if b.strict != nil {
+		b.strict.markers.await(ctx, r.TransactionalID)
+	}
+	return b.txns.AddOrVerify(ctx, r)
 }
 
 // addOrVerifyHere passes r to this broker's transaction coordinator. That waits for its commit without a limit, so the
@@ -135,7 +143,7 @@ func (b *Broker) addOrVerifyHere(ctx, bounded context.Context, r txn.AddOrVerify
 		r.Participants[i].Topic = strings.Clone(r.Participants[i].Topic)
 	}
 	call, result := newAddOrVerifyCall(ctx, r), make(chan []error, 1)
-	b.server.Detach(func(running context.Context) { result <- b.txns.AddOrVerify(call.withClientRequest(running), r) })
+	b.server.Detach(func(running context.Context) { result <- b.addOrVerifyLocal(call.withClientRequest(running), r) })
 	select {
 	case errs := <-result:
 		return errs

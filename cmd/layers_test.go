@@ -274,7 +274,8 @@ func TestImportsPointDown(t *testing.T) {
 		if !keepsOrderOfCommands(dir, target) {
 			t.Errorf("%s imports %s, which commandPackages does not allow", i.file, target)
 		}
-		if i.test && target == "protocol/testseed" || target == "internal/library" && (under(dir, "broker") || under(dir, "cmd")) {
+		isShared := target == "internal/library" || target == "internal/strictmode"
+		if i.test && target == "protocol/testseed" || isShared && (under(dir, "broker") || under(dir, "cmd")) {
 			continue
 		}
 		if target == "internal/manual" { // any message may link to the manual

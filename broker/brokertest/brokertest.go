@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -43,7 +44,8 @@ const closeTime = 10 * time.Second
 // Options configures a broker. The zero value suits most tests.
 type Options struct {
 	// Properties are broker settings, by Kafka's names. Unlike Kafka's, the defaults have one partition for each internal
-	// topic and no delay before a group's first generation.
+	// topic and no delay before a group's first generation. The environment variable ONCELOG_STRICT=1 sets oncelog.strict,
+	// unless it is set here. The broker then shows Kafka's races in every run, and has Kafka's delay.
 	Properties map[string]string
 	// Topics are created at the start. A reset deletes them.
 	Topics []broker.NewTopic
@@ -84,13 +86,15 @@ type Server struct {
 	note       func(text string) // receives notes on conditions that a wait could not confirm
 }
 
+// rebalanceDelay is the setting for how long a new group waits for more members.
+const rebalanceDelay = "group.initial.rebalance.delay.ms"
+
 // properties are the defaults of tests.
 var properties = map[string]string{
 	"listeners":                            "PLAINTEXT://127.0.0.1:9092",
 	"log.dirs":                             "data",
 	"offsets.topic.num.partitions":         "1",
 	"transaction.state.log.num.partitions": "1",
-	"group.initial.rebalance.delay.ms":     "0",
 	"oncelog.reset.enable":                 "true",
 
 	"share.coordinator.state.topic.num.partitions": "1",
@@ -156,13 +160,29 @@ func open(ctx context.Context, options Options, faults *faults) (*Server, error)
 	if _, inMemory := s.FS.(*vfs.Mem); !inMemory && s.FS != vfs.OS {
 		s.properties["oncelog.first.producer.id"] = "0" // the broker cannot see that a wrapped file system is in memory
 	}
-	maps.Copy(s.properties, options.Properties)
+	if err := s.applyProperties(options.Properties); err != nil {
+		return nil, err
+	}
 	b, err := broker.Open(ctx, config)
 	if err != nil {
 		return nil, err
 	}
 	s.Broker = b
 	return s, nil
+}
+
+// applyProperties adds the settings of a test, and that of the variable ONCELOG_STRICT, to the defaults in s.properties.
+func (s *Server) applyProperties(own map[string]string) error {
+	maps.Copy(s.properties, own)
+	if err := strictmode.ApplyVariable(s.properties); err != nil {
+		return err
+	}
+	if strictmode.IsOn(s.properties) {
+		s.faults.failures.strict.Store(true)
+	} else if _, isSet := own[rebalanceDelay]; !isSet {
+		s.properties[rebalanceDelay] = "0"
+	}
+	return nil
 }
 
 func (s *Server) createTopics(ctx context.Context, topics []broker.NewTopic) error {

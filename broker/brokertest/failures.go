@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/explain"
+	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -29,6 +31,7 @@ func (c *Cluster) Explain(t testing.TB) {
 // failures explains the failures of the tests that use a broker or a cluster.
 type failures struct {
 	running func() *Server // returns a broker to query, or nil
+	strict  atomic.Bool    // a broker has started in the strict mode
 
 	mu      sync.Mutex              // guards the fields below, and the flags of the watched tests
 	owner   testing.TB              // the test that has started the broker; nil if there is none, or once its failure is explained
@@ -130,6 +133,9 @@ func (f *failures) beforeReset() {
 }
 
 func (f *failures) log(t testing.TB, since time.Time, overlapped bool) {
+	if f.strict.Load() {
+		defer t.Log(strings.TrimSpace(strictmode.FailureLine))
+	}
 	s := f.running()
 	if s == nil || s.closed.Load() || s.Events() == nil {
 		return

@@ -112,7 +112,7 @@ func (f *faults) open(ctx context.Context, s *Server) error {
 		return err
 	}
 	// Requests name topics by their ids. The proxy learns those from metadata, which connected clients have already.
-	client, err := kgo.NewClient(kgo.SeedBrokers(p.Address()), kgo.Dialer(private.Dial))
+	client, err := kgo.NewClient(kgo.SeedBrokers(p.Address()), kgo.Dialer(private.Dial), kgo.ClientID(await.ClientID))
 	if err == nil {
 		_, err = client.SeedBrokers()[0].Request(ctx, kmsg.NewPtrMetadataRequest())
 		client.Close()

@@ -98,6 +98,7 @@ type Broker struct {
 	fsync           string
 	EventsKept      int32
 	ResetEnabled    bool
+	Strict          bool
 	FirstProducerID int32
 }
 
@@ -352,6 +353,8 @@ var brokerKeys = newKeyTable(slices.Concat(securityKeys, shareKeys, shareCoordin
 			"operating system decides, as with Kafka)."},
 	{name: "oncelog.reset.enable", typ: typeBoolean, def: "false", bind: func(s *Broker) any { return &s.ResetEnabled },
 		doc: "Whether POST /api/reset and oncelog reset can delete all topics, groups and transactions, for tests."},
+	{name: "oncelog.strict", typ: typeBoolean, def: "false", internal: true, bind: func(s *Broker) any { return &s.Strict },
+		doc: "Whether clients meet Kafka's races in every run, such as a new topic that is still unknown. This is the strict mode, for tests."},
 	{name: "process.roles", typ: typeList, null: true, strict: listOf("broker", "controller"),
 		doc: "Has no effect: every broker is also a controller."},
 	{name: "producer.id.expiration.check.interval.ms", typ: typeInt, def: "600000", internal: true, check: atLeast(1),

@@ -36,7 +36,7 @@ func (p *Brokers) Do(ctx context.Context, rule fault.Rule, e fault.Event) (strin
 
 // Client creates a Kafka client that connects directly to the brokers.
 func (p *Brokers) Client() (*kgo.Client, error) {
-	return kgo.NewClient(append(p.Access.Options(), kgo.SeedBrokers(p.Bootstrap()...))...)
+	return kgo.NewClient(append(p.Access.Options(), kgo.SeedBrokers(p.Bootstrap()...), kgo.ClientID("oncelog"))...)
 }
 
 // leader returns the id of a partition's leader according to the brokers' metadata, or an error if it has none.

@@ -13,6 +13,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
+	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -52,6 +53,9 @@ func (s *localBrokers) banner(title string, security *devSecurity) {
 	if other := otherAdvertised(s.cluster.Nodes[0]); other != "" {
 		line["advertised"] = other
 	}
+	if s.cluster.IsStrict() {
+		line["strict"] = true
+	}
 	if len(s.warnings) > 0 {
 		line["warnings"] = s.warnings
 	}
@@ -88,6 +92,9 @@ func (s *localBrokers) writeBanner(title string, took time.Duration, security *d
 	fmt.Fprintf(out, "  Kafka      %-24s (%s, speaking Kafka %s)\n", bootstrap, describeNodes(s.cluster.Nodes), cli.KafkaRelease)
 	if other := otherAdvertised(s.cluster.Nodes[0]); other != "" {
 		fmt.Fprintf(out, "  Advertised %-24s (advertised.listeners: clients must also reach this address)\n", other)
+	}
+	if s.cluster.IsStrict() {
+		fmt.Fprintf(out, "  Strict     clients meet Kafka's races in every run: %s\n", strictmode.Guide)
 	}
 	if page := s.pageURL(); page != "" {
 		fmt.Fprintf(out, "  Console    %s\n", page)

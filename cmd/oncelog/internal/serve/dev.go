@@ -20,6 +20,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/tempdir"
 	"github.com/oncelog/oncelog/internal/manual"
+	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/freeport"
 )
@@ -38,8 +39,9 @@ type devFlags struct {
 
 	processes bool // run each broker in its own process
 	faults    bool
-	tethered  bool // exit when standard input ends
-	isolated  bool // skip the KAFKA_* variables that are not meant for this broker
+	strict    *bool // nil unless --strict is given
+	tethered  bool  // exit when standard input ends
+	isolated  bool  // skip the KAFKA_* variables that are not meant for this broker
 
 	listener string // name of the listener for clients, if dev chooses its address
 	security devSecurity
@@ -58,6 +60,7 @@ const foundingWait = "oncelog.founding.wait.ms"
 // DevCommand returns the command "oncelog dev".
 func DevCommand(a *cli.App) *cobra.Command {
 	f := devFlags{brokerFlags: brokerFlags{troubles: true}}
+	var strict bool
 	cmd := &cobra.Command{
 		Use:        "dev",
 		SuggestFor: []string{"start"},
@@ -90,6 +93,10 @@ KAFKA_* variables are settings, as in Kafka's container image. With --isolated, 
 packages pass, those that set an address or a directory, or that a broker would reject, are
 skipped with a warning: they are probably meant for your application or for another broker.
 
+With --strict, or the variable ONCELOG_STRICT=1, clients meet in every run what Kafka shows only
+sometimes, such as a new topic that is still unknown. The first member of a group then waits as
+on Kafka. See ` + strictmode.Guide + `
+
 With --faults, a proxy in front of the brokers injects faults into requests,
 transactions, disks and brokers. Control it with oncelog fault, or in the console.
 
@@ -106,6 +113,9 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 				f.httpPort = cli.ConsolePort(f.port)
 			}
 			f.registryFree = f.port == 0
+			if cmd.Flags().Changed("strict") {
+				f.strict = &strict
+			}
 			ctx := cmd.Context()
 			if f.isolated {
 				f.inherited = inherit(ctx, os.Environ(), f.brokers)
@@ -125,6 +135,7 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 	flags.StringSliceVar(&f.racks, "racks", nil, "the rack of each broker, such as a,b,c; consumers with client.rack read from their rack")
 	flags.BoolVar(&f.processes, "processes", false, "run each broker in its own process, for oncelog cluster")
 	flags.BoolVar(&f.faults, "faults", false, "allow fault injection, by oncelog fault and in the console")
+	flags.BoolVar(&strict, "strict", false, "show Kafka's races in every run; the variable "+strictmode.Variable+"=1 does the same")
 	flags.BoolVar(&f.security.TLS, "tls", false, "accept only TLS, with certificates of a new CA")
 	flags.StringArrayVar(&f.security.users, "user", nil, "accept only clients that log in; a user as NAME:PASSWORD (repeat)")
 	flags.BoolVar(&f.security.acl, "acl", false, "ask clients for permissions; the first --user may do everything, the others nothing yet")
@@ -285,7 +296,15 @@ func (f *devFlags) devProperties(portGiven bool) (map[string]string, error) {
 	if err := f.placeListener(properties, portGiven); err != nil {
 		return nil, err
 	}
-	setDefault(properties, RebalanceDelaySetting, "0") // a lone developer's first consumer need not wait for others
+	if f.strict != nil {
+		properties[strictmode.Setting] = strconv.FormatBool(*f.strict)
+	}
+	if err := strictmode.ApplyVariable(properties); err != nil {
+		return nil, cli.Usage("%w", err)
+	}
+	if !strictmode.IsOn(properties) {
+		setDefault(properties, RebalanceDelaySetting, "0") // a lone developer's first consumer need not wait for others
+	}
 	setDefault(properties, cli.ResetSetting, "true")
 	setDefault(properties, foundingWait, "0")
 	if !f.headless {

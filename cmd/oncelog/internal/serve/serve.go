@@ -20,6 +20,7 @@ import (
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
+	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/protocol/pages"
 )
 
@@ -97,6 +98,9 @@ func (f *brokerFlags) properties() (map[string]string, error) {
 		return nil, cli.Usage("%w", err)
 	}
 	if f.asImage {
+		if err := strictmode.ApplyVariable(properties); err != nil {
+			return nil, cli.Usage("%w", err)
+		}
 		f.warnings = append(f.warnings, useVolumes(properties, os.DirFS("/"), checkWritable)...)
 		imageDefaults(properties, os.Getenv("CLUSTER_ID")) // before KAFKA_OPTS, which can refer to these listeners
 	}

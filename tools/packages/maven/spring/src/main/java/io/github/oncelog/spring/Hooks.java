@@ -41,7 +41,7 @@ public final class Hooks {
             String address = getBrokersAsString(broker);
             String notes = plan.notes().isEmpty() ? "" : " (" + String.join("; ", plan.notes()) + ")";
             System.err.println("oncelog-spring: the embedded broker is oncelog, at " + address + notes);
-            createTopics(spring);
+            createTopics(spring, address);
             spring.addressProperties().forEach(name -> System.setProperty(name, address));
             if (spring.usesZooKeeper() && spring.count() == 1) {
                 spring.ports()[0] = getBrokerAddress(broker, 0).getPort(); // As on Kafka, a second start takes the same port.
@@ -117,9 +117,9 @@ public final class Hooks {
     }
 
     /** Creates the topics. If that fails, it ends the broker, because Spring does not destroy a bean that did not start. */
-    private static void createTopics(SpringBroker spring) {
+    private static void createTopics(SpringBroker spring, String address) {
         try {
-            spring.createTopics();
+            spring.createTopics(address);
         } catch (RuntimeException failure) {
             try {
                 destroy(spring.target());
