@@ -25,44 +25,66 @@ func reorder[T any, K cmp.Ordered](list []T, key func(T) K) {
 }
 
 // reordered returns a handler that calls handle, and then applies change to the response.
-func reordered[Q, R any](handle func(context.Context, Q, R) error, change func(R)) func(context.Context, Q, R) error {
+func reordered[Q, R any](handle func(context.Context, Q, R) error, change func(Q, R)) func(context.Context, Q, R) error {
 	return func(ctx context.Context, req Q, resp R) error {
 		err := handle(ctx, req, resp)
-		change(resp)
+		change(req, resp)
 		return err
 	}
 }
 
+// Kafka keeps the order of short lists in two places, and so does the mode.
+const (
+	maxOrderedMetadataTopics   = 4 // that a Metadata request names
+	maxOrderedOffsetPartitions = 2 // of a topic in a list of all offsets
+)
+
 // reorderMetadata keeps the order of the partitions, as Kafka does.
-func reorderMetadata(resp *kmsg.MetadataResponse) {
-	reorder(resp.Topics, func(t kmsg.MetadataResponseTopic) string { return protocol.ValueOr(t.Topic, "") })
+func reorderMetadata(req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
+	if len(req.Topics) == 0 || len(resp.Topics) > maxOrderedMetadataTopics {
+		reorder(resp.Topics, func(t kmsg.MetadataResponseTopic) string { return protocol.ValueOr(t.Topic, "") })
+	}
 }
 
-func reorderListOffsets(resp *kmsg.ListOffsetsResponse) {
+func reorderListOffsets(_ *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse) {
 	reorder(resp.Topics, func(t kmsg.ListOffsetsResponseTopic) string { return t.Topic })
 	for _, t := range resp.Topics {
 		reorder(t.Partitions, func(p kmsg.ListOffsetsResponseTopicPartition) int32 { return p.Partition })
 	}
 }
 
-func reorderOffsetFetch(resp *kmsg.OffsetFetchResponse) {
-	reorder(resp.Topics, func(t kmsg.OffsetFetchResponseTopic) string { return t.Topic }) // before v8
-	for _, t := range resp.Topics {
-		reorder(t.Partitions, func(p kmsg.OffsetFetchResponseTopicPartition) int32 { return p.Partition })
+// reorderOffsetFetch reorders the lists of all offsets of a group. If a request names the partitions, Kafka keeps their order.
+func reorderOffsetFetch(req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
+	if req.Version < 8 && req.Topics == nil {
+		reorder(resp.Topics, func(t kmsg.OffsetFetchResponseTopic) string { return t.Topic })
+		for _, t := range resp.Topics {
+			if len(t.Partitions) > maxOrderedOffsetPartitions {
+				reorder(t.Partitions, func(p kmsg.OffsetFetchResponseTopicPartition) int32 { return p.Partition })
+			}
+		}
+	}
+	listsAll := map[string]bool{}
+	for _, g := range req.Groups {
+		listsAll[g.Group] = g.Topics == nil
 	}
 	for _, g := range resp.Groups {
+		if !listsAll[g.Group] {
+			continue
+		}
 		reorder(g.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) string { return t.Topic })
 		for _, t := range g.Topics {
-			reorder(t.Partitions, func(p kmsg.OffsetFetchResponseGroupTopicPartition) int32 { return p.Partition })
+			if len(t.Partitions) > maxOrderedOffsetPartitions {
+				reorder(t.Partitions, func(p kmsg.OffsetFetchResponseGroupTopicPartition) int32 { return p.Partition })
+			}
 		}
 	}
 }
 
-func reorderDescribeGroups(resp *kmsg.DescribeGroupsResponse) {
+func reorderDescribeGroups(_ *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) {
 	reorder(resp.Groups, func(g kmsg.DescribeGroupsResponseGroup) string { return g.Group })
 }
 
-func reorderDeleteTopics(resp *kmsg.DeleteTopicsResponse) {
+func reorderDeleteTopics(_ *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsResponse) {
 	reorder(resp.Topics, func(t kmsg.DeleteTopicsResponseTopic) string { return protocol.ValueOr(t.Topic, "") })
 }
 

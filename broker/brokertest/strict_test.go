@@ -310,3 +310,32 @@ func TestStrictFetchEndsAtItsLimit(t *testing.T) {
 		}
 	})
 }
+
+// Kafka 4.4.0 keeps these orders, so a change would be a false alarm.
+func TestStrictModeKeepsTheOrdersThatKafkaKeeps(t *testing.T) {
+	t.Parallel()
+	inSceneWith(t, strictSettings, 1, []int32{1}, func(s *scene) {
+		client := clusterClient(s.T, s.Cluster)
+		metadata, offsets := kmsg.NewPtrMetadataRequest(), kadm.Offsets{}
+		for i, name := range []string{"a", "b", "c", "d", "e"} {
+			s.must(s.Servers[0].EnsureTopic(s.Context(), name, 3))
+			metadata.Topics = append(metadata.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+			resp, err := metadata.RequestWith(s.Context(), client)
+			s.must(err)
+			if isKept := *resp.Topics[0].Topic == "a"; isKept != (i < 4) || resp.Topics[0].Partitions[0].Partition != 0 {
+				s.Errorf("Metadata for %d topics begins with %+v", i+1, resp.Topics[0])
+			}
+		}
+		for partition := range int32(3) {
+			offsets.AddOffset("a", partition, 0, -1)
+			s.must(kadm.NewClient(client).CommitAllOffsets(s.Context(), "g", offsets))
+			for _, named := range [][]kmsg.OffsetFetchRequestTopic{nil, {{Topic: "a", Partitions: []int32{0, 1, 2}}}} {
+				resp, err := (&kmsg.OffsetFetchRequest{Group: "g", Topics: named}).RequestWith(s.Context(), client)
+				s.must(err)
+				if isKept := resp.Topics[0].Partitions[0].Partition == 0; isKept != (named != nil || partition < 2) {
+					s.Errorf("OffsetFetch for %v has %+v", named, resp.Topics[0].Partitions)
+				}
+			}
+		}
+	})
+}
