@@ -56,6 +56,13 @@ mutual_tls .
 pytest -q --disable-warnings -n 2 test_*.py
 killed pytest waits.py
 
+snippet python 'See a race' strict.md >race.py
+ONCELOG_STRICT=0 pytest -q race.py
+ONCELOG_STRICT=1 fails UNKNOWN_TOPIC_OR_PART pytest race.py
+grep -q 'The strict mode was on' "$scratch/failed.log"
+snippet python 'Repair it' strict.md >>race.py
+ONCELOG_STRICT=1 pytest -q -W error race.py
+
 differs="assert \[b'paid order"
 variant billing.py 's/^    producer.send.*/&\n&/' # duplicates
 fails "$differs" pytest test_billing.py

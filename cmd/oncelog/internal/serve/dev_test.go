@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
+	"github.com/oncelog/oncelog/internal/strictmode"
 )
 
 func TestDevGivesEachBrokerItsRack(t *testing.T) {
@@ -93,5 +94,35 @@ func TestSettingsAreReadyToPaste(t *testing.T) {
 	}
 	if ca := s.client("localhost:1")["ssl.ca.location"]; !filepath.IsAbs(ca) || strings.Count(text.String(), ca) != 4 {
 		t.Errorf("the file %s is not in each client's settings:\n%s", ca, &text)
+	}
+}
+
+func TestOwnSettingsWinOverTheVariableOfTheStrictMode(t *testing.T) {
+	t.Setenv(strictmode.Variable, "1")
+	for name, c := range map[string]struct {
+		flag          *bool
+		set           []string
+		strict, delay string
+	}{
+		"only the variable": {nil, nil, "true", ""},
+		"the flag":          {new(false), nil, "false", "0"},
+		"the setting":       {nil, []string{"oncelog.strict=false"}, "false", "0"},
+		"another delay":     {nil, []string{RebalanceDelaySetting + "=5"}, "true", "5"},
+	} {
+		f := devFlags{brokers: 1, strict: c.flag, brokerFlags: brokerFlags{set: c.set}}
+		got, err := f.devProperties(false)
+		if err != nil || got[strictmode.Setting] != c.strict || got[RebalanceDelaySetting] != c.delay {
+			t.Errorf("%s: got %v, %v", name, got, err)
+		}
+	}
+	for asImage, want := range map[bool]string{true: "true", false: ""} {
+		got, err := (&brokerFlags{asImage: asImage, set: []string{"log.dirs=" + t.TempDir()}}).properties()
+		if err != nil || got[strictmode.Setting] != want {
+			t.Errorf("serve, as the image %v: got %v, %v", asImage, got, err)
+		}
+	}
+	t.Setenv(strictmode.Variable, "yes")
+	if _, err := (&devFlags{brokers: 1}).devProperties(false); err == nil || !strings.Contains(err.Error(), strictmode.Variable) {
+		t.Errorf("a wrong value: %v", err)
 	}
 }

@@ -40,6 +40,14 @@ class ByHandTest {
 
     @ParameterizedTest
     @MethodSource(KINDS)
+    void showsItsTopicsAtOnceInTheStrictMode(Kind kind) throws Exception {
+        broker = kind.create(1).brokerProperties(Map.of("oncelog.strict", "true"));
+        broker.afterPropertiesSet();
+        assertThat(Brokers.describe(broker, "orders").partitions()).hasSize(1);
+    }
+
+    @ParameterizedTest
+    @MethodSource(KINDS)
     void givesEachBrokerItsPort(Kind kind) throws Exception {
         int port = Ports.free();
         broker = kind.create(3).kafkaPorts(port, port + 1, port + 2);
