@@ -23,7 +23,7 @@ RACE     ?= ./broker/brokertest ./replication ./broker ./broker/await ./log ./br
 .PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' Makefile)
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another directory.
-SAME_BUILD := test test-all test-long test-patterns patterns race check golden released sim members planted pages site cross explanations interop compare-kafka
+SAME_BUILD := test test-all test-long test-patterns patterns race check golden released sim members planted pages site cross explanations interop compare-kafka races
 $(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 $(filter-out race,$(SAME_BUILD)): export CGO_ENABLED := 0
 
@@ -76,6 +76,7 @@ endif
 	cd tools && $(GO) mod tidy -diff
 	cd tools && $(GO) vet ./...
 	cd tools && $(GO) test ./...
+	cd tools && $(GO) test ./kafka/races -oncelog $(CURDIR)/bin/oncelog
 	cd tools && $(GO) run ./released -program $(CURDIR)/bin/oncelog
 
 lint: ## run the linters of the shell scripts, and of the programs in Python, JavaScript and Java
@@ -314,6 +315,9 @@ find-kafka: ## write the same records to Apache Kafka and oncelog; compare the t
 
 compare-kafka: $(if $(PROGRAM),,build) ## send generated requests with edge values to Apache Kafka and oncelog; compare the results
 	GO=$(GO) tools/kafka/compare.sh $(or $(PROGRAM),bin/oncelog) -only '$(value ONLY)' $(if $(V),-v)
+
+races: $(if $(PROGRAM),,build) ## count how often Apache Kafka and oncelog dev --strict show each of Kafka's races
+	GO=$(GO) tools/kafka/races.sh $(or $(PROGRAM),bin/oncelog) -only '$(value ONLY)'
 
 reassign: build ## move replicas and elect leaders with Kafka's tools; compare the output
 	tools/reassign.sh

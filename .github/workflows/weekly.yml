@@ -32,6 +32,7 @@ jobs:
           - {run: make patterns ONLY=all, apt: postgresql redis-server, minutes: 180}
           - run: make find-kafka
           - run: make compare-kafka
+          - run: make races
           - run: make avro-compare protobuf-compare
           - {run: make image containers, apt: debian-archive-keyring, minutes: 45}
           - {run: make test-packages ALL=1, minutes: 45}
