@@ -44,6 +44,8 @@ class ByHandTest {
         broker = kind.create(1).brokerProperties(Map.of("oncelog.strict", "true"));
         broker.afterPropertiesSet();
         assertThat(Brokers.describe(broker, "orders").partitions()).hasSize(1);
+        broker.addTopics("refunds");
+        assertThat(Brokers.describe(broker, "refunds").partitions()).hasSize(1);
     }
 
     @ParameterizedTest

@@ -57,6 +57,9 @@ final class BrokerRewriter extends ClassVisitor {
         if (name.startsWith("addTopics")) {
             return new StartedCheck(method);
         }
+        if (name.startsWith("doWithAdmin")) {
+            return new OwnAdmin(method);
+        }
         if (INDIRECT.contains(name) || needServer.contains(name + descriptor) && !name.equals("<init>")) {
             refuse(method, name);
             return null;
@@ -86,6 +89,21 @@ final class BrokerRewriter extends ClassVisitor {
         method.visitInsn(Opcodes.ATHROW);
         method.visitMaxs(0, 0);
         method.visitEnd();
+    }
+
+    /** Passes the settings of the client with which Spring creates topics through {@link Hooks#ownSettings}. */
+    private static final class OwnAdmin extends MethodVisitor {
+        OwnAdmin(MethodVisitor method) {
+            super(Opcodes.ASM9, method);
+        }
+
+        @Override
+        public void visitMethodInsn(int opcode, String owner, String name, String descriptor, boolean isInterface) {
+            if (opcode == Opcodes.INVOKESTATIC && name.equals("create") && descriptor.startsWith("(Ljava/util/Map;)")) {
+                super.visitMethodInsn(Opcodes.INVOKESTATIC, HOOKS, "ownSettings", "(Ljava/util/Map;)Ljava/util/Map;", false);
+            }
+            super.visitMethodInsn(opcode, owner, name, descriptor, isInterface);
+        }
     }
 
     /** Spring tests a server field for null to see whether the broker runs. This makes it test oncelog's process. */

@@ -41,7 +41,7 @@ public final class Hooks {
             String address = getBrokersAsString(broker);
             String notes = plan.notes().isEmpty() ? "" : " (" + String.join("; ", plan.notes()) + ")";
             System.err.println("oncelog-spring: the embedded broker is oncelog, at " + address + notes);
-            createTopics(spring, address);
+            createTopics(spring);
             spring.addressProperties().forEach(name -> System.setProperty(name, address));
             if (spring.usesZooKeeper() && spring.count() == 1) {
                 spring.ports()[0] = getBrokerAddress(broker, 0).getPort(); // As on Kafka, a second start takes the same port.
@@ -99,6 +99,13 @@ public final class Hooks {
         return RUNNING.get(broker);
     }
 
+    /** Returns the settings of Spring's admin client, with a client id whose topics are visible at once in the strict mode. */
+    public static Map<String, Object> ownSettings(Map<String, Object> settings) {
+        Map<String, Object> own = new HashMap<>(settings);
+        own.putIfAbsent("client.id", "oncelog-spring");
+        return own;
+    }
+
     /** Returns the exception for a method that needs Kafka's server objects. */
     public static RuntimeException unsupported(String method) {
         return new UnsupportedOperationException(
@@ -117,9 +124,9 @@ public final class Hooks {
     }
 
     /** Creates the topics. If that fails, it ends the broker, because Spring does not destroy a bean that did not start. */
-    private static void createTopics(SpringBroker spring, String address) {
+    private static void createTopics(SpringBroker spring) {
         try {
-            spring.createTopics(address);
+            spring.createTopics();
         } catch (RuntimeException failure) {
             try {
                 destroy(spring.target());

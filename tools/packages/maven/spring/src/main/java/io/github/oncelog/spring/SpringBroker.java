@@ -5,10 +5,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.ExecutionException;
-import org.apache.kafka.clients.admin.Admin;
-import org.apache.kafka.clients.admin.NewTopic;
-import org.apache.kafka.common.KafkaException;
 import org.springframework.test.util.ReflectionTestUtils;
 import org.springframework.util.ReflectionUtils;
 import org.springframework.util.StringUtils;
@@ -56,24 +52,13 @@ record SpringBroker(Object target) {
         return own == null ? List.of(BROKERS) : List.of(BROKERS, own);
     }
 
-    /**
-     * Creates the configured topics with the partitions and replicas that Spring gives them. The client id makes them visible
-     * at once, also in the strict mode.
-     */
-    void createTopics(String address) {
-        List<NewTopic> topics = ((Set<?>) field("topics")).stream()
-                .map(name -> new NewTopic((String) name, partitions(), (short) count()))
-                .toList();
-        if (topics.isEmpty()) {
-            return;
-        }
-        try (Admin admin = Admin.create(Map.of("bootstrap.servers", address, "client.id", "oncelog-spring"))) {
-            admin.createTopics(topics).all().get();
-        } catch (ExecutionException e) {
-            throw new KafkaException(e);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new KafkaException(e);
+    /** Creates the configured topics with Spring's own method, so that they get the same partitions and replicas as on Kafka. */
+    void createTopics() {
+        String[] topics = ((Set<?>) field("topics")).toArray(new String[0]);
+        if (topics.length > 0) {
+            var addTopics = ReflectionUtils.findMethod(target.getClass(), "addTopics", String[].class);
+            ReflectionUtils.makeAccessible(addTopics);
+            ReflectionUtils.invokeMethod(addTopics, target, (Object) topics);
         }
     }
 
