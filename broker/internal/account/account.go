@@ -2,6 +2,8 @@
 // so it also helps where no rule of package explain applies. It is a pure function of the history, and never takes what is not
 // known for zero. Decision 0516 has the reasons.
 //
+// Of collects the facts first, and formats them afterwards. No function that returns text changes its input.
+//
 //	topics.go   what was written to each topic, rejected or aborted
 //	readers.go  what each group was sent; commits.go what it committed; members.go how its members ended
 //	failures.go the writes and commits that were rejected or dropped
@@ -42,6 +44,7 @@ type Member struct {
 type Topic struct {
 	Partitions []int32
 	HasNoGaps  bool                  // it is known not to be compacted
+	Starts     map[int32]int64       // the log start offsets that are known
 	Fetches    *logread.FetchHistory // nil if it is not known
 	Readers    map[int32][]*readers.Reader
 }
@@ -61,8 +64,9 @@ const (
 	AboutTopic  Kind = iota
 	AboutReader      // a group, or a client without one
 	AboutFault
-	AboutBroker // also about a reset
-	AboutDown   // a broker that is still down
+	AboutBroker  // also about a reset
+	AboutDown    // a broker that is still down
+	AboutAbsence // of all clients but the test
 )
 
 // A Line holds the facts about one subject, such as "topic orders". Its texts are not escaped.
@@ -120,8 +124,15 @@ func Of(sources Sources, scope Scope) Account {
 	}
 	p.active, p.hasChanges = h.ActivitySince(time.Unix(0, p.from)), !p.Partial && h.CoversChangesSince(time.Unix(0, p.from))
 	p.findPartitions()
-	readerLines, used := p.readerLines()
-	lines = slices.Concat(lines, p.topicLines(used), readerLines, p.faultLines(), p.outageLines())
+	readings := p.activeReaders()
+	written := p.allWrites(readings)
+
+	lines = slices.Concat(lines, p.topicLines(written), p.readerLines(readings), p.faultLines(), p.outageLines())
+	hasNoReader := len(readings) == 0 && p.hasChanges && p.hasAllFetches()
+	if p.selectsAll() && hasNoReader && hasOnlyTheTestWritten(written) {
+		const text = "none has written or read a record, or joined a group"
+		lines = append(lines, Line{AboutAbsence, "other clients", text, span{last: math.MaxInt64}})
+	}
 	slices.SortStableFunc(lines, func(a, b Line) int {
 		return cmp.Compare(cmp.Or(a.first, math.MaxInt64), cmp.Or(b.first, math.MaxInt64))
 	})

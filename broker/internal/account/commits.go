@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
-	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -18,54 +17,72 @@ import (
 // maxOffsets limits the commits that are listed for one partition.
 const maxOffsets = 8
 
-// commitsText returns a phrase such as "committed offsets 1, 2, 3", and clauses about commits that failed or went back.
-// It adds their times and topics to r.
-func (p *period) commitsText(r *reading) (text string, remarks []string) {
-	if r.group == "" {
-		return "", nil
-	}
-	if slices.ContainsFunc(r.ranges, func(one *readers.Range) bool { return one.Share }) {
-		return p.acknowledgmentsText(r), nil
-	}
+// addCommits adds the commits of a group to r, with their times and topics.
+func (p *period) addCommits(r *reading) {
 	g := p.History.Group(r.group)
-	var places []string
-	var only string
 	for _, id := range slices.SortedFunc(maps.Keys(g.Commits), comparePartitions) {
 		commits := changedCommits(inPeriod(p, g.Commits[id]))
 		if len(commits) == 0 || !p.selects(id.Topic) {
 			continue
 		}
+		r.commits = append(r.commits, commits)
 		r.extend(commits[0].At)
 		r.extend(history.Newest(commits).At)
 		if r.topics[id.Topic] == nil {
 			r.topics[id.Topic] = &deliveries{mayBeMore: !p.hasFetches(id.Topic)}
 		}
-		only = offsetsText(commits)
-		places = append(places, only+" in "+commits[0].Place())
-		if from, to := history.LastStepBack(commits); to != nil && (len(commits) > maxOffsets || len(places) > maxNames) {
-			remarks = append(remarks, fmt.Sprintf("its offset of %s went back from %d to %d", to.Place(), from.Offset, to.Offset))
-		}
 	}
-	remarks = append(remarks[:min(len(remarks), 1)], p.failedCommits(r).phrases(p.hasChanges)...)
-	return p.placesText(r, places, only), remarks
+	if len(r.topics) > 0 || len(p.Scope.Topics) == 0 {
+		p.addFailedCommits(r)
+	}
 }
 
-// placesText joins the commits of all partitions. only has those of the last one, without its name.
-func (p *period) placesText(r *reading, places []string, only string) string {
+func (p *period) addFailedCommits(r *reading) {
+	g := p.History.Group(r.group)
+	for _, e := range inPeriod(p, g.Rejections) {
+		if e.API == kmsg.OffsetCommit.Int16() || e.API == kmsg.TxnOffsetCommit.Int16() {
+			r.failed.add(e.Event, errorOutcome(e))
+		}
+	}
+	for _, e := range inPeriod(p, g.DroppedCommits) {
+		r.failed.add(e, dropped)
+	}
+	if r.idle = max(r.idle, r.failed.last); r.failed.first != 0 {
+		r.mention(r.failed.first)
+	}
+}
+
+// commitsText returns a phrase such as "committed offsets 1, 2, 3".
+func (p *period) commitsText(r *reading) string {
+	var places []string
+	for _, commits := range r.commits {
+		places = append(places, offsetsText(commits)+" in "+commits[0].Place())
+	}
+	text := strings.Join(places, " and ")
 	switch {
 	case len(places) == 0 && p.hasChanges:
 		return "committed nothing"
 	case len(places) == 0:
 		return "has no commit among the events that are left"
 	case len(places) > maxNames:
-		only = strings.Join(places[:maxNames], ", ") + " and in " + protocol.Count(len(places)-maxNames, "more partition")
-	case len(places) > 1 || len(r.topics) > 1 || len(p.partitions[slices.Collect(maps.Keys(r.topics))[0]]) > 1:
-		only = strings.Join(places, " and ")
+		text = strings.Join(places[:maxNames], ", ") + " and in " + protocol.Count(len(places)-maxNames, "more partition")
+	case len(places) == 1 && len(r.topics) == 1 && len(p.partitions[r.commits[0][0].Topic]) <= 1:
+		text = offsetsText(r.commits[0])
 	}
 	if !p.hasChanges {
-		return "last committed " + only
+		return "last committed " + text
 	}
-	return "committed " + only
+	return "committed " + text
+}
+
+// stepBackText returns a clause about a commit that went back and that commitsText may not list, or "".
+func (r *reading) stepBackText() string {
+	for i, commits := range r.commits {
+		if from, to := history.LastStepBack(commits); to != nil && (len(commits) > maxOffsets || i >= maxNames) {
+			return fmt.Sprintf("its offset of %s went back from %d to %d", to.Place(), from.Offset, to.Offset)
+		}
+	}
+	return ""
 }
 
 func comparePartitions(a, b history.PartitionID) int {
@@ -108,50 +125,34 @@ func offsetText(c *history.Commit) string {
 	return fmt.Sprint(c.Offset)
 }
 
-func (p *period) failedCommits(r *reading) *failures {
-	g, failed := p.History.Group(r.group), &failures{noun: "commit"}
-	if len(r.topics) == 0 && len(p.Scope.Topics) > 0 {
-		return failed
-	}
-	for _, e := range inPeriod(p, g.Rejections) {
-		if e.API == kmsg.OffsetCommit.Int16() || e.API == kmsg.TxnOffsetCommit.Int16() {
-			failed.add(e.Event, errorOutcome(e))
-		}
-	}
-	for _, e := range inPeriod(p, g.DroppedCommits) {
-		failed.add(e, dropped)
-	}
-	if r.idle = max(r.idle, failed.last); failed.first != 0 {
-		r.mention(failed.first)
-	}
-	return failed
-}
-
 // acknowledgments has the words for what a share group did with records, by the action of the event.
 var acknowledgments = map[string]string{
 	event.Accept: "accepted %d", event.Release: "released %d", event.Reject: "rejected %d", event.Expire: "let the locks of %d expire",
 }
 
-// acknowledgmentsText returns a phrase such as "accepted 2 and released 1" for a share group.
-func (p *period) acknowledgmentsText(r *reading) string {
+// addAcknowledgments adds the acknowledgments of a share group to r, with their times.
+func (p *period) addAcknowledgments(r *reading) {
 	var all []*history.Event
-	exact := true
 	for topic := range r.topics {
 		for _, partition := range p.partitions[topic] {
 			one := p.part(history.PartitionID{Topic: topic, Partition: partition})
-			all, exact = append(all, inPeriod(p, one.Deliveries)...), exact && one.hasWrites // brokers discard both together
+			all = append(all, inPeriod(p, one.Deliveries)...)
+			r.mayLackAcknowledgments = r.mayLackAcknowledgments || !one.hasWrites // brokers discard both together
 		}
 	}
-	var counts tally
 	for _, e := range slices.SortedFunc(slices.Values(all), (*history.Event).Compare) {
 		if format := acknowledgments[e.Action]; format != "" && e.Group == r.group {
-			counts.add(format, e.LastOffset-e.Offset+1)
+			r.acknowledged.add(format, e.LastOffset-e.Offset+1)
 			r.extend(e.At)
 		}
 	}
-	text := list(counts.phrases(func(format string, n int64) string { return fmt.Sprintf(format, n) }))
+}
+
+// acknowledgmentsText returns a phrase such as "accepted 2 and released 1" for a share group.
+func (r *reading) acknowledgmentsText() string {
+	text := list(r.acknowledged.phrases(func(format string, n int64) string { return fmt.Sprintf(format, n) }))
 	switch {
-	case exact:
+	case !r.mayLackAcknowledgments:
 		return cmp.Or(text, "acknowledged nothing")
 	case text == "":
 		return "has no acknowledgment among the events that are left"

@@ -12,7 +12,6 @@ import (
 // failures counts the requests of one topic or group that had no effect, by their outcome.
 type failures struct {
 	span
-	noun   string // such as "write"
 	kinds  []failure
 	counts map[failure]int64
 }
@@ -31,13 +30,14 @@ func (f *failures) add(e *history.Event, outcome string) {
 	}
 }
 
-func (f *failures) phrases(exact bool) (all []string) {
+// phrases returns a clause for each kind of failure. noun names a request, such as "write".
+func (f *failures) phrases(noun string, exact bool) (all []string) {
 	for _, kind := range f.kinds {
 		n := f.counts[kind]
-		all = append(all, fmt.Sprintf("%s of %s %s %s", counted(n, f.noun, exact), kind.client, wasOrWere(n), kind.outcome))
+		all = append(all, fmt.Sprintf("%s of %s %s %s", counted(n, noun, exact), kind.client, wasOrWere(n), kind.outcome))
 	}
 	if len(all) > maxNames {
-		all = append(all[:maxNames], fmt.Sprintf("other %ss failed too", f.noun))
+		all = append(all[:maxNames], fmt.Sprintf("other %ss failed too", noun))
 	}
 	return all
 }

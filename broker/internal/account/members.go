@@ -26,18 +26,14 @@ var plurals = map[string]string{
 
 // membersText returns how the members of a group have ended, in order, or "" if that is not known.
 func (p *period) membersText(r *reading) string {
-	if r.group == "" {
+	switch len(r.endings) {
+	case 0:
 		return ""
-	}
-	endings := p.endingsOf(r)
-	switch {
-	case len(endings) == 0:
-		return ""
-	case len(endings) == 1:
-		return endings[0]
+	case 1:
+		return r.endings[0]
 	}
 	var counts tally
-	for _, ending := range endings {
+	for _, ending := range r.endings {
 		counts.add(ending, 1)
 	}
 	phrases := counts.phrases(func(ending string, n int64) string {
@@ -49,12 +45,12 @@ func (p *period) membersText(r *reading) string {
 		}
 		return fmt.Sprint(n, " ", ending)
 	})
-	return fmt.Sprintf("had %s: %s", counted(int64(len(endings)), "member", p.hasChanges), list(phrases))
+	return fmt.Sprintf("had %s: %s", counted(int64(len(r.endings)), "member", p.hasChanges), list(phrases))
 }
 
-// endingsOf returns the ending of each member that has fetched or left in the period, in the order in which they began.
+// addEndings adds to r the ending of each member that has fetched or left in the period, in the order in which they began.
 // The other members that the group has now follow.
-func (p *period) endingsOf(r *reading) (endings []string) {
+func (p *period) addEndings(r *reading) {
 	slices.SortStableFunc(r.ranges, func(a, b *readers.Range) int { return a.Began.Compare(b.Began) })
 	var members []string
 	last := map[string]*readers.Range{}
@@ -84,14 +80,14 @@ func (p *period) endingsOf(r *reading) (endings []string) {
 		if ending.Removal == nil && removals[member] != nil { // it had lost its partitions before, or had none
 			ending = readers.EndingOf(p.History, removals[member])
 		}
-		endings = append(endings, p.endingText(ending))
+		r.endings = append(r.endings, p.endingText(ending))
 	}
 	for _, m := range p.Members[r.group] {
 		if last[m.ID] == nil && removals[m.ID] == nil {
-			endings = append(endings, p.stateText(m))
+			r.endings = append(r.endings, p.stateText(m))
 		}
 	}
-	return slices.DeleteFunc(endings, func(ending string) bool { return ending == "" })
+	r.endings = withoutEmpty(r.endings...)
 }
 
 // stateText returns the state of a member without a known fetch in the period, or "" if it may be one of an earlier time.

@@ -19,6 +19,17 @@ type reading struct {
 	topics        map[string]*deliveries
 	ranges        []*readers.Range // those that were in use
 	idle          int64            // the time of its last fetch or change without a delivery
+
+	// Only a group has the fields below.
+	commits                [][]*history.Commit // of each partition
+	failed                 failures            // of commits
+	endings                []string            // of its members
+	acknowledged           tally               // records of a share group, by the values of acknowledgments
+	mayLackAcknowledgments bool
+}
+
+func (r *reading) isShareGroup() bool {
+	return r.group != "" && slices.ContainsFunc(r.ranges, func(one *readers.Range) bool { return one.Share })
 }
 
 // deliveries counts the offsets of one topic that a reader was sent.
@@ -30,32 +41,46 @@ type deliveries struct {
 	mayHaveGaps           bool // some offsets may hold no record
 }
 
-// readerLines returns the lines of the selected groups and clients, and the topics that they have used.
-func (p *period) readerLines() (lines []Line, used map[string]bool) {
-	used = map[string]bool{}
+// activeReaders returns the facts of the selected groups and clients that have done anything in the period.
+func (p *period) activeReaders() (active []*reading) {
 	all := p.readings()
 	for _, key := range slices.SortedFunc(maps.Keys(all), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
 		r := all[key]
-		line := Line{Kind: AboutReader, Subject: "group " + r.group}
-		if r.group == "" {
-			line.Subject = "client " + r.client
-			if r.client == "" {
-				line.Subject = "a client"
-			}
+		if r.isShareGroup() {
+			p.addAcknowledgments(r)
+		} else if r.group != "" {
+			p.addCommits(r)
 		}
-		commits, failed := p.commitsText(r)
 		if r.first == 0 && (r.idle == 0 || r.group == "" && len(r.topics) == 0) {
 			continue
 		}
-		clauses := slices.DeleteFunc([]string{p.sentText(r), commits, p.membersText(r)}, func(s string) bool { return s == "" })
-		line.Text = strings.Join(append([]string{list(clauses)}, failed...), "; ")
-		line.span = span{cmp.Or(r.first, r.idle), cmp.Or(r.last, r.idle), r.oldest}
-		lines = append(lines, line)
-		for topic := range r.topics {
-			used[topic] = true
+		if r.group != "" {
+			p.addEndings(r)
 		}
+		active = append(active, r)
 	}
-	return lines, used
+	return active
+}
+
+// readerLines returns a line for each reader.
+func (p *period) readerLines(all []*reading) (lines []Line) {
+	for _, r := range all {
+		subject, done := "group "+r.group, ""
+		switch {
+		case r.isShareGroup():
+			done = r.acknowledgmentsText()
+		case r.group != "":
+			done = p.commitsText(r)
+		case r.client != "":
+			subject = "client " + r.client
+		default:
+			subject = "a client"
+		}
+		clauses := withoutEmpty(list(withoutEmpty(p.sentText(r), done, p.membersText(r))), r.stepBackText())
+		text := strings.Join(append(clauses, r.failed.phrases("commit", p.hasChanges)...), "; ")
+		lines = append(lines, Line{AboutReader, subject, text, span{cmp.Or(r.first, r.idle), cmp.Or(r.last, r.idle), r.oldest}})
+	}
+	return lines
 }
 
 // readings returns the selected readers, by group and client id. Some may have done nothing in the period.

@@ -3,6 +3,7 @@ package account
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/oncelog/oncelog/protocol"
@@ -28,6 +29,11 @@ func someOf(names []string) string {
 	return list(names)
 }
 
+// withoutEmpty returns the phrases that are not empty.
+func withoutEmpty(phrases ...string) []string {
+	return slices.DeleteFunc(slices.Clone(phrases), func(phrase string) bool { return phrase == "" })
+}
+
 // counted returns a count and its noun, as a lower bound unless it is exact.
 func counted(n int64, noun string, exact bool) string {
 	if exact {
@@ -44,13 +50,16 @@ func wasOrWere(n int64) string {
 	return "were"
 }
 
+// The names of oncelog's own writers.
+const theTest, theFixture = "the test", "the fixture"
+
 // clientName names a client id. oncelog's own clients have random ones.
 func clientName(id string) string {
 	switch {
 	case strings.HasPrefix(id, "oncelog-send-"):
-		return "the test"
+		return theTest
 	case strings.HasPrefix(id, "oncelog-fixture-"):
-		return "the fixture"
+		return theFixture
 	}
 	return cmp.Or(id, "a client without an id")
 }

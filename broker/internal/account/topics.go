@@ -40,6 +40,8 @@ func (p *period) findPartitions() {
 	maps.DeleteFunc(p.partitions, func(name string, _ []int32) bool { return !p.selects(name) })
 }
 
+func (s Scope) selectsAll() bool { return len(s.Topics) == 0 && s.Group == "" }
+
 func (p *period) selects(topic string) bool {
 	return len(p.Scope.Topics) == 0 || slices.Contains(p.Scope.Topics, topic)
 }
@@ -59,33 +61,56 @@ func (p *period) part(id history.PartitionID) *part {
 // writes holds what clients have written to one topic.
 type writes struct {
 	span
+	topic                    string
 	exact                    bool
+	wasReplaced              bool // see part
 	records                  int64
 	partitions               int
 	clients                  tally // of records
 	aborted, open, truncated int64
-	failures                 []string
+	deleted                  int64 // those before the log start offset
+	failed                   *failures
 }
 
-// topicLines returns a line for each topic with writes, and for the others. used has the topics of the selected readers.
-func (p *period) topicLines(used map[string]bool) (lines []Line) {
-	failures := p.failedWrites()
-	names := slices.AppendSeq(slices.Collect(maps.Keys(p.partitions)), maps.Keys(failures))
-	var empty, unknown []string
+// allWrites returns the facts of the selected topics. If a group is selected, these are the topics of the given readers.
+func (p *period) allWrites(readers []*reading) (all []*writes) {
+	failed := p.failedWrites()
+	names := slices.AppendSeq(slices.Collect(maps.Keys(p.partitions)), maps.Keys(failed))
 	for _, topic := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		if p.Group != "" && !used[topic] {
-			continue
-		}
-		switch w := p.writesTo(topic, failures[topic]); {
-		case w.first != 0:
-			lines = append(lines, Line{AboutTopic, "topic " + topic, w.text(), w.span})
-		case w.exact:
-			empty = append(empty, topic)
-		default:
-			unknown = append(unknown, topic)
+		if p.Group == "" || slices.ContainsFunc(readers, func(r *reading) bool { return r.topics[topic] != nil }) {
+			all = append(all, p.writesTo(topic, cmp.Or(failed[topic], new(failures))))
 		}
 	}
-	if len(names) == 0 && p.Sources.Topics != nil && len(p.Scope.Topics) == 0 && p.Group == "" {
+	return all
+}
+
+// hasOnlyTheTestWritten reports whether the test or its fixture has written records, and certainly no other client has tried to.
+func hasOnlyTheTestWritten(all []*writes) bool {
+	isOther := func(client string) bool { return client != theTest && client != theFixture }
+	var records int64
+	for _, w := range all {
+		if !w.exact || w.wasReplaced || len(w.failed.kinds) > 0 || slices.ContainsFunc(w.clients.names, isOther) {
+			return false
+		}
+		records += w.records
+	}
+	return records > 0
+}
+
+// topicLines returns a line for each topic with writes, and for the others.
+func (p *period) topicLines(all []*writes) (lines []Line) {
+	var empty, unknown []string
+	for _, w := range all {
+		switch {
+		case w.first != 0:
+			lines = append(lines, Line{AboutTopic, "topic " + w.topic, w.text(p.hasChanges), w.span})
+		case w.exact:
+			empty = append(empty, w.topic)
+		default:
+			unknown = append(unknown, w.topic)
+		}
+	}
+	if len(all) == 0 && p.Sources.Topics != nil && p.selectsAll() {
 		return []Line{{Kind: AboutTopic, Subject: "topics", Text: "none exists"}}
 	}
 	return slices.Concat(lines, p.idleLines(empty, "no record was written"), p.idleLines(unknown, "it is not known what was written"))
@@ -100,7 +125,7 @@ func (p *period) idleLines(topics []string, text string) (lines []Line) {
 		return 0
 	}
 	if len(topics) > maxNames {
-		slices.SortStableFunc(topics, func(a, b string) int { return cmp.Compare(created(b), created(a)) })
+		topics = slices.SortedStableFunc(slices.Values(topics), func(a, b string) int { return cmp.Compare(created(b), created(a)) })
 		return []Line{{AboutTopic, protocol.Count(len(topics), "topic"), text + ": " + someOf(topics), span{last: created(topics[0])}}}
 	}
 	for _, topic := range topics {
@@ -110,24 +135,36 @@ func (p *period) idleLines(topics []string, text string) (lines []Line) {
 }
 
 func (p *period) writesTo(topic string, failed *failures) *writes {
-	w := &writes{exact: !p.Partial}
+	w := &writes{topic: topic, exact: !p.Partial, failed: failed}
 	var batches []*history.Batch
 	for _, partition := range p.partitions[topic] {
 		one := p.part(history.PartitionID{Topic: topic, Partition: partition})
 		own := inPeriod(p, one.Batches)
 		batches, w.exact = append(batches, own...), w.exact && one.hasWrites
 		w.partitions += min(len(own), 1)
+		w.wasReplaced = w.wasReplaced || one.wasReplaced
+		w.deleted += p.deletedOf(history.PartitionID{Topic: topic, Partition: partition})
 	}
 	slices.SortFunc(batches, func(a, b *history.Batch) int { return a.Compare(b.Event) })
 	for _, b := range batches {
 		w.add(b)
 	}
-	if failed != nil {
+	if failed.first != 0 {
 		w.include(failed.first)
 		w.include(failed.last)
-		w.failures = failed.phrases(p.hasChanges)
 	}
 	return w
+}
+
+// deletedOf counts the records of the period that are before the log start offset of a partition.
+func (p *period) deletedOf(id history.PartitionID) (n int64) {
+	start := cmp.Or(p.Sources.Topics[id.Topic], new(Topic)).Starts[id.Partition]
+	for _, b := range inPeriod(p, p.part(id).current.Partition(id).Batches) {
+		if b.TruncatedBy == nil {
+			n += max(min(b.LastOffset+1, start)-b.Offset, 0)
+		}
+	}
+	return n
 }
 
 func (w *writes) add(b *history.Batch) {
@@ -146,7 +183,8 @@ func (w *writes) add(b *history.Batch) {
 	}
 }
 
-func (w *writes) text() string {
+// text returns the clauses about w. hasFailures says that all failed writes are known.
+func (w *writes) text(hasFailures bool) string {
 	text := counted(w.records, "record", w.exact)
 	if w.partitions > 1 {
 		text += " in " + protocol.Count(w.partitions, "partition")
@@ -164,12 +202,15 @@ func (w *writes) text() string {
 	for _, one := range []struct {
 		n    int64
 		fate string
-	}{{w.aborted, "aborted"}, {w.open, "in a transaction that has not ended"}, {w.truncated, "removed after a change of the leader"}} {
+	}{
+		{w.aborted, "aborted"}, {w.open, "in a transaction that has not ended"}, {w.truncated, "removed after a change of the leader"},
+		{w.deleted, "no longer stored (retention or DeleteRecords)"},
+	} {
 		if one.n > 0 {
 			clauses = append(clauses, fmt.Sprintf("%d of them %s", one.n, one.fate))
 		}
 	}
-	return strings.Join(append(clauses, w.failures...), "; ")
+	return strings.Join(append(clauses, w.failed.phrases("write", hasFailures)...), "; ")
 }
 
 // failedWrites returns the rejected and dropped writes to the selected topics.
@@ -177,7 +218,7 @@ func (p *period) failedWrites() map[string]*failures {
 	all := map[string]*failures{}
 	add := func(e *history.Event, outcome string) {
 		if e.Topic != "" && p.selects(e.Topic) {
-			all[e.Topic] = cmp.Or(all[e.Topic], &failures{noun: "write"})
+			all[e.Topic] = cmp.Or(all[e.Topic], new(failures))
 			all[e.Topic].add(e, outcome)
 		}
 	}

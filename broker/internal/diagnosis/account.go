@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/account"
@@ -39,7 +40,23 @@ func (x *Examiner) Account(ctx context.Context, scope account.Scope, partial boo
 	if sources.Topics != nil {
 		sources.Members = x.currentMembers(ctx, scope.Group)
 	}
+	x.addStarts(ctx, sources.Topics)
 	return account.Of(sources, scope)
+}
+
+// addStarts sets the log start offsets of the topics, as far as their leaders report them in time.
+func (x *Examiner) addStarts(ctx context.Context, topics map[string]*account.Topic) {
+	if len(topics) == 0 {
+		return
+	}
+	ctx, cancel := withExtraTime(ctx)
+	defer cancel()
+	starts, _ := x.admin.ListStartOffsets(ctx, slices.Collect(maps.Keys(topics))...) // without one, no record counts as deleted
+	starts.Each(func(o kadm.ListedOffset) {
+		if topic := topics[o.Topic]; topic != nil && o.Err == nil {
+			topic.Starts[o.Partition] = o.Offset
+		}
+	})
 }
 
 // currentMembers returns the members of the groups, or only those of the group only if that is set. A group that cannot be described
@@ -89,7 +106,7 @@ func (x *Examiner) listTopics(ctx context.Context, wanted []string) map[string]*
 	topics := map[string]*account.Topic{}
 	for name, detail := range listed {
 		if len(wanted) == 0 || slices.Contains(wanted, name) {
-			topics[name] = &account.Topic{Partitions: detail.Partitions.Numbers()}
+			topics[name] = &account.Topic{Partitions: detail.Partitions.Numbers(), Starts: map[int32]int64{}}
 		}
 	}
 	return topics

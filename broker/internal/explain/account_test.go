@@ -29,6 +29,10 @@ func (s *stage) writeSome(count int) {
 	}
 }
 
+func (s *stage) sendAsTest() {
+	s.must(s.send(sending{client: "oncelog-send-1", id: -1, epoch: -1, first: -1}))
+}
+
 func (s *stage) commitEach(c *consumer, offsets ...int64) {
 	for _, offset := range offsets {
 		s.must(c.commitAt(offset))
@@ -36,7 +40,7 @@ func (s *stage) commitEach(c *consumer, offsets ...int64) {
 }
 
 func TestTheAccountHasCountsAndOrder(t *testing.T) {
-	const written = "topic orders 3 records, written by app"
+	const written, byTest = "topic orders 3 records, written by app", "topic orders 1 record, written by the test"
 	for name, test := range map[string]struct {
 		play func(*stage) (since time.Time)
 		want []string
@@ -116,6 +120,26 @@ func TestTheAccountHasCountsAndOrder(t *testing.T) {
 			s.consume("", "reader")
 			return
 		}, []string{written, "client reader was sent 3 offsets of orders"}},
+		"records were deleted": {func(s *stage) (_ time.Time) {
+			s.must(s.send(sending{id: -1, epoch: -1, first: -1, count: 3}))
+			_, err := kadm.NewClient(s.client("admin")).DeleteRecords(s.t.Context(), kadm.Offsets{topic: {0: {Topic: topic, At: 2}}})
+			s.must(err)
+			return
+		}, []string{written + "; 2 of them no longer stored (retention or DeleteRecords)"}},
+		"only the test": {func(s *stage) (_ time.Time) {
+			s.sendAsTest()
+			return
+		}, []string{byTest, "other clients none has written or read a record, or joined a group"}},
+		"the test and a writer": {func(s *stage) (_ time.Time) {
+			s.sendAsTest()
+			s.writeOne()
+			return
+		}, []string{"topic orders 2 records, written by the test (1) and app (1)"}},
+		"the test and a reader that gets nothing": {func(s *stage) (_ time.Time) {
+			s.sendAsTest()
+			s.consume("", "reader", atEnd)
+			return
+		}, []string{byTest, "client reader was sent no record of orders"}},
 		"a fault": {func(s *stage) (_ time.Time) {
 			s.behindFaults("error code=NOT_LEADER_OR_FOLLOWER").play("a")
 			return
@@ -183,6 +207,26 @@ func TestTheAccountNeverTakesAMissingLeaveForACrash(t *testing.T) {
 		}
 		if strings.Count(got, "disconnected (it is not known whether it left)") != 2 {
 			t.Errorf("with one event:\n%s", got)
+		}
+	})
+}
+
+// Whichever events are gone, a client that has written is never said to be absent.
+func TestTheLastLineSaysThatOnlyTheTestHasWritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		s.sendAsTest()
+		summary, _ := s.summary(s.ring.Kept(), 5)
+		if got := explain.Brief(summary, false); !strings.HasSuffix(got, "or joined a group\n") {
+			t.Errorf("got\n%s", got)
+		}
+		s.writeOne()
+		s.sendAsTest()
+		all := s.ring.Kept()
+		for gone := range all {
+			if got := s.account(time.Time{}, all[gone:]); strings.Contains(got, "other clients") {
+				t.Fatalf("without the first %d events:\n%s", gone, got)
+			}
 		}
 	})
 }

@@ -48,7 +48,9 @@ func Brief(s *Summary, overlapped bool) string {
 	}
 	heading := "During this test:"
 	if len(blocks) == 0 && !s.account.Has(account.AboutDown) {
-		heading, last = "No cause found. "+heading, append(last, cannotSee)
+		if heading = "No cause found. " + heading; !s.account.Has(account.AboutAbsence) {
+			last = append(last, cannotSee)
+		}
 	}
 	room := maxBriefLines - len(last)
 	if len(s.account) == 0 {
