@@ -165,7 +165,7 @@ func TestFailuresAfterAReset(t *testing.T) {
 }
 
 func TestFailuresLeaveOutEarlierTests(t *testing.T) {
-	for runs, want := range map[bool]string{false: nothingText, true: "Group billing has records left"} {
+	for runs, want := range map[bool]string{false: nothingText, true: "group billing"} {
 		onSharedBroker(t, fmt.Sprint("the consumer runs: ", runs), func(s *sharedBroker) {
 			s.must(s.write(s.client()))
 			member := s.member()
@@ -182,7 +182,7 @@ func TestFailuresLeaveOutEarlierTests(t *testing.T) {
 		s.must(s.write(s.client()))
 		s.nextTest()
 		s.member().Close()
-		s.expect("Group billing has records left")
+		s.expect("group billing  was sent 1 record of orders, committed nothing, and left")
 	})
 	for blocks, want := range map[bool]string{false: nothingText, true: "open transaction is that of shop"} {
 		onSharedBroker(t, fmt.Sprint("a transaction blocks new records: ", blocks), func(s *sharedBroker) {

@@ -70,6 +70,7 @@ type writes struct {
 	aborted, open, truncated int64
 	deleted                  int64 // those before the log start offset
 	failed                   *failures
+	isGone                   bool // the topic was deleted after these writes
 }
 
 // allWrites returns the facts of the selected topics. If a group is selected, these are the topics of the given readers.
@@ -149,6 +150,7 @@ func (p *period) writesTo(topic string, failed *failures) *writes {
 	for _, b := range batches {
 		w.add(b)
 	}
+	w.isGone = len(batches) > 0 && p.Sources.Topics != nil && p.Sources.Topics[topic] == nil
 	if failed.first != 0 {
 		w.include(failed.first)
 		w.include(failed.last)
@@ -209,6 +211,9 @@ func (w *writes) text(hasFailures bool) string {
 		if one.n > 0 {
 			clauses = append(clauses, fmt.Sprintf("%d of them %s", one.n, one.fate))
 		}
+	}
+	if w.isGone {
+		clauses = append(clauses, "the topic was deleted")
 	}
 	return strings.Join(append(clauses, w.failed.phrases("write", hasFailures)...), "; ")
 }

@@ -119,6 +119,15 @@ func (d *Diagnosis) IsHindered() bool {
 	return slices.ContainsFunc(d.findings, func(f finding) bool { return !f.remark })
 }
 
+// Hindrances returns a line without advice on the findings that IsHindered counts and that an account lacks, or "".
+func (d Diagnosis) Hindrances() string {
+	d.findings = slices.DeleteFunc(slices.Clone(d.findings), func(f finding) bool { return f.remark || f.text == hasNoMembers })
+	if !d.HasFindings() {
+		return ""
+	}
+	return "Group " + d.Group + ": " + d.WithoutAdvice().Reasons()
+}
+
 // HasFindings reports whether Text has more to say than how far the group is.
 func (d *Diagnosis) HasFindings() bool { return len(d.findings) > 0 }
 

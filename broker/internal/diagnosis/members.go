@@ -162,11 +162,13 @@ func rebalancing(f *facts) finding {
 	return found
 }
 
+const hasNoMembers = "it has no members"
+
 func noMembers(f *facts) finding {
 	if len(f.Members) > 0 || !f.isBehind() {
 		return finding{}
 	}
-	return finding{text: "it has no members"}
+	return finding{text: hasNoMembers}
 }
 
 // frequentRebalances finds a group that rebalances instead of working. Starting many members at once looks the same.

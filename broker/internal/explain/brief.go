@@ -26,19 +26,10 @@ const (
 	cannotSee = "The broker cannot see inside your program. oncelog try tests it for losses."
 )
 
-// Brief returns the worst problems and, unless they show certain harm, the account of the period, in at most 14 printable lines.
+// Brief returns the proven problems and, unless they show certain harm, the account of the period, in at most 14 printable lines.
 // overlapped adds that they may belong to other tests.
 func Brief(s *Summary, overlapped bool) string {
-	var blocks [][]string
-	for _, entry := range s.Entries {
-		blocks = append(blocks, briefEntry(entry))
-	}
-	for _, line := range s.Present {
-		blocks = append(blocks, []string{line})
-	}
-	if line := habitsLine(s.habitual); line != "" { // the test may have failed because the program had processed them
-		blocks = append(blocks, []string{line})
-	}
+	blocks, facts := s.briefParts()
 	var last []string
 	if len(s.Unknown) > 0 {
 		last = append(last, "Not everything could be checked. "+protocol.Printable(s.Unknown[0]))
@@ -53,14 +44,48 @@ func Brief(s *Summary, overlapped bool) string {
 		}
 	}
 	room := maxBriefLines - len(last)
-	if len(s.account) == 0 {
+	if len(s.account)+len(facts) == 0 {
 		if len(blocks) == 0 {
 			last[0] = "No cause found. " + last[0]
 		}
 		return strings.Join(append(fit(blocks, room), last...), "\n") + "\n"
 	}
-	lines := append(fit(blocks, room-1-min(len(s.account), minAccountLines)), heading)
-	return strings.Join(slices.Concat(lines, s.Account(room-len(lines)), last), "\n") + "\n"
+	lines := append(fit(blocks, room-1-min(len(s.account)+len(facts), minAccountLines)), heading)
+	room -= len(lines)
+	below := fit(facts, max(room-len(s.account), room/2))
+	return strings.Join(slices.Concat(lines, s.Account(room-len(below)), below, last), "\n") + "\n"
+}
+
+// briefParts returns the lines of each proven entry, and a line for each other fact that the account lacks.
+func (s *Summary) briefParts() (blocks, facts [][]string) {
+	for _, entry := range s.Entries {
+		var proven, others []Explanation
+		for _, x := range entry {
+			if x.isProven() {
+				proven = append(proven, x)
+			} else if !x.needsNoLine(len(s.account) > 0) {
+				others = append(others, x)
+			}
+		}
+		if len(proven) > 0 {
+			blocks = append(blocks, briefEntry(proven))
+		}
+		if len(others) > 0 {
+			facts = append(facts, []string{"  " + protocol.Printable(others[0].fact()) + moreLike(others)})
+		}
+	}
+	for _, fact := range s.facts {
+		facts = append(facts, []string{"  " + protocol.Printable(fact)})
+	}
+	return blocks, facts
+}
+
+// moreLike counts the problems of an entry after the first.
+func moreLike(entry []Explanation) string {
+	if len(entry) == 1 {
+		return ""
+	}
+	return fmt.Sprintf(" (and %d more like this)", len(entry)-1)
 }
 
 // fit returns at most limit lines: those of the first blocks, and one that counts the others.
@@ -99,10 +124,7 @@ func (x *Explanation) brief() (title, cause, do string) {
 func briefEntry(entry []Explanation) []string {
 	x := &entry[0]
 	title, cause, do := x.brief()
-	if len(entry) > 1 {
-		title += fmt.Sprintf(" (and %d more like this)", len(entry)-1)
-	}
-	lines := []string{protocol.Printable(title)}
+	lines := []string{protocol.Printable(title) + moreLike(entry)}
 	for _, line := range [][2]string{{"cause", cause}, {"records", x.Records}, {"do", do}} {
 		if line[1] != "" {
 			lines = append(lines, fmt.Sprintf("  %-7s %s", line[0], protocol.Printable(line[1])))

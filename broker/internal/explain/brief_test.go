@@ -21,10 +21,11 @@ func TestTheBriefTextHasAtMost14Lines(t *testing.T) {
 		for present := range 16 {
 			s := &explain.Summary{
 				Entries: slices.Repeat([][]explain.Explanation{{{Problem: explain.Lost, Batch: &lost, Cause: "cause", Do: "do"}}}, entries),
-				Present: slices.Repeat([]string{"a group"}, present), Unknown: []string{"A gap.", "Another."},
+				Unknown: []string{"A gap.", "Another."},
 			}
+			s.SetFacts(slices.Repeat([]string{"a group"}, present))
 			text := explain.Brief(s, true)
-			isCut := 3*entries+present > 12
+			isCut := 3*entries+min(present, 1)+present > 12 || entries == 0 && present > 10 // the last line says what the broker cannot see
 			if strings.Count(text, "\n") > 14 || strings.Contains(text, "Not shown") != isCut || !strings.Contains(text, "A gap.") {
 				t.Errorf("%d entries and %d groups:\n%s", entries, present, text)
 			}

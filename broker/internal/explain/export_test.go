@@ -18,3 +18,6 @@ func Refusals(all []event.Event, wanted func(*event.Event) bool, limit int) []Ex
 	h := history.New(all)
 	return explainRefusals(h, rejections(h, wanted), limit)
 }
+
+// SetFacts sets the lines that a failed test prints below the account.
+func (s *Summary) SetFacts(facts []string) { s.facts = facts }

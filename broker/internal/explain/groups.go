@@ -96,12 +96,12 @@ func (s *Summary) addGroups(ctx context.Context, client *kgo.Client, x *diagnosi
 	if q.Group != "" || q.Client != "" {
 		return
 	}
-	text, err := OldestOpen(ctx, kadm.NewClient(client), q.Topic, active)
+	text, do, err := OldestOpen(ctx, kadm.NewClient(client), q.Topic, active)
 	if err != nil {
 		s.Unknown = append(s.Unknown, unknownProgress("open transactions", err))
 	}
 	if text != "" {
-		s.Present = append(s.Present, text)
+		s.Present, s.facts = append(s.Present, protocol.Printable(text+"; "+do+".")), append(s.facts, text)
 	}
 }
 
@@ -125,6 +125,9 @@ func (s *Summary) addGroup(d *diagnosis.Diagnosis, q Query) {
 	}
 	if q.Group != "" || isNotable && q.Client == "" {
 		s.Present = append(s.Present, protocol.Printable(d.Text()))
+		if text := d.Hindrances(); text != "" {
+			s.facts = append(s.facts, text)
+		}
 	}
 }
 

@@ -213,6 +213,7 @@ func (m *healthyRun) wantNoEntry(meanwhile func(), seen map[string]int) {
 	if len(summary.Entries) > 0 {
 		m.t.Error(text)
 	}
+	wantOnlyTheAccount(m.t, explain.Brief(summary, false))
 	for _, note := range summary.Unknown {
 		switch {
 		case strings.Contains(note, "do not show their group"):
@@ -272,6 +273,18 @@ func (m *healthyRun) play(random *rand.Rand, seen map[string]int) {
 	}
 }
 
+// cleanUp deletes the groups and the topics, and then resets the broker, as tests do.
+func (m *healthyRun) cleanUp() {
+	ctx, admin := m.t.Context(), kadm.NewClient(m.client("kgo"))
+	_, err := admin.DeleteGroups(ctx, slices.Sorted(maps.Keys(healthyPrograms))...) // some have never existed
+	m.must(err)
+	_, err = admin.DeleteTopics(ctx, "input", "outbox", "compacted", "copies", "rare", "mail-retry", "sums")
+	m.must(err)
+	wantOnlyTheAccount(m.t, m.brief())
+	m.must(m.servers[0].Reset(ctx))
+	wantOnlyTheAccount(m.t, m.brief())
+}
+
 func TestHealthyMixtures(t *testing.T) {
 	seed, seen := testseed.Get(t), map[string]int{}
 	for n := range *mixtures {
@@ -281,6 +294,7 @@ func TestHealthyMixtures(t *testing.T) {
 				if m.play(rand.New(rand.NewPCG(uint64(seed), uint64(n))), seen); len(m.processed) == 0 {
 					t.Error("no record was processed")
 				}
+				m.cleanUp()
 			})
 		})
 	}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/internal/leaders"
-	"github.com/oncelog/oncelog/protocol"
 )
 
 // An OpenTransaction is a transaction that is open on one partition. It hangs if no coordinator will end it (KIP-664).
@@ -168,18 +167,18 @@ func howToEnd(id string) string {
 	return fmt.Sprintf("oncelog txn explain %[1]s shows when the transaction times out, and oncelog txn abort %[1]s ends it now", quote(id))
 }
 
-// OldestOpen returns a printable line on the oldest open transaction in a topic, or in all topics if topic is empty.
+// OldestOpen returns a line on the oldest open transaction in a topic, or in all topics if topic is empty, and the advice.
 // It returns "" if there is none in a partition of active. With an error, the line is about the transactions that could be checked.
-func OldestOpen(ctx context.Context, admin *kadm.Client, topic string, active *history.Activity) (string, error) {
+func OldestOpen(ctx context.Context, admin *kadm.Client, topic string, active *history.Activity) (text, do string, err error) {
 	topics, err := admin.ListTopics(ctx)
 	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool { return topic != "" && name != topic })
 	if err != nil || len(topics) == 0 {
-		return "", err
+		return "", "", err
 	}
 	open, err := OpenTransactions(ctx, admin, topics.TopicsSet())
 	open = slices.DeleteFunc(open, func(t OpenTransaction) bool { return !active.HasPartition(partitionID(t.Topic, t.Partition)) })
 	if len(open) == 0 {
-		return "", err
+		return "", "", err
 	}
 	t := slices.MinFunc(open, func(a, b OpenTransaction) int { return a.Began.Compare(b.Began) })
 	which, do := fmt.Sprintf("that of %s, since %s", t.ID, timeAt(t.Began)), howToEnd(t.ID)
@@ -190,6 +189,6 @@ func OldestOpen(ctx context.Context, admin *kadm.Client, topic string, active *h
 	if err != nil {
 		oldest += " that is known"
 	}
-	return protocol.Printable(oldest + fmt.Sprintf(" is %s. In %s-%d, read_committed consumers get no record "+
-		"from offset %d on, even if it is committed; %s.", which, t.Topic, t.Partition, t.FirstOffset, do)), err
+	return oldest + fmt.Sprintf(" is %s. In %s-%d, read_committed consumers get no record "+
+		"from offset %d on, even if it is committed", which, t.Topic, t.Partition, t.FirstOffset), do, err
 }

@@ -127,9 +127,9 @@ func TestTheOldestOpenTransactionIsNamedWithoutAGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)
 		oldest := func(topic string) string {
-			text, err := explain.OldestOpen(t.Context(), kadm.NewClient(s.client("asks")), topic, nil)
+			text, do, err := explain.OldestOpen(t.Context(), kadm.NewClient(s.client("asks")), topic, nil)
 			s.must(err)
-			return text
+			return text + do
 		}
 		endOlder := s.openTransaction("older")
 		tick()

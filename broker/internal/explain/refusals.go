@@ -38,13 +38,15 @@ func routine(r *history.Rejection) bool {
 	if r.Detailed {
 		return false
 	}
-	if r.Topic == probeTopic || r.Client == await.ClientID {
+	if r.Topic == probeTopic || r.Client == await.ClientID || r.EndedByDeletion {
 		return true
 	}
 	switch r.Err() {
 	case kerr.MemberIDRequired, kerr.RebalanceInProgress, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress,
 		kerr.NotCoordinator, kerr.FetchSessionIDNotFound, kerr.InvalidFetchSessionEpoch:
 		return true
+	case kerr.UnknownMemberID: // a member that the group has already removed loses nothing
+		return r.API == kmsg.LeaveGroup.Int16()
 	case kerr.GroupIDNotFound: // tools try one kind of group after the other
 		describes := []kmsg.Key{kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.ShareGroupDescribe, kmsg.DescribeShareGroupOffsets}
 		return slices.Contains(describes, kmsg.Key(r.API))

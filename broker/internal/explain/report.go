@@ -10,6 +10,7 @@ import (
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/internal/account"
 	"github.com/oncelog/oncelog/broker/internal/diagnosis"
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -62,6 +63,9 @@ func Summarize(ctx context.Context, client *kgo.Client, q Query) (*Summary, erro
 		s.Since = time.Unix(0, e.At)
 	}
 	s.Present = append(s.Present, missingRetryLines(a.history, q)...)
+	if e := history.Last(a.history.MissingRetries(), func(e *history.Event) bool { return q.selects(e.Event) }); e != nil {
+		s.facts = append(s.facts, e.String())
+	}
 	x := diagnosis.NewExaminer(client, a.history)
 	s.addGroups(ctx, client, x, a.history, q)
 	if !s.hasCause() || len(a.history.Down()) > 0 {

@@ -165,8 +165,8 @@ func (s *stage) wantRepeat(want explain.Cause) {
 	if isCounted := strings.Contains(text, "Sent again after"); got != want || isCounted != (want == "") {
 		s.t.Errorf("got the cause %q, want %q:\n%s", got, want, text)
 	}
-	if want == "" {
-		wantPhrases(s.t, explain.Brief(summary, false), "Sent again after")
+	if brief := explain.Brief(summary, false); strings.Contains(brief, "Sent again after") {
+		s.t.Errorf("a failed test is reassured:\n%s", brief)
 	}
 	if found, _ := s.readingProblems(); len(found) != 1 {
 		s.t.Errorf("JSON has:\n%s", textOf(s.t, found...))

@@ -31,6 +31,7 @@ type Summary struct {
 	Since     time.Time       // from when on the writes are known; zero if no event shows one
 
 	habitual []Explanation   // the repeats that healthy programs cause too, which get no entry
+	facts    []string        // the part of Present that a failed test prints, without advice
 	account  account.Account // nil if an entry has the cause; see hasCause
 	keptDown []string        // set only by SummarizeEvents
 }
@@ -56,9 +57,9 @@ func (s *Summary) Period() string {
 	return "from " + format(s.Since) + " until now"
 }
 
-// hasCause reports whether an entry shows certain harm, or a group that cannot go on. Anything less may not be what the user seeks.
+// hasCause reports whether an entry proves harm, or a group that cannot go on. Anything less may not be what the user seeks.
 func (s *Summary) hasCause() bool {
-	return len(s.Entries) > 0 && s.Entries[0][0].severity() <= noProgress
+	return slices.ContainsFunc(s.Entries, func(entry []Explanation) bool { return entry[0].severity() <= noProgress && entry[0].isProven() })
 }
 
 // summarize ranks and groups the problems of a and those of consumers.

@@ -10,6 +10,7 @@
 //	groups.go        the members and commits of groups
 //	brokers.go       which brokers were down, and which writes their events cover
 //	resets.go        the errors that a reset has caused
+//	deletions.go     the errors that the deletion of a topic has caused
 //	creations.go     the clients that gave up after they had created a topic
 //	activity.go      which topics and groups were used since some time
 //	libraries.go     the library of each client
@@ -107,6 +108,7 @@ func build(events []event.Event, firstPosition int) *History {
 	h.findAttempts()
 	h.findGroups()
 	h.findRejections()
+	h.findDeletedTopics()
 	h.findRemnants()
 	h.findTransactions()
 	h.findFences()

@@ -17,6 +17,10 @@ type Rejection struct {
 	Detailed bool // the event has the names from the request; otherwise it has only the response's first error and its topic
 	// TopicCreated is the first election in the topic since the request began, if that was a lookup which did not find the topic.
 	TopicCreated *Event
+	// TopicDeleted is true if the request did not find a topic that had existed before the newest DeleteTopics request.
+	TopicDeleted bool
+	// EndedByDeletion is true for a fetch that was waiting during that request, and for the requests that were queued behind it.
+	EndedByDeletion bool
 	// Aborted is the aborted transaction that the request was to end, or to continue after its producer was fenced.
 	Aborted *Transaction
 
