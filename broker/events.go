@@ -123,6 +123,12 @@ func (r *produceReply) emitRefused(ctx context.Context) {
 		if errors.As(p.err, &order) {
 			e.WantSequence = order.Want
 		}
+		if p.topic != nil && errors.Is(p.err, kerr.InvalidRecord) {
+			e.State = "not-compacted"
+			if p.topic.settings.Compacted() {
+				e.State = "compacted"
+			}
+		}
 		if e.Digests = ""; e.Offset < 0 && (p.event != nil || errors.Is(p.err, kerr.NotLeaderForPartition)) && i < maxDigestedBatches {
 			e.Digests = p.batch.Digests()
 		}

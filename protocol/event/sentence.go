@@ -215,9 +215,13 @@ func (e *Event) transaction() string {
 }
 
 func (e *Event) fence() string {
-	text := "An older producer is fenced"
-	if e.TransactionalID != "" {
-		text = fmt.Sprintf("The older producer of %s is fenced", e.TransactionalID)
+	which := "older producer"
+	if hasTimedOut := e.API < 0 && e.Client == ""; hasTimedOut {
+		which = "producer"
+	}
+	text := "The " + which + " of " + e.TransactionalID + " is fenced"
+	if e.TransactionalID == "" {
+		text = "A" + Article(which)[1:] + " is fenced"
 	}
 	if e.Client != "" {
 		text += " by " + e.Client

@@ -111,7 +111,7 @@ func TestAFaultHitsTheChosenTopic(t *testing.T) {
 	client := producer(t, b, "shop", kgo.DisableIdempotentWrite())
 	send(tb.ctx, t, client, "input")
 	tb.hit(t, "#to-records")
-	tb.untilText(t, "#problems [data-tone=quiet]", "Found no lost or duplicated record")
+	tb.untilText(t, "#problems [data-tone=quiet]", "Found no record that the broker has lost")
 	tb.produce(t, client, &kgo.Record{Topic: "labels", Value: []byte("output")})
 	tb.press(t, "Check again")
 	tb.untilText(t, "#problems [data-tone=problem]", "labels-0: the record at offset 1 is a duplicate")

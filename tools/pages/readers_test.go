@@ -60,7 +60,7 @@ func TestThePageShowsWhoWaitsForATransactionAndWhoGotItsAbortedRecord(t *testing
 	mail := producer(t, b, "mail-1", kgo.ConsumerGroup("mail"), kgo.ConsumeTopics(topic))
 	audit := producer(t, b, "audit-1", kgo.ConsumerGroup("audit"), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	tb := open(t, browser, b.Console+"/#view=records&group=audit", looks[2])
-	tb.untilText(t, "[data-key=status]", "oncelog txn abort pay")
+	tb.untilText(t, "[data-key=status]", "transaction pay, which times out")
 	must(shop.EndTransaction(t.Context(), kgo.TryAbort))
 	for _, c := range []*kgo.Client{mail, audit} {
 		must(c.CommitRecords(t.Context(), c.PollFetches(t.Context()).Records()...))

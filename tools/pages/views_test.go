@@ -129,7 +129,7 @@ func TestTheRecordsOfAnotherBrokerAreReadOnly(t *testing.T) {
 
 	// The broker's own console does not draw the requests of either console. The last record's events follow theirs.
 	tb.do(t, chromedp.Navigate(b.HTTP))
-	tb.untilText(t, "#problems", "Found no lost or duplicated record")
+	tb.untilText(t, "#problems", "Found no record that the broker has lost")
 	tb.hit(t, "#to-logs")
 	send(tb.ctx, t, producer(t, b, "last"), "end")
 	tb.until(t, patience, "only the applications' clients",

@@ -188,7 +188,10 @@ func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
 		text := fmt.Sprintf("the commit of %s was rejected with %s", who, rejection.ErrorName())
 		return Failure{rejected, text, "", rejection}
 	case pending != nil:
-		const do = "if the transactions time out, raise transaction.timeout.ms or put fewer records in each; " + setAside
+		do := setAside
+		if f.timedOutIDs[pending.TransactionalID] {
+			do = "a transaction has timed out, so raise transaction.timeout.ms or put fewer records in each; " + do
+		}
 		return Failure{aborted, "the transaction of " + pending.TransactionalID + " with its offset did not commit", do, pending}
 	case ending.Kind == readers.Sought:
 		return Failure{seeksBack, who + " asked for it again, as after a seek", setAside, nil}

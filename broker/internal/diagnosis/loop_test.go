@@ -159,12 +159,12 @@ func TestALoopWhoseCommitsDoNotTakeEffect(t *testing.T) {
 			s.want(want, "rejected with UNKNOWN_MEMBER_ID", "!seek")
 		}
 	})
-	withEvents(t, "aborted", func(s stage) {
+	abortFourTimes := func(s stage, timeout time.Duration) {
 		m := member{stage: s, client: s.client("worker")}
 		m.enter("orders")
 		for range 4 {
 			start := kmsg.NewPtrInitProducerIDRequest()
-			start.TransactionalID, start.TransactionTimeoutMillis = new("pay"), 60_000
+			start.TransactionalID, start.TransactionTimeoutMillis = new("pay"), int32(timeout.Milliseconds())
 			producer, err := start.RequestWith(s.Context(), m.client)
 			s.must(err)
 			m.fetch(1)
@@ -176,10 +176,19 @@ func TestALoopWhoseCommitsDoNotTakeEffect(t *testing.T) {
 			commit.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "orders", Partitions: partitions}}
 			_, err = commit.RequestWith(s.Context(), m.client)
 			s.must(err)
-			_, err = start.RequestWith(s.Context(), m.client) // aborts the transaction
+			time.Sleep(2 * time.Second)
+			_, err = start.RequestWith(s.Context(), m.client) // aborts the transaction, unless it has timed out
 			s.must(err)
 			time.Sleep(time.Second)
 		}
-		s.want("stuck at offset 0", "the transaction of pay with its offset did not commit", "transaction.timeout.ms")
+	}
+	const stuck, aborted = "stuck at offset 0", "the transaction of pay with its offset did not commit"
+	withEvents(t, "aborted", func(s stage) {
+		abortFourTimes(s, time.Minute)
+		s.want(stuck, aborted, "!transaction.timeout.ms")
+	})
+	withEvents(t, "timed out", func(s stage) {
+		abortFourTimes(s, time.Second)
+		s.want(stuck, aborted, "transaction.timeout.ms")
 	})
 }

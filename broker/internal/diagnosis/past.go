@@ -23,6 +23,7 @@ type past struct {
 	unknownTopics   []*history.Event // requests of any client for the metadata of a topic that did not exist
 	missingRetries  []*history.Event // of any client, see history.IsMissingRetry
 
+	timedOutIDs map[string]bool                     // the transactional ids of any client whose transactions have timed out
 	ineffective map[progress.Place][]*history.Event // commits in transactions that are aborted or open
 	advances    map[progress.Place]int64            // when each committed offset last changed, in Unix nanoseconds
 	stepsBack   map[progress.Place]stepBack         // the newest commits that have lowered the offsets
@@ -39,11 +40,14 @@ func pastOf(h *history.History, group string) past {
 	p := past{
 		removals: history.After(g.Removals, reset), rebalances: history.After(g.Rebalances, reset),
 		firstWrites: h.FirstWrites(), stepsBack: map[progress.Place]stepBack{}, missingRetries: h.MissingRetries(),
-		libraries:   h.Libraries(),
+		libraries: h.Libraries(), timedOutIDs: map[string]bool{},
 		ineffective: map[progress.Place][]*history.Event{}, advances: map[progress.Place]int64{},
 	}
 	if e := history.Last(g.Changes, func(e *history.Event) bool { return e.State == progress.Stable && e.Action == "" }); e.After(reset) {
 		p.stabilized = e.At
+	}
+	for _, f := range history.After(h.Fences, reset) {
+		p.timedOutIDs[f.TransactionalID] = p.timedOutIDs[f.TransactionalID] || !f.ByClient
 	}
 	for id, commits := range g.Commits {
 		p.addCommits(progress.Place(id), history.After(commits, reset))

@@ -94,6 +94,9 @@ func removalText(removal *history.Event, sent int64) string {
 
 // stayInGroup returns the advice for a consumer that kept running after its removal.
 func (f *facts) stayInGroup(removal *history.Event) string {
+	if readers.ReportsPollTimeout(removal.Event) {
+		return pollSooner
+	}
 	if removal.Action == event.Leave {
 		return unlessUnsubscribed
 	}

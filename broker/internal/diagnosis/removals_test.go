@@ -13,8 +13,9 @@ func TestARunningConsumerThatIsRemovedAgainAndAgain(t *testing.T) {
 		advice  string
 		hinders bool
 	}{
-		"timed out 2 times":      {func(*member) { time.Sleep(time.Minute) }, "heartbeat.interval.ms", true},
-		"left the group 2 times": {func(m *member) { m.leave("") }, "Unless the program unsubscribes", false},
+		"timed out 2 times":             {func(*member) { time.Sleep(time.Minute) }, "heartbeat.interval.ms", true},
+		"worker left the group 2 times": {func(m *member) { m.leave("consumer poll timeout has expired") }, "!nless the program", false},
+		"left the group 2 times":        {func(m *member) { m.leave("") }, "Unless the program unsubscribes", false},
 	} {
 		withEvents(t, finding, func(s stage) {
 			done := s.join("classic", "first")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
 )
 
@@ -48,6 +49,12 @@ func openTransaction(f *facts) finding {
 
 func (f *facts) blockedText() string {
 	text := fmt.Sprintf("waits in %s, if it uses read_committed, for %s", f.Blocked[0], f.blocker)
+	if last := history.Newest(f.deliveries[f.Blocked[0]].ranges); last != nil && last.Committed {
+		text = fmt.Sprintf("waits in %s for %s", f.Blocked[0], f.blocker)
+	} else if last != nil && !last.Share {
+		text = fmt.Sprintf("has records left to read or commit in %s; an open transaction does not stop it, because it uses read_uncommitted",
+			f.Blocked[0])
+	}
 	if len(f.Blocked) > 1 {
 		text += "; it has also reached an open transaction in " + placesText(f.Blocked[1:])
 	}
@@ -93,12 +100,19 @@ func (x *Examiner) pendingText(ctx context.Context, r *progress.Reading) string 
 	return text
 }
 
-// transactionText names an open transaction, its remaining time, and the command that ends it.
+// YoungTransaction is the age up to which an open transaction gets no advice to abort it. An abort fences a healthy producer.
+const YoungTransaction = 10 * time.Second
+
+// transactionText names an open transaction, its remaining time, and a command for it.
 func transactionText(t kadm.DescribedTransaction) string {
 	left := max(time.Until(time.UnixMilli(t.StartTimestamp+int64(t.TimeoutMillis))), 0)
 	argument := t.TxnID
 	if strings.Trim(strings.ToLower(argument), "abcdefghijklmnopqrstuvwxyz0123456789._-") != "" {
 		argument = "'" + strings.ReplaceAll(argument, "'", `'\''`) + "'" // for a POSIX shell
 	}
-	return fmt.Sprintf("transaction %s, which times out in %s (oncelog txn abort %s ends it now)", t.TxnID, Seconds(left), argument)
+	do := "see oncelog txn explain " + argument
+	if time.Since(time.UnixMilli(t.StartTimestamp)) > YoungTransaction {
+		do = "if its producer is gone, oncelog txn abort " + argument + " ends it now"
+	}
+	return fmt.Sprintf("transaction %s, which times out in %s (%s)", t.TxnID, Seconds(left), do)
 }

@@ -79,6 +79,14 @@ const ifRetried = "check whether the application sent both. If it did not, " + n
 // noID is the advice for a retry that the broker cannot recognize.
 const noID = library.TurnOnIdempotence
 
+// The parts of advice that are also given alone, if the history decides a condition.
+const (
+	startAnew      = "create a new producer"
+	startEpoch     = "start a new epoch at sequence 0, as most clients do automatically"
+	resendsBoth    = "idempotent clients send both batches again, unless they give up first (delivery.timeout.ms)"
+	correctMissing = "correct the error of the missing batch, and send again the records that the client reports as failed"
+)
+
 // A meaning holds the advice for a cause and, if the cause is not self-explanatory, an explanation. text, if set, is printed
 // in place of the cause.
 type meaning struct{ do, means, text string }
@@ -86,17 +94,17 @@ type meaning struct{ do, means, text string }
 // meanings has the advice for the causes above. MissingPermission has no entry, because its advice depends on the permission.
 var meanings = map[Cause]meaning{
 	NewerInstance: {
-		do:    "close this producer, if it still runs: the newer instance has its id. If both must run, give each its own transactional.id",
+		do:    "close this producer: the newer instance has its id. If both must run, give each its own transactional.id",
 		means: "A newer instance has started with the same transactional id, so the broker no longer accepts writes from the older one.",
 	},
 	TimedOut: {
-		do: "if the producer still runs, commit sooner or raise transaction.timeout.ms. Abort the transaction and repeat it. " +
+		do: "commit sooner or raise transaction.timeout.ms. Abort the transaction and repeat it. " +
 			"If the client reports a fatal error, create a new producer first",
 		means: "The transaction was open for longer than its timeout, so the coordinator aborted it and fenced the producer.",
 	},
 	EndedByRule: {
-		do:    "check that the client repeats the transaction: a fault rule ended it before its timeout",
-		means: "A fault rule ended the transaction before its timeout.",
+		do:    "check that the client repeats the transaction: a fault rule made it time out early",
+		means: "A fault rule made the transaction time out early.",
 	},
 	EpochBump: {
 		do:    "nothing, if the request was only late: the producer already uses its next epoch. Otherwise create a new producer",
@@ -106,7 +114,7 @@ var meanings = map[Cause]meaning{
 		"If the id is often unused for so long, raise transactional.id.expiration.ms"},
 	UnknownMapping: {
 		text: "the transactional id does not have this producer id",
-		do:   "create a new producer. If this one was idle for longer than transactional.id.expiration.ms of the broker, raise that",
+		do:   startAnew + ". If this one was idle for longer than transactional.id.expiration.ms of the broker, raise that",
 	},
 	NotAdded: {
 		do:    "abort the transaction, and add the partition to the next one before writing to it. If the request was only late, do nothing",
@@ -126,8 +134,7 @@ var meanings = map[Cause]meaning{
 	},
 
 	MissingBatch: {
-		do: "if the missing batch can be retried, idempotent clients send both again, unless they give up first (delivery.timeout.ms). " +
-			"Otherwise correct its error, and send again the records that the client reports as failed",
+		do:    "if the missing batch can be retried, " + resendsBoth + ". Otherwise " + correctMissing,
 		means: "A batch before it is missing. To keep the order, the broker does not store this one.",
 	},
 	RepeatedLate: {
@@ -150,9 +157,8 @@ var meanings = map[Cause]meaning{
 	},
 	Overlaps: {do: "resend batches unchanged: the broker cannot recognize records that are split into other batches"},
 	UnknownProducer: {
-		text: "the partition has no earlier batch of this producer",
-		do: "start a new epoch at sequence 0, as most clients do automatically. " +
-			"If the producer was idle for longer than producer.id.expiration.ms of the broker, raise that",
+		text:  "the partition has no earlier batch of this producer",
+		do:    startEpoch + ". If the producer was idle for longer than producer.id.expiration.ms of the broker, raise that",
 		means: "The partition has no earlier batch of this producer: it has forgotten them, or none has arrived.",
 	},
 	OlderEpoch: {
@@ -213,7 +219,7 @@ var meanings = map[Cause]meaning{
 		"the partition, and exit when it is fenced"},
 	MaybeLowOffset: {do: "look for duplicates among the results. If there are any, send each partition's highest processed offset plus 1"},
 	MaybeInFlight:  {do: "when partitions are revoked, commit or discard the records that the program still holds"},
-	OffsetsPending: {do: "the consumer can start when that transaction ends. If its producer is gone, use oncelog txn abort. " +
+	OffsetsPending: {do: "the consumer can start when that transaction ends; oncelog txn explain ID shows when it times out. " +
 		"To shorten the wait after a crash, restart with the same transactional.id, or lower transaction.timeout.ms"},
 
 	NoDeadLetter: {do: repairLetters},

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/internal/diagnosis"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/internal/leaders"
 )
@@ -159,12 +160,12 @@ func (n *recordNarrator) blocker(article string) string {
 		return fmt.Sprintf("%s transaction is open at offset %d", article, n.LastStable)
 	}
 	id := b.TransactionalID
-	n.advise(howToEnd(id))
+	n.advise(howToExplain(id))
 	return fmt.Sprintf("%s transaction of %s is open at offset %d", article, id, n.LastStable)
 }
 
-func howToEnd(id string) string {
-	return fmt.Sprintf("oncelog txn explain %[1]s shows when the transaction times out, and oncelog txn abort %[1]s ends it now", quote(id))
+func howToExplain(id string) string {
+	return "oncelog txn explain " + quote(id) + " shows when the transaction times out"
 }
 
 // OldestOpen returns a line on the oldest open transaction in a topic, or in all topics if topic is empty, and the advice.
@@ -181,9 +182,11 @@ func OldestOpen(ctx context.Context, admin *kadm.Client, topic string, active *h
 		return "", "", err
 	}
 	t := slices.MinFunc(open, func(a, b OpenTransaction) int { return a.Began.Compare(b.Began) })
-	which, do := fmt.Sprintf("that of %s, since %s", t.ID, timeAt(t.Began)), howToEnd(t.ID)
+	which, do := fmt.Sprintf("that of %s, since %s", t.ID, timeAt(t.Began)), howToExplain(t.ID)
 	if t.ID == "" {
 		which, do = "one that no coordinator knows", "run oncelog txn find-hanging"
+	} else if time.Since(t.Began) > diagnosis.YoungTransaction {
+		do += ". If its producer is gone, oncelog txn abort " + quote(t.ID) + " ends it now"
 	}
 	oldest := "The oldest open transaction"
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/await"
+	"github.com/oncelog/oncelog/broker/internal/diagnosis"
 	"github.com/oncelog/oncelog/broker/internal/explain"
 )
 
@@ -51,7 +52,8 @@ func TestWhatAGroupIsWaitingFor(t *testing.T) {
 		s.writeOne()
 		s.wantStatus("g", "has records left", "stop at transaction job")
 		s.must(c.commit())
-		s.wantStatus("g", "waits in orders-0", "transaction job, which times out in 5", "oncelog txn abort job")
+		s.wantStatus("g", "waits in orders-0 for transaction job, which times out in 5", "(see oncelog txn explain job)")
+		time.Sleep(diagnosis.YoungTransaction)
 		wantPhrases(t, s.ask(3, true).Text, "a transaction of job is open at offset 1")
 		endOlder(kgo.TryAbort)
 		s.wantStatus("g", "waits in orders-0", "oncelog txn abort 'a;b'")
@@ -134,7 +136,12 @@ func TestTheOldestOpenTransactionIsNamedWithoutAGroup(t *testing.T) {
 		endOlder := s.openTransaction("older")
 		tick()
 		endNewer := s.openTransaction("newer")
-		wantPhrases(t, oldest(""), "orders-0", "from offset 0 on", "oncelog txn abort older")
+		wantPhrases(t, oldest(""), "orders-0", "from offset 0 on", "oncelog txn explain older shows when the transaction times out.")
+		if strings.Contains(oldest(""), "abort") {
+			t.Error(oldest(""))
+		}
+		time.Sleep(diagnosis.YoungTransaction + time.Second)
+		wantPhrases(t, oldest(""), "If its producer is gone, oncelog txn abort older")
 		endOlder(kgo.TryAbort)
 		wantPhrases(t, oldest(topic), "from offset 1 on", "oncelog txn abort newer")
 		elsewhere := oldest("other")

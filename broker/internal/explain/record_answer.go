@@ -136,8 +136,8 @@ func (n *recordNarrator) timeout(f *history.Fence) string {
 	if f == nil {
 		return ""
 	}
-	n.advise(fenceCause(f).Do())
-	if f.ForcedBy != nil {
+	n.advise(fenceAdvice(fenceCause(f)))
+	if fenceCause(f) == EndedByRule {
 		return ", because a fault rule ended it"
 	}
 	return ", because it was open for longer than its timeout"

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -30,7 +31,8 @@ func (p *past) findCause() (cause Cause, do string) {
 	code := e.Err()
 	switch code {
 	case kerr.OutOfOrderSequenceNumber:
-		return p.sequence(), ""
+		cause = p.sequence()
+		return cause, p.sequenceAdvice(cause)
 	case kerr.RequestTimedOut, kerr.NotEnoughReplicasAfterAppend:
 		return p.late(), ""
 	case kerr.NotEnoughReplicas:
@@ -44,7 +46,7 @@ func (p *past) findCause() (cause Cause, do string) {
 			return v.cause, p.adviceAfter(removal)
 		}
 		if removal := history.Last(p.h.Group(e.Group).Removals, e.IsCommitAfter); removal != nil && removal.Action == event.Leave {
-			return verdictOf(e.Event.Event).cause, "commit before the consumer unsubscribes or closes. If its work took too long, " + pollSooner
+			return verdictOf(e.Event.Event).cause, lateCommitAdvice(removal)
 		}
 	case kerr.InvalidRecordState:
 		p.show(p.h.ExpiredLockBefore(e.Event))
@@ -59,7 +61,7 @@ func (p *past) findCause() (cause Cause, do string) {
 	case kerr.InvalidTopicException:
 		return invalidTopic(e.Event.Event), ""
 	case kerr.UnknownServerError:
-		if !e.Detailed && e.Reason != "" { // without a reason, the code is from a response
+		if !e.Detailed && e.Reason != "" && e.Topic == "" { // without a reason, or with a topic, the code is from a response
 			return Closed, ""
 		}
 		if e.API == int16(kmsg.Produce) && e.Topic != "" { // as in Kafka, records that cannot be read have no code of their own
@@ -69,7 +71,7 @@ func (p *past) findCause() (cause Cause, do string) {
 	if e.TransactionalID != "" {
 		if cause, evidence := transactionalCause(p.h, e.Event); cause != "" {
 			p.show(evidence...)
-			return cause, ""
+			return cause, transactionalAdvice(p.h, e.Event, cause)
 		}
 	}
 	if code == kerr.InvalidProducerEpoch {
@@ -92,11 +94,44 @@ func (p *past) findCause() (cause Cause, do string) {
 func (p *past) adviceAfter(removal *history.Event) string {
 	switch readers.EndingOf(p.h, removal).Kind {
 	case readers.TimedOut:
-		return "if the work blocks the heartbeats, send them during the work, or " + longerSession + ". If a rebalance timed out, " + pollSooner
+		const do = "if the work blocks the heartbeats, send them during the work, or " + longerSession
+		if removal.State == progress.Stable { // so no rebalance has timed out
+			return do
+		}
+		return do + ". If a rebalance timed out, " + pollSooner
 	case readers.TooSlow:
 		return pollSooner
 	}
 	return ""
+}
+
+// lateCommitAdvice returns the advice for a commit of a member that has left.
+func lateCommitAdvice(leave *history.Event) string {
+	const do = "commit before the consumer unsubscribes or closes"
+	switch {
+	case readers.ReportsPollTimeout(leave.Event):
+		return pollSooner
+	case leave.ClientReason != "": // it has left for another reason
+		return do
+	}
+	return do + ". If its work took too long, " + pollSooner
+}
+
+// sequenceAdvice returns the part of the advice for a result of p.sequence that the history proves, or "".
+func (p *past) sequenceAdvice(cause Cause) string {
+	if cause == UnknownProducer && p.partition().CoversAllWrites() { // so the partition has had no batch that it could forget
+		return startEpoch
+	}
+	isFailure := func(e *history.Event) bool {
+		return e != nil && e.Kind != event.Append && e.Err() != kerr.OutOfOrderSequenceNumber
+	}
+	switch failure := history.Last(p.shown, isFailure); {
+	case cause != MissingBatch || failure == nil:
+		return ""
+	case failure.Code != 0 && !failure.Err().Retriable:
+		return correctMissing
+	}
+	return "check that the client reported no error: " + resendsBoth
 }
 
 // pendingOffsets marks the newest offset in the topic of p.e of each transaction that was not complete.

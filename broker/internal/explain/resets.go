@@ -30,7 +30,8 @@ const maxWatchedGroups, maxWatchedClients = 1000, 10_000
 
 // A Warner is like Warning for a sequence of events, but does not blame consumers whose group a reset has deleted.
 type Warner struct {
-	shrunk    map[string]bool // the groups that have lost a member since the last reset; nil if there was no reset
+	shrunk    map[string]bool    // the groups that have lost a member since the last reset; nil if there was no reset
+	fences    map[[2]int64]Cause // by the producer id and the epoch that was fenced
 	libraries history.Libraries
 }
 
@@ -49,8 +50,23 @@ func (w *Warner) Warning(e *event.Event) (cause, do string) {
 	case watches && e.Kind == event.Group && e.Action != "":
 		w.shrunk[e.Group] = true
 	}
-	if cause, do = Warning(e); do != "" {
+	w.addFence(e)
+	cause, do = Warning(e)
+	if fence := w.fences[[2]int64{e.ProducerID, int64(e.ProducerEpoch)}]; do == newProducer && fence != "" {
+		do = fence.Do()
+	}
+	if do != "" {
 		do = w.libraries.Of(e).Reword(do)
 	}
 	return cause, do
+}
+
+// addFence records what has ended an epoch, if e is a fence.
+func (w *Warner) addFence(e *event.Event) {
+	if w.fences == nil || len(w.fences) >= maxWatchedClients || history.IsReset(e) {
+		w.fences = map[[2]int64]Cause{}
+	}
+	if e.Kind == event.Fence {
+		w.fences[[2]int64{e.ProducerID, int64(e.ProducerEpoch) - 1}] = fenceCause(&history.Fence{ByClient: e.API >= 0})
+	}
 }

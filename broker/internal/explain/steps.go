@@ -119,7 +119,7 @@ func (t *stepBuilder) refused(i int, s *Step) {
 	}
 	cause, evidence := transactionalCause(t.history, t.history.At(i))
 	s.Cause = cause
-	s.Do = t.history.Libraries().Of(e).Reword(cause.Do())
+	s.Do = t.history.Libraries().Of(e).Reword(transactionalAdvice(t.history, t.history.At(i), cause))
 	if len(evidence) == 0 {
 		return
 	}

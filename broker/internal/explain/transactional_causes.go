@@ -60,20 +60,32 @@ func fences(h *history.History, wanted func(*event.Event) bool, listed []*histor
 			continue
 		}
 		cause, because := fenceCause(f), factsOf(f.Transition, f.ForcedBy)
-		do := cause.Do()
-		if cause != EndedByRule { // no later request shows that the producer is still running
-			do = "if the producer had crashed or exited, check that its work was repeated. Otherwise " + do
-		}
-		found = append(found, Explanation{Problem: Fenced, Fence: new(*f.Event.Event), Cause: cause, Because: because, Do: do})
+		found = append(found, Explanation{Problem: Fenced, Fence: new(*f.Event.Event), Cause: cause, Because: because, Do: fenceAdvice(cause)})
 	}
 	return found
+}
+
+// fenceAdvice returns the advice for a fence if no later request shows that the producer is still running.
+func fenceAdvice(cause Cause) string {
+	if cause == EndedByRule {
+		return cause.Do()
+	}
+	return "if the producer had crashed or exited, check that its work was repeated. Otherwise " + cause.Do()
+}
+
+// transactionalAdvice returns the advice for a result of transactionalCause.
+func transactionalAdvice(h *history.History, e *history.Event, cause Cause) string {
+	if cause == UnknownMapping && h.CoversProducer(e) { // so it has not expired
+		return startAnew
+	}
+	return cause.Do()
 }
 
 func fenceCause(f *history.Fence) Cause {
 	switch {
 	case f.ByClient:
 		return NewerInstance
-	case f.ForcedBy != nil:
+	case f.ForcedBy != nil && f.ForcedBy.Kind == event.Fault: // a test that moves the clock lets time go by
 		return EndedByRule
 	}
 	return TimedOut

@@ -265,6 +265,8 @@ func requestVerdict(e *event.Event, code *kerr.Error) (verdict, bool) {
 	api := kmsg.Key(e.API)
 	joins := (api == kmsg.ConsumerGroupHeartbeat || api == kmsg.ShareGroupHeartbeat) && e.Generation == 0
 	v := verdict{final: true}
+	// Only its sequence numbers show how many records a batch has.
+	hasOne, hasSeveral := e.Sequence >= 0 && e.LastSequence == e.Sequence, e.LastSequence != e.Sequence
 	switch {
 	case code == kerr.UnsupportedVersion && api == kmsg.ConsumerGroupHeartbeat:
 		v.text = "the cluster has not enabled the new consumer protocol"
@@ -281,6 +283,18 @@ func requestVerdict(e *event.Event, code *kerr.Error) (verdict, bool) {
 	case code == kerr.MessageTooLarge && e.Code == kerr.UnknownServerError.Code:
 		v.text = "the coordinator cannot store the change in one batch"
 		v.do = "raise max.message.bytes of the internal topic that is named above, or make the group, the commit or the transaction smaller"
+	case code == kerr.MessageTooLarge && hasOne:
+		v.do = "raise max.message.bytes of the topic, or send smaller records"
+	case code == kerr.MessageTooLarge && hasSeveral:
+		v.do = "lower batch.size, or raise max.message.bytes of the topic"
+	case code == kerr.RecordListTooLarge && hasOne:
+		v.do = "raise segment.bytes of the topic, or send smaller records"
+	case code == kerr.RecordListTooLarge && hasSeveral:
+		v.do = "lower batch.size, or raise segment.bytes of the topic"
+	case code == kerr.InvalidRecord && e.State == "compacted":
+		v.text, v.do = verdicts[code].text, "give each record a key: the topic has cleanup.policy=compact"
+	case code == kerr.InvalidRecord && e.State == "not-compacted":
+		v.text, v.do = verdicts[code].text, "correct or replace the client: it builds invalid batches"
 	case code == kerr.InvalidRequest && api == kmsg.InitProducerID:
 		v.text, v.do = "the producer cannot start with these values", "if transactional.id is empty, remove the setting or give it a name"
 	case code == kerr.InvalidRequest && api == kmsg.ConsumerGroupHeartbeat:

@@ -22,7 +22,7 @@ func Warning(e *event.Event) (cause, do string) {
 	case e.Kind == event.Group:
 		return memberWarning(e)
 	case e.Kind == event.Fence && e.API < 0: // no request has caused it
-		return "a transaction timed out", TimedOut.Do()
+		return "a transaction timed out", fenceAdvice(TimedOut)
 	case history.IsMissingRetry(e):
 		return "a client created a topic by asking for it, got an error, and disconnected without asking again", diagnosis.CreateFirst(e.Topic)
 	case e.Kind == event.Refused, e.Kind == event.Request && hasNoRefusedEvent(e):

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/oncelog/oncelog/broker/fault"
@@ -48,14 +49,17 @@ func (h *History) findFences() {
 }
 
 // forcedBy returns the newest of the forcing events that came after the last change of the fenced transaction, and before the
-// next transaction. A fault is reported after its effect, so it can follow the fence.
+// next transaction, and prefers a fault rule. A fault is reported after its effect, so it can follow the fence.
 func (p *producer) forcedBy(f *Fence, forcing []*Event) *Event {
 	isOngoing := func(e *Event) bool { return e.State == txn.Ongoing.String() }
 	forcing = After(forcing, Last(Before(p.transitions, f.Event), isOngoing))
 	if next := First(After(p.transitions, f.Event), isOngoing); next != nil {
 		forcing = Before(forcing, next)
 	}
-	return Last(forcing, func(e *Event) bool { return movesClock(e) || e.TransactionalID == f.TransactionalID })
+	isRule := func(e *Event) bool {
+		return e.Kind == event.Fault && (movesClock(e) || e.TransactionalID == f.TransactionalID)
+	}
+	return cmp.Or(Last(forcing, isRule), Last(forcing, movesClock))
 }
 
 // EpochEnd returns the change that had ended the producer epoch of the request e before it, and its fence. The fence is nil if

@@ -7,6 +7,7 @@
 //	attempts.go      the batches that were not appended
 //	rejections.go    the errors that clients got, and their later successes
 //	transactions.go  the contents and the outcome of each transaction; fences.go what ended the epochs of producers
+//	expiries.go      whether the expiry of a transactional id would have its event
 //	groups.go        the members and commits of groups
 //	brokers.go       which brokers were down, and which writes their events cover
 //	resets.go        the errors that a reset has caused

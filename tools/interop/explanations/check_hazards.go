@@ -7,7 +7,7 @@ import (
 )
 
 // allClear matches the sentences with which why says that it has found nothing.
-const allClear = "Found no (lost|problem)"
+const allClear = "Found no (record|problem)"
 
 // routine has the causes of errors that any client can get at its start, or between two transactions.
 const routine = "concurrent transactions|COORDINATOR"

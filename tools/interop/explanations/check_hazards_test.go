@@ -55,7 +55,7 @@ func TestWrongStatementsAboutAHazardFail(t *testing.T) {
 	for want, change := range map[string]func(*hazardExample){
 		"": func(*hazardExample) {},
 
-		`falsely says "Found no lost`:    func(e *hazardExample) { e.text += "Found no lost record" },
+		`falsely says "Found no record`:  func(e *hazardExample) { e.text += "Found no record that the broker has lost" },
 		`falsely says "Found no problem`: func(e *hazardExample) { e.text += "Found no problem, but not everything could be checked" },
 		`falsely says "Group g waits`:    func(e *hazardExample) { e.text += "Group g waits for transaction t" },
 		`falsely says "nothing left`:     func(e *hazardExample) { e.stuck, e.text = true, "nothing left to read" },

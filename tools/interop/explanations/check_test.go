@@ -62,7 +62,7 @@ func TestWrongStatementsFail(t *testing.T) {
 		"wrong cause":                                func(s *statements) { s.problems[1].Cause = "another" },
 		"reports a loss":                             func(s *statements) { s.problems[0].Problem = "lost" },
 		"reports the problem":                        func(s *statements) { s.problems[0].Problem = "fenced" },
-		`falsely says "Found no`:                     func(s *statements) { s.text += "\nFound no lost, duplicated or rejected record" },
+		`falsely says "Found no`:                     func(s *statements) { s.text += "\nFound no record that the broker has lost" },
 		`falsely says "stored once`:                  func(s *statements) { s.answers[0].Text = "stored once" },
 		`falsely says "A duplicate`:                  func(s *statements) { s.answers[3].Text = "A duplicate of offset 2" },
 		`does not say "A duplicate`:                  func(s *statements) { s.answers[1].Text = "One record" },

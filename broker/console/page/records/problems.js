@@ -59,7 +59,8 @@ function headline({ problems: [worst], unknown, since }, at) {
   if (!since) return { tone: 'quiet', title: 'No writes were checked, because the brokers had no events of writes.' }
   const isToday = new Date(since).toDateString() === new Date().toDateString()
   const time = isToday ? clock(since).slice(0, 8) : new Date(since).toLocaleString()
-  return { tone: 'quiet', title: `Found no lost or duplicated record between ${time} and ${clock(at).slice(0, 8)}.` }
+  const period = `between ${time} and ${clock(at).slice(0, 8)}`
+  return { tone: 'quiet', title: `Found no record that the broker has lost, or that a retry has stored twice, ${period}.` }
 }
 
 // titleOf links a duplicate to its record. The offset of a lost record may belong to another record by now.
