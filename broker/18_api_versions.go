@@ -49,7 +49,7 @@ func (b *Broker) apiVersions(ctx context.Context, req *kmsg.ApiVersionsRequest, 
 	if l := server.LoginFrom(ctx); l != nil {
 		l.NoteAPIVersions()
 	}
-	b.noteRetry(ctx, nil)
+	b.noteConnection(ctx)
 	resp.ApiKeys = b.table.ApiVersions()
 	supported := cluster.SupportedFeatures()
 	for _, name := range slices.Sorted(maps.Keys(supported)) {

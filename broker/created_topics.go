@@ -25,6 +25,9 @@ const maxAwaitedRetries = 1000
 type awaitedRetry struct {
 	conn          int64
 	client, topic string
+
+	open     []int64 // conn and the client's later connections, as long as they are open
+	hasLater bool    // the client has opened such a connection
 }
 
 // awaitedRetries holds such creations. It is safe for concurrent use.
@@ -42,13 +45,16 @@ func (a *awaitedRetries) add(one awaitedRetry) {
 	a.hasAny.Store(true)
 }
 
-func (a *awaitedRetries) has(is func(awaitedRetry) bool) bool {
+// update calls change for each creation.
+func (a *awaitedRetries) update(change func(*awaitedRetry)) {
 	if !a.hasAny.Load() {
-		return false
+		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return slices.ContainsFunc(a.list, is)
+	for i := range a.list {
+		change(&a.list[i])
+	}
 }
 
 // take removes the creations that satisfy is, and returns them.
@@ -73,11 +79,11 @@ func (a *awaitedRetries) take(is func(awaitedRetry) bool) (taken []awaitedRetry)
 func (b *Broker) awaitRetry(ctx context.Context, name string) {
 	r := protocol.RequestFrom(ctx)
 	if r.Conn != nil && b.events.On() && len(b.image().Brokers()) == 1 {
-		b.retries.add(awaitedRetry{r.Conn.ID, strings.Clone(r.ClientName()), strings.Clone(name)})
+		b.retries.add(awaitedRetry{conn: r.Conn.ID, client: strings.Clone(r.ClientName()), topic: strings.Clone(name), open: []int64{r.Conn.ID}})
 	}
 }
 
-// noteRetry notes that the client of ctx requests the given topics. Without any, it requests all or opens a new connection.
+// noteRetry notes that the client of ctx requests the given topics. Without any, it requests all.
 func (b *Broker) noteRetry(ctx context.Context, topics []kmsg.MetadataRequestTopic) {
 	b.retries.take(func(one awaitedRetry) bool {
 		names := func(t kmsg.MetadataRequestTopic) bool { return t.Topic != nil && *t.Topic == one.topic }
@@ -85,24 +91,44 @@ func (b *Broker) noteRetry(ctx context.Context, topics []kmsg.MetadataRequestTop
 	})
 }
 
-// endConnection is called after the last request of a connection.
+// noteConnection notes that the client of ctx has opened a connection, on which it may still retry.
+func (b *Broker) noteConnection(ctx context.Context) {
+	r := protocol.RequestFrom(ctx)
+	b.retries.update(func(one *awaitedRetry) {
+		if r.Conn != nil && one.client == r.ClientName() && !slices.Contains(one.open, r.Conn.ID) {
+			one.open, one.hasLater = append(one.open, r.Conn.ID), true
+		}
+	})
+}
+
+// endConnection is called after the last request of a connection. If that was the only one of a client, the client gets some
+// time to connect again.
 func (b *Broker) endConnection(conn int64) {
 	b.shares.EndConnection(conn)
-	isOwn := func(one awaitedRetry) bool { return one.conn == conn }
-	if !b.retries.has(isOwn) {
+	mayReturn := false
+	b.retries.update(func(one *awaitedRetry) {
+		one.open = slices.DeleteFunc(one.open, func(id int64) bool { return id == conn })
+		mayReturn = mayReturn || one.conn == conn && !one.hasLater
+	})
+	b.emitMissingRetries(func(one awaitedRetry) bool { return one.hasLater && len(one.open) == 0 })
+	if !mayReturn {
 		return
 	}
 	b.server.Go(func(ctx context.Context) {
-		if !sleep.For(ctx, history.ReconnectTime) {
-			return
-		}
-		for _, one := range b.retries.take(isOwn) {
-			if _, exists := b.topics.load().names[one.topic]; exists {
-				e := event.Of(event.Request)
-				e.API, e.Action = kmsg.Metadata.Int16(), event.Disconnect
-				e.Client, e.Conn, e.Topic = one.client, conn, one.topic
-				b.events.Add(&e)
-			}
+		if sleep.For(ctx, history.ReconnectTime) {
+			b.emitMissingRetries(func(one awaitedRetry) bool { return one.conn == conn && !one.hasLater })
 		}
 	})
+}
+
+// emitMissingRetries forgets the creations that satisfy isGone, and emits an event for each whose topic still exists.
+func (b *Broker) emitMissingRetries(isGone func(awaitedRetry) bool) {
+	for _, one := range b.retries.take(isGone) {
+		if _, exists := b.topics.load().names[one.topic]; exists {
+			e := event.Of(event.Request)
+			e.API, e.Action = kmsg.Metadata.Int16(), event.Disconnect
+			e.Client, e.Conn, e.Topic = one.client, one.conn, one.topic
+			b.events.Add(&e)
+		}
+	}
 }

@@ -92,6 +92,7 @@ func TestAClientThatGivesUpAtItsNewTopic(t *testing.T) {
 		"it retries":                     {1, func(s *stage) { askAgain(s); disconnect(s) }, false},
 		"it retries on a new connection": {1, func(s *stage) { disconnect(s); time.Sleep(100 * time.Millisecond); askAgain(s) }, false},
 		"it only opens a new connection": {1, func(s *stage) { disconnect(s); s.must(s.find(topic, true)) }, false},
+		"it closes that connection too":  {1, func(s *stage) { disconnect(s); s.must(s.find(topic, true)); disconnect(s) }, true},
 		"it may retry at another broker": {3, disconnect, false},
 		"a reset has deleted its topic":  {1, func(s *stage) { s.must(s.servers[0].Reset(s.t.Context())); disconnect(s) }, false},
 	} {
