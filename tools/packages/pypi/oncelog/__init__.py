@@ -33,7 +33,7 @@ class Broker:
     """A running broker.
 
     Wait methods return once their condition holds. After ``timeout`` seconds, they raise a TimeoutError that describes
-    the unmet condition.
+    the unmet condition. They block, so in a coroutine call them through ``asyncio.to_thread``.
     """
 
     bootstrap: str

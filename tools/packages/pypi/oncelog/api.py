@@ -1,6 +1,7 @@
 """Requests to the broker's HTTP API, which docs/reference/api.md describes."""
 
 import json
+import sys
 import traceback
 import warnings
 from base64 import b64decode
@@ -76,7 +77,24 @@ def ask(
     reason = answer.decode().strip()
     if response.getheader("Content-Type") == "application/json":
         reason = json.loads(reason)["error"]
-    raise TimeoutError(reason) if response.status == 504 else RuntimeError(reason)
+    raise TimeoutError(_blocked_loop(path) + reason) if response.status == 504 else RuntimeError(reason)
+
+
+_WAITS = {"/api/wait/group": "wait_for", "/api/wait/transaction": "wait_for_transaction", "/api/wait/records": "records"}
+
+
+def _blocked_loop(path: str) -> str:
+    """Return the first line for the timeout of a wait if this thread runs an event loop, and otherwise ""."""
+    if path not in _WAITS or "asyncio" not in sys.modules:  # importing it would slow down each start
+        return ""
+    try:
+        sys.modules["asyncio"].get_running_loop()
+    except RuntimeError:
+        return ""
+    return (
+        "this call has blocked the event loop of its thread, so no task of that loop could run. "
+        f"If your service is such a task, use await asyncio.to_thread(kafka.{_WAITS[path]}, ...)\n"
+    )
 
 
 def _warn(note: str, *, may_fail: bool) -> None:

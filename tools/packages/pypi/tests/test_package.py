@@ -1,5 +1,6 @@
 """Tests of the installed package."""
 
+import asyncio
 import json
 import multiprocessing
 import os
@@ -152,3 +153,21 @@ def test_a_forked_worker_does_not_keep_the_broker():
     worker.join()
     with pytest.raises(ProcessLookupError):
         os.kill(kafka.pid, 0)
+
+
+@pytest.mark.parametrize("wait", ["wait_for", "wait_for_transaction", "records"])
+def test_a_timeout_says_first_that_it_has_blocked_the_event_loop(kafka, wait):
+    kafka.send("orders", "one")
+    call = {
+        "wait_for": lambda: kafka.wait_for("billing", topic="orders", timeout=0.3),
+        "wait_for_transaction": lambda: kafka.wait_for_transaction("billing", timeout=0.3),
+        "records": lambda: kafka.records("orders", 2, timeout=0.3),
+    }[wait]
+
+    async def test():
+        with pytest.raises(TimeoutError, match=rf"^this call has blocked .*to_thread\(kafka\.{wait}, "):
+            call()
+        with pytest.raises(TimeoutError, match=r"^(?!this call has blocked)"):
+            await asyncio.to_thread(call)
+
+    asyncio.run(test())
