@@ -155,7 +155,7 @@ func (c *ClientFlags) readFile() (*auth.Client, error) {
 	}
 	given := slices.ContainsFunc(c.FlagSets, func(f *pflag.FlagSet) bool { return f.Changed("brokers") })
 	if len(configured.Bootstrap) > 0 && !given {
-		c.Brokers = configured.Bootstrap
+		c.Brokers = withoutListenerNames(configured.Bootstrap)
 	}
 	return configured, nil
 }

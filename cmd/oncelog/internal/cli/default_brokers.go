@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"os"
 	"strings"
 	"unicode"
@@ -17,13 +18,13 @@ func DefaultBrokers() []string {
 	return strings.FieldsFunc(os.Getenv(BrokersVariable), func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
-// DefaultBrokersOn makes all subcommands of parent call applyDefaultBrokers before they run, and accept
+// DefaultBrokersOn makes all subcommands of parent call applyDefaultBrokers and trimBrokers before they run, and accept
 // --bootstrap-server for -b.
 func DefaultBrokersOn(parent *cobra.Command) {
 	for _, below := range parent.Commands() {
 		DefaultBrokersOn(below)
 		acceptBootstrapServer(below.Flags())
-		below.PreRunE = func(cmd *cobra.Command, _ []string) error { return applyDefaultBrokers(cmd) }
+		below.PreRunE = func(cmd *cobra.Command, _ []string) error { return cmp.Or(applyDefaultBrokers(cmd), trimBrokers(cmd)) }
 	}
 }
 
@@ -52,4 +53,28 @@ func applyDefaultBrokers(cmd *cobra.Command) error {
 		return Usage("%s must be a list of host:port: %w", BrokersVariable, err)
 	}
 	return nil
+}
+
+// trimBrokers removes the names of listeners from the addresses in the flag -b of cmd.
+func trimBrokers(cmd *cobra.Command) error {
+	flag := cmd.Flags().ShorthandLookup("b")
+	if flag == nil {
+		return nil
+	}
+	if list, ok := flag.Value.(pflag.SliceValue); ok {
+		return list.Replace(withoutListenerNames(list.GetSlice()))
+	}
+	return flag.Value.Set(strings.Join(withoutListenerNames(strings.Split(flag.Value.String(), ",")), ","))
+}
+
+// withoutListenerNames returns the addresses without prefixes such as PLAINTEXT://, which Kafka's clients ignore too. The address
+// of a console keeps its scheme.
+func withoutListenerNames(addresses []string) (trimmed []string) {
+	for _, address := range addresses {
+		if name, rest, ok := strings.Cut(address, "://"); ok && name != "http" && name != "https" {
+			address = rest
+		}
+		trimmed = append(trimmed, address)
+	}
+	return trimmed
 }
