@@ -48,6 +48,7 @@ const (
 	peerResumeLetters             // partition leader: write the dead letters that stored states require
 	peerFeatures                  // any node: report the supported feature levels
 	peerLateTopics                // any node: begin or end a late change of topics, in the strict mode
+	peerBeginReset                // any node: discard the requests of clients that have disconnected
 )
 
 // servePeer handles a call from the broker from and returns the encoded response. The first byte of body selects the
@@ -139,6 +140,8 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 		return handlePeerCall(body, b.resumeLocal)
 	case peerFeatures:
 		return json.Marshal(cluster.SupportedFeatures())
+	case peerBeginReset:
+		return handlePeerCall(body, b.beginReset)
 	case peerLateTopics:
 		return handlePeerCall(body, b.receiveLateNotice)
 	default:
@@ -183,6 +186,14 @@ func askNodes[A any](
 			b.logger.Debug("a broker did not respond", "peer", node, "about", about, "error", err)
 		}
 		return result, err == nil
+	})
+}
+
+// notifyPeers sends a call that has no result to the other running brokers, and waits for them as askNodes does.
+func notifyPeers[Q any](ctx context.Context, b *Broker, what byte, about string, request Q) {
+	running := slices.DeleteFunc(b.peers(), func(node int32) bool { return !b.node.Hears(node) })
+	askNodes(ctx, b, slices.Values(running), about, func(ctx context.Context, node int32) (struct{}, error) {
+		return askPeer[Q, struct{}](ctx, b, node, what, request)
 	})
 }
 

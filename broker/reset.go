@@ -19,7 +19,8 @@ func (b *Broker) ResetAllowed() bool { return b.settings().ResetEnabled }
 // configs, quotas, transaction.version and share.version return to their values at the first start.
 //
 // Producer ids are not reused, so an old producer cannot be mistaken for a new one. Clients get the errors that Kafka
-// returns for a deleted topic, and members of groups get UNKNOWN_MEMBER_ID.
+// returns for a deleted topic, and members of groups get UNKNOWN_MEMBER_ID. The requests of a client that has disconnected
+// have no effect afterwards.
 //
 // Reset returns once no running broker serves the old data. Files are removed afterwards.
 //
@@ -34,6 +35,8 @@ func (b *Broker) Reset(ctx context.Context) error {
 	default:
 	}
 	began := time.Now()
+	notifyPeers(ctx, b, peerBeginReset, "a reset", struct{}{})
+	b.beginReset(struct{}{})
 	if err := b.metadata.Reset(ctx); err != nil {
 		return fmt.Errorf("reset: %w", err)
 	}
@@ -46,6 +49,12 @@ func (b *Broker) Reset(ctx context.Context) error {
 	}
 	b.logger.Info("reset: all topics, groups and transactions are deleted")
 	return b.awaitPeersAt(ctx, offset)
+}
+
+// beginReset makes this broker discard the requests that clients have left behind when they disconnected.
+func (b *Broker) beginReset(struct{}) struct{} {
+	b.clientGate.BeginReset()
+	return struct{}{}
 }
 
 // awaitPeersAt waits until the other brokers have applied the metadata up to offset, and returns an error for each

@@ -87,12 +87,8 @@ func (l *lateTopics) shown(name string, id cluster.UUID) (before *cluster.Topic,
 
 // notify applies n on all running brokers. This one comes last, so that a slow broker does not shorten its delay.
 func (m *strictMode) notify(ctx context.Context, n lateNotice) {
-	b := m.b
-	running := slices.DeleteFunc(b.peers(), func(node int32) bool { return !b.node.Hears(node) })
-	askNodes(context.WithoutCancel(ctx), b, slices.Values(running), "late topics", func(ctx context.Context, node int32) (struct{}, error) {
-		return askPeer[lateNotice, struct{}](ctx, b, node, peerLateTopics, n)
-	})
-	m.topics.apply(n, b.image())
+	notifyPeers(context.WithoutCancel(ctx), m.b, peerLateTopics, "late topics", n)
+	m.topics.apply(n, m.b.image())
 }
 
 // receiveLateNotice applies the notice of another broker, if this one runs in the strict mode.

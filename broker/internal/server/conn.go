@@ -46,7 +46,7 @@ type conn struct {
 	net      net.Conn      // socket, or TLS over it
 	whole    io.Reader     // reads from net
 	reader   *bufio.Reader // nil while the connection is idle
-	head     []byte        // bytes that arrived while idle and that reader has not consumed
+	head     []byte        // bytes that were read without reader, and that it has not consumed
 	info     *protocol.Conn
 	endpoint *Endpoint
 	login    *login  // nil if the listener has no SASL
@@ -63,6 +63,7 @@ type conn struct {
 	size     int        // its size in bytes
 	key      kmsg.Key   // its API key
 	largest  int        // size of the largest frame so far; 0 before the first
+	resets   int64      // Gate.resets when it arrived
 	holds    bool       // the request has reserved memory in server.held
 	admitted *admission // nil unless other requests wait for this one
 	watch    *time.Timer
@@ -106,8 +107,14 @@ func (c *conn) admit(r *protocol.Request) error {
 	if c.login == nil && r.Key == kmsg.SASLHandshake.Int16() {
 		c.reportUnexpectedLogin(r)
 	}
-	if err := c.server.cfg.Gate.await(c.ctx, r); err != nil || c.login == nil {
+	if err := c.server.cfg.Gate.await(c.ctx, r); err != nil {
 		return err
+	}
+	if c.isLeftFromBeforeReset() {
+		return errLeftFromBeforeReset
+	}
+	if c.login == nil {
+		return nil
 	}
 	return c.login.admit(r)
 }
@@ -141,6 +148,9 @@ func (c *conn) run() (err error) {
 		err = c.handleRequest(frame)
 		c.release()
 		c.releaseResponse()
+		if c.isInterrupted() && c.hasClientClosed() || errors.Is(err, errLeftFromBeforeReset) {
+			return nil
+		}
 		c.pause()
 		if err == nil && c.login != nil && c.login.bare {
 			err = c.readBareTokens()
@@ -175,7 +185,7 @@ func ignoreDisconnect(err error) error {
 func (c *conn) handleRequest(frame []byte) error {
 	began, key := time.Now(), binary.BigEndian.Uint16(frame)
 	c.beginRequest(began, len(frame))
-	c.key = kmsg.Key(key)
+	c.key, c.resets = kmsg.Key(key), c.server.cfg.Gate.resets.Load()
 	header := [headerSize]byte(frame) // serve releases the frame
 	if c.clientID == nil {
 		c.clientID = clientIDOf(frame)
