@@ -48,6 +48,7 @@ const (
 	peerResumeLetters             // partition leader: write the dead letters that stored states require
 	peerFeatures                  // any node: report the supported feature levels
 	peerLateTopics                // any node: begin or end a late change of topics, in the strict mode
+	peerLateMarkers               // any node: respond once the late markers are written, in the strict mode
 	peerBeginReset                // any node: discard the requests of clients that have disconnected
 )
 
@@ -142,6 +143,11 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 		return json.Marshal(cluster.SupportedFeatures())
 	case peerBeginReset:
 		return handlePeerCall(body, b.beginReset)
+	case peerLateMarkers:
+		if b.strict != nil {
+			b.strict.markers.awaitAll(ctx)
+		}
+		return json.Marshal(struct{}{})
 	case peerLateTopics:
 		return handlePeerCall(body, b.receiveLateNotice)
 	default:

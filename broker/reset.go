@@ -51,9 +51,13 @@ func (b *Broker) Reset(ctx context.Context) error {
 	return b.awaitPeersAt(ctx, offset)
 }
 
-// beginReset makes this broker discard the requests that clients have left behind when they disconnected.
+// beginReset makes this broker discard the requests that clients have left behind when they disconnected, and the late
+// changes of the strict mode.
 func (b *Broker) beginReset(struct{}) struct{} {
 	b.clientGate.BeginReset()
+	if b.strict != nil {
+		b.strict.topics.clear()
+	}
 	return struct{}{}
 }
 

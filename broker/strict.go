@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/internal/library"
-	"github.com/oncelog/oncelog/internal/manual"
+	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -43,18 +43,17 @@ type strictMode struct {
 func (b *Broker) startStrictMode() {
 	b.strict = &strictMode{b: b}
 	b.cfg.HoldTransaction = b.strict.markers.before(b.cfg.HoldTransaction)
-	b.logger.Info("the strict mode is on: clients meet Kafka's races in every run", "guide", manual.URL+"guides/strict.md")
+	b.logger.Info("the strict mode is on: clients meet Kafka's races in every run", "guide", strictmode.Guide)
 }
 
 // wrap replaces the handlers in apis that the mode affects.
 func (m *strictMode) wrap(apis []protocol.API) {
 	b := m.b
-	produce := rowOf(apis, new(kmsg.ProduceRequest))
-	lowest, highest := produce.Versions()
-	*produce = protocol.OnReply(lowest, highest, resetProduceRequest, m.produce)
-	replaceHandler(apis, reordered(b.listOffsets, reorderListOffsets))
+	replaceReplyHandler(apis, resetProduceRequest, m.produce)
+	replaceReplyHandler(apis, resetFetchRequest, m.fetch)
+	replaceHandler(apis, reordered(afterMarkers(m, b.listOffsets), reorderListOffsets))
 	replaceHandler(apis, reordered(m.metadata, reorderMetadata))
-	replaceHandler(apis, reordered(b.offsetFetch, reorderOffsetFetch))
+	replaceHandler(apis, reordered(afterMarkers(m, b.offsetFetch), reorderOffsetFetch))
 	replaceHandler(apis, m.findCoordinator)
 	replaceHandler(apis, reordered(b.describeGroups, reorderDescribeGroups))
 	replaceHandler(apis, changesLate(m, b.createTopics, topicsOfCreateTopics))
@@ -67,6 +66,9 @@ func (m *strictMode) wrap(apis []protocol.API) {
 	replaceHandler(apis, changesLate(m, b.alterConfigs, topicsOfAlterConfigs))
 	replaceHandler(apis, changesLate(m, b.createPartitions, topicsOfCreatePartitions))
 	replaceHandler(apis, changesLate(m, b.incrementalAlterConfigs, topicsOfIncrementalAlterConfigs))
+	replaceHandler(apis, afterMarkers(m, b.describeProducers))
+	replaceHandler(apis, afterMarkers(m, b.describeTransactions))
+	replaceHandler(apis, afterMarkers(m, b.listTransactions))
 	replaceHandler(apis, m.describeTopicPartitions)
 }
 
@@ -83,6 +85,16 @@ func replaceHandler[Q, R any, PQ interface {
 	*row = protocol.On(lowest, highest, handle)
 }
 
+// replaceReplyHandler is like replaceHandler for a handler that encodes its own response.
+func replaceReplyHandler[Q any, PQ interface {
+	*Q
+	kmsg.Request
+}](apis []protocol.API, reset func(PQ), handle func(context.Context, PQ) (protocol.Reply, error)) {
+	row := rowOf(apis, PQ(new(Q)))
+	lowest, highest := row.Versions()
+	*row = protocol.OnReply(lowest, highest, reset, handle)
+}
+
 func rowOf(apis []protocol.API, r kmsg.Request) *protocol.API {
 	return &apis[slices.IndexFunc(apis, func(a protocol.API) bool { return a.Key() == r.Key() })]
 }
@@ -92,6 +104,12 @@ func isOwnTool(ctx context.Context) bool {
 	r := protocol.RequestFrom(ctx)
 	client := r.ClientName()
 	return client == library.Own || strings.HasPrefix(client, library.Own+"-") || r.Conn != nil && r.Conn.Software().Name == library.Own
+}
+
+// isForFaultRule reports whether the request in ctx only takes the error of an unready coordinator, so that a fault rule meets a
+// request that has an effect.
+func isForFaultRule(ctx context.Context) bool {
+	return protocol.RequestFrom(ctx).ClientName() == strictmode.RuleClientID
 }
 
 // strictErrors lists the errors that the mode puts into responses.
@@ -116,6 +134,10 @@ func (m *strictMode) emitRequest(r *protocol.Request, o protocol.Outcome, took t
 // findCoordinator responds with COORDINATOR_NOT_AVAILABLE to the first request that has found a coordinator. Kafka does that
 // while it creates the coordinator's topic.
 func (m *strictMode) findCoordinator(ctx context.Context, req *kmsg.FindCoordinatorRequest, resp *kmsg.FindCoordinatorResponse) error {
+	if isForFaultRule(ctx) {
+		m.foundCoordinator.Store(true)
+		return nil
+	}
 	err := m.b.findCoordinator(ctx, req, resp)
 	hasError := func(c kmsg.FindCoordinatorResponseCoordinator) bool { return c.ErrorCode != 0 }
 	hasKey := req.Version < 4 || len(resp.Coordinators) > 0
@@ -138,6 +160,11 @@ func (m *strictMode) findCoordinator(ctx context.Context, req *kmsg.FindCoordina
 // initProducerID responds with COORDINATOR_LOAD_IN_PROGRESS to the first permitted request. Kafka does that while it waits for
 // its first block of producer ids.
 func (m *strictMode) initProducerID(ctx context.Context, req *kmsg.InitProducerIDRequest, resp *kmsg.InitProducerIDResponse) error {
+	if isForFaultRule(ctx) {
+		m.gaveProducerID.Store(true)
+		m.reportAs(ctx, protocol.Outcome{})
+		return kerr.CoordinatorLoadInProgress
+	}
 	if err := m.b.permissionsOf(ctx).RequireProducerID(req.TransactionalID); err != nil {
 		return err
 	}

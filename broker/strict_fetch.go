@@ -1,9 +1,13 @@
 package broker
 
+// maxCutBatch is the size of the largest batch that a smaller fetch cuts. The whole batch is read for that. It is the default of
+// max.message.bytes.
+const maxCutBatch = 1<<20 + 12
+
 // appendCutBatch appends to dst the start of the batch that follows the item's records in dst[begin:], so that together they have
 // maxBytes, and stores its length in item.cut. Like Kafka, it appends nothing if the item has no whole batch. Source: LogSegment.read.
 //
-// Clients ignore these bytes. So it also appends nothing if the batch is larger than a usual response, or cannot be read. The
+// Clients ignore these bytes. So it also appends nothing if the batch is too large, or cannot be read. The
 // fetch that begins with that batch reports the error.
 func (r *fetchReply) appendCutBatch(dst []byte, begin int, item *fetchItem, maxBytes int) []byte {
 	missing, next := maxBytes-(len(dst)-begin), endOfBatches(dst[begin:])
@@ -12,7 +16,7 @@ func (r *fetchReply) appendCutBatch(dst []byte, begin int, item *fetchItem, maxB
 	}
 	view := item.view // a read may refresh it
 	size, err := view.BatchSize(next)
-	if err != nil || size <= missing || size > largestReply {
+	if err != nil || size <= missing || size > max(maxBytes, maxCutBatch) {
 		return dst
 	}
 	batch, err := view.Read(r.b.server.Buffers().Take(size), next, item.limit, size, true)

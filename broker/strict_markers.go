@@ -6,14 +6,41 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/protocol"
 )
 
-// markerDelay is how long after the response to EndTxn the strict mode lets the markers be written.
-const markerDelay = 100 * time.Millisecond
+const (
+	// markerDelay is how long after the response to EndTxn the strict mode lets the markers be written.
+	markerDelay = 100 * time.Millisecond
+	// markerWriteTime is how much longer oncelog's own tools wait for them. A fault can hold them back, and a retry has none.
+	markerWriteTime = 200 * time.Millisecond
+)
 
-// lateMarkers holds back the markers of the transactions that clients have just ended. It is safe for concurrent use.
+// A lateTxn is a transaction that a client has just ended.
+type lateTxn struct {
+	due        context.Context // done when the markers may be written
+	written    context.Context // done when they are, or after markerWriteTime
+	setWritten context.CancelFunc
+}
+
+// lateMarkers holds back the markers of such transactions. It is safe for concurrent use.
 type lateMarkers struct {
-	due sync.Map // by transactional id, a channel that is closed when the markers may be written
+	txns sync.Map // *lateTxn by transactional id, until it is written
+}
+
+// hold holds back the markers of a transactional id until release has been called, and its delay has passed.
+func (l *lateMarkers) hold(transactionalID string) (release func(delay time.Duration)) {
+	t := new(lateTxn)
+	due, setDue := context.WithCancel(context.Background())
+	t.due = due
+	t.written, t.setWritten = context.WithCancel(context.Background())
+	l.txns.Store(transactionalID, t)
+	context.AfterFunc(t.written, func() { l.txns.CompareAndDelete(transactionalID, t) })
+	return func(delay time.Duration) {
+		time.AfterFunc(delay, setDue)
+		time.AfterFunc(delay+markerWriteTime, t.setWritten)
+	}
 }
 
 // await blocks while the markers of a transactional id are held back, or until ctx is done.
@@ -21,11 +48,26 @@ type lateMarkers struct {
 // The producer's next requests call it too. The coordinator waits about as long for markers as the mode delays them, so these
 // requests would otherwise get CONCURRENT_TRANSACTIONS by chance.
 func (l *lateMarkers) await(ctx context.Context, transactionalID string) {
-	if due, ok := l.due.Load(transactionalID); ok {
-		select {
-		case <-due.(chan struct{}):
-		case <-ctx.Done():
-		}
+	if t, ok := l.txns.Load(transactionalID); ok {
+		awaitEither(ctx, t.(*lateTxn).due)
+	}
+}
+
+// awaitAll blocks until the markers that are held back now are written, or until ctx is done.
+func (l *lateMarkers) awaitAll(ctx context.Context) {
+	var all []*lateTxn
+	for _, t := range l.txns.Range {
+		all = append(all, t.(*lateTxn))
+	}
+	for _, t := range all {
+		awaitEither(ctx, t.written)
+	}
+}
+
+func awaitEither(a, b context.Context) {
+	select {
+	case <-a.Done():
+	case <-b.Done():
 	}
 }
 
@@ -37,6 +79,8 @@ func (l *lateMarkers) before(hold holdFunc) holdFunc {
 	return func(ctx context.Context, transactionalID, topic string, partition int32) {
 		if topic != "" {
 			l.await(ctx, transactionalID)
+		} else if t, ok := l.txns.Load(transactionalID); ok && t.(*lateTxn).due.Err() != nil {
+			t.(*lateTxn).setWritten()
 		}
 		if hold != nil {
 			hold(ctx, transactionalID, topic, partition)
@@ -50,19 +94,37 @@ func (m *strictMode) endTxn(ctx context.Context, req *kmsg.EndTxnRequest, resp *
 	if isOwnTool(ctx) {
 		return m.b.endTxn(ctx, req, resp)
 	}
-	due, delay := make(chan struct{}), time.Duration(0)
-	m.markers.due.Store(req.TransactionalID, due) // first, because the coordinator starts the markers before it responds
-	defer func() {
-		time.AfterFunc(delay, func() {
-			m.markers.due.CompareAndDelete(req.TransactionalID, due)
-			close(due)
-		})
-	}()
+	release := m.markers.hold(req.TransactionalID) // first, because the coordinator starts the markers before it responds
+	delay := time.Duration(0)
+	defer func() { release(delay) }()
 	err := m.b.endTxn(ctx, req, resp)
 	if err == nil {
 		delay = markerDelay
 	}
 	return err
+}
+
+// awaitForOwnTool blocks a request of one of oncelog's tools until the late markers of all running brokers are written.
+func (m *strictMode) awaitForOwnTool(ctx context.Context) {
+	if isOwnTool(ctx) {
+		ctx, cancel := context.WithTimeout(ctx, remoteStateTimeout) // an EndTxn can take long
+		defer cancel()
+		notifyPeers(ctx, m.b, peerLateMarkers, "late markers", struct{}{})
+		m.markers.awaitAll(ctx)
+	}
+}
+
+// afterMarkers returns a handler that calls awaitForOwnTool, and then handle.
+func afterMarkers[Q, R any](m *strictMode, handle func(context.Context, Q, R) error) func(context.Context, Q, R) error {
+	return func(ctx context.Context, req Q, resp R) error {
+		m.awaitForOwnTool(ctx)
+		return handle(ctx, req, resp)
+	}
+}
+
+func (m *strictMode) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Reply, error) {
+	m.awaitForOwnTool(ctx)
+	return m.b.fetch(ctx, req)
 }
 
 func (m *strictMode) addPartitionsToTxn(ctx context.Context, req *kmsg.AddPartitionsToTxnRequest, resp *kmsg.AddPartitionsToTxnResponse) error {

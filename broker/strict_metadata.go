@@ -17,8 +17,9 @@ import (
 const (
 	// metadataDelay is how long after the response the strict mode shows a topic as it was before a client changed it.
 	metadataDelay = 300 * time.Millisecond
-	// maxChangeTime is how long it shows that state while the request runs. It matters if the broker of that request fails.
-	maxChangeTime = 10 * time.Second
+	// While the request runs, its broker shows that state for at most maxChangeTime. The other brokers do so for maxPeerChangeTime,
+	// because a failure can keep them from learning of its end.
+	maxChangeTime, maxPeerChangeTime = time.Minute, 2 * time.Second
 )
 
 // A lateChange is a change of one topic that clients do not see yet.
@@ -44,8 +45,9 @@ type lateNotice struct {
 	Exact   bool                    `json:"exact,omitempty"`   // these topics are visible at once, with all earlier changes
 }
 
-// apply records n, and forgets the changes that are no longer late. image is the broker's current metadata.
-func (l *lateTopics) apply(n lateNotice, image *cluster.Image) {
+// apply records n, and forgets the changes that are no longer late. image is the broker's current metadata, and limit
+// the time for which a request that begins can be late before it has ended.
+func (l *lateTopics) apply(n lateNotice, image *cluster.Image, limit time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now, kept := time.Now(), map[string][]lateChange{}
@@ -63,9 +65,16 @@ func (l *lateTopics) apply(n lateNotice, image *cluster.Image) {
 	}
 	for _, name := range n.Begins {
 		before, _ := image.Topic(name)
-		kept[name] = append(kept[name], lateChange{request: n.Request, before: before, until: now.Add(maxChangeTime)})
+		kept[name] = append(kept[name], lateChange{request: n.Request, before: before, until: now.Add(limit)})
 	}
 	l.changes = kept
+}
+
+// clear makes all changes visible.
+func (l *lateTopics) clear() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.changes = nil
 }
 
 // shown returns the earlier state that clients see of the topic with this name and id, or nil if they do not see the topic yet.
@@ -88,13 +97,13 @@ func (l *lateTopics) shown(name string, id cluster.UUID) (before *cluster.Topic,
 // notify applies n on all running brokers. This one comes last, so that a slow broker does not shorten its delay.
 func (m *strictMode) notify(ctx context.Context, n lateNotice) {
 	notifyPeers(context.WithoutCancel(ctx), m.b, peerLateTopics, "late topics", n)
-	m.topics.apply(n, m.b.image())
+	m.topics.apply(n, m.b.image(), maxChangeTime)
 }
 
 // receiveLateNotice applies the notice of another broker, if this one runs in the strict mode.
 func (b *Broker) receiveLateNotice(n lateNotice) struct{} {
 	if b.strict != nil {
-		b.strict.topics.apply(n, b.image())
+		b.strict.topics.apply(n, b.image(), maxPeerChangeTime)
 	}
 	return struct{}{}
 }

@@ -30,6 +30,7 @@ var layers = map[string][]string{
 	"protocol/budget":          {},
 	"protocol/iomutex":         {"protocol/iomutex"},
 	"protocol":                 {"protocol"},
+	"internal/strictmode":      {"internal/strictmode"},
 	"internal/library":         {"protocol/lazy"},
 	"log":                      {"protocol/record", "protocol/event", "protocol/lazy", "protocol/iomutex", "log"},
 	"replication/transport":    {"protocol", "replication/transport"},
@@ -162,7 +163,7 @@ var forTests = map[string][]string{
 var clients = []string{
 	"conformance", "cmd", "broker/console", "broker/logread", "broker/internal/search", "broker/fixture", "broker/await", "broker/brokertest",
 	"broker/internal/logfetch", "broker/internal/explain", "broker/why", "broker/internal/progress", "broker/internal/diagnosis",
-	"broker/internal/readtest", "internal/leaders",
+	"broker/internal/readtest", "internal/leaders", "internal/strictmode/unready",
 }
 
 // banned lists imports that only the named parts may have.
@@ -274,7 +275,7 @@ func TestImportsPointDown(t *testing.T) {
 		if !keepsOrderOfCommands(dir, target) {
 			t.Errorf("%s imports %s, which commandPackages does not allow", i.file, target)
 		}
-		isShared := target == "internal/library" || target == "internal/strictmode"
+		isShared := target == "internal/library" || under(target, "internal/strictmode")
 		if i.test && target == "protocol/testseed" || isShared && (under(dir, "broker") || under(dir, "cmd")) {
 			continue
 		}

@@ -16,6 +16,8 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/commits"
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/internal/strictmode"
+	"github.com/oncelog/oncelog/internal/strictmode/unready"
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
@@ -93,7 +95,10 @@ func (f *faults) add(ctx context.Context, s *Server, line string) (id string, er
 			return "", err
 		}
 	}
-	if id, err = f.rules.Add(rule); err != nil || !rule.AtOnce() {
+	if id, err = f.rules.Add(rule); err == nil && strictmode.IsOn(s.properties) {
+		err = unready.Skip(ctx, f.rules.Wants, s.reach())
+	}
+	if err != nil || !rule.AtOnce() {
 		return id, err
 	}
 	return id, f.rules.Wait(ctx, id, 1)

@@ -339,3 +339,32 @@ func TestStrictModeKeepsTheOrdersThatKafkaKeeps(t *testing.T) {
 		}
 	})
 }
+
+func TestStrictModeShowsOwnToolsACommitAtOnce(t *testing.T) {
+	inStrictScenes(t, func(s *scene, _ *kadm.Client) {
+		own := kadm.NewClient(clusterClient(s.T, s.Cluster, kgo.ClientID("oncelog")))
+		for i := range int64(3) { // the coordinators differ
+			producer := clusterClient(s.T, s.Cluster, kgo.TransactionalID(fmt.Sprint("id", i)), kgo.DefaultProduceTopic("t"))
+			s.must(producer.BeginTransaction())
+			s.must(producer.ProduceSync(s.Context(), kgo.StringRecord("a")).FirstErr())
+			s.must(producer.EndTransaction(s.Context(), kgo.TryCommit))
+			ends, err := own.ListCommittedOffsets(s.Context(), "t")
+			if err != nil || ends["t"][0].Offset != 2*(i+1) {
+				s.Fatalf("after %d commits: %+v, %v", i+1, ends, err)
+			}
+		}
+	})
+}
+
+func TestStrictModeLeavesTheFirstRequestToAFaultRule(t *testing.T) {
+	inStrictScenes(t, func(s *scene, _ *kadm.Client) {
+		s.Fault(s.T, "lose-response api=InitProducerId")
+		if _, _, err := clusterClient(s.T, s.Cluster, kgo.TransactionalID("id")).ProducerID(s.Context()); err == nil {
+			s.Fatal("the response was not lost")
+		}
+		_, epoch, err := clusterClient(s.T, s.Cluster, kgo.TransactionalID("id")).ProducerID(s.Context())
+		if err != nil || epoch != 1 {
+			s.Errorf("the retry got epoch %d, %v; want 1, because the first request had an effect", epoch, err)
+		}
+	})
+}

@@ -15,6 +15,8 @@ const (
 	Setting = "oncelog.strict"
 	// Variable is the environment variable that gives Setting its default.
 	Variable = "ONCELOG_STRICT"
+	// RuleClientID is the client id of the requests that make a broker's coordinators ready; see package unready.
+	RuleClientID = "oncelog-fault-rule"
 
 	// Guide is the address of the guide to the mode.
 	Guide = manual.URL + "guides/strict.md"

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"strings"
@@ -25,7 +24,6 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo/web"
-	"github.com/oncelog/oncelog/internal/strictmode"
 )
 
 // Console creates the server of the cluster's web console; it does not connect yet. config supplies the software name
@@ -48,6 +46,9 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	var breaks proxy.Inside
 	if c.proxy != nil {
 		config.Faults, breaks = c.proxy.Handler(), c.Brokers
+		if c.IsStrict() {
+			config.Faults = c.withReadyCoordinators(config.Faults)
+		}
 	}
 	if commands {
 		config.Commands = c.Commands()
@@ -69,19 +70,6 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 		config.Clock = clockHandler(c.Brokers.MoveClock)
 	}
 	return console.New(config)
-}
-
-// IsStrict reports whether the brokers run in the strict mode.
-func (c *Cluster) IsStrict() bool { return len(c.Nodes) > 0 && strictmode.IsOn(c.Nodes[0].Properties) }
-
-// withStrictLine returns a handler of GET /api/problems whose text for a failed test ends with the line about the strict mode.
-func withStrictLine(problems http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		problems.ServeHTTP(w, r)
-		if r.URL.Query().Get("format") == "text" {
-			_, _ = io.WriteString(w, strictmode.FailureLine) // fails only if the client has disconnected
-		}
-	})
 }
 
 // allHealthy reports whether no broker is down, paused or isolated.

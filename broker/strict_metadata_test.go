@@ -1,0 +1,27 @@
+package broker
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/oncelog/oncelog/replication/cluster"
+)
+
+// A broker that was paused can learn of the start of a request, and never of its end.
+func TestALateChangeEndsWithoutItsSecondNotice(t *testing.T) {
+	for name, end := range map[string]func(*Broker){
+		"after a short time": func(*Broker) { <-time.After(2 * time.Second) },
+		"at a reset":         func(b *Broker) { b.beginReset(struct{}{}) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := &Broker{strict: new(strictMode)}
+			b.strict.topics.apply(lateNotice{Request: "r", Begins: []string{"t"}}, new(cluster.Image), maxPeerChangeTime)
+			_, before := b.strict.topics.shown("t", cluster.UUID{1})
+			end(b)
+			if _, after := b.strict.topics.shown("t", cluster.UUID{1}); !before || after {
+				t.Errorf("%s: late before %v, and after %v", name, before, after)
+			}
+		})
+	}
+}

@@ -1,0 +1,36 @@
+package local
+
+import (
+	"io"
+	"log/slog"
+	"net/http"
+
+	"github.com/oncelog/oncelog/internal/strictmode"
+	"github.com/oncelog/oncelog/internal/strictmode/unready"
+)
+
+// IsStrict reports whether the brokers run in the strict mode.
+func (c *Cluster) IsStrict() bool { return len(c.Nodes) > 0 && strictmode.IsOn(c.Nodes[0].Properties) }
+
+// withStrictLine returns a handler of GET /api/problems whose text for a failed test ends with the line about the strict mode.
+func withStrictLine(problems http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		problems.ServeHTTP(w, r)
+		if r.URL.Query().Get("format") == "text" {
+			_, _ = io.WriteString(w, strictmode.FailureLine) // fails only if the client has disconnected
+		}
+	})
+}
+
+// withReadyCoordinators returns a handler of the fault rules that keeps the strict mode's errors from using up a new rule.
+func (c *Cluster) withReadyCoordinators(faults http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		faults.ServeHTTP(w, r) // its short response is sent when this function returns
+		if r.Method != http.MethodPost {
+			return
+		}
+		if err := unready.Skip(r.Context(), c.rules.Wants, c.clientOptions()); err != nil {
+			slog.Warn("a fault rule may meet the error of a coordinator that is not ready", "error", err)
+		}
+	})
+}

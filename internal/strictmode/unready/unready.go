@@ -1,0 +1,44 @@
+// Package unready keeps the strict mode's unready coordinators from using up a test's fault rule. A rule counts the request that
+// gets the mode's error, although that request has no effect, so the test would not meet its fault.
+package unready
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/strictmode"
+)
+
+// requestTime limits the wait for brokers that another fault has stopped.
+const requestTime = 2 * time.Second
+
+// Skip makes the running brokers leave out the mode's error for each API key that a rule wants. reach holds the options for
+// connecting to them without faults. Brokers that do not respond keep the error.
+func Skip(ctx context.Context, wants func(key int16) bool, reach []kgo.Opt) error {
+	keys := slices.DeleteFunc([]kmsg.Key{kmsg.FindCoordinator, kmsg.InitProducerID}, func(key kmsg.Key) bool { return !wants(key.Int16()) })
+	if len(keys) == 0 {
+		return nil
+	}
+	client, err := kgo.NewClient(append(slices.Clone(reach), kgo.ClientID(strictmode.RuleClientID), kgo.DisableClientMetrics())...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	defer cancel()
+	var requests sync.WaitGroup
+	for _, broker := range client.SeedBrokers() {
+		requests.Go(func() {
+			for _, key := range keys {
+				_, _ = broker.Request(ctx, key.Request()) // a broker that is down must not keep the rule from being added
+			}
+		})
+	}
+	requests.Wait()
+	return nil
+}
