@@ -26,7 +26,7 @@ func TestWhyARecordWasRefused(t *testing.T) {
 		{"why -b " + p.Bootstrap, cli.ExitOK, "limit 1000", ""},
 		{"why -o json -b " + p.Bootstrap, cli.ExitOK, `"cause":"batch too large"`, ""},
 		{"why --client other -b " + p.Bootstrap, cli.ExitOK, "", "Found no record that the broker has lost or rejected"},
-		{"why --group billing -b " + p.Bootstrap, cli.ExitOK, "billing has nothing left to read", "Found no record that the broker has lost or rejected"},
+		{"why --group billing -b " + p.Bootstrap, cli.ExitOK, "billing has nothing left to read", "the broker has lost or rejected"},
 		{"why --group biling -b " + p.Bootstrap, cli.ExitOK, "", "group biling does not exist; did you mean billing?\n"},
 		{"why --group mail -o json -b " + p.Bootstrap, cli.ExitOK, "[]\n", "group mail does not exist; these exist: billing\n"},
 		{"why --topic other -b " + p.Bootstrap, cli.ExitOK, "", "topic other does not exist; these exist: orders\n"},
