@@ -15,6 +15,8 @@ const (
 	markerDelay = 100 * time.Millisecond
 	// markerWriteTime is how much longer oncelog's own tools wait for them. A fault can hold them back, and a retry has none.
 	markerWriteTime = 200 * time.Millisecond
+	// completeTime is how long they wait after the markers, while the coordinator completes the transaction.
+	completeTime = 10 * time.Millisecond
 )
 
 // A lateTxn is a transaction that a client has just ended.
@@ -80,7 +82,7 @@ func (l *lateMarkers) before(hold holdFunc) holdFunc {
 		if topic != "" {
 			l.await(ctx, transactionalID)
 		} else if t, ok := l.txns.Load(transactionalID); ok && t.(*lateTxn).due.Err() != nil {
-			t.(*lateTxn).setWritten()
+			time.AfterFunc(completeTime, t.(*lateTxn).setWritten)
 		}
 		if hold != nil {
 			hold(ctx, transactionalID, topic, partition)
