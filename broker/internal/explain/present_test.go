@@ -136,7 +136,7 @@ func TestTheOldestOpenTransactionIsNamedWithoutAGroup(t *testing.T) {
 		endOlder := s.openTransaction("older")
 		tick()
 		endNewer := s.openTransaction("newer")
-		wantPhrases(t, oldest(""), "orders-0", "from offset 0 on", "oncelog txn explain older shows when the transaction times out.")
+		wantPhrases(t, oldest(""), "orders-0", "from offset 0 on", "oncelog txn explain older shows when the transaction times out")
 		if strings.Contains(oldest(""), "abort") {
 			t.Error(oldest(""))
 		}
