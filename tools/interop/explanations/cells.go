@@ -50,6 +50,7 @@ type cell struct {
 	mode      mode
 	situation situation
 	hazard    *hazard // nil in the tables of producers and consumers
+	healthy   bool    // its situation is one of healthySituations
 
 	summary string
 	wrong   []string
@@ -70,7 +71,7 @@ func cellsOf(clients []driver.Client) (cells []*cell) {
 			}
 		}
 	}
-	cells = append(cells, hazardCells(clients)...)
+	cells = slices.Concat(cells, healthyCells(clients), hazardCells(clients))
 	// The cells of one client follow each other, so that they reuse its processes.
 	slices.SortStableFunc(cells, func(a, b *cell) int { return strings.Compare(a.client.Title(), b.client.Title()) })
 	return cells
@@ -150,6 +151,8 @@ func (c *cell) attempt(ctx context.Context, programs *driver.Pool) (details []st
 	play, happened := s.playSituation, fmt.Stringer(&s.truth)
 	if c.hazard != nil {
 		play, happened = s.playHazard, &s.history
+	} else if c.healthy {
+		play = s.playHealthy
 	}
 	if err = catch(play); err != nil {
 		c.summary, c.wrong = "did not finish", []string{err.Error()}

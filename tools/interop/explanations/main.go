@@ -6,6 +6,8 @@
 //
 // A hazard (hazards.go) is a situation with a faulty program and a repaired twin (application.go), which can use transactions and
 // several brokers (cluster.go). Its truth is a history, with which check_hazards.go compares the statements.
+//
+// In a healthy test (healthy.go), correct programs restart and clean up. The text for its failure must blame nothing.
 package main
 
 import (

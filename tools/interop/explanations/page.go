@@ -54,8 +54,10 @@ func writePage(path string, cells []*cell) error {
 		return fmt.Errorf("%s must have the lines %q and %q", path, begin, end)
 	}
 	producers := slices.DeleteFunc(slices.Clone(cells), func(c *cell) bool { return c.mode.records == 0 })
-	consumers := slices.DeleteFunc(slices.Clone(cells), func(c *cell) bool { return c.mode.records > 0 || c.hazard != nil })
-	tables := table("Producers", producerSituations, producers) + table("Consumers", consumerSituations, consumers) + hazardTable(cells)
+	consumers := slices.DeleteFunc(slices.Clone(cells), func(c *cell) bool { return c.mode.records > 0 || c.hazard != nil || c.healthy })
+	healthy := slices.DeleteFunc(slices.Clone(cells), func(c *cell) bool { return !c.healthy })
+	tables := table("Producers", producerSituations, producers) + table("Consumers", consumerSituations, consumers) +
+		table("Results of the healthy tests", healthySituations, healthy) + hazardTable(cells)
 	return os.WriteFile(path, []byte(before+begin+tables+end+after), 0o644)
 }
 
@@ -78,6 +80,9 @@ func table(title string, columns []situation, cells []*cell) string {
 		if slices.ContainsFunc(row, func(c *cell) bool { return c.unsupported() == "" }) {
 			text += "| " + strings.Join(texts, " | ") + " |\n"
 		}
+	}
+	if len(reasons) == 0 {
+		return text
 	}
 	slices.Sort(reasons)
 	return text + "\nThese cells and rows are left out:\n\n" + strings.Join(slices.Compact(reasons), "")
