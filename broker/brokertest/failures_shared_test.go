@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -84,9 +85,12 @@ func (s *sharedBroker) reset() {
 	s.must(s.EnsureTopic(s.t.Context(), "orders", 1))
 }
 
+// otherFact matches a line of the account about a rejection, a hindered group or an open transaction.
+var otherFact = regexp.MustCompile(`(?m)^  [A-Z]`)
+
 func (s *sharedBroker) expect(want string) {
 	s.t.Helper()
-	if got := s.test.end(true); !strings.Contains(got, want) {
+	if got := s.test.end(true); !strings.Contains(got, want) || want == nothingText && otherFact.MatchString(got) {
 		s.t.Errorf("want %q in %s", want, got)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/oncelog/oncelog/broker/internal/explain"
 )
@@ -104,6 +105,17 @@ func TestWhatIsNotProvenIsAtMostAFact(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			s.lookUpTopic("c", topic)
 		}, "the Metadata request of c for orders with UNKNOWN_TOPIC_OR_PARTITION", 1},
+		"a consumer outlives its topic": {func(s *stage) {
+			s.deleteTopic(topic)
+			time.Sleep(2 * time.Second)
+			fetch := kmsg.NewPtrFetchRequest()
+			fetch.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{kmsg.NewFetchRequestTopicPartition()}}}
+			client, err := kgo.NewClient(s.optionsFor("old", kgo.MaxVersions(kversion.V2_7_0()))...) // it names its topics
+			s.must(err)
+			defer client.Close()
+			_, err = client.Broker(1).Request(s.t.Context(), fetch)
+			s.must(err)
+		}, "the Fetch request of old with UNKNOWN_TOPIC_OR_PARTITION", 1},
 		"the deletion of a missing topic": {func(s *stage) { s.deleteTopic("unused") }, "DeleteTopics request of admin", 1},
 		"a rejection without a rule": {func(s *stage) {
 			_, err := kadm.NewClient(s.client("admin")).CreateTopics(s.t.Context(), 0, 1, nil, "none")

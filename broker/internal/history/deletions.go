@@ -28,8 +28,9 @@ func (h *History) findDeletedTopics() {
 		}
 		deletion, connection := deletions[0], link{r.Node, r.Conn}
 		elected := Newest(Before(h.elections[r.Topic], r.Event))
-		r.TopicDeleted = elected != nil && elected.Before(deletion)
-		if isFetch := r.API == kmsg.Fetch.Int16() || r.API == kmsg.ShareFetch.Int16(); isFetch && r.Began() <= deletion.At {
+		isFetch := r.API == kmsg.Fetch.Int16() || r.API == kmsg.ShareFetch.Int16() // consumers fetch only topics that have existed
+		r.TopicDeleted = isFetch || elected != nil && elected.Before(deletion)
+		if isFetch && r.Began() <= deletion.At {
 			ended[connection] = r.Event
 		}
 		r.EndedByDeletion = ended[connection] != nil && r.Began()-ended[connection].At <= ResponseWindow
