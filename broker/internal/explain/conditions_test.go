@@ -166,3 +166,39 @@ func TestAnErrorForATopicIsNoClosedConnection(t *testing.T) {
 		t.Errorf("%+v", found)
 	}
 }
+
+func TestAGroupWithReadUncommittedWaitsForNoTransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, nil)
+		s.openTransaction("job")
+		s.consume("g", "reader")
+		s.wantStatus("g", "an open transaction does not stop it, because it uses read_uncommitted")
+	})
+}
+
+func TestTheRemovalOfAMemberDecidesWhetherPollsAreNamed(t *testing.T) {
+	for _, c := range []struct {
+		action, state, reason string
+		namesPolls            bool
+	}{
+		{event.Expire, "Stable", "", false},
+		{event.Expire, "PreparingRebalance", "", true},
+		{event.Leave, "Stable", "the consumer is being closed", false},
+		{event.Leave, "Stable", "consumer poll timeout has expired.", true},
+		{event.Leave, "Stable", "", true},
+	} {
+		removal, commit := event.Of(event.Group), event.Of(event.Refused)
+		for _, e := range []*event.Event{&removal, &commit} {
+			e.Client, e.Group, e.Member, e.Generation = "app", "g", "m", 1
+		}
+		removal.Action, removal.From, removal.State, removal.ClientReason = c.action, c.state, c.state, c.reason
+		commit.API, commit.Code = kmsg.OffsetCommit.Int16(), kerr.UnknownMemberID.Code
+		if c.action == event.Leave { // a consumer that has left has forgotten its member id
+			commit.Member, commit.Generation, removal.Generation = "", -1, -1
+		}
+		found := explain.Refusals([]event.Event{removal, commit}, every, 1)
+		if len(found) != 1 || strings.Contains(found[0].Do, "max.poll.interval.ms") != c.namesPolls {
+			t.Errorf("%+v: %+v", c, found)
+		}
+	}
+}
