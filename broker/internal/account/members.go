@@ -119,6 +119,9 @@ func (p *period) endingText(e readers.Ending) string {
 	case readers.TimedOut:
 		return "timed out"
 	case readers.TooSlow:
+		if e.Removal != nil && readers.ReportsPollTimeout(e.Removal.Event) {
+			return "did not poll in time"
+		}
 		return "left while the program kept running"
 	case readers.Rebalanced, readers.Replaced:
 		return "gave up partitions"

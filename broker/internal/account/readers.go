@@ -126,6 +126,9 @@ func (p *period) addReader(r *reading, id history.PartitionID, reader *readers.R
 		return one.Last.At >= p.from || one.Member != "" && one.Closed == 0 && one.Ending.Kind == readers.Running
 	}
 	d.mayBeMore = d.mayBeMore || !p.hasFetches(id.Topic) || one.wasReplaced || slices.ContainsFunc(reader.Possible, isUsed)
+	// Groups with one client id each get the same records, which is no repeat.
+	mayShareRanges := func(other *readers.Reader) bool { return len(other.Possible) > 0 }
+	mayBeSeveralGroups := reader.Group == "" && slices.ContainsFunc(topic.Readers[id.Partition], mayShareRanges)
 	var earlier intervals
 	for _, fetched := range reader.Ranges {
 		first, exact := p.firstInPeriod(fetched, one, reader.Group)
@@ -153,8 +156,9 @@ func (p *period) addReader(r *reading, id history.PartitionID, reader *readers.R
 			d.skipped += aborted
 		}
 		for _, repeated := range earlier.within(first, fetched.End) {
-			records, _ = contentsOf(current, repeated.first, repeated.end)
-			d.again += records
+			if records, _ = contentsOf(current, repeated.first, repeated.end); !mayBeSeveralGroups {
+				d.again += records
+			}
 		}
 		isCovered := fetched.End <= one.coveredEnd || len(current.Writes) > 0 && current.Writes[0].Offset <= first && one.hasWrites
 		d.mayHaveGaps = d.mayHaveGaps || !topic.HasNoGaps || !isCovered

@@ -69,6 +69,7 @@ type writes struct {
 	clients                  tally // of records
 	aborted, open, truncated int64
 	deleted                  int64 // those before the log start offset
+	retries                  int   // batches that the broker has recognized by their sequence numbers
 	failed                   *failures
 	isGone                   bool // the topic was deleted after these writes
 }
@@ -143,6 +144,11 @@ func (p *period) writesTo(topic string, failed *failures) *writes {
 		own := inPeriod(p, one.Batches)
 		batches, w.exact = append(batches, own...), w.exact && one.hasWrites
 		w.partitions += min(len(own), 1)
+		for _, a := range inPeriod(p, one.Attempts) {
+			if a.Result == history.TakenForRetry {
+				w.retries++
+			}
+		}
 		w.wasReplaced = w.wasReplaced || one.wasReplaced
 		w.deleted += p.deletedOf(history.PartitionID{Topic: topic, Partition: partition})
 	}
@@ -211,6 +217,9 @@ func (w *writes) text(hasFailures bool) string {
 		if one.n > 0 {
 			clauses = append(clauses, fmt.Sprintf("%d of them %s", one.n, one.fate))
 		}
+	}
+	if w.retries > 0 {
+		clauses = append(clauses, "idempotence kept "+protocol.Count(w.retries, "retried request")+" from being stored again")
 	}
 	if w.isGone {
 		clauses = append(clauses, "the topic was deleted")

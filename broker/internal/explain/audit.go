@@ -99,6 +99,7 @@ func Check(ctx context.Context, client *kgo.Client, q Query) (*Audit, error) {
 	a.compareAborted(load)
 	a.outages, a.until = outages, until
 	a.findGapsIn(h.ActivitySince(q.Since), ends, endsErr)
+	a.findDeletedSuspects(q, cluster.Topics)
 	a.Gaps, a.partial = append(a.Gaps, missing...), len(missing) > 0
 	return a, nil
 }
@@ -140,6 +141,19 @@ func (a *Audit) findGaps(ends kadm.ListedOffsets, err error) {
 	})
 	if slices.Sort(names); len(names) > 0 {
 		a.Gaps = append(a.Gaps, "the events do not cover all writes, for example not "+names[0])
+	}
+}
+
+// findDeletedSuspects adds a gap if a topic that q selects was deleted after a write that its client may have repeated.
+func (a *Audit) findDeletedSuspects(q Query, existing kadm.TopicDetails) {
+	for _, b := range slices.Backward(history.After(a.history.Batches, a.history.LastReset())) {
+		if existing.Has(b.Topic) || b.ProducerID >= 0 && b.Transaction == nil || !q.selects(b.Event.Event) {
+			continue
+		}
+		if reason, _ := retryReasonOf(b); reason != "" {
+			a.Gaps = append(a.Gaps, "the records of "+b.Topic+" cannot be compared, because the topic was deleted")
+			return
+		}
 	}
 }
 

@@ -85,6 +85,17 @@ func TestWhatIsNotProvenIsAtMostAFact(t *testing.T) {
 			s.consume("g", "c").disconnect(true)
 			s.consume("g", "c")
 		}, "was sent to group g again: the group removed c after a timeout, before it committed\n", 1},
+		"a recognized retry": {func(s *stage) {
+			id, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(s.t.Context(), s.client("app"))
+			s.must(err)
+			for range 2 {
+				s.must(s.send(sending{id: id.ProducerID}))
+			}
+		}, "1 record, written by app; idempotence kept 1 retried request from being stored again\n", 0},
+		"a deletion hides a duplicate": {func(s *stage) {
+			s.behindFaults("lose-response").play("a / a")
+			s.deleteTopic(topic)
+		}, "the records of orders cannot be compared, because the topic was deleted", 0},
 		"a start at the end":  {func(s *stage) { s.writeOne(); s.consume("g", "c", atEnd) }, "no committed offset, and began at offset 1\n", 1},
 		"an injected error":   {func(s *stage) { s.behindFaults("error code=INVALID_RECORD").play("a") }, "; records not stored", 1},
 		"an open transaction": {func(s *stage) { s.openTransaction("young") }, "get no record from offset 0 on, even if it is committed\n", 0},
