@@ -124,6 +124,9 @@ func (p *consumer) settings() []kgo.Opt {
 func (p *consumer) connect() (err error) {
 	opts := append(p.settings(), kgo.ConsumerGroup(group), kgo.ConsumeTopics(inputTopic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(500*time.Millisecond))
+	if p.is("result", "database") { // some runs wait for the session timeout
+		opts = append(opts, kgo.SessionTimeout(10*time.Second))
+	}
 	if p.is("error", "retry-topic", "retry-topic-once") {
 		opts = append(opts, kgo.ConsumeTopics(inputTopic, retryTopic))
 	}

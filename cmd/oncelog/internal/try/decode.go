@@ -10,6 +10,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/broker/share/delivery"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
@@ -71,7 +72,7 @@ func (t *traffic) describeLocked(l *story.Line, message kmsg.Request, node int32
 					l.ProducerID = b.ProducerID()
 					part.Batch = t.numberedLocked(b)
 				}
-				t.recordsLocked(part, p.Records)
+				t.recordsLocked(part, p.Records, t.inputOf)
 				part.Offset = -1 // the broker assigns the offsets
 				t.written += part.Records
 			}
@@ -173,8 +174,8 @@ func (t *traffic) joinedLocked(l *story.Line, m member) (isNew bool) {
 }
 
 // recordsLocked adds the record count and the keys of the encoded batches to part, and sets its offset if that is
-// unset. It skips control batches.
-func (t *traffic) recordsLocked(part *story.Part, batches []byte) {
+// unset. It skips control batches. inputOf may be nil.
+func (t *traffic) recordsLocked(part *story.Part, batches []byte, inputOf inputFinder) {
 	for len(batches) > 0 {
 		b, err := record.Peek(batches)
 		if err != nil {
@@ -198,8 +199,41 @@ func (t *traffic) recordsLocked(part *story.Part, batches []byte) {
 				}
 				part.Offsets[len(part.Keys)] = r.Offset
 			}
-			part.Keys = append(part.Keys, story.Identity(r.Key, t.secrets.HideBytes(r.Value)))
+			name := story.Identity(r.Key, t.secrets.HideBytes(r.Value))
+			if inputOf != nil {
+				if input := t.secrets.Hide(inputOf(part.Topic, r.Key, r.Value)); input != "" && !story.Mentions(name, input) {
+					if part.Inputs == nil {
+						part.Inputs = map[int]string{}
+					}
+					part.Inputs[len(part.Keys)] = input
+				}
+			}
+			part.Keys = append(part.Keys, name)
 		}
+	}
+}
+
+// An inputFinder returns the key of the input record that a record written to topic belongs to, or "".
+type inputFinder func(topic string, key, value []byte) string
+
+// findInputsWith makes the story name the input record of each written record, as m finds it at the places of the topics.
+func (t *traffic) findInputsWith(m *match.Matcher, places map[string]match.Place) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.inputOf = func(topic string, key, value []byte) string {
+		place := places[topic]
+		switch {
+		case m.Open || place.OwnKeys:
+		case place.IsZero():
+			if input, found := m.Record(key, value); found {
+				return input
+			}
+		default:
+			if inputs := m.At(place, match.Result{Key: string(key), Text: string(value)}); len(inputs) > 0 {
+				return inputs[0]
+			}
+		}
+		return ""
 	}
 }
 
@@ -220,7 +254,7 @@ func (t *traffic) responseLocked(l *story.Line, m proxy.Message) {
 		for _, topic := range r.Topics {
 			for _, p := range topic.Partitions {
 				part := story.Part{Topic: t.nameLocked(topic.Topic, topic.TopicID), Partition: p.Partition, Offset: -1}
-				t.recordsLocked(&part, p.RecordBatches)
+				t.recordsLocked(&part, p.RecordBatches, nil)
 				if part.Records > 0 {
 					l.Parts = append(l.Parts, part)
 				}

@@ -25,7 +25,7 @@
 //	learn.go      performs the baseline run, and records which requests the program sends
 //	places.go     finds where its results name their input records; pace.go decides when its work is done
 //	recognize.go  collects the signs of its client library
-//	trial.go      supervises one run; perform.go, outage.go and rebalance.go inject its failure
+//	trial.go      supervises one run; perform.go, outage.go, rebalance.go and pause.go inject its failure
 //	handlers.go   repeats a failure, and lets the write of the error handler fail too
 //	state.go      gives a program with state its input in parts, and restarts it in between
 //	finish.go     lets the program work to its end; progress.go and stops.go detect that it is stuck

@@ -113,16 +113,43 @@ func (x *exchange) Names(record string) {
 	}
 }
 
+// A recordWrite is a kind of write for one record.
+type recordWrite struct {
+	record string
+	write  story.Step
+}
+
+// MayWrite records that the request has a command or a function that may write, but that the relay cannot make fail.
+func (x *exchange) MayWrite(name string) {
+	if x.line == nil {
+		return
+	}
+	t, l := x.traffic, x.line
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if name = t.secrets.Hide(name); len(l.Unrecognized) < maxKeys && !slices.Contains(l.Unrecognized, name) {
+		l.Unrecognized = append(l.Unrecognized, name)
+	}
+}
+
 // Writes records that the request has a write that the relay can make fail, and reports whether a fault rule selects it.
-func (x *exchange) Writes() (fails bool) {
+func (x *exchange) Writes(name string) (fails bool) {
 	if x.line == nil {
 		return false
 	}
 	t, l := x.traffic, x.line
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	l.Write = story.WriteStep(l.Service, l.Record != "")
-	hit := x.faults.Decide(fault.Event{ClientID: l.Service, Parts: []fault.Part{{Topic: l.Write.Label()}}})
+	step := story.WriteStep(l.Service, l.Record != "")
+	step.Target = t.secrets.Hide(name)
+	kind := recordWrite{l.Record, step.Kind()}
+	t.writes[kind]++
+	if step.Nth = t.writes[kind]; len(l.Writes) < maxKeys {
+		l.Writes = append(l.Writes, step)
+	}
+	// The stored runs of earlier releases have no target.
+	labels := []fault.Part{{Topic: step.NumberedLabel()}, {Topic: step.AnyTarget().Label()}}
+	hit := x.faults.Decide(fault.Event{ClientID: l.Service, Parts: labels})
 	if hit == nil {
 		return false
 	}

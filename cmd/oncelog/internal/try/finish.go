@@ -35,6 +35,7 @@ func (t *trial) canRestart() bool { return plan.Restartable(nil, t.learned, t.se
 // makes no progress, it is restarted once more: work that it does then was not lost. If it still makes no progress,
 // finish sets t.recovery.stopped.
 func (t *trial) finish(ctx context.Context) ([]judge.Yield, error) {
+	t.recovery.since = time.Now()
 	var earlier []judge.Yield // before the last restart
 	var incomplete []string   // the keys whose results were missing then, although the program was running
 	for restarted := false; ; restarted = true {
@@ -153,7 +154,7 @@ func (t *trial) hangs(ctx context.Context) (bool, error) {
 		if err != nil || len(t.evidence().Among(missing, open)) == 0 {
 			return false, err
 		}
-		if time.Since(began) > slowestTimer {
+		if time.Since(began) > slowestTimer && !t.mayAwaitLock() {
 			return true, nil
 		}
 		if _, err := waitFor(ctx, max(interval, t.settings.Quiet), nil); err != nil {

@@ -156,7 +156,7 @@ func (t *trial) learnRequests(l *plan.Learned, working []story.Line) {
 	traffic := t.cluster.traffic
 	l.Encrypted = traffic.encryptedServices()
 	l.ServiceSteps = plan.ServiceSteps(working, t.settings.Uses, l.Encrypted)
-	l.FirstWrites = plan.FirstWrites(working, t.settings.Uses)
+	l.FirstWrites, l.Unrecognized = plan.FirstWrites(working), plan.Unrecognized(working)
 	if first := slices.IndexFunc(working, func(l story.Line) bool { return l.API == "Produce" || l.API == story.APIPost }); first >= 0 {
 		l.Startup = (working[first].Ms - working[0].Ms) / 1000
 	}

@@ -57,7 +57,8 @@ var performs = map[plan.Act]func(*trial, context.Context, *program, *injection) 
 	"move":                 (*trial).rejectUntilLookup,
 	"rebalance":            (*trial).rebalance,
 	"rebalance-amid-input": (*trial).rebalanceAmidInput,
-	"zombie":               (*trial).replace,
+	plan.Pause:             (*trial).pauseBriefly,
+	plan.LongPause:         (*trial).pauseForSession,
 }
 
 // perform starts the program under test, waits until it sends the request that f targets, and injects the failure f.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -38,7 +39,11 @@ type program struct {
 func (t *trial) start() (*program, error) {
 	t.starts++
 	p := &program{number: t.starts, faults: t.cluster.faults, began: time.Now()}
-	var err error
+	m, err := t.inputMatcher()
+	if err != nil {
+		return nil, err
+	}
+	t.cluster.traffic.findInputsWith(m, maps.Clone(t.places))
 	if p.port, err = t.choosePort(); err != nil {
 		return nil, err
 	}
@@ -46,7 +51,7 @@ func (t *trial) start() (*program, error) {
 		return nil, err
 	}
 	t.forwarder.forwardTo(p.proxy.AddressOf(t.cluster.nodes[0].ID))
-	if err := t.openServices(p); err != nil {
+	if err := t.openServices(p, m); err != nil {
 		return nil, errors.Join(err, p.close())
 	}
 	if t.poster != nil {
@@ -72,7 +77,7 @@ func (t *trial) end(ctx context.Context, p *program, expires bool) error {
 	}
 	members := t.cluster.traffic.forget(p.number)
 	if expires {
-		return errors.Join(err, t.cluster.expire(ctx, time.Duration(t.learned.Session)*time.Millisecond))
+		return errors.Join(err, t.cluster.expire(ctx, t.learned.SessionTimeout()))
 	}
 	return errors.Join(err, t.cluster.removeMembers(ctx, members))
 }

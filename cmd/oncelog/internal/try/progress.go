@@ -41,7 +41,7 @@ func (p *progress) note(l *story.Line) {
 		}
 	case l.API == "Produce" && l.OK():
 		for _, part := range l.Parts {
-			things = append(things, fmt.Sprint(l.API, part.Topic, part.Keys))
+			things = append(things, fmt.Sprint(l.API, part.Topic, part.Names()))
 		}
 	}
 	for _, thing := range things {

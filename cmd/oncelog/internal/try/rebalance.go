@@ -142,13 +142,10 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// replace makes p, an instance of the program under test, a zombie: it suspends p, removes it from its group, lets a
+// replace makes p, a suspended instance of the program under test, a zombie: it removes p from its group, lets a
 // second instance do the work, and then resumes p and releases its held request. Withheld input arrives during
 // the pause, so that the work of p is out of date.
 func (t *trial) replace(ctx context.Context, p *program, in *injection) error {
-	p.process.group.Pause()
-	p.paused = true
-	t.cluster.traffic.note(p.number, story.Paused, "SIGSTOP")
 	if err := t.cluster.removeMembers(ctx, t.cluster.traffic.forget(p.number)); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/report"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
@@ -90,6 +91,18 @@ func TestARunOfAnEarlierReleaseIsRepeated(t *testing.T) {
 	run, err := Again(t.Context(), Options{Store: store}, r, 13)
 	if err != nil || run.Outcome != verdict.Broken {
 		t.Errorf("%s: %s, %v; want it to double a record again", run.What, run.Result(), err)
+	}
+}
+
+func TestAStoredRunWithARepeatedRequestIsRepeated(t *testing.T) {
+	t.Parallel()
+	store, r := openEarlier(t)
+	r.Settings.Program = settingsOf(t, "after").Program
+	r.Tried[2] = verdict.Run{N: 3, Outcome: verdict.Kept}
+	r.Tried[2].Failure = plan.Failure{Act: "repeat", Step: story.Step{API: "Produce", Topic: "receipts", Nth: 1}}
+	run, err := Again(t.Context(), Options{Store: store}, r, 3)
+	if err != nil || run.Outcome != verdict.Kept || !strings.Contains(run.What, "reached the broker twice") {
+		t.Errorf("%s: %s, %v", run.What, run.Result(), err)
 	}
 }
 

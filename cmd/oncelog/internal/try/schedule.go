@@ -55,17 +55,32 @@ func (q *schedule) isSettled(try *verdict.Result) bool {
 	return len(r.Effects) > 0 && !slices.ContainsFunc(r.Effects, func(e verdict.Effect) bool { return e.Guarantee != verdict.None })
 }
 
-// order returns the indexes of the failures in the order of their start. A long outage takes as long as many other runs,
-// so it starts right after the control run if enough of them can go on beside it, and it uses up no budget.
-func (q *schedule) order(concurrency int) (indexes []int) {
+// order returns the indexes of the failures in the order of their start. A long outage or pause takes as long as many other
+// runs, so it starts right after the control run if enough of them can go on beside it, and it uses up no budget.
+func (q *schedule) order(concurrency int) []int {
+	var pauses, outages, others []int
 	for i, f := range q.failures {
-		if f.Kind().Long && concurrency > 2 && q.until.IsZero() {
-			indexes = slices.Insert(indexes, 1, i)
-		} else {
-			indexes = append(indexes, i)
+		switch {
+		case f.Act == plan.LongPause && concurrency > 1 && (q.until.IsZero() || time.Until(q.until) > plan.MaxPause):
+			pauses = append(pauses, i)
+		case f.Kind().Long && concurrency > 2 && q.until.IsZero():
+			outages = append(outages, i)
+		default:
+			others = append(others, i)
 		}
 	}
-	return indexes
+	return slices.Insert(others, min(1, len(others)), append(pauses, outages...)...)
+}
+
+// spareSlots returns how many of the long pauses that q lacks can run in addition to concurrency other runs. A paused program
+// needs one of the slots, but no processor.
+func (q *schedule) spareSlots(concurrency, slots int) (n int) {
+	for i, f := range q.failures {
+		if f.Act == plan.LongPause && q.runs[i] == nil && concurrency > 1 && concurrency+n < slots {
+			n++
+		}
+	}
+	return n
 }
 
 // tryAll runs the program under test once for each of the chosen failures, and stores the verdict in s.result. The default plan
@@ -191,16 +206,21 @@ func (s *session) repeatPairsAlone(ctx context.Context, q *schedule, n int) erro
 // control run. When the verdict is settled, it starts only the runs that stand beside it.
 func (s *session) runMissing(ctx context.Context, q *schedule, concurrency int) error {
 	failures, runs := q.failures, q.runs
-	s.concurrent, s.freeSlots = concurrency > 1, newSlotPool(concurrency)
+	spare, paused := q.spareSlots(concurrency, s.slots), 0
+	s.concurrent, s.freeSlots = concurrency > 1, newSlotPool(concurrency+spare)
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	semaphore := make(chan struct{}, concurrency)
+	working, pausing := make(chan struct{}, concurrency), make(chan struct{}, spare)
 	var all sync.WaitGroup
-	var mu sync.Mutex // guards the handling of a finished run
+	var mu sync.Mutex // guards paused, and the handling of a finished run
 	for _, i := range q.order(concurrency) {
 		f := failures[i]
 		if runs[i] != nil {
 			continue
+		}
+		semaphore := working
+		if f.Act == plan.LongPause && len(pausing) < spare {
+			semaphore = pausing
 		}
 		semaphore <- struct{}{}
 		if ctx.Err() != nil {
@@ -208,8 +228,13 @@ func (s *session) runMissing(ctx context.Context, q *schedule, concurrency int) 
 		}
 		mu.Lock()
 		needless := !f.IsBeside(&s.Settings) && q.isSettled(s.result)
+		skipped := needless || i > 0 && q.isLate()
+		if !skipped && f.Act == plan.LongPause {
+			paused++
+			s.reportProgress(Progress{Total: len(s.counted(failures)), Done: countEnded(runs), Paused: paused})
+		}
 		mu.Unlock()
-		if needless || i > 0 && q.isLate() {
+		if skipped {
 			<-semaphore
 			continue
 		}
@@ -218,6 +243,9 @@ func (s *session) runMissing(ctx context.Context, q *schedule, concurrency int) 
 			r := s.runIfPossible(ctx, i+1, f)
 			mu.Lock()
 			defer mu.Unlock()
+			if f.Act == plan.LongPause {
+				paused--
+			}
 			switch {
 			case ctx.Err() != nil: // it was canceled with the others
 				return
@@ -236,7 +264,7 @@ func (s *session) runMissing(ctx context.Context, q *schedule, concurrency int) 
 				stop(err)
 			}
 			if !r.Beside {
-				s.reportProgress(Progress{Total: len(s.counted(failures)), Done: countEnded(runs), Run: &r})
+				s.reportProgress(Progress{Total: len(s.counted(failures)), Done: countEnded(runs), Run: &r, Paused: paused})
 			}
 		})
 	}
@@ -350,12 +378,12 @@ func runLimit(s *config.Settings, l *plan.Learned) time.Duration {
 	return max(s.Timeout, time.Duration(5*l.Seconds*float64(time.Second)))
 }
 
-// boundRun returns a context that is canceled with errLate when a run's timeout expires. If TimeoutIsLeast is set, the
-// timeout is longer by outage, and doubles on a busy machine.
-func boundRun(ctx context.Context, s *config.Settings, l *plan.Learned, outage time.Duration) (context.Context, context.CancelFunc) {
+// boundRun returns a context that is canceled with errLate when a run's timeout and the time extra have passed. If TimeoutIsLeast
+// is set, that time doubles on a busy machine.
+func boundRun(ctx context.Context, s *config.Settings, l *plan.Learned, extra time.Duration) (context.Context, context.CancelFunc) {
 	if !s.TimeoutIsLeast {
-		return context.WithTimeoutCause(ctx, s.Timeout, errLate)
+		return context.WithTimeoutCause(ctx, s.Timeout+extra, errLate)
 	}
 	began := readLoad()
-	return withLoadTimeout(ctx, runLimit(s, l)+outage, func() bool { return readLoad().busySince(began) })
+	return withLoadTimeout(ctx, runLimit(s, l)+extra, func() bool { return readLoad().busySince(began) })
 }

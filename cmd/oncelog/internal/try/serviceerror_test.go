@@ -25,7 +25,8 @@ import (
 func init() { programs["stores"] = stores }
 
 // stores is a test program that stores each order with Redis's protocol. It exits if the connection fails. After an
-// error response, it does what its command-line argument says: "exit", "retry" or "go on".
+// error response, it does what its command-line argument says: "exit", "retry" or "go on". With "lock first",
+// it sets a lock before the order, and goes on only after an error of the order.
 func stores(ctx context.Context) error {
 	conn, err := net.Dial("tcp", os.Getenv(bankVariable))
 	if err != nil {
@@ -33,10 +34,16 @@ func stores(ctx context.Context) error {
 	}
 	responses := bufio.NewReader(conn)
 	return eachOrder(ctx, func(_ *kgo.Client, order *kgo.Record) error {
+		if os.Args[3] == "lock first" {
+			fmt.Fprintf(conn, "*2\r\n$3\r\nSET\r\n$%d\r\nlock:%s\r\n", len(order.Key)+len("lock:"), order.Key)
+			if response, err := responses.ReadString('\n'); response != "+OK\r\n" {
+				return errors.Join(err, errors.New(response))
+			}
+		}
 		for {
 			fmt.Fprintf(conn, "*2\r\n$3\r\nSET\r\n$%d\r\n%s\r\n", len(order.Key), order.Key)
 			switch response, err := responses.ReadString('\n'); {
-			case err != nil, response == "+OK\r\n", os.Args[3] == "go on":
+			case err != nil, response == "+OK\r\n", os.Args[3] == "go on", os.Args[3] == "lock first":
 				return err
 			case os.Args[3] == "exit":
 				return errors.New(response)
@@ -66,7 +73,9 @@ func startStore(t *testing.T, rejection string) (file string) {
 						return
 					}
 					response := strings.ReplaceAll(rejection, "{}", command)
-					if command == "SET" {
+					if strings.HasPrefix(key, "lock:") && command == "SET" {
+						response = "+OK"
+					} else if command == "SET" {
 						response = "+" + b.apply("once "+key+" 1 0")
 					}
 					fmt.Fprint(conn, response, "\r\n")
@@ -77,11 +86,18 @@ func startStore(t *testing.T, rejection string) (file string) {
 	return b.file
 }
 
-func tryServiceError(t *testing.T, rejection, onError string) (*verdict.Result, verdict.Store) {
+func tryServiceError(t *testing.T, rejection, onError string, failures ...plan.Failure) (*verdict.Result, verdict.Store) {
 	t.Helper()
 	s := bankSettings(t, "stores", startStore(t, rejection))
 	s.Program, s.Before = append(s.Program, onError), "rm -f "+strings.TrimPrefix(s.Effects[0], "file:")
-	return tryThese(t, Options{Settings: s}, plan.Failure{Act: plan.ServiceError, Step: story.WriteStep(bankVariable, true)})
+	return tryThese(t, Options{Settings: s}, failures...)
+}
+
+// errorAtSet returns an error at the nth SET of a record.
+func errorAtSet(nth int) plan.Failure {
+	step := story.WriteStep(bankVariable, true)
+	step.Target, step.Nth = "SET", nth
+	return plan.Failure{Act: plan.ServiceError, Step: step}
 }
 
 func leavesErrorsUnchecked(r *verdict.Result) bool {
@@ -93,7 +109,7 @@ func TestAProgramThatGoesOnAfterADatabaseErrorLosesARecord(t *testing.T) {
 		"go on": verdict.AtMostOnce, "exit": verdict.EffectivelyOnce, "retry": verdict.EffectivelyOnce,
 	} {
 		t.Run(onError, func(t *testing.T) {
-			r, store := tryServiceError(t, "-ERR unknown command '{}'", onError)
+			r, store := tryServiceError(t, "-ERR unknown command '{}'", onError, errorAtSet(1))
 			if r.Effects[0].Guarantee != want || r.Runs != 1 || leavesErrorsUnchecked(r) {
 				t.Errorf("%s after %d runs, with the hazards %v", r.Effects[0].Guarantee, r.Runs, r.UncheckedHazards)
 				tell(t, r)
@@ -106,10 +122,29 @@ func TestAProgramThatGoesOnAfterADatabaseErrorLosesARecord(t *testing.T) {
 	}
 }
 
+// Release f10c5dd8 has stored the step of an error without its command.
+func TestAStoredErrorAtTheFirstWriteIsRepeated(t *testing.T) {
+	r, store := tryServiceError(t, "-ERR unknown command '{}'", "go on", errorAtSet(1))
+	r.Tried[1].Failure.Step = story.WriteStep(bankVariable, true)
+	r.Settings.Before = "rm -f " + strings.TrimPrefix(r.Settings.Effects[0], "file:")
+	if run, err := Again(t.Context(), Options{Store: store}, r, 2); err != nil || !run.HasLoss() {
+		t.Errorf("%s: %s, %v", run.What, run.Result(), err)
+	}
+}
+
+func TestALaterWriteOfARecordGetsAnErrorToo(t *testing.T) {
+	r, _ := tryServiceError(t, "-ERR unknown command '{}'", "lock first", errorAtSet(1), errorAtSet(2))
+	if r.Tried[1].Outcome != verdict.Kept || !r.Tried[2].HasLoss() || leavesErrorsUnchecked(r) {
+		t.Errorf("only the second error must lose a record; the hazards are %v", r.UncheckedHazards)
+		tell(t, r)
+	}
+	says(t, r, "AT MOST ONCE", "a record's 2nd SET to "+bankVariable)
+}
+
 func TestARecordInATableOfFailedRecordsIsNotCalledLost(t *testing.T) {
 	insert := func(table, key string) story.Line {
-		write := story.WriteStep("DB", key != "")
-		return story.Line{API: story.APIRequest, Service: "DB", Word: "INSERT", Target: table, Record: key, Write: write}
+		writes := []story.Step{story.WriteStep("DB", key != "")}
+		return story.Line{API: story.APIRequest, Service: "DB", Word: "INSERT", Target: table, Record: key, Writes: writes}
 	}
 	failed, executed, lost := insert("stored", "a"), insert("", "a"), judge.Wrong{Lost: []string{"a"}}
 	failed.Act, failed.Codes, executed.Word = fault.Error, []string{"40P01"}, ""

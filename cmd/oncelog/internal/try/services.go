@@ -27,14 +27,7 @@ type service struct {
 
 // openServices starts, for the program instance p, a TCP relay to each service of --uses and a mock HTTP service for
 // each variable of --calls.
-func (t *trial) openServices(p *program) error {
-	if len(t.settings.Services)+len(t.settings.Calls) == 0 {
-		return nil
-	}
-	m, err := t.inputMatcher()
-	if err != nil {
-		return err
-	}
+func (t *trial) openServices(p *program, m *match.Matcher) error {
 	for i := range t.settings.Services {
 		s, err := t.openRelay(p.number, &t.settings.Services[i], m)
 		if err != nil {

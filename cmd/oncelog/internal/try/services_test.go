@@ -41,7 +41,8 @@ func tryThese(t *testing.T, o Options, failures ...plan.Failure) (*verdict.Resul
 	if err := s.learn(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	planned := plan.Choose(&s.result.Learned, &config.Settings{Inputs: o.Settings.Inputs, Post: o.Settings.Post, Runs: 1000})
+	all := config.Settings{Inputs: o.Settings.Inputs, Post: o.Settings.Post, Uses: o.Settings.Uses, Runs: 1000}
+	planned := plan.Choose(&s.result.Learned, &all)
 	for _, f := range failures {
 		if !slices.Contains(planned, f) {
 			t.Errorf("a try would not choose this: %s", f)

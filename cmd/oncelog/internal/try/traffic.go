@@ -40,6 +40,7 @@ type traffic struct {
 	missing     []string            // nonexistent topics that the program requested
 	signs       []string            // of the programs' clients, for recognise
 	decoding    record.Buffers
+	inputOf     inputFinder // nil until an instance starts
 	watching    []*watch
 	progress    progress
 	produced    map[story.TopicPartition]int64 // end offsets of the records that the program produced
@@ -51,6 +52,7 @@ type traffic struct {
 	lastExchange time.Time
 	contacted    map[string]bool // services
 	encrypted    []string        // services
+	writes       map[recordWrite]int
 }
 
 // An instance holds the traffic state of one running start of the program.
@@ -91,7 +93,7 @@ func newTraffic() *traffic {
 	return &traffic{
 		began: now, busy: now, instances: map[int]*instance{}, topics: map[[16]byte]string{}, counts: map[story.Step]int{}, offsets: newOffsets(),
 		progress: progress{seen: map[string]bool{}}, produced: map[story.TopicPartition]int64{},
-		exchanges: map[*story.Line]bool{}, contacted: map[string]bool{},
+		exchanges: map[*story.Line]bool{}, contacted: map[string]bool{}, writes: map[recordWrite]int{},
 	}
 }
 

@@ -96,9 +96,10 @@ type failureState struct {
 
 // A recoveryState tracks the program after the failure.
 type recoveryState struct {
-	begun       bool // the failure has ended, and the program must make progress
-	fruitless   int  // consecutive exits without progress
-	stepsAtExit int  // the progress at the last exit
+	begun       bool      // the failure has ended, and the program must make progress
+	since       time.Time // when the failure ended
+	fruitless   int       // consecutive exits without progress
+	stepsAtExit int       // the progress at the last exit
 	stopped     *judge.Stop
 	revived     bool // Run.Revived
 }
@@ -229,6 +230,7 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 			}
 		}
 		switch idle := t.connected() && t.isStalled(quiet); {
+		case t.recovery.begun && t.mayAwaitLock():
 		case t.recovery.begun && (idle || t.goesInCircles()):
 			return false, errStalled
 		case idle:

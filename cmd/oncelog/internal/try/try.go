@@ -40,8 +40,10 @@ type Progress struct {
 	Learned *plan.Learned
 	Total   int          // runs with a failure, if the budget lasts
 	Done    int          // of those
-	Run     *verdict.Run // the run that has just ended; nil at the start and at the end
+	Run     *verdict.Run // the run that has just ended, or nil
 	Ended   bool         // no more failures will be tried
+
+	Paused int // runs with a long pause that are under way; the start of each is an update
 
 	BadRecords bool // the run with bad records begins, after the others
 }
@@ -210,6 +212,17 @@ func (s *session) laterTrial(dir string) *trial {
 	return t
 }
 
+// extraTime returns how long the failure f extends the timeout of its run. An outage extends only the default timeout.
+func (t *trial) extraTime(f plan.Failure) time.Duration {
+	switch {
+	case f.Act == plan.LongPause:
+		return t.learned.LongPause()
+	case f.Kind().Long && t.settings.TimeoutIsLeast:
+		return t.settings.Outage()
+	}
+	return 0
+}
+
 // runOne runs the program with the failure f, as run n with its files in dir, and returns the judged run.
 func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure) (r verdict.Run) {
 	t := s.laterTrial(dir)
@@ -223,11 +236,7 @@ func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure)
 	t.slot = slot
 	began := time.Now()
 	defer func() { r.Seconds, r.Beside = time.Since(began).Seconds(), f.IsBeside(t.settings) }()
-	var outage time.Duration
-	if k, err := plan.KindOf(f.Act); err == nil && k.Long {
-		outage = s.Settings.Outage()
-	}
-	within, cancel := boundRun(ctx, &s.Settings, t.learned, outage)
+	within, cancel := boundRun(ctx, &s.Settings, t.learned, t.extraTime(f))
 	defer cancel()
 	yields, came, err := t.play(within, f)
 	if came && err == nil {

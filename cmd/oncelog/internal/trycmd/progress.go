@@ -16,9 +16,10 @@ import (
 // A progress prints each new kind of harm on standard error. It names no run, because the verdict may choose a simpler one.
 // On a terminal, it updates a progress bar.
 type progress struct {
-	app   *cli.App
-	began time.Time
-	found map[string]bool
+	app    *cli.App
+	began  time.Time
+	found  map[string]bool
+	paused bool // a long pause was announced
 }
 
 func newProgress(a *cli.App) *progress {
@@ -29,7 +30,7 @@ func (g *progress) print(p try.Progress) {
 	a := g.app
 	t, isTerminal := a.Out.(*cli.Terminal)
 	live := isTerminal && !t.Plain && a.Format != "json"
-	if live && (p.Run != nil || p.Ended) {
+	if live && (p.Run != nil || p.Ended || p.Paused > 0) {
 		fmt.Fprint(t.Screen, "\r\x1b[K") // erases the bar; t would escape this
 	}
 	for _, harm := range harmsOf(p.Run) {
@@ -43,14 +44,22 @@ func (g *progress) print(p try.Progress) {
 	case p.BadRecords:
 		fmt.Fprintln(a.Out, "Trying records that cannot be read")
 	default:
-		if p.Run == nil {
+		if p.Run == nil && p.Paused == 0 {
 			g.printLearned(p.Learned)
+		}
+		if p.Paused > 0 && !g.paused {
+			g.paused = true
+			fmt.Fprintf(a.Out, "Some runs wait %.0fs for the session timeout, so that locks and marks in the database can expire\n",
+				p.Learned.LongPause().Seconds())
 		}
 		if live {
 			const wide = 24
 			done := wide * p.Done / max(p.Total, 1)
 			bar := strings.Repeat("█", done) + strings.Repeat("░", wide-done)
 			fmt.Fprintf(t.Screen, "Trying %d failures %s %d/%d  %v", p.Total, bar, p.Done, p.Total, g.elapsed())
+			if p.Paused > 0 {
+				fmt.Fprintf(t.Screen, "  (%d with a long pause)", p.Paused)
+			}
 		}
 	}
 }

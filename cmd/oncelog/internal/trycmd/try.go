@@ -58,6 +58,9 @@ what it does elsewhere: "stdout" counts the lines that it prints, "file:NAME" re
 and any other text is a command whose lines are compared after each run. --uses makes the
 program's database fail, too. --calls gives it an HTTP service that counts its requests.
 
+With --uses, each write of a record gets an error, and some runs pause the program for its
+session timeout, so that locks and marks in the database can expire.
+
 Runs that share a database go one after the other. To run them in parallel, write {slot} in
 the name of the database in the variable of --uses, and let --before create that database.
 {slot} becomes a number from 1 to 9 there, in --before, in --effects and in the arguments.
@@ -128,7 +131,8 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.StringVar(&f.Before, "before", "", "command to run before each run, such as one that empties the database")
 	flags.BoolVar(&f.OwnFolder, "own-folder", false, "start each run in an empty directory of its own")
 	flags.DurationVar(&f.Quiet, "quiet", time.Second, "a run is over when the program only polls for this long")
-	flags.DurationVar(&f.Timeout, "timeout", time.Minute, "give up a run after this long; slow programs get longer by default")
+	flags.DurationVar(&f.Timeout, "timeout", time.Minute,
+		"give up a run after this long; slow programs get longer by default, and a long pause does not count")
 	flags.DurationVar(&f.Budget, "budget", plan.DefaultBudget,
 		"begin no more runs after this long; above 2m, go on after the default plan, which has no limit without this flag")
 	flags.StringVar(&f.DeadLetterTopic, "dead-letter-topic", "",

@@ -33,7 +33,7 @@ func (e *Observation) findAbandoned(topic string) string {
 			continue
 		}
 		for _, p := range l.Parts {
-			for _, key := range p.Keys {
+			for _, key := range p.Names() {
 				if p.Topic == topic && p.Rejected != "" && !later[key] {
 					return fmt.Sprintf("The broker rejected %s for %s with %s.", story.InLine(key), topic, p.Rejected)
 				}

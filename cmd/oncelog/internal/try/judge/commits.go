@@ -71,7 +71,7 @@ func (e *Observation) Overtaken() (ms float64, passed bool) {
 	}
 	names := []string{e.Story[hit].Record}
 	for _, p := range e.Story[hit].Parts {
-		names = append(names, p.Keys...)
+		names = append(names, p.Names()...)
 	}
 	at := slices.IndexFunc(e.Written, func(r *kgo.Record) bool { return slices.Contains(names, story.Identity(r.Key, r.Value)) })
 	for i := hit + 1; i < len(e.Story); i++ {

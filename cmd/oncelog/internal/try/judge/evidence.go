@@ -44,7 +44,7 @@ func (e *Observation) redelivered(key string) bool { return e.deliveries(key) > 
 // carries reports whether l is a Produce request with a record that names key, for a topic that to accepts.
 func carries(l *story.Line, key string, to func(topic string) bool) bool {
 	return l.API == "Produce" && slices.ContainsFunc(l.Parts, func(p story.Part) bool {
-		return to(p.Topic) && slices.ContainsFunc(p.Keys, func(written string) bool { return story.Mentions(written, key) })
+		return to(p.Topic) && slices.ContainsFunc(p.Names(), func(written string) bool { return story.Mentions(written, key) })
 	})
 }
 

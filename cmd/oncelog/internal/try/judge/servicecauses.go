@@ -95,7 +95,8 @@ var serviceMistakes = map[string]mistake{
 	},
 	"stops": {
 		"The program does not get past the record, although the failure has ended and it was restarted.",
-		"Find what the failure has left behind, such as a lock or a half-done change. If the program only needs longer, use a longer --quiet.", 0,
+		"Find what the failure has left behind, such as a lock or a half-done change. " +
+			"If the program only needs longer, as for a lock that expires, use a longer --quiet.", 0,
 	},
 }
 
@@ -205,7 +206,8 @@ func (e *Observation) usualDeliveries(key string) (n int) {
 // causeOfStop returns the explanation for a program that stopped making progress in the run numbered run. It depends on
 // whether the program stopped at a duplicate record.
 func (e *Observation) causeOfStop(run int, s *Stop) Cause {
-	if s.Duplicate {
+	mayWait := s.Exits == 0 && s.Error == "" && e.has(func(l *story.Line) bool { return l.API == story.APIRequest }) // for a lock
+	if s.Duplicate && !mayWait {
 		return e.Explain("stops-at-duplicate", run)
 	}
 	return e.Explain("stops", run)

@@ -147,6 +147,8 @@ func (x *exposure) atFault() Situations {
 		lost := hit.Act == fault.LoseAnswer && !hit.Hangs
 		return UncertainWrite.when(lost || hit.Act == fault.Duplicate) | LostAck.when(lost && hit.API == "Produce")
 	}
+	// Without a response, the program cannot tell a lost write from one that has arrived.
+	uncertain := UncertainWrite.when(!hit.ExpectsResponse() && !hit.Hangs)
 	killedWaiting := hit.Hangs && !x.KilledInOutage && x.has(func(l *story.Line) bool { return l.Change == story.Killed })
 	redirected := slices.Contains(hit.Codes, kerr.NotLeaderForPartition.Message)
 	if killedWaiting || redirected {
@@ -154,7 +156,7 @@ func (x *exposure) atFault() Situations {
 	}
 	// The rejected write may also be that of the error handler, on which the record now depends.
 	rejected := x.has(func(l *story.Line) bool { return l.API == "Produce" && isHit(l) && len(l.Codes) > 0 })
-	return FailedWrite | RejectedWrite.when(rejected) | ThrottledWrite.when(slices.Contains(hit.Codes, "429"))
+	return FailedWrite | uncertain | RejectedWrite.when(rejected) | ThrottledWrite.when(slices.Contains(hit.Codes, "429"))
 }
 
 // atEnd returns the situations at end, the end of an instance.

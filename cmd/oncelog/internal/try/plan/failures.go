@@ -32,8 +32,8 @@ func (f Failure) Case() Case {
 		return Case{Act: f.Act}
 	}
 	c := Case{Act: f.Act, Service: f.Step.Service}
-	if f.Step.Target != "" {
-		c.Target = f.Step.Word + " " + f.Step.Target
+	if c.Target = f.Step.Target; c.Target != "" && !f.Step.IsWrite() {
+		c.Target = f.Step.Word + " " + c.Target
 	}
 	if f.Handler.API != "" {
 		c.Handler = f.Handler.String()
@@ -70,6 +70,8 @@ const (
 	KillApplied  Act = "kill-applied"
 	KillAnswered Act = "kill-answered"
 	Repeat       Act = "repeat"
+	Pause        Act = "zombie"
+	LongPause    Act = "zombie-long"
 	KillNewGroup Act = "kill-new-group"
 	Restart      Act = "restart"
 	ServiceError Act = "service-error"

@@ -286,12 +286,11 @@ var kinds = []Kind{
 		applies:  getsResponse,
 		Survived: true,
 	},
-	{ // The broker sees that a batch is a duplicate.
-		act:        "repeat",
-		what:       "%s reached the broker twice",
-		Rank:       2,
-		rule:       "duplicate",
-		priorities: map[string]int{"Produce": 11},
+	{ // No plan has it, because a request reaches Kafka twice only if its client sends it twice. Stored runs can be repeated.
+		act:  Repeat,
+		what: "%s reached the broker twice",
+		Rank: 2,
+		rule: "duplicate",
 	},
 	{ // The program finds the new leader or coordinator, and sends the request again.
 		act:  "move",
@@ -331,7 +330,7 @@ var kinds = []Kind{
 		applies:    StaysInGroup,
 	},
 	{ // An instance that its group has replaced can no longer write. At a service, a check before the write is not enough.
-		act:  "zombie",
+		act:  Pause,
 		what: "paused at %s until a second instance had taken over",
 		Rank: 1,
 		rule: "hold",
@@ -342,5 +341,13 @@ var kinds = []Kind{
 		Second:  true,
 		Signals: true,
 		applies: StaysInGroup,
+	},
+	{ // The same when locks and marks in a database have had time to expire. longPauses chooses the steps.
+		act:     LongPause,
+		what:    "paused at %s for its session timeout, until a second instance had taken over",
+		Rank:    2,
+		rule:    "hold",
+		Second:  true,
+		Signals: true,
 	},
 }

@@ -42,8 +42,10 @@ type Learned struct {
 	Startup      float64        `json:"startup,omitempty"`       // seconds from its start to its first Produce, or else its first request
 	Sent         map[string]int `json:"sent,omitempty"`          // how many records with each key a producer wrote
 	ServiceSteps []ServiceStep  `json:"service_steps,omitempty"`
-	FirstWrites  []story.Step   `json:"first_writes,omitempty"` // one for each service at which a write can be made to fail
+	FirstWrites  []story.Step   `json:"first_writes,omitempty"` // each distinct write that can be made to fail
 	Encrypted    []string       `json:"encrypted,omitempty"`    // services to which it connects with TLS
+
+	Unrecognized map[string][]string `json:"unrecognized,omitempty"` // by service: commands and functions that may write too
 
 	AtShutdown []string `json:"written_at_shutdown,omitempty"` // the outputs that got their results only when it was asked to end
 

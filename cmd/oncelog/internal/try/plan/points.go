@@ -54,10 +54,9 @@ var defaultPoints = map[Act]points{
 	"stop":                 firstWrite | firstCommit | firstFetch,
 	"lose-request":         eachEnd | unknownSteps | lookup | firstCommit,
 	"lose-answer":          eachEnd | unknownSteps | txnEnd | txnOffsets | firstPost,
-	Repeat:                 firstWrite,
 	"move":                 firstWrite | txnOffsets,
 	"rebalance-amid-input": firstFetch | txnEnd,
-	"zombie":               eachWrite | firstCommit | txnOffsets,
+	Pause:                  eachWrite | firstCommit | txnOffsets,
 }
 
 // pointsOf returns the points that step is, which must be the first of its kind in l.Steps.

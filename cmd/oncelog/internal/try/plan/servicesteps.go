@@ -23,6 +23,7 @@ type ServiceStep struct {
 	Round int  `json:"round"`          // 0 for the work on the first record, 1 for the second
 	Main  bool `json:"main,omitempty"` // it is the service's first write that belongs to a record
 
+	Opens  bool `json:"opens,omitempty"`  // no earlier request to any of the services belongs to a record
 	Begins bool `json:"begins,omitempty"` // it is the first change of a transaction, or a write outside one
 	Ends   bool `json:"ends,omitempty"`   // it makes such a write durable
 }
@@ -31,6 +32,7 @@ type ServiceStep struct {
 // failures are injected: those of the work on the first two records, and the first of each command. It omits what a
 // driver sends when it connects. encrypted lists the services that use TLS.
 func ServiceSteps(lines []story.Line, services, encrypted []string) (all []ServiceStep) {
+	opening := slices.IndexFunc(lines, func(l story.Line) bool { return l.API == story.APIRequest && l.BelongsToRecord() })
 	for _, service := range services {
 		requests := slices.DeleteFunc(slices.Clone(lines), func(l story.Line) bool { return !isStepAt(&l, service) })
 		setup, main := setupSteps(requests), firstRecordWrite(requests)
@@ -56,7 +58,7 @@ func ServiceSteps(lines []story.Line, services, encrypted []string) (all []Servi
 			switch {
 			case nth < 1: // the driver is still connecting
 			case nth == 1, step == main, begins[step], ends[step], nth <= encryptedSteps && slices.Contains(encrypted, service):
-				all = append(all, ServiceStep{Step: step, Main: step == main, Begins: begins[step], Ends: ends[step]})
+				all = append(all, ServiceStep{Step: step, Main: step == main, Opens: i == opening, Begins: begins[step], Ends: ends[step]})
 			case round < 2, !step.IsNamed() && !keyed && round < unnamedRounds:
 				all = append(all, ServiceStep{Step: step, Round: round})
 			}
@@ -100,7 +102,7 @@ func firstRecordWrite(requests []story.Line) story.Step {
 // IsFirst reports whether step is the first of its kind in the program's work. A driver may have sent others when it connected.
 func (l *Learned) IsFirst(step story.Step) bool {
 	first := slices.IndexFunc(l.ServiceSteps, func(s ServiceStep) bool { return s.Kind() == step.Kind() })
-	return step.Nth == 1 || first >= 0 && l.ServiceSteps[first].Step == step
+	return step.Nth == 1 || step.IsWrite() || first >= 0 && l.ServiceSteps[first].Step == step
 }
 
 // atServices returns ranked candidate failures of kind k at the program's requests to the services of --uses. Earlier

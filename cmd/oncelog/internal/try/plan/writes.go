@@ -6,22 +6,49 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 )
 
-// FirstWrites returns, for each of the services that got a write which the relay can make fail, the step of the first one.
-// It prefers a write that names a record, because others may be a program's housekeeping.
-func FirstWrites(lines []story.Line, services []string) (all []story.Step) {
-	for _, service := range services {
-		for _, step := range []story.Step{story.WriteStep(service, true), story.WriteStep(service, false)} {
-			if slices.ContainsFunc(lines, func(l story.Line) bool { return l.Write == step }) {
+// FirstWrites returns a step for each distinct write that the relay can make fail, in the order of lines. Writes are distinct
+// if they have another command or table, or if one record needs both, such as the SET of a lock and that of a result.
+func FirstWrites(lines []story.Line) (all []story.Step) {
+	records := map[string]int{} // by key
+	for _, l := range lines {
+		if l.API == story.APIPost {
+			records[l.Record]++
+		}
+		for _, p := range l.Parts {
+			for _, key := range p.Keys {
+				if l.HasRecords() {
+					records[key]++
+				}
+			}
+		}
+	}
+	for _, l := range lines {
+		for _, step := range l.Writes {
+			sharing := max(records[l.Record], 1) // the writes of a key are divided among its records
+			step.Nth = 1 + (step.Nth-1)/sharing
+			if (step.Nth == 1 || step.Keyed && step.Nth <= stepsPerRound) && !slices.Contains(all, step) {
 				all = append(all, step)
-				break
 			}
 		}
 	}
 	return all
 }
 
-// serviceErrors returns an error at each of l.FirstWrites. They end the default plan, so that with a small --runs they
-// displace none of the crashes that a guarantee requires.
+// Unrecognized returns, by service, the distinct commands and functions in lines that may write, but cannot be made to fail.
+func Unrecognized(lines []story.Line) map[string][]string {
+	all := map[string][]string{}
+	for _, l := range lines {
+		for _, name := range l.Unrecognized {
+			if !slices.Contains(all[l.Service], name) {
+				all[l.Service] = append(all[l.Service], name)
+			}
+		}
+	}
+	return all
+}
+
+// serviceErrors returns an error at each of l.FirstWrites. They come late in the default plan, so that with a small --runs
+// they displace none of the crashes that a guarantee requires.
 func serviceErrors(l *Learned) (all []Failure) {
 	for _, step := range l.FirstWrites {
 		all = append(all, Failure{Act: ServiceError, Step: step})
@@ -41,7 +68,7 @@ func (l *Learned) FallbackTable(lines []story.Line, keys []string) string {
 		return line.Word == "INSERT" && line.Target != "" && !slices.Contains(known, line.ServiceStep().Kind())
 	})
 	isUnwritten := func(key string) bool { // A driver may prepare the INSERT in one request, and send the record in the next.
-		writes := func(line story.Line) bool { return line.Write.Keyed && line.Record == key && !line.Failed() }
+		writes := func(line story.Line) bool { return len(line.Writes) > 0 && line.Record == key && !line.Failed() }
 		return !slices.ContainsFunc(later[at:], writes)
 	}
 	if at < 0 || slices.ContainsFunc(keys, isUnwritten) {

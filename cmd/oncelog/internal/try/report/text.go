@@ -101,7 +101,7 @@ func summary(e *verdict.Effect, of int) string {
 		parts = append(parts, fmt.Sprintf("aborted records had results in %d of %s", e.Aborted, runs))
 	}
 	if e.Stops > 0 {
-		parts = append(parts, fmt.Sprintf("the program stopped for good in %d of %s", e.Stops, runs))
+		parts = append(parts, fmt.Sprintf("the program made no more progress in %d of %s", e.Stops, runs))
 	}
 	if e.Differs > 0 {
 		parts = append(parts, fmt.Sprintf("a value was not what it is without a failure in %d of %s", e.Differs, runs))

@@ -283,7 +283,7 @@ func (t *timeline) fetch(l *story.Line) string {
 
 func (t *timeline) produce(l *story.Line) (text string, wrong bool) {
 	for _, p := range l.Parts {
-		if !slices.ContainsFunc(p.Keys, t.is) {
+		if !slices.ContainsFunc(p.Names(), t.is) {
 			continue
 		}
 		if l.Txid != "" {

@@ -64,9 +64,10 @@ type Line struct {
 	Joins      bool `json:"joins,omitempty"` // it joins a group
 	Rebalances bool `json:"-"`               // its response changes the assignment of a member of the new group protocol
 
-	EmptyPoll bool   `json:"-"` // a lookup, a poll without records, or a commit of unchanged offsets
-	Steps     []Step `json:"-"` // the steps that the request counts as, one for each topic
-	Write     Step   `json:"-"` // its WriteStep, if it has a write that the relay can make fail
+	EmptyPoll    bool     `json:"-"` // a lookup, a poll without records, or a commit of unchanged offsets
+	Steps        []Step   `json:"-"` // the steps that the request counts as, one for each topic
+	Writes       []Step   `json:"-"` // a WriteStep with a target for each of its writes that the relay can make fail
+	Unrecognized []string `json:"-"` // its commands and functions that may write, but that the relay cannot make fail
 }
 
 // A Change is an event in the life cycle of the program's process.
@@ -115,10 +116,23 @@ type Part struct {
 	Keys      []string `json:"keys,omitempty"` // of the records that were written or read; the first 100
 	Records   int      `json:"records,omitempty"`
 
-	Offsets map[int]int64 `json:"offsets,omitempty"` // by index in Keys, of the records that follow a transaction marker
+	Offsets map[int]int64  `json:"offsets,omitempty"` // by index in Keys, of the records that follow a transaction marker
+	Inputs  map[int]string `json:"inputs,omitempty"`  // by index in Keys: the input record that a written record names only in its value
 
 	Batch    *NumberedBatch `json:"batch,omitempty"`    // of Produce; nil without idempotence
 	Rejected string         `json:"rejected,omitempty"` // of Produce: the error with which the broker refused to append it
+}
+
+// Names returns p.Keys, in which each written record that names an input record only in its value has that record's key.
+func (p *Part) Names() []string {
+	if len(p.Inputs) == 0 {
+		return p.Keys
+	}
+	names := make([]string, len(p.Keys))
+	for i, key := range p.Keys {
+		names[i] = cmp.Or(p.Inputs[i], key)
+	}
+	return names
 }
 
 // Topics returns the distinct topics of the logged request, or a single "" if it has none.
@@ -347,7 +361,8 @@ func (l *Line) Retries(failed *Line) bool {
 	}
 	return l.API != "Produce" || slices.ContainsFunc(l.Parts, func(p Part) bool {
 		return slices.ContainsFunc(failed.Parts, func(f Part) bool {
-			return p.Topic == f.Topic && slices.ContainsFunc(p.Keys, func(key string) bool { return slices.Contains(f.Keys, key) })
+			earlier := f.Names()
+			return p.Topic == f.Topic && slices.ContainsFunc(p.Names(), func(key string) bool { return slices.Contains(earlier, key) })
 		})
 	})
 }

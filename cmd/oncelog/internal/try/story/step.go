@@ -17,7 +17,7 @@ type Step struct {
 	Service string `json:"service,omitempty"` // the variable of --uses or --calls, or "--post"; "" for Kafka
 	Word    string `json:"word,omitempty"`    // its first word, such as COMMIT
 	Keyed   bool   `json:"keyed,omitempty"`   // it has no word, or is a WriteStep, and names an input record
-	Target  string `json:"target,omitempty"`  // as in Line; "" for any
+	Target  string `json:"target,omitempty"`  // as in Line, or the command and table of a WriteStep; "" for any
 
 	Partition int32 `json:"-"` // in a repeated run: the partition of the topic plus 1; 0 for any
 }
@@ -30,6 +30,10 @@ const anyWrite = "write"
 func WriteStep(service string, keyed bool) Step {
 	return Step{API: APIRequest, Service: service, Word: anyWrite, Keyed: keyed, Nth: 1}
 }
+
+// IsWrite reports whether s is a WriteStep. If it has a target, Nth counts the writes of one record, so that it does not
+// depend on the size of a batch.
+func (s Step) IsWrite() bool { return s.Word == anyWrite }
 
 // OnlyReads reports whether the step's command, such as SELECT or BEGIN, is unlikely to change a result.
 func (s Step) OnlyReads() bool {
@@ -46,7 +50,11 @@ func (s Step) String() string {
 	switch {
 	case s.API == APIPost:
 		return fmt.Sprintf("the %s POST", ordinal(s.Nth))
-	case s.Keyed && s.Word == anyWrite:
+	case s.IsWrite() && s.Target != "" && s.Keyed:
+		return fmt.Sprintf("a record's %s %s to %s", ordinal(s.Nth), s.Target, s.Service)
+	case s.IsWrite() && s.Target != "":
+		return fmt.Sprintf("the %s %s to %s", ordinal(s.Nth), s.Target, s.Service)
+	case s.IsWrite() && s.Keyed:
 		return fmt.Sprintf("the %s write of a record to %s", ordinal(s.Nth), s.Service)
 	case s.Keyed:
 		return fmt.Sprintf("the %s request to %s that names a record", ordinal(s.Nth), s.Service)
@@ -92,6 +100,9 @@ func ordinal(n int) string {
 
 // Match returns the conditions of a fault rule that select this step's request, such as ` api=Produce nth=2`.
 func (s *Step) Match() string {
+	if s.IsWrite() && s.Target != "" {
+		return fmt.Sprintf(" client=%q topic=%q nth=1", s.Service, s.NumberedLabel())
+	}
 	if s.Service != "" { // exchange.count describes such requests to the rules
 		return fmt.Sprintf(" client=%q topic=%q nth=%d", s.Service, s.Label(), s.Nth)
 	}
@@ -148,6 +159,9 @@ func (s Step) IsNamed() bool { return s.Word != "" || s.Keyed }
 // Label returns a string, such as "INSERT-false", that distinguishes the kinds of requests to one non-Kafka service.
 // Fault rules match it as a topic name.
 func (s Step) Label() string { return fmt.Sprint(s.Word, s.Target, "-", s.Keyed) }
+
+// NumberedLabel is like Label, and includes Nth.
+func (s Step) NumberedLabel() string { return fmt.Sprint(s.Label(), "-", s.Nth) }
 
 // AnyTarget returns the step without its target.
 func (s Step) AnyTarget() Step {

@@ -174,53 +174,6 @@ func (r *Result) checksRateLimit() (some, all bool) {
 	return inRuns(judge.ThrottledWrite)(r)
 }
 
-// checksServiceErrors requires that a write of a record has failed at each service of --uses.
-func (r *Result) checksServiceErrors() (some, all bool) {
-	all = !slices.ContainsFunc(r.Settings.Uses, func(name string) bool { return !r.returnedError(name) })
-	return slices.ContainsFunc(r.Settings.Uses, r.returnedError), all
-}
-
-// returnedError reports whether a run that was compared had an error of the service at a write that names a record. Any
-// other write may be housekeeping, such as a heartbeat, whose error the program handles in another way.
-func (r *Result) returnedError(service string) bool {
-	return slices.ContainsFunc(r.Tried, func(one Run) bool {
-		return one.Failure.Step.Service == service && one.Failure.Step.Keyed && one.shows(judge.ServiceError)
-	})
-}
-
-// serviceErrorGaps returns the services of --uses at which no write of a record could be made to fail. It omits those that got no
-// request or use TLS, which have gaps of their own, and those whose run was left out.
-func (r *Result) serviceErrorGaps() (all []gap) {
-	l := &r.Learned
-	for _, name := range r.Settings.Uses {
-		planned := slices.ContainsFunc(l.FirstWrites, func(step story.Step) bool { return step.Service == name })
-		at := slices.IndexFunc(r.Tried, func(one Run) bool {
-			attempted := one.Outcome != Untried || one.FallbackTable != ""
-			return one.Failure.Act == plan.ServiceError && one.Failure.Step.Service == name && attempted
-		})
-		used := slices.ContainsFunc(l.ServiceSteps, func(step plan.ServiceStep) bool { return step.Service == name })
-		const open = " A program that goes on after such an error loses records."
-		switch {
-		case r.returnedError(name):
-		case at >= 0 && r.Tried[at].FallbackTable != "":
-			table := r.Tried[at].FallbackTable
-			all = append(all, gap{"an error from " + name + " (add the table " + table + " to --effects)",
-				"After an error from " + name + ", the program wrote the record to the table " + table + ". " +
-					"To check that it is stored there, let the query of --effects print the keys of that table too."})
-		case at >= 0 && r.Tried[at].shows(judge.ServiceError):
-			all = append(all, gap{"an error from " + name + " at a record's write (no write names a record)",
-				"The write to " + name + " that failed had no record's key, so it may not have been the work on a record." + open})
-		case at >= 0:
-			all = append(all, gap{"an error from " + name + " (its run did not work)",
-				"The run in which a write to " + name + " was to fail could not be judged." + open})
-		case !planned && used && !slices.Contains(l.Encrypted, name):
-			all = append(all, gap{"an error from " + name + " (no write was recognized)",
-				name + " never returned an error, because oncelog recognized no write of PostgreSQL, MySQL or Redis there." + open})
-		}
-	}
-	return all
-}
-
 func (r *Result) checksOverwrite() (some, all bool) {
 	repeatsKeys := len(r.Tried) > 0 && r.Tried[0].Traits.Has(judge.RepeatsKeys)
 	if !repeatsKeys || len(r.Settings.Calls) > 0 {

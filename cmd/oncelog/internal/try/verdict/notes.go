@@ -49,8 +49,12 @@ func Notes(r *Result) (notes []string) {
 	}
 	notes = append(notes, r.abortedNotes()...)
 	if revived := slices.DeleteFunc(slices.Clone(r.Tried), func(one Run) bool { return !one.Revived }); len(revived) > 0 {
-		notes = append(notes, fmt.Sprintf("In %s, the program kept running, but went on only after a restart, such as in run %d (%s). "+
-			"In production, a health check must notice that.", protocol.Count(len(revived), "run"), revived[0].N, revived[0].What))
+		advice := "In production, a health check must notice that."
+		if len(r.Settings.Uses) > 0 {
+			advice = "Unless it was only waiting for a lock to expire, a health check must notice that in production."
+		}
+		notes = append(notes, fmt.Sprintf("In %s, the program kept running, but went on only after a restart, such as in run %d (%s). %s",
+			protocol.Count(len(revived), "run"), revived[0].N, revived[0].What, advice))
 	}
 	notes = slices.Concat(notes, r.outcomeNote(Crashed), r.outcomeNote(Late))
 	if r.Untried > 0 {

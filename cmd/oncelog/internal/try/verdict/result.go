@@ -36,6 +36,7 @@ type Result struct {
 	Tried    []Run           `json:"tried"`             // all runs with a failure; run N is Tried[N-1]
 
 	UntriedKinds []plan.Case `json:"untried_kinds,omitempty"` // the kinds of failure of which no run was judged
+	LongPauses   int         `json:"long_pauses,omitempty"`   // the planned failures that wait for the session timeout
 
 	Empty     []string `json:"empty,omitempty"`     // outputs that got nothing without a failure, and so have no verdict
 	Unchecked []string `json:"unchecked,omitempty"` // what the verdict does not cover, in sentences

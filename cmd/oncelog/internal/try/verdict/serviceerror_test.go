@@ -59,3 +59,31 @@ func TestAnErrorThatProvesNothingIsAGap(t *testing.T) {
 		}
 	}
 }
+
+func TestOneFailedWriteDoesNotStandForTheOthers(t *testing.T) {
+	first, second := story.WriteStep("DB", true), story.WriteStep("DB", true)
+	first.Target, second.Target = "INSERT received", "INSERT bookings"
+	for want, c := range map[string]struct {
+		second       Run
+		unrecognized map[string][]string
+	}{
+		"":                                      {Run{Outcome: Kept}, nil},
+		"at book() (not recognized as a write)": {Run{Outcome: Kept}, map[string][]string{"DB": {"book()"}}},
+		"its run did not work":                  {Run{Outcome: Missed}, nil},
+		"add the table failed":                  {Run{Outcome: Untried, FallbackTable: "failed"}, nil},
+	} {
+		r := &Result{Tried: []Run{{Outcome: Kept}, c.second}}
+		r.Settings.Inputs, r.Settings.Uses = []string{"orders"}, []string{"DB"}
+		r.Learned.FirstWrites, r.Learned.Unrecognized = []story.Step{first, second}, c.unrecognized
+		r.Learned.ServiceSteps = []plan.ServiceStep{{Step: story.Step{Service: "DB"}}}
+		for i, step := range r.Learned.FirstWrites {
+			r.Tried[i].Failure = plan.Failure{Act: plan.ServiceError, Step: step}
+			r.Tried[i].Situations = map[string]judge.Situations{"rows": judge.ServiceError}
+		}
+		r.Qualify()
+		named := slices.ContainsFunc(r.UncheckedHazards, func(h Caveat) bool { return h.ID == "database-error" })
+		if own, _ := r.UncheckedInBrief(); named != (want != "") || named != (len(own) == 1) || named && !strings.Contains(own[0], want) {
+			t.Errorf("%q: the hazard is named: %t, with the gaps %q", want, named, own)
+		}
+	}
+}

@@ -224,7 +224,11 @@ func (r *Run) HasLoss() bool {
 // SetPlan stores in r how many of the planned failures there are, and which kinds of them r.Tried lacks.
 func (r *Result) SetPlan(planned []plan.Failure) {
 	r.Planned, r.UntriedKinds = len(planned), nil
+	r.LongPauses = 0
 	for _, f := range planned {
+		if f.Act == plan.LongPause {
+			r.LongPauses++
+		}
 		tried := slices.ContainsFunc(r.Tried, func(one Run) bool { return one.Failure.Case() == f.Case() && one.Judged() && !one.Unfinished })
 		if !tried && !slices.Contains(r.UntriedKinds, f.Case()) {
 			r.UntriedKinds = append(r.UntriedKinds, f.Case())

@@ -23,7 +23,7 @@ var families = []family{
 		"kill-expired", "kill-overtaken", "kill-unconfirmed", "kill-amid-input", "down-killed", "reject-killed",
 	}, story.Killed},
 	{"shutdowns", []plan.Act{"stop", "down-stopped", "reject-stopped", plan.TxnInputStop}, story.Interrupted},
-	{"pauses", []plan.Act{"zombie"}, story.Paused},
+	{"pauses", []plan.Act{plan.Pause, plan.LongPause}, story.Paused},
 	{"rebalances", []plan.Act{"rebalance", "rebalance-amid-input"}, ""},
 	{"lost requests", []plan.Act{"lose-request"}, ""},
 	{"lost responses", []plan.Act{"lose-answer"}, ""},
@@ -44,6 +44,9 @@ var serviceFamilies = []family{
 // if it did no harm.
 func (r *Result) TriedInBrief() []string {
 	all := r.happened(families, "")
+	if at := slices.Index(all, "pauses"); at >= 0 && r.longPauses() > 0 {
+		all[at] = fmt.Sprintf("pauses of up to %.0fs", r.Learned.LongPause().Seconds())
+	}
 	for _, service := range [][2]string{{story.APIRequest, "a database"}, {story.APICall, "an HTTP service"}} {
 		if how := r.happened(serviceFamilies, service[0]); len(how) > 0 {
 			all = append(all, service[1]+" that "+strings.Join(how, " or "))
@@ -59,6 +62,16 @@ func (r *Result) TriedInBrief() []string {
 		all = append(all, "the same event twice in the input")
 	}
 	return all
+}
+
+// longPauses returns the number of runs that were compared after a long pause.
+func (r *Result) longPauses() (n int) {
+	for i := range r.Tried {
+		if one := &r.Tried[i]; one.Failure.Act == plan.LongPause && one.isEvidence() {
+			n++
+		}
+	}
+	return n
 }
 
 // happened returns the words of each family that has a judged and finished run at a step of api, or at any step if api is "".

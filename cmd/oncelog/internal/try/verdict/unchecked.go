@@ -136,7 +136,28 @@ func (r *Result) setupGaps() (all []gap) {
 					"No write could be made to fail with an error. Turn TLS off for this test, such as with sslmode=disable."})
 		}
 	}
-	return slices.Concat(all, r.serviceErrorGaps(), r.callGaps())
+	return slices.Concat(all, r.serviceErrorGaps(), r.pauseGaps(), r.callGaps())
+}
+
+// pauseGaps returns the long pauses that were left out, or were shorter than the session timeout.
+func (r *Result) pauseGaps() []gap {
+	const open = " A lock or a mark that expires in that time may let a record be processed twice."
+	session, pause := r.Learned.SessionTimeout(), r.Learned.LongPause()
+	tried := r.longPauses()
+	switch {
+	case tried < r.LongPauses && r.HasGuaranteeLeft():
+		brief := fmt.Sprintf("pauses of %.0fs, in which locks and marks expire", pause.Seconds())
+		if tried > 0 {
+			brief += triedInPart
+		}
+		return []gap{{brief, fmt.Sprintf("%d of %s for the session timeout did not happen."+open, r.LongPauses-tried,
+			protocol.Count(r.LongPauses, "pause"))}}
+	case tried > 0 && pause < session:
+		return []gap{{fmt.Sprintf("a pause for the whole session timeout of %.0fs", session.Seconds()),
+			fmt.Sprintf("No pause lasted longer than %.0fs, but Kafka replaces the program only after %.0fs."+open,
+				pause.Seconds(), session.Seconds())}}
+	}
+	return nil
 }
 
 // signalGaps returns the failures that were left out because the system has no signals.

@@ -43,11 +43,12 @@ type mysql struct {
 	*rewriter
 	capabilities uint32                     // of the server; after the client's first packet, those of both
 	negotiated   bool                       // the client has sent that packet
-	preparing    []bool                     // for each COM_STMT_PREPARE without a response, whether it writes
-	statements   map[uint32]*mysqlStatement // those that write
+	preparing    []statement                // one for each COM_STMT_PREPARE without a response
+	statements   map[uint32]*mysqlStatement // those that may write
 }
 
 type mysqlStatement struct {
+	statement
 	parameters int
 	types      []byte // of the parameters, if the server has missed them because their execution was replaced
 }
@@ -110,15 +111,15 @@ func (m *mysql) request(data []byte) (size int, replacement []byte) {
 	}
 	switch id := binary.LittleEndian.Uint32(payload[1:]); payload[0] {
 	case comQuery:
-		if before, writes := findWrite(bytes.TrimPrefix(payload[1:], []byte(noAttributes))); writes && m.failsLocked() {
+		if s, before := parseSQL(bytes.TrimPrefix(payload[1:], []byte(noAttributes))); m.failsLocked(s) {
 			return size, m.query(before + raiseLockTimeout)
 		}
 	case comStmtPrepare:
 		if len(m.preparing) == maxStatements {
 			return unreadable, nil
 		}
-		_, writes := findWrite(payload[1:])
-		m.preparing = append(m.preparing, writes)
+		s, _ := parseSQL(payload[1:])
+		m.preparing = append(m.preparing, s)
 	case comStmtExecute:
 		if s := m.statements[id]; s != nil {
 			return size, m.execute(s, payload)
@@ -143,7 +144,7 @@ func (m *mysql) execute(s *mysqlStatement, payload []byte) []byte {
 	if !ok {
 		return nil
 	}
-	if m.failsLocked() {
+	if m.failsLocked(s.statement) {
 		if types != nil {
 			s.types = slices.Clone(types)
 		}
@@ -195,8 +196,9 @@ func (m *mysql) response(data []byte) (size int, replacement []byte) {
 	if len(m.preparing) == 0 || data[3] != 1 || !prepared && payload[0] != 0xff {
 		return size, nil
 	}
-	if prepared && m.preparing[0] && len(m.statements) < maxStatements {
-		m.statements[binary.LittleEndian.Uint32(payload[1:])] = &mysqlStatement{parameters: int(binary.LittleEndian.Uint16(payload[7:]))}
+	if prepared && m.preparing[0].name != "" && len(m.statements) < maxStatements {
+		s := &mysqlStatement{statement: m.preparing[0], parameters: int(binary.LittleEndian.Uint16(payload[7:]))}
+		m.statements[binary.LittleEndian.Uint32(payload[1:])] = s
 	}
 	m.preparing = m.preparing[1:]
 	return size, nil

@@ -64,7 +64,7 @@ func (n *namer) name(data []byte) Step {
 	}
 	if slices.Contains([]string{"INSERT", "UPDATE", "DELETE"}, step.Word) {
 		if m := sqlWrite().FindSubmatch(data[:min(len(data), end+maxSearched)]); m != nil {
-			step.Table = strings.NewReplacer(`"`, "", "`", "").Replace(string(m[1]) + string(m[2]))
+			step.Table = unquote(slices.Concat(m[1], m[2]))
 		}
 	}
 	return step

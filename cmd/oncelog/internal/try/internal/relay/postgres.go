@@ -31,20 +31,20 @@ func postgresStartupSize(hello []byte) int {
 // the server skips the rest of a query or pipeline. Parse and Bind pass, so a driver's prepared statements stay valid.
 type postgres struct {
 	*rewriter
-	statements, portals nameSet // those that write
+	statements, portals statementMap // those that may write
 }
 
 func newPostgres(w *rewriter) *postgres {
-	return &postgres{rewriter: w, statements: nameSet{}, portals: nameSet{}}
+	return &postgres{rewriter: w, statements: statementMap{}, portals: statementMap{}}
 }
 
-type nameSet map[string]bool
+type statementMap map[string]statement
 
-func (s nameSet) set(name []byte, member bool) {
+func (s statementMap) set(name []byte, to statement) {
 	const maxName = 256
 	delete(s, string(name))
-	if member && len(s) < maxStatements && len(name) <= maxName {
-		s[string(name)] = true
+	if to.name != "" && len(s) < maxStatements && len(name) <= maxName {
+		s[string(name)] = to
 	}
 }
 
@@ -80,23 +80,23 @@ func (p *postgres) request(data []byte) (size int, replacement []byte) {
 	second, _, _ := bytes.Cut(rest, []byte{0})
 	switch data[0] {
 	case 'Q': // Query
-		if before, writes := findWrite(first); writes && p.failsLocked() {
+		if s, before := parseSQL(first); p.failsLocked(s) {
 			return size, postgresMessage('Q', before+"CLOSE "+missingName+"\x00")
 		}
 	case 'P': // Parse
-		_, writes := findWrite(second)
-		p.statements.set(first, writes)
+		s, _ := parseSQL(second)
+		p.statements.set(first, s)
 	case 'B': // Bind
 		p.portals.set(first, p.statements[string(second)])
 	case 'E': // Execute
-		writes := p.portals[string(first)]
-		p.portals.set(first, false) // another Execute only fetches more rows
-		if writes && p.failsLocked() {
+		s := p.portals[string(first)]
+		p.portals.set(first, statement{}) // another Execute only fetches more rows
+		if p.failsLocked(s) {
 			return size, postgresMessage('E', missingName+"\x00\x00\x00\x00\x00")
 		}
 	case 'C': // Close
 		if name, isStatement := bytes.CutPrefix(first, []byte("S")); isStatement {
-			p.statements.set(name, false)
+			p.statements.set(name, statement{})
 		}
 	}
 	return size, nil

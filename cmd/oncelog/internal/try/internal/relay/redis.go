@@ -17,7 +17,27 @@ var redisArray = lazy.Regexp(`^\*[1-9]\d{0,6}\r\n$`)
 var redisWrites = strings.Fields(`
 	SET SETNX SETEX PSETEX MSET MSETNX GETSET GETDEL APPEND SETBIT SETRANGE DEL UNLINK RENAME INCR INCRBY INCRBYFLOAT DECR DECRBY
 	HSET HSETNX HSETEX HMSET HDEL HINCRBY HINCRBYFLOAT SADD SREM SMOVE ZADD ZINCRBY ZREM LPUSH RPUSH LSET LREM LMOVE
-	XADD PFADD GEOADD PUBLISH JSON.SET EVAL EVALSHA FCALL`)
+	EXPIRE PEXPIRE XADD PFADD GEOADD PUBLISH JSON.SET EVAL EVALSHA FCALL`)
+
+// redisReads are the usual commands that change no data, besides allowedWhileBusy.
+var redisReads = strings.Fields(`
+	GET MGET GETBIT GETRANGE STRLEN EXISTS TYPE TTL PTTL KEYS SCAN HGET HMGET HGETALL HEXISTS HKEYS HVALS HLEN HSCAN
+	SISMEMBER SMISMEMBER SMEMBERS SCARD SSCAN LPOS LRANGE LINDEX LLEN ZSCORE ZRANK ZCARD ZCOUNT ZRANGE ZREVRANGE ZRANGEBYSCORE
+	XRANGE XREVRANGE XLEN XREAD PFCOUNT JSON.GET EVAL_RO EVALSHA_RO FCALL_RO
+	PING ECHO SELECT CLIENT INFO TIME DBSIZE COMMAND CONFIG CLUSTER READONLY SCRIPT FUNCTION WAIT SUBSCRIBE UNSUBSCRIBE PSUBSCRIBE`)
+
+var redisCommand = lazy.Regexp(`^[A-Z][A-Z._]{1,30}$`)
+
+// parseRedis returns what a command, in upper case, may change.
+func parseRedis(command string) statement {
+	switch {
+	case command == "EVALSHA": // a client sends EVAL only as long as the server does not have the script
+		return statement{name: "EVAL", writes: true}
+	case slices.Contains(redisReads, command), slices.Contains(allowedWhileBusy, command), !redisCommand().MatchString(command):
+		return statement{}
+	}
+	return statement{name: command, writes: slices.Contains(redisWrites, command)}
+}
 
 // allowedWhileBusy are the commands that a busy server accepts, and EXEC, which fails because of the commands before it.
 var allowedWhileBusy = strings.Fields("AUTH HELLO QUIT RESET MULTI EXEC DISCARD WATCH UNWATCH")
@@ -75,7 +95,7 @@ func (r *redis) rejectsLocked(command string) bool {
 	if r.failing == r.step {
 		return !slices.Contains(allowedWhileBusy, command)
 	}
-	return slices.Contains(redisWrites, command) && r.failsLocked()
+	return r.failsLocked(parseRedis(command))
 }
 
 func (r *redis) response(data []byte) (size int, replacement []byte) {

@@ -41,9 +41,12 @@ type Exchange interface {
 	Names(record string)
 	// Respond is called before the client gets the first byte of the response. If it returns false, the connection is cut.
 	Respond(ctx context.Context) bool
-	// Writes is called for each write in the step that the relay can make fail. If it returns true, the server does not
-	// apply the write. It must not block.
-	Writes() (fails bool)
+	// Writes is called for each write in the step that the relay can make fail, with its command and table, such as
+	// "INSERT orders". If it returns true, the server does not apply the write. It must not block.
+	Writes(name string) (fails bool)
+	// MayWrite is called for each statement in the step that is recognized neither as a write nor as a read, with its command
+	// or function, such as "book()". It must not block.
+	MayWrite(name string)
 	// Failed is called before the client gets the error for that write, which a retry cures. It must not block.
 	Failed(code string)
 }

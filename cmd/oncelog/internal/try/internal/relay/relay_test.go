@@ -66,7 +66,8 @@ func (g gate) Send(ctx context.Context) bool {
 	}
 	return g.send
 }
-func (gate) Writes() bool                   { return false }
+func (gate) MayWrite(string)                {}
+func (gate) Writes(string) bool             { return false }
 func (gate) Failed(string)                  {}
 func (gate) Names(string)                   {}
 func (g gate) Respond(context.Context) bool { return g.respond }

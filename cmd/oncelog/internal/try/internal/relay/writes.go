@@ -1,10 +1,6 @@
 package relay
 
-import (
-	"sync"
-
-	"github.com/oncelog/oncelog/protocol/lazy"
-)
+import "sync"
 
 const (
 	// maxHeld limits the bytes of one message that are held until it is complete. A longer one ends the search for writes.
@@ -119,9 +115,18 @@ func (w *rewriter) fromServer(data []byte) []byte {
 	return data
 }
 
-// failsLocked reports whether the write that the client is sending must fail.
-func (w *rewriter) failsLocked() bool {
-	if w.failing != nil || !w.step.Writes() {
+// A statement is a command that may change data. The zero value changes none.
+type statement struct {
+	name   string // such as "INSERT orders", "SET" or "book()"
+	writes bool   // it is recognized as a write
+}
+
+// failsLocked reports whether s, which the client is executing, is a write that must fail.
+func (w *rewriter) failsLocked(s statement) bool {
+	if s.name != "" && !s.writes {
+		w.step.MayWrite(s.name)
+	}
+	if !s.writes || w.failing != nil || !w.step.Writes(s.name) {
 		return false
 	}
 	w.failing = w.step
@@ -132,20 +137,4 @@ func (w *rewriter) failsLocked() bool {
 func (w *rewriter) failedLocked(code string) {
 	w.failing.Failed(code)
 	w.failing = nil
-}
-
-const sqlSpace = `(?:\s|--[^\n]*\n|/\*(?:[^*]|\*+[^*/])*\*+/)*`
-
-// writeStatement matches SQL that changes rows. Its group has the statements before the write, which only set up a transaction.
-var writeStatement = lazy.Regexp(`(?is)^((?:` + sqlSpace + `(?:BEGIN|START|SAVEPOINT|SET)\b(?:[^;'"$]|'[^'\\]*')*;)*)` + sqlSpace +
-	`(?:INSERT|UPDATE|DELETE|MERGE|REPLACE|UPSERT|CALL|COPY\b.*?\bSTDIN|WITH\b.*?[()]` + sqlSpace + `(?:INSERT|UPDATE|DELETE|MERGE))\b`)
-
-// findWrite reports whether sql is a write, and returns the statements that precede it.
-func findWrite(sql []byte) (before string, found bool) {
-	const maxSQL = 16 << 10
-	m := writeStatement().FindSubmatch(sql[:min(len(sql), maxSQL)])
-	if m == nil {
-		return "", false
-	}
-	return string(m[1]), true
 }

@@ -19,7 +19,7 @@ type failer struct {
 	code   string
 }
 
-func (f *failer) Writes() bool {
+func (f *failer) Writes(string) bool {
 	f.writes++
 	return f.writes == 1 && !f.spares
 }
@@ -151,7 +151,7 @@ func otherConversations() []conversation {
 			server(data, "+OK\r\n", unknown, aborted).becomes(data, "+OK\r\n", busy, aborted),
 		}},
 		{"Redis in a pipeline", 2, "BUSY", []turn{
-			client(resp("SET", "a", "1"), resp("WATCH", "a"), resp("EXPIRE", "a", "9"), resp("GET", "a")).
+			client(resp("SET", "a", "1"), resp("WATCH", "a"), resp("GETBIT", "a", "9"), resp("GET", "a")).
 				becomes(resp(missingName, "a", "1"), resp("WATCH", "a"), resp(missingName, "a", "9"), resp(missingName, "a")),
 			server(unknown, "+OK\r\n", unknown, unknown).becomes(busy, "+OK\r\n", busy, busy),
 			client(resp("SET", "a", "1")), server(unknown),
@@ -265,8 +265,8 @@ func TestWritesInSQL(t *testing.T) {
 		"select book(1)":                                 false,
 		"COMMIT":                                         false,
 	} {
-		if _, found := findWrite([]byte(sql)); found != want {
-			t.Errorf("%q is a write: %t", sql, found)
+		if s, _ := parseSQL([]byte(sql)); s.writes != want {
+			t.Errorf("%q is a write: %t", sql, s.writes)
 		}
 	}
 }
