@@ -96,9 +96,10 @@ type Broker struct {
 
 // A lifecycle tracks how far a broker has started or stopped, and owns its background tasks.
 type lifecycle struct {
-	serving   chan struct{}      // closed once the broker can serve calls of other nodes
-	following atomic.Bool        // new topics are opened as they appear in the metadata
-	cancel    context.CancelFunc // stops tasks
+	serving   chan struct{}                 // closed once the broker can serve calls of other nodes
+	following atomic.Bool                   // new topics are opened as they appear in the metadata
+	server    atomic.Pointer[server.Server] // Broker.server, for calls of other nodes that can arrive before it is set
+	cancel    context.CancelFunc            // stops tasks
 	tasks     sync.WaitGroup
 	closed    chan struct{} // closed by the first Close
 	closing   iomutex.Mutex // held during Close
@@ -238,6 +239,7 @@ func (b *Broker) listen(ctx context.Context, s *settings.Broker) error {
 		Quotas: server.NewQuotas(b.image, b.settings), Gate: &b.clientGate, HasHistory: b.fetches.history != nil,
 		Served: b.metrics.request, Silent: b.forgetFetcher, Ended: b.endConnection,
 	})
+	b.life.server.Store(b.server)
 	if b.cfg.ClientsWait {
 		b.clientGate.Apply(server.GateRequest{Client: rand.Text()}, nil)
 	}

@@ -75,10 +75,10 @@ func (a *awaitedRetries) take(is func(awaitedRetry) bool) (taken []awaitedRetry)
 }
 
 // awaitRetry notes that the Metadata request of ctx creates a topic. In a cluster it does nothing, because the retry can go to
-// another broker.
+// another broker. Neither does it if the client has disconnected already, and so does not get the error.
 func (b *Broker) awaitRetry(ctx context.Context, name string) {
 	r := protocol.RequestFrom(ctx)
-	if r.Conn != nil && b.events.On() && len(b.image().Brokers()) == 1 {
+	if r.Conn != nil && !r.Conn.Abandoned.Load() && b.events.On() && len(b.image().Brokers()) == 1 {
 		b.retries.add(awaitedRetry{conn: r.Conn.ID, client: strings.Clone(r.ClientName()), topic: strings.Clone(name), open: []int64{r.Conn.ID}})
 	}
 }

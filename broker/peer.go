@@ -142,7 +142,8 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 	case peerFeatures:
 		return json.Marshal(cluster.SupportedFeatures())
 	case peerBeginReset:
-		return handlePeerCall(body, b.beginReset)
+		b.beginReset(ctx)
+		return json.Marshal(struct{}{})
 	case peerLateMarkers:
 		if b.strict != nil {
 			b.strict.markers.awaitAll(ctx)

@@ -19,8 +19,8 @@ func (b *Broker) ResetAllowed() bool { return b.settings().ResetEnabled }
 // configs, quotas, transaction.version and share.version return to their values at the first start.
 //
 // Producer ids are not reused, so an old producer cannot be mistaken for a new one. Clients get the errors that Kafka
-// returns for a deleted topic, and members of groups get UNKNOWN_MEMBER_ID. The requests of a client that has disconnected
-// have no effect afterwards.
+// returns for a deleted topic, and members of groups get UNKNOWN_MEMBER_ID. Requests that still wait on a
+// connection which its client has closed are discarded.
 //
 // Reset returns once no running broker serves the old data. Files are removed afterwards.
 //
@@ -36,7 +36,7 @@ func (b *Broker) Reset(ctx context.Context) error {
 	}
 	began := time.Now()
 	notifyPeers(ctx, b, peerBeginReset, "a reset", struct{}{})
-	b.beginReset(struct{}{})
+	b.beginReset(ctx)
 	if err := b.metadata.Reset(ctx); err != nil {
 		return fmt.Errorf("reset: %w", err)
 	}
@@ -53,12 +53,13 @@ func (b *Broker) Reset(ctx context.Context) error {
 
 // beginReset makes this broker discard the requests that clients have left behind when they disconnected, and the late
 // changes of the strict mode.
-func (b *Broker) beginReset(struct{}) struct{} {
-	b.clientGate.BeginReset()
+func (b *Broker) beginReset(ctx context.Context) {
+	if s := b.life.server.Load(); s != nil {
+		s.DropClosed(ctx)
+	}
 	if b.strict != nil {
 		b.strict.topics.clear()
 	}
-	return struct{}{}
 }
 
 // awaitPeersAt waits until the other brokers have applied the metadata up to offset, and returns an error for each

@@ -12,7 +12,7 @@ import (
 func TestALateChangeEndsWithoutItsSecondNotice(t *testing.T) {
 	for name, end := range map[string]func(*Broker){
 		"after a short time": func(*Broker) { <-time.After(2 * time.Second) },
-		"at a reset":         func(b *Broker) { b.beginReset(struct{}{}) },
+		"at a reset":         func(b *Broker) { b.beginReset(t.Context()) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b := &Broker{strict: new(strictMode)}

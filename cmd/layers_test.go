@@ -275,7 +275,7 @@ func TestImportsPointDown(t *testing.T) {
 		if !keepsOrderOfCommands(dir, target) {
 			t.Errorf("%s imports %s, which commandPackages does not allow", i.file, target)
 		}
-		isShared := target == "internal/library" || under(target, "internal/strictmode")
+		isShared := target == "internal/library" || target == "internal/hangup" || under(target, "internal/strictmode")
 		if i.test && target == "protocol/testseed" || isShared && (under(dir, "broker") || under(dir, "cmd")) {
 			continue
 		}

@@ -3,6 +3,7 @@ package brokertest_test
 import (
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -12,8 +13,7 @@ import (
 )
 
 // queueBehindFetch sends a Fetch that waits for the topic orders, and behind it a Metadata request that may create that topic.
-// padding is the size of a further request between them.
-func queueBehindFetch(t *testing.T, c *brokertest.Cluster, padding int) net.Conn {
+func queueBehindFetch(t *testing.T, c *brokertest.Cluster) net.Conn {
 	s := c.Servers[len(c.Servers)-1] // the first one performs the reset
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Topics = []kmsg.CreateTopicsRequestTopic{{
@@ -26,42 +26,44 @@ func queueBehindFetch(t *testing.T, c *brokertest.Cluster, padding int) net.Conn
 	fetch, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
 	fetch.Version, fetch.MinBytes, fetch.MaxWaitMillis = 4, 1, 60000
 	fetch.Topics = []kmsg.FetchRequestTopic{{Topic: "orders", Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	filler := &kmsg.DescribeGroupsRequest{Groups: make([]string, padding/2)}
 	metadata := &kmsg.MetadataRequest{Version: 4, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("orders")}}}
 	conn, err := s.Dial(t.Context(), "tcp", s.Address())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	for i, r := range []kmsg.Request{fetch, filler, metadata} {
+	for i, r := range []kmsg.Request{fetch, metadata} {
 		if _, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, r, int32(i))); err != nil {
 			t.Fatal(err)
 		}
 	}
-	<-time.After(time.Millisecond)
+	<-time.After(10 * time.Millisecond)
 	return conn
 }
 
-func TestResetDiscardsTheRequestsOfAClosedClient(t *testing.T) {
+func TestResetDiscardsOnlyTheRequestsOfAClosedClient(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
-		for _, padding := range []int{0, 3000} {
-			for _, closes := range []bool{true, false} {
-				conn := queueBehindFetch(t, c, padding)
-				if closes { // only the sending side, because the in-memory network fails a write to a closed connection at once
+		for _, closes := range []string{"before", "after", "never"} {
+			conn := queueBehindFetch(t, c)
+			closeIf := func(when string) { // only the sending side, because the in-memory network fails a write to a closed one at once
+				if closes == when {
 					if err := conn.(interface{ CloseWrite() error }).CloseWrite(); err != nil {
 						t.Fatal(err)
 					}
 				}
-				if err := c.Reset(t.Context()); err != nil {
-					t.Fatal(err)
-				}
-				<-time.After(5 * time.Second)
-				topics, err := kadm.NewClient(clusterClient(t, c)).ListTopics(t.Context())
-				if err != nil || topics.Has("orders") == closes {
-					t.Errorf("closed %v, padding %d: the topics are %v, %v", closes, padding, topics.Names(), err)
-				}
-				reset(t, c)
+				synctest.Wait()
 			}
+			closeIf("before")
+			if err := c.Reset(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			closeIf("after")
+			<-time.After(5 * time.Second)
+			topics, err := kadm.NewClient(clusterClient(t, c)).ListTopics(t.Context())
+			if err != nil || topics.Has("orders") == (closes == "before") {
+				t.Errorf("the client closes %s the reset: the topics are %v, %v", closes, topics.Names(), err)
+			}
+			reset(t, c)
 		}
 	})
 }

@@ -207,3 +207,6 @@ func (h *handedOver) Close() error {
 	defer h.release()
 	return h.Conn.Close()
 }
+
+// NetConn returns the client's connection.
+func (t *tap) NetConn() net.Conn { return t.Conn }

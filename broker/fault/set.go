@@ -237,6 +237,7 @@ func (s *Set) Clear() {
 // End removes all rules, cuts their delays short, and waits until their lasting faults are over, so that, for example,
 // a killed broker runs again.
 func (s *Set) End(ctx context.Context) error {
+	commits.Of(s).Clients.DropClosed() // a reset follows, and must not race with the requests that are released
 	s.Clear()
 	defer commits.Of(s).Clear()
 	s.mu.Lock()

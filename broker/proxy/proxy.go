@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/commits"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/freeport"
@@ -269,6 +270,7 @@ func (p *Proxy) runSession(s *session) {
 	if p.trackConn(up) != nil {
 		return
 	}
+	defer commits.Of(p.faults).Clients.Add(c, up)()
 	err := s.run()
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) && p.ctx.Err() == nil {
 		p.logger.Info("connection closed", "peer", c.RemoteAddr().String(), "broker", up.RemoteAddr().String(), "error", err)

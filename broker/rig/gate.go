@@ -215,3 +215,6 @@ func (d *deadline) wait(opens, closed <-chan struct{}) error {
 		}
 	}
 }
+
+// NetConn returns the connection behind the gates.
+func (c *conn) NetConn() net.Conn { return c.Conn }

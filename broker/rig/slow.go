@@ -139,3 +139,6 @@ func (c *slowConn) SetWriteDeadline(t time.Time) error {
 	c.writesEnd = t
 	return c.writes.SetWriteDeadline(t)
 }
+
+// NetConn returns the connection without its delays.
+func (c *slowConn) NetConn() net.Conn { return c.Conn }

@@ -29,7 +29,7 @@ func (p *period) addCommits(r *reading) {
 		r.extend(commits[0].At)
 		r.extend(history.Newest(commits).At)
 		if r.topics[id.Topic] == nil {
-			r.topics[id.Topic] = &deliveries{mayBeMore: !p.hasFetches(id.Topic)}
+			r.topics[id.Topic] = &deliveries{mayBeMore: !p.hasFetches(id.Topic) || p.part(id).wasReplaced}
 		}
 	}
 	if len(r.topics) > 0 || len(p.Scope.Topics) == 0 {

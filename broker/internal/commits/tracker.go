@@ -24,6 +24,7 @@ const (
 type Tracker struct {
 	Progress Progress
 	Targets  Targets
+	Clients  Clients
 
 	mu      sync.Mutex // guards the fields below, and those of each Attempt
 	last    int64      // the number of the newest Attempt or Write

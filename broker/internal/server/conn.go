@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -46,7 +47,7 @@ type conn struct {
 	net      net.Conn      // socket, or TLS over it
 	whole    io.Reader     // reads from net
 	reader   *bufio.Reader // nil while the connection is idle
-	head     []byte        // bytes that were read without reader, and that it has not consumed
+	head     []byte        // bytes that arrived while idle and that reader has not consumed
 	info     *protocol.Conn
 	endpoint *Endpoint
 	login    *login  // nil if the listener has no SASL
@@ -57,13 +58,16 @@ type conn struct {
 	backlog backlog
 	account *budget.Account // accounts for the response's memory
 
+	sawEnd    atomic.Bool   // the watcher has found that the client sends no more
+	isDropped atomic.Bool   // no further request is handled; see DropClosed
+	done      chan struct{} // closed when run returns
+
 	began    time.Time  // when the first byte of the current request arrived
 	due      time.Time  // when it must have arrived; zero for never
 	served   time.Time  // when the broker started to handle it
 	size     int        // its size in bytes
 	key      kmsg.Key   // its API key
 	largest  int        // size of the largest frame so far; 0 before the first
-	resets   int64      // Gate.resets when it arrived
 	holds    bool       // the request has reserved memory in server.held
 	admitted *admission // nil unless other requests wait for this one
 	watch    *time.Timer
@@ -75,6 +79,7 @@ func newConn(s *Server, socket net.Conn, info *protocol.Conn, e *Endpoint) *conn
 	c := e.secure(socket)
 	k := &conn{
 		server: s, socket: socket, net: c, whole: protocol.LargeFrameReader(c), info: info, endpoint: e, watched: make(chan struct{}, 1),
+		done: make(chan struct{}),
 	}
 	ctx, cancel := context.WithCancelCause(s.ctx)
 	k.cancel = cancel
@@ -107,14 +112,8 @@ func (c *conn) admit(r *protocol.Request) error {
 	if c.login == nil && r.Key == kmsg.SASLHandshake.Int16() {
 		c.reportUnexpectedLogin(r)
 	}
-	if err := c.server.cfg.Gate.await(c.ctx, r); err != nil {
+	if err := c.server.cfg.Gate.await(c.ctx, r); err != nil || c.login == nil {
 		return err
-	}
-	if c.isLeftFromBeforeReset() {
-		return errLeftFromBeforeReset
-	}
-	if c.login == nil {
-		return nil
 	}
 	return c.login.admit(r)
 }
@@ -123,6 +122,7 @@ func (c *conn) admit(r *protocol.Request) error {
 // closes. It returns the cause, or nil for an ordinary end. A panic, which is a bug in the broker, ends only this
 // connection.
 func (c *conn) run() (err error) {
+	defer close(c.done)
 	defer c.cancel(errPeerGone)
 	defer c.releaseReader()
 	defer func() {
@@ -142,13 +142,16 @@ func (c *conn) run() (err error) {
 	}
 	for !c.server.closing.Load() {
 		frame, err := c.nextRequest()
+		if c.isDropped.Load() {
+			return nil
+		}
 		if err != nil {
 			return ignoreDisconnect(err)
 		}
 		err = c.handleRequest(frame)
 		c.release()
 		c.releaseResponse()
-		if c.isInterrupted() && c.hasClientClosed() || errors.Is(err, errLeftFromBeforeReset) {
+		if c.isDropped.Load() {
 			return nil
 		}
 		c.pause()
@@ -185,7 +188,7 @@ func ignoreDisconnect(err error) error {
 func (c *conn) handleRequest(frame []byte) error {
 	began, key := time.Now(), binary.BigEndian.Uint16(frame)
 	c.beginRequest(began, len(frame))
-	c.key, c.resets = kmsg.Key(key), c.server.cfg.Gate.resets.Load()
+	c.key = kmsg.Key(key)
 	header := [headerSize]byte(frame) // serve releases the frame
 	if c.clientID == nil {
 		c.clientID = clientIDOf(frame)
@@ -269,6 +272,7 @@ func (c *conn) watchPeer() {
 		}
 		if err != nil {
 			c.info.Abandoned.Store(true)
+			c.sawEnd.Store(true)
 		}
 		if errors.Is(err, io.EOF) {
 			c.endOfRequests()

@@ -13,6 +13,6 @@
 //	tasks.go           runs the parts of a request concurrently, and passes their panics to the connection
 //	backlog.go         marks the requests that wait behind a commit that timed out
 //	quotas.go          throttles clients
-//	reset.go           discards the requests that a closed client has left before a reset
+//	reset.go           discards the requests that a closed client has left, before a reset
 //	api_keys.go        lists the requests that change state
 package server

@@ -32,7 +32,6 @@ type exclusiveAccess struct {
 // A Gate holds the requests of a broker's clients while one client has exclusive access. It is safe for concurrent use.
 type Gate struct {
 	exclusive atomic.Pointer[exclusiveAccess] // nil while the gate is open
-	resets    atomic.Int64                    // the calls of BeginReset
 }
 
 // A GateRequest asks a broker to start or end the exclusive access of a client.

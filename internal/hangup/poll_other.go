@@ -1,0 +1,5 @@
+//go:build !linux
+
+package hangup
+
+func poll(uintptr) bool { return false }
