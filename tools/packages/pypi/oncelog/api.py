@@ -80,7 +80,11 @@ def ask(
     raise TimeoutError(_blocked_loop(path) + reason) if response.status == 504 else RuntimeError(reason)
 
 
-_WAITS = {"/api/wait/group": "wait_for", "/api/wait/transaction": "wait_for_transaction", "/api/wait/records": "records"}
+_WAITS = {
+    "/api/wait/group": "wait_for",
+    "/api/wait/transaction": "wait_for_transaction",
+    "/api/wait/records": "records",
+}
 
 
 def _blocked_loop(path: str) -> str:
