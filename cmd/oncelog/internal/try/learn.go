@@ -167,6 +167,7 @@ func (t *trial) learnRequests(l *plan.Learned, working []story.Line) {
 			}
 		}
 	}
+	l.NoteRelay(working)
 	traffic.mu.Lock()
 	defer traffic.mu.Unlock()
 	l.Written, l.Session = traffic.written, traffic.session

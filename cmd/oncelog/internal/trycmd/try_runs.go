@@ -14,6 +14,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/report"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
@@ -102,6 +103,9 @@ func tryAgain(ctx context.Context, a *cli.App, r *verdict.Result, n int) error {
 	}
 	if a.Format != "json" {
 		o.Progress = attempts(a, n)
+		if n <= len(r.Tried) && r.Tried[n-1].Failure.Act == plan.LongPause {
+			fmt.Fprintf(a.Out, "This run waits %.0fs for the session timeout\n", r.Learned.LongPause().Seconds())
+		}
 	}
 	if bad := r.BadRun(n); bad != nil {
 		return tryBadRecordsAgain(ctx, a, o, r, bad)

@@ -37,10 +37,25 @@ func (e *Observation) doubled(key, effect string) string {
 		return "sent-as-new"
 	case e.Producer || !again && !readAgain:
 		return ""
+	case e.sentFromDatabase(key, first, last):
+		return "marked-after-send"
 	case e.commitRejected():
 		return "revoked-partition"
 	}
 	return "output-and-offset-apart"
+}
+
+// sentFromDatabase reports whether the Produce request last came from another instance than first, and that instance had used
+// a database, but had not yet fetched the record key. So no offset has caused the duplicate.
+func (e *Observation) sentFromDatabase(key string, first, last *story.Line) bool {
+	isEarlier := func(l *story.Line) bool {
+		return l.Program == last.Program && l.AnsweredMs > 0 && l.AnsweredMs <= last.Ms
+	}
+	mayHaveIt := func(p story.Part) bool { return slices.Contains(p.Keys, key) || p.Records > len(p.Keys) }
+	fetched := e.has(func(l *story.Line) bool {
+		return isEarlier(l) && l.HasRecords() && slices.ContainsFunc(l.Parts, mayHaveIt)
+	})
+	return first.Program != last.Program && !fetched && e.has(func(l *story.Line) bool { return isEarlier(l) && l.API == story.APIRequest })
 }
 
 // byTwoInstances reports whether the first and the last of the requests come from different instances.

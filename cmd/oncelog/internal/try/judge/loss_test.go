@@ -64,6 +64,9 @@ func TestACauseNeedsEvidence(t *testing.T) {
 		effect, want string
 		*Observation
 	}{
+		{Doubled, "receipts", "marked-after-send", observed("ab", insert, write(line{}), killed, by(2, insert), by(2, write(line{})), refetched)},
+		{Doubled, "receipts", "output-and-offset-apart",
+			observed("ab", insert, write(line{}), killed, refetched, by(2, insert), by(2, write(line{})))},
 		{Lost, "rows", "stale-overwrite",
 			observed("aa", refetched, by(2, insert), by(2, insert), by(2, done), line{Change: story.Resumed}, insert)},
 		{Lost, "rows", "", observed("aa", insert, killed, refetched, by(2, insert), by(2, done))},

@@ -46,6 +46,7 @@ type Learned struct {
 	Encrypted    []string       `json:"encrypted,omitempty"`    // services to which it connects with TLS
 
 	Unrecognized map[string][]string `json:"unrecognized,omitempty"` // by service: commands and functions that may write too
+	MayRelay     bool                `json:"may_relay,omitempty"`    // it writes to a topic and queries a table without a record's key, like an outbox relay
 
 	AtShutdown []string `json:"written_at_shutdown,omitempty"` // the outputs that got their results only when it was asked to end
 
@@ -72,6 +73,13 @@ func (l *Learned) Topics() (all []string) {
 		}
 	}
 	return all
+}
+
+// NoteRelay sets l.MayRelay from the requests of the baseline run. It requires l.Steps and l.ServiceSteps.
+func (l *Learned) NoteRelay(lines []story.Line) {
+	polls := func(line story.Line) bool { return line.Word == "SELECT" && line.Record == "" }
+	queriesAtWork := slices.ContainsFunc(l.ServiceSteps, func(s ServiceStep) bool { return s.Word == "SELECT" })
+	l.MayRelay = len(l.Topics()) > 0 && queriesAtWork && slices.ContainsFunc(lines, polls)
 }
 
 // Count returns the number of results that key has in the output effect in the baseline run.

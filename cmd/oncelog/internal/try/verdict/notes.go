@@ -49,12 +49,13 @@ func Notes(r *Result) (notes []string) {
 	}
 	notes = append(notes, r.abortedNotes()...)
 	if revived := slices.DeleteFunc(slices.Clone(r.Tried), func(one Run) bool { return !one.Revived }); len(revived) > 0 {
-		advice := "In production, a health check must notice that."
-		if len(r.Settings.Uses) > 0 {
-			advice = "Unless it was only waiting for a lock to expire, a health check must notice that in production."
+		format := "In %s, the program kept running, but went on only after a restart, such as in run %d (%s). " +
+			"In production, a health check must notice that."
+		if len(r.Settings.Uses) > 0 { // The restart may have had no part in it.
+			format = "In %s, the program made no progress for so long that it was restarted, such as in run %d (%s). " +
+				"Unless it was only waiting for a lock to expire, it went on only after a restart, and needs a health check."
 		}
-		notes = append(notes, fmt.Sprintf("In %s, the program kept running, but went on only after a restart, such as in run %d (%s). %s",
-			protocol.Count(len(revived), "run"), revived[0].N, revived[0].What, advice))
+		notes = append(notes, fmt.Sprintf(format, protocol.Count(len(revived), "run"), revived[0].N, revived[0].What))
 	}
 	notes = slices.Concat(notes, r.outcomeNote(Crashed), r.outcomeNote(Late))
 	if r.Untried > 0 {

@@ -70,3 +70,17 @@ func TestEachServiceHasItsOwnFailures(t *testing.T) {
 		}
 	}
 }
+
+func TestRowsOutOfOrderAreAGapOfARelay(t *testing.T) {
+	for _, c := range []struct {
+		api, record string
+		want        bool
+	}{{"Produce", "", true}, {"Produce", "order-1", false}, {"OffsetCommit", "", false}} {
+		r := new(Result)
+		r.Learned.Steps, r.Learned.ServiceSteps = []story.Step{{API: c.api}}, []plan.ServiceStep{{Step: story.Step{Word: "SELECT"}}}
+		r.Learned.NoteRelay([]story.Line{{API: story.APIRequest, Word: "SELECT", Record: c.record}})
+		if own, _ := r.UncheckedInBrief(); strings.Contains(strings.Join(own, ";"), "commit out of order") != c.want {
+			t.Errorf("%+v: the gaps are %q", c, own)
+		}
+	}
+}

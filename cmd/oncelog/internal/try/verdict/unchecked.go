@@ -136,6 +136,11 @@ func (r *Result) setupGaps() (all []gap) {
 					"No write could be made to fail with an error. Turn TLS off for this test, such as with sslmode=disable."})
 		}
 	}
+	if l.MayRelay {
+		all = append(all, gap{"rows that commit out of order (a relay that reads by id skips them)",
+			"No run made two transactions commit in another order than that of their ids. " +
+				"An outbox relay that reads only the rows above the last id that it has sent skips the later one."})
+	}
 	return slices.Concat(all, r.serviceErrorGaps(), r.pauseGaps(), r.callGaps())
 }
 
