@@ -79,8 +79,15 @@ package broker
 //	reset.go                deletes everything between two tests; reset_check.go checks what can be loaded afterwards
 //	exclusive_access.go     lets one client go first, on all brokers
 //	clock.go                moves the cluster's clock forward
-//	strict.go               shows Kafka's races in every run; it lists the other files of that mode
 //	topic_rules.go          validates topics and groups without a running broker
+//
+// The strict mode:
+//
+//	strict.go               wraps the handlers, so that clients meet Kafka's races in every run
+//	strict_metadata.go      shows topics as they were before a change
+//	strict_markers.go       delays the markers of transactions
+//	strict_order.go         reorders the lists of responses
+//	strict_fetch.go         ends a fetch inside a batch
 //
 // Files:
 //

@@ -17,13 +17,7 @@ import (
 )
 
 // The strict mode (oncelog.strict) shows every time what Apache Kafka shows only sometimes. It wraps the handlers, and stores
-// nothing (decision 0610).
-//
-//	strict.go           selects the handlers, and has the coordinators that are not ready
-//	strict_metadata.go  shows topics as they were before a change
-//	strict_markers.go   delays the markers of transactions
-//	strict_order.go     reorders the lists of responses
-//	strict_fetch.go     ends a fetch inside a batch; fetchReply.read calls it
+// nothing (decision 0610). This file selects the handlers, and has the coordinators that are not ready.
 //
 // The delay of the first rebalance needs no code: in the mode, dev and brokertest leave its setting at Kafka's default.
 

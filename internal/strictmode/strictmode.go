@@ -1,5 +1,5 @@
 // Package strictmode has what the programs that start brokers share about the strict mode: how it is turned on, and what a failed
-// test says about it. The mode itself is in broker/strict.go.
+// test says about it. The mode itself is in package broker.
 package strictmode
 
 import (
