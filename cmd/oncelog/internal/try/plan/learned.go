@@ -46,7 +46,7 @@ type Learned struct {
 	Encrypted    []string       `json:"encrypted,omitempty"`    // services to which it connects with TLS
 
 	Unrecognized map[string][]string `json:"unrecognized,omitempty"` // by service: commands and functions that may write too
-	MayRelay     bool                `json:"may_relay,omitempty"`    // it writes to a topic and queries a table without a record's key, like an outbox relay
+	MayRelay     bool                `json:"may_relay,omitempty"`    // it queries a table without a key, and writes to a topic
 
 	AtShutdown []string `json:"written_at_shutdown,omitempty"` // the outputs that got their results only when it was asked to end
 
