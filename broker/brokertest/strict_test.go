@@ -194,7 +194,7 @@ func TestStrictModeKeepsTheErrorOfAMisspelledTopic(t *testing.T) {
 func copyInTransactions(t testing.TB, c *brokertest.Cluster, count int) {
 	reach := []kgo.Opt{kgo.SeedBrokers(c.Addresses()...), kgo.Dialer(c.Network.Dial), kgo.MetadataMinAge(100 * time.Millisecond)}
 	session, err := kgo.NewGroupTransactSession(append(reach, kgo.TransactionalID("copy"), kgo.ConsumerGroup("copy"),
-		kgo.ConsumeTopics("orders"), kgo.DefaultProduceTopic("out"), kgo.RequireStableFetchOffsets())...)
+		kgo.ConsumeTopics("orders"), kgo.DefaultProduceTopic("out"))...)
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
