@@ -3,6 +3,7 @@ package try
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -88,12 +89,12 @@ func (t *trial) isComplete(yields []judge.Yield) bool {
 }
 
 // withoutResult returns a key for each input record that has a result in none of the yields. Once all input is committed, a
-// row of --effects stands for all records of its key, as a total does.
+// row of --effects stands for all records of its key if it may be a total.
 func (t *trial) withoutResult(yields []judge.Yield) []string {
 	committed := t.cluster.traffic.committed(t.cluster.ends)
 	yields = slices.Clone(yields)
 	for i, y := range yields {
-		if source := t.settings.EffectSource(y.Effect); committed && source != "" && config.IsOutside(source) {
+		if source := t.settings.EffectSource(y.Effect); committed && source != "" && config.IsOutside(source) && mayHoldTotals(y) {
 			yields[i].Counts = map[string]int{}
 			for key, rows := range y.Counts {
 				yields[i].Counts[key] = rows * len(t.input)
@@ -101,6 +102,11 @@ func (t *trial) withoutResult(yields []judge.Yield) []string {
 		}
 	}
 	return t.evidence().WithoutResult(yields...)
+}
+
+// mayHoldTotals reports whether y has at most one row for each key. A program that writes more may commit before its last row.
+func mayHoldTotals(y judge.Yield) bool {
+	return !slices.ContainsFunc(slices.Collect(maps.Values(y.Counts)), func(rows int) bool { return rows > 1 })
 }
 
 // longestPause returns the longest time, in seconds, from a delivery or a result to the next result.

@@ -73,6 +73,10 @@ func TestARowMayStandForSeveralRecords(t *testing.T) {
 			if got, _, _ := strings.Cut(strings.Join(baseline.remarks(learned), " "), ","); got != remark {
 				t.Errorf("the remark is %q, want %q", got, remark)
 			}
+			learned.Yields[0].Counts["account-0"] = 2 // of its three records
+			if baseline.isComplete(learned.Yields) {
+				t.Error("the run waits for no more results, although the rows are no totals")
+			}
 		})
 	}
 }
