@@ -122,12 +122,12 @@ func (t *trial) playDuplicates(ctx context.Context, r *verdict.Run) error {
 		return err
 	}
 	r.ApplyDuplicates(e)
-	read := t.cluster.traffic.consumed(t.cluster.ends)
+	read := t.recovery.consumed
 	if t.learned.CommitsLast {
 		read, err = t.committedAll(ctx)
 	}
 	if r.Outcome == verdict.Kept && !read {
-		r.Outcome, r.Problem = verdict.Missed, "the program did not finish the duplicate"
+		r.Outcome, r.Problem = verdict.Missed, "no request shows that the program has finished the duplicate"
 	}
 	return errors.Join(err, verdict.SaveObservation(t.dir, e))
 }

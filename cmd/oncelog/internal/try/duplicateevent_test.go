@@ -12,24 +12,32 @@ import (
 
 func TestAnOffsetDoesNotIdentifyADuplicateEvent(t *testing.T) {
 	t.Parallel()
-	for byOffset, want := range map[bool]string{false: "every record once", true: "order-5, order-6 reached PAY twice"} {
-		t.Run(fmt.Sprint(byOffset), func(t *testing.T) {
+	for name, c := range map[string]struct {
+		byOffset, commitsLast bool
+		want                  string
+	}{
+		"false":                 {false, true, "every record once"},
+		"true":                  {true, true, "order-5, order-6 reached PAY twice"},
+		"work after its commit": {false, false, "every record once"},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			settings := settingsOf(t, "twin")
-			settings.Program = append(settings.Program, "offset key", fmt.Sprint(byOffset))
+			settings.Program = append(settings.Program, "offset key", fmt.Sprint(c.byOffset))
 			settings.Calls, settings.Records = []string{"PAY"}, 6
 			s := open(Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settings}, "try")
 			defer s.guard.close()
 			if err := s.learn(t.Context()); err != nil {
 				t.Fatal(err)
 			}
+			s.result.Learned.CommitsLast = c.commitsLast // An outbox relay still writes after its last commit.
 			s.result.Effects = []verdict.Effect{{Name: "PAY", Guarantee: verdict.EffectivelyOnce}}
 			if err := s.tryOtherInput(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			again, err := Again(t.Context(), s.Options, s.result, s.result.LastRun())
-			if got := s.result.DuplicateEvent.Result(); err != nil || got != want || again.Result() != want {
-				t.Errorf("got %q, and again %q (%v), want %q", got, again.Result(), err, want)
+			if got := s.result.DuplicateEvent.Result(); err != nil || got != c.want || again.Result() != c.want {
+				t.Errorf("got %q, and again %q (%v), want %q", got, again.Result(), err, c.want)
 			}
 		})
 	}
