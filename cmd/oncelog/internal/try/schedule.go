@@ -116,7 +116,7 @@ func (s *session) tryAll(ctx context.Context, chosen []plan.Failure) error {
 		err = cmp.Or(checkServices(&s.Settings, ctx), err)
 	}
 	if errors.Is(err, errUnable) {
-		s.result.Tried = q.listed(whyUntried)
+		s.result.Tried = q.listed("the try could not go on")
 	}
 	interrupted := ctx.Err() != nil && runs[0] != nil && countEnded(runs) > 0 // then the runs that have ended are still reported
 	if err != nil && !errors.Is(err, errUnlike) && !interrupted {

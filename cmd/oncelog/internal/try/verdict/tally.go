@@ -68,20 +68,36 @@ func (e *Effect) add(runs []Run, r *Run) {
 	if len(w.Uncommitted) > 0 && !w.Broken() {
 		e.Uncommitted++
 	}
-	count := func(n, simplest *int, happened bool, size func(judge.Wrong) int) {
+	if len(w.Lost) > 0 {
+		e.Lost++
+		e.LostRun = e.clearer(runs, e.LostRun, r.N, judge.Lost, func(w judge.Wrong) int { return len(w.Lost) })
+	}
+	if len(w.Doubled) > 0 {
+		e.Doubled++
+		e.DoubledRun = e.clearer(runs, e.DoubledRun, r.N, judge.Doubled, func(w judge.Wrong) int { return len(w.Doubled) })
+	}
+	count := func(n, simplest *int, happened bool) {
 		if happened {
 			*n++
-			*simplest = simpler(runs, *simplest, r.N, size)
+			*simplest = simpler(runs, *simplest, r.N, func(judge.Wrong) int { return 0 })
 		}
 	}
-	first := func(judge.Wrong) int { return 0 }
-	count(&e.Lost, &e.LostRun, len(w.Lost) > 0, func(w judge.Wrong) int { return len(w.Lost) })
-	count(&e.Doubled, &e.DoubledRun, len(w.Doubled) > 0, func(w judge.Wrong) int { return len(w.Doubled) })
-	count(&e.Aborted, &e.AbortedRun, len(w.Aborted) > 0, first)
-	count(&e.Stops, &e.StopsRun, r.Stops != nil, first)
-	count(&e.Differs, &e.DiffersRun, len(w.Differs) > 0, first)
-	count(&e.Reordered, &e.ReorderedRun, len(w.Reordered) > 0, first)
-	count(&e.Aside, &e.AsideRun, len(w.Aside) > 0, first)
+	count(&e.Aborted, &e.AbortedRun, len(w.Aborted) > 0)
+	count(&e.Stops, &e.StopsRun, r.Stops != nil)
+	count(&e.Differs, &e.DiffersRun, len(w.Differs) > 0)
+	count(&e.Reordered, &e.ReorderedRun, len(w.Reordered) > 0)
+	count(&e.Aside, &e.AsideRun, len(w.Aside) > 0)
+}
+
+// clearer is like simpler, but first prefers a run that shows a cause of the harm in the output e.
+func (e *Effect) clearer(runs []Run, a, b int, harm judge.Harm, size func(judge.Wrong) int) int {
+	switch explainsA, explainsB := len(e.causesOf(runs, a, harm)) > 0, len(e.causesOf(runs, b, harm)) > 0; {
+	case explainsA == explainsB:
+		return simpler(runs, a, b, size)
+	case explainsA:
+		return a
+	}
+	return b
 }
 
 // simpler returns whichever of the run numbers a and b is the clearer example of a fault, or b if a is 0. It prefers,
@@ -129,26 +145,24 @@ func (e *Effect) conclude(runs []Run) {
 	case e.Stops+e.Differs == 0:
 		e.Guarantee = EffectivelyOnce
 	}
-	e.explain(runs, e.LostRun, judge.Lost)
-	e.explain(runs, e.DoubledRun, judge.Doubled)
-	e.explain(runs, e.AbortedRun, judge.Aborted)
-	e.explain(runs, e.DiffersRun, "")
+	e.Causes = slices.Concat(e.causesOf(runs, e.LostRun, judge.Lost), e.causesOf(runs, e.DoubledRun, judge.Doubled),
+		e.causesOf(runs, e.AbortedRun, judge.Aborted), e.causesOf(runs, e.DiffersRun, ""))
 	if len(e.Causes) > 0 {
 		e.Cause = e.Causes[0].Name
 	}
 }
 
-// explain appends to e.Causes the causes that run number n (from 1) found for the given harm, Lost or Doubled, in the
-// output e. It does nothing if n is 0.
-func (e *Effect) explain(runs []Run, n int, harm judge.Harm) {
+// causesOf returns the causes that run number n (from 1) found for the given harm in the output e, or nil if n is 0.
+func (e *Effect) causesOf(runs []Run, n int, harm judge.Harm) (found []judge.Cause) {
 	if n == 0 {
-		return
+		return nil
 	}
 	for _, c := range runs[n-1].Causes {
 		if c.Harm == harm && slices.Contains(c.Effects, e.Name) {
-			e.Causes = append(e.Causes, c)
+			found = append(found, c)
 		}
 	}
+	return found
 }
 
 // CausesIn returns those of e.Causes that were found in the given run.

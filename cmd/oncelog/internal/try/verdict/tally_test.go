@@ -143,6 +143,21 @@ func TestAKillExplainsBest(t *testing.T) {
 	}
 }
 
+func TestTheExampleRunHasACauseIfAnyHas(t *testing.T) {
+	for _, harm := range []judge.Harm{judge.Lost, judge.Doubled} {
+		for explained := 1; explained <= 3; explained++ {
+			runs := []Run{judged(1, Broken, 1, 1), judged(2, Broken, 2, 2), judged(3, Broken, 3, 3)}
+			runs[explained-1].Causes = []judge.Cause{{Name: "mistake", Run: explained, Harm: harm, Effects: []string{"receipts"}}}
+			effects, _ := Tally(oneReceipt, runs)
+			want := map[judge.Harm]int{judge.Lost: 1, judge.Doubled: 1}
+			want[harm] = explained
+			if e := effects[0]; e.LostRun != want[judge.Lost] || e.DoubledRun != want[judge.Doubled] || e.Cause != "mistake" {
+				t.Errorf("run %d explains the harm %q, but the verdict is %+v", explained, harm, e)
+			}
+		}
+	}
+}
+
 // If a program turns out never to commit, the verdict gives "never-commits" as the only cause of its duplicates.
 func TestNeverCommittingIsTheOnlyCause(t *testing.T) {
 	wrong := []judge.Wrong{{Effect: "receipts", Doubled: []string{"a"}}, {Effect: "stdout", Doubled: []string{"a"}}}
