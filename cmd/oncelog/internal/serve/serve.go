@@ -153,6 +153,9 @@ func Command(a *cli.App) *cobra.Command {
 		Long: `Run a durable broker. log.dirs must be given: by a properties file (--config),
 an environment variable (KAFKA_LOG_DIRS) or --set log.dirs=DIR.
 
+As in Kafka, a power failure can lose acknowledged records; oncelog.fsync=always prevents
+that. In a cluster, producers must also use acks=all.
+
 To form a cluster, give all brokers the same cluster.id and the same list of brokers:
 
   node.id=1

@@ -44,7 +44,8 @@ func TryCommand(a *cli.App) *cobra.Command {
 		Long: `Run your own program while the broker, its database and the services that it calls fail on
 purpose, at each step that the program takes. The verdict is one of: no guarantee, at most
 once, at least once, effectively once; or that the program stops, or that a value differs.
-It comes with the run that proves it, the cause, and the failures that were tried.
+A loss or a duplicate comes with a run that shows it. A guarantee is not a proof: it covers
+only the failures that were tried, which the verdict lists.
 
 The program finds the broker's address in KAFKA_BOOTSTRAP_SERVERS, BOOTSTRAP_SERVERS,
 SPRING_KAFKA_BOOTSTRAP_SERVERS and similar variables, or instead of {brokers} in its
