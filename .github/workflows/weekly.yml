@@ -41,6 +41,10 @@ jobs:
           # Long runs
           - {run: make fuzz, minutes: 60}
           - run: make failover
+          - run: make group
+          - run: make find-scale
+          - run: make idle3
+          - run: make soak
           - {run: make crash judge members, minutes: 120}
           - {run: make sim LONG=1, minutes: 75}
           - run: make chaos LONG=1
