@@ -48,17 +48,19 @@ test: ## run the short tests, with fixed seeds; after each edit, select some wit
 		$(or $(PKG),./cmd/oncelog/e2e ./broker/brokertest ./replication ./log ./...)
 	@echo "The long tests were skipped, among them those that need the right to mount. make test-all runs them."
 
+LONGEST := ./cmd/oncelog/e2e ./broker/brokertest ./replication ./cmd/oncelog/internal/try ./log
+
 # run_all_tests runs go test without -short. Its argument selects the packages and the tests.
 define run_all_tests
 @mkdir -p bin && : >"$$ONCELOG_SKIPPED"
-$(GO) test -vet=off -shuffle=$(NEW_SEED) -timeout 30m ./cmd/oncelog/e2e ./replication ./cmd/oncelog/internal/try ./log $(1) || \
+$(GO) test -vet=off -shuffle=$(NEW_SEED) -timeout 30m $(1) || \
 	{ cat "$$ONCELOG_SKIPPED"; echo "To repeat this run: make $@ SEED=$(NEW_SEED)"; exit 1; }
 @cat "$$ONCELOG_SKIPPED"
 endef
 test-all test-long: export ONCELOG_FUZZ_SECONDS ?= 60
 test-all test-long: export ONCELOG_SKIPPED = $(CURDIR)/bin/skipped.txt
-test-all: ## run the short and the long tests, with new seeds and in random order; SEED=n repeats a run
-	$(call run_all_tests,./...)
+test-all: ## run the short and the long tests, with new seeds and in random order; takes PKG and RUN, and SEED=n repeats a run
+	$(call run_all_tests,$(if $(RUN),-run '$(value RUN)') $(or $(PKG),$(LONGEST) ./...))
 
 # It also checks which package imports which (cmd/layers_test.go) and go.mod.
 check: build ## run the linters of Go, and check that earlier releases stay compatible
@@ -147,7 +149,7 @@ cross: ## check the program's types for each system and each processor
 # All other tests have no long form and take no seed, so make test runs them in full.
 test-long: ## like test-all, but only the tests that are long or take a seed
 	mkdir -p bin && $(GO) run -C tools ./longtests .. >bin/long-tests.txt
-	$(call run_all_tests,$$(cat bin/long-tests.txt))
+	$(call run_all_tests,$(LONGEST) $$(cat bin/long-tests.txt))
 
 wine: ## run the end-to-end test of the program for Windows under Wine
 	GO=$(GO) tools/wine.sh
