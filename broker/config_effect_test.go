@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -231,7 +232,7 @@ func olderThan(age time.Duration) func(*configured) bool {
 // Each listed topic or broker config changes the broker's behavior only if it is set, however that is done: at topic
 // creation, later on the topic, dynamically for all brokers or for one, or in server.properties.
 func TestConfigsAct(t *testing.T) {
-	for _, e := range effects {
+	for _, e := range sweep.Slice(0, effects) {
 		t.Run(e.name, func(t *testing.T) {
 			e.try(t, "unset", false, nil, nil)
 			if e.topic != "" {

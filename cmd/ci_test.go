@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 // A checkout has copies of the scripts of CI, and a PATH in which every program that builds, fetches or waits is a stand-in.
@@ -127,12 +129,12 @@ func TestTheRunHasFixedSeedsAndAFixedOrder(t *testing.T) {
 
 func TestEveryStepCanFailTheRun(t *testing.T) {
 	c := newCheckout(t)
-	for _, call := range c.made() {
+	for _, call := range sweep.Slice(0, c.made()) {
 		c.standIn("make", `test "$*" != "`+call+`"`)
 		c.run(1, "== FAILED", ".ci/run")
 	}
 	c.standIn("make", "exit 1")
-	for _, group := range c.groups() {
+	for _, group := range sweep.Slice(0, c.groups()) {
 		c.run(1, "== FAILED", ".ci/run", group)
 	}
 }

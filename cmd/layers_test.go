@@ -276,7 +276,8 @@ func TestImportsPointDown(t *testing.T) {
 			t.Errorf("%s imports %s, which commandPackages does not allow", i.file, target)
 		}
 		isShared := target == "internal/library" || target == "internal/hangup" || under(target, "internal/strictmode")
-		if i.test && target == "protocol/testseed" || isShared && (under(dir, "broker") || under(dir, "cmd")) {
+		isForTests := target == "protocol/testseed" || target == "internal/sweep"
+		if i.test && isForTests || isShared && (under(dir, "broker") || under(dir, "cmd")) {
 			continue
 		}
 		if target == "internal/manual" { // any message may link to the manual

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"unicode"
 )
 
 // british matches words that are spelled differently in American English.
@@ -20,6 +21,7 @@ var recorded = []string{`"cancelled, though it does not move"`, `"cancelled afte
 // TestTextsAreInAmericanEnglish checks that the documentation, the HTML and JavaScript files, and the string literals
 // of non-test Go code have no British spellings.
 func TestTextsAreInAmericanEnglish(t *testing.T) {
+	isBritish := map[string]bool{} // The expression is slow, so it sees each word only once.
 	for _, name := range files(t, ".md", ".html", ".js", ".go") {
 		if strings.HasSuffix(name, "_test.go") || strings.Contains(name, "/testdata/") {
 			continue
@@ -32,8 +34,13 @@ func TestTextsAreInAmericanEnglish(t *testing.T) {
 		if path.Ext(name) == ".go" {
 			text = literals(content)
 		}
-		for _, word := range british.FindAllString(text, -1) {
-			t.Errorf("%s has the British spelling %q", name, word)
+		for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return !unicode.IsLetter(r) }) {
+			if _, seen := isBritish[word]; !seen {
+				isBritish[word] = british.MatchString(word)
+			}
+			if isBritish[word] {
+				t.Errorf("%s has the British spelling %q", name, word)
+			}
 		}
 	}
 }

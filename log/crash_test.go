@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -58,7 +59,7 @@ func TestCrashAtEveryWrite(t *testing.T) {
 	crashes := filmWorkload(t)
 	var points, twice atomic.Int64
 	t.Run("modes", func(t *testing.T) {
-		for _, mode := range vfs.Modes {
+		for _, mode := range sweep.Slice(3, vfs.Modes) {
 			t.Run(fmt.Sprint(mode), func(t *testing.T) {
 				t.Parallel()
 				for n, c := range crashes {

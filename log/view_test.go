@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -225,8 +226,8 @@ func (c *race) run(t *testing.T, slowReader bool, n int) (raced bool) {
 // before or after that change, whichever file operation is slow. Only "read committed" is raced against every operation
 // of a change, unless ONCELOG_SWEEP=full.
 func TestReadersSeeOneConsistentLog(t *testing.T) {
-	for reader, read := range racedReaders {
-		for name, change := range racedChanges {
+	for reader, read := range sweep.Map("read committed", racedReaders) {
+		for name, change := range sweep.Map("delete some records", racedChanges) {
 			t.Run(reader+"/"+name, func(t *testing.T) {
 				c := race{read: read, change: change}
 				synctest.Test(t, c.findAllowed)

@@ -34,6 +34,9 @@ func fuzzTime() time.Duration {
 	if s, err := strconv.Atoi(os.Getenv("ONCELOG_FUZZ_SECONDS")); err == nil {
 		return time.Duration(s) * time.Second
 	}
+	if testing.Short() {
+		return 0 // one run
+	}
 	return 5 * time.Second
 }
 
@@ -49,7 +52,7 @@ func TestAppendFuzz(t *testing.T) {
 	var total fuzzCount
 	for bubbles := 0; ; bubbles++ {
 		if *fuzzLeaderships > 0 && total.leaderships >= *fuzzLeaderships ||
-			*fuzzLeaderships == 0 && time.Since(start) > fuzzTime() || t.Failed() {
+			*fuzzLeaderships == 0 && bubbles > 0 && time.Since(start) > fuzzTime() || t.Failed() {
 			t.Logf("%d bubbles: %v", bubbles, total)
 			return
 		}

@@ -9,13 +9,14 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
 // A new metadata Raft group of three can still elect a leader if its first candidate is killed and restarted at any
 // disk write of its election.
 func TestFirstLeaderMayBeKilledAtAnyWrite(t *testing.T) {
-	for writes := range 14 {
+	for _, writes := range sweep.Range(3, 14) {
 		t.Run(fmt.Sprint(writes), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(t, 1, Config{}, 1, 2, 3)

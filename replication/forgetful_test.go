@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -71,7 +72,7 @@ func inLag(t *testing.T, test func(t *testing.T, f *fleet, lead, holder, behind 
 // elected: the first must not vote for the third, which never had them. Once the other returns, no record is lost, and
 // the first votes again.
 func TestNoVoteAfterUncleanShutdown(t *testing.T) {
-	for name, forget := range map[string]func(f *fleet, id int32){
+	for name, forget := range sweep.Map("power cut", map[string]func(f *fleet, id int32){
 		"power cut":    func(f *fleet, id int32) { f.crash(id, vfs.Lost) },
 		"emptied disk": (*fleet).empty,
 		"power cut after a run that opened nothing": func(f *fleet, id int32) {
@@ -83,7 +84,7 @@ func TestNoVoteAfterUncleanShutdown(t *testing.T) {
 			f.disks[id].Crash(vfs.Lost, 1)
 		},
 		"killed behind": func(f *fleet, id int32) { f.crash(id, vfs.Lost); f.start(id); f.crash(id, vfs.Killed) },
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			inLag(t, func(t *testing.T, f *fleet, lead, holder, behind int32) {
 				f.crash(lead, vfs.Killed)

@@ -34,7 +34,7 @@ var (
 func TestMembersFuzz(t *testing.T) {
 	seeds, first := cmp.Or(*memberSeeds, 300), cmp.Or(*firstMember, testseed.Get(t))
 	if testing.Short() {
-		seeds = cmp.Or(*memberSeeds, 20)
+		seeds = cmp.Or(*memberSeeds, 1)
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // a run has a small live heap, so collections would be very frequent
 	var mu sync.Mutex

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -64,14 +65,14 @@ func inSettledFleet(t *testing.T, n, partitions int, test func(t *testing.T, f *
 
 // However slow the disks of a bare majority are, its first election is its only one.
 func TestOneElectionSufficesBesideSlowDisks(t *testing.T) {
-	for _, c := range []struct {
+	for _, c := range sweep.Slice(0, []struct {
 		nodes         int
 		stopped, slow []int32
 	}{
 		{3, []int32{1}, []int32{2}}, {3, []int32{1}, []int32{3}}, {3, []int32{1}, []int32{2, 3}},
 		{5, []int32{5, 1}, []int32{2}}, {5, []int32{5, 1}, []int32{4}}, {5, []int32{5, 1}, []int32{2, 3, 4}},
-	} {
-		for _, delay := range []time.Duration{20 * time.Millisecond, 110 * time.Millisecond, 2500 * time.Millisecond} {
+	}) {
+		for _, delay := range sweep.Slice(1, []time.Duration{20 * time.Millisecond, 110 * time.Millisecond, 2500 * time.Millisecond}) {
 			t.Run(fmt.Sprintf("%v of %d by %v", c.slow, c.nodes, delay), func(t *testing.T) {
 				inSettledFleet(t, c.nodes, 1, func(t *testing.T, f *fleet) {
 					before := f.groupOn(2).raft.CurrentTerm()

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/await"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -59,15 +60,15 @@ func (s stage) configureWorkers() {
 }
 
 func TestAShareGroupHasReadWhatItHasAcknowledged(t *testing.T) {
-	for name, write := range map[string]func(s stage){
+	for name, write := range sweep.Map("an aborted transaction lies between", map[string]func(s stage){
 		"an open transaction follows": func(s stage) { s.produce(s.client(), 3) },
 		"an aborted transaction lies between": func(s stage) {
 			s.produce(s.client(), 2)
 			s.end(s.transaction("refund", 2), kgo.TryAbort)
 			s.produce(s.client(), 1)
 		},
-	} {
-		for last := range 3 {
+	}) {
+		for _, last := range sweep.Range(1, 3) {
 			t.Run(name, func(t *testing.T) {
 				onStage(t, func(s stage) {
 					write(s)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 var protocols = []string{"classic", "consumer", "share"}
@@ -94,8 +95,8 @@ func (s stage) receivesNext(consumer *kgo.Client, partitions int32) {
 }
 
 func TestTheNextRecordReachesAMemberThatUsesLatest(t *testing.T) {
-	for _, protocol := range protocols {
-		for _, brokers := range []int{1, 3} {
+	for _, protocol := range sweep.Slice(0, protocols) {
+		for _, brokers := range sweep.Slice(0, []int{1, 3}) {
 			t.Run(fmt.Sprint(protocol, brokers), func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
@@ -117,7 +118,7 @@ func TestTheNextRecordReachesAMemberThatUsesLatest(t *testing.T) {
 // Cluster.Members waits for the member's own fetch. Fetches by other groups, an earlier member or a consumer without a
 // group do not count, although all have the same client id.
 func TestTheFetchesOfOthersDoNotCount(t *testing.T) {
-	for name, start := range map[string]func(s stage, protocol string){
+	for name, start := range sweep.Map("another group", map[string]func(s stage, protocol string){
 		"another group": func(s stage, protocol string) {
 			s.member(protocol, "audit")
 			s.members("audit", 1)
@@ -134,8 +135,8 @@ func TestTheFetchesOfOthersDoNotCount(t *testing.T) {
 			s.client(kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(100*time.Millisecond))
 			time.Sleep(time.Second)
 		},
-	} {
-		for _, protocol := range protocols {
+	}) {
+		for _, protocol := range sweep.Slice(0, protocols) {
 			t.Run(name+"/"+protocol, func(t *testing.T) {
 				onStage(t, func(s stage) {
 					start(s, protocol)
@@ -168,7 +169,7 @@ func TestAMemberThatKeepsItsPartitionsFetches(t *testing.T) {
 }
 
 func TestAMemberThatDoesNotFetchIsNamed(t *testing.T) {
-	for _, protocol := range protocols {
+	for _, protocol := range sweep.Slice(0, protocols) {
 		t.Run(protocol, func(t *testing.T) {
 			onStage(t, func(s stage) {
 				s.member(protocol, "billing", kgo.ClientID("idle\né"), s.late(time.Hour))

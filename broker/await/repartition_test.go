@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 // engine runs the group bank, which takes a second to move a record from one topic of a chain to the next, in a transaction.
@@ -42,11 +44,11 @@ func (s stage) engine(chain []string) (stop func()) {
 
 func TestAWaitFollowsRepartitionTopics(t *testing.T) {
 	t.Parallel()
-	for _, topics := range []string{
+	for _, topics := range sweep.Slice(0, []string{
 		"orders bank-a-repartition bank-totals-changelog",
 		"orders repartition__bank--orders--a changelog__bank--orders--default",
 		"orders bank-c-repartition bank-a-repartition bank-b-repartition orders-retry",
-	} {
+	}) {
 		expectNotes(t, func(s stage, _ *notebook) {
 			s.must(s.server.EnsureTopic(s.Context(), "bank-eu-a-repartition", 1)) // of another group
 			s.write("bank-eu-a-repartition")

@@ -16,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/broker/internal/readtest"
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 // A notebook is a test that keeps the notes that brokertest logs.
@@ -64,9 +65,6 @@ func cells(flaw flaw, version int16) (all []cell) {
 	}
 	faults := []string{"lose-answer then=hang", "drop then=hang", "delay for=2s", "delay for=2s at=answer", "lose-answer", "drop"}
 	positions := []struct{ nth, orders int }{{1, 1}, {1, 3}, {2, 3}, {3, 3}}
-	if testing.Short() {
-		faults, positions = faults[:3], positions[:1]
-	}
 	for _, api := range apis {
 		for _, fault := range faults {
 			for _, at := range positions {
@@ -74,18 +72,14 @@ func cells(flaw flaw, version int16) (all []cell) {
 			}
 		}
 	}
-	return all
+	return sweep.Slice(0, all)
 }
 
 // The documented fault test passes for a correct service, and fails if the log is wrong once the service has come to rest.
 func TestTheDocumentedFaultTestAgreesWithTheLog(t *testing.T) {
 	t.Parallel()
-	flaws := []flaw{duplicates, loses, correct}
-	if testing.Short() {
-		flaws = flaws[:1]
-	}
-	for _, flaw := range flaws {
-		for version := range int16(3) {
+	for _, flaw := range sweep.Slice(0, []flaw{duplicates, loses, correct}) {
+		for _, version := range sweep.Range[int16](0, 3) {
 			t.Run(fmt.Sprintf("%s,transactions=%d", flaw, version), func(t *testing.T) {
 				all, counts, played := cells(flaw, version), map[string]int{}, 0
 				for _, c := range all {

@@ -22,6 +22,7 @@ import (
 	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/sleep"
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
@@ -191,7 +192,7 @@ func TestAReadDoesNotWaitForTheTransactionsOfAnUnrelatedBroker(t *testing.T) {
 
 func TestAReadWaitsBrieflyForMarkers(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
+	for _, c := range sweep.Slice(0, []struct {
 		how           kgo.TransactionEndTry
 		held, ends    time.Duration
 		note, offsets string
@@ -199,8 +200,8 @@ func TestAReadWaitsBrieflyForMarkers(t *testing.T) {
 		{kgo.TryCommit, 300 * time.Millisecond, 300 * time.Millisecond, "", "0"},
 		{kgo.TryCommit, time.Minute, time.Second, "transaction pay is committed, but has no marker", "0"},
 		{kgo.TryAbort, time.Minute, time.Second, "transaction pay is aborted, but has no marker", ""},
-	} {
-		for version := int16(1); version <= 2; version++ {
+	}) {
+		for _, version := range sweep.Slice(1, []int16{1, 2}) {
 			options := transactionVersion(version)
 			options.HoldTransaction = func(ctx context.Context, _, _ string, _ int32) { sleep.For(ctx, c.held) }
 			onNotedStage(t, options, func(s stage, notes *notebook) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -63,7 +64,7 @@ func TestWrongCallsOfAClusterAreErrors(t *testing.T) {
 }
 
 func TestWaitsSurviveAKilledBroker(t *testing.T) {
-	for node := int32(1); node <= 3; node++ {
+	for _, node := range sweep.Slice(0, []int32{1, 2, 3}) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx := t.Context()
 			c := brokertest.StartCluster(t, 3, brokertest.Options{Topics: []broker.NewTopic{{Name: "orders"}}})

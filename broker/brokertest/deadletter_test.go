@@ -16,6 +16,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/broker/share/delivery"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -127,7 +128,7 @@ func (l *deadLetterScene) wantLetterOfB() {
 // minutes later, even if the partition's leader, the share coordinator or all brokers fail meanwhile and no member
 // comes back.
 func TestDeadLetterOutlivesAFailover(t *testing.T) {
-	for name, fail := range map[string]func(l *deadLetterScene){
+	for name, fail := range sweep.Map("of the leader", map[string]func(l *deadLetterScene){
 		"of nothing else":    func(*deadLetterScene) {},
 		"of the leader":      func(l *deadLetterScene) { l.must(l.Kill(1)) },
 		"of the coordinator": func(l *deadLetterScene) { l.must(l.Kill(2)) },
@@ -139,7 +140,7 @@ func TestDeadLetterOutlivesAFailover(t *testing.T) {
 			}
 			l.must(l.StartAll(l.Context()))
 		},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			withLetters(t, []int32{4}, func(l *deadLetterScene) {
 				l.rejectB(func() { l.must(l.Kill(4)) })

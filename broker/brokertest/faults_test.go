@@ -19,6 +19,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 var withOrders = []broker.NewTopic{{Name: "orders", Partitions: 3}}
@@ -61,7 +62,7 @@ func wantOrders(t *testing.T, s *brokertest.Server, want string) {
 }
 
 func TestAFaultReachesConnectedClients(t *testing.T) {
-	for i := range 8 {
+	for _, i := range sweep.Range(3, 8) {
 		tcp, idempotent := i&1 != 0, i&4 != 0
 		brokers := 1 + i&2
 		t.Run(fmt.Sprintf("TCP %v, %d brokers, idempotent %v", tcp, brokers, idempotent), func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -65,7 +66,7 @@ func TestReplicaWithoutItsDirectoryDoesNotVote(t *testing.T) {
 // A replica on a new disk does not help to elect a lagging replica, so no acknowledged record is lost. That holds even
 // if the first attempt to create its directory fails: the second must not treat the partition as new.
 func TestReplicaOnANewDiskDoesNotVoteAfterAFailedOpen(t *testing.T) {
-	for _, fails := range []bool{false, true} {
+	for _, fails := range sweep.Slice(1, []bool{false, true}) {
 		t.Run(fmt.Sprint(fails), func(t *testing.T) {
 			inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
 				lagging(s)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -278,7 +279,8 @@ func TestOnlyAnEmptyBrokerWithoutPeersWaitsForItsCluster(t *testing.T) {
 // Three new brokers form a single cluster even if one is cut off at any point of their first start. The first leader
 // may then keep a first metadata batch that was never committed, while the others commit their own.
 func TestInterruptedFirstStartFoundsOneCluster(t *testing.T) {
-	for cutAfter := 200 * time.Millisecond; cutAfter < 800*time.Millisecond; cutAfter += 30 * time.Millisecond {
+	for _, step := range sweep.Range(10, 20) {
+		cutAfter := time.Duration(200+30*step) * time.Millisecond
 		t.Run(cutAfter.String(), func(t *testing.T) {
 			inScene(t, 3, []int32{1}, func(s *scene) {
 				for node := int32(1); node <= 3; node++ {

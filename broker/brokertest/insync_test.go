@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 // inSyncAt returns the sorted in-sync replicas of the test partition in a broker's Metadata response.
@@ -43,10 +45,10 @@ func absences() []absence {
 // With min.insync.replicas=3, a write is refused and not stored as soon as a broker is gone, and succeeds within 3 s of
 // the broker's return. The partition is idle meanwhile, so no append shows the leader either change.
 func TestAnAbsentBrokerIsOutOfSync(t *testing.T) {
-	for _, a := range absences() {
-		for _, away := range []time.Duration{0, 20 * time.Second, 3 * time.Minute} {
-			for _, replicas := range [][]int32{{1, 2, 3}, {3, 1, 2}} {
-				for _, used := range []bool{false, true} {
+	for _, a := range sweep.Slice(1, absences()) {
+		for _, away := range sweep.Slice(1, []time.Duration{0, 20 * time.Second, 3 * time.Minute}) {
+			for _, replicas := range sweep.Slice(0, [][]int32{{1, 2, 3}, {3, 1, 2}}) {
+				for _, used := range sweep.Slice(1, []bool{false, true}) {
 					t.Run(fmt.Sprintf("%s for %v, leader %d, used %v", a.name, away, replicas[0], used), func(t *testing.T) {
 						inSceneWith(t, map[string]string{"min.insync.replicas": "3"}, 3, replicas, func(s *scene) {
 							if used {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -78,8 +79,8 @@ func TestLeaderEpochNeverFalls(t *testing.T) {
 			s.loseCopies(s.Wipe, replicas[1:]...)
 		}},
 	}
-	for _, replicas := range [][]int32{{4}, {4, 5}, {4, 5, 6}} {
-		for _, moved := range []bool{false, true} {
+	for _, replicas := range sweep.Slice(1, [][]int32{{4}, {4, 5}, {4, 5, 6}}) {
+		for _, moved := range sweep.Slice(0, []bool{false, true}) {
 			t.Run(fmt.Sprintf("%d replicas, moved %t", len(replicas), moved), func(t *testing.T) {
 				inWideScene(t, replicas, func(s *scene, log *journal) {
 					if moved {
@@ -205,7 +206,7 @@ func TestDirectoryWithoutAnOriginIsTreatedCautiously(t *testing.T) {
 // A new disk may lose power after any write to the slot file in its first start. Afterward it still neither elects a
 // lagging replica nor lets a leader epoch fall.
 func TestNewDiskCrashesDuringItsFirstStart(t *testing.T) {
-	for writes := range 12 {
+	for _, writes := range sweep.Range(1, 12) {
 		t.Run(fmt.Sprint(writes), func(t *testing.T) {
 			inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
 				s.create(1, "alone", 2)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -38,7 +39,7 @@ func TestFailoverBesideASlowFollower(t *testing.T) {
 			s.Network.Cut("", brokertest.HostName(1))
 		},
 	}
-	for _, c := range []struct {
+	for _, c := range sweep.Slice(1, []struct {
 		name  string
 		slow  func(*scene, int32, time.Duration)
 		delay time.Duration
@@ -48,9 +49,9 @@ func TestFailoverBesideASlowFollower(t *testing.T) {
 		{"disk", (*scene).slowDisk, time.Second},
 		{"links", (*scene).slowLinks, 20 * time.Millisecond},
 		{"links", (*scene).slowLinks, 100 * time.Millisecond},
-	} {
-		for name, fail := range failures {
-			for _, follower := range []int32{2, 3} {
+	}) {
+		for name, fail := range sweep.Map("killed", failures) {
+			for _, follower := range sweep.Slice(0, []int32{2, 3}) {
 				t.Run(fmt.Sprintf("%s of %d by %v, leader %s", c.name, follower, c.delay, name), func(t *testing.T) {
 					settings := map[string]string{"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3"}
 					inSceneWith(t, settings, 3, []int32{1, 2, 3}, func(s *scene) {

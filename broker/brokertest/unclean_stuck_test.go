@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -44,8 +45,8 @@ func (s *scene) wantHeld(node int32) {
 // An unclean election, requested or automatic, recovers a partition of which one replica is intact, one has lost its
 // data and the third never returns. The intact one may be the old leader or a follower.
 func TestUncleanElectionWhenTooFewReplicasAreIntact(t *testing.T) {
-	for _, intact := range []int32{1, 3} {
-		for _, automatic := range []bool{false, true} {
+	for _, intact := range sweep.Slice(0, []int32{1, 3}) {
+		for _, automatic := range sweep.Slice(1, []bool{false, true}) {
 			t.Run(fmt.Sprintf("intact %d, automatic %t", intact, automatic), func(t *testing.T) {
 				inScene(t, 5, []int32{1, 2, 3}, func(s *scene) { recoverWithOneIntact(s, intact, automatic) })
 			})

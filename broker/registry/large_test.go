@@ -8,12 +8,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -74,7 +76,8 @@ func TestMemoryOfAllRoutes(t *testing.T) {
 	}
 	padded := `{"schema":"` + strings.Repeat("a", maxBody-13) + `"}`
 	var memory runtime.MemStats
-	for _, to := range routes {
+	register := slices.IndexFunc(routes, func(r route) bool { return r.method == http.MethodPost && r.path == "subjects/{subject}/versions" })
+	for _, to := range sweep.Slice(register, routes) {
 		w := newWorld(t)
 		w.run(`POST /subjects/a/versions json {"properties":{"a":{}},"additionalProperties":false}`)
 		send := func(body string) {

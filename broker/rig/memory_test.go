@@ -9,12 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 // OpenMemory starts one or three in-memory brokers that serve clients over TCP. A killed broker restarts at the same
 // address with its records, and the client can produce again.
 func TestOpenMemory(t *testing.T) {
-	for _, n := range []int{1, 3} {
+	for _, n := range sweep.Slice(0, []int{1, 3}) {
 		r := new(Rig)
 		if err := r.OpenMemory(t.Context(), n, broker.Config{Properties: map[string]string{"auto.create.topics.enable": "true"}}); err != nil {
 			t.Fatal(err)

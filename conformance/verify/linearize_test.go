@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 // someOperations returns a few register operations that overlap randomly. There are few offsets, so that one is often
@@ -36,7 +38,7 @@ func TestSearchAgreesWithEveryOrder(t *testing.T) {
 		return porcupine.CheckOperations(register, porcupineOperations(operations))
 	}
 	explained, quickly := 0, 0
-	for seed := range uint64(30_000) {
+	for _, seed := range sweep.Range[uint64](0, 30_000) {
 		operations := someOperations(rand.New(rand.NewPCG(seed, 1)))
 		unexplained, done := linearize(operations, registerBounds)
 		if !done || legal(operations) != (unexplained < 0) {
@@ -57,6 +59,9 @@ func TestSearchAgreesWithEveryOrder(t *testing.T) {
 		if with := answeredBefore(operations, unexplained, true); legal(with) {
 			t.Fatalf("seed %d: answer %d is named, and has an explanation\n%+v", seed, unexplained, operations)
 		}
+	}
+	if testing.Short() {
+		return
 	}
 	if explained < 5_000 || explained > 25_000 {
 		t.Errorf("%d of 30000 have an explanation, want many of both", explained)
@@ -143,7 +148,8 @@ func TestOldOffsetIsFoundInALongHistory(t *testing.T) {
 	for i := range int64(66_000) {
 		long = long.then(i+1, -i-1)
 	}
-	for name, h := range map[string]History{"30 clients": commits(30), "200 clients": commits(200), "200,000 events": long} {
+	histories := map[string]History{"30 clients": commits(30), "200 clients": commits(200), "200,000 events": long}
+	for name, h := range sweep.Map("30 clients", histories) {
 		v := Judge(h.then(5, 3, -3), Floors{})
 		if name == "30 clients" && v.Outcome() != Passed {
 			t.Errorf("%s: %s %v %q, want passed", name, v.Outcome(), v.Anomalies, v.Missed)

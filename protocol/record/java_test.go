@@ -11,6 +11,8 @@ import (
 	"github.com/klauspost/compress/s2"
 	"github.com/pierrec/lz4/v4"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 // lz4Of returns data as an lz4 frame written by another library.
@@ -110,7 +112,7 @@ func TestOnlyWhatJavaDecompressesIsStored(t *testing.T) {
 // Validate accepts a gzip or zstd batch of 70 MiB of one repeated word, since it fits any topic once compressed.
 func TestBatchOf70MiBIsStored(t *testing.T) {
 	const size = 70 << 20
-	for _, codec := range []int8{CodecGzip, CodecZstd} {
+	for _, codec := range sweep.Slice(1, []int8{CodecGzip, CodecZstd}) {
 		l := limits()
 		l.Budget = NewBudget(256 << 20)
 		b := batchOf(codec, strings.Repeat("word", size/4))

@@ -20,6 +20,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
@@ -74,7 +75,8 @@ func forEach(t *testing.T, test func(t *testing.T, dir string, then time.Time, f
 	if err != nil || len(archives) == 0 {
 		t.Fatalf("no folders in testdata: %v", err)
 	}
-	for _, archive := range archives {
+	oldest := filepath.FromSlash("testdata/c8d0345/killed.zip")
+	for _, archive := range sweep.Slice(slices.Index(archives, oldest), archives) {
 		name := strings.TrimSuffix(strings.TrimPrefix(filepath.ToSlash(archive), "testdata/"), ".zip")
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

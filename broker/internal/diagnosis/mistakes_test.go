@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 func TestASessionIsNotBlamedIfNobodyWaitsForIt(t *testing.T) {
@@ -31,7 +33,8 @@ func TestATimeoutForAGroupThatDoesNotExist(t *testing.T) {
 		s.wantTimeout("orders", "assigned to group invoices")
 		s.wantTimeout("refunds", "!invoices")
 	})
-	for topic, want := range map[string]string{"order": "topic order, which did not exist until then", "receipts": "!asked"} {
+	wanted := map[string]string{"order": "topic order, which did not exist until then", "receipts": "!asked"}
+	for topic, want := range sweep.Map("order", wanted) {
 		withEvents(t, "a request creates "+topic, func(s stage) {
 			request := kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
 			_, err := request.RequestWith(s.Context(), s.client("worker").SeedBrokers()[0])

@@ -12,12 +12,13 @@ import (
 
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/broker/internal/explain"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
 // All four views name the same records as copies, whether or not the client sets new timestamps.
 func TestCopiesAfterFaults(t *testing.T) {
-	for _, c := range []struct {
+	for _, c := range sweep.Slice(0, []struct {
 		name, rule, script string
 		copies             string // as PARTITION@OFFSET
 		cause              explain.Cause
@@ -40,8 +41,8 @@ func TestCopiesAfterFaults(t *testing.T) {
 		{"a lost request among heartbeats", "drop nth=2", "a a / a", "", ""},
 		{"a repeat after a short delay", "delay at=answer for=10ms", "a a", "", ""},
 		{"a repeat long before the fault", "lose-answer nth=3", "a a . b / a", "", ""},
-	} {
-		for _, restamps := range []bool{false, true} {
+	}) {
+		for _, restamps := range sweep.Slice(0, []bool{false, true}) {
 			t.Run(fmt.Sprint(c.name, ", restamps=", restamps), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					s := newStage(t, 1, keepForever)

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/internal/explain"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
@@ -287,7 +288,7 @@ func (m *healthyRun) cleanUp() {
 
 func TestHealthyMixtures(t *testing.T) {
 	seed, seen := testseed.Get(t), map[string]int{}
-	for n := range *mixtures {
+	for _, n := range sweep.Range(0, *mixtures) {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := &healthyRun{stage: newStage(t, 1, nil), processed: map[string]bool{}}

@@ -21,6 +21,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/broker/internal/explain"
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
@@ -317,7 +318,7 @@ func TestToWhomARecordWasSent(t *testing.T) {
 
 // Without a complete history, no reader gets "once" or "never", and no skip is reported.
 func TestAnIncompleteHistoryIsNotKnown(t *testing.T) {
-	for reason, lose := range map[string]func(*stage){
+	for reason, lose := range sweep.Map("broker 3 did not return", map[string]func(*stage){
 		"has overflowed": func(s *stage) {
 			for range 6500 {
 				s.fetchAt(strings.Repeat("x", 256), 1)
@@ -328,7 +329,7 @@ func TestAnIncompleteHistoryIsNotKnown(t *testing.T) {
 			s.must(s.cluster.Stop(3))
 			s.must(s.cluster.Start(s.t.Context(), 3))
 		},
-	} {
+	}) {
 		t.Run(reason, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newStage(t, 3, keepForever)
@@ -406,7 +407,7 @@ func TestReadsFromAFollowerAreKnown(t *testing.T) {
 // got, and with client ids of their own, each count is known.
 func TestSentAgreesWithRandomConsumers(t *testing.T) {
 	seed := testseed.Get(t)
-	for round := range uint64(20) {
+	for _, round := range sweep.Range[uint64](0, 20) {
 		synctest.Test(t, func(t *testing.T) {
 			s, sharesID := newStage(t, 1, keepForever), round%2 == 0
 			consumers, records, steps := s.consumeAtRandom(rand.New(rand.NewPCG(uint64(seed), round)), sharesID)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/internal/explain"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -149,8 +150,8 @@ func (s *stage) runHealthyApplication() {
 
 func TestAHealthyApplicationHasFewEntriesAndALossComesFirst(t *testing.T) {
 	harmless := map[explain.Problem]bool{explain.Redelivered: true, explain.Refused: true, explain.Fenced: true}
-	for _, brokers := range []int{1, 3} {
-		for _, losses := range []int{0, 1} {
+	for _, brokers := range sweep.Slice(0, []int{1, 3}) {
+		for _, losses := range sweep.Slice(1, []int{0, 1}) {
 			t.Run(fmt.Sprintf("%d brokers, %d lost", brokers, losses), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					s := newStage(t, brokers, nil)

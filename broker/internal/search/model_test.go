@@ -14,6 +14,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/readtest"
 	. "github.com/oncelog/oncelog/broker/internal/search"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
@@ -214,7 +215,7 @@ func (h *history) checkQuery(logs map[partitionName][]row) {
 func TestPagesAreThoseOfTheModel(t *testing.T) {
 	seed := testseed.Get(t)
 	compacted := false
-	for round := range uint64(4) {
+	for _, round := range sweep.Range[uint64](0, 4) {
 		synctest.Test(t, func(t *testing.T) {
 			h := &history{
 				world: newWorld(t, map[string]string{"log.cleaner.backoff.ms": "5000"}), random: rand.New(rand.NewPCG(seed, round)),

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/freeport"
 )
 
@@ -20,9 +21,9 @@ func TestCommandsNameAnAdvertisedAddressThatDoesNotRespond(t *testing.T) {
 	}
 	p := start(t, "dev", "--console-port", "0", "--topic", "orders",
 		"--set", "listeners=PLAINTEXT://localhost:0", "--set", "advertised.listeners=PLAINTEXT://"+silent)
-	for _, command := range []string{
+	for _, command := range sweep.Slice(0, []string{
 		"why", "consume orders --exit-at-end", "produce orders", "why orders:0@0", "find a", "wait records orders",
-	} {
+	}) {
 		t.Run(command, func(t *testing.T) {
 			t.Parallel()
 			code, _, errOut := execute(t, "a\n", strings.Fields(command+" --timeout 2s -b "+p.Bootstrap)...)

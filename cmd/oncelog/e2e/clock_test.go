@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 // In every mode of oncelog dev, oncelog clock advances the broker's clock so that old records expire, and rejects
 // invalid times. oncelog reset sets the clock back.
 func TestClock(t *testing.T) {
 	t.Parallel()
-	for _, args := range []string{"--brokers 1", "--brokers 3", "--brokers 3 --processes", "--faults"} {
+	for _, args := range sweep.Slice(0, []string{"--brokers 1", "--brokers 3", "--brokers 3 --processes", "--faults"}) {
 		t.Run(args, func(t *testing.T) {
 			t.Parallel()
 			p := start(t, append([]string{"dev", "--port", "0", "--console-port", "0", "--topic", "orders"}, strings.Fields(args)...)...)

@@ -15,6 +15,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo/web"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -75,14 +76,14 @@ func plays(t *testing.T, page, name string) {
 // that accept only TLS and logins.
 func TestThePageLogsIn(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]struct {
+	for name, test := range sweep.Map("one broker", map[string]struct {
 		flags []string
 		demos []string
 	}{
 		"one broker":  {nil, []string{"billing"}},
 		"with faults": {[]string{"--faults", "--brokers", "3"}, []string{"lost-answer", "acks"}},
 		"processes":   {[]string{"--faults", "--brokers", "3", "--processes"}, []string{"lost-answer"}},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := start(t, append([]string{"dev", "--port", "0", "--console-port", "0", "--tls", "--user", "alice:secret"}, test.flags...)...)

@@ -19,6 +19,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -72,7 +73,7 @@ func TestDiskFaultsHitATemporaryBroker(t *testing.T) {
 // after the leader is killed and restarts.
 func TestDevFaults(t *testing.T) {
 	t.Parallel()
-	for _, brokers := range []string{"1", "3"} {
+	for _, brokers := range sweep.Slice(0, []string{"1", "3"}) {
 		t.Run(brokers, func(t *testing.T) {
 			f := newFaulty(t, "--brokers", brokers)
 			var rule proxy.NewRule

@@ -16,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 // A driven is a cluster of three brokers that a test controls with oncelog cluster.
@@ -62,7 +63,7 @@ func states(now local.Now) string {
 // process as on brokers in separate processes.
 func TestClusterCommandsOnEachKindOfCluster(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []string{"--faults", "--processes", "--processes --faults"} {
+	for _, kind := range sweep.Slice(0, []string{"--faults", "--processes", "--processes --faults"}) {
 		t.Run(kind, func(t *testing.T) {
 			r := newCluster(t, strings.Fields(kind)...)
 			for _, step := range []struct{ do, nodes, links string }{

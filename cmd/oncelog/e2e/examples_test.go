@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 const (
@@ -113,7 +114,7 @@ func TestExamplesOfOthersStart(t *testing.T) {
 	saveFile(t, filepath.Join(folder, "password"), "changeit\n")
 	saveFile(t, filepath.Join(folder, "rack.id"), "zone-a")
 	saveFile(t, filepath.Join(folder, "jaas.conf"), "KafkaServer {\n  "+plainLogin+"\n  username=\"admin\" password=\"a\"\n  user_admin=\"a\"\n  user_alice=\"wonder\";\n};\n")
-	for name, example := range examples {
+	for name, example := range sweep.Map("Confluent", examples) {
 		t.Run(name, func(t *testing.T) {
 			ports := freePorts(t, 3)
 			own := strings.NewReplacer("FOLDER", folder, "PORT1", fmt.Sprint(ports[0]), "PORT2", fmt.Sprint(ports[1]), "PORT3", fmt.Sprint(ports[2]))

@@ -224,7 +224,7 @@ func TestCommandsLeaveAnotherBrokerAlone(t *testing.T) {
 		long          bool
 	}{
 		"page elsewhere":  {open: dev("--faults"), found: true},
-		"earlier release": {open: func(t *testing.T, _ *pages.List) string { return embed(t, nil) }, probed: true},
+		"earlier release": {open: func(t *testing.T, _ *pages.List) string { return embed(t, nil) }, probed: true, long: true},
 		"mapped ports":    {open: func(t *testing.T, list *pages.List) string { return embed(t, list) }, probed: true, long: true},
 		"no page":         {open: dev("--headless"), long: true},
 		"three brokers":   {open: dev("--faults", "--brokers", "3"), found: true, long: true},

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/freeport"
 	"github.com/oncelog/oncelog/replication/transport"
 )
@@ -106,19 +107,14 @@ func (m listenerMix) admits(v visitor) (between, registry, page bool) {
 // listenerMixes returns combinations of security settings for a broker's three listeners, with and without an
 // authorizer: all of them with -listeners, and otherwise a sample.
 func listenerMixes() (mixes []listenerMix) {
-	n, every := len(listenerKinds), 29
-	switch {
-	case *allListeners:
-		every = 1
-	case testing.Short():
-		every = 101
-	}
+	n := len(listenerKinds)
 	for i := range 2 * n * n * n {
 		controller, between := listenerKinds[i%n], listenerKinds[i/n%n]
 		client := listenerKinds[i/(n*n)%n]
 		differ := controller.needsPassword() && !controller.encrypts() && between == listenerKind{"SSL", "required"} ||
 			controller == listenerKind{"SSL", "required"} && between == listenerKind{"SASL_SSL", "none"}
-		if i%every == 0 || differ && i < n*n { // each has a requirement that the other lacks
+		sampled := *allListeners || i%29 == 0 || i%101 == 0
+		if sampled || differ && i < n*n { // each has a requirement that the other lacks
 			kinds := map[string]listenerKind{controllerListener: controller, betweenListener: between, clientListener: client}
 			mixes = append(mixes, listenerMix{kinds: kinds, authorizer: i >= n*n*n})
 		}
@@ -310,7 +306,7 @@ func TestNoListenerIsMoreOpenThanItsSettings(t *testing.T) {
 	authority := newTestAuthority(t)
 	var brokers sync.WaitGroup
 	running := make(chan struct{}, 3) // brokers also spend time waiting before each rejection
-	for _, m := range listenerMixes() {
+	for _, m := range sweep.Slice(1, listenerMixes()) {
 		running <- struct{}{}
 		brokers.Go(func() {
 			defer func() { <-running }()

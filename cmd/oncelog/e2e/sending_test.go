@@ -15,6 +15,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 // TestProduceReadsWhatPeopleSave checks that produce stores the same two records from text or JSON input with
@@ -23,7 +24,7 @@ func TestProduceReadsWhatPeopleSave(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
 	const objects = "{\"value\":\"Müller\"}\n{\"value\":\"2\"}\n"
-	for name, c := range map[string]struct{ in, args string }{
+	for name, c := range sweep.Map("objects with CRLF", map[string]struct{ in, args string }{
 		"text":                       {"Müller\n2\n", ""},
 		"text with byte-order mark":  {"\uFEFFMüller\n2", ""},
 		"text with CRLF":             {"Müller\r\n2\r\n", ""},
@@ -36,7 +37,7 @@ func TestProduceReadsWhatPeopleSave(t *testing.T) {
 		"objects and a delimiter":    {strings.ReplaceAll(objects, "\n", ";"), "--input json -D ;"},
 		"objects with all that is":   {`{"topic":"x","offset":9,"timestamp":"2024-02-29T00:00:00Z","key":null,"value":"Müller"}` + "\n" + `{"value":"2","partition":0}`, "--input json"},
 		"objects with other escapes": {`{"value":"M\u00fcller"}` + "\n" + `{ "value" : "2" }`, "--input json"},
-	} {
+	}) {
 		topic := strings.ReplaceAll(name, " ", "-")
 		code, out, errOut := execute(t, c.in, append(strings.Fields(c.args), "produce", topic, "-b", p.Bootstrap)...)
 		if want := topic + " 0 0\n" + topic + " 0 1\n"; code != cli.ExitOK || out != want || errOut != "" {
@@ -56,7 +57,7 @@ func TestProduceSaysWhatItStored(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--headless")
 	many := strings.Repeat("{\"value\":\"x\"}\n", 20_000)
 	large := strings.Repeat("x", 2<<20)
-	for name, c := range map[string]struct {
+	for name, c := range sweep.Map("a number in place", map[string]struct {
 		in, args string
 		code     int
 		stored   int
@@ -82,7 +83,7 @@ func TestProduceSaysWhatItStored(t *testing.T) {
 			"line 1: control records cannot be written; leave out --show-control; nothing is stored"},
 		"a transaction is aborted": {"{\"value\":\"1\"}\n{\"valeu\":\"2\"}", "--input json --txn t-1", cli.ExitUsage, 1,
 			`line 2: field "valeu" is not known; transaction t-1 is aborted`},
-	} {
+	}) {
 		topic := strings.ReplaceAll(name, " ", "-")
 		code, out, errOut := execute(t, c.in, append(strings.Fields(c.args), "produce", topic, "-b", p.Bootstrap)...)
 		if code != c.code || strings.Count(out, "\n") != c.stored || !strings.HasPrefix(errOut, "oncelog: "+c.want) || strings.Count(errOut, "\n") != 1 {
@@ -117,7 +118,7 @@ func TestProduceCreatesNoTopicForAWrongPartition(t *testing.T) {
 func TestProduceSaysHowItsTransactionEnded(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--faults")
-	for _, c := range []struct {
+	for _, c := range sweep.Slice(0, []struct {
 		rule, args, want string
 		code             int
 		read             string // what a read_committed consumer reads afterwards
@@ -127,7 +128,7 @@ func TestProduceSaysHowItsTransactionEnded(t *testing.T) {
 			"oncelog: commit transaction refused: TRANSACTION_ABORTABLE: ", cli.ExitFailed, "x"},
 		{"lose-answer api=EndTxn txid=never times=all", "--txn never --timeout 3s", "oncelog: " +
 			"commit transaction never (see oncelog txn describe never): no response, so it may have happened or not: ", cli.ExitUnreachable, "xx"},
-	} {
+	}) {
 		if code, _, errOut := execute(t, "", "fault", "add", c.rule, "--control", strings.TrimPrefix(p.HTTP, "http://")); code != cli.ExitOK {
 			t.Fatal(errOut)
 		}

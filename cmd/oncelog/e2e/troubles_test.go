@@ -10,6 +10,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 // A client with a wrong setting gets one line in the log of dev, however many brokers it tries, and oncelog why gives the same advice.
@@ -17,7 +18,7 @@ import (
 func TestAWrongSettingIsNamedInTheLogAndByWhy(t *testing.T) {
 	t.Parallel()
 	const guess = " --sasl-mechanism PLAIN --sasl-user alice --sasl-password-file PASSWORD"
-	for name, c := range map[string]struct{ dev, client, advice string }{
+	for name, c := range sweep.Map("no login", map[string]struct{ dev, client, advice string }{
 		"a login that is not expected": {"--brokers 3", guess, "security.protocol=PLAINTEXT in"},
 		"the same with processes":      {"--brokers 3 --processes", guess, "security.protocol=PLAINTEXT in"},
 		"TLS that is not expected":     {"", "--tls", "security.protocol=PLAINTEXT in"},
@@ -28,7 +29,7 @@ func TestAWrongSettingIsNamedInTheLogAndByWhy(t *testing.T) {
 		"an unknown CA":                {"--tls", "--tls", "ssl.truststore.location"},
 		"an unknown CA behind a proxy": {"--tls --faults", "--tls", "ssl.truststore.location"},
 		"a wrong password":             {"--user alice:secret", guess, "sasl.jaas.config"},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir, password := t.TempDir(), filepath.Join(t.TempDir(), "password")

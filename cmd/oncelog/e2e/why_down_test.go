@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 // The process that holds a rule explains a failed test and a timeout, also while that rule keeps its only broker down.
 func TestARuleKeepsTheOnlyBrokerDown(t *testing.T) {
 	t.Parallel()
-	for _, action := range []string{"kill", "pause"} {
+	for _, action := range sweep.Slice(0, []string{"kill", "pause"}) {
 		t.Run(action, func(t *testing.T) {
 			t.Parallel()
 			p := start(t, "dev", "--port", "0", "--console-port", "0", "--faults", "--topic", "orders:1")

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 const (
@@ -196,13 +198,13 @@ func TestLimitsOfValidation(t *testing.T) {
 	for i := range 60 {
 		fmt.Fprintf(&doubling, `"%d":{"anyOf":[{"$ref":"#/$defs/%d"},{"$ref":"#/$defs/%[2]d"}]},`, i, i+1)
 	}
-	for _, test := range []struct{ schema, record, want string }{
+	for _, test := range sweep.Slice(1, []struct{ schema, record, want string }{
 		{`{"not":{"$ref":"#/$defs/0"},"$defs":{` + doubling.String() + `"60":false}}`, `1`, "too many branches"},
 		{`{"not":{"$ref":"#"}}`, `1`, "refer to each other"},
 		{`{"not":{"pattern":"^(?=a)(a|aa)+\\1$"}}`, `"` + strings.Repeat("a", 100) + `b"`, "takes more than 2s"},
 		{`{"not":{"pattern":"\\p{javaLowerCase}"}}`, `"a"`, "is not supported"},
 		{`{"multipleOf":7}`, strings.Repeat("1", 2000), "1000 digits"},
-	} {
+	}) {
 		if _, err := mustParse(t, test.schema, nil).Encode([]byte(test.record)); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%.100s: got %v, want %q", test.schema, err, test.want)
 		}

@@ -3,15 +3,17 @@ package demo
 import (
 	"context"
 	"testing"
+
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 // The scenes of the rebalance demo with a paused consumer keep their expected outcome if its successor's JoinGroup is 4
 // s late, as on a slow machine: the removed consumer does not rejoin first.
 func TestAPausedConsumerStaysOutOfItsGroup(t *testing.T) {
-	for name, plan := range map[string]Plan{
+	for name, plan := range sweep.Map("commit", map[string]Plan{
 		"commit":      {Doubled: 1, Play: playTakenForDead},
 		"transaction": {Play: playDeadInTransaction},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithTimeout(t.Context(), runTime)

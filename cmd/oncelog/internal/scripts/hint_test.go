@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/freeport"
 )
 
@@ -51,7 +52,7 @@ func TestAWrongAdvertisedAddressIsLoggedWhileTheCallWaits(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	for _, wrong := range []string{closedAddress(t), silent.Addr().String()} {
+	for _, wrong := range sweep.Slice(0, []string{closedAddress(t), silent.Addr().String()}) {
 		log, address := containerLog(t), closedAddress(t)
 		startAt(t, address, "advertised.listeners", "PLAINTEXT://"+wrong)
 		ctx, cancel := context.WithCancel(t.Context())
