@@ -17,8 +17,9 @@ import (
 // requestTime limits the wait for brokers that another fault has stopped.
 const requestTime = 2 * time.Second
 
-// Skip makes the running brokers leave out the mode's error for each API key that a fault rule can match, as wants reports.
-// reach holds the options for connecting to them without faults. Brokers that do not respond keep the error.
+// Skip makes the running brokers omit the mode's error for some API keys. The function wants reports whether a fault rule
+// can match a key, and so selects those keys.
+// reach holds the options for connecting to the brokers without faults. Brokers that do not respond keep the error.
 func Skip(ctx context.Context, wants func(key int16) bool, reach []kgo.Opt) error {
 	keys := slices.DeleteFunc([]kmsg.Key{kmsg.FindCoordinator, kmsg.InitProducerID}, func(key kmsg.Key) bool { return !wants(key.Int16()) })
 	if len(keys) == 0 {
