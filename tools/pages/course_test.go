@@ -50,8 +50,7 @@ func (l learner) choose(id string, value any) { l.Helper(); l.tab.choose(l.T, id
 // lose presses the console page's button that drops the next request or its response, and waits for the fault rule to appear.
 func (l learner) lose(button string) {
 	l.Helper()
-	l.press(button)
-	l.until(l.T, lessonTime, "the fault", `document.querySelector('[data-rule][data-hits="0"]')`)
+	l.addFault(l.T, lessonTime, button)
 }
 
 func (l learner) hint(words string) {

@@ -4,9 +4,50 @@ import (
 	"fmt"
 	"os/exec"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
+
+// newestRule is a script that returns the highest id of the fault rules on the page, or 0.
+const newestRule = `Math.max(0, ...[...document.querySelectorAll('[data-rule]')].map(rule => Number(rule.dataset.key)))`
+
+// addFault presses the button of a fault, and waits until the broker has the new rule.
+func (tb *tab) addFault(t *testing.T, limit time.Duration, button string) {
+	t.Helper()
+	tb.until(t, limit, "the rule", tb.requestFault(t, button))
+}
+
+// requestFault presses the button of a fault. It returns an expression that is true once the page shows the new rule.
+// The expression compares ids, because the page can still show an earlier rule after a request has used it up.
+func (tb *tab) requestFault(t *testing.T, button string) string {
+	t.Helper()
+	before := eval[int](t, tb, newestRule)
+	tb.press(t, button)
+	return fmt.Sprintf(`%s > %d`, newestRule, before)
+}
+
+// heldFault is a script that holds the page's request for a new fault rule until window.release is called.
+const heldFault = `(real => {
+	window.fetch = async (path, options) => {
+		if (path === 'api/faults' && options.method === 'POST') await new Promise(done => window.release = done)
+		return real(path, options)
+	}
+})(fetch), 0`
+
+func TestAnEarlierRuleDoesNotEndTheWaitForAFault(t *testing.T) {
+	t.Parallel()
+	tb, _ := watch(t, "--faults")
+	tb.addFault(t, patience, "Lose its response")
+	eval[any](t, tb, heldFault)
+	added := tb.requestFault(t, "Lose its response")
+	tb.until(t, patience, "the held request", `window.release`)
+	if eval[bool](t, tb, added) {
+		t.Error("the fault counts as added before the broker has its rule")
+	}
+	eval[any](t, tb, `window.release(), 0`)
+	tb.until(t, patience, "the second rule", added)
+}
 
 // When a produce response is lost, the console page shows the record stored twice for a producer without idempotence,
 // and resent but stored once for an idempotent one.
@@ -27,8 +68,7 @@ func TestALostAnswerDoublesOneRecord(t *testing.T) {
 			send(tb.ctx, t, client, "before")
 			tb.until(t, soon, "the first batch", `document.querySelectorAll('.batch').length === 1`)
 			clicked := newStopwatch()
-			tb.press(t, "Lose its response")
-			tb.until(t, soon, "the rule", `document.querySelector('[data-rule]')`)
+			tb.addFault(t, soon, "Lose its response")
 			send(tb.ctx, t, client, "once")
 			tb.since(t, clicked, soon, "the verdict", fmt.Sprintf(`document.querySelectorAll('.batch%s').length === 1 && document.querySelector('[data-doubled="%d"][data-lost="0"]')`, c.shown, c.doubled))
 			tb.until(t, soon, "the broken arrow", `document.querySelector('[data-lost="answer"]')`)
@@ -160,8 +200,7 @@ func TestADuplicateIsShownAfterALateCheck(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults")
 	eval[any](t, tb, busyServer)
-	tb.press(t, "Lose its response")
-	tb.until(t, soon, "the rule", `document.querySelector('[data-rule]')`)
+	tb.addFault(t, soon, "Lose its response")
 	send(tb.ctx, t, producer(t, b, "shop", kgo.DisableIdempotentWrite()), "once")
 	tb.until(t, patience, "the duplicate", `document.querySelector('.batch[data-twin]')`)
 	tb.quiet(t)

@@ -34,14 +34,9 @@ func TestTheFirstWalk(t *testing.T) {
 			t.Fatalf("produce %v: %v\n%s", args, err, out)
 		}
 	}
-	lose := func() {
-		t.Helper()
-		tb.press(t, "Lose its response")
-		tb.until(t, patience, "the rule", `document.querySelector('[data-rule][data-hits="0"]')`)
-	}
-	lose()
+	tb.addFault(t, patience, "Lose its response")
 	write("1\n2\n3\n")
-	lose()
+	tb.addFault(t, patience, "Lose its response")
 	write("1\n2\n3\n", "--no-idempotence")
 	write("1\n2\n", "--txn", "pay-1", "--hang")
 	tb.until(t, patience, "the retry", `document.querySelector('[data-resent="1"]')`)
