@@ -1,8 +1,12 @@
 package try
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"os/signal"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -38,6 +42,57 @@ func TestAnOffsetDoesNotIdentifyADuplicateEvent(t *testing.T) {
 			again, err := Again(t.Context(), s.Options, s.result, s.result.LastRun())
 			if got := s.result.DuplicateEvent.Result(); err != nil || got != c.want || again.Result() != c.want {
 				t.Errorf("got %q, and again %q (%v), want %q", got, again.Result(), err, c.want)
+			}
+		})
+	}
+}
+
+func init() { programs["bounded"] = bounded }
+
+// boundedEnd is the offset from which the test program bounded processes no order.
+const boundedEnd = 6
+
+// bounded is a test program that charges and commits the orders before boundedEnd, and exits at a later one.
+func bounded(ctx context.Context) error {
+	c, err := client(kgo.DisableAutoCommit())
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	running, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
+	defer stop()
+	for err == nil && running.Err() == nil {
+		for _, order := range c.PollRecords(running, 1).Records() {
+			if order.Offset >= boundedEnd {
+				return nil
+			}
+			err = errors.Join(twinWork(running, c, "charge", string(order.Key), order), c.CommitRecords(ctx, order))
+		}
+	}
+	return err
+}
+
+// A program that does not process the duplicate event has each result once, which does not show that it would skip the duplicate.
+func TestAnUnprocessedDuplicateEventIsNoSuccess(t *testing.T) {
+	t.Parallel()
+	for _, commitsLast := range []bool{true, false} {
+		t.Run(fmt.Sprint("commits last ", commitsLast), func(t *testing.T) {
+			t.Parallel()
+			settings := settingsOf(t, "bounded")
+			settings.Calls, settings.Records, settings.Partitions = []string{"PAY"}, boundedEnd, 1
+			s := open(Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settings}, "try")
+			defer s.guard.close()
+			if err := s.learn(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			s.result.Learned.CommitsLast = commitsLast
+			s.result.Effects = []verdict.Effect{{Name: "PAY", Guarantee: verdict.EffectivelyOnce}}
+			if err := s.tryOtherInput(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			const want = "not judged: no request shows that the program has finished the duplicate"
+			if got := s.result.DuplicateEvent.Result(); got != want {
+				t.Errorf("got %q, want %q", got, want)
 			}
 		})
 	}
