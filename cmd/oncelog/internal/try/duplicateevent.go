@@ -122,11 +122,8 @@ func (t *trial) playDuplicates(ctx context.Context, r *verdict.Run) error {
 		return err
 	}
 	r.ApplyDuplicates(e)
-	read := t.recovery.consumed
-	if t.learned.CommitsLast {
-		read, err = t.committedAll(ctx)
-	}
-	if r.Outcome == verdict.Kept && !read {
+	open, known, err := t.hasOpenInput(ctx) // A fetch proves nothing, because clients fetch in the background.
+	if r.Outcome == verdict.Kept && (open || !known) {
 		r.Outcome, r.Problem = verdict.Missed, "no request shows that the program has finished the duplicate"
 	}
 	return errors.Join(err, verdict.SaveObservation(t.dir, e))

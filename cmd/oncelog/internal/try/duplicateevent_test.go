@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/signal"
 	"strings"
 	"syscall"
@@ -52,7 +53,8 @@ func init() { programs["bounded"] = bounded }
 // boundedEnd is the offset from which the test program bounded processes no order.
 const boundedEnd = 6
 
-// bounded is a test program that charges and commits the orders before boundedEnd, and exits at a later one.
+// bounded is a test program that charges and commits the orders before boundedEnd. At a later one, it "exits" or "hangs",
+// as its argument says. If it hangs, its client still fetches in the background.
 func bounded(ctx context.Context) error {
 	c, err := client(kgo.DisableAutoCommit())
 	if err != nil {
@@ -64,6 +66,9 @@ func bounded(ctx context.Context) error {
 	for err == nil && running.Err() == nil {
 		for _, order := range c.PollRecords(running, 1).Records() {
 			if order.Offset >= boundedEnd {
+				for os.Args[3] == "hangs" && running.Err() == nil {
+					c.PollFetches(running)
+				}
 				return nil
 			}
 			err = errors.Join(twinWork(running, c, "charge", string(order.Key), order), c.CommitRecords(ctx, order))
@@ -75,17 +80,21 @@ func bounded(ctx context.Context) error {
 // A program that does not process the duplicate event has each result once, which does not show that it would skip the duplicate.
 func TestAnUnprocessedDuplicateEventIsNoSuccess(t *testing.T) {
 	t.Parallel()
-	for _, commitsLast := range []bool{true, false} {
-		t.Run(fmt.Sprint("commits last ", commitsLast), func(t *testing.T) {
+	for _, c := range []struct {
+		does        string
+		commitsLast bool
+	}{{"exits", true}, {"exits", false}, {"hangs", false}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			t.Parallel()
 			settings := settingsOf(t, "bounded")
+			settings.Program = append(settings.Program, c.does)
 			settings.Calls, settings.Records, settings.Partitions = []string{"PAY"}, boundedEnd, 1
 			s := open(Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settings}, "try")
 			defer s.guard.close()
 			if err := s.learn(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			s.result.Learned.CommitsLast = commitsLast
+			s.result.Learned.CommitsLast = c.commitsLast
 			s.result.Effects = []verdict.Effect{{Name: "PAY", Guarantee: verdict.EffectivelyOnce}}
 			if err := s.tryOtherInput(t.Context()); err != nil {
 				t.Fatal(err)

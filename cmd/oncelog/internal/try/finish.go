@@ -47,7 +47,6 @@ func (t *trial) finish(ctx context.Context) ([]judge.Yield, error) {
 		if stalled && len(t.programs) > 0 {
 			t.cluster.traffic.note(t.starts, story.Stalled, "SIGTERM")
 		}
-		t.recovery.consumed = t.cluster.traffic.consumed(t.cluster.ends)
 		if _, err := t.stop(ctx); err != nil {
 			return nil, err
 		}

@@ -80,7 +80,7 @@ func (t *trial) isComplete(yields []judge.Yield) bool {
 	switch {
 	case t.settings.IsProducer(), t.settings.Post == "" && !traffic.any((*story.Line).HasRecords):
 		return true // there is nothing to wait for
-	case len(t.withoutResult(yields)) > 0, traffic.inTransaction():
+	case len(e.WithoutResult(yields...)) > 0, traffic.inTransaction():
 		return false
 	case slices.ContainsFunc(e.Story, func(l story.Line) bool { return l.Commits() && !l.Acknowledges() }):
 		return traffic.committed(t.cluster.ends)
@@ -88,8 +88,8 @@ func (t *trial) isComplete(yields []judge.Yield) bool {
 	return !slices.ContainsFunc(yields, func(y judge.Yield) bool { return len(e.WithoutResult(y)) > 0 })
 }
 
-// withoutResult returns a key for each input record that has a result in none of the yields. Once all input is committed, a
-// row of --effects stands for all records of its key if it may be a total.
+// withoutResult returns a key for each input record that has a result in none of the final yields. If all input is committed, a
+// row of --effects stands for all records of its key if it may be a total. Before the end, that row may also be the first of many.
 func (t *trial) withoutResult(yields []judge.Yield) []string {
 	committed := t.cluster.traffic.committed(t.cluster.ends)
 	yields = slices.Clone(yields)
@@ -104,7 +104,7 @@ func (t *trial) withoutResult(yields []judge.Yield) []string {
 	return t.evidence().WithoutResult(yields...)
 }
 
-// mayHoldTotals reports whether y has at most one row for each key. A program that writes more may commit before its last row.
+// mayHoldTotals reports whether y has at most one row for each key.
 func mayHoldTotals(y judge.Yield) bool {
 	return !slices.ContainsFunc(slices.Collect(maps.Values(y.Counts)), func(rows int) bool { return rows > 1 })
 }
@@ -196,14 +196,23 @@ func (t *trial) settle(ctx context.Context) error {
 
 // committedAll reports whether all input is committed, and that shows that the program's work is done.
 func (t *trial) committedAll(ctx context.Context) (bool, error) {
-	if !t.learned.CommitsLast || t.cluster.traffic.committed(t.cluster.ends) {
-		return t.learned.CommitsLast, nil
-	}
-	if len(t.learned.Groups) > 1 { // for uncommitted, the commit of any group is enough
+	if !t.learned.CommitsLast {
 		return false, nil
 	}
-	open, _, err := t.uncommitted(ctx) // the brokers also know the commits whose responses were lost
-	return len(open) == 0, err
+	open, _, err := t.hasOpenInput(ctx)
+	return !open, err
+}
+
+// hasOpenInput reports whether some input is not committed. If the program commits no offsets, both results are false.
+func (t *trial) hasOpenInput(ctx context.Context) (open, known bool, err error) {
+	if t.cluster.traffic.committed(t.cluster.ends) {
+		return false, true, nil
+	}
+	if len(t.learned.Groups) > 1 { // for uncommitted, the commit of any group is enough
+		return true, true, nil
+	}
+	keys, known, err := t.uncommitted(ctx) // the brokers also know the commits whose responses were lost
+	return len(keys) > 0, known, err
 }
 
 // silence returns for how long a program that has not shown that it is done must be quiet. yields are its results.

@@ -48,7 +48,7 @@ func keepsTotals(ctx context.Context) error {
 	})
 }
 
-// The baseline run neither waits for further rows nor misses them if each key has its total, and all input is committed.
+// If each key has one row and all input is committed, the baseline run waits for further rows, but does not miss them afterwards.
 func TestARowMayStandForSeveralRecords(t *testing.T) {
 	t.Parallel()
 	for ignored, remark := range map[string]string{"nothing": "", "account-1": "3 of 12 records have no result of their own"} {
@@ -67,15 +67,15 @@ func TestARowMayStandForSeveralRecords(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if waits := !baseline.isComplete(learned.Yields); waits != (remark != "") {
-				t.Errorf("the run waits for more results: %t", waits)
+			if baseline.isComplete(learned.Yields) {
+				t.Error("the run waits for no more results, although the rows may be only the first batch")
 			}
 			if got, _, _ := strings.Cut(strings.Join(baseline.remarks(learned), " "), ","); got != remark {
 				t.Errorf("the remark is %q, want %q", got, remark)
 			}
 			learned.Yields[0].Counts["account-0"] = 2 // of its three records
-			if baseline.isComplete(learned.Yields) {
-				t.Error("the run waits for no more results, although the rows are no totals")
+			if got := strings.Join(baseline.remarks(learned), " "); !strings.Contains(got, "have no result of their own") {
+				t.Errorf("the remarks miss no result, although the rows are no totals: %q", got)
 			}
 		})
 	}

@@ -102,7 +102,6 @@ type recoveryState struct {
 	stepsAtExit int       // the progress at the last exit
 	stopped     *judge.Stop
 	revived     bool // Run.Revived
-	consumed    bool // the program had fetched all its input when it was last stopped
 }
 
 // A phase is the stage of a run. A run starts in one of the first two, and continues as follows:
