@@ -1,6 +1,6 @@
 package broker
 
-// maxCutBatch is the size of the largest batch that a smaller fetch cuts. The whole batch is read for that. It is the default of
+// maxCutBatch is the size of the largest batch that a fetch cuts. The whole batch is read for that. It is the default of
 // max.message.bytes.
 const maxCutBatch = 1<<20 + 12
 
@@ -16,7 +16,7 @@ func (r *fetchReply) appendCutBatch(dst []byte, begin int, item *fetchItem, maxB
 	}
 	view := item.view // a read may refresh it
 	size, err := view.BatchSize(next)
-	if err != nil || size <= missing || size > max(maxBytes, maxCutBatch) {
+	if err != nil || size <= missing || size > maxCutBatch {
 		return dst
 	}
 	batch, err := view.Read(r.b.server.Buffers().Take(size), next, item.limit, size, true)

@@ -3,6 +3,7 @@ package brokertest_test
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -365,6 +366,29 @@ func TestStrictModeLeavesTheFirstRequestToAFaultRule(t *testing.T) {
 		_, epoch, err := clusterClient(s.T, s.Cluster, kgo.TransactionalID("id")).ProducerID(s.Context())
 		if err != nil || epoch != 1 {
 			s.Errorf("the retry got epoch %d, %v; want 1, because the first request had an effect", epoch, err)
+		}
+	})
+}
+
+func TestStrictModeCutsNoLargeBatch(t *testing.T) {
+	t.Parallel()
+	const size = 2 << 20
+	settings := maps.Clone(strictSettings)
+	settings["message.max.bytes"] = fmt.Sprint(2 * size)
+	inSceneWith(t, settings, 1, []int32{1}, func(s *scene) {
+		client := clusterClient(s.T, s.Cluster, kgo.ClientID("oncelog"), // which sees the new topic at once
+			kgo.ProducerBatchMaxBytes(2*size), kgo.ProducerBatchCompression(kgo.NoCompression()))
+		for range 2 {
+			s.must(client.ProduceSync(s.Context(), &kgo.Record{Topic: "t", Value: make([]byte, size)}).FirstErr())
+		}
+		req, topic, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopic(), kmsg.NewFetchRequestTopicPartition()
+		p.PartitionMaxBytes = size * 3 / 2
+		topic.Topic, topic.TopicID, topic.Partitions = "t", s.id, []kmsg.FetchRequestTopicPartition{p}
+		req.MaxBytes, req.Topics = 2*size, []kmsg.FetchRequestTopic{topic}
+		resp, err := s.ask(1, req)
+		s.must(err)
+		if got := len(resp.(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches); got < size || got >= int(p.PartitionMaxBytes) {
+			s.Errorf("the fetch got %d bytes, want only the first batch", got)
 		}
 	})
 }
