@@ -114,6 +114,8 @@ var layers = map[string][]string{
 	"broker/internal/membership": slices.Concat(belowParts, []string{
 		"replication", "broker/internal/certproof", "broker/internal/settings", "broker/internal/access", "broker/internal/server",
 	}),
+
+	"internal/strictmode/unready": {"internal/strictmode", "broker/fault"},
 }
 
 // belowParts lists what all parts of a broker may import.

@@ -11,17 +11,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/internal/strictmode"
 )
 
 // requestTime limits the wait for brokers that another fault has stopped.
 const requestTime = 2 * time.Second
 
-// Skip makes the running brokers omit the mode's error for some API keys. The function wants reports whether a fault rule
-// can match a key, and so selects those keys.
-// reach holds the options for connecting to the brokers without faults. Brokers that do not respond keep the error.
-func Skip(ctx context.Context, wants func(key int16) bool, reach []kgo.Opt) error {
-	keys := slices.DeleteFunc([]kmsg.Key{kmsg.FindCoordinator, kmsg.InitProducerID}, func(key kmsg.Key) bool { return !wants(key.Int16()) })
+// Skip makes the running brokers omit the mode's error for the requests that a new rule can match. reach holds the options for
+// connecting to the brokers without faults. Brokers that do not respond keep the error.
+func Skip(ctx context.Context, rule fault.Rule, reach []kgo.Opt) error {
+	keys := keysOf(rule)
 	if len(keys) == 0 {
 		return nil
 	}
@@ -42,4 +42,21 @@ func Skip(ctx context.Context, wants func(key int16) bool, reach []kgo.Opt) erro
 	}
 	requests.Wait()
 	return nil
+}
+
+// keysOf returns those of FindCoordinator and InitProducerId that the rule can match.
+func keysOf(rule fault.Rule) (keys []kmsg.Key) {
+	m := rule.Match
+	needsRecords := m.Topic != "" || m.Partition != nil || m.Sequence != nil || m.Acknowledges == "yes"
+	if rule.AtOnce() || needsRecords {
+		return nil
+	}
+	allows := func(key kmsg.Key) bool { return len(m.APIs) == 0 || slices.Contains(m.APIs, key.Int16()) }
+	if allows(kmsg.FindCoordinator) {
+		keys = append(keys, kmsg.FindCoordinator)
+	}
+	if allows(kmsg.InitProducerID) && m.Group == "" {
+		keys = append(keys, kmsg.InitProducerID)
+	}
+	return keys
 }

@@ -4,7 +4,9 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"slices"
 
+	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/internal/strictmode/unready"
 )
@@ -25,12 +27,18 @@ func withStrictLine(problems http.Handler) http.Handler {
 // withReadyCoordinators returns a handler of the fault rules that keeps the strict mode's errors from using up a new rule.
 func (c *Cluster) withReadyCoordinators(faults http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		earlier := c.rules.List()
 		faults.ServeHTTP(w, r) // its short response is sent when this function returns
 		if r.Method != http.MethodPost {
 			return
 		}
-		if err := unready.Skip(r.Context(), c.rules.Wants, c.clientOptions()); err != nil {
-			slog.Warn("a fault rule may meet the error of a coordinator that is not ready", "error", err)
+		for _, added := range c.rules.List() {
+			if slices.ContainsFunc(earlier, func(s fault.Standing) bool { return s.ID == added.ID }) {
+				continue
+			}
+			if err := unready.Skip(r.Context(), added.Rule, c.clientOptions()); err != nil {
+				slog.Warn("a fault rule may meet the error of a coordinator that is not ready", "error", err)
+			}
 		}
 	})
 }
