@@ -93,7 +93,7 @@ func (c *consumer) disconnect(kill bool) {
 
 func (c *consumer) seek(offset int64) {
 	// Fetches end at whole seconds of virtual time. A seek at that instant races with the next fetch on the old connection.
-	time.Sleep(time.Millisecond)
+	tick()
 	c.SetOffsets(map[string]map[int32]kgo.EpochOffset{topic: {0: {Epoch: -1, Offset: offset}}})
 	time.Sleep(10 * time.Second)
 }
