@@ -2,7 +2,6 @@ package try
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -54,7 +53,7 @@ func init() { programs["bounded"] = bounded }
 const boundedEnd = 6
 
 // bounded is a test program that charges and commits the orders before boundedEnd. At a later one, it "exits" or "hangs",
-// as its argument says. If it hangs, its client still fetches in the background.
+// as its argument says. If it hangs, its client still fetches in the background. With "never commits", it hangs too.
 func bounded(ctx context.Context) error {
 	c, err := client(kgo.DisableAutoCommit())
 	if err != nil {
@@ -66,12 +65,14 @@ func bounded(ctx context.Context) error {
 	for err == nil && running.Err() == nil {
 		for _, order := range c.PollRecords(running, 1).Records() {
 			if order.Offset >= boundedEnd {
-				for os.Args[3] == "hangs" && running.Err() == nil {
+				for os.Args[3] != "exits" && running.Err() == nil {
 					c.PollFetches(running)
 				}
 				return nil
 			}
-			err = errors.Join(twinWork(running, c, "charge", string(order.Key), order), c.CommitRecords(ctx, order))
+			if err = twinWork(running, c, "charge", string(order.Key), order); err == nil && os.Args[3] != "never commits" {
+				err = c.CommitRecords(ctx, order)
+			}
 		}
 	}
 	return err
@@ -83,7 +84,7 @@ func TestAnUnprocessedDuplicateEventIsNoSuccess(t *testing.T) {
 	for _, c := range []struct {
 		does        string
 		commitsLast bool
-	}{{"exits", true}, {"exits", false}, {"hangs", false}} {
+	}{{"exits", true}, {"exits", false}, {"hangs", false}, {"never commits", false}} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			t.Parallel()
 			settings := settingsOf(t, "bounded")
