@@ -74,6 +74,11 @@ export interface Broker {
    */
   clock(by: string): Promise<void>
   /**
+   * Deletes the records of all topics, for the next test of an application that keeps running. Topics, schemas, groups, producers,
+   * faults and the clock stay, and offsets go on. A process warning names each group that is behind, and each open transaction.
+   */
+  clear(): Promise<void>
+  /**
    * Deletes all topics, groups, transactions and faults. Then it loads the fixture, if one is given: a file with topics, records and
    * group offsets, as `oncelog save` writes it.
    */
@@ -154,7 +159,7 @@ export async function start(...flags: string[]): Promise<Broker> {
   })
 }
 
-type Requests = Pick<Broker, 'send' | 'waitFor' | 'waitForTransaction' | 'records' | 'clock' | 'reset'>
+type Requests = Pick<Broker, 'send' | 'waitFor' | 'waitForTransaction' | 'records' | 'clock' | 'clear' | 'reset'>
 
 /** Returns the methods of a broker that each send one request to its page. */
 function requestsTo(console: string, reads: Reads, problems: Problems): Requests {
@@ -176,6 +181,11 @@ function requestsTo(console: string, reads: Reads, problems: Problems): Requests
     },
     async clock(by) {
       await ask(console, 'POST', '/api/clock', {}, JSON.stringify({ by }))
+    },
+    async clear() {
+      await problems.explainFailed()
+      await reads.end() // while the records that the test has missed are still there
+      await ask(console, 'POST', '/api/clear', {})
     },
     async reset({ fixture } = {}) {
       await problems.explainFailed()

@@ -30,7 +30,7 @@ export class Problems {
     }
   }
 
-  /** Explains the tests that have failed by now. Call it before a reset, which destroys the evidence. */
+  /** Explains the tests that have failed by now. Call it before a reset or a clear, which destroys the evidence. */
   async explainFailed(): Promise<void> {
     await Promise.all([...this.tests].map(test => this.explain(test)))
   }

@@ -132,6 +132,16 @@ class Broker:
         """
         ask(self.console, "POST", "/api/clock", json.dumps({"by": by}).encode())
 
+    def clear(self) -> None:
+        """Delete the records of all topics, for the next test of an application that keeps running.
+
+        Topics, schemas, groups, producers, faults and the clock stay, and offsets go on.
+        A RuntimeWarning names each group that is behind, and each open transaction.
+        """
+        _problems.before_reset(self.console)
+        _reads.end(self.console)  # while the records that the test has missed are still there
+        ask(self.console, "POST", "/api/clear")
+
     def reset(self, *, fixture: str | PathLike[str] | None = None) -> None:
         """Delete all topics, groups, transactions and faults. Then load the fixture, if one is given.
 

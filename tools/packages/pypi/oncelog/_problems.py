@@ -32,12 +32,12 @@ class Source:
 running: list[Source] = []
 # These functions are called before a broker stops because its block has raised an exception.
 on_error: list[Callable[[Source, BaseException], None]] = []
-# These functions are called before a broker is reset.
+# These functions are called before a broker is reset or cleared.
 on_reset: list[Callable[[Source], None]] = []
 
 
 def before_reset(console: str) -> None:
-    """Let a test that has failed keep the problems of a broker, because a reset destroys the evidence."""
+    """Let a test that has failed keep the problems of a broker, because a reset or clear destroys the evidence."""
     for source in [source for source in running if source.console == console]:
         for callback in on_reset:
             callback(source)

@@ -234,6 +234,15 @@ public final class Broker {
         api().post("/api/clock", HttpRequest.BodyPublishers.ofString("{\"by\": " + new JsonPrimitive(by) + "}"));
     }
 
+    /**
+     * Deletes the records of all topics, for the next test of an application that keeps running. Topics, schemas, groups, producers,
+     * faults and the clock stay, and offsets go on. It prints a note for each group that is behind, and for each open transaction.
+     */
+    public void clear() throws IOException, InterruptedException {
+        FaultScope.endReads(api()); // while the records that the test has missed are still there
+        api().post("/api/clear", HttpRequest.BodyPublishers.noBody());
+    }
+
     /** Deletes all topics, groups, transactions and faults, so that the next test starts with an empty broker. */
     public void reset() throws IOException, InterruptedException {
         api().post("/api/reset", HttpRequest.BodyPublishers.noBody());

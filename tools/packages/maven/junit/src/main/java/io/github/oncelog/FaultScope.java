@@ -64,6 +64,21 @@ final class FaultScope {
         }
     }
 
+    /** Checks the reads that all scopes have on one broker, and forgets them. */
+    static void endReads(Api api) {
+        List<FaultScope> open;
+        synchronized (OPEN) {
+            open = List.copyOf(OPEN);
+        }
+        open.forEach(scope -> scope.takeReads(api).forEach(TopicRead::end));
+    }
+
+    private synchronized List<TopicRead> takeReads(Api api) {
+        List<TopicRead> taken = reads.stream().filter(read -> read.belongsTo(api)).toList();
+        reads.removeAll(taken);
+        return taken;
+    }
+
     /** Ends the rules that the current scope and those around it have on one broker. It fails if a fault never happened. */
     static void endRules(Api api) {
         FaultScope current = current();

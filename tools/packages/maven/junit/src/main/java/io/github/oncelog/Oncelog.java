@@ -12,7 +12,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * Runs a Kafka-compatible broker for your tests.
  *
  * <p>On a {@code String} parameter of a test, it injects the broker's address, and on a {@link Broker} parameter the
- * broker, which the test can reset. On a test class, it sets the properties {@code spring.kafka.bootstrap-servers} and
+ * broker, which the test can clear or reset. On a test class, it sets the properties {@code spring.kafka.bootstrap-servers} and
  * {@code kafka.bootstrap.servers}, which Spring and Quarkus read when they start.
  *
  * <p>All tests of a JVM with the same {@link #flags} share one broker, because Spring and Quarkus keep their connections from one

@@ -13,6 +13,10 @@ final class TopicRead {
         this.topic = topic;
     }
 
+    boolean belongsTo(Api broker) {
+        return api == broker;
+    }
+
     boolean repeats(TopicRead other) {
         return api == other.api && topic.equals(other.topic);
     }
