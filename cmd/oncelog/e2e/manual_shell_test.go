@@ -116,7 +116,7 @@ func (s *manualShell) startBroker(ctx context.Context, script string) (string, e
 		return "", errors.New("oncelog dev must be the only command of its line")
 	}
 	script += " --until-eof --port 0 --console-port 0"
-	if strings.Contains(script, "--schema-registry") {
+	if strings.Contains(script, "--schema") { // or --schema-registry
 		script += " --schema-registry=localhost:0"
 	}
 	ctx, cancel := context.WithCancel(ctx)

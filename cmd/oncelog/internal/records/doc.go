@@ -4,7 +4,7 @@
 //	produce_send.go         turns lines into records, sends them, and reports the results
 //	produce_timeout.go      finds out why records have timed out
 //	produce_partitioner.go  chooses and checks partitions
-//	produce_schema.go       reads and registers schema files, and encodes values
+//	produce_schema.go       encodes values with a schema
 //	csv.go                  reads records from CSV
 //	consume.go              oncelog consume
 //	consume_end.go          detects the end of the log

@@ -29,6 +29,7 @@ import (
 type devFlags struct {
 	brokerFlags
 	topics   []string
+	schemas  []string
 	fixtures []string
 	brokers  int
 	racks    []string
@@ -46,6 +47,13 @@ type devFlags struct {
 	listener string // name of the listener for clients, if dev chooses its address
 	security devSecurity
 	ports    freeport.Reservation // the ports that dev chooses itself
+}
+
+// initialData is what the brokers of dev contain when it prints its banner.
+type initialData struct {
+	fixture *fixture.Prepared // nil without --fixture
+	topics  []broker.NewTopic
+	schemas []subjectSchema
 }
 
 // RebalanceDelaySetting is the setting for how long a new group waits for more members.
@@ -89,6 +97,10 @@ replica in their rack (broker.rack, replica.selector.class).
 --schema-registry also runs a schema registry with the API of Confluent's, at
 http://localhost:8081. With --port 0, it takes a free port if that one is taken.
 
+--schema orders-value=order.avsc turns the registry on, and registers the schema in that file
+under the subject orders-value, after a fixture is loaded. The file ends in .avsc, .json or
+.proto, as for oncelog produce --schema. A subject that already has the schema gets no new version.
+
 KAFKA_* variables are settings, as in Kafka's container image. With --isolated, which the test
 packages pass, those that set an address or a directory, or that a broker would reject, are
 skipped with a warning: they are probably meant for your application or for another broker.
@@ -106,7 +118,7 @@ brokers.
 With --tls and --user, clients must use TLS and log in. The command prints what to paste
 into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tools. With
 --acl, users also need permissions, which oncelog acl grants.`,
-		Example: "  oncelog dev --topic orders:3 --topic users\n  oncelog dev --fixture shop.jsonl\n  oncelog dev --brokers 3 --faults\n  oncelog dev --brokers 3 --processes\n  oncelog dev --brokers 3 --racks a,b,c\n  oncelog dev --port 0 --headless -o json",
+		Example: "  oncelog dev --topic orders:3 --topic users\n  oncelog dev --topic orders:3 --schema orders-value=order.avsc\n  oncelog dev --fixture shop.jsonl\n  oncelog dev --brokers 3 --faults\n  oncelog dev --brokers 3 --processes\n  oncelog dev --brokers 3 --racks a,b,c\n  oncelog dev --port 0 --headless -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			portGiven := cmd.Flags().Changed("port")
 			if portGiven && !cmd.Flags().Changed("console-port") {
@@ -130,6 +142,7 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 	f.on(cmd)
 	flags := cmd.Flags()
 	flags.StringArrayVar(&f.topics, "topic", nil, "create a topic, NAME or NAME:PARTITIONS (repeat)")
+	flags.StringArrayVar(&f.schemas, "schema", nil, "run a schema registry, and register a schema, SUBJECT=FILE (repeat)")
 	flags.StringArrayVar(&f.fixtures, "fixture", nil, "start from the topics, records and offsets in this file (repeat)")
 	flags.IntVar(&f.brokers, "brokers", 1, "run a cluster of 3 or 5 brokers in this process")
 	flags.StringSliceVar(&f.racks, "racks", nil, "the rack of each broker, such as a,b,c; consumers with client.rack read from their rack")
@@ -154,6 +167,10 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 // --port was set explicitly.
 func dev(ctx context.Context, a *cli.App, f *devFlags, portGiven bool) error {
 	topics, err := cli.ParseTopics(f.topics)
+	if err != nil {
+		return err
+	}
+	schemas, err := readSchemas(f.schemas)
 	if err != nil {
 		return err
 	}
@@ -211,40 +228,41 @@ func dev(ctx context.Context, a *cli.App, f *devFlags, portGiven bool) error {
 			fmt.Fprintln(a.Err, "oncelog: warning: a port that dev had chosen is in use; starting again on other ports")
 		}
 		again = true
-		return run(ctx, a, f, maps.Clone(properties), topics, data, dir)
+		return run(ctx, a, f, maps.Clone(properties), initialData{data, topics, schemas}, dir)
 	}))
 }
 
-// runInProcess runs the development brokers in this process, until ctx is done. It loads the fixture data and creates the
-// topics before it prints the banner.
-func runInProcess(
-	ctx context.Context, a *cli.App, f *devFlags, properties map[string]string, topics []broker.NewTopic, data *fixture.Prepared, dir string,
-) (err error) {
+// runInProcess runs the development brokers in this process, until ctx is done. It loads the fixture data, creates the
+// topics and registers the schemas before it prints the banner.
+func runInProcess(ctx context.Context, a *cli.App, f *devFlags, properties map[string]string, initial initialData, dir string) (err error) {
 	if f.faults {
 		f.disk.boot = newBootID() // for brokers that a fault kills
 	}
-	c := &local.Cluster{Dir: dir, Fixtures: local.FixtureNames(f.fixtures), Loads: data != nil}
+	c := &local.Cluster{Dir: dir, Fixtures: local.FixtureNames(f.fixtures), Loads: initial.fixture != nil}
 	if c.Nodes, err = f.nodes(properties, dir); err != nil {
 		return err
 	}
 	return runBrokers(ctx, a, &f.brokerFlags, c, !f.headless, func(s *localBrokers, r *rig.Rig) error {
-		if err := s.load(ctx, data); err != nil {
+		if err := s.load(ctx, initial.fixture); err != nil {
 			return err
 		}
-		return s.ready(ctx, r, topics, &f.security)
+		return s.ready(ctx, r, initial, &f.security)
 	})
 }
 
-// ready creates the given topics, waits until all brokers serve, stores the users of security and writes its client
-// configuration files, and prints the startup banner.
-func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, topics []broker.NewTopic, security *devSecurity) error {
+// ready creates the initial topics, waits until all brokers serve, registers the initial schemas, stores the users of
+// security and writes its client configuration files, and prints the startup banner.
+func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, initial initialData, security *devSecurity) error {
 	first := r.Brokers()[0]
-	for _, t := range topics {
+	for _, t := range initial.topics {
 		if err := first.EnsureNewTopic(ctx, t); err != nil {
 			return fmt.Errorf("create topic %s: %w", t.Name, err)
 		}
 	}
 	if err := s.awaitLeaders(ctx, r); err != nil {
+		return err
+	}
+	if err := s.registerSchemas(ctx, initial.schemas); err != nil {
 		return err
 	}
 	kind := "development broker"
@@ -286,6 +304,9 @@ func (f *devFlags) devProperties(portGiven bool) (map[string]string, error) {
 	properties, err := f.properties()
 	if err != nil {
 		return nil, err
+	}
+	if len(f.schemas) > 0 {
+		f.registry = cmp.Or(f.registry, "on")
 	}
 	if err := f.security.check(properties); err != nil {
 		return nil, err

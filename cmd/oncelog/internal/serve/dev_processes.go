@@ -23,7 +23,6 @@ import (
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
@@ -36,10 +35,8 @@ import (
 const clusterPageFlag = "cluster-page"
 
 // runProcesses runs a development cluster in which each broker is a child process, until ctx is done. It loads the
-// fixture data and creates the topics before it prints the banner.
-func runProcesses(
-	ctx context.Context, a *cli.App, f *devFlags, properties map[string]string, topics []broker.NewTopic, data *fixture.Prepared, dir string,
-) (err error) {
+// fixture data, creates the topics and registers the schemas before it prints the banner.
+func runProcesses(ctx context.Context, a *cli.App, f *devFlags, properties map[string]string, initial initialData, dir string) (err error) {
 	s := &localBrokers{app: a, began: time.Now(), logger: newLogger(a, f.verbose), warnings: slices.Clone(f.warnings)}
 	if err := f.setCommon(properties, dir); err != nil {
 		return err
@@ -91,13 +88,16 @@ func runProcesses(
 	if err := brokers.StartAll(ctx, nodes); err != nil {
 		return err
 	}
-	if err := s.load(ctx, data); err != nil {
+	if err := s.load(ctx, initial.fixture); err != nil {
 		return err
 	}
-	if err := prepare(ctx, brokers, topics, f.security.Users); err != nil {
+	if err := prepare(ctx, brokers, initial.topics, f.security.Users); err != nil {
 		return err
 	}
 	if err := s.openProcesses(f, brokers); err != nil {
+		return err
+	}
+	if err := s.registerSchemas(ctx, initial.schemas); err != nil {
 		return err
 	}
 	hint := commandName(os.Args[0]) + " cluster kill 1"
@@ -128,7 +128,7 @@ func (s *localBrokers) openProcesses(f *devFlags, brokers *processes.Brokers) er
 		return err
 	}
 	if f.registry != "" {
-		s.cluster.OpenRegistry(f.security.Own(), s.logger)
+		s.openRegistry(f.security.Own())
 	}
 	if f.faults {
 		if err := s.cluster.OpenProxy(secure, s.logger); err != nil {

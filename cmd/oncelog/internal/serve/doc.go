@@ -16,6 +16,7 @@
 //	dev_processes.go       runs each broker in a process of its own
 //	dev_environment.go     selects the variables that a test's broker inherits
 //	dev_listener.go        gives the listener for clients the address of --port
+//	dev_schemas.go         registers the schemas of --schema
 //	dev_security.go        the flags for TLS and logins
 //	local_brokers.go       opens, serves and closes the brokers of serve and dev
 //	start_errors.go        explains why a broker or a listener did not start

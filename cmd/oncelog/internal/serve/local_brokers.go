@@ -17,6 +17,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
@@ -46,8 +47,9 @@ type localBrokers struct {
 
 	pages pages.List // the pages that the brokers report to commands
 
-	registry string   // URL of the schema registry; empty if there is none
-	warnings []string // for the JSON banner, from which the test packages show them
+	registry string        // URL of the schema registry; empty if there is none
+	schemas  *serde.Client // calls that registry with the brokers' own login
+	warnings []string      // for the JSON banner, from which the test packages show them
 }
 
 // A server serves HTTP on one port.
@@ -104,7 +106,7 @@ func (s *localBrokers) open(ctx context.Context, f *brokerFlags, r *rig.Rig, wit
 	access := brokers[0].Access()
 	s.cluster.Access, s.cluster.Resets = local.AccessFor(access.Client), brokers[0].ResetAllowed()
 	if f.registry != "" {
-		s.cluster.OpenRegistry(access.Client, s.logger)
+		s.openRegistry(access.Client)
 	}
 	if faults {
 		if err := s.cluster.OpenProxy(access.Server, s.logger); err != nil {

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/protocol"
@@ -15,6 +17,12 @@ import (
 
 // registrySetting is the equivalent of --schema-registry for a configuration file and the container image.
 const registrySetting = "oncelog.schema.registry"
+
+// openRegistry creates the cluster's schema registry, and a client that calls it with own, the brokers' login.
+func (s *localBrokers) openRegistry(own auth.Client) {
+	s.cluster.OpenRegistry(own, s.logger)
+	s.schemas = serde.Within(s.cluster.Registry(), own.User, own.Password)
+}
 
 // serveRegistry starts the schema registry's HTTP server at the address in f, with TLS if secure is not nil. An empty
 // address disables it, and "on" selects the default. login reports whether the first listener has SASL.

@@ -16,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/records"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/schemafile"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
@@ -219,7 +220,7 @@ func (f *tryFlags) checkServices() error {
 	}
 	if f.response != "" {
 		var err error
-		if f.CallsResponse, err = records.ReadSchema(f.response); err != nil {
+		if f.CallsResponse, err = schemafile.ReadText(f.response); err != nil {
 			return cli.Usage("--calls-response: %w", err)
 		}
 	}

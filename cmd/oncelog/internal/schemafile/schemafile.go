@@ -1,0 +1,95 @@
+// Package schemafile reads the files with schemas that users pass to commands, and registers them.
+package schemafile
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/oncelog/oncelog/broker/registry/schema"
+	"github.com/oncelog/oncelog/broker/registry/serde"
+	"github.com/oncelog/oncelog/protocol/textfile"
+)
+
+// kinds maps file extensions to schema types.
+var kinds = map[string]schema.Kind{".avsc": schema.Avro, ".json": schema.JSON, ".proto": schema.Protobuf}
+
+// maxSize is the maximum size of a schema file in bytes.
+const maxSize = 1 << 20
+
+// A File is a schema that was read from a file.
+type File struct {
+	Name string // as passed to Read
+
+	kind  schema.Kind
+	text  string      // of an Avro or JSON schema
+	proto *serde.File // a Protobuf schema with its imports
+}
+
+// KindOf returns the schema type that the extension of a file name stands for, and reports whether there is one.
+func KindOf(name string) (schema.Kind, bool) {
+	kind, known := kinds[strings.ToLower(filepath.Ext(name))]
+	return kind, known
+}
+
+// Read reads the named schema file. For a Protobuf file, it also reads the imports, and checks that the named message
+// can be encoded, or the first one if message is "". It does not parse other schemas; see [File.Validate].
+func Read(name, message string) (*File, error) {
+	kind, known := KindOf(name)
+	if !known {
+		return nil, fmt.Errorf("the name of a schema file must end in .avsc, .json or .proto, not %q", name)
+	}
+	f := &File{Name: name, kind: kind}
+	var err error
+	if kind == schema.Protobuf {
+		f.proto, err = readProto(name, message)
+	} else {
+		f.text, err = ReadText(name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+// Validate returns an error that names the file if oncelog's registry would refuse the schema as invalid.
+func (f *File) Validate() error {
+	if f.kind == schema.Protobuf {
+		return nil // Read has parsed it
+	}
+	if _, err := schema.Parse(f.kind, f.text, nil); err != nil {
+		return fmt.Errorf("%s: %w", f.Name, err)
+	}
+	return nil
+}
+
+// Register registers the schema under subject, unless it is already there, and returns its id.
+func (f *File) Register(ctx context.Context, c *serde.Client, subject string) (id int, err error) {
+	if f.kind == schema.Protobuf {
+		return c.RegisterFile(ctx, subject, f.proto)
+	}
+	return c.Register(ctx, subject, f.kind, f.text)
+}
+
+// ReadText returns the text of the named file in UTF-8, without a byte-order mark and with LF line ends. It fails if
+// the file is larger than a schema may be.
+func ReadText(name string) (string, error) {
+	info, err := os.Stat(name)
+	if err != nil {
+		return "", err
+	}
+	if info.Size() > maxSize {
+		return "", fmt.Errorf("%s has %d bytes; at most %d are allowed", name, info.Size(), maxSize)
+	}
+	content, err := os.ReadFile(name)
+	if err != nil {
+		return "", err
+	}
+	text, err := textfile.Clean(content)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", name, err)
+	}
+	return string(text), nil
+}

@@ -1,0 +1,47 @@
+package serve
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/schemafile"
+)
+
+// A subjectSchema is a schema of --schema, with the subject to register it under.
+type subjectSchema struct {
+	subject string
+	file    *schemafile.File
+}
+
+// readSchemas reads and validates the files that the values of --schema name, so that a mistake is found before the
+// brokers start.
+func readSchemas(values []string) ([]subjectSchema, error) {
+	var schemas []subjectSchema
+	for _, value := range values {
+		subject, name, _ := strings.Cut(value, "=")
+		if subject = strings.TrimSpace(subject); subject == "" || name == "" {
+			return nil, cli.Usage("--schema must be SUBJECT=FILE, such as orders-value=order.avsc, not %q", value)
+		}
+		file, err := schemafile.Read(name, "")
+		if err == nil {
+			err = file.Validate()
+		}
+		if err != nil {
+			return nil, cli.Usage("--schema: %w", err)
+		}
+		schemas = append(schemas, subjectSchema{subject, file})
+	}
+	return schemas, nil
+}
+
+// registerSchemas registers the schemas in the given order. The registry must be open unless there are none.
+func (s *localBrokers) registerSchemas(ctx context.Context, schemas []subjectSchema) error {
+	for _, one := range schemas {
+		if _, err := one.file.Register(ctx, s.schemas, one.subject); err != nil {
+			return fmt.Errorf("--schema %s=%s: %w", one.subject, one.file.Name, err)
+		}
+	}
+	return nil
+}
