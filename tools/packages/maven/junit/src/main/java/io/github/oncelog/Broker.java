@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -90,10 +91,10 @@ public final class Broker {
     /**
      * Returns the URL of the schema registry.
      *
-     * @throws IllegalStateException unless the broker has the flag {@code --schema-registry}
+     * @throws IllegalStateException unless the broker has the flag {@code --schema-registry} or {@code --schema}
      */
     public String schemaRegistry() {
-        return process.banner("schema_registry").orElseThrow(() -> new IllegalStateException(
+        return findSchemaRegistry().orElseThrow(() -> new IllegalStateException(
                 "this broker has no schema registry; use @Oncelog(flags = \"--schema-registry\")"));
     }
 
@@ -251,6 +252,10 @@ public final class Broker {
     /** Resets the broker, and loads a fixture: a file with topics, records and group offsets, as {@code oncelog save} writes it. */
     public void reset(Path fixture) throws IOException, InterruptedException {
         api().post("/api/reset?keep_times=false", HttpRequest.BodyPublishers.ofFile(fixture)); // so that an empty file is refused
+    }
+
+    Optional<String> findSchemaRegistry() {
+        return process.banner("schema_registry");
     }
 
     TestHistory tests() {

@@ -13,7 +13,9 @@ import org.junit.jupiter.api.extension.ExtendWith;
  *
  * <p>On a {@code String} parameter of a test, it injects the broker's address, and on a {@link Broker} parameter the
  * broker, which the test can clear or reset. On a test class, it sets the properties {@code spring.kafka.bootstrap-servers} and
- * {@code kafka.bootstrap.servers}, which Spring and Quarkus read when they start.
+ * {@code kafka.bootstrap.servers}, which Spring and Quarkus read when they start. In Spring's application context, it also overrides the
+ * addresses of single clients, such as {@code spring.kafka.consumer.bootstrap-servers}. If the broker has a schema registry, its URL
+ * is in {@code spring.kafka.properties.schema.registry.url} and {@code oncelog.schema-registry.url}. A test's own properties win.
  *
  * <p>All tests of a JVM with the same {@link #flags} share one broker, because Spring and Quarkus keep their connections from one
  * test class to the next. It ends with the JVM. If a test fails, the problems that the broker has found during that test
