@@ -21,6 +21,7 @@ type Append struct {
 	Coordinator bool
 	Deadline    time.Time
 	Event       *event.Event
+	Timeout     time.Duration
 }
 type Appended struct {
 	BaseOffset     int64
@@ -89,6 +90,7 @@ func (*Node) CallAddress(ctx context.Context, address string, request []byte) ([
 }
 func (*Node) DiskOrigin() DiskOrigin                                           { panic(0) }
 func (*Node) SaveDiskOrigin(o DiskOrigin) error                                { panic(0) }
+func (*Node) HoldElections(except PartitionID) (release func())                { panic(0) }
 func (*Node) UncleanVotes() int64                                              { panic(0) }
 func (*Node) SetPeers(addresses map[int32]string)                              { panic(0) }
 func (*Node) Mesh() *transport.Mesh                                            { panic(0) }

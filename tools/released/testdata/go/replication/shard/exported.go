@@ -7,9 +7,10 @@ import slog "log/slog"
 import time "time"
 
 type AppendOptions struct {
-	Epoch int32
-	Guard Guard
-	TV2   bool
+	Epoch   int32
+	Guard   Guard
+	TV2     bool
+	Timeout time.Duration
 }
 type Batch struct {
 	BaseOffset    int64
@@ -44,6 +45,7 @@ type Options[V View] struct {
 	OnUnload     func(view V, epoch int32)
 	Persist      func(view V, next int64) error
 	Follow       bool
+	LimitCommits bool
 	Park         time.Duration
 	WakeInterval time.Duration
 	Logger       *slog.Logger
@@ -74,17 +76,20 @@ func (*Shard[V]) Guard(producerID int64) Guard { panic(0) }
 func (*Shard[V]) Update(ctx context.Context, key string, decide func(view V, epoch int32) (Write, error)) (offset int64, err error) {
 	panic(0)
 }
-func (*Shard[V]) View(ctx context.Context, fn func(view V)) error   { panic(0) }
-func (*Shard[V]) Answer(ctx context.Context, fn func(view V)) error { panic(0) }
-func (*Shard[V]) WaitReady(ctx context.Context) error               { panic(0) }
+func (*Shard[V]) View(ctx context.Context, fn func(view V)) error         { panic(0) }
+func (*Shard[V]) ViewUnfenced(ctx context.Context, fn func(view V)) error { panic(0) }
+func (*Shard[V]) Answer(ctx context.Context, fn func(view V)) error       { panic(0) }
+func (*Shard[V]) WaitReady(ctx context.Context) error                     { panic(0) }
 
 type View interface{ Apply(b Batch) error }
 type Write struct {
 	Records       []record.Record
+	Limited       bool
 	Transactional bool
 	ProducerID    int64
 	ProducerEpoch int16
 	TV2           bool
 	Guard         Guard
 	Committed     func(offset int64)
+	CommittedLate func()
 }

@@ -66,6 +66,7 @@ func (*Mesh) Peer(node int32) *Peer                 { panic(0) }
 func (*Mesh) Peers() []*Peer                        { panic(0) }
 func (*Mesh) NodeID() int32                         { panic(0) }
 func (*Mesh) Close() error                          { panic(0) }
+func (*Mesh) AnnounceStop(ctx context.Context)      { panic(0) }
 func (*Mesh) CallAddress(ctx context.Context, address string, request []byte) (response []byte, err error) {
 	panic(0)
 }
