@@ -15,6 +15,6 @@ var (
 	ErrConfig = settings.ErrInvalid
 	// ErrNewerFormat is returned if the data directory was written by a newer release.
 	ErrNewerFormat = membership.ErrNewerFormat
-	// ErrResetDisabled is returned by a reset while oncelog.reset.enable is off.
-	ErrResetDisabled = errors.New("this broker does not allow a reset, which deletes all topics: to allow it, start the broker with oncelog.reset.enable=true")
+	// ErrResetDisabled is returned by a reset or a clear while oncelog.reset.enable is off.
+	ErrResetDisabled = errors.New("this broker does not allow a reset or a clear, which delete all records: to allow them, start the broker with oncelog.reset.enable=true")
 )

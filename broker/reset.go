@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// ResetAllowed reports whether Reset is enabled (oncelog.reset.enable).
+// ResetAllowed reports whether Reset and Clear are enabled (oncelog.reset.enable).
 func (b *Broker) ResetAllowed() bool { return b.settings().ResetEnabled }
 
 // Reset returns the cluster to the state of a new one while clients stay connected, for use between two tests. It

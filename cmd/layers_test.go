@@ -31,6 +31,7 @@ var layers = map[string][]string{
 	"protocol/iomutex":         {"protocol/iomutex"},
 	"protocol":                 {"protocol"},
 	"internal/strictmode":      {"internal/strictmode"},
+	"internal/notes":           {"protocol"},
 	"internal/library":         {"protocol/lazy"},
 	"log":                      {"protocol/record", "protocol/event", "protocol/lazy", "protocol/iomutex", "log"},
 	"replication/transport":    {"protocol", "replication/transport"},
@@ -277,7 +278,8 @@ func TestImportsPointDown(t *testing.T) {
 		if !keepsOrderOfCommands(dir, target) {
 			t.Errorf("%s imports %s, which commandPackages does not allow", i.file, target)
 		}
-		isShared := target == "internal/library" || target == "internal/hangup" || under(target, "internal/strictmode")
+		isShared := slices.Contains([]string{"internal/library", "internal/hangup", "internal/notes"}, target) ||
+			under(target, "internal/strictmode")
 		isForTests := target == "protocol/testseed" || target == "internal/sweep"
 		if i.test && isForTests || isShared && (under(dir, "broker") || under(dir, "cmd")) {
 			continue

@@ -364,22 +364,30 @@ func (p *Partition) DeleteRecords(ctx context.Context, offset int64) (lowWaterma
 	if !p.Log().Config().CleanupDelete {
 		return -1, fmt.Errorf("delete records of %s: cleanup.policy lacks delete: %w", p.topic, kerr.PolicyViolation)
 	}
+	if err := p.RaiseStartOffset(ctx, offset); err != nil {
+		return -1, err
+	}
+	return p.StartOffset(), nil
+}
+
+// RaiseStartOffset is like DeleteRecords, but also deletes records of a topic that is only compacted.
+//
+// Errors: OFFSET_OUT_OF_RANGE, those of Append.
+func (p *Partition) RaiseStartOffset(ctx context.Context, offset int64) error {
 	if !p.Leadership().Ready {
-		return -1, errNotLeader
+		return errNotLeader
 	}
 	hw := p.HighWatermark()
 	if offset == -1 {
 		offset = hw
 	}
 	if offset < 0 || offset > hw {
-		return -1, fmt.Errorf("delete records before offset %d, high watermark is %d: %w", offset, hw, kerr.OffsetOutOfRange)
+		return fmt.Errorf("delete records before offset %d, high watermark is %d: %w", offset, hw, kerr.OffsetOutOfRange)
 	}
-	if offset > p.StartOffset() {
-		if err := p.raiseStart(ctx, offset); err != nil {
-			return -1, err
-		}
+	if offset <= p.StartOffset() {
+		return nil
 	}
-	return p.StartOffset(), nil
+	return p.raiseStart(ctx, offset)
 }
 
 // raiseStart raises the log start offset on all replicas and waits until it is applied

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -19,7 +18,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/notes"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -32,8 +31,6 @@ const (
 	maxMembers = 100_000
 	// maxResponseBytes bounds the records that one request holds, as sizeOf counts them, and maxHeldBytes those of all requests.
 	maxResponseBytes, maxHeldBytes = 32 << 20, 64 << 20
-	// noteHeader carries the notes of a successful wait. The status stays 204, which has no body.
-	noteHeader = "Oncelog-Note"
 )
 
 // Ended is the response of /api/wait/transaction.
@@ -92,7 +89,7 @@ func (h *handler) serve(wait func(context.Context, *Cluster, *http.Request) (any
 			Faults: h.faults,
 			Reads:  &h.reads,
 			Events: func(context.Context) []event.Event { return h.events.Kept() },
-			Note:   func(text string) { w.Header().Add(noteHeader, headerText(text)) },
+			Note:   func(text string) { notes.Add(w.Header(), text) },
 			reserve: func(bytes int64) error {
 				more := bytes - held
 				held = bytes
@@ -127,13 +124,6 @@ func checkHeld(own, all int64, grows bool) error {
 		return errNoMemory
 	}
 	return nil
-}
-
-// headerText shortens text and escapes its non-ASCII and control characters, for use as an HTTP header value.
-func headerText(text string) string {
-	const longest = 1000
-	quoted := strconv.QuoteToASCII(protocol.Shorten(text, longest))
-	return strings.NewReplacer(`\\`, `\`, `\"`, `"`).Replace(quoted[1 : len(quoted)-1])
 }
 
 // writeRecords writes the records to w as a JSON array. It encodes one at a time, because the text can be several times

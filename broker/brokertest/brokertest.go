@@ -4,7 +4,7 @@
 //   - [Start] starts one broker. [StartCluster] starts several, which a test can kill and restart.
 //   - [Server.Fault] loses, delays, repeats or rejects the requests of clients.
 //   - [Server.WaitFor], [Server.WaitForTransaction] and [Server.Records] replace sleeps. A [Cluster] has them too.
-//   - [Server.Reset] and [Server.ResetTo] let several tests use one broker.
+//   - [Server.Clear], [Server.Reset] and [Server.ResetTo] let several tests use one broker.
 //
 // If a test fails, its log shows which records were lost, duplicated or rejected, and why; see [Server.Explain].
 //
@@ -229,6 +229,17 @@ func (s *Server) Stop() error {
 		return s.Close(ctx)
 	}
 	return errors.Join(s.Close(ctx), s.faults.close())
+}
+
+// Clear deletes the records of all topics in the broker or its cluster, as broker.Broker.Clear does, and writes its notes
+// to the log of the test. Topics, groups, producers and faults stay, so an application can keep running between two tests.
+func (s *Server) Clear(ctx context.Context) error {
+	s.faults.failures.explainFailed()
+	notes, err := s.Broker.Clear(ctx)
+	for _, note := range notes {
+		s.note(note)
+	}
+	return err
 }
 
 // Reset returns the broker, or the cluster that it belongs to, to the state of a new one while clients stay connected,

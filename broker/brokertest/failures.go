@@ -103,7 +103,7 @@ func (f *failures) explain(t *watchedTest) {
 }
 
 // explainFailed explains the failures of the running tests, and that of the test that has started the broker, each once.
-// A reset and a stop call it, because they destroy the evidence.
+// A clear, a reset and a stop call it, because they destroy the evidence.
 func (f *failures) explainFailed() {
 	f.mu.Lock()
 	tests := slices.Collect(maps.Values(f.watched))

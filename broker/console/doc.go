@@ -49,6 +49,8 @@
 //	                            {"about","text","do","error"} in the order of the questions. about=group:billing says
 //	                            what a group is waiting for
 //	GET  /api/wait/...          responds when a condition holds: package await describes it
+//	POST /api/clear             deletes the records of all topics, and returns 204 with a header Oncelog-Note for each group
+//	                            that is behind, and each open transaction. 404 if oncelog.reset.enable is off
 //	POST /api/reset             deletes all topics, groups, transactions and faults, and returns 204 when they are gone.
 //	                            A body is a fixture (package fixture), from which the brokers start anew; ?fixture=shop.jsonl
 //	                            names one that they were started with. ?keep_times=true keeps the times of its records.
@@ -58,7 +60,7 @@
 //	POST /api/clock             {"by":"1h"} advances the brokers' clock by an hour, and returns {"ahead":"1h0m0s"} when all due
 //	                            work is done; GET returns how far the clock is ahead. 404 if oncelog.reset.enable is off
 //
-// An error response is {"error":"why"}; for faults, demos, resets, sends, the clock and /api/why it is plain text. Without a
+// An error response is {"error":"why"}; for faults, demos, clears, resets, sends, the clock and /api/why it is plain text. Without a
 // token, each request needs a Host that is localhost or an IP address. Requests from pages of other origins are
 // rejected. The page runs under a content security policy that forbids inline scripts, style elements and style
 // attributes; a script may still set element.style.

@@ -66,6 +66,8 @@ type Config struct {
 	Wait http.Handler
 	// Reset serves /api/reset. If it is nil, the brokers cannot be reset.
 	Reset http.Handler
+	// Clear serves /api/clear. If it is nil, the topics cannot be cleared.
+	Clear http.Handler
 	// Send serves /api/send. If it is nil, that route is unavailable.
 	Send http.Handler
 	// Clock serves /api/clock. If it is nil, the brokers' clock cannot be moved.
@@ -156,6 +158,7 @@ func New(cfg Config) *Server {
 	s.mux.Handle("/api/wait/", orNone(cfg.Wait, "nobody can wait for anything here"))
 	s.mux.Handle("/api/cluster", orNone(cfg.Commands, noCommands))
 	s.mux.Handle("/api/reset", orNone(cfg.Reset, noReset))
+	s.mux.Handle("/api/clear", orNone(cfg.Clear, noClear))
 	s.mux.Handle("POST /api/send", orNone(cfg.Send, noSend))
 	s.mux.Handle("/api/clock", orNone(cfg.Clock, noClock))
 	s.mux.HandleFunc("/api/", func(w http.ResponseWriter, r *http.Request) {
@@ -169,6 +172,9 @@ func New(cfg Config) *Server {
 const noCommands = "brokers cannot be killed or paused here: start them with oncelog dev --faults or --processes"
 
 const noReset = "a reset is not allowed here, because it deletes all topics: use a broker of oncelog dev, or start the broker with --set oncelog.reset.enable=true"
+
+const noClear = "a clear is not allowed here, because it deletes the records of all topics: " +
+	"use a broker of oncelog dev, or start the broker with --set oncelog.reset.enable=true"
 
 const noSend = "records cannot be sent here: use a broker of oncelog dev, or start the broker with --set oncelog.reset.enable=true"
 

@@ -70,6 +70,8 @@ const (
 	Leader
 	// Broker: a broker's own state changed: State ("started", "stopped", "paused"...), Reason.
 	// State is "clock" if it has moved the clock of the cluster, and "reset", with Took, if it has reset the cluster.
+	// It is "cleared", with Topic, Partition and Offset to LastOffset, if it has deleted these records in a clear. One event
+	// with "clear" and Took follows those of all partitions.
 	Broker
 	// Fault: a fault rule fired: Rule, API, State (the rule's action), Outcome, Reason (the rule's text and the outcome),
 	// Code if it responds with an error, and the names from the request. Lasting is set if the fault continues until the

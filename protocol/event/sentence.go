@@ -246,6 +246,10 @@ func (e *Event) brokerState() string {
 		return "can reach the other brokers again"
 	case "reset":
 		return "has reset the cluster: all topics, groups and transactions are deleted"
+	case "clear":
+		return "has cleared the cluster: the records of all topics are deleted"
+	case "cleared":
+		return "has cleared " + Offsets(e.Offset, e.LastOffset) + " of " + e.Place()
 	case "clock":
 		return "let time go by: " + e.Reason
 	}

@@ -89,7 +89,7 @@ const moves = {
     p.readers.sort((a, b) => a.client === b.client ? a.node - b.node : a.client < b.client ? -1 : 1)
   },
   broker(state, e) {
-    if (['clock', 'reset'].includes(e.state)) return // these change the cluster, not the state of the broker
+    if (['clock', 'reset', 'clear', 'cleared'].includes(e.state)) return // these change the cluster, not the state of the broker
     const node = state.nodes.find(n => n.id === e.node)
     const now = { started: 'up', resumed: 'up', rejoined: 'up', stopped: 'down', killed: 'down' }[e.state] ?? e.state
     if (node && now) node.state = now

@@ -8,8 +8,10 @@ import (
 )
 
 type brokers struct {
-	states []*Event
-	resets []*Event
+	states  []*Event
+	resets  []*Event
+	clears  []*Event
+	cleared []*Event // the partitions of all clears
 	// covered has the oldest event of each broker that it discards as early as the events of writes. The key -1 stands for any broker.
 	covered map[int32]*Event
 }
@@ -19,9 +21,14 @@ func (h *History) findBrokers() {
 	for e := range h.all {
 		switch e.Kind {
 		case event.Broker:
-			if IsReset(e.Event) {
+			switch {
+			case IsReset(e.Event):
 				h.brokers.resets = append(h.brokers.resets, e)
-			} else if !movesClock(e) {
+			case isClear(e):
+				h.brokers.clears = append(h.brokers.clears, e)
+			case isCleared(e):
+				h.brokers.cleared = append(h.brokers.cleared, e)
+			case !movesClock(e):
 				h.brokers.states = append(h.brokers.states, e)
 			}
 		case event.Request, event.Append, event.Advance:

@@ -11,6 +11,7 @@
 //	groups.go        the members and commits of groups
 //	brokers.go       which brokers were down, and which writes their events cover
 //	resets.go        the errors that a reset has caused
+//	clears.go        the records that clears have deleted
 //	deletions.go     the errors that the deletion of a topic has caused
 //	creations.go     the clients that gave up after they had created a topic
 //	activity.go      which topics and groups were used since some time

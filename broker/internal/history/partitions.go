@@ -40,7 +40,8 @@ type Partition struct {
 	Deliveries  []*Event  // the changes of records in share groups
 
 	log       *log
-	recreated *Event // the first event after the deletion of a log with records
+	clears    []*Event // with the offsets that each has deleted
+	recreated *Event   // the first event after the deletion of a log with records
 }
 
 // Partition returns what happened in a partition. It is never nil.
@@ -118,6 +119,10 @@ func (h *History) addToPartition(p *Partition, e *Event) {
 		p.Leaders = append(p.Leaders, e)
 		if e.Leader >= 0 {
 			h.elections[e.Topic] = append(h.elections[e.Topic], e)
+		}
+	case event.Broker:
+		if isCleared(e) {
+			p.clears = append(p.clears, e)
 		}
 	case event.Fault:
 		p.Faults = append(p.Faults, e)

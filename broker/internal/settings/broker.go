@@ -352,7 +352,7 @@ var brokerKeys = newKeyTable(slices.Concat(securityKeys, shareKeys, shareCoordin
 		doc: "When the broker forces records to the disk: always (before it acknowledges them), interval=500ms, or never (the " +
 			"operating system decides, as with Kafka)."},
 	{name: "oncelog.reset.enable", typ: typeBoolean, def: "false", bind: func(s *Broker) any { return &s.ResetEnabled },
-		doc: "Whether POST /api/reset and oncelog reset can delete all topics, groups and transactions, for tests."},
+		doc: "Whether oncelog clear, oncelog reset and their HTTP routes can delete all records, topics and groups, for tests."},
 	{name: "oncelog.strict", typ: typeBoolean, def: "false", internal: true, bind: func(s *Broker) any { return &s.Strict },
 		doc: "Whether clients meet Kafka's races in every run, such as a new topic that is still unknown. This is the strict mode, for tests."},
 	{name: "process.roles", typ: typeList, null: true, strict: listOf("broker", "controller"),

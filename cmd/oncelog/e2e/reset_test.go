@@ -139,8 +139,8 @@ func TestCommandsTakeTheAddressThatABrowserShows(t *testing.T) {
 	}
 }
 
-// oncelog reset succeeds only where oncelog.reset.enable allows it. Otherwise, or if the address is unreachable or
-// invalid, its error says what to do.
+// oncelog reset and clear succeed only where oncelog.reset.enable allows it. Otherwise, or if the address is unreachable
+// or invalid, the error says what to do.
 func TestResetSaysWhyNot(t *testing.T) {
 	serve := func(args ...string) string {
 		p := start(t, append([]string{"serve", "--set", "listeners=PLAINTEXT://localhost:0", "--set", "log.dirs=" + filepath.Join(t.TempDir(), "data"), "--http", "localhost:0"}, args...)...)
@@ -166,8 +166,10 @@ func TestResetSaysWhyNot(t *testing.T) {
 		{"nobody", unused, cli.ExitUnreachable, "start oncelog dev"},
 		{"no address", "local host", cli.ExitUsage, "host:port"},
 	} {
-		if code, _, errOut := execute(t, "", "reset", "-b", test.address); code != test.code || !strings.Contains(errOut, test.want) {
-			t.Errorf("%s: exit %d, %q; want %d and %q", test.what, code, errOut, test.code, test.want)
+		for _, command := range []string{"reset", "clear"} {
+			if code, _, errOut := execute(t, "", command, "-b", test.address); code != test.code || !strings.Contains(errOut, test.want) {
+				t.Errorf("%s, %s: exit %d, %q; want %d and %q", command, test.what, code, errOut, test.code, test.want)
+			}
 		}
 	}
 }

@@ -44,6 +44,7 @@ func heavyCalls() map[string][]heavyCall {
 		"GET /api/overview":   {{target: "/api/overview"}},
 		"GET /api/topic":      {{target: "/api/topic?name=TOPIC"}},
 		"GET /api/history":    {{target: "/api/history?topic=TOPIC&partition=0&offset=5"}},
+		"POST /api/clear":     nil,
 		"GET /api/group":      nil,
 		"GET /api/subject":    nil,
 		"GET /api/state":      {{target: "/api/state"}},

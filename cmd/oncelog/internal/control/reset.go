@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 )
 
 // resetFlags holds the flags of the reset command: the broker to reset and the fixture to load.
@@ -34,7 +32,7 @@ func ResetCommand(a *cli.App) *cobra.Command {
 		Long: `Delete all topics, groups, transactions and faults of a broker or cluster that oncelog dev
 runs. Clients stay connected. What was changed while the broker ran is as it was at its
 start: dynamic settings, quotas and transaction.version. Producer ids are not given out
-again.
+again. If your application keeps running between the tests, use oncelog clear instead.
 
 With --fixture, the broker then starts from a file, with topics, records and offsets of groups;
 oncelog save writes such files. The times of all records move by the same span, so that the
@@ -63,18 +61,8 @@ func reset(ctx context.Context, a *cli.App, f *resetFlags) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*local.ResetTime)
-	defer cancel()
-	response, err := f.RequestPage(ctx, http.MethodPost, path, body)
-	if err != nil {
+	if _, err := requestDeletion(ctx, &f.ControlFlags, path, body); err != nil {
 		return err
-	}
-	if err := response.Body.Close(); err != nil {
-		return err
-	}
-	if response.StatusCode != http.StatusNoContent {
-		return cli.Failed(cli.ExitFailed, "nothing was deleted: the program at %s is not a broker's console; it returned %s",
-			response.Request.URL.Host, response.Status)
 	}
 	done := "Deleted all topics, groups, transactions and faults."
 	if f.fixture != "" {

@@ -28,6 +28,8 @@ type Brokers interface {
 	Reset(ctx context.Context) error
 	// ResetTo resets like Reset, and then loads a fixture while clients are held back.
 	ResetTo(ctx context.Context, s Start) error
+	// Clear deletes the records of all topics through a running broker, and returns the notes of broker.Broker.Clear.
+	Clear(ctx context.Context) (notes []string, err error)
 	// MoveClock advances the cluster's clock through a running broker, and returns how far it is then ahead. If by is 0,
 	// it only reads the clock.
 	MoveClock(ctx context.Context, by time.Duration) (ahead time.Duration, err error)
@@ -85,6 +87,15 @@ func (h Here) ResetTo(ctx context.Context, s Start) error {
 		return s.replace(ctx, b)
 	}
 	return ErrNoneRuns
+}
+
+// Clear implements Brokers.
+func (h Here) Clear(ctx context.Context) (notes []string, err error) {
+	b := h.Healthy()
+	if b == nil {
+		return nil, ErrNoneRuns
+	}
+	return b.Clear(ctx)
 }
 
 func (h Here) MoveClock(ctx context.Context, by time.Duration) (ahead time.Duration, err error) {

@@ -67,6 +67,7 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 		mux := http.NewServeMux()
 		mux.HandleFunc("POST /api/reset", c.resetHandler())
 		config.Reset = mux
+		config.Clear = clearHandler(c.Brokers.Clear)
 		config.Clock = clockHandler(c.Brokers.MoveClock)
 	}
 	return console.New(config)

@@ -34,7 +34,7 @@ func describe(t *testing.T) []byte {
 	for _, o := range operations {
 		method, path, _ := strings.Cut(o.route, " ")
 		done := s.content("The request is done.", o.answer)
-		if strings.HasPrefix(path, "/api/wait/") || path == "/api/faults/{id}/end" {
+		if strings.HasPrefix(path, "/api/wait/") || path == "/api/faults/{id}/end" || path == "/api/clear" {
 			note := object{"description": "What could not be checked. Each note has its own header.", "schema": object{"type": "string"}}
 			done["headers"] = object{"Oncelog-Note": note}
 		}

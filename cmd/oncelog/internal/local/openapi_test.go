@@ -52,6 +52,8 @@ type operation struct {
 var operations = []operation{
 	{"POST /api/reset", "Deletes all topics, groups, transactions and faults, and then starts from a fixture, if there is one.",
 		"fixture keep_times", text, nil, "/api/reset", `{"topic": "orders", "value": "one"}`},
+	{"POST /api/clear", "Deletes the records of all topics, and keeps topics, schemas, groups, producers and faults.",
+		"", nil, nil, "", ""},
 	{"POST /api/send", "Appends records in the form of a fixture, and waits for their acknowledgment. " +
 		"Fault rules for requests do not apply to these writes.",
 		"", text, nil, "/api/send", `{"topic": "payments", "value": "one"}`},

@@ -30,6 +30,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/conformance/nemesis"
+	"github.com/oncelog/oncelog/internal/notes"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -282,15 +283,33 @@ func (p *Brokers) reset(ctx context.Context, query string, fixture []byte) error
 	return local.ErrNoneRuns
 }
 
-// MoveClock advances the cluster's clock, or only reads it if by is 0, and returns how far it is ahead. It sends the
-// request to a running broker, preferably one that can reach the others.
-func (p *Brokers) MoveClock(ctx context.Context, by time.Duration) (ahead time.Duration, err error) {
-	var running *process
+// Clear deletes the records of all topics, with a request to the HTTP API of a running broker.
+func (p *Brokers) Clear(ctx context.Context) ([]string, error) {
+	running := p.healthy()
+	if running == nil {
+		return nil, local.ErrNoneRuns
+	}
+	response, err := sendRequest(ctx, http.MethodPost, running.URL()+"/api/clear", p.Token, nil)
+	if err != nil {
+		return nil, fmt.Errorf("broker %d: %w", running.ID, err)
+	}
+	return response.Header.Values(notes.Header), response.Body.Close()
+}
+
+// healthy returns a running broker, preferably one that can reach the others, or nil if none runs.
+func (p *Brokers) healthy() (running *process) {
 	for _, one := range p.list() {
 		if state, _ := one.state(); state == local.Running && (running == nil || p.State(running.ID) != "") {
 			running = one
 		}
 	}
+	return running
+}
+
+// MoveClock advances the cluster's clock, or only reads it if by is 0, and returns how far it is ahead. It sends the
+// request to a running broker, preferably one that can reach the others.
+func (p *Brokers) MoveClock(ctx context.Context, by time.Duration) (ahead time.Duration, err error) {
+	running := p.healthy()
 	if running == nil {
 		return 0, local.ErrNoneRuns
 	}

@@ -106,7 +106,7 @@ func RootCommand(a *cli.App) *cobra.Command {
 			trycmd.TryCommand(a), trycmd.DemoCommand(a), check.ConformanceCommand(a),
 		}},
 		{"Test your program:", []*cobra.Command{
-			control.WaitCommand(a), records.SaveCommand(a), control.ResetCommand(a), control.ClockCommand(a),
+			control.WaitCommand(a), records.SaveCommand(a), control.ClearCommand(a), control.ResetCommand(a), control.ClockCommand(a),
 		}},
 		{"Write, read and look inside:", []*cobra.Command{
 			admin.TopicCommand(a), records.ProduceCommand(a), records.ConsumeCommand(a), records.FindCommand(a),

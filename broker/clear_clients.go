@@ -1,0 +1,220 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/fetching"
+	sharestore "github.com/oncelog/oncelog/broker/share/store"
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/txn"
+)
+
+// This file has the part of a clear that runs on the coordinators, and the notes about groups and transactions.
+
+const (
+	// clearMarkerTime is how long a clear waits for the markers of transactions that have ended. A fault can hold them back.
+	clearMarkerTime = 2 * time.Second
+	// clearMarkerPause is the time between two checks for them.
+	clearMarkerPause = time.Millisecond
+	// maxClearNotes limits the notes about groups, and those about transactions. One more counts the rest.
+	maxClearNotes = 20
+)
+
+// localOpenTransactions waits for the markers of the transactions that have ended at this coordinator, and then returns
+// the transactions that still block consumers.
+func (b *Broker) localOpenTransactions(ctx context.Context, _ struct{}) ([]txn.Listed, error) {
+	list := func(states ...string) ([]txn.Listed, error) {
+		reply, err := b.txns.List(ctx, txn.ListRequest{States: append(states, "PrepareCommit", "PrepareAbort"), Duration: -1})
+		return reply.Transactions, err
+	}
+	ending, err := list()
+	for began := time.Now(); err == nil && len(ending) > 0 && time.Since(began) < clearMarkerTime; {
+		if !sleep.For(ctx, clearMarkerPause) {
+			return nil, ctx.Err()
+		}
+		var now []txn.Listed
+		now, err = list()
+		ending = slices.DeleteFunc(ending, func(t txn.Listed) bool { return !slices.Contains(now, t) })
+	}
+	if err != nil {
+		return nil, err
+	}
+	return list("Ongoing")
+}
+
+// A groupPosition describes how far a group of any type has consumed its partitions.
+type groupPosition struct {
+	Group   string           `json:"group"`
+	Share   bool             `json:"share,omitempty"`
+	Claimed []namedPartition `json:"claimed,omitempty"` // by its members; the index can be fetching.AnyIndex
+	Offsets []groupOffset    `json:"offsets,omitempty"`
+}
+
+// A groupOffset is the first offset of a partition that a group has not committed or acknowledged.
+type groupOffset struct {
+	namedPartition
+	Offset int64 `json:"offset"`
+}
+
+func shareGroupsOf(groups []groupPosition) (names []string) {
+	for _, g := range groups {
+		if g.Share {
+			names = append(names, g.Group)
+		}
+	}
+	return names
+}
+
+// localGroupPositions returns the positions of the groups that this broker coordinates.
+func (b *Broker) localGroupPositions(ctx context.Context, _ struct{}) (groups []groupPosition, err error) {
+	var listed kmsg.ListGroupsResponse
+	if err := cmp.Or(b.groups.ListGroups(ctx, new(kmsg.ListGroupsRequest), &listed), kerr.ErrorForCode(listed.ErrorCode)); err != nil {
+		return nil, fmt.Errorf("list the groups: %w", err)
+	}
+	for _, one := range listed.Groups {
+		g := groupPosition{Group: one.Group, Share: one.GroupType == "share"}
+		if err := b.fillGroupPosition(ctx, &g); err != nil {
+			return nil, fmt.Errorf("group %s: %w", g.Group, err)
+		}
+		groups = append(groups, g)
+	}
+	return groups, nil
+}
+
+func (b *Broker) fillGroupPosition(ctx context.Context, g *groupPosition) error {
+	claims, err := b.groups.ClaimsOfGroup(ctx, g.Group)
+	if err != nil {
+		return err
+	}
+	for _, claim := range claims {
+		for _, p := range claim.Partitions {
+			g.Claimed = append(g.Claimed, namedPartition(p))
+		}
+	}
+	if g.Share {
+		g.Offsets, err = b.acknowledgedOffsets(ctx, g.Group)
+	} else {
+		g.Offsets, err = b.committedOffsets(ctx, g.Group)
+	}
+	return err
+}
+
+// committedOffsets returns all committed offsets of a group that this broker coordinates.
+func (b *Broker) committedOffsets(ctx context.Context, group string) (offsets []groupOffset, err error) {
+	const withTopicNames = 8 // a version of OffsetFetch
+	request := kmsg.OffsetFetchRequest{Version: withTopicNames, Groups: []kmsg.OffsetFetchRequestGroup{kmsg.NewOffsetFetchRequestGroup()}}
+	request.Groups[0].Group = group
+	var response kmsg.OffsetFetchResponse
+	if err := b.groups.OffsetFetch(ctx, &request, &response); err != nil {
+		return nil, err
+	}
+	for _, t := range response.Groups[0].Topics {
+		for _, p := range t.Partitions {
+			if p.Offset >= 0 {
+				offsets = append(offsets, groupOffset{namedPartition{t.Topic, p.Partition}, p.Offset})
+			}
+		}
+	}
+	return offsets, kerr.ErrorForCode(response.Groups[0].ErrorCode)
+}
+
+// acknowledgedOffsets is like committedOffsets for a share group. It uses the stored state, which can be older than that of
+// the partition's leader.
+func (b *Broker) acknowledgedOffsets(ctx context.Context, group string) (offsets []groupOffset, err error) {
+	partitions, err := b.groups.SharePartitions(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range partitions {
+		t, exists := b.image().TopicByID(p.Topic)
+		if !exists {
+			continue
+		}
+		state, err := shareStore{b}.ask(ctx, sharestore.Request{Kind: sharestore.Summary, Key: shareKey(group, p), WithBatches: true})
+		if err != nil {
+			return nil, err
+		}
+		offset := state.Start
+		for _, done := range doneRanges(state.Batches) {
+			if done.First <= offset && offset <= done.Last {
+				offset = done.Last + 1
+			}
+		}
+		if state.Start >= 0 {
+			offsets = append(offsets, groupOffset{namedPartition{t.Name, p.Index}, offset})
+		}
+	}
+	return offsets, nil
+}
+
+// notes returns the notes about the groups that are behind, and about the open transactions.
+func (p *clearPlan) notes() []string {
+	ranges := slices.SortedFunc(maps.Values(p.ranges), func(x, y clearRange) int { return x.compare(y.namedPartition) })
+	behind, open := map[string][]namedPartition{}, map[string][]namedPartition{}
+	for _, g := range p.groups {
+		if unread := g.unreadIn(ranges); len(unread) > 0 {
+			behind[g.Group] = unread
+		}
+	}
+	for _, r := range ranges {
+		for _, producer := range r.Open {
+			name := cmp.Or(p.transactions[producer], fmt.Sprint("producer ", producer))
+			open[name] = append(open[name], r.namedPartition)
+		}
+	}
+	const (
+		behindText = "group %s had not committed all records of %s that the clear has deleted. Records that it has fetched can reach " +
+			"the next test, and it can skip a record of that test. Wait for the group before the clear"
+		openText = "the transaction of %s is still open in %s, so the clear has kept its records and all later ones. " +
+			"It blocks read_committed consumers, and the records can reach the next test"
+	)
+	return append(notesAbout(behind, behindText, "groups are behind"), notesAbout(open, openText, "transactions are open")...)
+}
+
+// unreadIn returns the partitions in which the ranges have records that g has not consumed. A partition that no member claims counts
+// only if the offset is in range until now, so that a group of an earlier test is not named at each clear.
+func (g *groupPosition) unreadIn(ranges []clearRange) (unread []namedPartition) {
+	offsets, claimed := map[namedPartition]int64{}, map[namedPartition]bool{}
+	for _, o := range g.Offsets {
+		offsets[o.namedPartition] = o.Offset
+	}
+	for _, p := range g.Claimed {
+		claimed[p] = true
+	}
+	for _, r := range ranges {
+		offset, hasOffset := offsets[r.namedPartition]
+		if start, ok := r.ShareStarts[g.Group]; ok {
+			offset, hasOffset = max(offset, start), true
+		}
+		isClaimed := claimed[r.namedPartition] || claimed[namedPartition{r.Topic, fetching.AnyIndex}]
+		if !r.isEmpty() && offset < r.To && (isClaimed || hasOffset && offset >= r.From) {
+			unread = append(unread, r.namedPartition)
+		}
+	}
+	return unread
+}
+
+// notesAbout formats a note for each name and its partitions. rest completes the note that counts those beyond maxClearNotes.
+func notesAbout(partitions map[string][]namedPartition, format, rest string) (notes []string) {
+	const longestName = 200
+	for _, name := range slices.Sorted(maps.Keys(partitions)) {
+		if len(notes) == maxClearNotes {
+			return append(notes, fmt.Sprintf("%d more %s", len(partitions)-len(notes), rest))
+		}
+		where := partitions[name][0].String()
+		if others := len(partitions[name]) - 1; others > 0 {
+			where += " and " + protocol.Count(others, "other partition")
+		}
+		notes = append(notes, fmt.Sprintf(format, protocol.Printable(protocol.Shorten(name, longestName)), where))
+	}
+	return notes
+}
