@@ -20,14 +20,15 @@ import (
 type reading struct {
 	*progress.Reading
 	cluster  *Cluster
-	examiner *diagnosis.Examiner // set at the timeout
+	examiner *diagnosis.Examiner      // set at the timeout
+	emptied  map[progress.Place]int64 // the ends at the call, if all records before them were deleted
 }
 
 // Group waits until a group has consumed the topics: its committed offsets are past every committed record that existed
 // at the call. Markers, aborted records, the gaps that compaction leaves and records of open transactions do not count.
 // An offset beyond the end of the log is ignored.
 //
-// If the topics are empty, or unchanged since the previous wait in c.Reads, Group allows 200 ms for records to arrive. It
+// If the topics have no records, or are unchanged since the previous wait in c.Reads, Group allows 200 ms for records to arrive. It
 // follows a stream processor through its repartition topics.
 //
 // It works for consumer groups of both protocols and for share groups. A share group has consumed a record once it is
@@ -123,7 +124,7 @@ func (r *reading) hasRewound(ctx context.Context) (rewound bool, err error) {
 // noteEmptyTopics calls Note if the wait has succeeded although the group has consumed no record of the topics.
 func (r *reading) noteEmptyTopics(ctx context.Context) {
 	for p := range r.Ends {
-		if r.At[p] > 0 {
+		if r.At[p] > r.emptied[p] {
 			return
 		}
 	}

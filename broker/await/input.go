@@ -47,6 +47,11 @@ func (r *reading) allowForInput(ctx context.Context) (arrived, done bool, err er
 		if done, err = r.done(ctx); err != nil || r.Gone != "" {
 			return false, err
 		}
+		if deadline.IsZero() && done {
+			if err := r.findEmptied(ctx); err != nil {
+				return false, err
+			}
+		}
 		isNew := r.hasNewInput()
 		if deadline.IsZero() {
 			present, deadline = isNew, time.Now().Add(min(inputTime, timeLeft(ctx)/2))
@@ -57,6 +62,15 @@ func (r *reading) allowForInput(ctx context.Context) (arrived, done bool, err er
 	return arrived, done, err
 }
 
+// findEmptied sets r.emptied if all records of the topics were deleted, as by a clear.
+func (r *reading) findEmptied(ctx context.Context) error {
+	isEmptied, err := r.AllDeleted(ctx)
+	if isEmptied {
+		r.emptied = maps.Clone(r.Ends)
+	}
+	return err
+}
+
 // hasNewInput reports whether a topic has grown since the previous wait for it, or is not empty if there was none.
 func (r *reading) hasNewInput() bool {
 	for p, end := range r.Ends {
@@ -64,7 +78,7 @@ func (r *reading) hasNewInput() bool {
 		if seen.id != r.TopicID(p.Topic) {
 			seen = position{}
 		}
-		if end > seen.at[p.Partition] {
+		if end > max(seen.at[p.Partition], r.emptied[p]) {
 			return true
 		}
 	}

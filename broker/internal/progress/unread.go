@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -49,6 +50,30 @@ func (r *Reading) needOf(ctx context.Context, p Place, end int64) (need int64, k
 			return t.last() + 1, true, nil
 		}
 	}
+}
+
+// AllDeleted reports whether the topics have had records before r.Ends, and none of the committed ones is left.
+func (r *Reading) AllDeleted(ctx context.Context) (bool, error) {
+	starts, err := r.admin.ListStartOffsets(ctx, r.Topics...)
+	if err = cmp.Or(err, starts.Error()); err != nil {
+		return false, err
+	}
+	startOf := func(p Place) int64 { return starts[p.Topic][p.Partition].Offset }
+	places := slices.Collect(maps.Keys(r.Ends))
+	if !slices.ContainsFunc(places, func(p Place) bool { return startOf(p) > 0 }) {
+		return false, nil
+	}
+	left := func(p Place) int64 { return r.Ends[p] - startOf(p) }
+	slices.SortFunc(places, func(a, b Place) int { return cmp.Compare(left(b), left(a)) }) // the others often have only a marker
+	for _, p := range places {
+		if left(p) <= 0 {
+			break
+		}
+		if need, known, err := r.needOf(ctx, p, r.Ends[p]); err != nil || !known || need > startOf(p) {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 // log returns the metadata of p's topic, and p's log start offset.
