@@ -7,7 +7,7 @@
 //	topics.go   what was written to each topic, rejected or aborted
 //	readers.go  what each group was sent; commits.go what it committed; members.go how its members ended
 //	failures.go the writes and commits that were rejected or dropped
-//	brokers.go  the faults, the brokers that were down, and the last reset
+//	brokers.go  the faults, the brokers that were down, and the last reset or clear
 //	text.go     lists and counts
 package account
 
@@ -51,7 +51,7 @@ type Topic struct {
 
 // A Scope selects the facts of an Account. Fields that are not set select all.
 type Scope struct {
-	Since  time.Time // an account never reaches back beyond the last reset
+	Since  time.Time // an account never reaches back beyond the last reset or clear
 	Topics []string
 	Group  string // also leaves out the topics that it has not used
 }
@@ -64,7 +64,7 @@ const (
 	AboutTopic  Kind = iota
 	AboutReader      // a group, or a client without one
 	AboutFault
-	AboutBroker  // also about a reset
+	AboutBroker  // also about a reset or a clear
 	AboutDown    // a broker that is still down
 	AboutAbsence // of all clients but the test
 )
@@ -118,10 +118,7 @@ func Of(sources Sources, scope Scope) Account {
 	if !scope.Since.IsZero() {
 		p.from = scope.Since.UnixNano()
 	}
-	lines := p.resetLines()
-	if reset := h.LastReset(); reset != nil {
-		p.from = max(p.from, reset.At)
-	}
+	lines := p.beginAtLastDeletion()
 	p.active, p.hasChanges = h.ActivitySince(time.Unix(0, p.from)), !p.Partial && h.CoversChangesSince(time.Unix(0, p.from))
 	p.findPartitions()
 	readings := p.activeReaders()

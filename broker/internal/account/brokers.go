@@ -14,14 +14,22 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// resetLines returns a line if a reset has deleted records of the period.
-func (p *period) resetLines() []Line {
-	reset := p.History.LastReset()
-	if reset == nil || len(history.Before(inPeriod(p, p.History.Batches), reset)) == 0 {
+// beginAtLastDeletion moves the start of the period to the last reset or clear. It returns a line if that leaves out records.
+func (p *period) beginAtLastDeletion() []Line {
+	batches := inPeriod(p, p.History.Batches)
+	var before []*history.Batch
+	var deletion string
+	if reset := p.History.LastReset(); reset != nil && reset.At >= p.from {
+		p.from, deletion, before = reset.At, "reset", history.Before(batches, reset)
+	}
+	if cleared := p.History.SinceClear(time.Unix(0, p.from)).UnixNano(); cleared > p.from {
+		p.from, deletion, before = cleared, "cleared", history.During(batches, 0, cleared)
+	}
+	if len(before) == 0 {
 		return nil
 	}
-	const text = "was reset; the other lines cover only the time since then"
-	return []Line{{AboutBroker, "cluster", text, span{first: reset.At, last: math.MaxInt64}}}
+	text := "was " + deletion + "; the other lines cover only the time since then"
+	return []Line{{AboutBroker, "cluster", text, span{first: p.from, last: math.MaxInt64}}}
 }
 
 // faultLines returns a line for each fault rule that has fired.

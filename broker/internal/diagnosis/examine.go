@@ -248,6 +248,12 @@ func (x *Examiner) addOffsets(ctx context.Context, f *facts, r *progress.Reading
 	if f.Backlog, err = r.Backlog(ctx); err != nil {
 		return err
 	}
+	if len(f.Deleted) > 0 {
+		f.Deleted = slices.DeleteFunc(f.Deleted, func(p progress.Place) bool {
+			return x.history.Partition(history.PartitionID(p)).ClearedBy(r.At[p]) != nil
+		})
+		f.Lags = f.Lags && len(f.Deleted)+len(f.Unread)+len(f.Blocked)+len(f.stale) > 0 // a lag of cleared records is none of markers
+	}
 	if f.Type == progress.Share && len(f.Unread) > 0 {
 		f.offsetReset = r.GroupSetting(ctx, "share.auto.offset.reset")
 		f.deadLetterTopic = r.GroupSetting(ctx, "errors.deadletterqueue.topic.name")

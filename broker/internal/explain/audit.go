@@ -98,7 +98,7 @@ func Check(ctx context.Context, client *kgo.Client, q Query) (*Audit, error) {
 	a := audit(h, wanted, load)
 	a.compareAborted(load)
 	a.outages, a.until = outages, until
-	a.findGapsIn(h.ActivitySince(q.Since), ends, endsErr)
+	a.findGapsIn(h.ActivitySince(h.SinceClear(q.Since)), ends, endsErr)
 	a.findDeletedSuspects(q, cluster.Topics)
 	a.Gaps, a.partial = append(a.Gaps, missing...), len(missing) > 0
 	return a, nil

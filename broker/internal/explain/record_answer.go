@@ -198,12 +198,15 @@ func (n *recordNarrator) overwritten() {
 	}
 }
 
-// missing explains why no record can be read at an offset: retention, compaction, truncation or incomplete replication.
+// missing explains why no record can be read at an offset: a clear, retention, compaction, truncation or incomplete replication.
 // It returns an error if the offset does not exist yet or nothing is known about it.
 func (s *Stretch) missing(h *history.History, offset int64) (Answer, error) {
 	n := &narrator{history: h}
 	name := fmt.Sprintf("%s-%d", s.topic, s.partition)
-	switch {
+	switch cleared := h.Partition(s.id()).ClearedBy(offset); {
+	case offset < s.LogStart && cleared != nil:
+		n.addf("No longer stored: a clear deleted %s of %s at %s.", event.Offsets(cleared.Offset, cleared.LastOffset), name, timeOf(cleared.Event))
+		return n.answer(), nil
 	case offset < s.LogStart:
 		n.addf("No longer stored: retention or a DeleteRecords request has deleted the records before offset %d of %s.", s.LogStart, name)
 		return n.answer(), nil

@@ -45,6 +45,7 @@ func (a *Audit) recovered(r *history.Rejection) bool {
 		if r.TopicCreated == nil {
 			return false
 		}
+	case code == kerr.OffsetOutOfRange && a.history.AsksForCleared(r): // the clear has given a note about its group
 	case !code.Retriable && !slices.Contains(passing, code):
 		return false
 	}

@@ -51,16 +51,18 @@ func Problems(ctx context.Context, client *kgo.Client, q Query, limit int) (foun
 	return reword(a.history, mostUrgent(append(found, reading...), limit)), append(unknown, a.notes()...), nil
 }
 
-// Summarize returns all problems that q selects, ranked and grouped for a person to read.
+// Summarize returns all problems since the last clear that q selects, ranked and grouped for a person to read.
 func Summarize(ctx context.Context, client *kgo.Client, q Query) (*Summary, error) {
 	a, err := checkSettled(ctx, client, q)
 	if err != nil {
 		return nil, err
 	}
+	scope := q.scope()
+	q.Since = a.history.SinceClear(q.Since)
 	s := summarize(ctx, client, q, a)
 	s.Unknown = slices.Concat(s.Unknown, a.notes())
 	if e := a.history.WritesSince(); e != nil {
-		s.Since = time.Unix(0, e.At)
+		s.Since = a.history.SinceClear(time.Unix(0, e.At))
 	}
 	s.Present = append(s.Present, missingRetryLines(a.history, q)...)
 	if e := history.Last(a.history.MissingRetries(), func(e *history.Event) bool { return q.selects(e.Event) }); e != nil {
@@ -71,7 +73,7 @@ func Summarize(ctx context.Context, client *kgo.Client, q Query) (*Summary, erro
 	if !s.hasCause() || len(a.history.Down()) > 0 {
 		ctx, cancel := step(ctx, statusTime)
 		defer cancel()
-		s.account = x.Account(ctx, q.scope(), a.partial)
+		s.account = x.Account(ctx, scope, a.partial)
 	}
 	return s, nil
 }

@@ -211,10 +211,13 @@ func (p *readership) isPassedByMember(f readers.Finding) bool {
 }
 
 // trim advances c.First to the first record that the consumer would have got. Offsets that were deleted stay, unless a
-// share group began after them.
+// clear has deleted them, or a share group began after them.
 func (c *candidate) trim(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail) error {
 	if c.problem == AbortedSent {
 		return nil // its offsets are those of batches
+	}
+	if c.First = c.in.history.Partition(partitionID(c.in.topic, c.in.partition)).ClearedEnd(c.First); c.First >= c.End {
+		return nil
 	}
 	first := c.End
 	ends, err := logread.Batches(ctx, client, topic, c.in.partition, c.First, func(b record.Batch) error {

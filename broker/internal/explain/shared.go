@@ -54,8 +54,10 @@ func (h fetchHistories) isRecent(r *readers.Range) bool {
 func SummarizeEvents(events []event.Event, partial bool, q Query, unreachable error) (*Summary, error) {
 	a := audit(history.New(events), func(string) bool { return true }, func([]*write) error { return unreachable })
 	a.until = time.Now().UnixNano()
+	scope := q.scope()
+	q.Since = a.history.SinceClear(q.Since)
 	s := rank(a, q.selects, nil, []string{fmt.Sprintf("Only the brokers' events were checked: %v.", unreachable)})
-	s.account = account.Of(account.Sources{History: a.history, Partial: partial}, q.scope())
+	s.account = account.Of(account.Sources{History: a.history, Partial: partial}, scope)
 	for _, o := range a.history.Outages() {
 		if o.End == nil && o.Cause != nil && o.Cause.End == nil {
 			s.keptDown = append(s.keptDown, fmt.Sprintf("rule %s keeps broker %d down", protocol.Printable(o.Cause.Rule), o.Node))
