@@ -23,6 +23,7 @@ type commit struct {
 	partitions []partition
 	offsets    []committed
 	codes      []*int16 // error codes in the response, for all partitions that exist
+	stored     func()   // reports that the offsets are stored, also if the request has timed out before
 }
 
 // add validates the offset o for partition index of a topic with count partitions. It adds a valid offset to the
@@ -74,6 +75,7 @@ func (b *commit) refuse(err *kerr.Error) {
 // encode returns the offset records to append for the commit, with the coordinator's time now as their commit time.
 func (b *commit) encode(group string, now time.Time) (w shard.Write, err error) {
 	w.Records, w.Limited = make([]record.Record, len(b.offsets)), true
+	w.CommittedLate = b.stored
 	for i, o := range b.offsets {
 		o.commitMs = now.UnixMilli()
 		if w.Records[i], err = offsetRecord(group, b.partitions[i], o, now); err != nil {
@@ -97,6 +99,7 @@ func (c *Coordinator) OffsetCommit(ctx context.Context, req *kmsg.OffsetCommitRe
 	if len(b.codes) == 0 {
 		return nil
 	}
+	b.stored = c.commitEmitter(ctx, b, req.Group, req.MemberID, req.Generation, nil)
 	err := c.update(ctx, req.Group, func(v *view, now time.Time) (shard.Write, error) {
 		if g := v.consumers[req.Group]; g != nil {
 			if err := g.CheckCommit(b.ofMember(req.MemberID, req.InstanceID, req.Generation, req.Version)); err != nil {
@@ -124,7 +127,7 @@ func (c *Coordinator) OffsetCommit(ctx context.Context, req *kmsg.OffsetCommitRe
 		b.refuse(c.clientError(err))
 		return nil
 	}
-	b.emitCommits(ctx, c, req.Group, req.MemberID, req.Generation, "", -1, -1)
+	b.stored()
 	return nil
 }
 
@@ -213,6 +216,7 @@ func (c *Coordinator) TxnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCo
 	if len(b.codes) == 0 {
 		return nil
 	}
+	b.stored = c.commitEmitter(ctx, b, req.Group, req.MemberID, req.Generation, req)
 	if err := c.txnCommit(ctx, req, b); err != nil {
 		c.emitRefusal(ctx, req.Group, req.MemberID, req.Generation, req, err)
 		refused := c.clientError(err)
@@ -222,7 +226,7 @@ func (c *Coordinator) TxnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCo
 		b.refuse(refused)
 		return nil
 	}
-	b.emitCommits(ctx, c, req.Group, req.MemberID, req.Generation, req.TransactionalID, req.ProducerID, req.ProducerEpoch)
+	b.stored()
 	return nil
 }
 

@@ -166,36 +166,41 @@ func (c *Coordinator) emitRefusal(
 	e.Generation = generation
 	e.Code = o.Code
 	e.Reason = o.Reason
-	if errors.Is(err, kerr.MessageTooLarge) {
-		e.Code, e.RealCode = appendError(err).Code, kerr.MessageTooLarge.Code
+	if got := appendError(err).Code; got != o.Code {
+		e.Code, e.RealCode = got, o.Code
 	}
-	if within != nil {
-		e.TransactionalID = within.TransactionalID
-		e.ProducerID = within.ProducerID
-		e.ProducerEpoch = within.ProducerEpoch
-	}
+	addProducer(&e, within)
 	c.config.Events.Add(&e)
 }
 
-// emitCommits emits an event for each stored offset. With a transactional id, the offsets take effect once the
-// transaction commits. generation is -1 if the client is not a member of the group.
-func (b *commit) emitCommits(
-	ctx context.Context, c *Coordinator, group, member string, generation int32, transactionalID string, producerID int64, epoch int16,
-) {
+// commitEmitter returns a function that emits an event for each offset of b. It may be called after the request has ended.
+// within is the transactional commit, or nil. generation is -1 if the client is not a member of the group.
+func (c *Coordinator) commitEmitter(
+	ctx context.Context, b *commit, group, member string, generation int32, within *kmsg.TxnOffsetCommitRequest,
+) func() {
 	if !c.config.Events.On() {
-		return
+		return func() {}
 	}
 	e := protocol.RequestFrom(ctx).Event(event.Commit)
 	e.Group = group
 	e.Member = member
 	e.Generation = generation
-	e.TransactionalID = transactionalID
-	e.ProducerID = producerID
-	e.ProducerEpoch = epoch
-	for i, p := range b.partitions {
-		e.Topic = p.topic
-		e.Partition = p.index
-		e.Offset = b.offsets[i].offset
-		c.config.Events.Add(&e)
+	addProducer(&e, within)
+	return func() {
+		for i, p := range b.partitions {
+			e.Topic = p.topic
+			e.Partition = p.index
+			e.Offset = b.offsets[i].offset
+			c.config.Events.Add(&e)
+		}
+	}
+}
+
+// addProducer adds the producer of a transactional commit to e. within may be nil.
+func addProducer(e *event.Event, within *kmsg.TxnOffsetCommitRequest) {
+	if within != nil {
+		e.TransactionalID = within.TransactionalID
+		e.ProducerID = within.ProducerID
+		e.ProducerEpoch = within.ProducerEpoch
 	}
 }

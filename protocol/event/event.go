@@ -37,7 +37,7 @@ const (
 	// Duplicate: a batch was already stored, and the response has the offsets of the original. The fields are those of Append.
 	Duplicate
 	// Refused: a batch, a topic, or a request about a transaction or group was rejected: Code, Reason, and the names from
-	// the request. RealCode is the actual error if the client is too old to know it and received Code instead. Principal,
+	// the request. RealCode is the actual error if the client received Code instead, as when it is too old to know it. Principal,
 	// Operation and Resource describe a missing permission; State is "deny" if an ACL forbids the operation. Offset is set
 	// for a batch that is stored despite the error. If the client cannot use its connection at all, Action is the reason ("wrong-protocol",
 	// "untrusted-broker", "tls-handshake", "login", "version", "too-large" or "too-many"), and State is the listener's security
@@ -64,7 +64,7 @@ const (
 	// leaving, or for a join that starts a rebalance.
 	Group
 	// Commit: offsets of a group were stored: Group, Topic, Partition, Offset, and within a transaction also producer and
-	// TransactionalID. Member and Generation are set if a member sent the offsets.
+	// TransactionalID. Member and Generation are set if a member sent the offsets. If the request has timed out, it also has a Refused event.
 	Commit
 	// Leader: a partition has a new leader, as its replica on Node sees it: Topic, Partition, Leader, LeaderEpoch.
 	Leader

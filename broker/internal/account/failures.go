@@ -3,6 +3,7 @@ package account
 import (
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
@@ -48,6 +49,12 @@ const dropped = "dropped before reaching the broker"
 func errorOutcome(r *history.Rejection) string {
 	if r.Injected && r.Forwarded != event.Dropped || r.API == kmsg.Produce.Int16() && r.Offset >= 0 {
 		return "handled by the broker, but got the error " + r.ErrorName()
+	}
+	if r.StoredLate() != nil {
+		return "stored late, after the client had got the error " + r.ErrorName()
+	}
+	if r.IsCommit() && !r.Injected && r.Err() == kerr.RequestTimedOut {
+		return "not confirmed in time, got the error " + r.ErrorName() + ", and may still take effect"
 	}
 	return "rejected with " + r.ErrorName()
 }

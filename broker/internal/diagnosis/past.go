@@ -53,7 +53,7 @@ func pastOf(h *history.History, group string) past {
 		p.addCommits(progress.Place(id), history.After(commits, reset))
 	}
 	for _, r := range history.After(h.Rejections, reset) {
-		if r.Remnant != history.OldMember {
+		if r.Remnant != history.OldMember && r.StoredLate() == nil {
 			p.addRejection(r.Event, group)
 		}
 	}

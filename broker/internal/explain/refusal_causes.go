@@ -34,7 +34,11 @@ func (p *past) findCause() (cause Cause, do string) {
 		cause = p.sequence()
 		return cause, p.sequenceAdvice(cause)
 	case kerr.RequestTimedOut, kerr.NotEnoughReplicasAfterAppend:
-		return p.late(), ""
+		if stored := e.StoredLate(); stored != nil {
+			p.show(stored)
+			do = "if the followers are only slow, raise offsets.commit.timeout.ms of the brokers"
+		}
+		return p.late(), do
 	case kerr.NotEnoughReplicas:
 		p.downBrokers()
 	case kerr.NotLeaderForPartition, kerr.FencedLeaderEpoch:

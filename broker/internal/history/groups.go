@@ -27,6 +27,27 @@ type Commit struct {
 // TookEffect reports whether c belongs to no transaction, or to a committed one.
 func (c *Commit) TookEffect() bool { return c.Transaction == nil || c.Transaction.Committed }
 
+// IsCommit reports whether e belongs to a request that commits offsets, in a transaction or outside of one.
+func (e *Event) IsCommit() bool {
+	return e.API == kmsg.OffsetCommit.Int16() || e.API == kmsg.TxnOffsetCommit.Int16()
+}
+
+// StoredLate returns the first offset that the broker has stored although the commit r had timed out, or nil.
+func (r *Rejection) StoredLate() *Event {
+	if r.Request == nil || r.Kind != event.Refused {
+		return nil
+	}
+	return First(r.Request.Events, func(e *Event) bool { return e.timeout().Is(r.Event) })
+}
+
+// timeout returns the error that the client got for a commit that was stored too late. It is nil for all other events.
+func (e *Event) timeout() *Event {
+	if e.Kind != event.Commit || e.Request == nil {
+		return nil
+	}
+	return First(e.Request.refusals, func(r *Event) bool { return r.Err() == kerr.RequestTimedOut })
+}
+
 // Group returns what happened in a group. It is never nil.
 func (h *History) Group(name string) *Group {
 	g := entry(h.groups, name)
@@ -47,10 +68,9 @@ func (g *Group) RebalanceDuring(from, to int64) *Event {
 
 // IsCommitAfter reports whether the broker has rejected the commit r because its member was removed in the event removal.
 func (r *Rejection) IsCommitAfter(removal *Event) bool {
-	isCommit := r.API == kmsg.OffsetCommit.Int16() || r.API == kmsg.TxnOffsetCommit.Int16()
 	// librdkafka forgets its member id when it leaves, but keeps its generation.
 	isOwn := r.Member == removal.Member || r.Member == "" && r.Client == removal.Client && r.Generation == removal.Generation
-	return isCommit && isOwn && r.Group == removal.Group && r.Err() == kerr.UnknownMemberID && !r.Injected && r.After(removal)
+	return r.IsCommit() && isOwn && r.Group == removal.Group && r.Err() == kerr.UnknownMemberID && !r.Injected && r.After(removal)
 }
 
 // ExpiredLockBefore returns the newest event before e in which a lock of e's client on records of a share group expired, or nil.

@@ -55,7 +55,7 @@ func (h *History) findRejections() {
 	for e := range h.all {
 		if IsMissingRetry(e.Event) {
 			h.missingRetries = append(h.missingRetries, e)
-		} else if e.Code == 0 {
+		} else if e.Code == 0 && e.timeout() == nil {
 			h.addSuccess(e)
 		}
 		if !isRejection(e) {

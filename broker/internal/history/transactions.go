@@ -96,6 +96,11 @@ func (h *History) transactionFor(e *Event) *Transaction {
 		p.ids = map[int64]*Event{}
 	}
 	p.ids[e.ProducerID] = e
+	if timeout := e.timeout(); timeout != nil { // the event of a late commit can follow the end of its transaction
+		if t := Last(p.transactions, func(t *Transaction) bool { return t.Begin.Before(timeout) }); t != nil && t.Begin.SameEpoch(e) {
+			return t
+		}
+	}
 	t, begins := Newest(p.transactions), false
 	switch {
 	case e.State == txn.Ongoing.String():
