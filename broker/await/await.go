@@ -87,6 +87,27 @@ type oneLineError struct{ error }
 func (e oneLineError) Error() string { return oneLine(e.error.Error()) }
 func (e oneLineError) Unwrap() error { return e.error }
 
+// A silenceError wraps the error of the last request of a wait that has timed out.
+type silenceError struct{ error }
+
+func (e silenceError) Unwrap() error { return e.error }
+
+func (e silenceError) Error() string {
+	const text = "the cluster did not respond in time"
+	if plain := progress.Plain(e.error); !errors.Is(plain, progress.ErrNoResponse) {
+		return oneLine(text + ": " + plain.Error())
+	}
+	return text
+}
+
+// plain is like progress.Plain, but keeps the words of a silenceError.
+func plain(err error) error {
+	if errors.As(err, new(silenceError)) {
+		return err
+	}
+	return progress.Plain(err)
+}
+
 // oneLine escapes line breaks and other control characters, which the names of groups, clients and transactions may contain.
 func oneLine(text string) string {
 	var line strings.Builder
@@ -100,8 +121,13 @@ func oneLine(text string) string {
 	return line.String()
 }
 
-// notef passes a message to c.Note, in one line.
+// notef passes a message to c.Note, in one line. It prints errors as progress.Plain words them.
 func (c *Cluster) notef(format string, args ...any) {
+	for i, arg := range args {
+		if err, isError := arg.(error); isError {
+			args[i] = plain(err)
+		}
+	}
 	if c.Note != nil {
 		c.Note(oneLine(fmt.Sprintf(format, args...)))
 	}
@@ -177,7 +203,7 @@ func (c *Cluster) until(
 		return ctx.Err()
 	}
 	if lastErr != nil {
-		return fmt.Errorf("the cluster did not respond in time: %w", oneLineError{lastErr})
+		return silenceError{lastErr}
 	}
 	if silent := time.Since(lastSuccess); !lastSuccess.IsZero() && silent > staleTime {
 		return &MissingError{fmt.Sprintf("%s; that was %s ago, and a request has been waiting since", missing(ctx), diagnosis.Seconds(silent))}

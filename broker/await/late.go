@@ -41,7 +41,7 @@ func (c *Cluster) lateCause(ctx context.Context, state topicState) string {
 		if late, _, err := c.recordBehind(ctx, in.topic, in.consumed); late != nil {
 			return fmt.Sprintf(": the input %s grew after the last wait for %s began", in.topic, in.group)
 		} else if err != nil {
-			return fmt.Sprintf(", and %s could not be checked for later input: %v", in.topic, err)
+			return fmt.Sprintf(", and %s could not be checked for later input: %v", in.topic, plain(err))
 		}
 	}
 	return ": the service may write after it commits"

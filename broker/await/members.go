@@ -174,7 +174,7 @@ func (j *joining) lagging(ctx context.Context) (doubts []doubt, err error) {
 	}
 	const unchecked = "could not check that the members of %s fetch: %v; a consumer that uses latest may miss the next records"
 	if err != nil { // the next description finds another coordinator
-		return []doubt{{fmt.Sprintf(unchecked, j.group, err), pollTimeout}}, nil
+		return []doubt{{fmt.Sprintf(unchecked, j.group, progress.Plain(err)), pollTimeout}}, nil
 	}
 	report, ok := fetching.Response[fetching.Report](&response.UnknownTags)
 	switch {

@@ -112,7 +112,7 @@ func (e *ending) doneWithoutHistory(state txn.State) (bool, error) {
 	case first == txn.PrepareAbort:
 		e.outcome = txn.CompleteAbort
 	default:
-		return false, fmt.Errorf("transaction %s is over, but its outcome is unknown: cannot read %s: %v", e.id, stateTopic, e.unreadable)
+		return false, fmt.Errorf("transaction %s is over, but its outcome is unknown: cannot read %s: %v", e.id, stateTopic, plain(e.unreadable))
 	}
 	return true, nil
 }

@@ -193,7 +193,7 @@ func (r *records) doubtAbout(producer int64, t kadm.ListedTransaction, unlisted 
 		unlisted = errors.New("no coordinator lists it for this user")
 	}
 	const unknown = "could not check whether the transaction of producer %d is committed, so its records in %s are left out: %v"
-	return doubt{fmt.Sprintf(unknown, producer, r.topic, unlisted), coordinatorTime}
+	return doubt{fmt.Sprintf(unknown, producer, r.topic, plain(unlisted)), coordinatorTime}
 }
 
 // readWanted offers to r.result the wanted records of t behind its cursor.

@@ -77,7 +77,7 @@ func (x *Examiner) currentMembers(ctx context.Context, only string) map[string][
 		}
 		if described, err := progress.Describe(ctx, x.client, group); err == nil && len(described.Members) > 0 {
 			f := &facts{name: group, Group: described}
-			f.sessions = x.sessionsOf(ctx, f)
+			f.sessions, _ = x.sessionsOf(ctx, f) // without them, the account names only the members that have fetched
 			x.members[group] = f.accountMembers()
 		}
 	}

@@ -1,10 +1,13 @@
 package diagnosis
 
 import (
+	"cmp"
 	"context"
+	"math"
 	"slices"
 	"time"
 
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/broker/logread"
@@ -22,9 +25,15 @@ func (x *Examiner) readFetches(ctx context.Context, topics []string) {
 	ctx, cancel := withExtraTime(ctx)
 	defer cancel()
 	now := time.Now()
-	histories, _ := logread.FetchHistories(ctx, x.client, topics...) // without them, the rules claim nothing about deliveries
+	histories, err := logread.FetchHistories(ctx, x.client, topics...) // without them, the rules claim nothing about deliveries
 	for _, topic := range topics {
 		x.fetches[topic], x.readAt[topic] = histories[topic], now
+		if h := histories[topic]; h == nil || h.Since == math.MaxInt64 { // the part of a broker is missing
+			x.failed[topic] = ctx.Err()
+		}
+		if err != nil && progress.IsTransient(err) {
+			x.failed[topic] = err
+		}
 	}
 }
 
@@ -59,6 +68,12 @@ func (x *Examiner) assigneesOf(ctx context.Context, f *facts) (groups []string) 
 type deliveries struct {
 	ranges   []*readers.Range // oldest first
 	complete bool             // the group has no other ranges
+	// possible holds the ranges that may be its own, or those of another group with its client id. It is empty unless the history is complete.
+	possible []*readers.Range
+	lookup   *fetching.Entry // its first lookup of the committed offset; set only if possible is not empty
+	// attempts holds ranges, and those of possible whose records the other groups had committed before. No text says that the group was
+	// sent the latter.
+	attempts []*readers.Range
 	// repeats holds the newest ranges, if several began at one offset and were sent record, the first that counts from there on.
 	repeats []*readers.Range
 	record  int64
@@ -72,7 +87,7 @@ func (x *Examiner) addDeliveries(ctx context.Context, f *facts, r *progress.Read
 	f.deliveries = map[progress.Place]deliveries{}
 	for p := range f.ends {
 		fetches := x.fetches[p.Topic]
-		if fetches == nil {
+		if f.unfetched = cmp.Or(f.unfetched, x.failed[p.Topic]); fetches == nil {
 			continue
 		}
 		for _, a := range fetches.Partition(p.Partition).Assignments {
@@ -81,7 +96,11 @@ func (x *Examiner) addDeliveries(ctx context.Context, f *facts, r *progress.Read
 			}
 		}
 		d := f.deliveriesOf(p, x.readersOf(p), fetches.Missing == "")
-		if repeats := sameStart(d.ranges); len(repeats) >= minFailures && slices.Contains(f.Unread, p) {
+		if d.attempts = d.ranges; len(d.possible) > 0 {
+			d.attempts = x.attemptsOf(p, f.name, d.ranges)
+			d.lookup = firstLookup(fetches.Partition(p.Partition).Lookups, f.name)
+		}
+		if repeats := sameStart(d.attempts); len(repeats) >= minFailures && slices.Contains(f.Unread, p) {
 			if d.record, err = r.FirstRecord(ctx, p, repeats[0].First); err != nil {
 				return err
 			}
@@ -91,6 +110,25 @@ func (x *Examiner) addDeliveries(ctx context.Context, f *facts, r *progress.Read
 	}
 	return nil
 }
+
+// attemptsOf returns the value of deliveries.attempts. known holds the ranges that are certainly the group's.
+func (x *Examiner) attemptsOf(p progress.Place, group string, known []*readers.Range) []*readers.Range {
+	if assumed := readers.Assuming(group, x.fetches[p.Topic], p.Topic, p.Partition, x.history, x.readAt[p.Topic]); len(assumed) > len(known) {
+		return assumed
+	}
+	return known
+}
+
+// firstLookup returns the first lookup of a group's committed offset in a partition, or nil.
+func firstLookup(lookups []fetching.Entry, group string) *fetching.Entry {
+	if i := slices.IndexFunc(lookups, func(e fetching.Entry) bool { return e.Group == group }); i >= 0 {
+		return &lookups[i]
+	}
+	return nil
+}
+
+// isAssumed reports whether d.attempts has ranges that are not known to be the group's.
+func (d deliveries) isAssumed() bool { return len(d.attempts) > len(d.ranges) }
 
 // deliveriesOf picks the group's ranges from all readers of p. complete is false if the history lacks entries.
 func (f *facts) deliveriesOf(p progress.Place, all []*readers.Reader, complete bool) deliveries {
@@ -102,6 +140,9 @@ func (f *facts) deliveriesOf(p progress.Place, all []*readers.Reader, complete b
 		}
 		if reader.Group == f.name {
 			d.ranges, d.complete = reader.Ranges, complete && len(reader.Possible) == 0
+			if complete {
+				d.possible = reader.Possible
+			}
 		} else if reader.Group == "" && owner != nil && reader.Client == owner.Client {
 			unattributed = reader.Ranges
 		}

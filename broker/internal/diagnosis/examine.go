@@ -34,6 +34,7 @@ type Examiner struct {
 	history *history.History
 	fetches map[string]*logread.FetchHistory // by topic; nil if the brokers returned none
 	readAt  map[string]time.Time             // when they were requested
+	failed  map[string]error                 // by topic: why a broker has not returned the history that it may have
 	readers map[progress.Place][]*readers.Reader
 	members map[string][]account.Member // of the groups that were described
 }
@@ -43,7 +44,7 @@ func NewExaminer(client *kgo.Client, h *history.History) *Examiner {
 	return &Examiner{
 		client: client, admin: kadm.NewClient(client), history: h,
 		fetches: map[string]*logread.FetchHistory{}, readAt: map[string]time.Time{}, readers: map[progress.Place][]*readers.Reader{},
-		members: map[string][]account.Member{},
+		members: map[string][]account.Member{}, failed: map[string]error{},
 	}
 }
 
@@ -58,6 +59,8 @@ type facts struct {
 	now      time.Time
 	only     string // the topic that the caller has selected, or ""
 	timedOut bool   // a wait for the group's offsets has failed
+	// unfetched is the error of a request for facts that the brokers may have. A rule must then draw no advice from what it lacks.
+	unfetched error
 
 	groups   []string // of the cluster; set only if this one does not exist
 	existing kadm.TopicDetails
@@ -124,7 +127,7 @@ func (x *Examiner) Members(ctx context.Context, group string) (*Diagnosis, error
 func (x *Examiner) Timeout(ctx context.Context, r *progress.Reading) (reasons string, isShare bool) {
 	f, err := x.describe(ctx, r.Group)
 	if err != nil {
-		return fmt.Sprintf("the cause is not known: %v", err), false
+		return fmt.Sprintf("the cause is not known: %v", progress.Plain(err)), false
 	}
 	f.topics, f.timedOut = r.Topics, true
 	if f.State != progress.Dead {
@@ -132,9 +135,10 @@ func (x *Examiner) Timeout(ctx context.Context, r *progress.Reading) (reasons st
 	} else {
 		f.assignees = x.assigneesOf(ctx, f)
 	}
+	f.unfetched = cmp.Or(err, f.unfetched)
 	d := diagnose(f)
-	if err != nil {
-		d.findings = append(d.findings, finding{text: fmt.Sprintf("not all causes could be checked: %v", err)})
+	if err != nil || f.unfetched != nil && !d.IsHindered() {
+		d.findings = append(d.findings, finding{text: fmt.Sprintf("not all causes could be checked: %v", progress.Plain(f.unfetched))})
 	}
 	return d.Reasons(), f.Type == progress.Share
 }
@@ -155,7 +159,7 @@ func (x *Examiner) describe(ctx context.Context, group string) (f *facts, err er
 		listed, _ := x.admin.ListGroups(ctx) // they only suggest a name
 		f.groups = listed.Groups()
 	} else if len(f.Members) > 0 {
-		f.sessions = x.sessionsOf(ctx, f)
+		f.sessions, f.unfetched = x.sessionsOf(ctx, f)
 	}
 	x.members[group] = f.accountMembers()
 	return f, nil
@@ -172,16 +176,16 @@ func withExtraTime(ctx context.Context) (context.Context, context.CancelFunc) {
 }
 
 // sessionsOf returns nil if the coordinator does not report sessions.
-func (x *Examiner) sessionsOf(ctx context.Context, f *facts) map[string]fetching.Session {
+func (x *Examiner) sessionsOf(ctx context.Context, f *facts) (map[string]fetching.Session, error) {
 	request := kmsg.NewPtrDescribeGroupsRequest()
 	request.Groups = []string{f.name}
 	fetching.AskSessions(request)
 	response, err := request.RequestWith(ctx, x.client.Broker(int(f.Coordinator)))
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	report, _ := fetching.Response[fetching.Report](&response.UnknownTags)
-	return report.Sessions
+	return report.Sessions, nil
 }
 
 // topicsOf returns the existing topics in which the group has subscriptions, partitions or offsets, within f.only.

@@ -28,7 +28,16 @@ type Loop struct {
 	Places      []progress.Place // all partitions in which the group loops, including Place
 	Failure                      // how the attempts end
 
-	isStuck bool // false if a healthy program can cause the same deliveries
+	isAssumed bool // another group has the same client id, so the deliveries are known only for that id
+	isStuck   bool // false if a healthy program can cause the same deliveries
+}
+
+// Sent returns a phrase such as "was sent 3 times" for the record.
+func (l *Loop) Sent() string {
+	if l.isAssumed {
+		return fmt.Sprintf("was sent to the group's client id at least %d times", l.Deliveries)
+	}
+	return fmt.Sprintf("was sent %d times", l.Deliveries)
 }
 
 // A Failure describes how a consumer's work on a delivery has ended without a commit.
@@ -114,16 +123,17 @@ func (f *facts) loopIn(p progress.Place) *Loop {
 	if len(failures) < minFailures {
 		return nil
 	}
-	sends := readers.Containing(d.ranges, d.record)
+	sends := readers.Containing(d.attempts, d.record)
 	first, last := sends[0], sends[len(sends)-1]
 	l := &Loop{
 		Place: p, Offset: d.record, Deliveries: len(sends), Client: last.Client, Failure: mostFrequent(failures),
-		First: time.Unix(0, first.SentAt(d.record).From), Last: time.Unix(0, last.SentAt(d.record).From),
+		First: time.Unix(0, first.SentAt(d.record).From), Last: time.Unix(0, last.SentAt(d.record).From), isAssumed: d.isAssumed(),
 	}
 	// A consumer that works on other partitions discards what it has fetched ahead of this one whenever it pauses or restarts.
 	// One that reads a retry topic goes back until the record is due, and can discard the records of its other topics each time.
 	waitsUntilDue := l.Cause == seeksBack && (readers.IsRetryTopic(p.Topic) || f.discardsForRetry(d.repeats[len(d.repeats)-minFailures:]))
-	l.isStuck = sinceProgress >= minFailures && !waitsUntilDue
+	mayBeOtherGroup := l.isAssumed && l.Evidence == nil // no event of this group shows the failures
+	l.isStuck = sinceProgress >= minFailures && !waitsUntilDue && !mayBeOtherGroup
 	if !l.isStuck && l.Cause == restarts {
 		return nil
 	}
@@ -209,8 +219,14 @@ func stuck(f *facts) finding {
 		return finding{}
 	}
 	text := fmt.Sprintf("it was sent offset %d of %s %d times, and has not committed past it", l.Offset, l.Place, l.Deliveries)
-	if l.isStuck {
+	switch {
+	case l.isStuck && l.isAssumed:
+		text = fmt.Sprintf("it is stuck at offset %d of %s, which %s", l.Offset, l.Place, l.Sent())
+	case l.isStuck:
 		text = fmt.Sprintf("it is stuck at offset %d of %s, which it was sent %d times", l.Offset, l.Place, l.Deliveries)
+	case l.isAssumed:
+		const format = "offset %d of %s %s, and the other groups with that id have committed past it, but this one has not"
+		text = fmt.Sprintf(format, l.Offset, l.Place, l.Sent())
 	}
 	return finding{text: text + ": " + l.Text, do: l.Do, remark: !l.isStuck}
 }
@@ -222,7 +238,7 @@ func interruptedWork(f *facts) finding {
 	}
 	for _, p := range f.Unread {
 		var next *readers.Range
-		for _, r := range slices.Backward(f.deliveries[p].ranges) {
+		for _, r := range slices.Backward(f.deliveries[p].attempts) {
 			failure := f.failureOf(p, r, next)
 			if failure.Cause == tooSlow && failure.Evidence.At >= f.advanced && r.End > max(r.First, f.committed[p]) {
 				return finding{text: failure.Text, do: failure.Do}

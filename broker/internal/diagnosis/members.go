@@ -58,7 +58,7 @@ func rejectedJoin(f *facts) finding {
 func closedByBroker(f *facts) finding {
 	for _, m := range f.Members {
 		if e := f.closingOf(&m); e != nil {
-			return finding{text: fmt.Sprintf("the broker closed a connection of %s %s: %s", e.Who(), f.ago(e.At), e.Reason)}
+			return finding{text: fmt.Sprintf("the broker closed a connection of %s, %s: %s", e.Who(), f.ago(e.At), e.Reason)}
 		}
 	}
 	return finding{}

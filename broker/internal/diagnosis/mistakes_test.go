@@ -70,7 +70,7 @@ func TestACommitThatWentBackIsNoProgress(t *testing.T) {
 		for _, i := range []int{1, 2, 3, 0} {
 			s.must(c.CommitRecords(s.Context(), records[i]))
 		}
-		phrases := []string{"its offset of orders-0 went back from 4 to 1", "!committed a new offset", "!has not committed past", "!check"}
+		phrases := []string{"went back from 4 to 1, when client worker committed it", "!committed a new offset", "!has not committed past", "!check"}
 		s.wantHealthy(phrases...)
 		time.Sleep(20 * time.Second)
 		s.wantTimeout("orders", append(phrases, "committed offsets 2, 3, 4, 1")...)

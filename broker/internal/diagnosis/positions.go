@@ -34,16 +34,31 @@ func (d deliveries) hasRecords() bool {
 	return slices.ContainsFunc(d.ranges, func(r *readers.Range) bool { return r.End > r.First })
 }
 
+// startWithoutOffset returns the first range of a group that has found no committed offset and was sent nothing, or nil. If other
+// groups have its client id, they must all have begun at the same offset.
+func (d deliveries) startWithoutOffset() *readers.Range {
+	all := slices.Concat(d.ranges, d.possible)
+	if !d.complete && len(d.possible) == 0 || len(all) == 0 {
+		return nil
+	}
+	first := all[0]
+	differs := func(r *readers.Range) bool { return r.End > r.First || !d.complete && r.First != first.First }
+	hadNoOffset := first.LookedUp && first.GroupOffset < 0
+	if len(d.ranges) == 0 {
+		hadNoOffset = d.lookup != nil && d.lookup.First < 0
+	}
+	if !hadNoOffset || slices.ContainsFunc(all, differs) {
+		return nil
+	}
+	return first
+}
+
 // beganAtTheEnd finds a consumer that found no committed offset, and then fetched only behind the records. The broker never
 // sees auto.offset.reset, so nothing but these fetches can show its effect.
 func beganAtTheEnd(f *facts) finding {
 	for _, p := range slices.SortedFunc(maps.Keys(f.deliveries), progress.Place.Compare) {
-		d := f.deliveries[p]
-		if !d.complete || len(d.ranges) == 0 || d.hasRecords() {
-			continue
-		}
-		first := d.ranges[0]
-		if hadNoOffset := first.LookedUp && first.GroupOffset < 0; !hadNoOffset || first.First == first.LogStart {
+		first := f.deliveries[p].startWithoutOffset()
+		if first == nil || first.First == first.LogStart {
 			continue
 		}
 		found := finding{
@@ -86,8 +101,8 @@ func deadLetters(f *facts) finding {
 func wentBack(f *facts) finding {
 	for _, p := range f.Unread {
 		if step, found := f.stepsBack[p]; found && step.to.Offset == f.committed[p] {
-			text := fmt.Sprintf("its offset of %s went back from %d to %d, by a commit of %s %s",
-				p, step.from.Offset, step.to.Offset, step.to.Who(), f.ago(step.to.At))
+			text := fmt.Sprintf("its offset of %s went back from %d to %d, when %s committed it %s",
+				p, step.from.Offset, step.to.Offset, clientText(step.to.Event), f.ago(step.to.At))
 			return finding{text: text, remark: true}
 		}
 	}
@@ -113,7 +128,9 @@ func activity(f *facts) finding {
 	if f.advanced > 0 {
 		found.text = strings.TrimSuffix("it last committed a new offset "+f.ago(f.advanced)+"; "+found.text, "; ")
 	}
-	found.remark = true
+	if found.remark = true; f.unfetched != nil {
+		found.do = ""
+	}
 	return found
 }
 
@@ -143,12 +160,48 @@ func (f *facts) activityIn(p progress.Place) (found finding) {
 	case d.complete && owner != nil:
 		found.text = fmt.Sprintf("%s was not sent the next records of %s", f.memberText(owner), p)
 	case f.Type == progress.Share:
-	case f.timedOut && hasCommitted:
-		found.text = fmt.Sprintf("its offset for %s is %d", p, next)
+	case len(d.possible) > 0:
+		return f.sharedActivityIn(p)
 	case f.timedOut:
-		found = finding{text: "it has committed no offset for " + p.String(), do: f.commitAdvice(false)}
+		if found.text = f.offsetText(p); !hasCommitted {
+			found.do = f.commitAdvice(false)
+		}
 	}
 	return found
+}
+
+// sharedActivityIn is activityIn for a group that shares its client id. It has advice only if that fits all fetches that may be
+// the group's.
+func (f *facts) sharedActivityIn(p progress.Place) finding {
+	next, hasCommitted := f.committed[p]
+	var sent int64
+	isOneShort, wasSent := hasCommitted, true
+	for _, r := range f.deliveries[p].possible {
+		if offset := max(next, r.First); r.Contains(offset) {
+			sent, isOneShort = max(sent, r.SentAt(offset).To), isOneShort && next == r.End-1
+		} else if !hasCommitted {
+			wasSent = false
+		}
+	}
+	if !f.timedOut && (sent == 0 || f.since(sent) <= patience) { // a healthy consumer may still be at work
+		return finding{}
+	}
+	found := finding{text: f.offsetText(p)}
+	if sent != 0 && wasSent {
+		found.do = f.commitAdvice(isOneShort)
+	}
+	if found.do == oneShort {
+		found.text += ", which is that of the last record that its client id was sent"
+	}
+	return found
+}
+
+// offsetText returns a clause with the committed offset of p.
+func (f *facts) offsetText(p progress.Place) string {
+	if next, hasCommitted := f.committed[p]; hasCommitted {
+		return fmt.Sprintf("its offset for %s is %d", p, next)
+	}
+	return "it has committed no offset for " + p.String()
 }
 
 // commitAdvice returns the advice for records that are not committed, or "" if many causes fit. isOneShort says that the

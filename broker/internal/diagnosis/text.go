@@ -70,6 +70,14 @@ func (f *facts) memberText(m *progress.Member) string {
 	return fmt.Sprintf("member %s (client id %s)", m.ID, m.Client)
 }
 
+// clientText returns a phrase such as "client billing", which a reader cannot take for a program and its version.
+func clientText(e *history.Event) string {
+	if e.Client == "" {
+		return e.Who()
+	}
+	return "client " + e.Client
+}
+
 // ago returns a phrase such as "2.5 s ago" for a time in Unix nanoseconds.
 func (f *facts) ago(at int64) string { return Seconds(f.since(at)) + " ago" }
 

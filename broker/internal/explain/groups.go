@@ -54,7 +54,7 @@ func diagnose(ctx context.Context, x *diagnosis.Examiner, groups []string, topic
 }
 
 func unknownProgress(what string, err error) string {
-	return fmt.Sprintf("The progress of %s is not known: %v.", what, err)
+	return fmt.Sprintf("The progress of %s is not known: %v.", what, progress.Plain(err))
 }
 
 func answerAboutGroup(ctx context.Context, client *kgo.Client, h *history.History, group string) (Answer, error) {
@@ -148,7 +148,7 @@ func explainLoop(group string, l *diagnosis.Loop) Explanation {
 	if others := len(l.Places) - 1; others > 0 {
 		r.title += ", and in " + protocol.Count(others, "other partition")
 	}
-	r.Text = fmt.Sprintf("it was sent %d times since %s, and the group has not committed past it: %s", l.Deliveries, timeAt(l.First), l.Text)
+	r.Text = fmt.Sprintf("it %s since %s, and the group has not committed past it: %s", l.Sent(), timeAt(l.First), l.Text)
 	return Explanation{Problem: Stuck, Range: r, Cause: Cause(l.Cause), Because: factsOf(l.Evidence), Do: l.Do}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -31,6 +32,25 @@ func IsTransient(err error) bool {
 	}
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, io.EOF) || errors.As(err, &network) || errors.As(err, &ended) ||
 		isBrokerGone(err)
+}
+
+// ErrNoResponse is what Plain makes of a timeout.
+var ErrNoResponse = errors.New("the broker did not respond in time")
+
+// Plain returns the error of a request without the words of Go and of the client library, for a message to a user.
+func Plain(err error) error {
+	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(shards.Errs) > 0 {
+		err = shards.Errs[0].Err
+	}
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+		return ErrNoResponse
+	case errors.Is(err, io.EOF), errors.Is(err, net.ErrClosed), isBrokerGone(err):
+		return errors.New("the connection to the broker was lost")
+	}
+	return err
 }
 
 // isBrokerGone reports whether err means that a request's broker has left the client's list, or that its connection has

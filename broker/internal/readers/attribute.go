@@ -128,6 +128,33 @@ func (a *attribution) byConnections() {
 	}
 }
 
+// byElimination gives group each range that it shares with other candidates, if all of those had committed past its start.
+func (a *attribution) byElimination(group string) {
+	for _, r := range a.ranges {
+		mayNeed := func(other string) bool { return other != group && !a.hadCommitted(other, r) }
+		if len(r.Candidates) < 2 || !slices.Contains(r.Candidates, group) || slices.ContainsFunc(r.Candidates, mayNeed) {
+			continue
+		}
+		if o := history.Last(a.owners[r.Client], func(o *owner) bool { return o.Group == group && o.ownsAt(&r.FetchEntry) }); o != nil {
+			r.attributeTo(&o.FetchEntry, o)
+		}
+	}
+}
+
+// hadCommitted reports whether the newest known offset of a group was past the start of r when r began.
+func (a *attribution) hadCommitted(group string, r *Range) bool {
+	var newest logread.FetchEntry
+	for _, c := range a.commits {
+		if c.Last.After(r.Began) { // an entry has only the first and the last commit of a connection
+			c.Last, c.End = c.Began, min(c.First, c.End)
+		}
+		if c.Group == group && r.Began.After(c.Last) && c.Last.After(newest.Last) {
+			newest = c
+		}
+	}
+	return newest.End > r.First
+}
+
 // attributeTo gives r the group and the member of e. o may be nil.
 func (r *Range) attributeTo(e *logread.FetchEntry, o *owner) {
 	r.Group, r.Member = e.Group, e.Member

@@ -69,8 +69,27 @@ type Reader struct {
 // Of returns the readers of a partition: groups by name, then other clients by id. h may be empty. now is when
 // the fetches were read.
 func Of(fetches *logread.FetchHistory, topic string, partition int32, h *history.History, now time.Time) []*Reader {
+	a := attribute(fetches, topic, partition, h)
+	a.describeStarts()
+	a.describeEndings(h, now.UnixNano())
+	return a.readers(fetches.Missing == "")
+}
+
+// Assuming returns the ranges of a group, oldest first, on the assumption that no other group with its client id goes back behind its
+// committed offset. A range that several groups fit is then this group's if all others had committed past its start.
+func Assuming(group string, fetches *logread.FetchHistory, topic string, partition int32, h *history.History, now time.Time) []*Range {
+	a := attribute(fetches, topic, partition, h)
+	a.byElimination(group)
+	a.byConnections()
+	a.describeStarts()
+	a.describeEndings(h, now.UnixNano())
+	return slices.DeleteFunc(a.ranges, func(r *Range) bool { return r.Group != group })
+}
+
+// attribute returns the ranges of a partition, with their groups as far as these are known.
+func attribute(fetches *logread.FetchHistory, topic string, partition int32, h *history.History) *attribution {
 	p := fetches.Partition(partition)
-	a := attribution{commits: p.Commits, owners: findOwners(p.Assignments, p.Lookups, h)}
+	a := &attribution{commits: p.Commits, owners: findOwners(p.Assignments, p.Lookups, h)}
 	for _, e := range slices.Concat(shareStarts(topic, partition, h), p.Ranges) {
 		a.ranges = append(a.ranges, &Range{FetchEntry: e, Share: e.Group != ""})
 	}
@@ -78,9 +97,7 @@ func Of(fetches *logread.FetchHistory, topic string, partition int32, h *history
 	a.byOwners()
 	a.byCommits()
 	a.byConnections()
-	a.describeStarts()
-	a.describeEndings(h, now.UnixNano())
-	return a.readers(fetches.Missing == "")
+	return a
 }
 
 // shareStarts returns an empty range for each offset at which a share group began. A ShareFetch has no offset.

@@ -1,0 +1,61 @@
+package diagnosis_test
+
+import (
+	"context"
+	"encoding/binary"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/await"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// A deafConn discards the requests with one key, so that they get no response.
+type deafConn struct {
+	net.Conn
+	key kmsg.Key
+}
+
+func (c deafConn) Write(frame []byte) (int, error) {
+	if kmsg.Key(binary.BigEndian.Uint16(frame[4:])) == c.key {
+		return len(frame), nil
+	}
+	return c.Conn.Write(frame)
+}
+
+// timeoutWithout returns the error of a wait for billing whose requests with one key get no response.
+func (s stage) timeoutWithout(key kmsg.Key) string {
+	s.Helper()
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := s.server.Dial(ctx, network, address)
+		return deafConn{conn, key}, err
+	}
+	c, err := kgo.NewClient(kgo.SeedBrokers(s.server.Address()), kgo.Dialer(dial), kgo.ClientID(await.ClientID))
+	s.must(err)
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(s.Context(), 5*time.Second)
+	defer cancel()
+	cluster := await.Cluster{Client: c, Events: func(context.Context) []event.Event { return s.server.Events().Kept() }}
+	if err = cluster.Group(ctx, "billing", "orders"); err == nil {
+		s.Fatal("the wait has succeeded")
+	}
+	return err.Error()
+}
+
+func TestAWaitGivesNoAdviceFromFactsThatItCouldNotFetch(t *testing.T) {
+	for _, key := range []kmsg.Key{kmsg.DescribeProducers, kmsg.DescribeGroups} {
+		withEvents(t, key.Name(), func(s stage) {
+			s.join("classic", "worker", kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+			s.wantIn(s.timeoutWithout(key), []string{
+				"the broker did not respond in time", "!check that it commits", "!deadline", "!shard",
+			})
+		})
+	}
+	withEvents(t, "no response at all", func(s stage) {
+		s.wantIn(s.timeoutWithout(kmsg.ListOffsets), []string{"the cluster did not respond in time", "!deadline", "!shard"})
+	})
+}
