@@ -180,7 +180,7 @@ func TestTheAccountNeverTakesMissingEventsForZero(t *testing.T) {
 		s.commitEach(s.consume("g", "c"), 1, 2, 3)
 		s.must(s.create("later"))
 		all := s.ring.Kept()
-		writes := regexp.MustCompile(`topic orders (3 records|at least [123] record|it is not known)`)
+		writes := regexp.MustCompile(`topic orders (3 records|at least [123] record|it is not known)|not known what was written: .*orders`)
 		commits := regexp.MustCompile(`, committed offsets 1, 2, 3|last committed offset|no commit among the events`)
 		for gone := range all {
 			if got := s.account(time.Time{}, all[gone:]); !writes.MatchString(got) || !commits.MatchString(got) {
@@ -262,7 +262,6 @@ func TestAFailedTestGetsTheAccountUnlessHarmIsCertain(t *testing.T) {
 		s.writeOne()
 		const want = `No cause found. During this test:
   topic orders  1 record, written by app
-The broker cannot see inside your program. oncelog try tests it for losses.
 `
 		if got := brief(); got != want {
 			t.Errorf("got\n%s", got)

@@ -21,9 +21,6 @@ const (
 	maxBriefLines = 14
 	// minAccountLines is how many of them the findings must leave to the account.
 	minAccountLines = 4
-
-	// cannotSee ends a text that has found no cause.
-	cannotSee = "The broker cannot see inside your program. oncelog try tests it for losses."
 )
 
 // Brief returns the proven problems and, unless they show certain harm, the account of the period, in at most 14 printable lines.
@@ -39,14 +36,12 @@ func Brief(s *Summary, overlapped bool) string {
 	}
 	heading := "During this test:"
 	if len(blocks) == 0 && !s.account.Has(account.AboutDown) {
-		if heading = "No cause found. " + heading; !s.account.Has(account.AboutAbsence) {
-			last = append(last, cannotSee)
-		}
+		heading = "No cause found. " + heading
 	}
 	room := maxBriefLines - len(last)
 	if len(s.account)+len(facts) == 0 {
 		if len(blocks) == 0 {
-			last[0] = "No cause found. " + last[0]
+			return strings.TrimSpace("No cause found. "+strings.Join(last, "\n")) + "\n"
 		}
 		return strings.Join(append(fit(blocks, room), last...), "\n") + "\n"
 	}

@@ -25,7 +25,7 @@ func TestTheBriefTextHasAtMost14Lines(t *testing.T) {
 			}
 			s.SetFacts(slices.Repeat([]string{"a group"}, present))
 			text := explain.Brief(s, true)
-			isCut := 3*entries+min(present, 1)+present > 12 || entries == 0 && present > 10 // the last line says what the broker cannot see
+			isCut := 3*entries+min(present, 1)+present > 12 || entries == 0 && present > 11
 			if strings.Count(text, "\n") > 14 || strings.Contains(text, "Not shown") != isCut || !strings.Contains(text, "A gap.") {
 				t.Errorf("%d entries and %d groups:\n%s", entries, present, text)
 			}

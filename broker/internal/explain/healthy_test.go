@@ -226,7 +226,7 @@ func (m *healthyRun) wantNoEntry(meanwhile func(), seen map[string]int) {
 		}
 	}
 	seen["answers"]++
-	seen["with records fetched ahead"] += strings.Count(text, "Consumers fetch ahead")
+	seen["with records fetched ahead"] += strings.Count(text, "Sent again after a clean stop")
 }
 
 // play starts some programs, and then restarts and scales them.

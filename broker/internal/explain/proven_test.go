@@ -72,7 +72,7 @@ func TestWhatIsNotProvenIsAtMostAFact(t *testing.T) {
 				delete(s.clients, "app")
 				tick()
 			}
-		}, "2 records, written by app\nThe broker", 1},
+		}, "2 records, written by app\n(end)", 1},
 		"an offset that is one short": {func(s *stage) {
 			s.writeSome(2)
 			first := s.consume("g", "c")
@@ -140,7 +140,7 @@ func TestWhatIsNotProvenIsAtMostAFact(t *testing.T) {
 				summary, text := s.summary(s.ring.Kept(), 5)
 				brief := explain.Brief(summary, false)
 				wantOnlyTheAccount(t, brief)
-				if wantPhrases(t, brief, test.fact); len(summary.Entries) != test.entries {
+				if wantPhrases(t, brief+"(end)", test.fact); len(summary.Entries) != test.entries {
 					t.Errorf("want %d entries:\n%s", test.entries, text)
 				}
 			})

@@ -33,6 +33,9 @@ func rejections(h *history.History, wanted func(*event.Event) bool) (found []*hi
 // probeTopic is the missing topic that a search asks for, to learn whether permissions hide topics.
 const probeTopic = "any-topic.oncelog-find"
 
+// commandClientID is the client id of oncelog's commands, such as consume.
+const commandClientID = "oncelog"
+
 // routine reports whether an error is part of normal operation, such as NOT_COORDINATOR, so that clients simply retry.
 func routine(r *history.Rejection) bool {
 	if r.Detailed {
@@ -40,6 +43,9 @@ func routine(r *history.Rejection) bool {
 	}
 	if r.Topic == probeTopic || r.Client == await.ClientID || r.EndedByDeletion {
 		return true
+	}
+	if r.Client == commandClientID && r.API == kmsg.Metadata.Int16() && r.Err() == kerr.UnknownTopicOrPartition {
+		return true // the command has told its user
 	}
 	switch r.Err() {
 	case kerr.MemberIDRequired, kerr.RebalanceInProgress, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress,

@@ -213,7 +213,7 @@ func (s sentRecord) deliveries(n *narrator, reader *readers.Reader, sends []*rea
 	var each []string
 	for i, r := range sends {
 		if i == 0 || i > len(sends)-maxSends {
-			each = append(each, fmt.Sprintf("to %s %s", clientOf(r), sentTime(r, s.offset)))
+			each = append(each, recipient(reader, r)+sentTime(r, s.offset))
 		}
 	}
 	count, list := timesInWords(len(sends)), strings.Join(each, ", and again ")
@@ -225,7 +225,7 @@ func (s sentRecord) deliveries(n *narrator, reader *readers.Reader, sends []*rea
 	}
 	last := sends[len(sends)-1]
 	if reader.Group == "" {
-		n.addf("Sent %s without a known group: %s.", count, list)
+		n.addf("Sent to %s %s, %s. That client has no group, or its group is not known.", clientName(last), count, list)
 	} else {
 		n.addf("Sent to %s %s: %s.", nameOf(reader), count, list)
 	}
@@ -236,6 +236,22 @@ func (s sentRecord) deliveries(n *narrator, reader *readers.Reader, sends []*rea
 			n.advise(why.do)
 		}
 	}
+}
+
+// recipient returns the words that precede the time of a delivery. Only a group can have several client ids.
+func recipient(reader *readers.Reader, r *readers.Range) string {
+	if reader.Group == "" {
+		return ""
+	}
+	return "to " + clientOf(r) + " "
+}
+
+// clientName is like clientOf, but says that the name is that of a client.
+func clientName(r *readers.Range) string {
+	if r.Client == "" {
+		return clientOf(r)
+	}
+	return "client " + r.Client
 }
 
 // mismatch adds sentences about a record that the group has passed after an abort, or has covered twice, and replaces the advice.

@@ -217,7 +217,7 @@ func (p *readership) rejectedCommit(f readers.Finding) *history.Rejection {
 	rejections := between(p.history.Group(before.Group).Rejections, before.SentAt(f.First).From, f)
 	rejected := history.Last(rejections, func(r *history.Rejection) bool {
 		sameMember := r.Member == "" || r.Member == before.Member
-		return r.API == kmsg.OffsetCommit.Int16() && r.Client == before.Client && sameMember
+		return r.API == kmsg.OffsetCommit.Int16() && r.Client == before.Client && sameMember && r.StoredLate() == nil
 	})
 	if rejected == nil || p.isCommittedAfter(rejected.Event, f) {
 		return nil
@@ -255,7 +255,7 @@ func habitsLine(repeats []Explanation) string {
 	}{
 		{abortedToMove, "Sent again after an abort during a rebalance: %s of %s. An abort does not undo work outside of Kafka."},
 		{fetchedAhead, "Sent again after a clean stop, a rebalance or a seek: %s of %s. " +
-			"Consumers fetch ahead, so this is normal, but a broker cannot see what they had processed."},
+			"The broker cannot see whether the program processed such a record twice, or had only fetched it ahead."},
 	} {
 		offsets, groups := 0, []string{}
 		for _, x := range repeats {

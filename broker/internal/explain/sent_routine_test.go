@@ -165,6 +165,9 @@ func (s *stage) wantRepeat(want explain.Cause) {
 	if isCounted := strings.Contains(text, "Sent again after"); got != want || isCounted != (want == "") {
 		s.t.Errorf("got the cause %q, want %q:\n%s", got, want, text)
 	}
+	if strings.Contains(text, "is normal") {
+		s.t.Errorf("the events do not prove that a repeat is harmless:\n%s", text)
+	}
 	if brief := explain.Brief(summary, false); strings.Contains(brief, "Sent again after") {
 		s.t.Errorf("a failed test is reassured:\n%s", brief)
 	}
@@ -252,7 +255,7 @@ func TestTheAbortOfAnotherMemberExplainsNoRepeat(t *testing.T) {
 				t.Error(text)
 			}
 		}
-		wantPhrases(t, text, "Consumers fetch ahead")
+		wantPhrases(t, text, "Sent again after a clean stop")
 	})
 }
 

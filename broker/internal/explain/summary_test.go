@@ -165,7 +165,7 @@ func TestAHealthyApplicationHasFewEntriesAndALossComesFirst(t *testing.T) {
 					if brokers > 1 {
 						allowed += 3 // their restarts interrupt requests
 					}
-					if len(summary.Entries) > allowed || !strings.Contains(text, "Consumers fetch ahead") {
+					if len(summary.Entries) > allowed || !strings.Contains(text, "Sent again after a clean stop") {
 						t.Errorf("want at most %d entries, and the count of the redeliveries", allowed)
 					}
 					for i, entry := range summary.Entries {

@@ -277,5 +277,5 @@ func (f *whyFlags) nothingFound(s *why.Summary) []string {
 	if account := s.Account(maxAccountLines); len(account) > 0 {
 		lines = append(append(lines, "What happened:"), account...)
 	}
-	return append(lines, "The broker cannot see inside your program. oncelog try tests it for losses.")
+	return append(lines, "The broker cannot see what your program does with a record. To test the program for losses, use the command oncelog try.")
 }
