@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // raftLogger forwards Raft's warnings and errors to slog. When a node is lost or comes back, every group reports it;
@@ -30,9 +32,11 @@ func (l raftLogger) Warn(msg string, args ...any) {
 	}
 }
 
-// Error logs an error from Raft at level Warn, or at Debug if the only cause is that a node does not respond.
+// Error logs an error from Raft at level Warn, or at Debug if the only cause is that a node does not respond, or that a
+// follower needs an entry that was deleted. Raft then sends it a snapshot.
 func (l raftLogger) Error(msg string, args ...any) {
-	if causedByPeer[msg] {
+	needsSnapshot := msg == "failed to get log" && slices.Contains(args, any(raft.ErrLogNotFound))
+	if causedByPeer[msg] || needsSnapshot {
 		l.write(slog.LevelDebug, msg, args)
 	} else {
 		l.write(slog.LevelWarn, msg, args)
