@@ -195,6 +195,9 @@ func (g *groupPosition) unreadIn(ranges []clearRange) (unread []namedPartition) 
 		if start, ok := r.ShareStarts[g.Group]; ok {
 			offset, hasOffset = max(offset, start), true
 		}
+		if !hasOffset && protocol.IsChangelog(r.Topic) { // a stream processor commits nothing there
+			continue
+		}
 		isClaimed := claimed[r.namedPartition] || claimed[namedPartition{r.Topic, fetching.AnyIndex}]
 		if !r.isEmpty() && offset < r.To && (isClaimed || hasOffset && offset >= r.From) {
 			unread = append(unread, r.namedPartition)

@@ -6,10 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/why"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // clear begins the next test with a clear.
@@ -62,10 +64,37 @@ func TestFailuresAfterAClear(t *testing.T) {
 			if name == "earliest" {
 				s.expectNothingAboutDeletions("was sent 2 records")
 			} else {
-				s.expect("the record at offset 2 was never sent to group billing")
+				s.expect("the record at offset 2 was never sent to group billing\n  cause   it was behind at a clear")
 			}
 		})
 	}
+	onSharedBroker(t, "a group was behind, and DeleteRecords has deleted the next records", func(s *sharedBroker) {
+		producer := s.client()
+		s.must(s.write(producer))
+		first := s.member()
+		s.must(first.CommitUncommittedOffsets(s.t.Context()))
+		first.Close()
+		s.must(s.write(producer))
+		s.clear()
+		s.must(s.write(producer))
+		var all kadm.Offsets
+		all.AddOffset("orders", 0, -1, -1)
+		_, err := kadm.NewClient(producer).DeleteRecords(s.t.Context(), all)
+		s.must(err)
+		s.must(s.write(producer))
+		s.pollFor(s.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders")), 3*time.Second)
+		s.expect("were deleted before it read them")
+	})
+	onSharedBroker(t, "a retry follows the clear of its original", func(s *sharedBroker) {
+		s.Fault(s.t, "lose-response api=Produce topic=orders")
+		producer := s.client(kgo.DisableIdempotentWrite(), kgo.RetryBackoffFn(func(int) time.Duration { return 3 * time.Second }))
+		producer.Produce(s.t.Context(), &kgo.Record{Topic: "orders"}, nil)
+		_, err := s.Records(s.t.Context(), "orders", 1)
+		s.must(err)
+		s.clear()
+		s.must(producer.Flush(s.t.Context()))
+		s.expect("Duplicated or lost records may have been missed")
+	})
 	onSharedBroker(t, "a consumer asks for an offset beyond the end", func(s *sharedBroker) {
 		s.must(s.write(s.client()))
 		s.clear()
@@ -105,6 +134,22 @@ func TestWhyNamesAClear(t *testing.T) {
 		answer := why.Ask(s.t.Context(), s.client(), s.Events().Kept(), []why.Question{question})[0]
 		if !strings.HasPrefix(answer.Text, "No longer stored: a clear deleted offset 0 of orders-0 at ") {
 			s.t.Errorf("got %+v", answer)
+		}
+	})
+}
+
+func TestTheListOfProblemsBeginsAtAClear(t *testing.T) {
+	onSharedBroker(t, "a rejection", func(s *sharedBroker) {
+		_, err := kadm.NewClient(s.client()).CreateTopic(s.t.Context(), 1, 1, nil, "no name")
+		if err == nil {
+			s.t.Fatal("the broker has accepted an invalid name")
+		}
+		query := why.Query{Events: func(context.Context) ([]event.Event, []string, error) { return s.Events().Kept(), nil, nil }}
+		for _, want := range []int{1, 0} {
+			if found, _, err := why.Problems(s.t.Context(), s.client(), query, 10); len(found) != want || err != nil {
+				s.t.Errorf("got %v, %v; want %d problems", found, err, want)
+			}
+			s.clear()
 		}
 	})
 }

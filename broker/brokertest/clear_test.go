@@ -251,7 +251,9 @@ func TestAClearNamesTheGroupsThatAreBehind(t *testing.T) {
 			member := clusterClient(c.T, c.Cluster, kgo.WithContext(ctx), kgo.ConsumerGroup(group), kgo.ConsumeTopics("in"), kgo.DisableAutoCommit())
 			c.must(member.PollFetches(c.Context()).Err())
 		}
-		clusterClient(c.T, c.Cluster, kgo.ConsumerGroup("elsewhere"), kgo.ConsumeTopics("out"))
+		c.must(c.Servers[0].EnsureTopic(c.Context(), "counts-changelog", 1))
+		c.write(c.producer, "counts-changelog", "1")
+		clusterClient(c.T, c.Cluster, kgo.ConsumerGroup("elsewhere"), kgo.ConsumeTopics("out", "counts-changelog"), kgo.DisableAutoCommit())
 		c.must(c.WaitForMembers(c.Context(), "elsewhere", 1))
 
 		const behind = " had not committed all records of in-0 that the clear has deleted"

@@ -254,7 +254,7 @@ func (x *Examiner) addOffsets(ctx context.Context, f *facts, r *progress.Reading
 	}
 	if len(f.Deleted) > 0 {
 		f.Deleted = slices.DeleteFunc(f.Deleted, func(p progress.Place) bool {
-			return x.history.Partition(history.PartitionID(p)).ClearedBy(r.At[p]) != nil
+			return x.history.Partition(history.PartitionID(p)).HasCleared(r.At[p], f.Starts[p.Topic][p.Partition].Offset)
 		})
 		f.Lags = f.Lags && len(f.Deleted)+len(f.Unread)+len(f.Blocked)+len(f.stale) > 0 // a lag of cleared records is none of markers
 	}

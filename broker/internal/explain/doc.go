@@ -13,6 +13,7 @@
 //	coverage.go        compares them with what readers were sent; partial.go finds transactions that lack records
 //	groups.go          adds the diagnosis of each group, and an entry for one that is stuck
 //	first_start.go     adds a line for a client that gave up after it had created a topic
+//	clears.go          keeps the deletions of a clear apart from losses
 //	resets.go          explains the errors that a reset has caused; shared.go leaves out what belongs to earlier tests
 //	facts.go           finds the events that led to a problem
 //	summary.go         ranks and groups the problems for the text; recovered.go finds the errors that it only counts

@@ -31,7 +31,7 @@ func (x *Explanation) isProven() bool {
 	case Equal:
 		return x.Cause == NewProducer
 	case Skipped:
-		return x.Cause == DeletedUnread
+		return x.Cause == DeletedUnread || x.Cause == BehindAtClear
 	case Redelivered: // correct consumers get records again too, after a kill, a rebalance or a seek
 		ending := x.Range.ending
 		return ending.Kind == readers.TooSlow && (x.Cause == CommitFailed || readers.ReportsPollTimeout(ending.Removal.Event))

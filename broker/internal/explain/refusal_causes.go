@@ -25,6 +25,9 @@ func (p *past) findCause() (cause Cause, do string) {
 		p.show(e.Reset)
 		return AfterReset, remnantAdvice[e.Remnant]
 	}
+	if p.h.AsksForCleared(e) {
+		return BehindAtClear, waitBeforeClear
+	}
 	if cause, do := permission(e.Event.Event); cause != "" {
 		return cause, do
 	}

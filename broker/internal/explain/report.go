@@ -40,12 +40,14 @@ func (q Query) selects(e *event.Event) bool {
 	return q.ProducerID == nil || *q.ProducerID == e.ProducerID
 }
 
-// Problems returns the newest problems that q selects, at most limit, and a sentence for each part that could not be checked.
+// Problems returns the newest problems since the last clear that q selects, at most limit, and a sentence for each part
+// that could not be checked.
 func Problems(ctx context.Context, client *kgo.Client, q Query, limit int) (found []Explanation, unknown []string, err error) {
 	a, err := Check(ctx, client, q)
 	if err != nil {
 		return nil, nil, err
 	}
+	q.Since = a.history.SinceClear(q.Since)
 	reading, unknown := ReadingProblems(ctx, client, q, a.history, a.covered(q.selects), limit)
 	found = a.newest(q.selects, rejections(a.history, q.selects), limit)
 	return reword(a.history, mostUrgent(append(found, reading...), limit)), append(unknown, a.notes()...), nil

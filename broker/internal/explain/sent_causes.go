@@ -286,25 +286,13 @@ func (p *readership) whyRedelivered(f readers.Finding) reason {
 	return reason{NotAccepted, e.Return(), n.do, evidence{returned}}
 }
 
-// wasBehindAtClear reports whether a clear had deleted the offset at which the reader of the skip f was to go on.
-func (p *readership) wasBehindAtClear(f readers.Finding) bool {
-	position := int64(-1)
-	if f.After.LookedUp {
-		position = f.After.GroupOffset
-	} else if f.Before != nil {
-		position = f.Before.End
-	}
-	cleared := p.history.Partition(partitionID(p.topic, p.partition)).ClearedBy(position)
-	return cleared != nil && position < f.After.LogStart
-}
-
 // whySkipped returns the reason why a reader has passed the offsets of f.
 func (p *readership) whySkipped(f readers.Finding) reason {
 	after := f.After
 	switch {
 	case p.wasBehindAtClear(f):
 		text := fmt.Sprintf("it was behind at a clear, and then went on at offset %d", f.End)
-		return reason{Repositioned, text, "wait for the group before the clear, or " + library.SetEarliest, nil}
+		return reason{BehindAtClear, text, waitBeforeClear, nil}
 	case f.First < after.LogStart:
 		text := fmt.Sprintf("the records before offset %d were deleted before it read them, and it went on at offset %d", after.LogStart, f.End)
 		return reason{DeletedUnread, text, "keep records for longer (retention.ms, retention.bytes) than a consumer can be down or behind", nil}

@@ -34,11 +34,11 @@ var retryReasons = map[history.Failure]Cause{
 	history.Repeated:      DeliveredTwice,
 }
 
-// writesOf returns the writes to each topic that satisfies wanted, oldest first. It leaves out those that a clear has deleted.
+// writesOf returns the writes to each topic that satisfies wanted, oldest first. See isLeftToEarlierTest for clears.
 func writesOf(h *history.History, wanted func(topic string) bool) map[string][]*write {
 	topics := map[string][]*write{}
 	for _, b := range h.Batches {
-		if wanted(b.Topic) && h.Partition(b.PartitionID()).ClearedBy(b.LastOffset) == nil {
+		if wanted(b.Topic) && !isLeftToEarlierTest(h, b) {
 			w := &write{Batch: b, rejected: rejectedBeside(b)}
 			w.retryReason, w.evidence = retryReasonOf(b)
 			topics[b.Topic] = append(topics[b.Topic], w)

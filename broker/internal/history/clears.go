@@ -36,6 +36,9 @@ func (p *Partition) ClearedEnd(from int64) int64 {
 	return from
 }
 
+// HasCleared reports whether from is below to, and clears have deleted all offsets in [from, to).
+func (p *Partition) HasCleared(from, to int64) bool { return from < to && p.ClearedEnd(from) >= to }
+
 // AsksForCleared reports whether r is a fetch from an offset that a clear has deleted. Its event names no partition, so its
 // offset and the log start offset must both fit.
 func (h *History) AsksForCleared(r *Rejection) bool {

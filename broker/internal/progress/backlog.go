@@ -51,6 +51,8 @@ type Backlog struct {
 	Blocked []Place // in which the next record is in or after an open transaction
 	Deleted []Place // whose log begins after the group's offset
 	Open    []Place // with an open transaction, if the group has records to read before it
+
+	Starts kadm.ListedOffsets // of the logs
 }
 
 // Backlog returns what the group had left at the last call of Done.
@@ -60,7 +62,7 @@ func (r *Reading) Backlog(ctx context.Context) (b Backlog, err error) {
 	if err := cmp.Or(startErr, stableErr, starts.Error(), stables.Error()); err != nil {
 		return b, err
 	}
-	b.Lags = len(r.Stale) > 0
+	b.Lags, b.Starts = len(r.Stale) > 0, starts
 	for _, p := range slices.SortedFunc(maps.Keys(r.Ends), Place.Compare) {
 		start, lastStable := starts[p.Topic][p.Partition].Offset, stables[p.Topic][p.Partition].Offset
 		if at, committed := r.At[p]; committed && at < start {
