@@ -13,7 +13,7 @@ from datetime import datetime
 from os import PathLike
 from pathlib import Path
 
-from oncelog import _faults, _problems, _reads, _send
+from oncelog import _faults, _problems, _process, _reads, _send
 from oncelog._send import JSON
 from oncelog.api import Record, _cleanup_timeout, ask, records_of
 
@@ -24,8 +24,6 @@ BINARY = Path(__file__).with_name("oncelog.exe" if sys.platform == "win32" else 
 
 # The proxy that injects faults needs the page, and it would change what these flags set up.
 _WITHOUT_FAULTS = re.compile(r"--(headless|tls|user|config)(=|$)|-c|.*listeners *=")
-# Seconds that the broker may take to stop before it is killed.
-_STOP_TIME = 30
 
 
 @dataclass(frozen=True)
@@ -46,7 +44,7 @@ class Broker:
 
     @property
     def schema_registry(self) -> str:
-        """The URL of the schema registry, which the flag ``--schema-registry`` starts."""
+        """The URL of the schema registry, which the flags ``--schema-registry`` and ``--schema`` start."""
         if self._registry is None:
             raise RuntimeError(
                 'this broker has no schema registry: use oncelog.start("--schema-registry"), '
@@ -159,22 +157,22 @@ def start(*flags: str) -> Iterator[Broker]:
     """Run an empty broker on free ports until the block ends.
 
     The flags are those of ``oncelog dev``, such as ``"--topic", "orders:3"``. The broker logs to standard error.
-    It also stops if this process dies, because that closes its standard input.
+    It also stops if this process dies, because that closes its standard input. Ctrl-C does not reach it.
     """
+    for flag in flags:
+        if not isinstance(flag, str | bytes | PathLike):
+            raise TypeError(f'each flag must be a string of its own, as in ("--brokers", "3"), not {flag!r}')
     faults = [] if any(_WITHOUT_FAULTS.match(str(flag)) for flag in flags) else ["--faults"]
     command = [str(BINARY), "dev", "--until-eof", "--isolated", "--port", "0", "-o", "json", *faults, *flags]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+    with _process.run(command) as process:
+        broker = _await_banner(process)
         try:
-            broker = _await_banner(process)
-            try:
-                with _problems.of_broker(broker.bootstrap, broker.console), _faults.of_broker(broker.console):
-                    yield broker
-            finally:
-                _reads.end(broker.console)
-                if _cleanup_timeout(broker.console):
-                    process.kill()
+            with _problems.of_broker(broker.bootstrap, broker.console, flags), _faults.of_broker(broker.console):
+                yield broker
         finally:
-            _stop(process)
+            _reads.end(broker.console)
+            if _cleanup_timeout(broker.console):
+                process.kill()
 
 
 def _await_banner(process: "subprocess.Popen[bytes]") -> Broker:
@@ -187,16 +185,3 @@ def _await_banner(process: "subprocess.Popen[bytes]") -> Broker:
     for warning in content.get("warnings", []):
         warnings.warn(f"oncelog: {warning}", RuntimeWarning, stacklevel=4)  # at the caller's "with"
     return Broker(content["bootstrap"], content.get("console", ""), content["pid"], content.get("schema_registry"))
-
-
-def _stop(process: "subprocess.Popen[bytes]") -> None:
-    """End the broker, and kill it if it takes too long."""
-    assert process.stdin
-    process.stdin.close()
-    if sys.platform != "win32":  # a forked worker keeps the standard input open; on Windows, terminate would kill
-        process.terminate()
-    try:
-        process.wait(_STOP_TIME)
-    except subprocess.TimeoutExpired:
-        process.kill()
-        raise

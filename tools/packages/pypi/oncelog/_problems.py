@@ -16,6 +16,7 @@ class Source:
 
     bootstrap: str
     console: str
+    flags: tuple[str, ...] = ()
     fixture: str | None = None
     """The name of the pytest fixture that has started it."""
 
@@ -44,12 +45,12 @@ def before_reset(console: str) -> None:
 
 
 @contextmanager
-def of_broker(bootstrap: str, console: str) -> Iterator[None]:
+def of_broker(bootstrap: str, console: str, flags: tuple[str, ...]) -> Iterator[None]:
     """List a broker as running until the block ends, unless it has no HTTP API."""
     if not console:
         yield
         return
-    source = Source(bootstrap, console)
+    source = Source(bootstrap, console, flags)
     running.append(source)
     try:
         yield

@@ -1,6 +1,7 @@
 """Requests to the broker's HTTP API, which docs/reference/api.md describes."""
 
 import json
+import re
 import sys
 import traceback
 import warnings
@@ -53,7 +54,7 @@ def ask(
     if not console:
         raise RuntimeError("sends, waits, resets and faults need the web console: start the broker without --headless")
     page = urlsplit(console)
-    query = {name: value for name, value in query.items() if value is not None}
+    query = {name: _parameter(name, value) for name, value in query.items() if value is not None}
     if method == "GET" and socket_timeout is None:
         query["timeout"] = f"{timeout:f}s"
     token = parse_qs(page.query).get("token")  # if clients must log in
@@ -78,6 +79,13 @@ def ask(
     if response.getheader("Content-Type") == "application/json":
         reason = json.loads(reason)["error"]
     raise TimeoutError(_blocked_loop(path) + reason) if response.status == 504 else RuntimeError(reason)
+
+
+def _parameter(name: str, value: object) -> object:
+    """Return the value for a parameter of a request. The text of a list would name a topic that does not exist."""
+    if isinstance(value, list | tuple | set | frozenset | dict | re.Pattern):
+        raise TypeError(f"{name} must be a single value, not {value!r}")
+    return value.encode() if isinstance(value, str) else value  # str() returns the name of an enum's member
 
 
 _WAITS = {

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from oncelog import Broker, _faults, _pytest_report, _reads, start
+from oncelog import Broker, _faults, _problems, _pytest_report, _reads, start
 
 # The rules of fixtures that serve several tests.
 _shared: set[_faults.Rule] = set()
@@ -14,9 +14,35 @@ _shared: set[_faults.Rule] = set()
 @pytest.fixture
 def kafka(request: pytest.FixtureRequest) -> Iterator[Broker]:
     """Run an empty broker for this test. If the test fails, pytest shows the problems that the broker has found."""
-    marks = reversed(list(request.node.iter_markers("oncelog")))  # the test's own flags come last, and win
-    with start(*(flag for mark in marks for flag in mark.args)) as broker:
+    for mark in request.node.iter_markers("oncelog"):
+        if mark.kwargs:
+            pytest.fail(
+                f"@pytest.mark.oncelog takes no keyword arguments, such as {next(iter(mark.kwargs))}: "
+                'write @pytest.mark.oncelog("--brokers", "3")',
+                pytrace=False,
+            )
+    with start(*_flags_of(request.node)) as broker:
         yield broker
+
+
+def _flags_of(item: pytest.Item) -> list[str]:
+    marks = reversed(list(item.iter_markers("oncelog")))  # the test's own flags come last, and win
+    return [flag for mark in marks for flag in mark.args]
+
+
+@pytest.hookimpl(specname="pytest_runtest_setup", trylast=True)
+def pytest_check_flags(item: pytest.Item) -> None:
+    """Fail a test whose flags are ignored, because a fixture ``kafka`` of the project has started its broker."""
+    if "kafka" not in getattr(item, "fixturenames", ()):
+        return
+    sources = [source for source in _problems.running if source.fixture == "kafka"]
+    missing = [flag for flag in _flags_of(item) if not any(flag in source.flags for source in sources)]
+    if sources and missing:
+        pytest.fail(
+            f"@pytest.mark.oncelog has no effect: your own fixture kafka has started the broker without {missing}. "
+            "Pass the flags to oncelog.start there, or give that fixture another name",
+            pytrace=False,
+        )
 
 
 def pytest_configure(config: pytest.Config) -> None:
