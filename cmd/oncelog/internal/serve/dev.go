@@ -68,7 +68,7 @@ const foundingWait = "oncelog.founding.wait.ms"
 // DevCommand returns the command "oncelog dev".
 func DevCommand(a *cli.App) *cobra.Command {
 	f := devFlags{brokerFlags: brokerFlags{troubles: true}}
-	var strict bool
+	var strict, ownSession bool
 	cmd := &cobra.Command{
 		Use:        "dev",
 		SuggestFor: []string{"start"},
@@ -120,6 +120,9 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 --acl, users also need permissions, which oncelog acl grants.`,
 		Example: "  oncelog dev --topic orders:3 --topic users\n  oncelog dev --topic orders:3 --schema orders-value=order.avsc\n  oncelog dev --fixture shop.jsonl\n  oncelog dev --brokers 3 --faults\n  oncelog dev --brokers 3 --processes\n  oncelog dev --brokers 3 --racks a,b,c\n  oncelog dev --port 0 --headless -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if ownSession {
+				newSession()
+			}
 			portGiven := cmd.Flags().Changed("port")
 			if portGiven && !cmd.Flags().Changed("console-port") {
 				f.httpPort = cli.ConsolePort(f.port)
@@ -159,6 +162,8 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 	flags.StringVar(&f.logDirs, "log-dirs", "", "keep the data in this directory")
 	flags.BoolVar(&f.tethered, untilEOF, false, "end when standard input ends, as it does when the program that started this one dies")
 	flags.BoolVar(&f.isolated, "isolated", false, "skip KAFKA_* variables that set addresses or directories, or are invalid for a broker")
+	flags.BoolVar(&ownSession, "new-session", false, "leave the terminal's process group; for the package for Java, which cannot ask for that")
+	flags.Lookup("new-session").Hidden = true
 	a.FormatFlag(cmd)
 	return cmd
 }

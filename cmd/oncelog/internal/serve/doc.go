@@ -18,6 +18,7 @@
 //	dev_listener.go        gives the listener for clients the address of --port
 //	dev_schemas.go         registers the schemas of --schema
 //	dev_security.go        the flags for TLS and logins
+//	session_unix.go        keeps Ctrl-C away from the broker of a Java test
 //	local_brokers.go       opens, serves and closes the brokers of serve and dev
 //	start_errors.go        explains why a broker or a listener did not start
 //	banner.go              prints their addresses

@@ -1,6 +1,7 @@
 package orders;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -33,6 +34,18 @@ class BrokerTest {
         waits.forEach(wait -> assertThrows(MissingException.class, wait));
         IOException invalid = assertThrows(IOException.class, () -> kafka.records("unread", 1, timeout.negated()));
         assertTrue(invalid.getMessage().contains("timeout"), invalid.getMessage());
+    }
+
+    /** A terminal sends Ctrl-C to the JVM's process group, and shutdown hooks such as Spring's still need the broker then. */
+    @Test
+    void isOutsideTheProcessGroupOfTheJvm(@Oncelog Broker kafka) throws Exception {
+        assertNotEquals(groupOf(ProcessHandle.current().pid()), groupOf(kafka.pid()));
+    }
+
+    private static long groupOf(long pid) throws IOException {
+        try (var output = new ProcessBuilder("ps", "-o", "pgid=", "-p", String.valueOf(pid)).start().inputReader()) {
+            return Long.parseLong(output.readLine().strip());
+        }
     }
 
     @Test

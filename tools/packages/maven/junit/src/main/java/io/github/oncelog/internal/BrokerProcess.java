@@ -35,6 +35,7 @@ public final class BrokerProcess {
      */
     public BrokerProcess(List<String> flags, Map<String, String> environment) throws IOException {
         List<String> command = new ArrayList<>(List.of(Program.path().toString(), "dev", "--until-eof", "--isolated", "--port", "0"));
+        command.add("--new-session"); // Ctrl-C must not reach the broker, because shutdown hooks still use it.
         command.addAll(flags);
         command.addAll(List.of("-o", "json"));
         // One pipe keeps the order, so all warnings of the start come before the banner.

@@ -1,0 +1,6 @@
+//go:build !unix
+
+package serve
+
+// newSession does nothing: on Windows, Java gives a child process its own console, which Ctrl-C does not reach.
+func newSession() {}

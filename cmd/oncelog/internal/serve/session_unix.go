@@ -1,0 +1,10 @@
+//go:build unix
+
+package serve
+
+import "syscall"
+
+// newSession moves this process and its later children out of reach of the terminal's signals, such as that of Ctrl-C.
+func newSession() {
+	_, _ = syscall.Setsid() // it fails only if the process already leads its own group
+}
