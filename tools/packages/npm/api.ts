@@ -11,7 +11,16 @@ export interface StoredRecord {
   timestamp: Date
   key: Buffer | null
   value: Buffer | null
+  /** The last value of each header. A null value is an empty buffer. */
   headers: Partial<Record<string, Buffer>>
+  /** All headers in their order, with repeated keys and null values. It is not enumerable, so comparisons of records ignore it. */
+  readonly headerList: Header[]
+}
+
+/** A header of a record. */
+export interface Header {
+  key: string
+  value: Buffer | null
 }
 
 /** The pages whose latest request has timed out. */
@@ -63,12 +72,15 @@ interface Line {
 
 /** Reads what /api/wait/records answers. */
 export function recordsOf(answer: string): StoredRecord[] {
-  return (JSON.parse(answer) as Line[]).map(line => ({
-    topic: line.topic, partition: line.partition, offset: line.offset,
-    timestamp: new Date(line.timestamp ?? line.timestamp_ms ?? 0),
-    key: bytesOf(line.key, line.key_base64), value: bytesOf(line.value, line.value_base64),
-    headers: headersOf(line)
-  }))
+  return (JSON.parse(answer) as Line[]).map(line => {
+    const list = headersOf(line)
+    return Object.defineProperty({
+      topic: line.topic, partition: line.partition, offset: line.offset,
+      timestamp: new Date(line.timestamp ?? line.timestamp_ms ?? 0),
+      key: bytesOf(line.key, line.key_base64), value: bytesOf(line.value, line.value_base64),
+      headers: Object.fromEntries(list.map(({ key, value }) => [key, value ?? Buffer.alloc(0)]))
+    }, 'headerList', { value: list }) as StoredRecord
+  })
 }
 
 function bytesOf(plain: string | null, base64?: string): Buffer | null {
@@ -76,9 +88,11 @@ function bytesOf(plain: string | null, base64?: string): Buffer | null {
   return plain === null ? null : Buffer.from(plain)
 }
 
-function headersOf(line: Line): StoredRecord['headers'] {
-  const headers: StoredRecord['headers'] = {}
-  for (const [name, value] of Object.entries(line.headers ?? {})) headers[name] = Buffer.from(value)
-  for (const { key, value } of line.headers_base64 ?? []) headers[String(Buffer.from(key, 'base64'))] = Buffer.from(value ?? '', 'base64')
-  return headers
+function headersOf({ headers = {}, headers_base64: list }: Line): Header[] {
+  if (list !== undefined) {
+    return list.map(({ key, value }) => ({ key: String(Buffer.from(key, 'base64')), value: bytesOf(null, value ?? undefined) }))
+  }
+  // Without the list, the headers are sorted by the bytes of their keys. An object would put keys such as "2" first.
+  return Object.entries(headers).map(([key, value]) => ({ key, value: Buffer.from(value) }))
+    .sort((one, other) => Buffer.compare(Buffer.from(one.key), Buffer.from(other.key)))
 }

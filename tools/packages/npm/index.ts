@@ -4,7 +4,8 @@ import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
-import { ask, cleanUpTimeout, recordsOf, type StoredRecord } from './api'
+import { ask, cleanUpTimeout, recordsOf, type Header, type StoredRecord } from './api'
+import { checked } from './arguments'
 import { Faults } from './faults'
 import { Problems } from './problems'
 import { program } from './program'
@@ -12,7 +13,7 @@ import { Reads } from './reads'
 import { loadRunner } from './runners'
 import { lineOf, type NewRecord } from './send'
 
-export type { NewRecord, StoredRecord }
+export type { Header, NewRecord, StoredRecord }
 
 /** How long to wait. */
 export interface Patience {
@@ -30,14 +31,14 @@ export interface Broker {
   readonly bootstrap: string
   /** The URL of the web console, which shows the records, groups and transactions. It is empty with `--headless`. */
   readonly console: string
-  /** The URL of the schema registry, which the flag `--schema-registry` starts. Without that flag, reading it throws an error. */
+  /** The URL of the schema registry, which the flags `--schema-registry` and `--schema` start. Without one, reading it throws an error. */
   readonly schemaRegistry: string
   /** The broker's process id. */
   readonly pid: number
   /** Returns the broker's log so far. The package prints it if the broker crashes. */
   log(): string
   /**
-   * Returns the problems that the broker has found, as a short text, and never fails. `since` is in milliseconds since 1970.
+   * Returns the problems that the broker has found, as a short text, or why they are not available. `since` is in milliseconds since 1970.
    * Node's test runner, Vitest, Jest and Mocha show this text automatically when a test fails.
    */
   problems(during?: { since?: number }): Promise<string>
@@ -63,6 +64,7 @@ export interface Broker {
   /**
    * Injects a fault, such as `lose-response api=Produce topic=receipts`, until the test ends. The test fails if the fault has not
    * happened by then. With a test runner other than Node's, Vitest, Jest and Mocha, call `endFaults` or `stop` after each test.
+   * It fails in a concurrent test of Vitest or Jest.
    * The rules are described in https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md.
    */
   fault(rule: string): Promise<void>
@@ -99,6 +101,9 @@ interface Banner {
 // The proxy that injects faults needs the page, and it would change what these flags set up.
 const withoutFaults = /^--(headless|tls|user|config)(=|$)|^-c|listeners *=/
 
+// Ctrl-C must not reach the broker, because a test can handle it. On Windows, windowsHide gives the broker its own console.
+const awayFromTerminal = { detached: process.platform !== 'win32', windowsHide: true }
+
 /**
  * Starts an empty broker on free ports, and waits until it is ready.
  *
@@ -106,7 +111,8 @@ const withoutFaults = /^--(headless|tls|user|config)(=|$)|^-c|listeners *=/
  */
 export async function start(...flags: string[]): Promise<Broker> {
   const proxy = flags.some(flag => withoutFaults.test(flag)) ? [] : ['--faults']
-  const broker = spawn(program(), ['dev', '--until-eof', '--isolated', '--verbose', '--port', '0', '-o', 'json', ...proxy, ...flags])
+  const command = ['dev', '--until-eof', '--isolated', '--verbose', '--port', '0', '-o', 'json', ...proxy, ...flags]
+  const broker = spawn(program(), command, awayFromTerminal)
   const ended = once(broker, 'close')
   let log = ''
   broker.stderr.setEncoding('utf8').on('data', (text: string) => { log += text })
@@ -145,7 +151,7 @@ export async function start(...flags: string[]): Promise<Broker> {
     }
   }
   // It is not enumerable, so that a broker without a registry can be copied and printed.
-  const kafka = Object.defineProperty({ ...own, ...requestsTo(console, reads, problems) }, 'schemaRegistry', {
+  const kafka = Object.defineProperty(checked({ ...own, ...requestsTo(console, reads, problems) }), 'schemaRegistry', {
     get(): string {
       if (registry === undefined) throw new Error("this broker has no schema registry: use oncelog.start('--schema-registry')")
       return registry

@@ -35,7 +35,7 @@ const elapsed = performance.now.bind(performance)
 
 /** Returns the tests that run now, without those that wait for a subtest. */
 export function runningTests(): Test[] {
-  const file = (globalThis as { __vitest_worker__?: { current?: { file?: VitestTask } } }).__vitest_worker__?.current?.file
+  const file = vitestFile()
   if (file !== undefined) followVitest(file)
   return innermost()
 }
@@ -58,9 +58,31 @@ async function end(key: object): Promise<void> {
 }
 
 interface VitestTask {
+  mode?: string
+  concurrent?: boolean
   tasks?: VitestTask[]
   result?: { state: string, startTime: number, errors?: { diff?: string }[] }
   context?: { onTestFinished?(hook: () => Promise<void>, timeout: number): void }
+}
+
+function vitestFile(): VitestTask | undefined {
+  return (globalThis as { __vitest_worker__?: { current?: { file?: VitestTask } } }).__vitest_worker__?.current?.file
+}
+
+/** Reports whether Vitest may run several tests now. The result does not depend on which of them have already ended. */
+export function isVitestConcurrent(suite = vitestFile()): boolean {
+  const tasks = suite?.tasks ?? []
+  return tasks.some((task, i) => {
+    if (task.result?.state !== 'run') return false
+    // Vitest runs adjacent concurrent tasks together.
+    const neighbors = [tasks.slice(0, i).findLast(takesPart), tasks.slice(i + 1).find(takesPart)]
+    return task.concurrent === true && neighbors.some(other => other?.concurrent) || isVitestConcurrent(task)
+  })
+}
+
+/** Reports whether a task runs, or separates two groups of concurrent tasks. */
+function takesPart({ mode, concurrent }: VitestTask): boolean {
+  return !concurrent || mode !== 'skip' && mode !== 'todo'
 }
 
 /** Looks for running tests below a task. A CommonJS package cannot import Vitest in time to add a beforeEach. */

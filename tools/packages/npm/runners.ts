@@ -1,7 +1,7 @@
 // Finds the end of the current test in Node's test runner, Vitest, Jest and Mocha.
 import { AsyncResource } from 'node:async_hooks'
 import type { SuiteContext, TestContext } from 'node:test'
-import { globalHooks, inVitest } from './outcomes' // its hooks come first, because Mocha skips those after one that fails
+import { globalHooks, inVitest, isVitestConcurrent } from './outcomes' // its hooks come first, because Mocha skips those after one that fails
 
 type Hook = () => Promise<void>
 
@@ -52,9 +52,12 @@ export async function atEndOfTest(hook: Hook): Promise<void> {
 }
 
 const outsideOfTest = 'a fault ends with its test, so add it in beforeEach, or in a test that does not run concurrently'
+const concurrentTest = 'a fault ends with its test, but Vitest does not show which of its concurrent tests has added it: ' +
+  'remove .concurrent, or give this test and its suites the option { concurrent: false }'
 
 function afterVitest(hook: Hook): void {
   if (vitest instanceof Error) throw vitest
+  if (isVitestConcurrent()) throw new Error(concurrentTest)
   try {
     vitest.onTestFinished(hook)
   } catch (cause) {

@@ -1,4 +1,5 @@
 // Records in the form that /api/send takes, which is that of fixtures.
+import { inspect, types } from 'node:util'
 
 type HeaderValue = string | Uint8Array | null
 
@@ -28,11 +29,23 @@ export function lineOf(topic: string, record: string | Uint8Array | NewRecord): 
   const unknown = Object.keys(others)
   if (unknown.length > 0) throw new TypeError(`a record has no field ${unknown[0]}: to send an object as JSON, write { value: object }`)
   if (value === undefined && valueJSON === undefined) throw new TypeError('a record needs a value, which is null for a tombstone')
+  if (Symbol.iterator in Object(headers)) throw new TypeError("headers must be an object, such as { trace: ['1', '2'] }")
+  for (const [name, content] of Object.entries({ key, value, keyJSON, valueJSON, partition, timestamp })) {
+    if (isLostInJSON(content)) throw new TypeError(`the ${name} of a record cannot be ${inspect(content)}`)
+  }
   return JSON.stringify({
     topic, partition, timestamp, key_json: keyJSON, value_json: valueJSON, ...fieldOf('key', key), ...fieldOf('value', value),
     headers_base64: Object.entries(headers).flatMap(([name, values = []]) =>
       [values].flat().map(one => ({ key: base64(name), value: one === null ? null : base64(one) })))
   })
+}
+
+/** Reports whether JSON would have null, {} or nothing in place of the content, as for a promise that the test has not awaited. */
+function isLostInJSON(content: unknown): boolean {
+  if (typeof content === 'number' || types.isDate(content)) return !Number.isFinite(Number(content))
+  if (typeof content === 'function' || typeof content === 'symbol') return true
+  const isOpaque = types.isPromise(content) || types.isAnyArrayBuffer(content) || types.isMap(content) || types.isSet(content)
+  return isOpaque && !('toJSON' in content)
 }
 
 function fieldOf(name: string, content: unknown): Record<string, unknown> {

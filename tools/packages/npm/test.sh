@@ -25,7 +25,7 @@ cp "$here"/tests/* "$examples/again.test.mjs" .
 { grep '^import' billing.test.mjs; snippet js JavaScript faults.md; } >lost.test.mjs
 sed "s/start(/&'--brokers', '3', /" billing.test.mjs >cluster.test.mjs
 mutual_tls .
-node --test again.test.mjs cluster.test.mjs listener.test.js lost.test.mjs package.test.js
+node --test again.test.mjs arguments.test.js cluster.test.mjs listener.test.js lost.test.mjs package.test.js
 killed node waits.js
 
 differs='Expected values to be strictly deep-equal'
@@ -59,12 +59,12 @@ shows_notes() {
     grep -q "OncelogWarning: .*$note" "$scratch/notes.log" || { echo "$* does not show the note: $note" >&2; return 1; }
   done
 }
-# explains COMMAND...: runs failures.js. Each of the five tests that fail with a broker has its own explanation.
+# explains COMMAND...: runs failures.js. Each of the six tests that fail with a broker has its own explanation.
 explains() {
   local expected
   fails 'its own failure' "$@"
-  for expected in '5:-- oncelog --' '1:shared-0.*duplicate' '1:own-0.*duplicate' '1:reset-0.*duplicate' '1:could not get' \
-    '1:broker has stopped' 0:earlier-0 '0:Other tests' '0:"level"'; do
+  for expected in '6:-- oncelog --' '1:shared-0.*duplicate' '1:own-0.*duplicate' '1:reset-0.*duplicate' '1:could not get' \
+    '1:clear-0.*duplicate' '1:broker has stopped' 0:earlier-0 '0:Other tests' '0:"level"'; do
     if test "$(grep -c -- "${expected#*:}" "$scratch/failed.log")" != "${expected%%:*}"; then
       cat "$scratch/failed.log" >&2
       echo "$* must print ${expected%%:*} lines with: ${expected#*:}" >&2
@@ -81,6 +81,9 @@ echo "require('./notes')(require('node:test'))" >node.js
 shows_notes node --test node.js
 echo "const runner = require('node:test'); require('./faults')(runner)" >node.js
 runs_faults '^# fail 3' node --test --test-reporter=tap node.js
+imports="import { start } from 'oncelog'; import concurrent from './concurrent.js'; import hooks from './hooks.js'"
+echo "import * as runner from 'node:test'; $imports; hooks(runner, await start()); concurrent(runner, false)" >node.mjs
+node --test node.mjs
 echo "require('oncelog').start().then(kafka => kafka.fault('drop topic=odrers'))" >plain.js
 fails 'never happened' node plain.js
 if test -n "${ALL-}"; then
@@ -102,6 +105,9 @@ if test -n "${ALL-}"; then
   explains as_documented vitest vitest.spec.mjs
   sed -i.old s/failures/together/g vitest.spec.mjs
   fails 'Other tests' as_documented vitest vitest.spec.mjs
+  echo "import * as v from 'vitest'; $imports; concurrent(v, true)
+    hooks({ ...v, before: v.beforeAll, after: v.afterAll }, await start())" >passes.spec.mjs
+  as_documented vitest passes.spec.mjs
   for runner in mocha jest vitest; do
     extension=js prelude=
     test $runner != vitest || extension=mjs prelude="import { it } from 'vitest';"

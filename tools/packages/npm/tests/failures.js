@@ -27,6 +27,10 @@ module.exports = ({ describe, it, afterEach, before, after }) => describe('failu
     })
     it('fails before the reset', async () => assert.equal(await duplicate(shared, 'reset'), 1))
   })
+  describe('with a clear after each test', () => {
+    afterEach(() => shared.clear())
+    it('fails before the clear', async () => assert.equal(await duplicate(shared, 'clear'), 1))
+  })
   it('fails without a broker', () => assert.fail('unrelated'))
   it('fails on a broker that a hook stops', async () => {
     own = await oncelog.start()

@@ -1,5 +1,6 @@
 // Tests of the installed package.
 const assert = require('node:assert/strict')
+const { execFileSync, spawn } = require('node:child_process')
 const { once } = require('node:events')
 const { test } = require('node:test')
 const oncelog = require('oncelog')
@@ -54,7 +55,36 @@ test('a frozen broker does not hold back the end of a test', { timeout: 30_000 }
   const kafka = await oncelog.start()
   await kafka.fault('drop api=Produce topic=orders')
   process.kill(kafka.pid, 'SIGSTOP')
+  while (!String(execFileSync('ps', ['-o', 'stat=', '-p', kafka.pid])).includes('T')); // a signal takes effect later
   assert.match(await kafka.problems(), /timed out/)
   await assert.rejects(kafka.stop(), /timed out/)
   assert.throws(() => process.kill(kafka.pid, 0), { code: 'ESRCH' })
+})
+
+test('a broker outlives Ctrl-C', async () => {
+  const program = spawn(process.execPath, ['interrupted.js'], { detached: true, stdio: ['ignore', 'ignore', 'inherit'] })
+  assert.deepEqual(await once(program, 'exit'), [0, null])
+})
+
+test('the list of headers has their order, repeated keys and null values', async () => {
+  const kafka = await oncelog.start()
+  await kafka.send('orders', 'a', { value: 'b', headers: { trace: ['1', '2'], none: null, empty: '' } })
+  const sorted = '{"topic": "orders", "value": "c", "headers": {"10": "x", "2": "y"}}'
+  await fetch(`${kafka.console}/api/send`, { method: 'POST', body: sorted })
+  const records = await kafka.records('orders')
+  assert.deepEqual(records.map(({ headerList }) => headerList.map(({ key, value }) => [key, value && String(value)])),
+    [[], [['trace', '1'], ['trace', '2'], ['none', null], ['empty', '']], [['10', 'x'], ['2', 'y']]])
+  assert.deepEqual(records[1].headers, { trace: Buffer.from('2'), none: Buffer.alloc(0), empty: Buffer.alloc(0) })
+  await kafka.stop()
+})
+
+test('a clear names the records that the test has missed, and leaves the offsets', async () => {
+  const kafka = await oncelog.start('--topic', 'orders')
+  assert.deepEqual(await kafka.records('orders'), [])
+  execFileSync('node_modules/.bin/oncelog', ['produce', 'orders', '-b', kafka.bootstrap], { input: 'late\n' })
+  const [[warning]] = await Promise.all([once(process, 'warning'), kafka.clear()])
+  assert.match(warning.message, /since the test last read/)
+  await kafka.send('orders', 'next')
+  assert.deepEqual((await kafka.records('orders')).map(({ offset }) => offset), [1])
+  await kafka.stop()
 })

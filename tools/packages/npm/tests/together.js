@@ -7,7 +7,7 @@ module.exports = ({ describe, it, before }) => describe('together', { concurrenc
   before(async () => { kafka = await oncelog.start('--topic', 'orders') })
   it('fails', async () => assert.deepEqual(await kafka.records('orders', 2), []))
   it('passes', async () => {
-    // Vitest's hook for kafka.fault needs tests that run one after another.
+    // kafka.fault refuses the concurrent tests of Vitest.
     await fetch(`${kafka.console}/api/faults`, { method: 'POST', body: '{"rule": "lose-answer api=Produce topic=orders"}' })
     await fetch(`${kafka.console}/api/records`, { method: 'POST', body: '{"topic": "orders", "value": "a", "idempotent": false}' })
   })
