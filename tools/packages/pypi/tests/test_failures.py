@@ -130,8 +130,9 @@ class TestInTheFuture:
 """
 
 
-def test_a_failed_test_shows_its_whole_period(pytester):
-    pytester.makepyfile(TESTS.partition("def test_own")[0] + EARLY_RESETS)
+@pytest.mark.parametrize("method", ["reset", "clear"])
+def test_a_failed_test_shows_its_whole_period(pytester, method):
+    pytester.makepyfile(TESTS.partition("def test_own")[0] + EARLY_RESETS.replace(".reset()", f".{method}()"))
     result = pytester.runpytest_subprocess()
     result.assert_outcomes(passed=2, failed=4)
     for topic in ["finally", "teardown", "handled", "future"]:
@@ -154,6 +155,7 @@ def test_a_frozen_broker_does_not_hold_back_a_failure(pytester):
             kafka.fault("drop api=Produce topic=orders")
             kafka.records("orders")
             os.kill(kafka.pid, signal.SIGSTOP)
+            os.waitpid(kafka.pid, os.WUNTRACED)
             assert 1 == 2
     """)
     result = pytester.runpytest_subprocess(timeout=25)

@@ -85,3 +85,23 @@ def test_input_after_the_last_wait_has_a_note(recwarn: pytest.WarningsRecorder) 
         kafka.wait_for("billing", topic="orders")
         subprocess.run([oncelog.BINARY, "produce", "orders", "-b", kafka.bootstrap], input=b"late\n", check=True)
     assert "the input orders grew" in str(recwarn[-1].message)
+
+
+def test_a_clear_shows_its_notes_although_warnings_are_errors(pytester: pytest.Pytester) -> None:
+    program = """
+import subprocess, oncelog
+with oncelog.start("--fixture", "behind.jsonl") as kafka:
+    assert len(kafka.records("orders")) == 1
+    subprocess.run([oncelog.BINARY, "produce", "orders", "-b", kafka.bootstrap], input=b"late", check=True)
+    kafka.clear()
+    kafka.send("orders", "next")
+    assert [(record.offset, record.value) for record in kafka.records("orders")] == [(2, b"next")]
+"""
+    lines = [
+        '{"topic": "orders", "value": "a"}',
+        '{"group": "billing", "topic": "orders", "partition": 0, "offset": 0}',
+    ]
+    pytester.makefile(".jsonl", behind="\n".join(lines))
+    result = pytester.run(sys.executable, "-W", "error", "-c", program)
+    assert result.ret == 0
+    result.stderr.fnmatch_lines(["*since the test last read*", "<string>:6: RuntimeWarning: oncelog: *billing*"])

@@ -119,11 +119,13 @@ def test_a_wrong_rule_is_rejected(kafka):
 
 
 @pytest.mark.oncelog("--schema-registry")
-def test_two_brokers_have_their_own_registries(kafka):
-    with oncelog.start("--schema-registry") as other:
+def test_two_brokers_have_their_own_registries(kafka, tmp_path):
+    (tmp_path / "order.avsc").write_text('"string"')
+    with oncelog.start(f"--schema=orders-value={tmp_path / 'order.avsc'}") as other:
         assert other.schema_registry != kafka.schema_registry
-        with urlopen(f"{other.schema_registry}/subjects") as response:
-            assert json.load(response) == []
+        for broker, subjects in [(kafka, []), (other, ["orders-value"])]:
+            with urlopen(f"{broker.schema_registry}/subjects") as response:
+                assert json.load(response) == subjects
 
 
 def test_what_is_missing_is_named():

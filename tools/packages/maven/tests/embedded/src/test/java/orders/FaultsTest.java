@@ -50,6 +50,22 @@ class FaultsTest {
     }
 
     @Test
+    void aClearKeepsTheTopicsOfTheAnnotation() {
+        assertThat(Run.of(Clears.class)).isEqualTo(new Run(1, List.of()));
+    }
+
+    @EmbeddedKafka(topics = "orders", partitions = 3)
+    static class Clears {
+        @Test
+        void passes(@Oncelog Broker kafka, EmbeddedKafkaBroker broker) throws Exception {
+            kafka.send("orders", "a");
+            kafka.clear();
+            assertThat(kafka.records("orders")).isEmpty();
+            assertThat(Brokers.describe(broker, "orders").partitions()).hasSize(3);
+        }
+    }
+
+    @Test
     void reportsASecondBrokerOfTheClass() {
         assertThat(Run.standardErrorOf(WithFlags.class)).contains("WithFlags has two brokers");
     }

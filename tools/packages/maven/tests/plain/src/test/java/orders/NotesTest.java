@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertLinesMatch;
 
 import io.github.oncelog.Broker;
 import io.github.oncelog.Oncelog;
+import io.github.oncelog.StoredRecord;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -27,6 +28,23 @@ class NotesTest {
         assertLinesMatch(
                 Stream.of(".*since the test last read.*"),
                 Run.standardErrorOf(ReadsTooEarly.class).lines().filter(line -> line.startsWith("oncelog: note: ")));
+    }
+
+    @Test
+    void printsThatNoteBeforeAClearDeletesTheRecord() {
+        assertLinesMatch(
+                Stream.of(".*since the test last read.*"),
+                Run.standardErrorOf(Clears.class).lines().filter(line -> line.startsWith("oncelog: note: ")));
+    }
+
+    static class Clears {
+        @Test
+        void passes(@Oncelog(flags = "--topic=late:1") Broker kafka) throws Exception {
+            new ReadsTooEarly().passes(kafka);
+            kafka.clear();
+            kafka.send("late", "next");
+            assertEquals(List.of(1L), kafka.records("late").stream().map(StoredRecord::offset).toList());
+        }
     }
 
     static class ReadsTooEarly {
