@@ -1,6 +1,7 @@
 #!/bin/bash
-# lint.sh [console]: checks all shell scripts, and the programs in examples/frameworks, examples/patterns, tools/waits, tools/followers,
-# tools/outages and tools/try/python, the driven clients of tools/interop, and the console, each with the usual tools of its language.
+# lint.sh [console]: checks all shell scripts, and the programs in examples/frameworks, examples/patterns, examples/projects, tools/waits,
+# tools/followers, tools/outages and tools/try/python, the driven clients of tools/interop, and the console, each with the usual tools of
+# its language.
 # make check does the same for Go. This script installs the tools into a cache outside of the repository.
 # With the argument console, it checks only the console.
 # Needs python3, npm, java and mvn, and for ShellCheck either that version of it, or micromamba, or apt-get.
@@ -72,6 +73,12 @@ done
   "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" . ../../tools/patterns
 )
 (
+  cd ../projects/asyncio-warehouse
+  "$cache/python/bin/ruff" check --no-cache --line-length 120 --select E,F,I,B,UP,ASYNC .
+  "$cache/python/bin/ruff" format --no-cache --line-length 120 --check .
+  "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" warehouse.py
+)
+(
   cd ../../tools/followers # in examples/frameworks, the folder aiokafka would be taken for the package
   "$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP . ../waits
   "$cache/python/bin/ruff" format --no-cache --check . ../waits
@@ -104,6 +111,6 @@ files '*.js' | xargs "$cache/js/node_modules/.bin/eslint" --config "$cache/js/es
 )
 
 once java "google-java-format $format" install_java
-files '*.java' ../../tools/{waits,followers,outages}/*.java ../../tools/interop/java/Driven*.java |
+files '*.java' '../projects/*.java' ../../tools/{waits,followers,outages}/*.java ../../tools/interop/java/Driven*.java |
   xargs java -jar "$cache/java/google-java-format-$format-all-deps.jar" --dry-run --set-exit-if-changed
 echo "lint: no problems"

@@ -1,6 +1,7 @@
 #!/bin/bash
 # test.sh [pypi] [npm] [maven] [go]: builds the packages, and tests each one outside the checkout. It does what docs/guides/testing.md says, with a
 # correct service and with faulty ones, runs the command that the package brings, and checks that the broker ends with the test runner.
+# Then it runs the project in examples/projects that uses the package.
 # Environment: that of build.sh. ALL=1 adds the slow tests: more test runners and frameworks, and the installation from a git URL.
 set -euo pipefail
 . "$(dirname "$0")/settings.sh"
@@ -89,6 +90,7 @@ for package; do
   export scratch DIST=$root/dist/packages/$package
   trap 'rm -rf "$scratch"' EXIT
   "$package/test.sh"
+  test ! -e "projects/$package.sh" || "projects/$package.sh"
   rm -rf "$scratch"
   echo "ok   $package"
 done
