@@ -12,6 +12,7 @@ package event
 //
 //   - event.go defines the kinds and their fields; sentence.go formats an event as a sentence.
 //   - ring.go stores the newest events; json.go encodes and decodes them.
+//   - aside.go has the states of the events of the strict mode and of the schema registry.
 //   - older.go converts events of earlier releases, which had only sentences for some of today's fields.
 
 import "time"
@@ -89,10 +90,20 @@ const (
 	// LeaderEpoch, Rack, State (such as Redirected) and Replica. Only followers, and leaders that select replicas by rack,
 	// report it.
 	Reader
+	// Strict: the strict mode has changed a response or made Client wait: State (such as LateMetadata), API, and Topic, Group or
+	// TransactionalID. Reason follows the client's name in a sentence.
+	Strict
+	// Registry: the schema registry has refused a request or accepted a registration, or a test has sent JSON without a schema: State
+	// (such as SchemaRefused), Action (such as RegisterSchema), Resource ("subject:NAME" or "schema:ID"), Software (the User-Agent),
+	// and Reason, which follows "the registry" in a sentence.
+	Registry
 	kinds
 )
 
-var kindNames = [kinds]string{"", "request", "append", "advance", "duplicate", "refused", "transaction", "fence", "marker", "truncate", "group", "commit", "leader", "broker", "fault", "delivery", "reader"}
+var kindNames = [kinds]string{
+	"", "request", "append", "advance", "duplicate", "refused", "transaction", "fence", "marker", "truncate", "group", "commit", "leader", "broker", "fault", "delivery", "reader",
+	"strict", "registry",
+}
 
 func (k Kind) String() string {
 	if k < kinds {

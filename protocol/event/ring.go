@@ -18,12 +18,13 @@ const DefaultSize = 1 << 14
 // A Ring keeps the newest events. It is safe for concurrent use.
 //
 // Events that occur for every batch have their own lane, so that a busy producer does not evict the event that started
-// a transaction.
+// a transaction. So do those that stand aside; see Kind.IsAside.
 type Ring struct {
 	mu    sync.Mutex // guards the fields below
 	last  uint64     // the newest event's number
 	rare  lane
 	often lane
+	aside [len(asideStates)]lane
 	moved chan struct{} // closed by the next event; nil if no reader is waiting
 }
 
@@ -47,7 +48,11 @@ func NewRing(size int) *Ring {
 	if size <= 0 {
 		size = DefaultSize
 	}
-	return &Ring{rare: lane{size: size}, often: lane{size: size}}
+	r := &Ring{rare: lane{size: size}, often: lane{size: size}}
+	for i := range r.aside {
+		r.aside[i].size = min(size, asideSize)
+	}
+	return r
 }
 
 // A Sink accepts the events of one node. The zero value discards them.
@@ -85,11 +90,7 @@ func (r *Ring) Relay(e *Event) { r.keep(e, e.At, e.Node) }
 func (r *Ring) keep(e *Event, at int64, node int32) {
 	r.mu.Lock()
 	r.last++
-	l := &r.rare
-	if e.Kind.frequent() {
-		l = &r.often
-	}
-	kept := l.slot()
+	kept := r.laneOf(e).slot()
 	*kept = *e
 	kept.N, kept.At, kept.Node = r.last, at, node
 	moved := r.moved
@@ -140,27 +141,44 @@ func (l *lane) after(n uint64) int {
 func (r *Ring) Read(after uint64, into []Event) (n int, dropped uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	rare, often := r.rare.after(after), r.often.after(after)
 	if newest := max(r.rare.dropped, r.often.dropped); newest > after {
 		dropped = newest
 	}
-	for n < len(into) {
-		var next *Event
-		if rare < r.rare.kept {
-			next = r.rare.at(rare)
+	cursors := make([]cursor, 0, 2+len(r.aside))
+	cursors = r.often.appendCursor(r.rare.appendCursor(cursors, after), after)
+	for i := range r.aside {
+		cursors = r.aside[i].appendCursor(cursors, after)
+	}
+	for ; n < len(into) && len(cursors) > 0; n++ {
+		oldest := 0
+		for i := 1; i < len(cursors); i++ {
+			if cursors[i].event().N < cursors[oldest].event().N {
+				oldest = i
+			}
 		}
-		if often < r.often.kept && (next == nil || r.often.at(often).N < next.N) {
-			next = r.often.at(often)
-			often++
-		} else if next != nil {
-			rare++
-		} else {
-			break
+		c := &cursors[oldest]
+		into[n] = *c.event()
+		if c.index++; c.index == c.lane.kept {
+			cursors = slices.Delete(cursors, oldest, oldest+1)
 		}
-		into[n] = *next
-		n++
 	}
 	return n, dropped
+}
+
+// A cursor is the position of an event in a lane.
+type cursor struct {
+	lane  *lane
+	index int
+}
+
+func (c cursor) event() *Event { return c.lane.at(c.index) }
+
+// appendCursor appends to cursors the position of the first event of l that is numbered above n, if there is one.
+func (l *lane) appendCursor(cursors []cursor, n uint64) []cursor {
+	if index := l.after(n); index < l.kept {
+		return append(cursors, cursor{l, index})
+	}
+	return cursors
 }
 
 // Last returns the number of the newest event, or 0 if there is none yet.

@@ -84,6 +84,13 @@ func (e *Event) String() string {
 		return e.delivery()
 	case Reader:
 		return e.reader()
+	case Strict:
+		return "Because of the strict mode, " + e.Who() + " " + e.Reason
+	case Registry:
+		if e.Resource != "" {
+			return "The schema registry " + e.Reason + " (" + strings.Replace(e.Resource, ":", " ", 1) + ")"
+		}
+		return "The schema registry " + e.Reason
 	}
 	return e.Kind.String()
 }

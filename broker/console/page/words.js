@@ -41,7 +41,7 @@ export const as = user => user ? ` as ${user}` : ''
 
 // notable reports whether an event belongs in the story, which routine events would bury. Both the coordinator and the partition report
 // a marker; only the partition's event, which has the offset, counts.
-export const notable = e => !['request', 'append', 'advance', 'commit'].includes(e.kind) && !usual(e) &&
+export const notable = e => !['request', 'append', 'advance', 'commit', 'strict', 'registry'].includes(e.kind) && !usual(e) &&
   !(e.kind === 'marker' && e.offset === undefined)
 
 // usual reports whether an event is routine for a share group. Records that are released or given up are worth showing.

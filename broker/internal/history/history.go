@@ -15,6 +15,7 @@
 //	deletions.go     the errors that the deletion of a topic has caused
 //	creations.go     the clients that gave up after they had created a topic
 //	activity.go      which topics and groups were used since some time
+//	aside.go         the events of the strict mode and of the schema registry
 //	libraries.go     the library of each client
 //	period.go        the faults and outages, and how far the events reach back
 package history
@@ -117,10 +118,10 @@ func build(events []event.Event, firstPosition int) *History {
 	return h
 }
 
-// all yields the events, oldest first.
+// all yields the events, oldest first, except those that stand aside.
 func (h *History) all(yield func(*Event) bool) {
 	for i := range h.events {
-		if !yield(&h.events[i]) {
+		if !h.events[i].Kind.IsAside() && !yield(&h.events[i]) {
 			return
 		}
 	}
@@ -131,8 +132,8 @@ func (h *History) At(i int) *Event { return &h.events[i] }
 
 // Numbered returns the event with the number n, or nil.
 func (h *History) Numbered(n uint64) *Event {
-	for e := range h.all {
-		if e.N == n {
+	for i := range h.events {
+		if e := &h.events[i]; e.N == n {
 			return e
 		}
 	}
