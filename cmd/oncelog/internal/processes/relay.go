@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
@@ -23,6 +24,37 @@ import (
 type relay struct {
 	cancel    context.CancelFunc // nil until Relay is called
 	following sync.WaitGroup
+	cursors   []*cursor // set by Relay
+}
+
+// A cursor is how far the events of one broker have been forwarded. It is safe for concurrent use.
+type cursor struct {
+	broker *process
+	mu     sync.Mutex // guards after
+	after  uint64
+}
+
+func (c *cursor) position() uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.after
+}
+
+// restart makes c accept the events of a new process, which numbers them from 1.
+func (c *cursor) restart() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.after = 0
+}
+
+// forward adds e to ring, unless it was forwarded before.
+func (c *cursor) forward(e *event.Event, ring *event.Ring) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e.N > c.after {
+		c.after = e.N
+		ring.Relay(e)
+	}
 }
 
 func (r *relay) close() {
@@ -42,7 +74,7 @@ func (p *Brokers) Relay() {
 	var wg sync.WaitGroup
 	for i, one := range all {
 		wg.Go(func() {
-			stored[i], _ = p.past(ctx, one.URL()) // after a failure, follow fetches these events below
+			stored[i], _ = p.past(ctx, one.URL(), 0) // after a failure, follow fetches these events below
 		})
 	}
 	wg.Wait()
@@ -52,18 +84,37 @@ func (p *Brokers) Relay() {
 		p.Events.Relay(&past[i])
 	}
 	for i, one := range all {
-		var after uint64
+		c := &cursor{broker: one}
+		p.relay.cursors = append(p.relay.cursors, c)
 		if last := len(stored[i]) - 1; last >= 0 {
-			after = stored[i][last].N
+			c.after = stored[i][last].N
 		}
 		p.relay.following.Go(func() {
 			for ctx.Err() == nil {
-				if err := p.follow(ctx, one.URL(), &after); err != nil { // the broker has exited, or hangs
+				if err := p.follow(ctx, c); err != nil { // the broker has exited, or hangs
 					sleep.For(ctx, time.Second)
 				}
 			}
 		})
 	}
+}
+
+// CatchUp adds the events that the running brokers have not sent yet to Events. Their streams lag by up to 100 ms, which is longer
+// than many tests. It must be called after Relay.
+func (p *Brokers) CatchUp(ctx context.Context) {
+	var wg sync.WaitGroup
+	for _, c := range p.relay.cursors {
+		if state, _ := c.broker.state(); state != local.Running {
+			continue
+		}
+		wg.Go(func() {
+			missing, _ := p.past(ctx, c.broker.URL(), c.position()) // after a failure, follow forwards them later
+			for i := range missing {
+				c.forward(&missing[i], p.Events)
+			}
+		})
+	}
+	wg.Wait()
 }
 
 const (
@@ -75,10 +126,10 @@ const (
 	pastTime = 2 * time.Second
 )
 
-func (p *Brokers) past(ctx context.Context, page string) (all []event.Event, err error) {
+func (p *Brokers) past(ctx context.Context, page string, after uint64) (all []event.Event, err error) {
 	ctx, cancel := context.WithTimeout(ctx, pastTime)
 	defer cancel()
-	response, err := sendRequest(ctx, http.MethodGet, page+"/api/events?follow=false", p.Token, nil)
+	response, err := sendRequest(ctx, http.MethodGet, fmt.Sprint(page, "/api/events?follow=false&after=", after), p.Token, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -87,10 +138,9 @@ func (p *Brokers) past(ctx context.Context, page string) (all []event.Event, err
 	return all, err
 }
 
-// follow streams the events after number *after from the broker whose HTTP base URL is page into Events, and updates
-// *after. It returns when the stream fails or ends.
-func (p *Brokers) follow(ctx context.Context, page string, after *uint64) error {
-	response, err := sendRequest(ctx, http.MethodGet, fmt.Sprint(page, "/api/events?after=", *after), p.Token, nil)
+// follow streams the events after c from its broker into Events. It returns when the stream fails or ends.
+func (p *Brokers) follow(ctx context.Context, c *cursor) error {
+	response, err := sendRequest(ctx, http.MethodGet, fmt.Sprint(c.broker.URL(), "/api/events?after=", c.position()), p.Token, nil)
 	if err != nil {
 		return err
 	}
@@ -100,13 +150,15 @@ func (p *Brokers) follow(ctx context.Context, page string, after *uint64) error 
 		if err != nil {
 			return err
 		}
+		if bytes.HasPrefix(line, []byte("event: restart")) {
+			c.restart()
+		}
 		if data, ok := bytes.CutPrefix(line, []byte("data: ")); ok && bytes.Contains(data, []byte(`"kind"`)) {
 			var e event.Event
 			if err := json.Unmarshal(data, &e); err != nil {
 				return err
 			}
-			*after = e.N
-			p.Events.Relay(&e)
+			c.forward(&e, p.Events)
 		}
 	}
 }
