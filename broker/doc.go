@@ -89,6 +89,7 @@ package broker
 //	strict_markers.go       delays the markers of transactions
 //	strict_order.go         reorders the lists of responses
 //	strict_fetch.go         ends a fetch inside a batch
+//	strict_events.go        reports what the mode has done to a client; strict_held.go finds the readers of late markers
 //
 // Files:
 //

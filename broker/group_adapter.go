@@ -27,6 +27,7 @@ func (b *Broker) newGroups(s *settings.Broker) (*group.Coordinator, error) {
 		Verify:            b.verifyOffsets,
 		Ahead:             b.ClockAhead,
 		WasReset:          b.fetches.fetchers.WasReset,
+		OnInitialDelay:    b.initialDelayReporter(),
 		SessionTimeoutMin: explicit(s.GroupMinSession), SessionTimeoutMax: explicit(s.GroupMaxSession),
 		InitialRebalanceDelay: explicit(s.GroupInitialRebalanceDelay), MaxSize: int(s.GroupMaxSize),
 		OffsetMetadataMaxSize: int(explicit(s.OffsetMetadataMaxBytes)), OffsetsRetention: time.Duration(s.OffsetsRetentionMinutes) * time.Minute,

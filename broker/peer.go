@@ -54,6 +54,7 @@ const (
 	peerGroupPositions               // any node: report how far its groups have consumed their partitions
 	peerClearRanges                  // any node: report what a clear deletes in the partitions that it leads
 	peerClear                        // any node: delete these ranges
+	peerHeldMarkers                  // any node: note which partitions lack late markers, in the strict mode
 )
 
 // servePeer handles a call from the broker from and returns the encoded response. The first byte of body selects the
@@ -161,6 +162,8 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 			b.strict.markers.awaitAll(ctx)
 		}
 		return json.Marshal(struct{}{})
+	case peerHeldMarkers:
+		return handlePeerCall(body, b.receiveHeldNotice)
 	case peerLateTopics:
 		return handlePeerCall(body, b.receiveLateNotice)
 	default:

@@ -26,6 +26,7 @@ type strictMode struct {
 	b       *Broker
 	topics  lateTopics
 	markers lateMarkers
+	held    heldPlaces
 
 	foundCoordinator, gaveProducerID atomic.Bool // a client has sent the first such request
 
@@ -45,24 +46,25 @@ func (m *strictMode) wrap(apis []protocol.API) {
 	b := m.b
 	replaceReplyHandler(apis, resetProduceRequest, m.produce)
 	replaceReplyHandler(apis, resetFetchRequest, m.fetch)
-	replaceHandler(apis, reordered(afterMarkers(m, b.listOffsets), reorderListOffsets))
-	replaceHandler(apis, reordered(m.metadata, reorderMetadata))
-	replaceHandler(apis, reordered(afterMarkers(m, b.offsetFetch), reorderOffsetFetch))
+	replaceHandler(apis, reordered(m, afterMarkers(m, m.listOffsets), reorderListOffsets))
+	replaceHandler(apis, reordered(m, m.metadata, reorderMetadata))
+	replaceHandler(apis, reordered(m, afterMarkers(m, m.offsetFetch), reorderOffsetFetch))
 	replaceHandler(apis, m.findCoordinator)
-	replaceHandler(apis, reordered(b.describeGroups, reorderDescribeGroups))
+	replaceHandler(apis, reordered(m, b.describeGroups, reorderDescribeGroups))
 	replaceHandler(apis, changesLate(m, b.createTopics, topicsOfCreateTopics))
-	replaceHandler(apis, reordered(b.deleteTopics, reorderDeleteTopics))
+	replaceHandler(apis, reordered(m, b.deleteTopics, reorderDeleteTopics))
 	replaceHandler(apis, m.initProducerID)
 	replaceHandler(apis, m.addPartitionsToTxn)
 	replaceHandler(apis, m.addOffsetsToTxn)
 	replaceHandler(apis, m.endTxn)
+	replaceHandler(apis, m.txnOffsetCommit)
 	replaceHandler(apis, m.describeConfigs)
 	replaceHandler(apis, changesLate(m, b.alterConfigs, topicsOfAlterConfigs))
 	replaceHandler(apis, changesLate(m, b.createPartitions, topicsOfCreatePartitions))
 	replaceHandler(apis, changesLate(m, b.incrementalAlterConfigs, topicsOfIncrementalAlterConfigs))
-	replaceHandler(apis, afterMarkers(m, b.describeProducers))
-	replaceHandler(apis, afterMarkers(m, b.describeTransactions))
-	replaceHandler(apis, afterMarkers(m, b.listTransactions))
+	replaceHandler(apis, afterMarkers(m, m.describeProducers))
+	replaceHandler(apis, afterMarkers(m, m.describeTransactions))
+	replaceHandler(apis, afterMarkers(m, m.listTransactions))
 	replaceHandler(apis, m.describeTopicPartitions)
 }
 
@@ -94,8 +96,9 @@ func rowOf(apis []protocol.API, r kmsg.Request) *protocol.API {
 }
 
 // isOwnTool reports whether the request in ctx comes from one of oncelog's commands or helpers, for which nothing is late.
-func isOwnTool(ctx context.Context) bool {
-	r := protocol.RequestFrom(ctx)
+func isOwnTool(ctx context.Context) bool { return isOwnRequest(protocol.RequestFrom(ctx)) }
+
+func isOwnRequest(r *protocol.Request) bool {
 	client := r.ClientName()
 	return client == library.Own || strings.HasPrefix(client, library.Own+"-") || r.Conn != nil && r.Conn.Software().Name == library.Own
 }
@@ -140,6 +143,7 @@ func (m *strictMode) findCoordinator(ctx context.Context, req *kmsg.FindCoordina
 		return err
 	}
 	m.reportAs(ctx, protocol.Outcome{})
+	m.reportNoCoordinator(ctx, req)
 	code, message := kerr.CoordinatorNotAvailable.Code, protocol.Message(kerr.CoordinatorNotAvailable)
 	if req.Version < 4 {
 		resp.ErrorCode, resp.ErrorMessage, resp.NodeID, resp.Host, resp.Port = code, message, -1, "", -1
@@ -163,9 +167,10 @@ func (m *strictMode) initProducerID(ctx context.Context, req *kmsg.InitProducerI
 		return err
 	}
 	if isOwnTool(ctx) || m.gaveProducerID.Swap(true) {
-		m.markers.await(ctx, protocol.ValueOr(req.TransactionalID, ""))
+		m.awaitOwnMarkers(ctx, protocol.ValueOr(req.TransactionalID, ""))
 		return m.b.initProducerID(ctx, req, resp)
 	}
 	m.reportAs(ctx, protocol.Outcome{})
+	m.reportNoProducerID(ctx, protocol.ValueOr(req.TransactionalID, ""))
 	return kerr.CoordinatorLoadInProgress
 }

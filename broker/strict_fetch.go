@@ -1,5 +1,7 @@
 package broker
 
+import "github.com/oncelog/oncelog/protocol/event"
+
 // maxCutBatch is the size of the largest batch that a fetch cuts. The whole batch is read for that. It is the default of
 // max.message.bytes.
 const maxCutBatch = 1<<20 + 12
@@ -25,5 +27,9 @@ func (r *fetchReply) appendCutBatch(dst []byte, begin int, item *fetchItem, maxB
 		return dst
 	}
 	item.cut = missing
+	if m := r.b.strict; m.isReported(r.request) {
+		topic := item.topic.Name
+		m.reportTo(r.request, effect{behavior: event.CutBatch, topic: topic, text: "got records of " + topic + " that end inside a batch"})
+	}
 	return append(dst, batch[:missing]...)
 }

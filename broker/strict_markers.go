@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,6 +22,8 @@ const (
 
 // A lateTxn is a transaction that a client has just ended.
 type lateTxn struct {
+	client     string
+	isLate     atomic.Bool     // its request has succeeded
 	due        context.Context // done when the markers may be written
 	written    context.Context // done when they are, or after markerWriteTime
 	setWritten context.CancelFunc
@@ -32,17 +35,28 @@ type lateMarkers struct {
 }
 
 // hold holds back the markers of a transactional id until release has been called, and its delay has passed.
-func (l *lateMarkers) hold(transactionalID string) (release func(delay time.Duration)) {
-	t := new(lateTxn)
+func (l *lateMarkers) hold(transactionalID, client string) (release func(delay time.Duration)) {
+	t := &lateTxn{client: client}
 	due, setDue := context.WithCancel(context.Background())
 	t.due = due
 	t.written, t.setWritten = context.WithCancel(context.Background())
 	l.txns.Store(transactionalID, t)
 	context.AfterFunc(t.written, func() { l.txns.CompareAndDelete(transactionalID, t) })
 	return func(delay time.Duration) {
+		t.isLate.Store(delay > 0)
 		time.AfterFunc(delay, setDue)
 		time.AfterFunc(delay+markerWriteTime, t.setWritten)
 	}
+}
+
+// heldFor returns the transaction of an id if its markers are held back now, and otherwise nil.
+func (l *lateMarkers) heldFor(transactionalID string) *lateTxn {
+	if found, ok := l.txns.Load(transactionalID); ok {
+		if t := found.(*lateTxn); t.isLate.Load() && t.due.Err() == nil {
+			return t
+		}
+	}
+	return nil
 }
 
 // await blocks while the markers of a transactional id are held back, or until ctx is done.
@@ -92,16 +106,18 @@ func (l *lateMarkers) before(hold holdFunc) holdFunc {
 
 // endTxn delays the markers of the transaction that the request ends. Those of a transaction that the coordinator aborts are not late.
 func (m *strictMode) endTxn(ctx context.Context, req *kmsg.EndTxnRequest, resp *kmsg.EndTxnResponse) error {
-	m.markers.await(ctx, req.TransactionalID)
+	m.awaitOwnMarkers(ctx, req.TransactionalID)
 	if isOwnTool(ctx) {
 		return m.b.endTxn(ctx, req, resp)
 	}
-	release := m.markers.hold(req.TransactionalID) // first, because the coordinator starts the markers before it responds
+	// This comes first, because the coordinator starts the markers before it responds.
+	release := m.markers.hold(req.TransactionalID, protocol.RequestFrom(ctx).ClientName())
 	delay := time.Duration(0)
 	defer func() { release(delay) }()
 	err := m.b.endTxn(ctx, req, resp)
 	if err == nil {
 		delay = markerDelay
+		m.announceHeld(ctx, req.TransactionalID)
 	}
 	return err
 }
@@ -124,17 +140,12 @@ func afterMarkers[Q, R any](m *strictMode, handle func(context.Context, Q, R) er
 	}
 }
 
-func (m *strictMode) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Reply, error) {
-	m.awaitForOwnTool(ctx)
-	return m.b.fetch(ctx, req)
-}
-
 func (m *strictMode) addPartitionsToTxn(ctx context.Context, req *kmsg.AddPartitionsToTxnRequest, resp *kmsg.AddPartitionsToTxnResponse) error {
-	m.markers.await(ctx, req.TransactionalID)
+	m.awaitOwnMarkers(ctx, req.TransactionalID)
 	return m.b.addPartitionsToTxn(ctx, req, resp)
 }
 
 func (m *strictMode) addOffsetsToTxn(ctx context.Context, req *kmsg.AddOffsetsToTxnRequest, resp *kmsg.AddOffsetsToTxnResponse) error {
-	m.markers.await(ctx, req.TransactionalID)
+	m.awaitOwnMarkers(ctx, req.TransactionalID)
 	return m.b.addOffsetsToTxn(ctx, req, resp)
 }

@@ -181,12 +181,16 @@ func (m *strictMode) metadata(ctx context.Context, req *kmsg.MetadataRequest, re
 				actual = firstError(actual, p.ErrorCode, name)
 			}
 		case before != nil:
+			m.reportPartitions(ctx, name, len(before.Partitions), len(t.Partitions))
 			t.Partitions = t.Partitions[:min(len(t.Partitions), len(before.Partitions))]
 		case len(req.Topics) == 0:
+			m.reportHidden(ctx, name, false)
 			continue
 		case slices.ContainsFunc(req.Topics, byID):
+			m.reportHidden(ctx, name, true)
 			t = topicMetadataError(req, kmsg.MetadataRequestTopic{TopicID: t.TopicID}, kerr.UnknownTopicID)
 		default:
+			m.reportHidden(ctx, name, true)
 			t.ErrorCode, t.TopicID, t.Partitions = kerr.UnknownTopicOrPartition.Code, cluster.UUID{}, nil
 		}
 		shown = append(shown, t)
@@ -220,12 +224,16 @@ func (m *strictMode) describeTopicPartitions(
 		case t.ErrorCode != 0 || !isLate:
 			actual = firstError(actual, t.ErrorCode, name)
 		case before != nil:
+			all := len(t.Partitions)
 			t.Partitions = slices.DeleteFunc(t.Partitions, func(p kmsg.DescribeTopicPartitionsResponseTopicPartition) bool {
 				return int(p.Partition) >= len(before.Partitions)
 			})
+			m.reportPartitions(ctx, name, len(t.Partitions), all)
 		case len(req.Topics) == 0:
+			m.reportHidden(ctx, name, false)
 			continue
 		default:
+			m.reportHidden(ctx, name, true)
 			t = noSuchTopic(m.b.permissionsOf(ctx), name)
 		}
 		shown = append(shown, t)
@@ -247,6 +255,7 @@ func (m *strictMode) describeConfigs(ctx context.Context, req *kmsg.DescribeConf
 			return nil, false
 		}
 		if before, isLate := m.topics.shown(name, t.ID); isLate {
+			m.reportConfigs(ctx, before, t)
 			t, hidden[name] = before, before == nil
 		}
 		return t, t != nil

@@ -25,9 +25,13 @@ func reorder[T any, K cmp.Ordered](list []T, key func(T) K) {
 }
 
 // reordered returns a handler that calls handle, and then applies change to the response.
-func reordered[Q, R any](handle func(context.Context, Q, R) error, change func(Q, R)) func(context.Context, Q, R) error {
+func reordered[Q, R any](m *strictMode, handle func(context.Context, Q, R) error, change func(Q, R)) func(context.Context, Q, R) error {
 	return func(ctx context.Context, req Q, resp R) error {
 		err := handle(ctx, req, resp)
+		if r := protocol.RequestFrom(ctx); err == nil && m.isReported(r) {
+			before := listsOf(resp)
+			defer func() { m.reportOrder(r, before, listsOf(resp)) }()
+		}
 		change(req, resp)
 		return err
 	}
@@ -104,7 +108,17 @@ func (m *strictMode) produce(ctx context.Context, req *kmsg.ProduceRequest) (pro
 	for _, t := range req.Topics {
 		topics, rest = append(topics, topicResults{t, rest[:len(t.Partitions)]}), rest[len(t.Partitions):]
 	}
+	name := func(t topicResults) string {
+		if len(t.results) > 0 && t.results[0].topic != nil { // newer versions have only the topic's id
+			return t.results[0].topic.Name
+		}
+		return t.topic.Topic
+	}
+	before := listOf(namedList{noun: "topics"}, topics, name)
 	reorder(topics, func(t topicResults) string { return t.topic.Topic })
+	if request := protocol.RequestFrom(ctx); req.Acks != 0 && m.isReported(request) {
+		m.reportOrder(request, []namedList{before}, []namedList{listOf(namedList{noun: "topics"}, topics, name)})
+	}
 	r.all = r.all[:0]
 	for i, t := range topics {
 		req.Topics[i], r.all = t.topic, append(r.all, t.results...)

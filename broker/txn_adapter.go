@@ -130,7 +130,7 @@ func (b *Broker) addOrVerifyOnce(ctx, bounded context.Context, r txn.AddOrVerify
 // addOrVerifyLocal calls this broker's transaction coordinator.
 func (b *Broker) addOrVerifyLocal(ctx context.Context, r txn.AddOrVerifyRequest) []error {
 	if b.strict != nil {
-		b.strict.markers.await(ctx, r.TransactionalID)
+		b.strict.awaitOwnMarkers(ctx, r.TransactionalID)
 	}
 	return b.txns.AddOrVerify(ctx, r)
 }

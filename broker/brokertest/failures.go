@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/explain"
-	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -133,10 +132,14 @@ func (f *failures) beforeReset() {
 }
 
 func (f *failures) log(t testing.TB, since time.Time, overlapped bool) {
-	if f.strict.Load() {
-		defer t.Log(strings.TrimSpace(strictmode.FailureLine))
-	}
 	s := f.running()
+	if f.strict.Load() {
+		var events *event.Ring
+		if s != nil {
+			events = s.Events()
+		}
+		defer func() { t.Log(strings.TrimSpace(explain.StrictText(events, since))) }()
+	}
 	if s == nil || s.closed.Load() || s.Events() == nil {
 		return
 	}

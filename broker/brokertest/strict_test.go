@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -249,7 +248,7 @@ func TestStrictModeKeepsWaitsExactAndAddsNoFinding(t *testing.T) {
 
 func TestStrictModeKeepsFaultsAndSaysThatItWasOn(t *testing.T) {
 	t.Setenv(strictmode.Variable, "1")
-	for failed, want := range map[bool]string{true: duplicateText + strings.TrimSpace(strictmode.FailureLine), false: ""} {
+	for failed, want := range map[bool]string{true: duplicateText + strictDidNothing, false: ""} {
 		synctest.Test(t, func(t *testing.T) {
 			test := &explainedTest{TB: t}
 			writeTwice(test, brokertest.Start(test, brokertest.Options{Topics: withOrders}))

@@ -31,6 +31,8 @@ type Config struct {
 	Ahead func() time.Duration
 	// WasReset reports whether a reset has deleted all groups since the broker started. It may be nil.
 	WasReset func() bool
+	// OnInitialDelay is called, under the group's mutex, when a client begins to wait for InitialRebalanceDelay. It may be nil.
+	OnInitialDelay func(group, client string)
 
 	SessionTimeoutMin     time.Duration // default 6 s; 0 if negative (group.min.session.timeout.ms)
 	SessionTimeoutMax     time.Duration // default 30 min; 0 if negative (group.max.session.timeout.ms)

@@ -131,6 +131,14 @@ func (t transition) update(m *member, req *kmsg.JoinGroupRequest, wait chan<- km
 	m.rebalanceTimeout = rebalanceTimeoutOf(req)
 	m.sessionTimeout = millis(req.SessionTimeoutMillis)
 	t.awaitJoin(m, wait)
+	t.reportInitialDelay(m)
+}
+
+// reportInitialDelay calls Config.OnInitialDelay if the JoinGroup of m waits for that delay.
+func (t transition) reportInitialDelay(m *member) {
+	if t.config.OnInitialDelay != nil && t.rebalance.initial && t.rebalance.delay > 0 && m.join != nil {
+		t.config.OnInitialDelay(t.id, m.clientID)
+	}
 }
 
 // rejoinStatic lets a static member that has lost its member id replace its previous instance m under the new id. If

@@ -78,6 +78,7 @@ func (t transition) prepareRebalance(reason string) *pendingRecord {
 		t.setRebalanceTimer(delay)
 		t.rebalance.initial, t.rebalance.delay = true, delay
 		t.rebalance.remaining = max(t.rebalanceTimeout()-delay, 0)
+		t.each(t.reportInitialDelay)
 		return nil
 	case t.allJoined():
 		return t.completeJoin()

@@ -1,5 +1,5 @@
-// Package strictmode has what the programs that start brokers share about the strict mode: how it is turned on, and what a failed
-// test says about it. The mode itself is in package broker.
+// Package strictmode has what the programs that start brokers share about the strict mode: how it is turned on, and where its
+// guide is. The mode itself is in package broker.
 package strictmode
 
 import (
@@ -20,8 +20,6 @@ const (
 
 	// Guide is the address of the guide to the mode.
 	Guide = manual.URL + "guides/strict.md"
-	// FailureLine ends the explanation of each test that fails in the mode.
-	FailureLine = "The strict mode was on, so the broker showed Kafka's races on purpose: " + Guide + "\n"
 )
 
 // ApplyVariable sets Setting in properties if the environment variable turns the mode on, unless properties has that setting.

@@ -18,6 +18,7 @@
 //	facts.go           finds the events that led to a problem
 //	summary.go         ranks and groups the problems for the text; recovered.go finds the errors that it only counts
 //	brief.go           shortens that text for a failed test; problems_handler.go serves it
+//	strict.go          adds what the strict mode has done during that test
 //
 // All views take copies and lost requests from an Audit, which compares the events with the logs:
 //

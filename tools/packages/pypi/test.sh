@@ -59,7 +59,7 @@ killed pytest waits.py
 snippet python 'See a race' strict.md >race.py
 ONCELOG_STRICT=0 pytest -q race.py
 ONCELOG_STRICT=1 fails UNKNOWN_TOPIC_OR_PART pytest race.py
-grep -q 'The strict mode was on' "$scratch/failed.log"
+grep -q 'Late metadata: rdkafka was told that the new topic orders is unknown' "$scratch/failed.log"
 snippet python 'Repair it' strict.md >>race.py
 ONCELOG_STRICT=1 pytest -q -W error race.py
 

@@ -1,7 +1,6 @@
 package local
 
 import (
-	"io"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -13,16 +12,6 @@ import (
 
 // IsStrict reports whether the brokers run in the strict mode.
 func (c *Cluster) IsStrict() bool { return len(c.Nodes) > 0 && strictmode.IsOn(c.Nodes[0].Properties) }
-
-// withStrictLine returns a handler of GET /api/problems whose text for a failed test ends with the line about the strict mode.
-func withStrictLine(problems http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		problems.ServeHTTP(w, r)
-		if r.URL.Query().Get("format") == "text" {
-			_, _ = io.WriteString(w, strictmode.FailureLine) // fails only if the client has disconnected
-		}
-	})
-}
 
 // withReadyCoordinators returns a handler of the fault rules that keeps the strict mode's errors from using up a new rule.
 func (c *Cluster) withReadyCoordinators(faults http.Handler) http.Handler {

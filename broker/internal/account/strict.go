@@ -1,0 +1,75 @@
+package account
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/internal/strictmode"
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// strictBehaviors has the behaviors of the strict mode. Those that client libraries do not hide from a program come first.
+var strictBehaviors = []struct{ state, name string }{
+	{event.LateMetadata, "Late metadata"},
+	{event.LateMarkers, "Late markers"},
+	{event.FirstRebalance, "First rebalance"},
+	{event.OtherOrder, "Order"},
+	{event.UnreadyCoordinator, "Coordinator not ready"},
+	{event.CutBatch, "Incomplete batch"},
+}
+
+// StrictLines returns one to three printable lines on what the strict mode has done to clients since a time, which may be zero.
+// Like an account, they do not reach back beyond the last reset or clear.
+func StrictLines(h *history.History, since time.Time) []string {
+	const guide, didNothing = ": " + strictmode.Guide, "The strict mode was on, but changed no response and made no client wait"
+	if h.IsEmpty() {
+		return []string{"The strict mode was on. Without the broker's events, it is not known what it did" + guide}
+	}
+	effects := slices.DeleteFunc(h.Aside(event.Strict), func(e *history.Event) bool { return time.Unix(0, e.At).Before(since) })
+	if len(effects) == 0 {
+		return []string{didNothing + "."}
+	}
+	from := h.SinceClear(time.Unix(0, 0)).UnixNano()
+	if reset := h.LastReset(); reset != nil {
+		from = max(from, reset.At)
+	}
+	sentences := strictSentences(history.During(effects, from, math.MaxInt64))
+	if len(sentences) == 0 {
+		return []string{didNothing + " since the last reset or clear."}
+	}
+	lines, half := []string{"The strict mode showed these races of Kafka on purpose" + guide}, len(sentences)/2
+	for _, part := range [][]string{sentences[:half], sentences[half:]} {
+		if len(part) > 0 {
+			lines = append(lines, "  "+protocol.Printable(strings.Join(part, " ")))
+		}
+	}
+	return lines
+}
+
+// strictSentences returns a sentence for each behavior that has events. It has the first effects, and counts the others.
+func strictSentences(events []*history.Event) (sentences []string) {
+	const maxEffects = 2
+	effects := map[string]*tally{}
+	for _, e := range events {
+		effects[e.State] = cmp.Or(effects[e.State], new(tally))
+		effects[e.State].add(clientName(e.Client)+" "+e.Reason, 1)
+	}
+	for _, behavior := range strictBehaviors {
+		all := cmp.Or(effects[behavior.state], new(tally)).names
+		if len(all) == 0 {
+			continue
+		}
+		text := strings.Join(all[:min(len(all), maxEffects)], "; ")
+		if len(all) > maxEffects {
+			text += " (and more like this)"
+		}
+		sentences = append(sentences, fmt.Sprintf("%s: %s.", behavior.name, text))
+	}
+	return sentences
+}
