@@ -48,7 +48,7 @@ var layers = map[string][]string{
 	"broker/rig":               {"protocol", "log", "replication", "txn", "broker", "internal/latency"},
 	"broker/share/store":       {"protocol", "replication/shard", "broker/share"},
 	"broker/auth":              {"protocol/lazy", "protocol/textfile"},
-	"broker/registry":          {"protocol/record", "protocol/iomutex", "broker/registry"},
+	"broker/registry":          {"protocol/record", "protocol/event", "protocol/iomutex", "protocol/lazy", "broker/registry"},
 	"broker/registry/store":    {"protocol/record", "replication/shard"},
 	"broker/registry/schema":   {"protocol/lazy", "broker/registry/schema"},
 	"broker/fault":             {"protocol", "broker/internal/commits"},

@@ -39,6 +39,8 @@ const (
 type apiError struct {
 	Code    int    `json:"error_code"` // the HTTP status, optionally followed by two more digits
 	Message string `json:"message"`
+
+	summary string // a short form of Message for the event; empty if that is short enough
 }
 
 func (e *apiError) Error() string { return e.Message }
@@ -52,7 +54,7 @@ func (e *apiError) status() int {
 }
 
 func fail(code int, format string, args ...any) *apiError {
-	return &apiError{code, fmt.Sprintf(format, args...)}
+	return &apiError{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
 func errNoSubject(s subject) error { return fail(codeSubjectNotFound, "Subject '%s' not found.", s) }

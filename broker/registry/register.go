@@ -100,9 +100,7 @@ func registerSchema(v *view, r *request) (any, []change, error) {
 			return nil, nil, err
 		}
 		if len(messages) > 0 {
-			return nil, nil, fail(codeIncompatibleSchema,
-				"Schema being registered is incompatible with an earlier schema for subject \"%s\", details: [%s]",
-				s, strings.Join(messages, ", "))
+			return nil, nil, errIncompatible(s, messages)
 		}
 	}
 	changes, err := v.store(next, s)

@@ -12,6 +12,7 @@ package registry
 //	config.go    settings of subjects and contexts; mode.go has the modes
 //
 // large.go limits the memory for bodies and responses. highest_ids.go keeps the ids of deleted schemas from being reused.
+// events.go reports refusals and registrations, for the account of a failed test.
 //
 // Package schema implements Avro, JSON Schema and Protobuf. Package store shares the topic among registries.
 
@@ -78,8 +79,11 @@ func (g *Registry) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	largeSlot := &slot{semaphore: g.large}
 	defer largeSlot.release()
 	resp, err := g.serve(w, r, kind != "", largeSlot)
-	if err != nil {
+	if err == nil {
+		g.report(r, nil)
+	} else {
 		apiErr := errorOf(err)
+		g.report(r, apiErr)
 		if apiErr.status() == http.StatusUnauthorized {
 			w.Header().Set("WWW-Authenticate", `Basic realm="schema registry"`)
 		}

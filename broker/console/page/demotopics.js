@@ -24,7 +24,10 @@ export function makerOf(name) {
   return makers.get(name)
 }
 
+// isInternal reports whether a topic belongs to the brokers or to the schema registry.
+export const isInternal = ({ name, internal }) => internal || name === '_schemas'
+
 // isUserTopic reports whether a topic belongs neither to the brokers nor to a demo or a lesson.
-export const isUserTopic = ({ name, internal }) => !internal && name !== '_schemas' && !makerOf(name)
+export const isUserTopic = topic => !isInternal(topic) && !makerOf(topic.name)
 
 const makers = new Map() // a cache by name: each redraw looks up every event

@@ -2,7 +2,7 @@
 // panels share.
 import { commitsOf } from './apply.js'
 import { byGroup } from './deliveries.js'
-import { makerOf } from './demotopics.js'
+import { isInternal, makerOf } from './demotopics.js'
 import { echoesOf } from './echoes.js'
 import { exchangesOf } from './exchanges.js'
 import { Scope } from './scope.js'
@@ -35,7 +35,7 @@ export class View {
     this.state = { ...store.state, transactions: ownFirst(store.state.transactions), groups: ownFirst(store.state.groups) }
   }
 
-  // topics returns the selected topic, or else all but Kafka's internal ones, newest first. The user's own topics come before those of
+  // topics returns the selected topic, or else all but the internal ones, newest first. The user's own topics come before those of
   // the newest demo or lesson.
   topics() {
     if (this.topic) return this.state.topics.filter(t => this.sees(t)).sort((a, b) => a.name.length - b.name.length)
@@ -44,7 +44,7 @@ export class View {
 
   sees(t) {
     if (this.run) return this.run.scenes.some(scene => belongs(t.name, scene.topic))
-    return this.topic ? t.name === this.topic || makerOf(t.name) === this.topic : !t.internal && !this.isOld(t.name)
+    return this.topic ? t.name === this.topic || makerOf(t.name) === this.topic : !isInternal(t) && !this.isOld(t.name)
   }
 
   // isOld reports whether a name belongs to a demo or a lesson that is neither the newest nor selected.

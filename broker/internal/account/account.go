@@ -8,6 +8,7 @@
 //	readers.go  what each group was sent; commits.go what it committed; members.go how its members ended
 //	failures.go the writes and commits that were rejected or dropped
 //	brokers.go  the faults, the brokers that were down, and the last reset or clear
+//	registry.go what the schema registry has refused; strict.go what the strict mode has done
 //	text.go     lists and counts
 package account
 
@@ -64,9 +65,10 @@ const (
 	AboutTopic  Kind = iota
 	AboutReader      // a group, or a client without one
 	AboutFault
-	AboutBroker  // also about a reset or a clear
-	AboutDown    // a broker that is still down
-	AboutAbsence // of all clients but the test
+	AboutBroker   // also about a reset or a clear
+	AboutDown     // a broker that is still down
+	AboutAbsence  // of all clients but the test
+	AboutRegistry // a subject or an id of the schema registry
 )
 
 // A Line holds the facts about one subject, such as "topic orders". Its texts are not escaped.
@@ -124,7 +126,7 @@ func Of(sources Sources, scope Scope) Account {
 	readings := p.activeReaders()
 	written := p.allWrites(readings)
 
-	lines = slices.Concat(lines, p.topicLines(written), p.readerLines(readings), p.faultLines(), p.outageLines())
+	lines = slices.Concat(lines, p.topicLines(written), p.readerLines(readings), p.registryLines(), p.faultLines(), p.outageLines())
 	hasNoReader := len(readings) == 0 && p.hasChanges && p.hasAllFetches()
 	if p.selectsAll() && hasNoReader && hasOnlyTheTestWritten(written) {
 		const text = "none has written or read a record, or joined a group"

@@ -42,8 +42,9 @@ func (p *period) findPartitions() {
 
 func (s Scope) selectsAll() bool { return len(s.Topics) == 0 && s.Group == "" }
 
+// selects reports whether the scope includes a topic. That of the schema registry must be named.
 func (p *period) selects(topic string) bool {
-	return len(p.Scope.Topics) == 0 || slices.Contains(p.Scope.Topics, topic)
+	return len(p.Scope.Topics) == 0 && topic != history.SchemasTopic || slices.Contains(p.Scope.Topics, topic)
 }
 
 func (p *period) part(id history.PartitionID) *part {

@@ -77,7 +77,9 @@ func Check(ctx context.Context, client *kgo.Client, q Query) (*Audit, error) {
 	}
 	wanted := func(name string) bool { return (q.Topic == "" || name == q.Topic) && cluster.Topics.Has(name) }
 	// The ends come before the events, so that the events cover them while a producer is still writing.
-	topics := slices.DeleteFunc(cluster.Topics.Names(), func(name string) bool { return !wanted(name) || cluster.Topics[name].IsInternal })
+	topics := slices.DeleteFunc(cluster.Topics.Names(), func(name string) bool {
+		return !wanted(name) || cluster.Topics[name].IsInternal || name == history.SchemasTopic // the brokers' own writes have no events
+	})
 	ends, endsErr := endsOf(ctx, client, topics)
 	if endsErr != nil {
 		endsErr = cmp.Or(leaders.Missing(cluster.Topics, topics...), endsErr)

@@ -69,7 +69,9 @@ func ReadingProblems(
 	if err != nil {
 		return nil, []string{fmt.Sprintf(notKnown, err)}
 	}
-	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool { return q.Topic != "" && name != q.Topic })
+	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool {
+		return name != q.Topic && (q.Topic != "" || name == history.SchemasTopic)
+	})
 	histories := readFetchHistories(ctx, client, topics.Names()...)
 	if histories.err != nil {
 		return nil, []string{fmt.Sprintf(notKnown, histories.err)}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/registry/schema"
+	"github.com/oncelog/oncelog/internal/library"
 )
 
 // header is the size of the prefix before the payload: a zero byte and the schema id.
@@ -119,6 +120,8 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Body == nil {
 		r.Body = http.NoBody
 	}
+	r = r.Clone(r.Context())
+	r.Header.Set("User-Agent", library.Own) // the registry reports no refusal of such a request
 	w := &recorder{header: http.Header{}, status: http.StatusOK}
 	t.handler.ServeHTTP(w, r)
 	return &http.Response{

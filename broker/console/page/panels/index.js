@@ -1,6 +1,6 @@
 // @ts-check
 // The lists of topics and groups beside the logs, each name with its state in a few words. The list of brokers is in cluster.js.
-import { makerOf } from '../demotopics.js'
+import { isInternal, makerOf } from '../demotopics.js'
 import { h } from '../dom.js'
 import { View } from '../view.js'
 import { storedIn } from '../totals.js'
@@ -20,7 +20,7 @@ export function index(view) {
   const { live } = view.store
   const filter = /** @type {HTMLInputElement | null} */ (document.getElementById('filter'))
   const wanted = filter?.value.trim().toLowerCase() ?? ''
-  const many = live.topics.filter(t => !t.internal).length + live.groups.length > fewNames
+  const many = live.topics.filter(t => !isInternal(t)).length + live.groups.length > fewNames
   const warnings = /** @type {State} */ (view.state).warnings ?? []
   return [
     (many || wanted !== '') &&
@@ -57,9 +57,9 @@ function topics(view, wanted) {
       .filter(t => test(t) && t.name.toLowerCase().includes(wanted))
       .map(t => t.name)
       .sort()
-  const own = names(t => !t.internal && !makerOf(t.name))
+  const own = names(t => !isInternal(t) && !makerOf(t.name))
   const absent = view.topic && !all.some(t => t.name === view.topic) // lanes.js says that it does not exist
-  return section('Topics', all.filter(t => !t.internal).length, [
+  return section('Topics', all.filter(t => !isInternal(t)).length, [
     h('ul', { 'data-key': 'own' }, row('topic', '', 'All topics', !view.topic), absent && item(view.topic), own.map(item)),
     folder(
       'demo or lesson topic',
@@ -67,12 +67,7 @@ function topics(view, wanted) {
       view.topic,
       item,
     ),
-    folder(
-      'internal topic',
-      names(t => t.internal),
-      view.topic,
-      item,
-    ),
+    folder('internal topic', names(isInternal), view.topic, item),
   ])
 }
 

@@ -1,4 +1,5 @@
 // The cluster's status in the header, the faults that a link suggests, and first steps as long as nothing has happened.
+import { isInternal } from '../demotopics.js'
 import { h } from '../dom.js'
 import { brokersUp } from '../failure.js'
 import { bootstrap, command, reach } from '../reach.js'
@@ -30,7 +31,7 @@ export function offered(view, rules) {
 // welcome explains the page and the first steps, until the first record is written.
 export function welcome(view, page) {
   const reached = reach(view.store)
-  const written = view.state.topics.some(t => !t.internal && t.partitions.some(p => p.leo > 0))
+  const written = view.state.topics.some(t => !isInternal(t) && t.partitions.some(p => p.leo > 0))
   if (!view.store.loaded || reached === 'nobody' || written || view.exchanges().length > 0) return null
   const { records, faults } = view.store.live
   const line = h('code', {}, `seq 3 | ${command(view.store, `produce ${view.anyTopic()}`)}`)

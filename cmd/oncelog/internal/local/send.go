@@ -47,5 +47,6 @@ func (c *Cluster) sendAlone(running iomutex.Mutex, w http.ResponseWriter, r *htt
 	}
 	defer running.Unlock()
 	limitReading(w)
-	return fixture.Send(ctx, r.Body, rules, c.clientOptions()...)
+	report := fixture.PlainReport{Events: c.Events.Sink(-1), HasRegistry: c.registry != nil}
+	return fixture.SendAndReport(ctx, r.Body, rules, report, c.clientOptions()...)
 }

@@ -43,7 +43,7 @@ func (s *localBrokers) serveRegistry(f *brokerFlags, secure *tls.Config, login b
 		return listenError("run the schema registry", err, "--schema-registry=localhost:PORT")
 	}
 	s.registry = "http://" + local.Localhost(l.Addr().String())
-	handler := s.guardRegistry(s.cluster.Registry(), l.Addr(), secure, login)
+	handler := s.cluster.ReportingHosts(s.guardRegistry(s.cluster.Registry(), l.Addr(), secure, login))
 	if secure != nil {
 		s.registry = "https" + strings.TrimPrefix(s.registry, "http")
 		l = tls.NewListener(l, secure)
