@@ -133,12 +133,23 @@ func (r *reading) noteEmptyTopics(ctx context.Context) {
 		text = strings.Join(r.Topics, " and ") + " have no committed records"
 	}
 	group, err := progress.Describe(ctx, r.cluster.Client, r.Group)
-	if err == nil && group.State == progress.Dead { // the note is useful without this part
+	switch {
+	case err == nil && r.isIdleSideTopic(group):
+		return
+	case err == nil && group.State == progress.Dead: // the note is useful without this part
 		text += ", and " + r.cluster.noSuchGroup(ctx, r.Group)
-	} else {
+	default:
 		text += "; flush the producer before you wait"
 	}
 	r.cluster.notef("the wait has checked nothing: %s", text)
+}
+
+// isIdleSideTopic reports whether the topics, which are empty, are ones that a correct test may not use, such as retry
+// topics: the group subscribes to them, and an earlier wait of the test has covered its input.
+func (r *reading) isIdleSideTopic(group progress.Group) bool {
+	subscribes := func(m progress.Member) bool { return len(m.Subscribed(r.Topics)) == len(r.Topics) }
+	hadInput := func(in input) bool { return in.wasNew && !slices.Contains(r.Topics, in.topic) }
+	return slices.ContainsFunc(group.Members, subscribes) && slices.ContainsFunc(r.cluster.Reads.uncheckedInputs(), hadInput)
 }
 
 func (r *reading) done(ctx context.Context) (bool, error) {

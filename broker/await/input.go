@@ -32,6 +32,7 @@ type input struct {
 	consumed     position  // what the group had committed
 	awaited      position  // the same, or the end of the topic at a later wait for records or a transaction
 	seen         position  // the records before it are not new to the next wait
+	wasNew       bool      // the wait has covered new records
 	expected     time.Time // if the wait has found nothing new, until when NoteUnread waits for records
 }
 
@@ -96,7 +97,7 @@ func (r *reading) rememberInput(succeeded bool) {
 				consumed.at[p.Partition], seen.at[p.Partition] = r.At[p], max(end, r.At[p])
 			}
 		}
-		in := input{topic: topic, group: r.Group, consumed: consumed, awaited: consumed, seen: seen}
+		in := input{topic: topic, group: r.Group, consumed: consumed, awaited: consumed, seen: seen, wasNew: isNew}
 		if !isNew && r.cluster.Reads.of(topic).input.group == r.Group {
 			in.expected = time.Now().Add(lateInputTime)
 		}

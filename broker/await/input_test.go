@@ -193,3 +193,29 @@ func TestATopicThatTheTestReadsIsNoInputForARule(t *testing.T) {
 		s.keys("orders", 0)
 	})
 }
+
+// A test may wait for a retry topic that is rightly empty, but it must have checked something.
+func TestAWaitForAnEmptyRetryTopic(t *testing.T) {
+	t.Parallel()
+	const nothing = "the wait has checked nothing: retries has no committed records"
+	for _, c := range []struct {
+		hasInput   bool
+		subscribed string
+		want       []string
+	}{
+		{true, "retries", nil},
+		{true, "orders", []string{nothing}},
+		{false, "retries", []string{nothing}},
+	} {
+		expectNotes(t, func(s stage, _ *notebook) {
+			s.must(s.server.EnsureTopic(s.Context(), "retries", 1))
+			s.client(kgo.ConsumerGroup("again"), kgo.ConsumeTopics(c.subscribed), kgo.DisableAutoCommit())
+			s.must(s.server.WaitForMembers(s.Context(), "again", 1))
+			if c.hasInput {
+				s.write("orders")
+				s.bill(1)
+			}
+			s.must(s.server.WaitFor(s.Context(), "again", "retries"))
+		}, c.want...)
+	}
+}
