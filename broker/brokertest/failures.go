@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oncelog/oncelog/broker/internal/account"
 	"github.com/oncelog/oncelog/broker/internal/explain"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -31,6 +32,7 @@ func (c *Cluster) Explain(t testing.TB) {
 type failures struct {
 	running func() *Server // returns a broker to query, or nil
 	strict  atomic.Bool    // a broker has started in the strict mode
+	named   account.Named  // what the tests have waited for
 
 	mu      sync.Mutex              // guards the fields below, and the flags of the watched tests
 	owner   testing.TB              // the test that has started the broker; nil if there is none, or once its failure is explained
@@ -143,7 +145,8 @@ func (f *failures) log(t testing.TB, since time.Time, overlapped bool) {
 	if s == nil || s.closed.Load() || s.Events() == nil {
 		return
 	}
-	summary, err := explain.SummarizeRing(context.Background(), s.reach(), s.Events(), explain.Query{Since: since})
+	q := explain.WithNamed(explain.Query{Since: since}, &f.named)
+	summary, err := explain.SummarizeRing(context.Background(), s.reach(), s.Events(), q)
 	if err != nil {
 		t.Log("oncelog cannot explain this failure:", err)
 		return

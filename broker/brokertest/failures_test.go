@@ -76,6 +76,20 @@ func TestOnlyAFailedTestIsExplained(t *testing.T) {
 	}
 }
 
+func TestWhatAFailedTestHasReadComesFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		test := &explainedTest{TB: t}
+		s := brokertest.Start(test, brokertest.Options{Topics: withOrders})
+		err := errors.Join(s.EnsureTopic(t.Context(), "mails", 1), s.Send(t.Context(), "orders", "order-1"))
+		if _, readErr := s.Records(t.Context(), "mails", 0); err != nil || readErr != nil {
+			t.Fatal(err, readErr)
+		}
+		if got := test.end(true); !strings.Contains(got, "During this test:\n  topic mails ") {
+			t.Errorf("got %s", got)
+		}
+	})
+}
+
 func TestFailuresOnASharedBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		named := func(name string) *explainedTest { return &explainedTest{TB: t, name: name} }

@@ -20,12 +20,14 @@ import (
 // last commit, it also waits until the client has received a successful response, or logs a note if the client does not retry.
 // If the topics have no new records, it first waits 200 ms for one. It follows a stream processor through its repartition topics.
 func (s *Server) WaitFor(ctx context.Context, group string, topics ...string) error {
+	s.faults.failures.named.Add(group, topics...)
 	return s.await(func(c *await.Cluster) error { return c.Group(ctx, group, topics...) })
 }
 
 // WaitForMembers waits until a group has the given number of members, all partitions are assigned, and the members
 // fetch them. If a member has not fetched after 5 s, it succeeds, and names the member in the log of the test.
 func (s *Server) WaitForMembers(ctx context.Context, group string, members int) error {
+	s.faults.failures.named.Add(group)
 	return s.await(func(c *await.Cluster) error { return c.Members(ctx, group, members) })
 }
 
@@ -43,6 +45,7 @@ func (s *Server) WaitForTransaction(ctx context.Context, id string) (committed b
 // If there are more, it logs a note. A count of 0 returns all current records; use that to find duplicates.
 // Committed records behind an open transaction are included.
 func (s *Server) Records(ctx context.Context, topic string, count int) (records []*kgo.Record, err error) {
+	s.faults.failures.named.Add("", topic)
 	err = s.await(func(c *await.Cluster) (err error) {
 		records, err = c.Records(ctx, topic, count)
 		return err

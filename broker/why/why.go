@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/broker/internal/account"
 	"github.com/oncelog/oncelog/broker/internal/explain"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -64,9 +65,14 @@ func Groups(ctx context.Context, client *kgo.Client, events []event.Event, group
 func AboutEvents(events []event.Event) map[string]Answer { return explain.AboutEvents(events) }
 
 // Attach adds the explanations to the configuration of a page, whose Client and Events must already be set.
+// If Wait is set too, the text for a failed test begins with what the test has waited for.
 func Attach(config *console.Config) {
 	config.Why = explain.Handler(config.Client, config.Events)
-	config.Problems = explain.ProblemsHandler(config.Client, config.Events)
+	named := new(account.Named)
+	if config.Wait != nil {
+		config.Wait = explain.NoteWaits(config.Wait, named)
+	}
+	config.Problems = explain.ProblemsHandler(config.Client, config.Events, named)
 	config.History = explain.RecordHistories(config.Client, config.Events)
 	config.Copies = explain.MarkCopies(config.Events)
 }

@@ -9,6 +9,8 @@
 //	failures.go the writes and commits that were rejected or dropped
 //	brokers.go  the faults, the brokers that were down, and the last reset or clear
 //	registry.go what the schema registry has refused; strict.go what the strict mode has done
+//	idle.go     the line that empty topics and idle groups share; named.go what a test has used, which comes first
+//	deletions.go which deliveries the deletion of a topic may hide
 //	text.go     lists and counts
 package account
 
@@ -55,6 +57,7 @@ type Scope struct {
 	Since  time.Time // an account never reaches back beyond the last reset or clear
 	Topics []string
 	Group  string // also leaves out the topics that it has not used
+	Named  *Named // may be nil
 }
 
 // A Kind is the kind of thing that a Line is about.
@@ -96,7 +99,7 @@ func (s *span) extend(at int64) {
 	s.mention(at)
 }
 
-// An Account holds the lines of a period, in the order of their first activity.
+// An Account holds the lines of a period, in the order of their first activity. Those about what a test has used come first.
 type Account []Line
 
 // A period is an Account in the making.
@@ -108,6 +111,10 @@ type period struct {
 	active     *history.Activity  // nil if the events of writes begin after from
 	hasChanges bool               // the events have all commits and rejections
 	parts      map[history.PartitionID]*part
+	deleted    map[string]int64    // by when each topic with records was deleted in the period
+	idleGroups map[string][]string // by topic; they have no line of their own
+
+	deletedPartitions []history.PartitionID // of the topics in deleted
 }
 
 // Of returns the account of a period.
@@ -122,12 +129,14 @@ func Of(sources Sources, scope Scope) Account {
 	}
 	lines := p.beginAtLastDeletion()
 	p.active, p.hasChanges = h.ActivitySince(time.Unix(0, p.from)), !p.Partial && h.CoversChangesSince(time.Unix(0, p.from))
+	p.findDeletions()
 	p.findPartitions()
 	readings := p.activeReaders()
 	written := p.allWrites(readings)
 
-	lines = slices.Concat(lines, p.topicLines(written), p.readerLines(readings), p.registryLines(), p.faultLines(), p.outageLines())
-	hasNoReader := len(readings) == 0 && p.hasChanges && p.hasAllFetches()
+	notable := p.withoutIdleGroups(readings, written)
+	lines = slices.Concat(lines, p.topicLines(written), p.readerLines(notable), p.registryLines(), p.faultLines(), p.outageLines())
+	hasNoReader := len(readings) == 0 && p.hasChanges && p.hasAllFetches("")
 	if p.selectsAll() && hasNoReader && hasOnlyTheTestWritten(written) {
 		const text = "none has written or read a record, or joined a group"
 		lines = append(lines, Line{AboutAbsence, "other clients", text, span{last: math.MaxInt64}})
@@ -135,7 +144,7 @@ func Of(sources Sources, scope Scope) Account {
 	slices.SortStableFunc(lines, func(a, b Line) int {
 		return cmp.Compare(cmp.Or(a.first, math.MaxInt64), cmp.Or(b.first, math.MaxInt64))
 	})
-	return lines
+	return p.namedFirst(lines)
 }
 
 // inPeriod returns the elements of a list of the history that belong to p.
@@ -169,8 +178,8 @@ func (a Account) Only(kinds ...Kind) Account {
 	return slices.DeleteFunc(slices.Clone(a), func(l Line) bool { return !slices.Contains(kinds, l.Kind) })
 }
 
-// Text returns at most limit printable lines, indented and aligned. If not all fit, the newest activity comes first, and the last
-// line counts the rest. limit must be at least 2.
+// Text returns at most limit printable lines, indented and aligned. If not all fit, the newest activity follows what a test has used,
+// and the last line counts the rest. limit must be at least 2.
 func (a Account) Text(limit int) (lines []string) {
 	const maxWidth = 32 // a long name must not push all other lines to the right
 	shown, width := a, 0
@@ -186,7 +195,7 @@ func (a Account) Text(limit int) (lines []string) {
 		lines = append(lines, fmt.Sprintf("  %-*s  %s", width, protocol.Printable(l.Subject), protocol.Printable(l.Text)))
 	}
 	if more := len(a) - len(shown); more > 0 {
-		lines = append(lines, fmt.Sprintf("  (the newest first; %d older lines are not shown)", more))
+		lines = append(lines, fmt.Sprintf("  (%d older lines are not shown)", more))
 	}
 	return lines
 }

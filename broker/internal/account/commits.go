@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -29,7 +27,7 @@ func (p *period) addCommits(r *reading) {
 		r.extend(commits[0].At)
 		r.extend(history.Newest(commits).At)
 		if r.topics[id.Topic] == nil {
-			r.topics[id.Topic] = &deliveries{mayBeMore: !p.hasFetches(id.Topic) || p.part(id).wasReplaced}
+			r.topics[id.Topic] = &deliveries{mayBeMore: !p.hasFetches(r.group, id.Topic)}
 		}
 	}
 	if len(r.topics) > 0 || len(p.Scope.Topics) == 0 {
@@ -40,7 +38,7 @@ func (p *period) addCommits(r *reading) {
 func (p *period) addFailedCommits(r *reading) {
 	g := p.History.Group(r.group)
 	for _, e := range inPeriod(p, g.Rejections) {
-		if e.API == kmsg.OffsetCommit.Int16() || e.API == kmsg.TxnOffsetCommit.Int16() {
+		if e.IsCommit() {
 			r.failed.add(e.Event, errorOutcome(e))
 		}
 	}
@@ -130,7 +128,7 @@ var acknowledgments = map[string]string{
 	event.Accept: "accepted %d", event.Release: "released %d", event.Reject: "rejected %d", event.Expire: "let the locks of %d expire",
 }
 
-// addAcknowledgments adds the acknowledgments of a share group to r, with their times.
+// addAcknowledgments adds the acknowledgments of a share group to r, with their times. Other groups have none.
 func (p *period) addAcknowledgments(r *reading) {
 	var all []*history.Event
 	for topic := range r.topics {
@@ -138,6 +136,11 @@ func (p *period) addAcknowledgments(r *reading) {
 			one := p.part(history.PartitionID{Topic: topic, Partition: partition})
 			all = append(all, inPeriod(p, one.Deliveries)...)
 			r.mayLackAcknowledgments = r.mayLackAcknowledgments || !one.hasWrites // brokers discard both together
+		}
+	}
+	for _, id := range p.deletedPartitions {
+		if r.topics[id.Topic] == nil || !slices.Contains(p.partitions[id.Topic], id.Partition) {
+			all = append(all, inPeriod(p, p.History.Partition(id).Deliveries)...)
 		}
 	}
 	for _, e := range slices.SortedFunc(slices.Values(all), (*history.Event).Compare) {

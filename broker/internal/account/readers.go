@@ -29,7 +29,13 @@ type reading struct {
 }
 
 func (r *reading) isShareGroup() bool {
-	return r.group != "" && slices.ContainsFunc(r.ranges, func(one *readers.Range) bool { return one.Share })
+	isShared := func(one *readers.Range) bool { return one.Share }
+	return r.group != "" && (len(r.acknowledged.names) > 0 || slices.ContainsFunc(r.ranges, isShared))
+}
+
+// mayBeOnlyMembers reports whether each fetch of a client without a known group may belong to a group. That holds if it has none.
+func (r *reading) mayBeOnlyMembers() bool {
+	return !slices.ContainsFunc(r.ranges, func(one *readers.Range) bool { return len(one.Candidates) < 2 })
 }
 
 // deliveries counts the offsets of one topic that a reader was sent.
@@ -46,12 +52,13 @@ func (p *period) activeReaders() (active []*reading) {
 	all := p.readings()
 	for _, key := range slices.SortedFunc(maps.Keys(all), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
 		r := all[key]
-		if r.isShareGroup() {
+		if r.group != "" {
 			p.addAcknowledgments(r)
-		} else if r.group != "" {
+		}
+		if r.group != "" && !r.isShareGroup() {
 			p.addCommits(r)
 		}
-		if r.first == 0 && (r.idle == 0 || r.group == "" && len(r.topics) == 0) {
+		if r.first == 0 && (r.idle == 0 || r.group == "" && r.mayBeOnlyMembers()) {
 			continue
 		}
 		if r.group != "" {
@@ -65,7 +72,7 @@ func (p *period) activeReaders() (active []*reading) {
 // readerLines returns a line for each reader.
 func (p *period) readerLines(all []*reading) (lines []Line) {
 	for _, r := range all {
-		subject, done := "group "+r.group, ""
+		subject, done := groupSubject(r.group), ""
 		switch {
 		case r.isShareGroup():
 			done = r.acknowledgmentsText()
@@ -125,7 +132,8 @@ func (p *period) addReader(r *reading, id history.PartitionID, reader *readers.R
 	isUsed := func(one *readers.Range) bool {
 		return one.Last.At >= p.from || one.Member != "" && one.Closed == 0 && one.Ending.Kind == readers.Running
 	}
-	d.mayBeMore = d.mayBeMore || !p.hasFetches(id.Topic) || one.wasReplaced || slices.ContainsFunc(reader.Possible, isUsed)
+	mayHaveSent := func(one *readers.Range) bool { return isUsed(one) && one.End > one.First }
+	d.mayBeMore = d.mayBeMore || !p.hasFetches(reader.Group, id.Topic) || slices.ContainsFunc(reader.Possible, mayHaveSent)
 	// Groups with one client id each get the same records, which is no repeat.
 	mayShareRanges := func(other *readers.Reader) bool { return len(other.Possible) > 0 }
 	mayBeSeveralGroups := reader.Group == "" && slices.ContainsFunc(topic.Readers[id.Partition], mayShareRanges)
@@ -166,10 +174,13 @@ func (p *period) addReader(r *reading, id history.PartitionID, reader *readers.R
 	}
 }
 
-// hasFetches reports whether all deliveries of a topic in the period are known.
-func (p *period) hasFetches(name string) bool {
+// hasFetches reports whether all deliveries of a topic to a group in the period are known. An empty group stands for any client.
+func (p *period) hasFetches(group, name string) bool {
 	topic := p.Sources.Topics[name]
-	return topic != nil && topic.Fetches != nil && (topic.Fetches.Missing == "" || topic.Fetches.Since < p.from)
+	if topic == nil || topic.Fetches == nil || p.mayHaveReadDeleted(group, name) {
+		return false
+	}
+	return topic.Fetches.Missing == "" || topic.Fetches.Since < p.from
 }
 
 // firstInPeriod returns the first offset of r that is known to be sent in the period, or r.End. exact is false if earlier ones may
@@ -265,15 +276,21 @@ func (p *period) sentText(r *reading) string {
 	switch {
 	case len(sent) > 0:
 		return "was sent " + someOf(sent)
-	case p.hasAllFetches():
+	case p.hasAllFetches(r.group):
 		return "was sent no record"
 	}
 	return "was sent an unknown number of records"
 }
 
-func (p *period) hasAllFetches() bool {
+// hasAllFetches is hasFetches for all selected topics, including those that were deleted.
+func (p *period) hasAllFetches(group string) bool {
 	for topic := range p.partitions {
-		if !p.hasFetches(topic) {
+		if !p.hasFetches(group, topic) {
+			return false
+		}
+	}
+	for topic := range p.deleted {
+		if p.mayHaveReadDeleted(group, topic) {
 			return false
 		}
 	}

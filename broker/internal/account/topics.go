@@ -29,12 +29,12 @@ func (p *period) findPartitions() {
 		p.partitions[name] = topic.Partitions
 	}
 	for _, id := range p.History.PartitionIDs() {
-		if p.Sources.Topics[id.Topic] != nil || strings.HasPrefix(id.Topic, "__") { // the brokers' own
+		if p.Sources.Topics != nil && !p.isGone(id) || strings.HasPrefix(id.Topic, "__") { // the brokers' own
 			continue
 		}
-		// A topic that the brokers do not list was deleted.
+		// A partition that the brokers do not list was deleted.
 		if p.Sources.Topics == nil || len(inPeriod(p, p.History.Partition(id).Batches)) > 0 {
-			p.partitions[id.Topic] = append(p.partitions[id.Topic], id.Partition)
+			p.partitions[id.Topic] = append(slices.Clip(p.partitions[id.Topic]), id.Partition)
 		}
 	}
 	maps.DeleteFunc(p.partitions, func(name string, _ []int32) bool { return !p.selects(name) })
@@ -106,7 +106,7 @@ func (p *period) topicLines(all []*writes) (lines []Line) {
 	for _, w := range all {
 		switch {
 		case w.first != 0:
-			lines = append(lines, Line{AboutTopic, "topic " + w.topic, w.text(p.hasChanges), w.span})
+			lines = append(lines, Line{AboutTopic, topicSubject(w.topic), w.text(p.hasChanges), w.span})
 		case w.exact:
 			empty = append(empty, w.topic)
 		default:
@@ -117,24 +117,6 @@ func (p *period) topicLines(all []*writes) (lines []Line) {
 		return []Line{{Kind: AboutTopic, Subject: "topics", Text: "none exists"}}
 	}
 	return slices.Concat(lines, p.idleLines(empty, "no record was written"), p.idleLines(unknown, "it is not known what was written"))
-}
-
-// idleLines returns a line for each of a few topics without writes, or one for many, which names the newest.
-func (p *period) idleLines(topics []string, text string) (lines []Line) {
-	created := func(topic string) (at int64) {
-		if leaders := p.History.Partition(history.PartitionID{Topic: topic}).Leaders; len(leaders) > 0 {
-			return leaders[0].At
-		}
-		return 0
-	}
-	if len(topics) > maxNames {
-		topics = slices.SortedStableFunc(slices.Values(topics), func(a, b string) int { return cmp.Compare(created(b), created(a)) })
-		return []Line{{AboutTopic, protocol.Count(len(topics), "topic"), text + ": " + someOf(topics), span{last: created(topics[0])}}}
-	}
-	for _, topic := range topics {
-		lines = append(lines, Line{AboutTopic, "topic " + topic, text, span{last: created(topic)}})
-	}
-	return lines
 }
 
 func (p *period) writesTo(topic string, failed *failures) *writes {
@@ -150,7 +132,8 @@ func (p *period) writesTo(topic string, failed *failures) *writes {
 				w.retries++
 			}
 		}
-		w.wasReplaced = w.wasReplaced || one.wasReplaced
+		isGone := p.isGone(history.PartitionID{Topic: topic, Partition: partition})
+		w.wasReplaced = w.wasReplaced || one.wasReplaced || isGone
 		w.deleted += p.deletedOf(history.PartitionID{Topic: topic, Partition: partition})
 	}
 	slices.SortFunc(batches, func(a, b *history.Batch) int { return a.Compare(b.Event) })
@@ -224,6 +207,8 @@ func (w *writes) text(hasFailures bool) string {
 	}
 	if w.isGone {
 		clauses = append(clauses, "the topic was deleted")
+	} else if w.wasReplaced {
+		clauses = append(clauses, "the topic was deleted and created again")
 	}
 	return strings.Join(append(clauses, w.failed.phrases("write", hasFailures)...), "; ")
 }

@@ -41,7 +41,7 @@ func TestGroupsWithOneClientIDKeepTheirAdvice(t *testing.T) {
 	})
 	withEvents(t, "latest", func(s stage) {
 		s.joinBoth(kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
-		s.wantTimeout("orders", "began at offset 9", "earliest", "!check that it commits")
+		s.wantTimeout("orders", "began at offset 9", "earliest", "was sent no record of orders", "!check that it commits")
 	})
 	withEvents(t, "seeks back", func(s stage) {
 		billing, audit := s.joinBoth()

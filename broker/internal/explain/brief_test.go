@@ -48,7 +48,7 @@ func TestProblemsOverHTTP(t *testing.T) {
 			fmt.Sprint("since=", time.Now().UnixMilli()): `"problems":[]`,
 		} {
 			w := httptest.NewRecorder()
-			explain.ProblemsHandler(s.optionsFor("page"), s.ring).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/api/problems?"+query, nil))
+			explain.ProblemsHandler(s.optionsFor("page"), s.ring, nil).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/api/problems?"+query, nil))
 			if !strings.Contains(w.Body.String(), want) {
 				t.Errorf("%s: got %s, want %s", query, w.Body, want)
 			}

@@ -17,6 +17,7 @@
 //	resets.go          explains the errors that a reset has caused; shared.go leaves out what belongs to earlier tests
 //	facts.go           finds the events that led to a problem
 //	summary.go         ranks and groups the problems for the text; recovered.go finds the errors that it only counts
+//	named.go           notes what a test has waited for, which that text puts first
 //	brief.go           shortens that text for a failed test; problems_handler.go serves it
 //	strict.go          adds what the strict mode has done during that test
 //

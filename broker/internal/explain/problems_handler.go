@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/await"
+	"github.com/oncelog/oncelog/broker/internal/account"
 	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -41,7 +42,8 @@ type listedProblem struct {
 }
 
 // ProblemsHandler returns the handler for GET /api/problems, or nil if events is nil. options configure the connection to the cluster.
-func ProblemsHandler(options []kgo.Opt, events *event.Ring) http.Handler {
+// named may be nil.
+func ProblemsHandler(options []kgo.Opt, events *event.Ring, named *account.Named) http.Handler {
 	if events == nil {
 		return nil
 	}
@@ -59,7 +61,7 @@ func ProblemsHandler(options []kgo.Opt, events *event.Ring) http.Handler {
 		case <-r.Context().Done():
 			return
 		}
-		s, err := SummarizeRing(r.Context(), options, events, q)
+		s, err := SummarizeRing(r.Context(), options, events, WithNamed(q, named))
 		switch {
 		case err != nil:
 			http.Error(w, err.Error(), http.StatusBadGateway)

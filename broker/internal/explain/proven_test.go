@@ -109,7 +109,7 @@ func TestWhatIsNotProvenIsAtMostAFact(t *testing.T) {
 			s.consume("g", "c")
 			leave := kmsg.LeaveGroupRequest{Group: "g", Members: []kmsg.LeaveGroupRequestMember{{MemberID: "gone"}}}
 			ask[*kmsg.LeaveGroupResponse](s, "c", 1, &leave)
-		}, "is still connected\n", 0},
+		}, "(assigned to group g)\n(end)", 0},
 		"a deletion ends a fetch": {(*stage).deleteDuringAFetch, "1 record, written by app; the topic was deleted\n", 0},
 		"the client asks again later": {func(s *stage) {
 			s.deleteDuringAFetch()

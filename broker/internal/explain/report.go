@@ -20,6 +20,8 @@ type Query struct {
 	ProducerID                            *int64
 	Since                                 time.Time
 
+	named *account.Named // see WithNamed
+
 	// Events returns the brokers' events, oldest first, and a sentence for each broker whose events are missing.
 	Events func(context.Context) (all []event.Event, missing []string, err error)
 }
@@ -82,7 +84,7 @@ func Summarize(ctx context.Context, client *kgo.Client, q Query) (*Summary, erro
 
 // scope returns the part of q that an account can select.
 func (q Query) scope() account.Scope {
-	scope := account.Scope{Since: q.Since, Group: q.Group}
+	scope := account.Scope{Since: q.Since, Group: q.Group, Named: q.named}
 	if q.Topic != "" {
 		scope.Topics = []string{q.Topic}
 	}

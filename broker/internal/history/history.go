@@ -12,7 +12,7 @@
 //	brokers.go       which brokers were down, and which writes their events cover
 //	resets.go        the errors that a reset has caused
 //	clears.go        the records that clears have deleted
-//	deletions.go     the errors that the deletion of a topic has caused
+//	deletions.go     when a topic was deleted, and the errors that this has caused
 //	creations.go     the clients that gave up after they had created a topic
 //	activity.go      which topics and groups were used since some time
 //	aside.go         the events of the strict mode and of the schema registry
@@ -88,6 +88,7 @@ type History struct {
 	starts     map[string]*Event    // the first InitProducerId, by client id
 	brokers    brokers
 
+	deletions      []*Event // the DeleteTopics requests
 	missingRetries []*Event
 	libraries      *Libraries // set on first use
 }

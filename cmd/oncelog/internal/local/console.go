@@ -37,12 +37,12 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	}
 	config.Client = c.clientOptions()
 	config.Events, config.Inside = c.Events, inside{c.Brokers, c.proxy}
+	config.Wait = await.HandlerWithFaults(config.Client, config.Events, &c.rules)
 	why.Attach(&config)
 	if c.IsStrict() {
 		why.AttachStrict(&config)
 	}
 	config.Problems = c.withAllEvents(config.Problems)
-	config.Wait = await.HandlerWithFaults(config.Client, config.Events, &c.rules)
 	config.Fixture = changes.FixtureHandler(config.Client)
 	var breaks proxy.Inside
 	if c.proxy != nil {
