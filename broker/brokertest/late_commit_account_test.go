@@ -38,6 +38,7 @@ const storedLate = "was stored late, after the client had got the error COORDINA
 
 func TestACommitThatIsStoredLateCountsAsStored(t *testing.T) {
 	atCoordinator(t, func(s *scene, group string) {
+		time.Sleep(time.Second) // or else a follower could still be writing the previous commit
 		s.hangFollowers(commitTimeout + 2*time.Second)
 		s.wantCommit(s.sendCommits(group, 2), kerr.CoordinatorNotAvailable)
 		time.Sleep(10 * time.Second)
@@ -78,6 +79,7 @@ func TestATransactionalCommitThatIsStoredLateCountsAsStored(t *testing.T) {
 			return kerr.ErrorForCode(response.(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
 		}
 		s.must(commit(2))
+		time.Sleep(time.Second) // or else a follower could still be writing the previous commit
 		s.hangFollowers(commitTimeout + 2*time.Second)
 		if err := commit(3); err != kerr.CoordinatorNotAvailable {
 			s.Fatalf("the commit has the result %v", err)

@@ -31,7 +31,7 @@ func (x *Examiner) readFetches(ctx context.Context, topics []string) {
 		if h := histories[topic]; h == nil || h.Since == math.MaxInt64 { // the part of a broker is missing
 			x.failed[topic] = ctx.Err()
 		}
-		if err != nil && progress.IsTransient(err) {
+		if err != nil && (!x.history.IsEmpty() || progress.IsTransient(err)) { // a broker with events also has the history
 			x.failed[topic] = err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,9 +51,11 @@ func TestAWaitGivesNoAdviceFromFactsThatItCouldNotFetch(t *testing.T) {
 	for _, key := range []kmsg.Key{kmsg.DescribeProducers, kmsg.DescribeGroups} {
 		withEvents(t, key.Name(), func(s stage) {
 			s.join("classic", "worker", kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
-			s.wantIn(s.timeoutWithout(key), []string{
-				"the broker did not respond in time", "!check that it commits", "!deadline", "!shard",
-			})
+			got := s.timeoutWithout(key)
+			s.wantIn(got, []string{"!check that it commits", "!deadline", "!shard"})
+			if !strings.Contains(got, "not all causes could be checked: ") && !strings.Contains(got, "the cause is not known: ") {
+				s.Error("the message does not say that facts are missing")
+			}
 		})
 	}
 	withEvents(t, "no response at all", func(s stage) {
