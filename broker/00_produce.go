@@ -191,9 +191,10 @@ func (b *Broker) checkProduce(ctx context.Context, set *topicSet, req *kmsg.Prod
 	if b.decompressing.acquire(p.batch) {
 		defer b.decompressing.release()
 	}
-	limits.Budget = b.decompressing.memory
+	limits.Budget, limits.Decompressed = b.decompressing.memory, b.decompressing.largest
 	batch, info, err := record.Validate(p.batch, limits)
 	if err != nil {
+		b.warnOfLargeBatch(p.topic.Name, p.batch, limits, err)
 		var invalid *record.Invalid
 		p.err = err
 		p.fromLog = !errors.As(err, &invalid) || !invalid.Framing

@@ -43,8 +43,6 @@ const (
 
 	// lockName is the lock file that prevents two processes from using one data directory.
 	lockName = ".lock"
-	// decodeBudget limits the total memory of all decoded requests.
-	decodeBudget = 256 << 20
 )
 
 // A Broker is one running Kafka broker.

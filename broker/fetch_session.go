@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/memory"
 	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,7 +20,6 @@ const minSessionEvictionIdle = 2 * time.Minute
 const (
 	sessionPartitionBytes = 256 // plus the length of the topic's name
 	maxSessionBytes       = 8 << 20
-	maxAllSessionsBytes   = 64 << 20
 )
 
 // A fetchKey identifies a partition within a session: by topic name up to v12, by topic id from v13 on.
@@ -59,9 +59,12 @@ type sessionCache struct {
 	mu       sync.Mutex // guards the fields below
 	sessions map[int32]*fetchSession
 	bytes    int // estimated memory of all sessions
+	maxBytes int
 }
 
-func newSessionCache() *sessionCache { return &sessionCache{sessions: map[int32]*fetchSession{}} }
+func newSessionCache() *sessionCache {
+	return &sessionCache{sessions: map[int32]*fetchSession{}, maxBytes: int(memory.Current().FetchSessions)}
+}
 
 // A fetchPlan lists the partitions that one Fetch serves.
 type fetchPlan struct {
@@ -108,7 +111,7 @@ func (c *sessionCache) useSession(req *kmsg.FetchRequest, slots int32) (fetchPla
 	s.removePartitions(req)
 	s.addPartitions(req)
 	c.bytes += s.bytes
-	if s.bytes > maxSessionBytes || c.bytes > maxAllSessionsBytes {
+	if s.bytes > maxSessionBytes || c.bytes > c.maxBytes {
 		c.removeLocked(s.id)
 		return fetchPlan{}, kerr.FetchSessionIDNotFound
 	}
@@ -175,10 +178,10 @@ func (s *fetchSession) removePartitions(req *kmsg.FetchRequest) {
 func (c *sessionCache) addSession(s *fetchSession, slots int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s.bytes > maxSessionBytes {
+	if s.bytes > min(maxSessionBytes, c.maxBytes) {
 		return false
 	}
-	for len(c.sessions) >= slots || c.bytes+s.bytes > maxAllSessionsBytes {
+	for len(c.sessions) >= slots || c.bytes+s.bytes > c.maxBytes {
 		if !c.evictLocked() {
 			return false
 		}

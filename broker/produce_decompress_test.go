@@ -15,7 +15,7 @@ func TestCompressedBatchesWaitForOthers(t *testing.T) {
 		options := record.NoProducer()
 		options.Codec = record.CodecGzip
 		compressed := batchOf(options, strings.Repeat("a", 1000))
-		for range maxDecompressions {
+		for range cap(b.decompressing.running) {
 			b.decompressing.acquire(compressed)
 		}
 		offset := make(chan int64, 1)

@@ -284,6 +284,9 @@ func TestImportsPointDown(t *testing.T) {
 		if i.test && isForTests || isShared && (under(dir, "broker") || under(dir, "cmd")) {
 			continue
 		}
+		if target == "internal/memory" && (under(dir, "replication") || under(dir, "broker")) { // it imports nothing
+			continue
+		}
 		if target == "internal/manual" { // any message may link to the manual
 			continue
 		}

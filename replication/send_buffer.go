@@ -7,13 +7,14 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/oncelog/oncelog/internal/memory"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/lease"
 )
 
-// maxSendBytes bounds the record bytes of one append request. Raft bounds the number of
+// maxSendBytes returns the limit for the record bytes of one append request. Raft bounds the number of
 // entries only, and 64 entries may hold 64 MiB.
-const maxSendBytes = 4 << 20
+func maxSendBytes() int { return int(memory.Current().PeerAppend) }
 
 // maxCatchUpEntries is the maximum number of entries in an append to a follower that lags. Each append costs a round trip and two
 // writes, so with maxAppendEntries, a follower with a slow disk or link would fall behind a single busy producer.
@@ -24,7 +25,7 @@ func (t *groupTransport) extendAppend(id raft.ServerID, args *raft.AppendEntries
 	entries, first, size := args.Entries, args.Entries[0].Index, 0
 	for index := first; index <= min(t.committed.Load(), first+t.catchUpEntries-1); index++ {
 		row, err := t.store.log.Row(index)
-		if size += int(row.Size); err != nil || size > maxSendBytes {
+		if size += int(row.Size); err != nil || size > maxSendBytes() {
 			break // after an error, Raft reads this entry later, and handles it
 		}
 		if index < first+uint64(len(args.Entries)) {
@@ -66,7 +67,7 @@ func (s *store) loadBatches(entries []*raft.Log, c *sendBuffer) (n int, err erro
 			}
 			total += int(row.Size)
 		}
-		if total > maxSendBytes && n > 0 {
+		if total > maxSendBytes() && n > 0 {
 			break
 		}
 		c.rows = append(c.rows, row)
@@ -112,7 +113,7 @@ func (c *sendBuffer) release(entries []*raft.Log) {
 	c.leases = c.leases[:0]
 	c.read = c.read[:0]
 	c.rows = c.rows[:0]
-	if cap(c.read) <= 2*maxSendBytes {
+	if cap(c.read) <= 2*maxSendBytes() {
 		sendBuffers.Put(c)
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
+
+	"github.com/oncelog/oncelog/internal/memory"
 )
 
 // accept accepts connections from the listener until the mesh closes, and serves each in its own goroutine.
@@ -118,15 +120,14 @@ func (m *Mesh) unregisterInbound(h hello, c *conn) {
 	}
 }
 
-// maxPendingBytes limits the total size of a connection's requests that await their responses. At the limit, no more are read.
-const maxPendingBytes = maxData
-
 // readRequests reads requests from c and dispatches them in arrival order, until the connection fails. It checks that
 // the dialer may talk to this node at the first frame, and whenever the dialer introduces itself again.
 func (m *Mesh) readRequests(dialer hello, c *conn) error {
 	ctx, cancel := context.WithCancel(m.ctx)
 	defer cancel()
-	pending := semaphore.NewWeighted(maxPendingBytes)
+	// At this total size of the requests that await their responses, no more are read. A larger request passes alone.
+	maxPending := memory.Current().PeerRequests
+	pending := semaphore.NewWeighted(maxPending)
 	for first := true; ; first = false {
 		h, b, err := c.read()
 		if err != nil {
@@ -144,11 +145,12 @@ func (m *Mesh) readRequests(dialer hello, c *conn) error {
 			b.release()
 			continue
 		}
-		if err := pending.Acquire(ctx, int64(h.size)); err != nil {
+		weight := min(int64(h.size), maxPending)
+		if err := pending.Acquire(ctx, weight); err != nil {
 			return err
 		}
 		done := func(succeeded bool) {
-			pending.Release(int64(h.size))
+			pending.Release(weight)
 			if succeeded {
 				b.release()
 			}

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/oncelog/oncelog/internal/memory"
 )
 
 const (
-	// MaxHistoryBytes limits a History, both in memory and as JSON.
-	MaxHistoryBytes = 16 << 20
 	// entryBytes and spanBytes are upper bounds for the size of an Entry without its names, and of a Span.
 	entryBytes, spanBytes = 470, 85
 	// escapedBytes is the longest form of one byte in a JSON string.
@@ -31,7 +31,8 @@ const (
 // A History records which offsets a broker has sent on which connection, and the requests that link clients to groups.
 // Its methods may be called concurrently.
 type History struct {
-	node int32
+	node     int32
+	maxBytes int // both in memory and as JSON
 
 	mu     sync.Mutex // guards the fields below
 	topics map[[16]byte]*topicEntries
@@ -87,7 +88,7 @@ type Source struct {
 
 // NewHistory returns the empty history of a broker.
 func NewHistory(node int32) *History {
-	return &History{node: node, topics: map[[16]byte]*topicEntries{}}
+	return &History{node: node, maxBytes: int(memory.Current().FetchHistory), topics: map[[16]byte]*topicEntries{}}
 }
 
 // Sent records that a fetch at the offset first is sent the offsets before end. They are equal if it gets no records.
@@ -152,11 +153,11 @@ func (h *History) addLocked(s *Source, kind Kind, offset int64) *entry {
 		e.key.conn = anyConnection
 	}
 	t := h.topicLocked(s.Topic)
-	if e.size() > MaxHistoryBytes/4 {
+	if e.size() > h.maxBytes/4 {
 		h.overflowLocked(t)
 		return e
 	}
-	for h.bytes+e.size() > MaxHistoryBytes {
+	for h.bytes+e.size() > h.maxBytes {
 		h.evictLocked()
 	}
 	t.all, t.latest[e.key] = append(t.all, e), e

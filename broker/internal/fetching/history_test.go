@@ -44,7 +44,7 @@ func TestOnlyTheLargestTopicOverflows(t *testing.T) {
 	for range 50_000 {
 		h.Sent(busy, 0, 1)
 	}
-	if h.bytes > MaxHistoryBytes || h.Topic(busy.Topic).Missing == "" || h.Topic(quiet.Topic).Missing != "" {
+	if h.bytes > h.maxBytes || h.Topic(busy.Topic).Missing == "" || h.Topic(quiet.Topic).Missing != "" {
 		t.Errorf("%d bytes; busy %q, quiet %q", h.bytes, h.Topic(busy.Topic).Missing, h.Topic(quiet.Topic).Missing)
 	}
 	h.Retain(func(id [16]byte) bool { return id == quiet.Topic })

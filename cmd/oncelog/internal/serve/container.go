@@ -6,9 +6,7 @@ import (
 	"net"
 	"os"
 	"path"
-	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -102,38 +100,4 @@ func (n *containerNetwork) forwarded(_, remote net.Addr) bool {
 	}
 	return slices.ContainsFunc(n.gateways, tcp.IP.Equal) ||
 		!slices.ContainsFunc(n.subnets, func(s *net.IPNet) bool { return s.Contains(tcp.IP) })
-}
-
-// memoryLimit returns the container's memory limit in bytes, or 0 if there is none. It reads the file of cgroup version
-// 2 or version 1.
-func memoryLimit(root fs.FS) int64 {
-	for _, name := range []string{"sys/fs/cgroup/memory.max", "sys/fs/cgroup/memory/memory.limit_in_bytes"} {
-		text, _ := fs.ReadFile(root, name)
-		limit, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
-		if err == nil && limit < 1<<60 { // for no limit, version 1 has its largest number and version 2 a word
-			return limit
-		}
-	}
-	return 0
-}
-
-// obeyMemoryLimit keeps the broker below its container's memory limit in bytes, at which Linux would kill it; 0 means
-// no limit. Unless GOMEMLIMIT is set, it sets Go's memory limit to three quarters, because the page cache and kernel
-// buffers count too. It also lowers the default of queued.max.request.bytes in properties to a sixth: with more, four
-// producers at full speed exceed 64 MB. That of max.connections leaves 32 KiB for each connection.
-func obeyMemoryLimit(limit int64, properties map[string]string) {
-	const unlimited = 512 << 20   // the default of queued.max.request.bytes
-	const maxConnections = 30_000 // the default of max.connections
-	if limit == 0 {
-		return
-	}
-	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(limit / 4 * 3)
-	}
-	if limit/6 < unlimited {
-		setDefault(properties, "queued.max.request.bytes", strconv.FormatInt(limit/6, 10))
-	}
-	if connections := limit / (32 << 10); connections < maxConnections {
-		setDefault(properties, "max.connections", strconv.FormatInt(connections, 10))
-	}
 }

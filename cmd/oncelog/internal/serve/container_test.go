@@ -76,14 +76,3 @@ func TestMemoryLimitOfAContainer(t *testing.T) {
 		}
 	}
 }
-
-func TestAMemoryLimitLowersTheLimitOfConnections(t *testing.T) {
-	t.Setenv("GOMEMLIMIT", "off") // so that the limit of this process stays as it is
-	for limit, want := range map[int64]string{0: "", 64 << 20: "2048", 1 << 30: ""} {
-		properties := map[string]string{}
-		obeyMemoryLimit(limit, properties)
-		if got := properties["max.connections"]; got != want {
-			t.Errorf("%d bytes: max.connections=%q, want %q", limit, got, want)
-		}
-	}
-}

@@ -21,7 +21,6 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/tempdir"
 	"github.com/oncelog/oncelog/internal/manual"
 	"github.com/oncelog/oncelog/internal/strictmode"
-	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/freeport"
 )
 
@@ -188,6 +187,7 @@ func dev(ctx context.Context, a *cli.App, f *devFlags, portGiven bool) error {
 	if f.faults && f.headless {
 		return cli.Usage("--faults cannot be used with --headless: fault rules arrive on the console port")
 	}
+	obeyMemoryLimit(f.sharers())
 	properties, err := f.devProperties(portGiven)
 	for _, warning := range f.warnings {
 		fmt.Fprintln(a.Err, "oncelog: warning:", warning)
@@ -333,8 +333,9 @@ func (f *devFlags) devProperties(portGiven bool) (map[string]string, error) {
 	}
 	setDefault(properties, cli.ResetSetting, "true")
 	setDefault(properties, foundingWait, "0")
+	setMemoryDefaults(properties)
 	if !f.headless {
-		setDefault(properties, eventsKept, strconv.Itoa(event.DefaultSize))
+		keepEvents(properties)
 	}
 	if f.logDirs != "" {
 		properties["log.dirs"] = f.logDirs

@@ -28,6 +28,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/processes"
+	"github.com/oncelog/oncelog/internal/memory"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -74,10 +75,12 @@ func runProcesses(ctx context.Context, a *cli.App, f *devFlags, properties map[s
 	}
 	s.cluster = &local.Cluster{
 		ID: properties["cluster.id"], Dir: dir, Brokers: brokers, Nodes: nodes, Access: brokers.Access,
-		Events: event.NewRing(0), Resets: strings.EqualFold(properties[cli.ResetSetting], "true"),
+		Events: event.NewRing(int(memory.Current().Events)), Resets: strings.EqualFold(properties[cli.ResetSetting], "true"),
 		Fixtures: local.FixtureNames(f.fixtures),
 	}
 	brokers.Events = s.cluster.Events
+	sharers, _ := f.sharers()
+	brokers.Args = append(brokers.Args, fmt.Sprintf("--%s=%d", sharersFlag, sharers))
 	// The brokers' events reach this process only once the page is used, so each broker looks for troubles itself.
 	brokers.Args = append(brokers.Args, "--"+troublesFlag)
 	defer troubles.follow(s.cluster.Events)() // for those of the proxy

@@ -9,7 +9,8 @@
 //	image_java_options.go  KAFKA_OPTS
 //	image_key_stores.go    the key stores of Kafka's images
 //	image_volumes.go       finds the volume for the data, and warns of unused ones
-//	container.go           the network and the memory limit of a container
+//	container.go           the network of a container
+//	memory.go              its memory limit
 //	orphans_linux.go       removes the processes that health checks leave in a container
 //	dev.go                 oncelog dev
 //	dev_cluster.go         plans a cluster of several brokers

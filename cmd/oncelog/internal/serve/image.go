@@ -12,7 +12,6 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
@@ -37,7 +36,7 @@ func imageDefaults(properties map[string]string, clusterID string) {
 		setDefault(properties, "cluster.id", clusterID)
 	}
 	setDefault(properties, "listeners", imageListeners(properties["advertised.listeners"]))
-	setDefault(properties, eventsKept, strconv.Itoa(event.DefaultSize))
+	keepEvents(properties)
 	setDefault(properties, cli.ResetSetting, "true")
 	if voters := properties["controller.quorum.voters"]; strings.Contains(voters, "@localhost:") || strings.Contains(voters, "@127.0.0.1:") {
 		setDefault(properties, foundingWait, "0") // no broker of another container can connect

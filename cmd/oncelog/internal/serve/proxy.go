@@ -111,6 +111,7 @@ same rules hit the same requests when the clients repeat their work.
 
 // runProxy starts the fault proxy and its optional control port, prints their addresses, and serves until ctx is done.
 func runProxy(ctx context.Context, a *cli.App, f *ProxyFlags, control *cli.ControlFlags) (err error) {
+	obeyMemoryLimit(1, 1)
 	config, err := ProxyConfig(a, f)
 	if err != nil {
 		return err

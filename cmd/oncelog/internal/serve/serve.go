@@ -142,6 +142,7 @@ type serveFlags struct {
 	inImage  bool // with the defaults of the container image
 	tethered bool // exit when standard input ends
 	scram    []string
+	sharers  int // processes that share the memory limit
 }
 
 // Command returns the command "oncelog serve".
@@ -175,7 +176,8 @@ A broker serves once a majority of them is there.`,
 		return json.Unmarshal([]byte(text), &f.clusterPage)
 	})
 	cmd.Flags().BoolVar(&f.troubles, troublesFlag, false, "log the troubles of clients, as dev does")
-	for _, name := range []string{untilEOF, clusterPageFlag, troublesFlag} {
+	cmd.Flags().IntVar(&f.sharers, sharersFlag, 1, "the number of processes that share the container's memory limit")
+	for _, name := range []string{untilEOF, clusterPageFlag, troublesFlag, sharersFlag} {
 		if err := cmd.Flags().MarkHidden(name); err != nil {
 			panic(err) // the flags exist
 		}
@@ -190,6 +192,7 @@ A broker serves once a majority of them is there.`,
 // serve runs the broker that the flags, the environment and the file describe.
 func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 	f.asImage = f.inImage
+	obeyMemoryLimit(f.sharers, 1)
 	properties, err := f.properties()
 	if err != nil {
 		return err
@@ -219,7 +222,7 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 	if f.tethered {
 		ctx = cancelAtEOF(ctx, a)
 	}
-	obeyMemoryLimit(memoryLimit(os.DirFS("/")), properties)
+	setMemoryDefaults(properties)
 	reapOrphans()
 	several := hasSeveralVoters(properties)
 	var files []string
