@@ -5,8 +5,8 @@ import (
 	"math"
 	"unicode/utf16"
 
-	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/broker/internal/settings"
+	"github.com/oncelog/oncelog/internal/memory"
 	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
@@ -23,10 +23,7 @@ func TopicRulesOf(properties map[string]string) (TopicRules, error) {
 
 // MaxRequest returns the size of the largest request that the broker accepts, in bytes.
 func (r TopicRules) MaxRequest() int {
-	if queued := r.settings.QueuedMaxBytes; queued >= 0 { // requests up to server.ReaderSize do not count against it
-		return int(min(int64(r.settings.RequestMaxBytes), max(queued, server.ReaderSize)))
-	}
-	return int(r.settings.RequestMaxBytes)
+	return int(min(int64(r.settings.RequestMaxBytes), memory.Current().MaxRequest(r.settings.QueuedMaxBytes)))
 }
 
 // CheckGroup returns an error if a group could not have this name or these configs.

@@ -182,7 +182,8 @@ func (t *Table) handle(ctx *requestContext, a *API, body, dst []byte) ([]byte, e
 	if decoded := int64(structures) + expanded; decoded > decodedFree {
 		defer t.decoded.Add(-decoded)
 		if all := t.decoded.Add(decoded); t.MaxDecoded > 0 && all > t.MaxDecoded {
-			return nil, fmt.Errorf("%s v%d takes %d bytes decoded, all requests %d, want at most %d: %w", a.Name(), ctx.request.Version, decoded, all, t.MaxDecoded, ErrClose)
+			return nil, fmt.Errorf("%s v%d takes %d bytes decoded, all requests %d, want at most %d: %w: %w",
+				a.Name(), ctx.request.Version, decoded, all, t.MaxDecoded, kerr.PolicyViolation, ErrClose)
 		}
 	}
 	if expanded > collectFrom {

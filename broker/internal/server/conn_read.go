@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"runtime"
 	"sync"
 	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/connfail"
+	"github.com/oncelog/oncelog/internal/memory"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -20,6 +22,8 @@ const (
 	// MiB.
 	ReaderSize  = 64 << 10
 	smallReader = 1 << 10
+	// lastDoubling is the size up to which the buffer of an oversized request doubles, so that a length alone costs little.
+	lastDoubling = 512 << 10
 	// quietAfter is how long a connection must be without requests before it counts as idle and releases its reader.
 	quietAfter = 5 * time.Second
 )
@@ -51,6 +55,9 @@ func (c *conn) nextRequest() ([]byte, error) {
 	var buf []byte
 	c.due = end
 	if size > 0 && size <= limit {
+		if fits := memory.Current().MaxRequest(limits.QueuedMaxBytes); int64(size) > fits {
+			return nil, c.exceedsMemory(size, fits)
+		}
 		c.size = int(size)
 		if buf, err = c.frameBuffer(int(size)); err != nil {
 			return nil, err
@@ -103,10 +110,34 @@ func (c *conn) reserveMemory(size int) error {
 // grow returns a pooled buffer of size bytes with the contents of old, and returns old to the pool, where other
 // arriving requests can reuse it. It fails if the memory cannot be reserved.
 func (c *conn) grow(old []byte, size int) ([]byte, error) {
+	if size > lastDoubling && c.isOversized() {
+		return c.growToFullSize(old)
+	}
 	if err := c.reserveMemory(size); err != nil {
 		return nil, err
 	}
 	b := c.server.buffers.Take(size)[:size]
+	copy(b, old)
+	c.server.buffers.Put(old)
+	return b, nil
+}
+
+// isOversized reports whether the arriving request exceeds queued.max.request.bytes by itself.
+func (c *conn) isOversized() bool {
+	limit := c.server.cfg.Settings().QueuedMaxBytes
+	return limit >= 0 && int64(c.size) > limit
+}
+
+// growToFullSize is grow for an oversized request. It returns a buffer of exactly its size: one that keeps doubling, and is
+// rounded up to a power of two, takes up to four times as much with those that it leaves behind.
+func (c *conn) growToFullSize(old []byte) ([]byte, error) {
+	if err := c.reserveMemory(c.size); err != nil {
+		return nil, err
+	}
+	if memory.Current().Limit > 0 {
+		runtime.GC() // Go would free the buffer of the previous such request only after it has allocated this one
+	}
+	b := make([]byte, c.size)
 	copy(b, old)
 	c.server.buffers.Put(old)
 	return b, nil
@@ -234,6 +265,9 @@ func (c *conn) Read(b []byte) (int, error) {
 func (c *conn) frameBuffer(size int) ([]byte, error) {
 	if size <= ReaderSize {
 		return c.server.buffers.Take(size), nil
+	}
+	if c.isOversized() {
+		return nil, nil // see growToFullSize
 	}
 	if size > 2*c.largest {
 		buf := c.server.buffers.get(size)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/connfail"
+	"github.com/oncelog/oncelog/internal/memory"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -35,6 +36,8 @@ func (s *Server) report(conn *protocol.Conn, err error) {
 	case failure.Mechanism != "" || connfail.IsLogin(failure.Kind):
 		peer = append(peer, "mechanism", failure.Mechanism, "user", failure.User, "error", failure)
 		count = s.LogLimited(slog.LevelWarn, "login failed", peer...)
+	case errors.Is(err, errNoMemory) || errors.Is(err, kerr.PolicyViolation): // the latter is a budget of the dispatcher
+		count = s.LogLimited(slog.LevelWarn, "request dropped", append(peer, "client_software", conn.Software().Name, "error", err)...)
 	default:
 		count = s.LogLimited(slog.LevelInfo, "connection closed", append(peer, "client_software", conn.Software().Name, "error", err)...)
 	}
@@ -92,5 +95,14 @@ func (c *conn) tooLarge(size, limit int32) error {
 	return &connfail.Error{
 		Kind: connfail.TooLarge, Request: &protocol.Request{Key: -1, CorrelationID: -1, ClientID: c.clientID},
 		Cause: fmt.Errorf("a request has %d bytes, but socket.request.max.bytes is %d", size, limit),
+	}
+}
+
+// exceedsMemory is tooLarge for a request that the container's memory limit does not allow.
+func (c *conn) exceedsMemory(size int32, limit int64) error {
+	return &connfail.Error{
+		Kind: connfail.TooLarge, Request: &protocol.Request{Key: -1, CorrelationID: -1, ClientID: c.clientID},
+		Cause: fmt.Errorf("a request has %d bytes, but %s allows %d; send smaller requests, or raise that limit: %w",
+			size, memory.Current().Cause(), limit, errNoMemory),
 	}
 }
