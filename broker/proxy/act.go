@@ -192,7 +192,7 @@ func (p *Proxy) countResponse(event *fault.Event) {
 // duplicate forwards a request and keeps its frame, so that it is sent again after the response, or right away if
 // answered is false because none is expected.
 func (s *session) duplicate(ctx context.Context, e *exchange, frame []byte, answered bool) error {
-	if !s.p.held.TryAcquire(int64(len(frame))) {
+	if !s.p.requests.keep(len(frame)) {
 		e.takeHit().Fail(fmt.Errorf("the proxy holds too much data to keep %d more bytes", len(frame)))
 		e.endWrite()
 		return s.forward(ctx, e, frame, answered)
@@ -216,7 +216,7 @@ func (s *session) sendDuplicate(e *exchange, answered bool) {
 	e.frame = nil
 	p.wg.Go(func() {
 		defer e.endWrite()
-		defer p.held.Release(int64(len(frame)))
+		defer p.requests.drop(len(frame))
 		if hit.Rule.After > 0 {
 			select {
 			case <-time.After(hit.Rule.After):
@@ -348,14 +348,13 @@ func (s *session) forwardResponse(ctx context.Context, e *exchange) error {
 	if e.event == nil && !rewrites(e.request) {
 		return s.upstream.copyFrame(s.client, size)
 	}
-	release, err := s.p.reserveMemory(ctx, size)
+	frame, err := s.p.readResponse(ctx, s.upstream, size)
 	if err != nil {
 		return err
 	}
-	defer release()
-	frame, err := s.upstream.readFrame(size)
-	if err != nil {
-		return err
+	defer s.p.responses.release(size)
+	if size > uncounted {
+		defer s.closeIfStalled()()
 	}
 	if rewrites(e.request) {
 		if frame, err = s.rewrite(e, frame); err != nil {

@@ -178,14 +178,10 @@ func (p *Proxy) roundTrip(up *side, r protocol.Request, frame []byte) (kmsg.Resp
 	if err != nil {
 		return nil, fmt.Errorf("no response: %w", noEOF(err))
 	}
-	release, err := p.reserveMemory(p.ctx, size)
+	response, err := p.readResponse(p.ctx, up, size)
 	if err != nil {
 		return nil, err
 	}
-	defer release()
-	response, err := up.readFrame(size)
-	if err != nil {
-		return nil, err
-	}
+	defer p.responses.release(size)
 	return decodeResponse(r, response)
 }

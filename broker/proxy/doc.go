@@ -9,5 +9,5 @@
 // of package await.
 //
 // Memory is bounded: the proxy buffers only a few KiB of a frame that it need not inspect, and all other frames count
-// against a budget.
+// against a budget for requests or one for responses.
 package proxy

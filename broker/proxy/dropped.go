@@ -47,11 +47,10 @@ func (s *session) discardRequest(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	release, err := s.p.reserveMemory(ctx, size)
-	if err != nil {
+	if err := s.p.requests.reserve(ctx, size); err != nil {
 		return err
 	}
-	defer release()
+	defer s.p.requests.release(size)
 	var e exchange
 	_, message, err := s.readRequest(&e, size)
 	if err == nil && e.event.Key == keyProduce {

@@ -2,11 +2,11 @@ package proxy
 
 import (
 	"bufio"
-	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/oncelog/oncelog/protocol"
@@ -15,8 +15,6 @@ import (
 const (
 	// headSize is large enough for any header without large tagged fields: a client ID takes at most 32 KiB.
 	headSize = 34 << 10
-	// uncounted is the size up to which a frame does not count against the memory budget.
-	uncounted = 64 << 10
 	// ioTimeout is how long a peer may take for the next bytes within a frame.
 	ioTimeout = time.Minute
 	// writeSize is the number of bytes that are written under one ioTimeout.
@@ -28,6 +26,8 @@ type side struct {
 	net.Conn
 	in     *bufio.Reader
 	within bool // within a frame, where reads have the ioTimeout
+
+	writing atomic.Pointer[time.Time] // when the write of the current piece began; nil between writes
 }
 
 func newSide(c net.Conn) *side {
@@ -100,8 +100,11 @@ func (s *side) readFrame(size int) ([]byte, error) {
 
 // Write writes b in pieces of writeSize, each with its own write timeout.
 func (s *side) Write(b []byte) (written int, err error) {
+	defer s.writing.Store(nil)
 	for len(b) > 0 && err == nil {
-		if err = s.SetWriteDeadline(time.Now().Add(ioTimeout)); err != nil {
+		now := time.Now()
+		s.writing.Store(&now)
+		if err = s.SetWriteDeadline(now.Add(ioTimeout)); err != nil {
 			return written, err
 		}
 		var n int
@@ -111,14 +114,10 @@ func (s *side) Write(b []byte) (written int, err error) {
 	return written, err
 }
 
-// reserveMemory blocks until size bytes of the proxy's memory budget are free, and returns a function that releases
-// them. Small frames are not counted.
-func (p *Proxy) reserveMemory(ctx context.Context, size int) (release func(), err error) {
-	if size <= uncounted {
-		return func() {}, nil
+// blockedFor returns how long the peer has taken for the piece that is being written, or 0. Any goroutine may call it.
+func (s *side) blockedFor() time.Duration {
+	if began := s.writing.Load(); began != nil {
+		return time.Since(*began)
 	}
-	if err := p.held.Acquire(ctx, int64(size)); err != nil {
-		return nil, err
-	}
-	return func() { p.held.Release(int64(size)) }, nil
+	return 0
 }

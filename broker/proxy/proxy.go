@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sasl"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/commits"
+	"github.com/oncelog/oncelog/internal/memory"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/freeport"
@@ -39,7 +39,7 @@ type Config struct {
 	Inside    Inside     // if nil, rules that need a broker's internals are rejected
 	Registry  bool       // a BeforeRegistry applies the rules that are for a schema registry
 	MaxFrame  int32      // bytes of one request or response; 0 for 128 MiB
-	MaxHeld   int64      // bytes of all frames in memory; 0 for 512 MiB
+	MaxHeld   int64      // bytes of all requests in memory, and of all responses; a larger frame passes alone; 0 for 512 MiB
 	Logger    *slog.Logger
 	// Observe, if not nil, is called synchronously with every message before it is forwarded. m.Raw is complete, and is
 	// valid only during the call.
@@ -81,7 +81,8 @@ type Proxy struct {
 	config Config
 	logger *slog.Logger
 	faults *fault.Set
-	held   *semaphore.Weighted
+
+	requests, responses *frameBudget
 
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -120,14 +121,15 @@ func Open(config Config) (*Proxy, error) {
 		config.Dial = new(net.Dialer).DialContext
 	}
 	config.MaxFrame = cmp.Or(config.MaxFrame, 128<<20)
-	config.MaxHeld = cmp.Or(config.MaxHeld, 512<<20)
-	if config.MaxHeld < int64(config.MaxFrame) {
-		return nil, fmt.Errorf("the limit of held bytes is %d, but must be at least %d, the limit of one frame", config.MaxHeld, config.MaxFrame)
+	config.MaxHeld = cmp.Or(config.MaxHeld, memory.Current().Proxy)
+	if config.MaxHeld < 0 {
+		return nil, fmt.Errorf("the limit of held bytes is %d, but must be positive", config.MaxHeld)
 	}
 	config.Logger = cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
 	config.Faults = cmp.Or(config.Faults, new(fault.Set))
 	p := &Proxy{
-		config: config, logger: config.Logger, faults: config.Faults, held: semaphore.NewWeighted(config.MaxHeld),
+		config: config, logger: config.Logger, faults: config.Faults,
+		requests: newFrameBudget(config.MaxHeld), responses: newFrameBudget(config.MaxHeld),
 		conns: map[net.Conn]struct{}{}, nodes: map[int32]*node{}, topics: map[[16]byte]string{}, slow: map[*reorderWait]struct{}{},
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())

@@ -236,11 +236,10 @@ func (s *session) enqueue(ctx context.Context, e *exchange) error {
 // inspect reads and decodes the client's next request, of size bytes, and passes it to the fault rules and the traffic
 // watchers. It then forwards the request or applies the fault of the matching rule.
 func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
-	release, err := s.p.reserveMemory(ctx, size)
-	if err != nil {
+	if err := s.p.requests.reserve(ctx, size); err != nil {
 		return err
 	}
-	defer release()
+	defer s.p.requests.release(size)
 	frame, message, err := s.readRequest(e, size)
 	if err != nil {
 		return err
@@ -371,7 +370,7 @@ func (s *session) abandon(e *exchange) {
 		e.hit.Miss(disconnected(e.hit))
 	}
 	if e.frame != nil {
-		s.p.held.Release(int64(len(e.frame)))
+		s.p.requests.drop(len(e.frame))
 	}
 	e.hit, e.frame = nil, nil
 }
