@@ -210,6 +210,17 @@ func (r *Ring) Wait(ctx context.Context, after uint64) error {
 	}
 }
 
+// count returns the number of events in the ring.
+func (r *Ring) count() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	count := r.rare.kept + r.often.kept
+	for i := range r.aside {
+		count += r.aside[i].kept
+	}
+	return count
+}
+
 // Kept returns all events in the ring, sorted by time, because events of other processes arrive late. It returns nil
 // for a nil ring.
 func (r *Ring) Kept() (all []Event) {
@@ -217,6 +228,10 @@ func (r *Ring) Kept() (all []Event) {
 		return nil
 	}
 	buffer := make([]Event, 1024)
+	if count := r.count(); count > 0 {
+		// Growing step by step would allocate five times the size of the ring. More events may arrive meanwhile.
+		all = make([]Event, 0, count+min(count, len(buffer)))
+	}
 	for after := uint64(0); ; after = buffer[len(buffer)-1].N {
 		n, _ := r.Read(after, buffer)
 		all = append(all, buffer[:n]...)
