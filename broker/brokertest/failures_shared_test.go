@@ -300,3 +300,28 @@ func TestFailuresWithBrokersDown(t *testing.T) {
 		})
 	}
 }
+
+// After a restart, the broker knows the group of a consumer only in the partitions in which it commits.
+func TestAMemberIsNoSecondClientAfterARestart(t *testing.T) {
+	inClearing(t, 1, nil, func(c clearing) {
+		c.must(c.Servers[0].EnsureTopic(c.Context(), "payments", 3))
+		member := clusterClient(c.T, c.Cluster, kgo.ClientID("app"), kgo.ConsumerGroup("ledger"), kgo.ConsumeTopics("payments"),
+			kgo.DisableAutoCommit(), kgo.FetchMaxWait(500*time.Millisecond))
+		c.write(c.producer, "payments", "before")
+		c.must(member.PollFetches(c.Context()).Err())
+		c.must(member.CommitUncommittedOffsets(c.Context()))
+		c.must(c.Kill(1))
+		c.must(c.Start(c.Context(), 1))
+		<-time.After(10 * time.Second)
+
+		test := &explainedTest{TB: c.T, name: c.Name() + "/next"}
+		c.Explain(test)
+		c.write(c.producer, "payments", "after")
+		c.must(member.PollFetches(c.Context()).Err())
+		c.must(member.CommitUncommittedOffsets(c.Context()))
+		<-time.After(2 * time.Second)
+		if got := test.end(true); !strings.Contains(got, "was sent 1 record") || strings.Contains(got, "was sent no record") {
+			c.Error(got)
+		}
+	})
+}

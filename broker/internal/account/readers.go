@@ -58,7 +58,7 @@ func (p *period) activeReaders() (active []*reading) {
 		if r.group != "" && !r.isShareGroup() {
 			p.addCommits(r)
 		}
-		if r.first == 0 && (r.idle == 0 || r.group == "" && r.mayBeOnlyMembers()) {
+		if r.first == 0 && (r.idle == 0 || r.group == "" && (r.mayBeOnlyMembers() || p.mayBeEarlierMember(r, all))) {
 			continue
 		}
 		if r.group != "" {
@@ -67,6 +67,23 @@ func (p *period) activeReaders() (active []*reading) {
 		active = append(active, r)
 	}
 	return active
+}
+
+// mayBeEarlierMember reports whether a client without a known group may be a member whose assignment is older than the
+// history of fetches, as after a restart of its broker: a group in all has used its client id.
+func (p *period) mayBeEarlierMember(r *reading, all map[[2]string]*reading) bool {
+	for name := range r.topics {
+		if fetches := p.Sources.Topics[name].Fetches; fetches != nil && fetches.Missing == "" {
+			return false
+		}
+	}
+	for _, other := range all {
+		hasClient := func(one *readers.Range) bool { return one.Client == r.client }
+		if other.group != "" && slices.ContainsFunc(other.ranges, hasClient) {
+			return true
+		}
+	}
+	return false
 }
 
 // readerLines returns a line for each reader.
