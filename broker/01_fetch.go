@@ -41,6 +41,7 @@ type fetchReply struct {
 	rack       string // the consumer's rack
 	minBytes   int
 	maxBytes   int
+	bufferSize int   // the capacity that the response needs; reserveResponse sets it
 	askedBytes int32 // MaxBytes of the request
 	plan       fetchPlan
 	items      []fetchItem
@@ -93,7 +94,7 @@ func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Re
 	r.askedBytes, r.maxBytes = req.MaxBytes, int(min(max(req.MaxBytes, 0), b.settings().FetchMaxBytes))
 	r.maxBytes = b.server.Quotas().ConsumerWindow(r.request, r.maxBytes)
 	r.minBytes = min(int(req.MinBytes), r.maxBytes) // as in KafkaApis: the response never exceeds maxBytes
-	r.maxBytes = min(r.maxBytes, max(r.minBytes, replyLimit(b.server.Writing.Load())))
+	r.maxBytes = min(r.maxBytes, max(r.minBytes, largestReply))
 	f, err := b.fetches.sessions.useSession(req, b.settings().FetchSessionSlots)
 	if err != nil {
 		r.failure = err
@@ -113,23 +114,6 @@ func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Re
 	r.findLeaders(ctx)
 	r.reserveResponse(ctx)
 	return r, nil
-}
-
-const (
-	// largestReply limits the record bytes in one response, whatever the client's own limit: larger responses are no
-	// faster and cost memory. The rest of the response still fits into a buffer of 8 MiB.
-	largestReply = 8<<20 - 128<<10
-	// smallestReply is the number of record bytes that a response may always hold, however many other responses are pending.
-	smallestReply = 256 << 10
-	// replyBudget is the approximate limit for the total size of all responses that clients have not read yet.
-	replyBudget = 256 << 20
-)
-
-// replyLimit returns how many bytes of records a Fetch response may hold, given that responses of writing bytes in
-// total are still waiting to be read by clients. The first batch is sent whole regardless, and a larger MinBytes takes
-// precedence.
-func replyLimit(writing int64) int {
-	return int(min(max((replyBudget-writing)/16, smallestReply), largestReply))
 }
 
 func (r *fetchReply) refuseAll(err error) {
@@ -284,17 +268,17 @@ func (r *fetchReply) hasMinBytes(ctx context.Context) bool {
 	if r.measured >= 0 && size >= r.sizes && int64(r.measured)+size-r.sizes < int64(r.minBytes) {
 		return false // too few even with all bytes that have become visible since
 	}
-	if r.largeFirstBatch() > 0 {
-		return true // avoid reading a large batch twice
+	s := r.measure()
+	if s.first > largestReply || int64(s.largest) > r.b.settings().ResponseMaxBytes {
+		return true // avoid reading a large batch twice, or more than a response can hold
 	}
-	if r.minBytes > largestReply {
-		defer budget.From(ctx).Release() // the request may go on waiting
-	}
-	if r.b.reserveRecords(ctx, r.minBytes) != nil {
+	scratch, err := r.b.server.ReserveBuffers(ctx, 1, s.largest, s.largest)
+	defer budget.From(ctx).Release() // the request may go on waiting
+	if err != nil {
 		return true // not enough memory to count
 	}
 	r.sizes = r.visibleSize()
-	r.measured = r.countBytes()
+	r.measured = r.countBytes(scratch)
 	return r.measured >= r.minBytes
 }
 
@@ -315,8 +299,9 @@ func (r *fetchReply) visibleSize() (size int64) {
 }
 
 // countBytes reads the records that the response would contain and returns their size. It stops once it reaches MinBytes.
-func (r *fetchReply) countBytes() int {
-	scratch := r.b.server.Buffers().Take(r.minBytes)
+// It reads each partition into one buffer of scratchSize bytes.
+func (r *fetchReply) countBytes(scratchSize int) int {
+	scratch := r.b.server.Buffers().Take(scratchSize)
 	left, total := r.maxBytes, 0
 	for i := range r.items {
 		item := &r.items[i]

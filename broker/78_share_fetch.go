@@ -203,7 +203,7 @@ func (r *shareFetchReply) init(ctx context.Context, b *Broker, req *kmsg.ShareFe
 	r.version = req.Version
 	r.maxBytes = b.server.Quotas().ConsumerWindow(r.request, int(min(max(req.MaxBytes, 0), b.settings().FetchMaxBytes)))
 	r.minBytes = int64(min(int(req.MinBytes), r.maxBytes))
-	r.maxBytes = min(r.maxBytes, replyLimit(b.server.Writing.Load()))
+	r.maxBytes = min(r.maxBytes, largestReply)
 	r.records = int64(req.MaxRecords)
 	r.fetch.Settings, r.fetch.Member = s, member
 	r.fetch.Exact = req.ShareAcquireMode == 1

@@ -108,14 +108,18 @@ func (r *fetchReply) release() {
 // session, those that have changed.
 func (r *fetchReply) chooseItems() {
 	for i := range r.items {
-		item := &r.items[i]
-		part := item.part
-		news := item.err != nil || item.diverging || item.redirected || item.available() || !part.reported ||
-			part.highWatermark != item.highWatermark || part.reportedStart != item.start
-		if news || !r.plan.incremental {
+		if item := &r.items[i]; r.includes(item) {
 			r.chosen = append(r.chosen, item)
 		}
 	}
+}
+
+// includes reports whether the response has an entry for the partition of item.
+func (r *fetchReply) includes(item *fetchItem) bool {
+	part := item.part
+	hasNews := item.err != nil || item.diverging || item.redirected || item.available() || !part.reported ||
+		part.highWatermark != item.highWatermark || part.reportedStart != item.start
+	return hasNews || !r.plan.incremental
 }
 
 // sameTopic returns the number of leading items that belong to the same topic. Items are not reordered, so a response
@@ -128,30 +132,12 @@ func sameTopic(items []*fetchItem) int {
 	return n
 }
 
-// grow returns a buffer with the contents of dst and enough capacity for the estimated response: dst itself, or a
-// larger one from the pool.
+// grow returns a buffer for the whole response with the contents of dst: dst itself, or a larger one from the pool.
 func (r *fetchReply) grow(dst []byte) []byte {
-	size := r.estimate()
-	if size <= cap(dst) {
+	if r.bufferSize <= cap(dst) {
 		return dst
 	}
-	return append(r.b.server.Buffers().Take(size), dst...)
-}
-
-// estimate returns the probable size of the Fetch response in bytes.
-func (r *fetchReply) estimate() int {
-	size := 1 << 10
-	for i := range r.items {
-		item := &r.items[i]
-		size += 64
-		if !item.available() {
-			continue
-		}
-		l := item.partition.Log()
-		perOffset := l.Size()/max(1, l.EndOffset()-l.StartOffset()) + 1
-		size += int(min(int64(item.part.requested.PartitionMaxBytes), perOffset*(item.limit-item.part.requested.FetchOffset)*5/4+1<<10))
-	}
-	return min(size, r.maxBytes+max(64<<10, 64*len(r.items)))
+	return append(r.b.server.Buffers().Take(r.bufferSize), dst...)
 }
 
 // encodePart appends one partition's part of the Fetch response, with at most left bytes of records, and records in the

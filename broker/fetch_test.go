@@ -205,36 +205,6 @@ func TestFetchLimits(t *testing.T) {
 	}
 }
 
-// The size of a Fetch response is bounded regardless of the client's limits, unless MinBytes requires more. The bound
-// shrinks while other responses are being written.
-func TestFetchRepliesAreBounded(t *testing.T) {
-	b, _ := open(t, nil)
-	topic := withTopic(t, b, "t", 1)
-	batch := batchOf(record.NoProducer(), strings.Repeat("x", 900<<10))
-	for range 12 {
-		put(t, b, "t", 0, slices.Clone(batch), nil)
-	}
-	for name, c := range map[string]struct {
-		minBytes int
-		writing  int64
-		want     int // batches
-	}{
-		"of itself":                 {1, 0, 8},
-		"by what others hold":       {1, replyBudget * 3 / 4, 4},
-		"to a first batch":          {1, 2 * replyBudget, 1},
-		"but not below the minimum": {9 * batch.Size(), 2 * replyBudget, 9},
-	} {
-		r := getting(12, topic, 0)
-		r.MaxBytes, r.MinBytes, r.Topics[0].Partitions[0].PartitionMaxBytes = 50<<20, int32(c.minBytes), 50<<20
-		b.server.Writing.Add(c.writing)
-		resp := ask(t, b, r, kmsg.NewPtrFetchResponse())
-		b.server.Writing.Add(-c.writing)
-		if got := len(resp.Topics[0].Partitions[0].RecordBatches) / batch.Size(); got != c.want {
-			t.Errorf("bounded %s: %d batches, want %d", name, got, c.want)
-		}
-	}
-}
-
 // A Fetch returns as soon as MinBytes, capped at MaxBytes, are available or its maximum wait has passed, and not earlier.
 func TestFetchWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

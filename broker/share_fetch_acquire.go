@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/budget"
 	"github.com/oncelog/oncelog/protocol/record"
@@ -21,29 +22,47 @@ func (r *shareFetchReply) acquire(ctx context.Context) (ready bool) {
 	if r.minBytes > 1 && r.available() < r.minBytes {
 		r.fetch.Records = 0
 	}
+	if r.fetch.Records > 0 && !r.reserveResponse(ctx) {
+		r.fetch.MaxBytes, r.fetch.First = 0, false // the reads then only find the errors
+	}
 	for i := range r.items {
 		item := &r.items[i]
 		if item.err == nil && item.shared != nil && r.fetch.Records > 0 {
-			r.acquireFrom(ctx, item)
+			r.acquireFrom(item)
 		}
 		// A persistent error is reported only after the wait. Otherwise the client would retry without a pause.
 		ready = ready || item.sent > 0 || item.err != nil && item.shared != nil && !errors.Is(item.err, kerr.UnknownServerError)
 	}
 	if !ready {
-		budget.From(ctx).Release() // the request may go on waiting
+		r.b.server.Buffers().Put(r.batches) // the request may go on waiting
+		r.batches = nil
+		budget.From(ctx).Release()
 	}
 	return ready
 }
 
-// acquireFrom acquires records of one partition for the member, appends their batches to r.batches, and stores the outcome in item.
-func (r *shareFetchReply) acquireFrom(ctx context.Context, item *shareItem) {
-	if r.fetch.First && item.topic.takesLargeBatches() { // the first batch is sent whole, and is held twice while it is encoded
-		largest := min(item.partition.Log().Size(), int64(item.topic.settings.Log.MaxMessageBytes))
-		if largest > largestReply && r.b.reserveRecords(ctx, 2*int(largest)) != nil {
-			budget.From(ctx).Release()
-			return
+// reserveResponse reserves the memory for the records that the member can acquire now, and limits r.fetch to it. It
+// reports false if there are none, or if the wait for memory has failed.
+func (r *shareFetchReply) reserveResponse(ctx context.Context) bool {
+	var first, all int64 // upper bounds for the first batch, which is sent whole, and for all
+	for i := range r.items {
+		if item := &r.items[i]; item.err == nil && item.shared != nil && item.shared.Bytes(&r.fetch) > 0 {
+			size := item.partition.Log().Size()
+			first, all = max(first, min(size, int64(item.topic.settings.Log.MaxMessageBytes))), all+size
 		}
 	}
+	if all == 0 {
+		return false
+	}
+	const buffers = 2 // r.batches, and the encoded response
+	least := server.ReplySize + int(first)
+	size, err := r.b.server.ReserveBuffers(ctx, buffers, least, max(least, server.ReplySize+int(min(all, int64(r.maxBytes)))))
+	r.fetch.MaxBytes = min(r.maxBytes, size-server.ReplySize)
+	return err == nil
+}
+
+// acquireFrom acquires records of one partition for the member, appends their batches to r.batches, and stores the outcome in item.
+func (r *shareFetchReply) acquireFrom(item *shareItem) {
 	item.start = len(r.batches)
 	r.batches, item.acquired, item.err = item.shared.Read(r.batches, &r.fetch)
 	item.sent = len(r.batches) - item.start

@@ -181,7 +181,7 @@ func (l *Log) SizeBefore(offset int64) (size int64, err error) {
 	if s == nil || offset <= s.base {
 		return size, nil
 	}
-	position, _, err := l.floorOffset(s, make([]byte, indexEntrySize), offset-1)
+	position, _, err := l.floorOffset(s, nil, offset-1)
 	return size + position, err
 }
 

@@ -112,6 +112,8 @@ func (l *Log) readSegment(
 	return next, position+int64(got) >= s.size, nil
 }
 
+var headerBuffers = sync.Pool{New: func() any { return new([record.HeaderSize]byte) }}
+
 // batchSize returns the size in bytes of the first batch of s whose last offset is at least from, or 0 if there is none.
 func (l *Log) batchSize(v *view, s *segment, from int64) (int, error) {
 	file, err := l.handles.acquire(s.files.log)
@@ -124,7 +126,9 @@ func (l *Log) batchSize(v *view, s *segment, from int64) (int, error) {
 	if err != nil || position >= s.size {
 		return 0, err
 	}
-	var header []byte
+	buffer := headerBuffers.Get().(*[record.HeaderSize]byte)
+	defer headerBuffers.Put(buffer)
+	header := buffer[:0]
 	if err := readMore(&header, file, position, record.HeaderSize); err != nil {
 		return 0, fmt.Errorf("%s at %d: %w", s.files.log, position, eofIsCorrupt(err))
 	}

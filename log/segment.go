@@ -226,6 +226,9 @@ func (l *Log) floorOffset(s *segment, scratch []byte, offset int64) (position, l
 			return 0, -1, err
 		}
 		defer l.handles.release(file)
+		if scratch == nil { // most callers are in the active segment, and need none
+			scratch = make([]byte, indexEntrySize)
+		}
 		if e, err = floorEntryFile(file, scratch, relative); err != nil {
 			return 0, -1, err
 		}

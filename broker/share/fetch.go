@@ -233,7 +233,8 @@ func keepAcquired(b []byte, begin int, got []delivery.Batch) []byte {
 	return b[:kept]
 }
 
-// Bytes returns an estimate of the number of bytes that could be delivered to the group now, or 0 on an error.
+// Bytes returns an estimate of the number of bytes that could be delivered to the group now. It is 0 only if there
+// are none, or the partition has failed.
 func (p *Partition) Bytes(f *Fetch) int64 {
 	view := p.view()
 	d := f.demand(&view)
@@ -244,11 +245,11 @@ func (p *Partition) Bytes(f *Fetch) int64 {
 	l := p.log.Log()
 	before, err := l.SizeBefore(plan.From)
 	if err != nil {
-		return 0
+		return 1 // Read reports the error
 	}
 	all, err := l.SizeBefore(d.Below)
 	if err != nil {
-		return 0
+		return 1
 	}
-	return all - before
+	return max(all-before, 1)
 }

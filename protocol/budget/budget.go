@@ -3,13 +3,15 @@
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 //
 // A broker has one Pool, and each connection an Account. The dispatcher counts every response before it is encoded.
-// A handler that returns much more for an element of its request than the element's size must use Map, which counts while it builds.
+// A fetch chooses its size with ReserveWithin. A handler that returns much more for an element of its request than the element's size must use Map,
+// which counts while it builds.
 package budget
 
 import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -101,6 +103,68 @@ func (a *Account) Reserve(size int64) error {
 		return a.awaitSpace(size)
 	}
 	return nil
+}
+
+// ReserveWithin reserves memory for a response whose size can be chosen, and returns that size. It takes most, or halves
+// it while it exceeds an eighth of the free memory, but never below least. So responses get smaller before they must wait.
+// A size above the limit counts as the limit, because a stored batch must stay readable.
+//
+// Errors: REQUEST_TIMED_OUT if other responses hold the memory for too long, and the error of the account's context.
+func (a *Account) ReserveWithin(least, most int64) (int64, error) {
+	if a == nil || most <= Free {
+		return most, nil
+	}
+	size, fits := a.pool.growWithin(a, least, most)
+	if !fits && !a.isLarge {
+		if err := a.awaitLarge(); err != nil {
+			return 0, err
+		}
+		if size, fits = a.pool.growWithin(a, least, most); fits {
+			a.leaveLarge()
+		}
+	}
+	if size > Free {
+		a.reserved = min(size, a.pool.limit)
+	}
+	if fits {
+		return size, nil
+	}
+	if err := a.awaitSpace(a.reserved); err != nil {
+		a.Release()
+		return 0, err
+	}
+	return size, nil
+}
+
+// growWithin chooses the size for ReserveWithin. It charges that to a if it fits beside all other responses, and reports
+// whether it does. The whole size is known, so the response need not hold Pool.large.
+func (p *Pool) growWithin(a *Account, least, most int64) (size int64, fits bool) {
+	const portions = 8
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	limit := min(p.limit, math.MaxInt64/2) // so that the sum cannot overflow
+	free := limit + limit/4 - (p.used - a.held)
+	for size = most; size > max(free/portions, Free) && size > least; {
+		size = max(size/2, least)
+	}
+	if size <= Free {
+		return size, true
+	}
+	if min(size, p.limit) > free {
+		return size, false
+	}
+	p.setLocked(a, min(size, p.limit))
+	return size, true
+}
+
+// Unread returns the memory that is charged to the responses that are encoded, and that clients have not read yet.
+func (p *Pool) Unread() (size int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, a := range p.unread {
+		size += a.held
+	}
+	return size
 }
 
 // awaitSpace charges size bytes to a, and waits until responses that clients have not read yet leave enough memory for

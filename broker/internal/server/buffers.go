@@ -54,10 +54,15 @@ func (p *bufferPool) Take(size int) []byte {
 	if b := p.get(size); b != nil {
 		return b
 	}
+	return protocol.NewBuffer(capacityFor(size))[:0]
+}
+
+// capacityFor returns the capacity of a new buffer for size bytes. It is rounded up, so that Put assigns it to the same class.
+func capacityFor(size int) int {
 	if class := classOf(size); class < bufferClasses {
-		size = 1 << (class + smallestClass) // so that Put assigns it to the same class
+		return 1 << (class + smallestClass)
 	}
-	return protocol.NewBuffer(size)[:0]
+	return size
 }
 
 // classOf returns the smallest size class whose buffers can all hold size bytes.
@@ -92,8 +97,11 @@ const keepLarge = 10 * time.Second
 // largeBuffers pools large buffers, which a burst of large frames needs by the hundred. A sync.Pool would lose them at
 // each garbage collection during the burst, and would hold their memory for minutes after it.
 type largeBuffers struct {
+	limit int64 // for the total capacity of the idle buffers; 0 for none
+
 	mu     sync.Mutex                               // guards the fields below
 	idle   [bufferClasses - largeClass][]idleBuffer // longest idle first
+	size   int64                                    // the total capacity of idle
 	wanted [bufferClasses - largeClass]int          // calls of get without a matching put
 	trim   *time.Timer                              // nil while the pool is empty
 	freed  int                                      // bytes freed since this burst started
@@ -116,21 +124,48 @@ func (l *largeBuffers) get(class int) []byte {
 	b := list[len(list)-1].bytes
 	list[len(list)-1] = idleBuffer{}
 	l.idle[class] = list[:len(list)-1]
+	l.size -= int64(cap(b))
 	return b[:0]
 }
 
 func (l *largeBuffers) put(class int, b []byte) {
+	for _, gone := range l.add(class, b) {
+		protocol.FreePages(gone)
+	}
+}
+
+// add keeps b if it is needed. It removes and returns the buffers that then exceed the limit, the longest idle first.
+func (l *largeBuffers) add(class int, b []byte) (gone [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// A response that outgrows its buffer allocates a new one each time. If no caller requests that size, these would pile up.
 	if l.closed || l.wanted[class] == 0 {
-		return
+		return nil
 	}
 	l.wanted[class]--
 	l.idle[class] = append(l.idle[class], idleBuffer{b, time.Now()})
+	l.size += int64(cap(b))
+	for l.limit > 0 && l.size > l.limit {
+		gone = append(gone, l.removeOldestLocked())
+	}
 	if l.trim == nil {
 		l.trim = time.AfterFunc(keepLarge, l.free)
 	}
+	return gone
+}
+
+// removeOldestLocked removes and returns the buffer that has been idle for the longest time. There must be one.
+func (l *largeBuffers) removeOldestLocked() []byte {
+	oldest := -1
+	for class, list := range l.idle {
+		if len(list) > 0 && (oldest < 0 || list[0].since.Before(l.idle[oldest][0].since)) {
+			oldest = class
+		}
+	}
+	b := l.idle[oldest][0].bytes
+	l.idle[oldest] = slices.Delete(l.idle[oldest], 0, 1)
+	l.size -= int64(cap(b))
+	return b
 }
 
 // free returns the memory of buffers that have been idle for keepLarge to the operating system. After a large burst it
@@ -182,6 +217,7 @@ func (l *largeBuffers) expired(since time.Time) (gone []idleBuffer, burst int) {
 	}
 	for _, b := range gone {
 		l.freed += cap(b.bytes)
+		l.size -= int64(cap(b.bytes))
 	}
 	l.trim = nil
 	if left > 0 && !l.closed {
@@ -198,6 +234,7 @@ func (l *largeBuffers) close() {
 	defer l.mu.Unlock()
 	l.closed = true
 	clear(l.idle[:])
+	l.size = 0
 	if l.trim != nil {
 		l.trim.Stop()
 	}

@@ -57,3 +57,15 @@ func TestPoolKeepsNoMoreThanWasAskedFor(t *testing.T) {
 		t.Error("the pool must keep exactly one buffer")
 	}
 }
+
+func TestPoolKeepsIdleBuffersWithinItsLimit(t *testing.T) {
+	pool := &bufferPool{large: largeBuffers{limit: 3 << 20}}
+	defer pool.Close()
+	first, second, third := pool.Take(1<<20), pool.Take(1<<20), pool.Take(2<<20)
+	for _, b := range [][]byte{first, second, third} {
+		pool.Put(b)
+	}
+	if pool.get(2<<20) == nil || pool.get(1<<20) == nil || pool.get(1<<20) != nil {
+		t.Error("the pool must drop one of the older buffers")
+	}
+}

@@ -228,7 +228,12 @@ func (c *conn) limitLastWrite() {
 
 // write sends a response, and returns its buffer to the pool.
 func (c *conn) write(reply []byte) error {
-	c.account.Encoded(len(reply))
+	isFetch := c.key == kmsg.Fetch || c.key == kmsg.ShareFetch // other handlers take no large buffers from the pool
+	if isFetch {
+		c.account.Encoded(cap(reply))
+	} else {
+		c.account.Encoded(len(reply))
+	}
 	if idle := c.server.cfg.Settings().ConnectionsMaxIdle; idle >= 0 {
 		if err := c.net.SetWriteDeadline(time.Now().Add(idle)); err != nil {
 			return ignoreDisconnect(err)
@@ -237,10 +242,8 @@ func (c *conn) write(reply []byte) error {
 	if c.server.closing.Load() {
 		c.limitLastWrite()
 	}
-	c.server.Writing.Add(int64(len(reply)))
 	err := c.account.Write(c.net, reply)
-	c.server.Writing.Add(-int64(len(reply)))
-	if c.key == kmsg.Fetch || c.key == kmsg.ShareFetch || cap(reply) <= budget.Free { // other handlers take no large buffers from the pool
+	if isFetch || cap(reply) <= budget.Free {
 		c.server.buffers.Put(reply)
 	}
 	if err != nil {

@@ -50,7 +50,6 @@ type Server struct {
 	closing   atomic.Bool
 	wg        sync.WaitGroup
 	nextID    atomic.Int64
-	Writing   atomic.Int64 // bytes of responses that are being written; handlers only read it
 	held      requestMemory
 	responses *budget.Pool
 
@@ -78,12 +77,26 @@ func New(cfg Config) *Server {
 	return &Server{
 		cfg: cfg, ctx: ctx, cancel: cancel, conns: map[*conn]struct{}{}, perIP: map[string]int{},
 		responses: budget.NewPool(limits.ResponseMaxBytes),
+		buffers:   bufferPool{large: largeBuffers{limit: limits.ResponseMaxBytes}},
 		held:      requestMemory{announced: semaphore.NewWeighted(max(limits.QueuedMaxBytes, 0)), requests: map[*conn]*requestShare{}},
 	}
 }
 
 // Buffers returns the pool that holds the buffers of requests and responses.
 func (s *Server) Buffers() *bufferPool { return &s.buffers }
+
+// ReserveBuffers reserves count buffers of one size for the response to the request in ctx, and returns that size: what Take
+// returns for most bytes or, while memory is short, less, but at least least bytes. It may block.
+//
+// Errors: those of budget.Account.ReserveWithin.
+func (s *Server) ReserveBuffers(ctx context.Context, count, least, most int) (int, error) {
+	n := int64(count)
+	size, err := budget.From(ctx).ReserveWithin(n*int64(capacityFor(least)), n*int64(capacityFor(most)))
+	return int(size / n), err
+}
+
+// UnreadBytes returns the memory of the responses above 64 KiB that are being written.
+func (s *Server) UnreadBytes() int64 { return s.responses.Unread() }
 
 // Quotas returns the quotas of the server's clients.
 func (s *Server) Quotas() *quotas { return s.cfg.Quotas }
