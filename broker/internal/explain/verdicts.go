@@ -222,7 +222,7 @@ var connectionVerdicts = map[string]verdict{
 	connfail.Version: {text: "the broker does not serve this version of the request", do: negotiateVersion, final: true},
 	connfail.TooLarge: {
 		text: "the request is too large", final: true,
-		do: "raise socket.request.max.bytes of the broker. If the request has several records, " +
+		do: "raise the limit that is named above. If the request has several records, " +
 			"you can lower max.request.size instead",
 	},
 	connfail.TooMany: {
