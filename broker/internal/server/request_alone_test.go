@@ -106,3 +106,22 @@ func TestARequestThatCannotFitIsAWarning(t *testing.T) {
 		}
 	})
 }
+
+func TestExceedingTheDecodedBudgetIsAWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var lines bytes.Buffer
+		warnings := slog.NewTextHandler(&lines, &slog.HandlerOptions{Level: slog.LevelWarn})
+		s, network := startLogging(t, warnings, nil, heartbeat(func(context.Context) error { return nil }))
+		s.cfg.Table.MaxDecoded = 100_000
+		r := largeHeartbeat(0)
+		for tag := range uint32(5000) {
+			r.UnknownTags.Set(10+tag, nil)
+		}
+		testutil.Send(t, testutil.Dial(t, network), 1, r)
+		synctest.Wait()
+		stop(t, s)
+		if !strings.Contains(lines.String(), "want at most 100000") {
+			t.Errorf("no warning names the limit: %s", &lines)
+		}
+	})
+}
