@@ -325,3 +325,16 @@ func TestAMemberIsNoSecondClientAfterARestart(t *testing.T) {
 		}
 	})
 }
+
+func TestAProvenProblemDoesNotHideARefusalOfTheRegistry(t *testing.T) {
+	onSharedBroker(t, "a duplicate", func(s *sharedBroker) {
+		s.nextTest()
+		refusal := event.Of(event.Registry)
+		refusal.State, refusal.Resource, refusal.Reason = event.SchemaNotFound, "schema:42", "responded with 404"
+		refusal.At = time.Now().UnixNano()
+		s.Events().Relay(&refusal)
+		writeTwice(s.t, s.Server)
+		s.expect("is a duplicate of offset 0")
+		s.expect("schema 42  the registry responded with 404")
+	})
+}

@@ -78,6 +78,10 @@ func Summarize(ctx context.Context, client *kgo.Client, q Query) (*Summary, erro
 		ctx, cancel := step(ctx, statusTime)
 		defer cancel()
 		s.account = x.Account(ctx, scope, a.partial)
+	} else if len(a.history.Aside(event.Registry)) > 0 { // a refusal can be why a consumer is stuck, or repeats its work
+		for _, line := range account.Of(account.Sources{History: a.history}, scope).Only(account.AboutRegistry) {
+			s.facts = append(s.facts, line.Subject+"  "+line.Text)
+		}
 	}
 	return s, nil
 }
