@@ -99,7 +99,7 @@ func (b *Broker) initialDelayReporter() func(group, client string) {
 		return nil
 	}
 	return func(group, client string) {
-		text := fmt.Sprintf("had to wait for other members of group %s (a delay of %v)", group, b.settings().GroupInitialRebalanceDelay)
+		text := fmt.Sprintf("had to wait %[2]v for the first rebalance of group %[1]s", group, b.settings().GroupInitialRebalanceDelay)
 		b.strict.report(client, kmsg.JoinGroup.Int16(), effect{behavior: event.FirstRebalance, group: group, text: text})
 	}
 }

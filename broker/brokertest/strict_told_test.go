@@ -176,7 +176,7 @@ var strictCases = map[string]struct {
 			r.must(r.admin.FetchOffsets(r.ctx, "billing"))
 		},
 	},
-	"a new group": {want: "First rebalance: billing had to wait for other members of group billing (a delay of 3s).", run: (*strictRun).join},
+	"a new group": {want: "First rebalance: billing had to wait 3s for the first rebalance of group billing.", run: (*strictRun).join},
 	"a delay that the test has set": {
 		settings: map[string]string{"group.initial.rebalance.delay.ms": "3000"}, run: (*strictRun).join,
 		want: "billing got COORDINATOR_NOT_AVAILABLE once for group billing", never: "First rebalance",
@@ -199,6 +199,17 @@ var strictCases = map[string]struct {
 		<-time.After(time.Millisecond)
 		r.must(nil, r.Reset(r.ctx))
 	}},
+	"a wait that lasts beyond a clear": {want: "First rebalance: billing", never: "joined a group", run: func(r *strictRun) {
+		r.client("billing", kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"))
+		<-time.After(2500 * time.Millisecond)
+		r.must(nil, r.Clear(r.ctx))
+		r.must(nil, r.Send(r.ctx, "orders", "1"))
+	}},
+	"a wait that has ended before a clear": {want: "made no client wait since the last reset or clear.", run: func(r *strictRun) {
+		r.join()
+		<-time.After(time.Second)
+		r.must(nil, r.Clear(r.ctx))
+	}},
 	"five behaviors": {want: "First rebalance", run: func(r *strictRun) {
 		r.create("new")
 		r.metadata()
@@ -219,7 +230,8 @@ func TestAFailedTestSaysWhatTheStrictModeDid(t *testing.T) {
 					text := test.end(true)
 					_, lines, _ := strings.Cut(text, "The strict mode")
 					isRight := strings.Contains(text, c.want) && (c.never == "" || !strings.Contains(text, c.never))
-					if !isRight || strings.Count(lines, "\n") > 2 || strings.Contains(text, strictHeading) == (c.want == strictDidNothing) {
+					didNothing := strings.Contains(c.want, "made no client wait")
+					if !isRight || strings.Count(lines, "\n") > 2 || strings.Contains(text, strictHeading) == didNothing {
 						t.Errorf("%s, %d brokers: want %q without %q in:\n%s", name, brokers, c.want, c.never, text)
 					}
 				})

@@ -136,7 +136,7 @@ func Of(sources Sources, scope Scope) Account {
 
 	notable := p.withoutIdleGroups(readings, written)
 	lines = slices.Concat(lines, p.topicLines(written), p.readerLines(notable), p.registryLines(), p.faultLines(), p.outageLines())
-	hasNoReader := len(readings) == 0 && p.hasChanges && p.hasAllFetches("")
+	hasNoReader := len(readings) == 0 && p.hasChanges && p.hasAllFetches("") && !p.hasJoiningMember()
 	if p.selectsAll() && hasNoReader && hasOnlyTheTestWritten(written) {
 		const text = "none has written or read a record, or joined a group"
 		lines = append(lines, Line{AboutAbsence, "other clients", text, span{last: math.MaxInt64}})
@@ -145,6 +145,16 @@ func Of(sources Sources, scope Scope) Account {
 		return cmp.Compare(cmp.Or(a.first, math.MaxInt64), cmp.Or(b.first, math.MaxInt64))
 	})
 	return p.namedFirst(lines)
+}
+
+// hasJoiningMember reports whether a member of some group waits for a rebalance now. It may have joined before the period.
+func (p *period) hasJoiningMember() bool {
+	for _, members := range p.Members {
+		if slices.ContainsFunc(members, func(m Member) bool { return m.IsJoining }) {
+			return true
+		}
+	}
+	return false
 }
 
 // inPeriod returns the elements of a list of the history that belong to p.

@@ -3,7 +3,6 @@ package account
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -31,15 +30,11 @@ func StrictLines(h *history.History, since time.Time) []string {
 	if h.IsEmpty() {
 		return []string{"The strict mode was on. Without the broker's events, it is not known what it did" + guide}
 	}
-	effects := slices.DeleteFunc(h.Aside(event.Strict), func(e *history.Event) bool { return time.Unix(0, e.At).Before(since) })
+	effects := lastingUntil(h, h.Aside(event.Strict), since)
 	if len(effects) == 0 {
 		return []string{didNothing + "."}
 	}
-	from := h.SinceClear(time.Unix(0, 0)).UnixNano()
-	if reset := h.LastReset(); reset != nil {
-		from = max(from, reset.At)
-	}
-	sentences := strictSentences(history.During(effects, from, math.MaxInt64))
+	sentences := strictSentences(lastingUntil(h, history.After(effects, h.LastReset()), h.SinceClear(since)))
 	if len(sentences) == 0 {
 		return []string{didNothing + " since the last reset or clear."}
 	}
@@ -50,6 +45,19 @@ func StrictLines(h *history.History, since time.Time) []string {
 		}
 	}
 	return lines
+}
+
+// lastingUntil returns the effects that had not ended at a time. The wait for a first rebalance is long enough to reach into
+// the next test; it ends when its group stops preparing the rebalance.
+func lastingUntil(h *history.History, effects []*history.Event, at time.Time) []*history.Event {
+	isEarlier := func(e *history.Event) bool { return time.Unix(0, e.At).Before(at) }
+	return slices.DeleteFunc(slices.Clone(effects), func(e *history.Event) bool {
+		if e.State != event.FirstRebalance || e.Before(h.LastReset()) {
+			return isEarlier(e)
+		}
+		end := history.First(history.After(h.Group(e.Group).Changes, e), func(c *history.Event) bool { return c.State != "PreparingRebalance" })
+		return end != nil && isEarlier(end)
+	})
 }
 
 // strictSentences returns a sentence for each behavior that has events. It has the first effects, and counts the others.
