@@ -276,7 +276,7 @@ explanations: build ## check oncelog why and the console against what happened t
 registry: build ## write and read records with client libraries for schema registries
 	tools/interop/registry/run
 
-containers: build ## run the image of `make image` with Testcontainers in four languages and with Compose
+containers: build ## run the image of `make image` with Testcontainers in four languages, with Compose, and under memory limits
 	tools/containers/run
 
 clients: build ## use the broker with kcat and with Kafka's command-line tools

@@ -111,6 +111,7 @@ files '*.js' | xargs "$cache/js/node_modules/.bin/eslint" --config "$cache/js/es
 )
 
 once java "google-java-format $format" install_java
-files '*.java' '../projects/*.java' ../../tools/{waits,followers,outages}/*.java ../../tools/interop/java/Driven*.java |
+files '*.java' '../projects/*.java' ../../tools/{waits,followers,outages}/*.java ../../tools/interop/java/Driven*.java \
+  ../../tools/containers/java/CatchUp.java |
   xargs java -jar "$cache/java/google-java-format-$format-all-deps.jar" --dry-run --set-exit-if-changed
 echo "lint: no problems"
