@@ -81,8 +81,8 @@ func TestFind(t *testing.T) {
 	find("order-2 --committed", cli.ExitFailed, "", "0 matches (and 1 aborted, not printed)")
 	find("order-4", cli.ExitFailed, "", "0 matches; searched all 3 records")
 	find("order -t missing", cli.ExitIncomplete, "", "topic missing does not exist")
-	if out, _ := w.run("", "why -n 100"); strings.Contains(out, "any-topic") || !strings.Contains(out, "missing") {
-		t.Errorf("why prints\n%s\nwant the topic that the user named, but not the one with which find checks its permissions", out)
+	if out, _ := w.run("", "why -n 100"); strings.Contains(out, "any-topic") || strings.Contains(out, "missing") {
+		t.Errorf("why prints\n%s\nwant neither the topic that find has reported, nor the one with which it checks its permissions", out)
 	}
 	find("order --topic=", cli.ExitUsage, "", "--topic must not be empty")
 	if out, _ := w.run("", "find order-2 -o json"); !strings.Contains(out, `"value":"order-2","state":"aborted"}`) {

@@ -38,7 +38,7 @@ var pageCommands = []struct{ name, args string }{
 	{"group describe", "packers"}, {"txn explain", "pay-1"}, {"txn expire", "pay-1"}, {"why", ""}, {"why", "orders:0@0"},
 	{"wait group", "readers --topic orders --timeout 1s"}, {"demo run", "payments"}, {"monitor", ""},
 	{"fault add", "drop api=Produce"}, {"fault list", ""}, {"fault hits", ""}, {"fault next", "1"}, {"fault remove", "1"},
-	{"fault clear", ""}, {"clock", "+1h"}, {"reset", ""},
+	{"fault clear", ""}, {"clock", "+1h"}, {"clear", ""}, {"reset", ""},
 }
 
 // Every oncelog command with the flag --token-file, except those that serve a console page themselves, is listed in pageCommands.
@@ -254,7 +254,7 @@ func TestCommandsLeaveAnotherBrokerAlone(t *testing.T) {
 				if probed := bystander.seen.String() != before; probed != test.probed {
 					t.Errorf("%s has looked at the other page: %t, want %t\n%s", c.name, probed, test.probed, printed)
 				}
-				if needsPage := slices.Contains([]string{"reset", "clock", "fault add", "why"}, c.name) && c.args != "orders:0@0"; needsPage {
+				if needsPage := slices.Contains([]string{"clear", "reset", "clock", "fault add", "why"}, c.name) && c.args != "orders:0@0"; needsPage {
 					if found := code == cli.ExitOK; found != test.found || !found && code != cli.ExitUnreachable {
 						t.Errorf("%s: exit %d, %s", c.name, code, printed)
 					}
