@@ -16,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/connfail"
 	"github.com/oncelog/oncelog/broker/internal/hostport"
 	"github.com/oncelog/oncelog/broker/internal/settings"
+	"github.com/oncelog/oncelog/internal/memory"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/budget"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -142,6 +143,7 @@ func (s *Server) accept(l net.Listener, e *Endpoint) {
 
 // acceptConn starts a goroutine that serves c, or closes c if a limit on the number or rate of connections is exceeded.
 func (s *Server) acceptConn(c net.Conn, e *Endpoint) {
+	memory.LimitSending(c)
 	ip := hostport.Host(c.RemoteAddr())
 	info := &protocol.Conn{
 		ID: s.nextID.Add(1), Local: c.LocalAddr(), Remote: c.RemoteAddr(), Host: "/" + ip, Listener: e.Name, Protocol: e.Protocol,
