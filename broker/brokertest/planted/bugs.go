@@ -367,8 +367,8 @@ var brokerBugs = []Bug{
 	{
 		Name: "session-tells-all", Does: "each response in a fetch session includes every partition",
 		Edits: []Edit{
-			{File: "broker/fetch_encode.go", Is: `		if news || !r.plan.incremental {`,
-				Becomes: `		if news || !r.plan.incremental || BUG {`},
+			{File: "broker/fetch_encode.go", Is: `	return hasNews || !r.plan.incremental`,
+				Becomes: `	return hasNews || !r.plan.incremental || BUG`},
 		},
 	},
 	{
