@@ -38,19 +38,19 @@ func TestDevFollowsTheMemoryLimit(t *testing.T) {
 	own["queued.max.request.bytes"], own[eventsKept] = "-1", "20000"
 	for name, c := range map[string]struct {
 		limit int64
-		flags devFlags
+		flags *devFlags
 		want  map[string]string
 	}{
-		"no limit":       {0, devFlags{brokers: 1}, ample},
-		"1 GiB":          {1 << 30, devFlags{brokers: 3}, ample},
-		"64 MiB":         {64 << 20, devFlags{brokers: 1}, small},
-		"four processes": {256 << 20, devFlags{brokers: 3, processes: true}, small},
+		"no limit":       {0, &devFlags{brokers: 1}, ample},
+		"1 GiB":          {1 << 30, &devFlags{brokers: 3}, ample},
+		"64 MiB":         {64 << 20, &devFlags{brokers: 1}, small},
+		"four processes": {256 << 20, &devFlags{brokers: 3, processes: true}, small},
 		"the user's settings": {
-			64 << 20, devFlags{brokers: 1, brokerFlags: brokerFlags{set: []string{"queued.max.request.bytes=-1", eventsKept + "=20000"}}}, own,
+			64 << 20, &devFlags{brokers: 1, brokerFlags: brokerFlags{set: []string{"queued.max.request.bytes=-1", eventsKept + "=20000"}}}, own,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			properties := devIn(t, c.limit, &c.flags)
+			properties := devIn(t, c.limit, c.flags)
 			for setting := range small {
 				if properties[setting] != c.want[setting] {
 					t.Errorf("%s=%q, want %q", setting, properties[setting], c.want[setting])
