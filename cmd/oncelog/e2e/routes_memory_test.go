@@ -98,8 +98,8 @@ func places(n int) string {
 	return strings.Join(list, ",")
 }
 
-// describedRoutes returns the routes of docs/openapi.json as "METHOD path". POST /api/reset comes last, because it
-// deletes the topics.
+// describedRoutes returns the routes of docs/openapi.json as "METHOD path". The clear and the reset come last, because
+// they delete the records.
 func describedRoutes(t *testing.T) (routes []string) {
 	text, err := os.ReadFile("../../../docs/openapi.json")
 	if err != nil {
@@ -114,8 +114,8 @@ func describedRoutes(t *testing.T) (routes []string) {
 			routes = append(routes, strings.ToUpper(method)+" "+path)
 		}
 	}
-	const reset = "POST /api/reset"
-	return append(slices.DeleteFunc(routes, func(route string) bool { return route == reset }), reset)
+	last := []string{"POST /api/clear", "POST /api/reset"}
+	return append(slices.DeleteFunc(routes, func(route string) bool { return slices.Contains(last, route) }), last...)
 }
 
 // No route of the HTTP API takes the broker past 300 MB with 16 concurrent callers. One topic holds 1 GB in a few
