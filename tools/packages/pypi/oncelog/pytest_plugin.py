@@ -79,5 +79,10 @@ def pytest_runtest_teardown(item: pytest.Item) -> Iterator[None]:
     _reads.end()
 
 
+def pytest_keyboard_interrupt() -> None:
+    """End all rules without a verdict, because an interrupted test has had no time to meet its fault."""
+    _faults.end(_faults.active())
+
+
 def _of_test() -> list[_faults.Rule]:
     return [rule for rule in _faults.active() if rule not in _shared]

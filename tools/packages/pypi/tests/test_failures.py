@@ -161,3 +161,14 @@ def test_a_frozen_broker_does_not_hold_back_a_failure(pytester):
     result = pytester.runpytest_subprocess(timeout=25)
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["E *assert 1 == 2", "*could not get*timed out"])
+
+
+def test_ctrl_c_does_not_judge_a_fault(pytester):
+    pytester.makepyfile("""
+        def test_interrupted(kafka):
+            kafka.fault("drop api=Produce")
+            raise KeyboardInterrupt
+    """)
+    result = pytester.runpytest_subprocess()
+    assert result.ret == pytest.ExitCode.INTERRUPTED
+    assert "never happened" not in result.stdout.str() + result.stderr.str()
