@@ -70,7 +70,7 @@ func For(limit int64, processes, brokers int) Budgets {
 	each := usable / int64(brokers)
 	shrink(&b.Connections, each/connectionCost, 512)
 	shrink(&b.Requests, each/6, 2*mib)
-	shrink(&b.LargestRequest, each/2, 8*mib)
+	shrink(&b.LargestRequest, each/2, 17*mib) // a record of a fixture can have 16 MiB, and must not stop the start
 	shrink(&b.Decoded, each/2, 16*mib)
 	shrink(&b.Responses, each/8, 3*mib)
 	shrink(&b.Decompression, each/3, 8*mib)

@@ -80,3 +80,11 @@ func TestTheManualHasTheTable(t *testing.T) {
 		t.Errorf("limits.md must have this table:\n%s", &table)
 	}
 }
+
+func TestNoLimitRefusesTheLargestRecordOfAFixture(t *testing.T) {
+	for _, b := range []Budgets{For(64*mib, 1, 3), For(6*mib, 6, 5)} {
+		if got := b.MaxRequest(b.Requests); got <= 16*mib {
+			t.Errorf("one request may have %d bytes: %+v", got, b)
+		}
+	}
+}
