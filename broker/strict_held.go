@@ -113,7 +113,7 @@ func (b *Broker) receiveHeldNotice(n heldNotice) struct{} {
 	return struct{}{}
 }
 
-// reportIfHeld reports a request that has begun at began, if the place lacked a marker meanwhile. verb says what the client did there.
+// reportIfHeld reports a request that has begun at began, if the place lacked a marker meanwhile. verb names the client's action.
 func (m *strictMode) reportIfHeld(ctx context.Context, began time.Time, place heldPlace, verb string) {
 	if r := protocol.RequestFrom(ctx); m.isReported(r) {
 		if id := m.held.since(began, place); id != "" {

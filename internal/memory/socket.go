@@ -16,7 +16,7 @@ func LimitSending(c net.Conn) {
 // LimitReceiving is like LimitSending for the bytes that this process has not read from c yet.
 func LimitReceiving(c net.Conn) {
 	if socket := limitedSocket(c); socket != nil {
-		_ = socket.SetReadBuffer(socketBuffer) // likewise
+		_ = socket.SetReadBuffer(socketBuffer) // fails only if the connection is closed
 	}
 }
 

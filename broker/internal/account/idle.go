@@ -50,7 +50,7 @@ func (p *period) isIdle(r *reading, isEmpty map[string]bool) bool {
 	return len(r.topics) > 0 && p.hasChanges && !hasActed && !slices.ContainsFunc(r.endings, isUnusual)
 }
 
-// idleLines returns a line for each named topic without writes, and one for the others. text says what is known of their writes.
+// idleLines returns a line for each named topic without writes, and one for the others. text describes their writes.
 func (p *period) idleLines(topics []string, text string) (lines []Line) {
 	own := func(topic string) Line {
 		return Line{AboutTopic, topicSubject(topic), text + p.idleGroupsText(topic), span{last: p.createdAt(topic)}}
