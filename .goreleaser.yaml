@@ -13,7 +13,7 @@ builds:
   - id: program
     main: ./cmd/oncelog
     env: [CGO_ENABLED=0]
-    flags: [-trimpath, -buildvcs=true]
+    flags: [-trimpath, -gcflags=all=-dwarf=false, -buildvcs=true]
     ldflags: ["-s -w -X github.com/oncelog/oncelog/cmd/oncelog/internal/cli.Version={{ .Version }}"]
     goos: [linux, darwin, windows]
     goarch: [amd64, arm64]

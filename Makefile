@@ -22,9 +22,13 @@ RACE     ?= ./broker/brokertest ./replication ./broker ./broker/await ./log ./br
 # No target is a file.
 .PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' Makefile)
 
+# make build and go test both discard debug data, so the compiler writes none. These flags are a part of the key of Go's build cache;
+# the scripts in tools/packages, tools/image and tools/release repeat them.
+BUILD_FLAGS := -trimpath -gcflags=all=-dwarf=false
+
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another directory.
-SAME_BUILD := test test-all test-long test-patterns patterns race check golden released sim members planted pages site cross explanations interop compare-kafka races
-$(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
+SAME_BUILD := test test-all test-long test-patterns patterns family hazards race check golden released sim members planted pages site cross explanations interop compare-kafka races
+$(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) $(BUILD_FLAGS)
 $(filter-out race,$(SAME_BUILD)): export CGO_ENABLED := 0
 
 # Tests take their seed from ONCELOG_SEED (protocol/testseed), and property tests from RAPID_SEED. SEED=n repeats a run.
@@ -39,7 +43,7 @@ dev: build ## build the program, and start a broker with a web page that can inj
 
 # It is a static binary, which also starts some milliseconds sooner. In a clone it contains the commit, for oncelog version.
 build: ## build the program, bin/oncelog
-	CGO_ENABLED=0 $(GO) build -buildvcs=$(if $(shell git rev-parse -q --verify HEAD 2>/dev/null),true,false) -trimpath -ldflags="-s -w" -o bin/oncelog ./cmd/oncelog
+	CGO_ENABLED=0 $(GO) build -buildvcs=$(if $(shell git rev-parse -q --verify HEAD 2>/dev/null),true,false) $(BUILD_FLAGS) -ldflags="-s -w" -o bin/oncelog ./cmd/oncelog
 
 # Go's test cache skips the packages that a change does not affect. make check runs go vet.
 test: export RAPID_SEED = 1

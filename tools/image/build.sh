@@ -86,7 +86,8 @@ root() { # ARCH: writes root.tar
   if [ -n "${BINARIES-}" ]; then
     cp "$BINARIES/linux-$arch/oncelog" "$root/usr/local/bin"
   else
-    GOARCH=$arch GOOS=linux CGO_ENABLED=0 go build -buildvcs=true -trimpath -ldflags="-s -w" -o "$root/usr/local/bin/oncelog" ./cmd/oncelog
+    GOARCH=$arch GOOS=linux CGO_ENABLED=0 go build -buildvcs=true -trimpath -gcflags=all=-dwarf=false -ldflags="-s -w" \
+      -o "$root/usr/local/bin/oncelog" ./cmd/oncelog
   fi
   local as=(--sort=name --mtime="$created" --numeric-owner --group=0 -C "$root")
   # Scripts of Testcontainers change files in the folders of Confluent's and Apache's scripts, as the user of the image.

@@ -10,7 +10,7 @@ set -euo pipefail
 if test -z "${BINARIES-}"; then
   export BINARIES=$root/dist/packages/binaries
   rm -rf "$BINARIES"
-  CGO_ENABLED=0 go -C "$root" build -buildvcs=true -trimpath \
+  CGO_ENABLED=0 go -C "$root" build -buildvcs=true -trimpath -gcflags=all=-dwarf=false \
     -ldflags="-s -w -X github.com/oncelog/oncelog/cmd/oncelog/internal/cli.Version=$VERSION" \
     -o "$BINARIES/$(go env GOOS)-$(go env GOARCH)/" ./cmd/oncelog
 fi

@@ -2,7 +2,8 @@
 # Called by ../test.sh: adds oncelog to a new module as docs/guides/go.md says, and runs the Go tests of docs/guides/testing.md there.
 set -euo pipefail
 : "${scratch:?}" "${root:?}" # ../test.sh sets them
-export CGO_ENABLED=0 GOFLAGS=-trimpath GOWORK=off # so that Go uses the packages that make build has compiled
+# With these flags, Go uses the packages that make build has compiled.
+export CGO_ENABLED=0 GOFLAGS='-trimpath -gcflags=all=-dwarf=false' GOWORK=off
 cp -R "$root/examples/testing" "$root/examples/gotest" "$scratch"
 cd "$scratch/gotest"
 go mod init example.com/billing

@@ -45,10 +45,11 @@ class BinaryHook(BuildHookInterface[Any]):
         self._built = tempfile.TemporaryDirectory()
         binary = Path(self._built.name, "oncelog.exe" if sys.platform == "win32" else "oncelog")
         environment = os.environ | {"CGO_ENABLED": "0", "GOOS": "", "GOARCH": "", "GOWORK": "off"}
-        command = [go, "build", "-trimpath", "-ldflags=-s -w", "-o", str(binary), "./cmd/oncelog"]
+        flags = ["-trimpath", "-gcflags=all=-dwarf=false"]  # those of make build, whose packages Go then reuses
+        command = [go, "build", *flags, "-ldflags=-s -w", "-o", str(binary), "./cmd/oncelog"]
         subprocess.run(command, cwd=clone, env=environment, check=True)
         licenses = binary.with_name("third-party-licenses.txt")
-        collect = [go, "run", "-trimpath", "tools/release/licenses/collect/main.go"]
+        collect = [go, "run", *flags, "tools/release/licenses/collect/main.go"]
         licenses.write_bytes(subprocess.check_output(collect, cwd=clone, env=environment))
         build_data["extra_metadata"] |= {str(file): file.name for file in (clone / "LICENSE", licenses)}
         return binary
