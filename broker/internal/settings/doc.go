@@ -11,7 +11,7 @@
 //	share.go         lists the settings of share groups, and share_coordinator.go those of their coordinator
 //	parse.go         merges the static and dynamic settings of a broker; warnings.go logs the doubtful ones
 //	dynamic.go       reads and validates the settings that are stored in the metadata
-//	strict.go        rejects new values that the parser reads and Kafka does not
+//	new_values.go    rejects new values that the parser reads and Kafka does not
 //	describe.go      builds the entries of DescribeConfigs
 //	listeners.go     plans where the broker listens; voters.go plans how it finds other brokers
 //	properties.go    parses Kafka's properties files and environment variables

@@ -28,8 +28,8 @@ type key[S any] struct {
 	doc  string
 	// check validates a parsed value. If nil, all values are valid.
 	check func(any) error
-	// strict is like check, but does not apply to a value that is already stored; see checkNew.
-	strict func(any) error
+	// checkIfNew is like check, but does not apply to a value that is already stored; see checkNew.
+	checkIfNew func(any) error
 	// bind returns a pointer to the field that holds the value. It is nil for a setting that is accepted and described,
 	// but not stored in S.
 	bind func(*S) any

@@ -41,7 +41,7 @@ func (k *key[S]) checkNew(value string) error {
 	if k.typ == typeList && text != "" {
 		elements = strings.Split(text, ",")
 	}
-	isFreeText := k.check == nil && k.strict == nil && (k.typ == typeString || k.typ == typeSecret || k.typ == typeList)
+	isFreeText := k.check == nil && k.checkIfNew == nil && (k.typ == typeString || k.typ == typeSecret || k.typ == typeList)
 	for _, element := range elements {
 		element = javaTrim(element)
 		if element == "" && k.typ == typeList && text != "" && !k.emptyElements {
@@ -54,8 +54,8 @@ func (k *key[S]) checkNew(value string) error {
 	if k.typ == typeDouble && !javaDouble().MatchString(text) {
 		return k.invalid(value, errNotDouble)
 	}
-	if k.strict != nil {
-		if err := k.strict(v); err != nil {
+	if k.checkIfNew != nil {
+		if err := k.checkIfNew(v); err != nil {
 			return k.invalid(value, err)
 		}
 	}
