@@ -8,6 +8,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/internal/library"
 )
 
@@ -17,8 +18,9 @@ type coverage struct {
 	reader  *readers.Reader
 	rewinds []*readers.Range // the ranges of all partitions in which the group was sent records again
 	inputs  []*coverage      // of all partitions of the group
+	topics  map[string]*logread.FetchHistory
 	found   []*candidate
-	// unchecked holds the aborts that may have skipped input, but whose events a healthy program causes too.
+	// unchecked holds the aborts that may have skipped input, but whose events a healthy program causes too. why.text has the reason.
 	unchecked []*candidate
 }
 
@@ -112,7 +114,10 @@ func (c *coverage) compareAborted(commits []*history.Commit) {
 		case c.hasRewound(source.Member, t.Begin, passed.Event): // its input was in another partition
 			continue
 		case c.hasHandedOver(source, t, passed), c.hasRefetchedBefore(source, t):
-			c.unchecked = append(c.unchecked, c.candidate(InputPassed, readers.Finding{After: source}, c.reader, passed.At))
+			c.leaveUnchecked(source, passed, unknownInput)
+			continue
+		case c.lacksOtherInput(t):
+			c.leaveUnchecked(source, passed, missingInput)
 			continue
 		case passed.Is(reported): // nothing shows where the input of one transaction ends and the next begins
 			previous := len(c.found) - 1
@@ -207,8 +212,33 @@ func (c *coverage) hasRefetchedBefore(source *readers.Range, t *history.Transact
 	})
 }
 
-// unknownInput is the reason why the aborts in coverage.unchecked were not checked.
-const unknownInput = "a transaction was aborted during a rebalance before it had offsets, so the events do not show its input"
+// The reasons why the aborts in coverage.unchecked were not checked.
+const (
+	unknownInput = "a transaction was aborted during a rebalance before it had offsets, so the events do not show its input"
+	missingInput = "a transaction was aborted before it had offsets, and its input may be in a topic that was deleted or is not selected"
+)
+
+// leaveUnchecked notes that the commit passed may have skipped records of source.
+func (c *coverage) leaveUnchecked(source *readers.Range, passed *history.Commit, why string) {
+	one := c.candidate(InputPassed, readers.Finding{After: source}, c.reader, passed.At)
+	one.why.text = why
+	c.unchecked = append(c.unchecked, one)
+}
+
+// lacksOtherInput reports whether the group commits offsets of another topic whose fetches at the time of t are not in c.topics.
+// They could show that the input of t was there, and was fetched again.
+func (c *coverage) lacksOtherInput(t *history.Transaction) bool {
+	for id, commits := range c.history.Group(c.reader.Group).Commits {
+		if id.Topic == c.topic || history.Newest(commits).Before(c.history.LastReset()) {
+			continue
+		}
+		isAbsent := c.topics[id.Topic] == nil
+		if deleted := c.history.DeletedBy(id, isAbsent, 0); deleted >= t.Begin.At || isAbsent && deleted == 0 {
+			return true
+		}
+	}
+	return false
+}
 
 // hasHandedOver reports whether the member of source has aborted t for a rebalance, in which it gave up enough uncommitted records of
 // other partitions for the results of t. Their next owner can begin before the abort, or long after the commit passed.

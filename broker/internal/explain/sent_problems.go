@@ -114,7 +114,7 @@ func (h fetchHistories) candidates(all *history.History, wanted func(*event.Even
 			p := h.of(topic, partition, all.SinceCreated(partitionID(topic, partition)))
 			for _, reader := range p.readers {
 				found = append(found, p.candidates(reader)...)
-				coverages = append(coverages, &coverage{readership: p, reader: reader})
+				coverages = append(coverages, &coverage{readership: p, reader: reader, topics: h.topics})
 				if r := history.First(reader.Possible, h.isRecent); r != nil {
 					client := r.Client
 					missing = cmp.Or(missing, "the fetches of the client id "+client+" do not show their group. Give each consumer its own client.id")
@@ -138,8 +138,10 @@ func (h fetchHistories) candidates(all *history.History, wanted func(*event.Even
 	for _, c := range coverages {
 		c.rewinds, c.inputs = rewinds[c.reader.Group], inputs[c.reader.Group]
 		found = append(found, c.mismatches()...)
-		if slices.ContainsFunc(c.unchecked, func(one *candidate) bool { return wanted(&one.subject) }) {
-			gaps[unknownInput] = slices.Compact(append(gaps[unknownInput], c.topic))
+		for _, one := range c.unchecked {
+			if why := one.why.text; wanted(&one.subject) {
+				gaps[why] = slices.Compact(append(gaps[why], c.topic))
+			}
 		}
 	}
 	return slices.DeleteFunc(found, func(c *candidate) bool { return !wanted(&c.subject) }), describeGaps(gaps)

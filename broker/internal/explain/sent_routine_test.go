@@ -368,3 +368,52 @@ func TestAMemberThatIsClosedDuringARebalance(t *testing.T) {
 		})
 	}
 }
+
+// Anna aborts a transaction without offsets, and fetches its input again from her second topic. That is no loss in the first
+// one, also if the fetches of the second are missing.
+func TestAnAbortWhoseInputMayBeInAnotherTopic(t *testing.T) {
+	const loss, unknown = "not fetched again", "in a topic that was deleted or is not selected"
+	for script, want := range map[string]string{
+		"abort seek commit": "", "abort commit": loss, "delete abort commit": loss,
+		"abort seek commit delete": unknown, "abort seek commit delete create": unknown, "abort seek commit select": unknown,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPipeline(t, 1, false)
+			anna, selected := p.workers[0], ""
+			steps := map[string]func(){
+				"create": func() {
+					p.must(p.servers[0].EnsureTopic(t.Context(), "more", 1))
+					p.produce(p.connect("shop"), "more", "a")
+					p.produce(p.connect("shop"), "more", "b")
+				},
+				"read": func() {
+					anna.consumer.AddConsumeTopics("more")
+					for polled := 0; polled < 5; {
+						polled += anna.consumer.PollFetches(t.Context()).NumRecords()
+					}
+					p.must(anna.consumer.CommitRecords(t.Context(), &kgo.Record{Topic: "more", LeaderEpoch: -1}))
+					p.process(anna, []int64{0}, kgo.TryCommit)
+				},
+				"abort": func() { p.work(anna, []int64{1}); p.finish(anna, kgo.TryAbort) },
+				"seek": func() {
+					anna.consumer.SetOffsets(map[string]map[int32]kgo.EpochOffset{"more": {0: {Epoch: -1, Offset: 1}}})
+					p.must(anna.consumer.PollFetches(t.Context()).Err())
+				},
+				"commit": func() { p.process(anna, []int64{2}, kgo.TryCommit) },
+				"delete": func() { p.deleteTopic("more") },
+				"select": func() { selected = topic },
+			}
+			for step := range strings.FieldsSeq("create read " + script) {
+				steps[step]()
+				time.Sleep(time.Minute)
+			}
+			query := queryOf(p.ring.Kept())
+			query.Topic = selected
+			summary, text := p.summaryOf(query, 5)
+			text += strings.Join(summary.Unknown, " ")
+			if strings.Contains(text, loss) != (want == loss) || strings.Contains(text, unknown) != (want == unknown) {
+				t.Errorf("after %q, want %q:\n%s", script, want, text)
+			}
+		})
+	}
+}
