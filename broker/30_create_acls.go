@@ -56,7 +56,7 @@ func checkACLHost(host string) error {
 	if host == "" {
 		return errors.New("the host of an ACL cannot be empty; use * for all hosts")
 	}
-	if _, err := netip.ParsePrefix(host); strings.Contains(host, "/") && err != nil {
+	if hosts, err := netip.ParsePrefix(host); strings.Contains(host, "/") && (err != nil || hosts.Addr().Is4In6()) {
 		return fmt.Errorf("the host %q is not a valid range of addresses", protocol.Shorten(host, kafkaerr.MaxShownName))
 	}
 	return nil

@@ -14,6 +14,7 @@ func TestTheHostOfANewACLIsChecked(t *testing.T) {
 	invalid := kerr.InvalidRequest.Code
 	for host, want := range map[string]int16{
 		"*": 0, "10.0.0.1": 0, "name": 0, "10.0.0.0/8": 0, "": invalid, "10.0.0.0/33": invalid, "/10.0.0.1": invalid,
+		"fd00::/64": 0, "::/129": invalid, "::ffff:10.0.0.0/104": invalid,
 	} {
 		r := &kmsg.CreateACLsRequest{Version: 3, Creations: []kmsg.CreateACLsRequestCreation{{
 			ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "t", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
