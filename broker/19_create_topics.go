@@ -21,8 +21,8 @@ import (
 //
 // createTopics creates or only validates the requested topics, with one result for each name.
 //
-//   - The broker responds once the topic is committed and its partitions have leaders, or when the timeout expires. In
-//     that case the topic exists, and its leaders are elected later.
+//   - The broker commits the topics one by one. It responds once all their partitions have leaders, or when the timeout expires.
+//     In that case the topics exist, and their leaders are elected later.
 //   - After the timeout, or 5 s if that is longer, no further topic is created (REQUEST_TIMED_OUT).
 //   - With a timeout of 0 nothing is created (REQUEST_TIMED_OUT).
 //   - If the request has more than 10,000 topics, partitions and configs together, nothing is created (POLICY_VIOLATION).
@@ -43,45 +43,67 @@ func (b *Broker) createTopics(ctx context.Context, req *kmsg.CreateTopicsRequest
 			return mayCreate && named[topic] == 1
 		})
 	}
-	var created []string
+	var earlier createdTopics
+	var all []grownTopic
 	for _, t := range req.Topics {
 		if named[t.Topic] == 0 {
 			continue // a duplicate name is rejected only once
 		}
-		result := protocol.Append(&resp.Topics)
-		result.Topic, result.Configs = t.Topic, []kmsg.CreateTopicsResponseTopicConfig{}
-		var made cluster.Topic
-		err := cmp.Or(permissions.RequireCreate(t.Topic), checkTimeout(req.TimeoutMillis), tooMany, changing.Err())
+		one := grownTopic{name: t.Topic}
+		one.err = cmp.Or(permissions.RequireCreate(t.Topic), checkTimeout(req.TimeoutMillis), tooMany, changing.Err())
 		switch {
-		case err != nil:
+		case one.err != nil:
 		case named[t.Topic] > 1:
-			err = kafkaerr.New(kerr.InvalidRequest, "Duplicate topic name.")
+			one.err = kafkaerr.New(kerr.InvalidRequest, "Duplicate topic name.")
 		default:
-			if b.server.Quotas().LimitsMutations() { // only valid topics count against the quota, also with ValidateOnly
-				if made, err = b.createTopic(changing, t, created, true); err == nil {
-					err = b.server.Quotas().Mutate(ctx, len(made.Partitions), req.Version >= 6)
-				}
-			}
-			if err == nil {
-				made, err = b.createTopic(changing, t, created, req.ValidateOnly)
-			}
+			made, err := b.createWithinQuota(changing, req, t, &earlier)
+			one.topic, one.partitions, one.err = &made, len(made.Partitions), err
 		}
-		if err == nil && !req.ValidateOnly {
-			created = append(created, t.Topic)
-			err = ignoreTimeout(b.awaitServed(waiting, made.ID, len(made.Partitions)))
-		}
-		named[t.Topic] = 0
+		named[t.Topic], all = 0, append(all, one)
+	}
+	if !req.ValidateOnly {
+		b.awaitAllServed(waiting, all)
+	}
+	for _, one := range all {
+		result := protocol.Append(&resp.Topics)
+		result.Topic, result.Configs = one.name, []kmsg.CreateTopicsResponseTopicConfig{}
 		switch {
-		case err != nil:
-		case permissions.May(acl.DescribeConfigs, acl.Topic, t.Topic):
-			b.describeCreated(result, made)
+		case one.err != nil:
+		case permissions.May(acl.DescribeConfigs, acl.Topic, one.name):
+			b.describeCreated(result, *one.topic)
 		default:
-			result.TopicID, result.ConfigErrorCode = made.ID, kerr.TopicAuthorizationFailed.Code
+			result.TopicID, result.ConfigErrorCode = one.topic.ID, kerr.TopicAuthorizationFailed.Code
 		}
-		b.emitRefusedTopic(ctx, t.Topic, err)
-		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
+		b.emitRefusedTopic(ctx, one.name, one.err)
+		result.ErrorCode, result.ErrorMessage = protocol.Code(one.err), protocol.Message(one.err)
 	}
 	return nil
+}
+
+// createdTopics holds what the topics of one CreateTopics request share.
+type createdTopics struct {
+	names []string // of the topics that it has created so far
+	files fileSurvey
+}
+
+// createWithinQuota creates or validates the topic t of req, if the client's quota of mutations allows it.
+func (b *Broker) createWithinQuota(
+	ctx context.Context, req *kmsg.CreateTopicsRequest, t kmsg.CreateTopicsRequestTopic, earlier *createdTopics,
+) (cluster.Topic, error) {
+	if b.server.Quotas().LimitsMutations() { // only valid topics count against the quota, also with ValidateOnly
+		valid, err := b.createTopic(ctx, t, earlier, true)
+		if err == nil {
+			err = b.server.Quotas().Mutate(ctx, len(valid.Partitions), req.Version >= 6)
+		}
+		if err != nil {
+			return cluster.Topic{}, err
+		}
+	}
+	made, err := b.createTopic(ctx, t, earlier, req.ValidateOnly)
+	if err == nil && !req.ValidateOnly {
+		earlier.names = append(earlier.names, t.Topic)
+	}
+	return made, err
 }
 
 // checkTotals limits what the topics of one request create together. It leaves out those for which counts returns false.
@@ -107,7 +129,7 @@ func (b *Broker) checkTotals(ctx context.Context, topics []kmsg.CreateTopicsRequ
 			return nil
 		}
 		// POLICY_VIOLATION means a valid topic for which the brokers lack open files.
-		if _, err := b.createTopic(ctx, t, nil, true); err != nil && !errors.Is(err, kerr.PolicyViolation) {
+		if _, err := b.createTopic(ctx, t, new(createdTopics), true); err != nil && !errors.Is(err, kerr.PolicyViolation) {
 			records -= recordsOf(t)
 		}
 	}
@@ -129,12 +151,13 @@ func (b *Broker) requestedPartitions(t kmsg.CreateTopicsRequestTopic) int64 {
 	return int64(max(t.NumPartitions, 0))
 }
 
-// createTopic creates the topic that t describes, or only validates it if validateOnly is set. beside lists the topics
-// that the same request has already created.
-func (b *Broker) createTopic(ctx context.Context, t kmsg.CreateTopicsRequestTopic, beside []string, validateOnly bool) (cluster.Topic, error) {
+// createTopic creates the topic that t describes, or only validates it if validateOnly is set.
+func (b *Broker) createTopic(
+	ctx context.Context, t kmsg.CreateTopicsRequestTopic, earlier *createdTopics, validateOnly bool,
+) (cluster.Topic, error) {
 	spec := cluster.TopicSpec{
 		Name: t.Topic, Partitions: t.NumPartitions, ReplicationFactor: t.ReplicationFactor,
-		Configs: make(map[string]string, len(t.Configs)), ValidateOnly: validateOnly, Beside: beside,
+		Configs: make(map[string]string, len(t.Configs)), ValidateOnly: validateOnly, Beside: earlier.names,
 	}
 	for _, c := range t.Configs {
 		if c.Value == nil {
@@ -152,7 +175,7 @@ func (b *Broker) createTopic(ctx context.Context, t kmsg.CreateTopicsRequestTopi
 		return cluster.Topic{}, err
 	}
 	spec.Assignments = assignments
-	return b.addTopic(ctx, spec)
+	return b.addTopic(ctx, spec, &earlier.files)
 }
 
 // assignmentsOf converts a manual replica assignment to a slice indexed by partition. The partitions must be numbered
@@ -177,8 +200,8 @@ func assignmentsOf(given []kmsg.CreateTopicsRequestTopicReplicaAssignment) ([][]
 
 // addTopic applies the default partition count and replication factor to spec and creates the topic in the cluster
 // metadata, if the brokers have enough free file descriptors for it. An error in spec itself takes precedence over that
-// limit.
-func (b *Broker) addTopic(ctx context.Context, spec cluster.TopicSpec) (cluster.Topic, error) {
+// limit. files is nil unless the request has several topics.
+func (b *Broker) addTopic(ctx context.Context, spec cluster.TopicSpec, files *fileSurvey) (cluster.Topic, error) {
 	if len(spec.Assignments) == 0 {
 		if spec.Partitions == -1 {
 			spec.Partitions = b.settings().NumPartitions
@@ -194,7 +217,7 @@ func (b *Broker) addTopic(ctx context.Context, spec cluster.TopicSpec) (cluster.
 			replicas += len(one)
 		}
 	}
-	release, tooMany := b.reserveFiles(ctx, &growth{topic: spec.Name, partitions: partitions, replicas: replicas})
+	release, tooMany := b.reserveFiles(ctx, &growth{topic: spec.Name, partitions: partitions, replicas: replicas, survey: files})
 	defer release()
 	if tooMany != nil {
 		spec.ValidateOnly = true
@@ -210,7 +233,7 @@ func (b *Broker) addTopic(ctx context.Context, spec cluster.TopicSpec) (cluster.
 //
 // Errors: REQUEST_TIMED_OUT if the wait times out, although the topic exists.
 func (b *Broker) createTopicAndWait(ctx context.Context, spec cluster.TopicSpec) error {
-	made, err := b.addTopic(ctx, spec)
+	made, err := b.addTopic(ctx, spec, nil)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
+	"github.com/oncelog/oncelog/replication/cluster"
 )
 
 // CreatePartitions: v0-3
@@ -29,12 +30,13 @@ func (b *Broker) createPartitions(ctx context.Context, req *kmsg.CreatePartition
 	tooMany := b.checkAddedTotal(req.Topics, func(topic string) bool {
 		return named[topic] == 1 && permissions.May(acl.Alter, acl.Topic, topic)
 	})
+	var files fileSurvey
+	var all []grownTopic
 	for _, t := range req.Topics {
 		if named[t.Topic] == 0 {
 			continue // a duplicate name is rejected only once
 		}
-		result := protocol.Append(&resp.Topics)
-		result.Topic = t.Topic
+		topic, exists := b.image().Topic(t.Topic)
 		err := cmp.Or(permissions.Require(acl.Alter, acl.Topic, t.Topic), checkTimeout(req.TimeoutMillis), checkChanges(ctx, len(req.Topics)))
 		switch {
 		case err != nil:
@@ -42,11 +44,19 @@ func (b *Broker) createPartitions(ctx context.Context, req *kmsg.CreatePartition
 			err = kafkaerr.New(kerr.InvalidRequest, "Duplicate topic name.")
 		case tooMany != nil:
 			err = tooMany
+		case !exists:
+			err = errUnknownTopic
 		default:
-			err = b.growTopic(changing, waiting, t, req.Version, req.ValidateOnly)
+			err = b.growTopic(changing, req, t, topic, &files)
 		}
-		named[t.Topic] = 0
-		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
+		named[t.Topic], all = 0, append(all, grownTopic{name: t.Topic, topic: topic, partitions: int(t.Count), err: err})
+	}
+	if !req.ValidateOnly {
+		b.awaitAllServed(waiting, all)
+	}
+	for _, one := range all {
+		result := protocol.Append(&resp.Topics)
+		result.Topic, result.ErrorCode, result.ErrorMessage = one.name, protocol.Code(one.err), protocol.Message(one.err)
 	}
 	return nil
 }
@@ -68,13 +78,10 @@ func (b *Broker) checkAddedTotal(topics []kmsg.CreatePartitionsRequestTopic, cou
 	return nil
 }
 
-// growTopic adds partitions to one topic and waits for their leaders. The context changing limits the metadata change,
-// and waiting limits the wait, whose timeout is no error.
-func (b *Broker) growTopic(changing, waiting context.Context, t kmsg.CreatePartitionsRequestTopic, version int16, validateOnly bool) error {
-	topic, ok := b.image().Topic(t.Topic)
-	if !ok {
-		return errUnknownTopic
-	}
+// growTopic adds the partitions that the element t of req requests to the metadata of topic, or only validates them.
+func (b *Broker) growTopic(
+	ctx context.Context, req *kmsg.CreatePartitionsRequest, t kmsg.CreatePartitionsRequestTopic, topic *cluster.Topic, files *fileSurvey,
+) error {
 	var assignments [][]int32 // nil lets the broker place the replicas; an empty list assigns too few
 	if t.Assignment != nil {
 		assignments = make([][]int32, len(t.Assignment))
@@ -83,18 +90,14 @@ func (b *Broker) growTopic(changing, waiting context.Context, t kmsg.CreateParti
 		}
 	}
 	added := int(t.Count) - len(topic.Partitions)
-	release, tooMany := b.reserveFiles(changing, &growth{
-		topic: topic.Name, from: len(topic.Partitions), partitions: added, replicas: added * len(topic.Partitions[0].Replicas),
+	release, tooMany := b.reserveFiles(ctx, &growth{
+		topic: topic.Name, from: len(topic.Partitions), partitions: added, replicas: added * len(topic.Partitions[0].Replicas), survey: files,
 	})
 	defer release()
 	if added > 0 {
-		if err := b.server.Quotas().Mutate(changing, added, version >= 3); err != nil {
+		if err := b.server.Quotas().Mutate(ctx, added, req.Version >= 3); err != nil {
 			return err
 		}
 	}
-	err := b.metadata.AddPartitions(changing, topic.ID, t.Count, assignments, validateOnly || tooMany != nil)
-	if err = cmp.Or(err, tooMany); err != nil || validateOnly {
-		return err
-	}
-	return ignoreTimeout(b.awaitServed(waiting, topic.ID, int(t.Count)))
+	return cmp.Or(b.metadata.AddPartitions(ctx, topic.ID, t.Count, assignments, req.ValidateOnly || tooMany != nil), tooMany)
 }

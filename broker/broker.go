@@ -111,13 +111,12 @@ type lifecycle struct {
 // or that a newer release wrote; a listener that cannot be opened.
 func Open(ctx context.Context, cfg Config) (*Broker, error) {
 	b := &Broker{
-		cfg:              cfg.WithDefaults(),
-		life:             lifecycle{serving: make(chan struct{}), closed: make(chan struct{}), closing: iomutex.New()},
-		clock:            appliedClock{mu: iomutex.New()},
-		fileCounter:      fileCounter{read: openFiles},
-		fileReservations: fileReservations{mu: iomutex.New()},
-		markerSessions:   new(txn.Sessions),
-		fetches:          fetchState{sessions: newSessionCache()},
+		cfg:            cfg.WithDefaults(),
+		life:           lifecycle{serving: make(chan struct{}), closed: make(chan struct{}), closing: iomutex.New()},
+		clock:          appliedClock{mu: iomutex.New()},
+		fileCounter:    fileCounter{read: openFiles},
+		markerSessions: new(txn.Sessions),
+		fetches:        fetchState{sessions: newSessionCache()},
 	}
 	b.logger = b.cfg.Logger
 	b.decompressing = newDecompressions()

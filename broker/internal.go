@@ -51,7 +51,7 @@ func (b *Broker) makeInternal(ctx context.Context, name string) (cluster.Topic, 
 	}
 	// Voters that have not registered yet count too: it is better that the topic waits for them than that it lacks a replica forever.
 	spec.ReplicationFactor = min(spec.ReplicationFactor, int16(max(len(b.image().Brokers()), len(b.plan.Voters))))
-	made, err := b.addTopic(ctx, spec)
+	made, err := b.addTopic(ctx, spec, nil)
 	if protocol.Code(err) == kerr.TopicAlreadyExists.Code {
 		if t, ok := b.image().Topic(name); ok {
 			return *t, nil

@@ -77,12 +77,15 @@ type fileCapacity struct {
 	Limit   int    `json:"limit"`
 	Wanted  int    `json:"wanted"`           // needed by replicas of this broker that are unused, or not open yet
 	Excess  int    `json:"excess,omitempty"` // reserved descriptors that are in use; Free is then 0
+
+	node     int32
+	assigned int // replicas of node in this broker's metadata when the files were counted
 }
 
 // localFileCapacity returns how many more files this broker can open for partitions. If that is unknown, or the files
 // are in memory, the result is unlimited (math.MaxInt32).
 func (b *Broker) localFileCapacity() fileCapacity {
-	capacity := fileCapacity{Process: thisProcess, Free: math.MaxInt32, Limit: math.MaxInt32}
+	capacity := fileCapacity{Process: thisProcess, Free: math.MaxInt32, Limit: math.MaxInt32, node: b.nodeID()}
 	if _, inMemory := b.cfg.FS.(*vfs.Mem); inMemory {
 		return capacity
 	}
@@ -94,17 +97,20 @@ func (b *Broker) localFileCapacity() fileCapacity {
 	capacity.Limit = files.limit
 	free := files.limit - files.open - keptFiles(files.limit)
 	capacity.Free, capacity.Excess = max(0, free), max(0, -free)
-	capacity.Wanted = max(0, b.assignedReplicas()-files.replicas) * filesPerReplica
+	capacity.assigned = b.assignedReplicas()
+	capacity.Wanted = max(0, capacity.assigned-files.replicas) * filesPerReplica
 	return capacity
 }
 
 // assignedReplicas returns the number of replicas that the metadata assigns to this node.
-func (b *Broker) assignedReplicas() (count int) {
-	self := b.nodeID()
+func (b *Broker) assignedReplicas() int { return b.replicasOn(b.nodeID()) }
+
+// replicasOn returns the number of replicas that the metadata assigns to a node.
+func (b *Broker) replicasOn(node int32) (count int) {
 	for _, t := range b.image().Topics() {
 		one := topic{Topic: t}
 		for i := range t.Partitions {
-			if one.isHere(i, self) {
+			if one.isHere(i, node) {
 				count++
 			}
 		}
@@ -171,6 +177,7 @@ func (b *Broker) remoteFileCapacities(ctx context.Context) (capacities []fileCap
 		if !ok {
 			capacity = fileCapacity{Process: nodeName(node), Free: math.MaxInt32}
 		}
+		capacity.node, capacity.assigned = node, b.replicasOn(node)
 		capacities = append(capacities, capacity)
 	}
 	return capacities

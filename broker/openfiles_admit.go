@@ -1,14 +1,14 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // This file decides whether the broker has enough file descriptors: for new partitions, and at its start for stored ones.
@@ -19,13 +19,19 @@ type growth struct {
 	from       int // the number of partitions before it
 	partitions int // that it adds
 	replicas   int // of all added partitions together
+	// survey is shared by the growths of one request. It is nil for a single one.
+	survey *fileSurvey
 }
+
+// A fileSurvey holds the capacities of the brokers before the first topic of a request. A new count for a later topic would be
+// wrong, because the brokers may not know the earlier ones yet, or may have opened half of their files.
+type fileSurvey struct{ capacities []fileCapacity }
 
 // fileReservations keeps concurrent requests to one broker from being promised the same file descriptors.
 type fileReservations struct {
-	mu      iomutex.Mutex // guards the fields below; held while the open files are counted
-	pending []*growth     // admitted, and perhaps not in the metadata yet
-	logged  time.Time     // when mayLogRefusal last returned true
+	mu      sync.Mutex // guards the fields below
+	pending []*growth  // admitted, and perhaps not in the metadata yet
+	logged  time.Time  // when mayLogRefusal last returned true
 }
 
 // reserveFiles returns an error if g would exceed the free file descriptors of any broker's process. It assumes that
@@ -40,16 +46,20 @@ func (b *Broker) reserveFiles(ctx context.Context, g *growth) (release func(), e
 		defer r.mu.Unlock()
 		r.pending = slices.DeleteFunc(r.pending, func(other *growth) bool { return other == g })
 	}
-	capacities := b.fileCapacities(ctx)
+	survey := cmp.Or(g.survey, new(fileSurvey))
+	if survey.capacities == nil {
+		survey.capacities = b.fileCapacities(ctx)
+	}
+	capacities := slices.Clone(survey.capacities)
 	if capacities == nil || g.partitions <= 0 || g.replicas <= 0 { // the metadata rejects such counts
 		return release, nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	reserved := b.reservedReplicasLocked(g.topic)
-	capacities[len(capacities)-1] = b.localFileCapacity() // with the partitions whose reservations have ended meanwhile
 	for i := range capacities {
-		capacities[i].Wanted += reserved * filesPerReplica / len(capacities)
+		added := max(0, b.replicasOn(capacities[i].node)-capacities[i].assigned) // their reservations have ended since the survey
+		capacities[i].Wanted += added*filesPerReplica + reserved*filesPerReplica/len(capacities)
 		// Connections and idle files are counted both as open and in the reserve. They must not keep a coordinator from starting.
 		if c := &capacities[i]; slices.Contains(coordinatorTopics, g.topic) && c.Free < math.MaxInt32 {
 			c.Free += keptFiles(c.Limit)/2 - c.Excess

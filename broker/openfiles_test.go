@@ -78,6 +78,22 @@ func TestUnusedPartitionsNeedOpenFiles(t *testing.T) {
 	}
 }
 
+// The topics of one request count together, although the files are counted only before the first.
+func TestTheTopicsOfARequestShareTheOpenFiles(t *testing.T) {
+	b, _ := openOn(t, vfs.OS, map[string]string{"log.dirs": t.TempDir()})
+	pretendOpenFiles(b, 20, 256) // enough for 102 partitions
+	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 60_000}
+	for i, partitions := range []int32{60, 43, 42, 1} {
+		req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{Topic: fmt.Sprint("t", i), NumPartitions: partitions, ReplicationFactor: 1})
+	}
+	results := ask(t, b, req, kmsg.NewPtrCreateTopicsResponse()).Topics
+	for i, want := range []error{nil, kerr.PolicyViolation, nil, kerr.PolicyViolation} {
+		if got := kerr.ErrorForCode(results[i].ErrorCode); got != want {
+			t.Errorf("topic %d: %v, want %v", i, got, want)
+		}
+	}
+}
+
 // If files are lacking for an internal topic, the client's error and one line of the log name the limit.
 func TestRefusedInternalTopicNamesTheLimit(t *testing.T) {
 	logFile, err := os.Create(filepath.Join(t.TempDir(), "log"))

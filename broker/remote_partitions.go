@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
@@ -150,6 +151,34 @@ func (b *Broker) awaitServed(ctx context.Context, id cluster.UUID, partitions in
 		return err // one is enough
 	}
 	return nil
+}
+
+// A grownTopic is the result for one topic of a CreateTopics or CreatePartitions request.
+type grownTopic struct {
+	name       string
+	topic      *cluster.Topic // may be nil after an error
+	partitions int            // their new number
+	err        error
+}
+
+// maxAwaitedTopics limits the concurrent calls to each other node in awaitAllServed.
+const maxAwaitedTopics = 32
+
+// awaitAllServed calls awaitServed for each topic without an error, and stores its error there. A timeout is no error.
+func (b *Broker) awaitAllServed(ctx context.Context, all []grownTopic) {
+	for chunk := range slices.Chunk(all, maxAwaitedTopics) {
+		var tasks server.Tasks
+		for i := range chunk {
+			one := &chunk[i]
+			if one.err != nil {
+				continue
+			}
+			if _, exists := b.image().TopicByID(one.topic.ID); exists { // another request may have deleted it
+				tasks.Start(func() { one.err = ignoreTimeout(b.awaitServed(ctx, one.topic.ID, one.partitions)) })
+			}
+		}
+		tasks.Wait()
+	}
 }
 
 // peers returns the ids of the other registered brokers.
