@@ -187,7 +187,7 @@ func (b *Broker) checkProduce(ctx context.Context, set *topicSet, req *kmsg.Prod
 	}
 	now := time.Now().UnixMilli()
 	limits := p.topic.settings.RecordLimits(now)
-	limits.NoZstd = req.Version < 7
+	limits.NoZstd, limits.MaxRecord = req.Version < 7, int(b.settings().MaxDecompressedRecord)
 	if b.decompressing.acquire(p.batch) {
 		defer b.decompressing.release()
 	}

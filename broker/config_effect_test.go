@@ -40,6 +40,12 @@ var effects = []effect{
 		}
 		return b.LogAppendTime()
 	}},
+	{"max.decompressed.message.bytes", "", "", "max.decompressed.message.bytes=1007", func(w *configured) bool {
+		w.must(kgo.Record{Value: make([]byte, 2000)})
+		w.c = client(w.T, w.s, kgo.ProducerBatchCompression(kgo.GzipCompression()))
+		w.must(kgo.Record{Value: make([]byte, 1000)}) // its other fields have 7 bytes
+		return w.refused(kgo.Record{Value: make([]byte, 1001)}, kerr.InvalidRecord)
+	}},
 	{"message.timestamp.before.max.ms", "", "message.timestamp.before.max.ms=1000", "log.message.timestamp.before.max.ms=1000", func(w *configured) bool {
 		return w.refused(kgo.Record{Timestamp: time.Now().Add(-1100 * time.Millisecond)}, kerr.InvalidTimestamp)
 	}},

@@ -28,6 +28,7 @@ type Limits struct {
 	Compacted     bool    // records need a key (cleanup.policy=compact)
 	NoZstd        bool    // set for Produce before v7
 	Decompressed  int     // limit on the decompressed bytes of one batch; 0 means 128 MiB
+	MaxRecord     int     // limit on one record of a compressed batch (max.decompressed.message.bytes); 0 means no limit
 	Budget        *Budget // the process's budget; nil for none
 }
 
@@ -244,6 +245,8 @@ func (l *Limits) walk(b Batch, data []byte) (Info, error) {
 		switch {
 		case why != "":
 			return info, &Invalid{Record: i, Reason: string(why), Err: kerr.InvalidRecord}
+		case l.isTooLarge(b, data[:size]):
+			return info, invalid(kerr.InvalidRecord, "record %d is larger than max.decompressed.message.bytes (%d)", i, l.MaxRecord)
 		case v.offsetDelta != i:
 			info.UnevenOffsets = true
 		}
@@ -264,6 +267,16 @@ func (l *Limits) walk(b Batch, data []byte) (Info, error) {
 		return info, wrong
 	}
 	return info, nil
+}
+
+// isTooLarge reports whether an encoded record of b exceeds l.MaxRecord. Its length field does not count.
+// Source: DefaultRecord.readFrom.
+func (l *Limits) isTooLarge(b Batch, encoded []byte) bool {
+	if len(encoded) <= l.MaxRecord || l.MaxRecord == 0 || b.Codec() == CodecNone {
+		return false
+	}
+	length, _ := binary.Varint(encoded)
+	return length > int64(l.MaxRecord)
 }
 
 // addRejected adds a rejected record to e, or to a new Invalid if e is nil, and returns it. As in Kafka, one invalid

@@ -100,11 +100,14 @@ type Broker struct {
 	ResetEnabled    bool
 	Strict          bool
 	FirstProducerID int32
+
+	rebalanceProtocols    []string
+	MaxDecompressedRecord int32
 }
 
 // brokerKeys defines the broker settings, sorted by name, with the defaults of Kafka 4.3.1. Some are only accepted and
 // described, and have no effect.
-var brokerKeys = newKeyTable(slices.Concat(securityKeys, shareKeys, shareCoordinatorKeys, []key[Broker]{
+var brokerKeys = newKeyTable(slices.Concat(throttleKeys(), securityKeys, shareKeys, shareCoordinatorKeys, []key[Broker]{
 	{name: "add.partitions.to.txn.retry.backoff.ms", typ: typeInt, def: "20", check: atLeast(1),
 		doc: "Has no effect: the broker does not poll for the end of the previous transaction."},
 	{name: "advertised.listeners", typ: typeList, def: "auto", bind: func(s *Broker) any { return &s.advertisedListeners },
@@ -189,6 +192,10 @@ var brokerKeys = newKeyTable(slices.Concat(securityKeys, shareKeys, shareCoordin
 	{name: "group.consumer.session.timeout.ms", typ: typeInt, def: "45000", check: atLeast(1),
 		bind: func(s *Broker) any { return &s.consumerSession },
 		doc:  "A member of the new protocol is removed if the broker gets no heartbeat for this time."},
+	{name: "group.coordinator.rebalance.protocols", typ: typeList, def: "classic,consumer,streams", lenient: true, check: groupProtocols,
+		bind: func(s *Broker) any { return &s.rebalanceProtocols },
+		doc: "The protocols that groups can use. Without consumer, members of the new consumer protocol get UNSUPPORTED_VERSION. " +
+			"The words share and streams change nothing."},
 	{name: "group.initial.rebalance.delay.ms", typ: typeInt, def: "3000", bind: func(s *Broker) any { return &s.GroupInitialRebalanceDelay },
 		doc: "How long a new group waits for more members before it distributes the partitions."},
 	{name: "group.max.session.timeout.ms", typ: typeInt, def: "1800000", bind: func(s *Broker) any { return &s.GroupMaxSession },
@@ -288,6 +295,9 @@ var brokerKeys = newKeyTable(slices.Concat(securityKeys, shareKeys, shareCoordin
 		bind: func(s *Broker) any { return &s.maxPerIPOverrides },
 		doc: "Other limits of connections for single addresses, as address:limit. " +
 			"The address must be an IP address. An entry with a host name, which Kafka resolves, has no effect."},
+	{name: "max.decompressed.message.bytes", typ: typeInt, def: "2147483639", dynamic: true, lenient: true, check: between(1, 2147483639),
+		bind: func(s *Broker) any { return &s.MaxDecompressedRecord },
+		doc:  "The maximum size of one record in a compressed batch, after decompression. A larger one gets INVALID_RECORD."},
 	{name: "max.incremental.fetch.session.cache.slots", typ: typeInt, def: "1000", check: atLeast(0),
 		bind: func(s *Broker) any { return &s.FetchSessionSlots }, doc: "The maximum number of fetch sessions."},
 	{name: "max.request.partition.size.limit", typ: typeInt, def: "2000", check: atLeast(1),

@@ -85,6 +85,33 @@ func (s *Broker) MutationWindow() quota.Window {
 	return quota.Window{Samples: int(s.mutationSamples), Size: time.Duration(s.mutationSampleSeconds) * time.Second}
 }
 
+// throttleKeys returns the rates that kafka-reassign-partitions --throttle sets. Source: QuotaConfig.brokerQuotaConfigs.
+func throttleKeys() (keys []key[Broker]) {
+	for _, name := range []string{
+		"follower.replication.throttled.rate", "leader.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second",
+	} {
+		keys = append(keys, key[Broker]{name: name, typ: typeLong, def: maxLong, dynamic: true, lenient: true, unlisted: true,
+			check: atLeast(0), doc: "Has no effect: replication is not throttled."})
+	}
+	return keys
+}
+
+// groupProtocols validates group.coordinator.rebalance.protocols. Source: KafkaConfig.groupCoordinatorRebalanceProtocols.
+func groupProtocols(v any) error {
+	if err := listOf("consumer", "classic", "share", "streams")(v); err != nil {
+		return err
+	}
+	if !slices.Contains(v.([]string), "classic") {
+		return errors.New("the list must contain classic")
+	}
+	return nil
+}
+
+// AllowsConsumerProtocol reports whether groups may use the protocol of KIP-848.
+func (s *Broker) AllowsConsumerProtocol() bool {
+	return slices.Contains(s.rebalanceProtocols, "consumer")
+}
+
 // rackAwareSelector is the one value of replica.selector.class that has an effect.
 const rackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 

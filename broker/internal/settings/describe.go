@@ -75,7 +75,7 @@ func fallbacks(synonyms []synonym, s *Broker) []configSynonym {
 		}
 	}
 	for _, fallback := range synonyms {
-		if b := brokerKeys.byName[fallback.name]; !b.null {
+		if b := brokerKeys.byName[fallback.name]; !b.null && !b.unlisted {
 			found = append(found, source(b.name, b.def, kmsg.ConfigSourceDefaultConfig))
 		}
 	}
@@ -90,7 +90,7 @@ func DescribeBroker(s *Broker, only Filter) []Entry {
 	var all []Entry
 	for i := range brokerKeys.keys {
 		k := &brokerKeys.keys[i]
-		if k.internal || !only.Selects(k.name) {
+		if _, _, isSet := s.lookup(k.name); k.internal || k.unlisted && !isSet || !only.Selects(k.name) {
 			continue
 		}
 		all = append(all, describeKey(k, fallbacks(inUnits(k.name), s), !k.dynamic))

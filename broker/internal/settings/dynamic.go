@@ -87,14 +87,14 @@ func checkBrokerConfigs(values map[string]string, s *Broker, one bool) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if isProviderSetting(name) {
-			return kafkaerr.New(kerr.InvalidRequest, "Cannot update these configs dynamically: [%s]", name)
+			return errNotDynamic(name)
 		}
 		k := brokerKey(name)
 		if k == nil {
 			continue // Kafka keeps unknown settings, which may belong to plug-ins
 		}
-		if !k.dynamic {
-			return kafkaerr.New(kerr.InvalidRequest, "Cannot update these configs dynamically: [%s]", name)
+		if !k.dynamic && !k.isIgnoredIfStored() {
+			return errNotDynamic(name)
 		}
 		if _, err := k.parse(values[name]); err != nil {
 			return kafkaerr.New(kerr.InvalidRequest, "%v", err)
@@ -117,6 +117,13 @@ func checkBrokerConfigs(values map[string]string, s *Broker, one bool) error {
 	}
 	return nil
 }
+
+func errNotDynamic(name string) error {
+	return kafkaerr.New(kerr.InvalidRequest, "Cannot update these configs dynamically: [%s]", name)
+}
+
+// isIgnoredIfStored reports whether k is a static setting that a request to an earlier release could store in the metadata.
+func (k *key[S]) isIgnoredIfStored() bool { return k.lenient && !k.dynamic }
 
 // harmfulZeros describes the zeros in s that Kafka does not let a request set. They would delete the records of all
 // topics, or reject every connection, including the one that could undo the change.

@@ -28,7 +28,7 @@ type key[S any] struct {
 	doc  string
 	// check validates a parsed value. If nil, all values are valid.
 	check func(any) error
-	// checkIfNew is like check, but does not apply to a value that is already stored; see checkNew.
+	// checkIfNew is like check, but rejects only the values of requests; see checkNew.
 	checkIfNew func(any) error
 	// bind returns a pointer to the field that holds the value. It is nil for a setting that is accepted and described,
 	// but not stored in S.
@@ -42,6 +42,11 @@ type key[S any] struct {
 	wholeList bool
 	// emptyElements is set if Kafka allows a list to have empty elements.
 	emptyElements bool
+	// lenient is set if earlier releases did not know the setting, and so accepted any value. An invalid one in the properties or
+	// in the metadata counts as the default; only a request cannot set it.
+	lenient bool
+	// unlisted settings are described only if they are set (Kafka's DynamicConfig).
+	unlisted bool
 	// internal settings are accepted but not described (Kafka's defineInternal).
 	internal bool
 	// synonyms lists the broker settings that a topic or group config falls back to, in order of precedence.
@@ -103,6 +108,15 @@ const maxShown = 1000
 //
 // Errors: INVALID_CONFIG with the messages of Kafka's ConfigDef.
 func (k *key[S]) parse(value string) (any, error) {
+	v, err := k.parseExactly(value)
+	if err != nil && k.lenient {
+		return k.parseExactly(k.def)
+	}
+	return v, err
+}
+
+// parseExactly is like parse, but also returns the error of a lenient key.
+func (k *key[S]) parseExactly(value string) (any, error) {
 	v, err := parseValue(k.typ, value)
 	if err == nil && len(value) > math.MaxInt16 {
 		// a longer one would not fit into a response

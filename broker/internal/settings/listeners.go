@@ -94,8 +94,7 @@ func (s *Broker) Plan() (Plan, error) {
 			continue
 		}
 		if !slices.Contains(securityProtocols, s.ProtocolOf(l.Name)) {
-			return p, fmt.Errorf("listeners: set the security protocol of %s in listener.security.protocol.map to one of %s",
-				l.Name, strings.Join(securityProtocols, ", "))
+			return p, s.errNoProtocol(l)
 		}
 		p.Listen = append(p.Listen, l)
 	}
@@ -124,6 +123,23 @@ func (s *Broker) Plan() (Plan, error) {
 		p.Advertised[l.Name] = l
 	}
 	return p, nil
+}
+
+// lacksControllerNames reports whether the settings are those of a KRaft broker, but name no listener for controllers.
+func (s *Broker) lacksControllerNames() bool {
+	isKRaft := len(s.voters) > 0 || len(s.bootstrapServers) > 0 || s.Static["process.roles"] != ""
+	return isKRaft && len(s.controllerListeners) == 0
+}
+
+// errNoProtocol returns the error for a listener that is not in the protocol map. That of a controller need not be.
+func (s *Broker) errNoProtocol(l Listener) error {
+	advice := fmt.Sprintf("set the security protocol of %s in listener.security.protocol.map to one of %s",
+		l.Name, strings.Join(securityProtocols, ", "))
+	if s.lacksControllerNames() {
+		return fmt.Errorf("controller.listener.names is missing: set it to %s if that is the controller's listener. Otherwise, also %s",
+			l.Name, advice)
+	}
+	return errors.New("listeners: " + advice)
 }
 
 // ProtocolOf returns the security protocol of the named listener, or "" if the protocol map has none.

@@ -18,7 +18,7 @@ import (
 )
 
 // This file rejects the values that key.parse reads and Kafka does not. Earlier releases have stored such values, and they must
-// keep their effect. So these checks apply only to properties and to the values that a request changes.
+// keep their effect. So these checks reject only the values that a request changes. For properties, they cause a warning.
 
 // javaDouble matches the numbers that Java's Double.parseDouble reads.
 var javaDouble = lazy.Regexp(`^[-+]?(NaN|Infinity|((\d+\.?\d*|\.\d+)([eE][-+]?\d+)?|0[xX][[:xdigit:].]+[pP][-+]?\d+)[fFdD]?)$`)
@@ -32,8 +32,11 @@ func javaTrim(s string) string {
 //
 // Errors: INVALID_CONFIG. Source: ConfigDef.parseType, ConfigDef.ValidList.
 func (k *key[S]) checkNew(value string) error {
-	v, err := k.parse(value)
+	v, err := k.parseExactly(value)
 	if err != nil {
+		if k.lenient {
+			return err
+		}
 		return nil
 	}
 	text := javaTrim(value)
@@ -60,17 +63,6 @@ func (k *key[S]) checkNew(value string) error {
 		}
 	}
 	return nil
-}
-
-// checkProperties returns an error for each static setting that the broker could read and Kafka could not.
-func checkProperties(static map[string]string) error {
-	var all []error
-	for _, name := range slices.Sorted(maps.Keys(static)) {
-		if k := brokerKey(name); k != nil {
-			all = append(all, k.checkNew(static[name]))
-		}
-	}
-	return errors.Join(all...)
 }
 
 // CheckRequested returns an error if Kafka would not let a request set values for target, although Rules.Validate allows them.
@@ -139,6 +131,9 @@ var threadCounts = []string{
 // Source: DynamicConfig.Broker.validate, DynamicThreadPool.validateReconfiguration, LogCleaner.validateReconfiguration.
 func (s *Broker) checkNewDynamic(name, value string, one bool) error {
 	k := brokerKey(name)
+	if k != nil && k.isIgnoredIfStored() {
+		return errNotDynamic(name)
+	}
 	if k == nil || !k.dynamic {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"log/slog"
 	"os"
 	"slices"
 	"strconv"
@@ -167,7 +168,7 @@ func recordAccepted(t *testing.T, cases []edgeCase) {
 	}
 }
 
-// The verdicts are those of KafkaConfig in Kafka 4.4.0.
+// The verdicts are those of KafkaConfig in Kafka 4.4.0. An invalid value causes a warning.
 func TestPropertiesAreJudgedAsByKafka(t *testing.T) {
 	for property, valid := range map[string]bool{
 		"listeners=PLAINTEXT://a:1,": false, "advertised.listeners=,PLAINTEXT://a:1": false, "log.dirs=/a,": false,
@@ -178,15 +179,20 @@ func TestPropertiesAreJudgedAsByKafka(t *testing.T) {
 		"max.connections.per.ip.overrides=[::1]:5": false, "group.consumer.assignors=uniform,uniform": true,
 	} {
 		name, value, _ := strings.Cut(property, "=")
-		if _, err := New(map[string]string{name: value}, nil, nil, nil); (err == nil) != valid {
-			t.Errorf("%+q: %v, want valid = %v", property, err, valid)
+		var warnings strings.Builder
+		mustSettings(t, map[string]string{name: value}).Warn(slog.New(slog.NewTextHandler(&warnings, nil)), nil)
+		if (warnings.Len() == 0) != valid {
+			t.Errorf("%+q: %q, want valid = %v", property, warnings.String(), valid)
 		}
 	}
 }
 
 // Values that earlier releases have stored keep their effect, and do not prevent other changes.
 func TestStoredValuesKeepTheirEffect(t *testing.T) {
-	dynamic := map[string]string{"log.cleanup.policy": "compact,", "num.replica.fetchers": "0", "ssl.keystore.type": "PEM"}
+	dynamic := map[string]string{
+		"log.cleanup.policy": "compact,", "num.replica.fetchers": "0", "ssl.keystore.type": "PEM",
+		"leader.replication.throttled.rate": "fast", "group.coordinator.rebalance.protocols": "classic",
+	}
 	valid, err := mustSettings(t, nil).NearestValid(dynamic)
 	if err != nil {
 		t.Fatal(err)
@@ -194,6 +200,9 @@ func TestStoredValuesKeepTheirEffect(t *testing.T) {
 	s, err := New(nil, valid, nil, nil)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if !s.AllowsConsumerProtocol() {
+		t.Error("a stored value of a static setting has an effect")
 	}
 	topic := map[string]string{
 		"cleanup.policy": ",compact", "min.cleanable.dirty.ratio": "0x_1p-2", "leader.replication.throttled.replicas": ":",

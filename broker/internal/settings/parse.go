@@ -22,10 +22,14 @@ func New(static, dynamicDefault, dynamicNode map[string]string, providers *Provi
 	dynamic := map[string]string{}
 	maps.Copy(dynamic, dynamicDefault)
 	maps.Copy(dynamic, dynamicNode)
+	maps.DeleteFunc(dynamic, func(name, _ string) bool {
+		k := brokerKey(name)
+		return k != nil && k.isIgnoredIfStored()
+	})
 	s.Unresolved = providers.resolve(dynamic)
 	maps.Copy(s.Values, static)
 	maps.Copy(s.Values, dynamic)
-	if err := errors.Join(brokerKeys.fill(s, s.Values), checkProperties(static)); err != nil {
+	if err := brokerKeys.fill(s, s.Values); err != nil {
 		return nil, err
 	}
 	if s.NodeID < 0 {

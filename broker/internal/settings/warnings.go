@@ -14,9 +14,30 @@ func (s *Broker) Warn(logger *slog.Logger, providers *Providers) {
 	if unknown := unknownNames(s.Static); len(unknown) > 0 {
 		logger.Warn("these settings have no effect", "names", withSuggestions(unknown))
 	}
+	s.warnOfRefusedValues(logger)
 	s.WarnOfTextPlaceholders(logger, providers)
 	s.warnOfZooKeeper(logger)
 	s.warnOfSelector(logger)
+}
+
+// warnOfRefusedValues logs a warning for each static setting with which Kafka does not start. Earlier releases, and often earlier
+// versions of Kafka, start with it, so it is no error.
+func (s *Broker) warnOfRefusedValues(logger *slog.Logger) {
+	const refused = "Kafka 4.4 does not start with this setting"
+	for _, name := range slices.Sorted(maps.Keys(s.Static)) {
+		k := brokerKeys.byName[name] // KafkaConfig does not validate the settings of single listeners, or the unlisted ones
+		if k == nil || k.unlisted {
+			continue
+		}
+		if _, err := k.parseExactly(s.Static[name]); err != nil {
+			logger.Warn(refused+"; oncelog uses the default", "name", name, "reason", err.Error())
+		} else if err := k.checkNew(s.Static[name]); err != nil {
+			logger.Warn(refused+"; oncelog accepts it", "name", name, "reason", err.Error())
+		}
+	}
+	if len(s.listeners) > 1 && s.lacksControllerNames() {
+		logger.Warn("Kafka does not start without controller.listener.names; set it to the name of the controller's listener")
+	}
 }
 
 // unknownNames returns the sorted names in static that are not known broker settings.

@@ -32,10 +32,11 @@ func (f *devFlags) placeListener(properties map[string]string, portGiven bool) e
 	}
 	for _, l := range splitListeners(value) {
 		if l.address == "" {
-			return cli.Usage("listeners: listener %q is not of the form NAME://host:port", l.text)
+			f.warnings = append(f.warnings, fmt.Sprintf("the listener %q is ignored, because it is not of the form NAME://host:port. "+
+				"Kafka does not start with it", l.text))
 		}
 	}
-	clients := clientListeners(properties)
+	clients := slices.DeleteFunc(clientListeners(properties), func(l listener) bool { return l.address == "" })
 	if len(clients) > 0 {
 		f.keepFirst(properties, clients)
 	}
@@ -67,6 +68,10 @@ func (f *devFlags) keepFirst(properties map[string]string, clients []listener) {
 	first := clients[0].name
 	// Releases up to f10c5dd8 named the listener PLAINTEXT, and advised to secure that name in the protocol map.
 	switch {
+	case protocolOf(properties, plaintext) == plaintext && !hasProtocol(properties, first):
+		f.listener = plaintext
+		f.warnings = append(f.warnings, fmt.Sprintf("clients connect with PLAINTEXT, because listener.security.protocol.map lacks "+
+			"the listener %s. Kafka does not start without that entry", first))
 	case protocolOf(properties, plaintext) == plaintext:
 		f.listener = first
 	case slices.ContainsFunc(clients, func(l listener) bool { return l.name == plaintext }):

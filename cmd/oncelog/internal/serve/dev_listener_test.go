@@ -23,6 +23,10 @@ func TestAPortChangesOnlyTheAddress(t *testing.T) {
 		{name: "no listeners", settings: "num.partitions=3", want: "PLAINTEXT"},
 		{name: "TLS", settings: "listeners=SSL://:9093 listener.name.ssl.ssl.client.auth=required", want: "SSL"},
 		{name: "another name", settings: "listeners=outside://:9093" + protocolMap + "OUTSIDE:SSL", want: "OUTSIDE"},
+		{name: "no protocol", settings: "listeners=OUTSIDE://:1", want: "PLAINTEXT", warning: "lacks the listener OUTSIDE"},
+		{name: "not in the map", settings: "listeners=SSL://:1" + protocolMap + "PLAINTEXT:PLAINTEXT", want: "PLAINTEXT",
+			warning: "lacks the listener SSL"},
+		{name: "malformed", settings: "listeners=localhost:1", want: "PLAINTEXT", warning: "not of the form"},
 		{name: "after a controller", settings: "listeners=C://:1,SSL://:2 controller.listener.names=C", want: "SSL"},
 		{name: "a second listener",
 			settings: "listeners=PLAINTEXT://:1,SSL://:2 advertised.listeners=SSL://a:2 listener.name.ssl.ssl.client.auth=none",
@@ -75,7 +79,6 @@ func TestListenersThatAPortCannotMove(t *testing.T) {
 		setting, want string
 	}{
 		{withTLS, "listeners=SSL://:1", "remove the setting or these flags"},
-		{&devFlags{brokers: 1}, "listeners=SSL:/:1", "not of the form"},
 		{&devFlags{brokers: 3, processes: true}, "listeners=SSL://:1", "omit --processes"},
 	} {
 		test.flags.set = []string{test.setting}
