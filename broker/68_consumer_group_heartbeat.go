@@ -17,12 +17,12 @@ import (
 // consumerGroupHeartbeat lets a member join, stay in or leave a KIP-848 consumer group, and returns its assignment.
 //
 //   - Epoch 0 joins, -1 leaves, and -2 leaves as a static member that will return.
-//   - UNSUPPORTED_VERSION until group.version 1 is finalized.
+//   - UNSUPPORTED_VERSION while the protocol is off.
 //
 // Versions: v1 regular expressions, and member ids made by the client (KIP-848, KIP-1082).
 func (b *Broker) consumerGroupHeartbeat(ctx context.Context, req *kmsg.ConsumerGroupHeartbeatRequest, resp *kmsg.ConsumerGroupHeartbeatResponse) error {
-	if b.image().Feature(cluster.GroupVersion) < 1 {
-		return kerr.UnsupportedVersion
+	if err := b.requireConsumerProtocol(); err != nil {
+		return err
 	}
 	p := b.permissionsOf(ctx)
 	if err := p.Require(acl.Read, acl.Group, req.Group); err != nil {
@@ -52,4 +52,12 @@ func (b *Broker) consumerGroupHeartbeat(ctx context.Context, req *kmsg.ConsumerG
 		b.noteAssignment(ctx, req.Group, member, arrived, func() []fetching.Partition { return b.consumerPartitions(resp.Assignment) })
 	}
 	return err
+}
+
+// requireConsumerProtocol returns UNSUPPORTED_VERSION if the feature group.version or the broker's settings turn KIP-848 off.
+func (b *Broker) requireConsumerProtocol() error {
+	if b.image().Feature(cluster.GroupVersion) < 1 || !b.settings().AllowsConsumerProtocol() {
+		return kerr.UnsupportedVersion
+	}
+	return nil
 }

@@ -3,13 +3,11 @@ package broker
 import (
 	"context"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/access"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
-	"github.com/oncelog/oncelog/replication/cluster"
 )
 
 // ConsumerGroupDescribe: v0-1
@@ -17,11 +15,15 @@ import (
 // consumerGroupDescribe returns the state, members and assignments of the requested consumer groups.
 //
 //   - It covers only groups of the KIP-848 protocol; DescribeGroups describes classic ones.
+//   - While that protocol is off, each group gets UNSUPPORTED_VERSION. Clients then use DescribeGroups.
 //
 // Versions: v1 the protocol of each member (KIP-1099).
 func (b *Broker) consumerGroupDescribe(ctx context.Context, req *kmsg.ConsumerGroupDescribeRequest, resp *kmsg.ConsumerGroupDescribeResponse) error {
-	if b.image().Feature(cluster.GroupVersion) < 1 {
-		return kerr.UnsupportedVersion
+	if err := b.requireConsumerProtocol(); err != nil {
+		for _, name := range req.Groups {
+			resp.Groups = append(resp.Groups, refusedDescription(name, err))
+		}
+		return nil
 	}
 	p := b.permissionsOf(ctx)
 	var refused []kmsg.ConsumerGroupDescribeResponseGroup

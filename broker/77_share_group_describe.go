@@ -20,7 +20,10 @@ import (
 // Versions: v1 is the first stable one (KIP-932).
 func (b *Broker) shareGroupDescribe(ctx context.Context, req *kmsg.ShareGroupDescribeRequest, resp *kmsg.ShareGroupDescribeResponse) error {
 	if err := b.requireShareGroups(); err != nil {
-		return err
+		for _, name := range req.GroupIDs {
+			resp.Groups = append(resp.Groups, refusedShareDescription(name, err))
+		}
+		return nil
 	}
 	p := b.permissionsOf(ctx)
 	var refused []kmsg.ShareGroupDescribeResponseGroup

@@ -53,11 +53,16 @@ func routine(r *history.Rejection) bool {
 		return true
 	case kerr.UnknownMemberID: // a member that the group has already removed loses nothing
 		return r.API == kmsg.LeaveGroup.Int16()
-	case kerr.GroupIDNotFound: // tools try one kind of group after the other
-		describes := []kmsg.Key{kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.ShareGroupDescribe, kmsg.DescribeShareGroupOffsets}
-		return slices.Contains(describes, kmsg.Key(r.API))
+	case kerr.GroupIDNotFound, kerr.UnsupportedVersion:
+		return describesGroup(r.API)
 	}
 	return r.TopicCreated != nil && r.TopicCreated.Before(r.Event) // the request itself has created the topic
+}
+
+// describesGroup reports whether an API key describes one kind of group. Tools try one kind after the other, also those that are off.
+func describesGroup(api int16) bool {
+	describes := []kmsg.Key{kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.ShareGroupDescribe, kmsg.DescribeShareGroupOffsets}
+	return slices.Contains(describes, kmsg.Key(api))
 }
 
 // retried reports whether clients retry after r automatically and successfully: after CONCURRENT_TRANSACTIONS, or for an unknown

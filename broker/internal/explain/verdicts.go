@@ -270,7 +270,7 @@ func requestVerdict(e *event.Event, code *kerr.Error) (verdict, bool) {
 	switch {
 	case code == kerr.UnsupportedVersion && api == kmsg.ConsumerGroupHeartbeat:
 		v.text = "the cluster has not enabled the new consumer protocol"
-		v.do = "set group.protocol=classic, or upgrade the feature group.version to 1"
+		v.do = "set group.protocol=classic, or upgrade the feature group.version to 1 and allow consumer in group.coordinator.rebalance.protocols"
 	case code == kerr.UnsupportedVersion && api == kmsg.ShareGroupHeartbeat:
 		v.text, v.do = "the cluster has not enabled share groups", "upgrade the feature share.version to 1"
 	case code == kerr.GroupIDNotFound && joins:

@@ -49,7 +49,9 @@ func memberWarning(e *event.Event) (cause, do string) {
 // hasNoRefusedEvent reports whether the Request event e is the only event of a rejection that deserves a warning.
 func hasNoRefusedEvent(e *event.Event) bool {
 	switch e.Code {
-	case kerr.UnsupportedVersion.Code, kerr.OffsetMetadataTooLarge.Code:
+	case kerr.UnsupportedVersion.Code:
+		return !describesGroup(e.API)
+	case kerr.OffsetMetadataTooLarge.Code:
 		return true
 	case kerr.InvalidTopicException.Code:
 		return e.API == kmsg.Metadata.Int16()

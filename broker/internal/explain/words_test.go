@@ -52,7 +52,8 @@ func TestAdviceNamesNoOtherLibrary(t *testing.T) {
 // With a library that has no dots in its names, only settings of the brokers may be left, and those of features that it lacks.
 func TestAdviceNamesOnlySettingsThatTheLibraryHas(t *testing.T) {
 	ofBrokers := regexp.MustCompile(`^(share|errors|log|message|segment|retention|cleanup|producer\.id|transactional\.id\.expiration|` +
-		`group\.(consumer|share|min|max|version)|consumer\.session|offset|offsets\.commit|socket|ssl\.(client|enabled|cipher)|sasl\.enabled|advertised|` +
+		`group\.(consumer|coordinator|share|min|max|version)|` +
+		`consumer\.session|offset|offsets\.commit|socket|ssl\.(client|enabled|cipher)|sasl\.enabled|advertised|` +
 		`auto\.create|delete|(default\.)?replication|min\.insync|max\.message|unclean|transaction\.(max|version)|oncelog|apis)\b`)
 	const ofNewProtocol = "group.protocol group.remote.assignor client.rack"
 	ofKafkaJS := []string{"consumer.subscribe", "sasl.mechanism", "ssl.ca", "ssl.cert"}

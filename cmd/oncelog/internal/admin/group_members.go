@@ -61,7 +61,7 @@ func consumerMembersOf(ctx context.Context, client *kgo.Client, id string) (g gr
 	}
 	described := response.Groups[0]
 	err = kerr.ErrorForCode(described.ErrorCode)
-	if err == kerr.GroupIDNotFound {
+	if err == kerr.GroupIDNotFound || err == kerr.UnsupportedVersion { // the new protocol may be off
 		return shareMembersOf(ctx, client, id)
 	}
 	if err != nil {

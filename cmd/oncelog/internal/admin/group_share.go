@@ -27,6 +27,9 @@ func describeShareGroup(ctx context.Context, client *kgo.Client, id string) (*km
 		return nil, err
 	}
 	described := &response.Groups[0]
+	if described.ErrorCode == kerr.UnsupportedVersion.Code { // share groups are off
+		return described, kerr.GroupIDNotFound
+	}
 	return described, kerr.ErrorForCode(described.ErrorCode)
 }
 
