@@ -2,6 +2,7 @@ package main
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/oncelog/oncelog/tools/interop/internal/harness"
@@ -38,6 +39,9 @@ func TestOnlyWhatIsRecordedForKafkaPasses(t *testing.T) {
 		{observed{warnings: normalize("aiokafka", rebalance)}, true},
 		{observed{warnings: normalize("sarama", rebalance)}, false},
 		{observed{warnings: normalize("aiokafka", rebalance+"another")}, false},
+		{observed{warnings: normalize("kafka-python", closeRace)}, true},
+		{observed{warnings: normalize("kafka-python", strings.Replace(closeRace, " (closed)", "", 1))}, false},
+		{observed{warnings: normalize("kafka-python", strings.Replace(closeRace, "AttributeError", "OSError", 1))}, false},
 		{observed{odd: []string{"java\tfollowed: 0=word 1=end", "sarama\tlz4-checksum: unreadable: in other words"}}, true},
 		{observed{odd: []string{"java\tfollowed: 1=end"}}, false},
 		{observed{odd: []string{"java\tfollowed: unreadable: a reason"}}, false},
@@ -49,3 +53,12 @@ func TestOnlyWhatIsRecordedForKafkaPasses(t *testing.T) {
 		}
 	}
 }
+
+// closeRace is what kafka-python 3.0.13 logs, also with Apache Kafka, if a response arrives during close.
+const closeRace = `ERROR kafka.net.transport <KafkaTCPTransport [none] (closed)>: Error receiving network data closing socket
+Traceback (most recent call last):
+  File "kafka/net/transport.py", line 110, in _sock_recv
+    data = self._sock.recv(4096)
+           ^^^^^^^^^^^^^^^
+AttributeError: 'NoneType' object has no attribute 'recv'
+`

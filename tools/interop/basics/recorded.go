@@ -23,6 +23,9 @@ var variable = [][2]string{
 	{`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`, "UUID"},
 	{`localhost|127\.0\.0\.1|\[?::1\]?`, "HOST"},
 	{`(Metadata refresh: failed) (Cancelled|Transport closed for writes)\n`, "$1, the client closes\n"},
+	// kafka-python's close removes the socket before its network thread stops reading.
+	{`(\(closed\)>: Error receiving network data) closing socket\nTraceback .*\n(  .*\n)+` +
+		`AttributeError: 'NoneType' object has no attribute 'recv'\n`, "$1, the client closes\n"},
 	{`SASL (PLAIN|OAUTHBEARER|SCRAM-SHA-[0-9]+) `, "SASL LOGIN "},
 	{`0x[0-9a-f]+`, "N"},
 	{`[0-9]+`, "N"},
