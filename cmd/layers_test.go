@@ -115,8 +115,6 @@ var layers = map[string][]string{
 	"broker/internal/membership": slices.Concat(belowParts, []string{
 		"replication", "broker/internal/certproof", "broker/internal/settings", "broker/internal/access", "broker/internal/server",
 	}),
-
-	"internal/strictmode/unready": {"internal/strictmode", "broker/fault"},
 }
 
 // belowParts lists what all parts of a broker may import.
@@ -292,6 +290,16 @@ func TestImportsPointDown(t *testing.T) {
 		}
 		if !allowed(layers[from], dir, target) && !(i.test && allowed(forTests[from], dir, target)) {
 			t.Errorf("%s imports %s; %s may import only %s", i.file, target, from, strings.Join(layers[from], ", "))
+		}
+	}
+}
+
+// Several layers import the packages below internal, so no entry of layers may let these import more than the lowest layer.
+func TestSharedPackagesImportOnlyTheLowestLayer(t *testing.T) {
+	for _, i := range imports(t) {
+		target, ours := strings.CutPrefix(i.path, module+"/")
+		if ours && under(i.file, "internal") && !under(target, "internal") && !under(target, "protocol") {
+			t.Errorf("%s imports %s; pass plain values instead", i.file, target)
 		}
 	}
 }

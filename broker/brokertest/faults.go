@@ -96,7 +96,7 @@ func (f *faults) add(ctx context.Context, s *Server, line string) (id string, er
 		}
 	}
 	if id, err = f.rules.Add(rule); err == nil && strictmode.IsOn(s.properties) {
-		err = unready.Skip(ctx, rule, s.reach())
+		err = unready.Skip(ctx, unready.Rule{Match: unready.Match(rule.Match), AtOnce: rule.AtOnce()}, s.reach())
 	}
 	if err != nil || !rule.AtOnce() {
 		return id, err

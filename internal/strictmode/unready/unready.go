@@ -11,16 +11,35 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/internal/strictmode"
 )
 
 // requestTime limits the wait for brokers that another fault has stopped.
 const requestTime = 2 * time.Second
 
+// A Rule has the values of a fault rule that decide which requests it counts.
+type Rule struct {
+	Match  Match
+	AtOnce bool // it acts when it is added, and waits for no request
+}
+
+// A Match has the conditions of a rule. Callers convert a fault.Match, so a new condition does not compile until it is listed here.
+type Match struct {
+	APIs          []int16
+	Client        string
+	Topic         string
+	Partition     *int32
+	Group         string
+	Transactional string
+	ProducerID    *int64
+	Sequence      *int32
+	Node          *int32
+	Acknowledges  string
+}
+
 // Skip makes the running brokers omit the mode's error for the requests that a new rule can match. reach holds the options for
 // connecting to the brokers without faults. Brokers that do not respond keep the error.
-func Skip(ctx context.Context, rule fault.Rule, reach []kgo.Opt) error {
+func Skip(ctx context.Context, rule Rule, reach []kgo.Opt) error {
 	keys := keysOf(rule)
 	if len(keys) == 0 {
 		return nil
@@ -45,10 +64,10 @@ func Skip(ctx context.Context, rule fault.Rule, reach []kgo.Opt) error {
 }
 
 // keysOf returns those of FindCoordinator and InitProducerId that the rule can match.
-func keysOf(rule fault.Rule) (keys []kmsg.Key) {
+func keysOf(rule Rule) (keys []kmsg.Key) {
 	m := rule.Match
 	needsRecords := m.Topic != "" || m.Partition != nil || m.Sequence != nil || m.Acknowledges == "yes"
-	if rule.AtOnce() || needsRecords {
+	if rule.AtOnce || needsRecords {
 		return nil
 	}
 	allows := func(key kmsg.Key) bool { return len(m.APIs) == 0 || slices.Contains(m.APIs, key.Int16()) }

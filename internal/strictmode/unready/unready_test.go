@@ -5,30 +5,28 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/oncelog/oncelog/broker/fault"
 )
 
 func TestARuleReplacesTheErrorOnlyOfRequestsThatItCanMatch(t *testing.T) {
 	both := []kmsg.Key{kmsg.FindCoordinator, kmsg.InitProducerID}
-	for line, want := range map[string][]kmsg.Key{
-		"drop":                     both,
-		"drop client=shop txid=id": both,
-		"drop api=FindCoordinator": {kmsg.FindCoordinator},
-		"drop api=InitProducerId":  {kmsg.InitProducerID},
-		"drop group=g":             {kmsg.FindCoordinator},
-		"drop api=Produce":         nil,
-		"drop topic=t":             nil,
-		"drop partition=0":         nil,
-		"drop seq=0":               nil,
-		"pause node=1 for=2s":      nil,
+	for _, c := range []struct {
+		rule Rule
+		want []kmsg.Key
+	}{
+		{Rule{}, both},
+		{Rule{Match: Match{Client: "shop", Transactional: "id"}}, both},
+		{Rule{Match: Match{APIs: []int16{kmsg.FindCoordinator.Int16()}}}, []kmsg.Key{kmsg.FindCoordinator}},
+		{Rule{Match: Match{APIs: []int16{kmsg.InitProducerID.Int16()}}}, []kmsg.Key{kmsg.InitProducerID}},
+		{Rule{Match: Match{Group: "g"}}, []kmsg.Key{kmsg.FindCoordinator}},
+		{Rule{Match: Match{APIs: []int16{kmsg.Produce.Int16()}}}, nil},
+		{Rule{Match: Match{Topic: "t"}}, nil},
+		{Rule{Match: Match{Partition: new(int32)}}, nil},
+		{Rule{Match: Match{Sequence: new(int32)}}, nil},
+		{Rule{Match: Match{Acknowledges: "yes"}}, nil},
+		{Rule{AtOnce: true}, nil},
 	} {
-		rule, err := fault.Parse(line)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := keysOf(rule); !slices.Equal(got, want) {
-			t.Errorf("%s: got %v, want %v", line, got, want)
+		if got := keysOf(c.rule); !slices.Equal(got, c.want) {
+			t.Errorf("%+v: got %v, want %v", c.rule, got, c.want)
 		}
 	}
 }

@@ -25,7 +25,8 @@ func (c *Cluster) withReadyCoordinators(faults http.Handler) http.Handler {
 			if slices.ContainsFunc(earlier, func(s fault.Standing) bool { return s.ID == added.ID }) {
 				continue
 			}
-			if err := unready.Skip(r.Context(), added.Rule, c.clientOptions()); err != nil {
+			rule := unready.Rule{Match: unready.Match(added.Rule.Match), AtOnce: added.Rule.AtOnce()}
+			if err := unready.Skip(r.Context(), rule, c.clientOptions()); err != nil {
 				slog.Warn("a fault rule may meet the error of a coordinator that is not ready", "error", err)
 			}
 		}
