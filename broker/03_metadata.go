@@ -189,13 +189,25 @@ func (b *Broker) autoCreate(ctx context.Context, name string, beside []string) e
 	if slices.Contains(coordinatorTopics, name) { // with default settings, the schema registry's topic would lose schemas to retention
 		return b.ensureInternal(ctx, name)
 	}
-	making, cancel := context.WithTimeout(ctx, peerWaitTime)
-	defer cancel()
-	err := b.createTopicAndWait(making, cluster.TopicSpec{Name: name, Partitions: -1, ReplicationFactor: -1, Beside: beside})
+	err := b.createOnDemand(ctx, cluster.TopicSpec{Name: name, Partitions: -1, ReplicationFactor: -1, Beside: beside})
 	if ignoreExists(err) == nil {
 		return b.topics.awaitNewestMetadata(ctx)
 	}
 	return err
+}
+
+// createOnDemand is like createTopicAndWait for a topic that is created automatically, and waits for at most peerWaitTime.
+// In the strict mode, clients see the topic late.
+func (b *Broker) createOnDemand(ctx context.Context, spec cluster.TopicSpec) error {
+	create := func() error {
+		ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
+		defer cancel()
+		return b.createTopicAndWait(ctx, spec)
+	}
+	if b.strict == nil {
+		return create()
+	}
+	return b.strict.changeTopics(ctx, []string{spec.Name}, create)
 }
 
 // describeMetadata returns the Metadata response entry for an existing topic. elsewhere holds the states of partitions

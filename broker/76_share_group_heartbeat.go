@@ -13,7 +13,8 @@ import (
 // shareGroupHeartbeat lets a member join, stay in or leave a share group, and returns its assignment.
 //
 //   - Epoch 0 joins, -1 leaves.
-//   - A member that joins gets its partitions immediately; in Kafka, with its second heartbeat.
+//   - A member that joins gets its partitions immediately. In Kafka and in the strict mode, it gets those that are new to
+//     the group with a later heartbeat.
 //   - UNSUPPORTED_VERSION until share.version 1 is finalized.
 //
 // Versions: v1 is the first stable one (KIP-932).

@@ -18,11 +18,16 @@ import (
 
 // newGroups creates the group coordinator and connects it to this broker's metadata and settings.
 func (b *Broker) newGroups(s *settings.Broker) (*group.Coordinator, error) {
+	share := group.ShareConfig{Settings: b.shareMemberSettings, States: groupStates{b.metadata, b.events, shareStore{b}}}
+	if b.strict != nil {
+		share.InitializesLate = func(ctx context.Context) bool { return !isOwnTool(ctx) }
+		share.OnLateAssignment = b.strict.reportLateAssignment
+	}
 	return group.New(group.Config{
 		Consumer: group.ConsumerConfig{
 			Topics: func() consumer.Topics { return topicImage{b.image()} }, TopicNames: b.topicNames, Settings: b.consumerSettings,
 		},
-		Share:      group.ShareConfig{Settings: b.shareMemberSettings, States: groupStates{b.metadata, b.events, shareStore{b}}},
+		Share:      share,
 		Partitions: func() int32 { return b.partitionsOf(offsetsTopic, s.OffsetsPartitions) }, Topics: groupTopics{b.metadata},
 		Verify:            b.verifyOffsets,
 		Ahead:             b.ClockAhead,

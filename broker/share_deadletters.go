@@ -104,7 +104,7 @@ func refuseLetters(format string, args ...any) error {
 
 // create creates a dead-letter topic with the default numbers of partitions and replicas.
 func (d deadLetters) create(ctx context.Context, name string) error {
-	err := d.b.createTopicAndWait(ctx, cluster.TopicSpec{
+	err := d.b.createOnDemand(ctx, cluster.TopicSpec{
 		Name: name, Partitions: -1, ReplicationFactor: -1,
 		Configs: map[string]string{settings.DeadLetterEnable: "true", "message.timestamp.type": "CreateTime"},
 	})

@@ -20,6 +20,7 @@ import (
 // nothing (decision 0610). This file selects the handlers, and has the coordinators that are not ready.
 //
 // The delay of the first rebalance needs no code: in the mode, dev and brokertest leave its setting at Kafka's default.
+// For share groups, newGroups makes the coordinator take its steps in Kafka's order.
 
 // A strictMode holds the state of the strict mode of one broker. It is safe for concurrent use.
 type strictMode struct {

@@ -104,6 +104,12 @@ func (b *Broker) initialDelayReporter() func(group, client string) {
 	}
 }
 
+// reportLateAssignment reports a member of a share group whose heartbeat lacks the partitions that are new to the group.
+func (m *strictMode) reportLateAssignment(ctx context.Context, group string) {
+	const format = "had to wait for a later heartbeat to get its partitions in share group %s"
+	m.reportTo(protocol.RequestFrom(ctx), effect{behavior: event.FirstRebalance, group: group, text: fmt.Sprintf(format, group)})
+}
+
 // A namedList is a list in a response whose order the mode may change.
 type namedList struct {
 	noun         string // of its elements

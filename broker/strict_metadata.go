@@ -115,21 +115,26 @@ func changesLate[Q, R any](m *strictMode, handle func(context.Context, Q, R) err
 		if len(names) == 0 || len(names) > maxChanges { // a larger request is rejected
 			return handle(ctx, req, resp)
 		}
-		ended, before := lateNotice{Request: rand.Text(), Changed: map[string]cluster.UUID{}, Exact: isOwnTool(ctx)}, m.b.image()
-		if !ended.Exact {
-			m.notify(ctx, lateNotice{Request: ended.Request, Begins: names})
-		}
-		err := handle(ctx, req, resp)
-		after := m.b.image()
-		for _, name := range names {
-			was, _ := before.Topic(name)
-			if now, exists := after.Topic(name); exists && now != was {
-				ended.Changed[name] = now.ID
-			}
-		}
-		m.notify(ctx, ended)
-		return err
+		return m.changeTopics(ctx, names, func() error { return handle(ctx, req, resp) })
 	}
+}
+
+// changeTopics calls change, whose changes to the named topics are then seen late, unless one of oncelog's tools makes them.
+func (m *strictMode) changeTopics(ctx context.Context, names []string, change func() error) error {
+	ended, before := lateNotice{Request: rand.Text(), Changed: map[string]cluster.UUID{}, Exact: isOwnTool(ctx)}, m.b.image()
+	if !ended.Exact {
+		m.notify(ctx, lateNotice{Request: ended.Request, Begins: names})
+	}
+	err := change()
+	after := m.b.image()
+	for _, name := range names {
+		was, _ := before.Topic(name)
+		if now, exists := after.Topic(name); exists && now != was {
+			ended.Changed[name] = now.ID
+		}
+	}
+	m.notify(ctx, ended)
+	return err
 }
 
 func topicsOfCreateTopics(req *kmsg.CreateTopicsRequest) (names []string) {

@@ -89,6 +89,13 @@ func (r *strictRun) join() {
 	r.must(nil, consumer.PollFetches(r.ctx).Err())
 }
 
+// share starts a member of the share group jobs, and lets it run for some time.
+func (r *strictRun) share(id string, d time.Duration) *kgo.Client {
+	member := r.client(id, kgo.ShareGroup("jobs"), kgo.ConsumeTopics("orders"))
+	<-time.After(d)
+	return member
+}
+
 // strictCases has what clients do, and a part of what a failed test then prints. never is a behavior that it must not name.
 var strictCases = map[string]struct {
 	run         func(r *strictRun)
@@ -108,6 +115,12 @@ var strictCases = map[string]struct {
 	"a new topic": {want: "Late metadata: shop was told that the new topic new is unknown.", run: func(r *strictRun) {
 		r.create("new")
 		r.metadata("new")
+	}},
+	"an automatic topic": {want: "Late metadata: till was told that the new topic new is unknown.", run: func(r *strictRun) {
+		r.must(r.client("till", kgo.AllowAutoTopicCreation()).ProduceSync(r.ctx, &kgo.Record{Topic: "new"}).First())
+	}},
+	"only the request that creates a topic": {want: strictDidNothing, run: func(r *strictRun) {
+		r.must(r.shop.SeedBrokers()[0].Request(r.ctx, creatingRequest("new")))
 	}},
 	"a list without a new topic": {want: "Late metadata: shop got a list of topics without the new topic new.", run: func(r *strictRun) {
 		r.create("new")
@@ -181,6 +194,27 @@ var strictCases = map[string]struct {
 		settings: map[string]string{"group.initial.rebalance.delay.ms": "3000"}, run: (*strictRun).join,
 		want: "billing got COORDINATOR_NOT_AVAILABLE once for group billing", never: "First rebalance",
 	},
+	"a new share group": {
+		want: "First rebalance: worker had to wait for a later heartbeat to get its partitions in share group jobs.",
+		run:  func(r *strictRun) { r.share("worker", 10*time.Second) },
+	},
+	"a share group that has read the topic": {want: "Coordinator not ready", never: "First rebalance", run: func(r *strictRun) {
+		r.share("oncelog", 3*time.Second).Close()
+		r.share("worker", 10*time.Second)
+	}},
+	"a share group that waits beyond a clear": {want: "First rebalance: worker", run: func(r *strictRun) {
+		r.share("worker", 4*time.Second)
+		r.must(nil, r.Clear(r.ctx))
+	}},
+	"a share group that has waited before a clear": {want: "made no client wait since the last reset or clear.", run: func(r *strictRun) {
+		r.share("worker", 10*time.Second)
+		r.must(nil, r.Clear(r.ctx))
+	}},
+	"a share group that was left before a clear": {want: "made no client wait since the last reset or clear.", run: func(r *strictRun) {
+		r.share("worker", 4*time.Second).Close()
+		<-time.After(time.Second)
+		r.must(nil, r.Clear(r.ctx))
+	}},
 	"a list of topics": {want: "Order: shop got Metadata with the topics in the order ", run: func(r *strictRun) {
 		r.must(nil, r.Send(r.ctx, "payments", "1"))
 		r.metadata()

@@ -69,6 +69,12 @@ type ShareConfig struct {
 	// Settings returns the effective settings of a group. If nil, Kafka's defaults apply.
 	Settings func(group string) consumer.Config
 	States   ShareStates
+
+	// InitializesLate reports whether the heartbeat in ctx is served before the state of new partitions is initialized, as in
+	// Kafka. Its sender then gets these partitions with a later heartbeat. If nil, no heartbeat is.
+	InitializesLate func(ctx context.Context) bool
+	// OnLateAssignment is called after such a heartbeat if its sender has to wait. InitializesLate requires it.
+	OnLateAssignment func(ctx context.Context, group string)
 }
 
 // ShareStates stores the progress of share groups on each partition. Its methods may be called concurrently, and return

@@ -47,16 +47,20 @@ func (c *Coordinator) shareHeartbeat(
 	}
 	ctx, cancel := limitWait(ctx, c.config.OffsetCommitTimeout)
 	defer cancel()
-	if err := s.initializeFor(ctx, req); err != nil {
-		return result, err
-	}
-	err = s.serveHeartbeat(ctx, memberHeartbeat{
+	heartbeat := memberHeartbeat{
 		group: req.GroupID, member: req.MemberID, epoch: req.MemberEpoch, share: true,
 		decide: func(g *consumer.Group, env consumer.Env) (out consumer.Outcome, err error) {
 			out, result, err = g.ShareHeartbeat(req, consumer.Client(client), env)
 			return out, err
 		},
-	})
+	}
+	if isLate := c.config.Share.InitializesLate; isLate != nil && isLate(ctx) {
+		if err = s.serveHeartbeat(ctx, heartbeat); err == nil {
+			err = s.initializeFor(ctx, req, func() { c.config.Share.OnLateAssignment(ctx, req.GroupID) })
+		}
+	} else if err = s.initializeFor(ctx, req, func() {}); err == nil {
+		err = s.serveHeartbeat(ctx, heartbeat)
+	}
 	return result, err
 }
 

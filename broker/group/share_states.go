@@ -25,13 +25,12 @@ const stateRetry = 5 * time.Second
 type stateErrors map[consumer.Partition]error
 
 // initializeFor initializes the share state of the partitions that the sender of a heartbeat subscribes to and that
-// have none yet, because only initialized partitions can be assigned. A member therefore gets its partitions when it
-// joins. In Kafka, it gets them one heartbeat later.
+// have none yet, because only initialized partitions can be assigned. If there are any, it first calls onMissing.
 //
 // If the initialization of a partition fails, the member continues with the other partitions.
 //
 // Errors: those of the shard, and of noteStates.
-func (s *servedPartition) initializeFor(ctx context.Context, req *kmsg.ShareGroupHeartbeatRequest) error {
+func (s *servedPartition) initializeFor(ctx context.Context, req *kmsg.ShareGroupHeartbeatRequest, onMissing func()) error {
 	if req.MemberEpoch < 0 {
 		return nil
 	}
@@ -40,6 +39,7 @@ func (s *servedPartition) initializeFor(ctx context.Context, req *kmsg.ShareGrou
 	if err := s.shard.Answer(ctx, look); err != nil || len(missing) == 0 {
 		return err
 	}
+	onMissing()
 	unlock, err := s.c.stateLocks.lock(ctx, req.GroupID)
 	if err != nil {
 		return err

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/protocol"
@@ -48,16 +50,24 @@ func StrictLines(h *history.History, since time.Time) []string {
 }
 
 // lastingUntil returns the effects that had not ended at a time. The wait for a first rebalance is long enough to reach into
-// the next test; it ends when its group stops preparing the rebalance.
+// the next test.
 func lastingUntil(h *history.History, effects []*history.Event, at time.Time) []*history.Event {
 	isEarlier := func(e *history.Event) bool { return time.Unix(0, e.At).Before(at) }
 	return slices.DeleteFunc(slices.Clone(effects), func(e *history.Event) bool {
 		if e.State != event.FirstRebalance || e.Before(h.LastReset()) {
 			return isEarlier(e)
 		}
-		end := history.First(history.After(h.Group(e.Group).Changes, e), func(c *history.Event) bool { return c.State != "PreparingRebalance" })
+		end := history.First(history.After(h.Group(e.Group).Changes, e), func(c *history.Event) bool { return endsWait(c, e) })
 		return end != nil && isEarlier(end)
 	})
+}
+
+// endsWait reports whether a change of a group ends a wait for its first rebalance. A share group prepares no rebalance.
+func endsWait(change, wait *history.Event) bool {
+	if wait.API == kmsg.ShareGroupHeartbeat.Int16() {
+		return change.Assigned || change.State == "Empty"
+	}
+	return change.State != "PreparingRebalance"
 }
 
 // strictSentences returns a sentence for each behavior that has events. It has the first effects, and counts the others.

@@ -18,6 +18,7 @@ var metadataProbes = []probe{
 	{name: "Metadata lacks a new topic", prepare: newTopic(metadataPartitions)},
 	{name: "DescribeTopicPartitions lacks a new topic", prepare: newTopic(describedPartitions)},
 	{name: "DescribeConfigs lacks a new topic", prepare: newTopicConfigs},
+	{name: "Metadata lacks an automatically created topic", prepare: automaticTopic},
 	{name: "Metadata lacks added partitions", prepare: addedPartitions(metadataPartitions)},
 	{name: "DescribeTopicPartitions lacks added partitions", prepare: addedPartitions(describedPartitions)},
 	{name: "DescribeConfigs lacks a changed setting", prepare: changedSetting},
@@ -31,13 +32,18 @@ var markerProbes = []probe{
 // race returns a function that sends change to b, and immediately calls isOld, which reports whether the state before still shows.
 // That state must show before the change, and must end after it.
 func (a *attempt) race(window time.Duration, b *kgo.Broker, change kmsg.Request, isOld func() bool) func() outcome {
+	return a.raceWith(window, kmsg.NameForKey(change.Key()), func() { do(b, change) }, isOld)
+}
+
+// raceWith is like race for a change that a function makes.
+func (a *attempt) raceWith(window time.Duration, name string, change func(), isOld func() bool) func() outcome {
 	if !isOld() { // this also opens the connection
-		fail("the new state shows before %s", kmsg.NameForKey(change.Key()))
+		fail("the new state shows before %s", name)
 	}
-	a.confirm = func() { await("the effect of "+kmsg.NameForKey(change.Key()), func() bool { return !isOld() }) }
+	a.confirm = func() { await("the effect of "+name, func() bool { return !isOld() }) }
 	return func() outcome {
 		start := time.Now() // the window cannot begin earlier
-		do(b, change)
+		change()
 		old := isOld()
 		if !old && time.Since(start) >= window {
 			return tooSlow
@@ -65,6 +71,14 @@ func newTopic(partitions partitionCounter) func(*attempt) func() outcome {
 	return func(a *attempt) func() outcome {
 		return a.race(metadataWindow, a.broker(a.first), createTopics(a.name), func() bool { return partitions(a) == 0 })
 	}
+}
+
+// automaticTopic looks at the request that follows the one which has created the topic. That one fails on each broker.
+func automaticTopic(a *attempt) func() outcome {
+	request := metadata(a.name)
+	request.AllowAutoTopicCreation = true
+	create := func() { send[kmsg.Response](a.broker(a.first), request, kerr.UnknownTopicOrPartition) }
+	return a.raceWith(metadataWindow, "the automatic creation", create, func() bool { return metadataPartitions(a) == 0 })
 }
 
 func addedPartitions(partitions partitionCounter) func(*attempt) func() outcome {

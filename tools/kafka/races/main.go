@@ -24,7 +24,7 @@ var (
 )
 
 // probes lists all probes. Those that need a new cluster come first, because Kafka starts only once.
-var probes = slices.Concat(coordinatorProbes, metadataProbes, markerProbes, []probe{rebalanceProbe}, orderProbes, []probe{fetchProbe})
+var probes = slices.Concat(coordinatorProbes, metadataProbes, markerProbes, groupProbes, orderProbes, []probe{fetchProbe})
 
 func main() {
 	flag.Parse()

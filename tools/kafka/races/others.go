@@ -25,7 +25,12 @@ func (a *attempt) notReady(request kmsg.Request, expected error) func() outcome 
 	}
 }
 
-var rebalanceProbe = probe{name: "the first rebalance waits for 3 s", waits: true, prepare: func(a *attempt) func() outcome {
+var groupProbes = []probe{
+	{name: "the first rebalance waits for 3 s", waits: true, prepare: firstRebalance},
+	{name: "a new share group assigns nothing at first", prepare: firstShareAssignment},
+}
+
+func firstRebalance(a *attempt) func() outcome {
 	const delay, timerPrecision = 3 * time.Second, 10 * time.Millisecond
 	coordinator := a.coordinator(groupCoordinator)
 	do(coordinator, &kmsg.OffsetFetchRequest{Group: a.name}) // waits until the coordinator is ready
@@ -44,7 +49,29 @@ var rebalanceProbe = probe{name: "the first rebalance waits for 3 s", waits: tru
 		}
 		return seenIf(elapsed >= delay-timerPrecision)
 	}
-}}
+}
+
+// firstShareAssignment looks whether the first member of a share group joins without partitions. A later heartbeat must bring them.
+func firstShareAssignment(a *attempt) func() outcome {
+	topics, coordinator := a.sharedTopics()[:1], a.coordinator(groupCoordinator)
+	do(coordinator, metadata(topics...))                     // late metadata must not be the cause
+	do(coordinator, &kmsg.OffsetFetchRequest{Group: a.name}) // waits until the coordinator is ready
+	heartbeat := &kmsg.ShareGroupHeartbeatRequest{GroupID: a.name, MemberID: a.name, SubscribedTopicNames: topics}
+	hasPartitions := func(response *kmsg.ShareGroupHeartbeatResponse) bool {
+		heartbeat.MemberEpoch = response.MemberEpoch
+		return response.Assignment != nil && len(response.Assignment.TopicPartitions) > 0
+	}
+	a.confirm = func() {
+		await("partitions", func() bool { return hasPartitions(must[*kmsg.ShareGroupHeartbeatResponse](coordinator, heartbeat)) })
+	}
+	return func() outcome {
+		response, err := send[*kmsg.ShareGroupHeartbeatResponse](coordinator, heartbeat, kerr.CoordinatorNotAvailable)
+		if err != nil { // the coordinator's write has timed out
+			return tooSlow
+		}
+		return seenIf(!hasPartitions(response))
+	}
+}
 
 var fetchProbe = probe{name: "a fetch ends inside a batch", prepare: func(a *attempt) func() outcome {
 	leader := a.createTopic()
