@@ -24,8 +24,10 @@ PATH=$PWD/node_modules/.bin:$PATH "$works"
 cp "$here"/tests/* "$examples/again.test.mjs" .
 { grep '^import' billing.test.mjs; snippet js JavaScript faults.md; } >lost.test.mjs
 sed "s/start(/&'--brokers', '3', /" billing.test.mjs >cluster.test.mjs
+{ snippet js 'Create a topic with KafkaJS' strict.md; echo 'module.exports = createTopic'; } >create-topic.js
+snippet sh 'What it does not cover' strict.md | sed 's/^oncelog fault add //' >late-lookup.txt
 mutual_tls .
-node --test again.test.mjs arguments.test.js cluster.test.mjs listener.test.js lost.test.mjs package.test.js
+node --test again.test.mjs arguments.test.js cluster.test.mjs listener.test.js lost.test.mjs package.test.js strict.test.js
 killed node waits.js
 
 differs='Expected values to be strictly deep-equal'
