@@ -116,8 +116,8 @@ func TestValuesThatKafkaRefusesStartTheBroker(t *testing.T) {
 				t.Errorf("got  %+v\nwant %+v", got, want)
 			}
 			for name := range values {
-				if n := strings.Count(warnings, " name="+name+" "); n != 1 {
-					t.Errorf("%d warnings for %s=%+q, want 1", n, name, refused[name])
+				if n, isKafkas := strings.Count(warnings, " name="+name+" "), !strings.HasPrefix(name, "oncelog."); n > 1 || (n == 1) != isKafkas {
+					t.Errorf("%d warnings for %s=%+q", n, name, refused[name])
 				}
 			}
 		})

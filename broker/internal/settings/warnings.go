@@ -25,8 +25,8 @@ func (s *Broker) Warn(logger *slog.Logger, providers *Providers) {
 func (s *Broker) warnOfRefusedValues(logger *slog.Logger) {
 	const refused = "Kafka 4.4 does not start with this setting"
 	for _, name := range slices.Sorted(maps.Keys(s.Static)) {
-		k := brokerKeys.byName[name] // KafkaConfig does not validate the settings of single listeners, or the unlisted ones
-		if k == nil || k.unlisted {
+		k := brokerKeys.byName[name] // KafkaConfig does not validate the settings of single listeners, the unlisted ones, or ours
+		if k == nil || k.unlisted || strings.HasPrefix(name, "oncelog.") {
 			continue
 		}
 		if _, err := k.parseExactly(s.Static[name]); err != nil {

@@ -108,6 +108,7 @@ func (f *devFlags) renameToPlaintext(properties map[string]string, name string) 
 func (f *devFlags) advertiseOwnAddress(properties map[string]string, clients []listener) {
 	const setting = "advertised.listeners"
 	var kept []string
+	isFixed := f.port != 0 && f.brokers == 1 && !f.faults
 	for _, advertised := range splitListeners(properties[setting]) {
 		at := slices.IndexFunc(clients, func(l listener) bool { return l.name == advertised.name })
 		oldPort := imagePort // also the default of listeners
@@ -118,9 +119,15 @@ func (f *devFlags) advertiseOwnAddress(properties map[string]string, clients []l
 		moved := at >= 0 && isOld && oldPort != strconv.Itoa(f.port)
 		switch {
 		case advertised.text == "auto", at >= 0 && !isOwn:
+		case !isOwn && advertised.name == plaintext: // releases up to f10c5dd8 gave that name to the listener
+			f.warnings = append(f.warnings, fmt.Sprintf("%s=%s has the name of no listener, so it counts for %s. Kafka does not start with it",
+				setting, advertised.text, f.listener))
+			if isFixed {
+				kept = slices.Insert(kept, 0, f.listener+"://"+advertised.address) // an entry with the right name overrides it
+			}
 		case !isOwn:
 			kept = append(kept, advertised.text) // a controller's, or one that the broker rejects
-		case f.port != 0 && f.brokers == 1 && !f.faults && !moved:
+		case isFixed && !moved:
 			kept = append(kept, advertised.text) // the user may forward this address to the fixed port
 		case !isOld:
 			f.warnings = append(f.warnings, fmt.Sprintf("%s=%s is ignored: the broker advertises the address that --port has given it",

@@ -46,6 +46,8 @@ func TestAPortChangesOnlyTheAddress(t *testing.T) {
 		{name: "another address", settings: "advertised.listeners=PLAINTEXT://a:2", want: "PLAINTEXT", warning: "PLAINTEXT://a:2 is ignored"},
 		{name: "an address that leads to a fixed port", settings: "advertised.listeners=PLAINTEXT://a:9092", port: 7,
 			want: "PLAINTEXT", advertised: "PLAINTEXT://a:9092"},
+		{name: "the address of the former name", settings: "listeners=SSL://:1 advertised.listeners=PLAINTEXT://a:2", port: 7,
+			want: "SSL", advertised: "SSL://a:2", warning: "it counts for SSL"},
 		{name: "the address of no listener", settings: "advertised.listeners=SSL://a:2", want: "PLAINTEXT", advertised: "SSL://a:2"},
 		{name: "permissions of certificates", settings: "listeners=SSL://:1 ssl.client.auth=required" + authorizer, want: "SSL"},
 		{name: "the same behind the proxy", settings: "listeners=SSL://:1 ssl.client.auth=required" + authorizer, faults: true,
