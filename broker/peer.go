@@ -104,7 +104,7 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 		return handlePeerCall(body, func(struct{}) quorumState { return b.localQuorum() })
 	case peerOpened:
 		return handlePeerCall(body, func(q awaitServedRequest) kafkaerr.Remote {
-			return kafkaerr.ToRemote(b.topics.waitReady(ctx, q.Topic, q.Partitions))
+			return kafkaerr.ToRemote(b.topics.waitReady(ctx, q))
 		})
 	case peerFiles:
 		return handlePeerCall(body, func(struct{}) fileCapacity { return b.localFileCapacity() })

@@ -124,21 +124,24 @@ func (b *Broker) localPeerStates(ids []replication.PartitionID) []peerState {
 type awaitServedRequest struct {
 	Topic      cluster.UUID `json:"topic"`
 	Partitions int          `json:"partitions"`
+	// Offset is that of metadata in which the topic has been created, or 0 from a release up to 993047a3.
+	Offset int64 `json:"offset"`
 }
 
 // awaitServed blocks until this node serves the given number of partitions of a topic and knows their leaders, or ctx
 // is done. It then waits at most peerWaitTime for the other nodes to do so, because a client that has learned that its
-// topic exists may contact any of them.
+// topic exists may contact any of them. This node's metadata must have had the topic; its deletion ends the wait without an error.
 //
 // Errors: KAFKA_STORAGE_ERROR if a node cannot open a partition.
 func (b *Broker) awaitServed(ctx context.Context, id cluster.UUID, partitions int) error {
-	if err := b.topics.waitReady(ctx, id, partitions); err != nil || !b.plan.Joins {
+	request := awaitServedRequest{id, partitions, b.image().Offset}
+	if err := b.topics.waitReady(ctx, request); err != nil || !b.plan.Joins {
 		return err
 	}
 	callCtx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
 	broken := gather(slices.Values(b.heardPeers()), func(node int32) (error, bool) {
-		result, err := askPeer[awaitServedRequest, kafkaerr.Remote](callCtx, b, node, peerOpened, awaitServedRequest{id, partitions})
+		result, err := askPeer[awaitServedRequest, kafkaerr.Remote](callCtx, b, node, peerOpened, request)
 		if err == nil {
 			err = result.Err(node)
 		}
@@ -169,11 +172,7 @@ func (b *Broker) awaitAllServed(ctx context.Context, all []grownTopic) {
 	for chunk := range slices.Chunk(all, maxAwaitedTopics) {
 		var tasks server.Tasks
 		for i := range chunk {
-			one := &chunk[i]
-			if one.err != nil {
-				continue
-			}
-			if _, exists := b.image().TopicByID(one.topic.ID); exists { // another request may have deleted it
+			if one := &chunk[i]; one.err == nil {
 				tasks.Start(func() { one.err = ignoreTimeout(b.awaitServed(ctx, one.topic.ID, one.partitions)) })
 			}
 		}

@@ -288,20 +288,27 @@ func (t *topics) awaitOffset(ctx context.Context, offset int64) error {
 // explicitly has a timeout of its own.
 const peerWaitTime = 5 * time.Second
 
-// waitReady blocks until this node serves the topic with at least the given number of partitions and each local replica
-// has a working leader, or until ctx is done.
+// waitReady blocks until this node serves the topic of q with at least its number of partitions and each local replica
+// has a working leader, until the topic is deleted, or until ctx is done.
 //
 // Errors: KAFKA_STORAGE_ERROR if this node cannot open one of its replicas.
-func (t *topics) waitReady(ctx context.Context, id cluster.UUID, partitions int) error {
+func (t *topics) waitReady(ctx context.Context, q awaitServedRequest) error {
+	isDeleted := func() bool {
+		image := t.b.image()
+		_, exists := image.TopicByID(q.Topic)
+		return !exists && q.Offset > 0 && image.Offset >= q.Offset
+	}
 	var found *topic
 	if err := t.wait(ctx, func(s *topicSet) bool {
-		one, ok := s.ids[id]
-		found = one
-		return ok && len(one.partitions) >= partitions
-	}); err != nil {
+		found = s.ids[q.Topic]
+		return found != nil && len(found.partitions) >= q.Partitions || isDeleted()
+	}); err != nil || isDeleted() {
 		return err
 	}
 	if err := found.waitLed(ctx); err != nil {
+		if isDeleted() {
+			return nil
+		}
 		return err
 	}
 	found.begin.listed(true) // all its leaders are elected
