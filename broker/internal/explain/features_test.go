@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/explain"
@@ -23,5 +24,19 @@ func TestAProtocolThatIsOff(t *testing.T) {
 		ask[*kmsg.ConsumerGroupHeartbeatResponse](s, "shop", 1, &kmsg.ConsumerGroupHeartbeatRequest{Group: "g"})
 		_, text := s.summary(s.ring.Kept(), 5)
 		wantPhrases(t, text, "has not enabled the new consumer protocol", "group.coordinator.rebalance.protocols")
+	})
+}
+
+func TestARecordThatIsTooLargeAfterDecompression(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, map[string]string{"max.decompressed.message.bytes": "1000"})
+		client, err := kgo.NewClient(s.optionsFor("shop", kgo.ProducerBatchCompression(kgo.GzipCompression()))...)
+		s.must(err)
+		defer client.Close()
+		if client.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: make([]byte, 5000)}).FirstErr() == nil {
+			t.Fatal("the record was accepted")
+		}
+		_, text := s.summary(s.ring.Kept(), 5)
+		wantPhrases(t, text, "raise max.decompressed.message.bytes of the broker")
 	})
 }

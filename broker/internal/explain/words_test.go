@@ -54,7 +54,7 @@ func TestAdviceNamesOnlySettingsThatTheLibraryHas(t *testing.T) {
 	ofBrokers := regexp.MustCompile(`^(share|errors|log|message|segment|retention|cleanup|producer\.id|transactional\.id\.expiration|` +
 		`group\.(consumer|coordinator|share|min|max|version)|` +
 		`consumer\.session|offset|offsets\.commit|socket|ssl\.(client|enabled|cipher)|sasl\.enabled|advertised|` +
-		`auto\.create|delete|(default\.)?replication|min\.insync|max\.message|unclean|transaction\.(max|version)|oncelog|apis)\b`)
+		`auto\.create|delete|(default\.)?replication|min\.insync|max\.(message|decompressed)|unclean|transaction\.(max|version)|oncelog|apis)\b`)
 	const ofNewProtocol = "group.protocol group.remote.assignor client.rack"
 	ofKafkaJS := []string{"consumer.subscribe", "sasl.mechanism", "ssl.ca", "ssl.cert"}
 	texts := append(sentences(t), library.TurnOnIdempotence, library.SetEarliest, library.SetReadCommitted, library.PollSooner)
