@@ -69,7 +69,11 @@ func TestStrictShareGroupAssignsNewTopicsWithALaterHeartbeat(t *testing.T) {
 	inStrictScenes(t, func(s *scene, _ *kadm.Client) {
 		s.must(s.Servers[0].EnsureTopic(s.Context(), "a", 4))
 		s.must(s.Servers[0].EnsureTopic(s.Context(), "b", 1))
-		client := clusterClient(s.T, s.Cluster, kgo.RequestRetries(10)) // the first FindCoordinator fails
+		for node := range int32(len(s.Servers)) { // each broker refuses the first request, and franz-go repeats no heartbeat
+			_, err := s.ask(node+1, &kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"jobs"}})
+			s.must(err)
+		}
+		client := clusterClient(s.T, s.Cluster)
 		one, two := &kmsg.ShareGroupHeartbeatRequest{MemberID: "one"}, &kmsg.ShareGroupHeartbeatRequest{MemberID: "two"}
 		want := func(step string, got []int, want ...int) {
 			if !slices.Equal(got, want) {
