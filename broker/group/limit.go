@@ -28,6 +28,14 @@ func limitWait(ctx context.Context, limit time.Duration) (context.Context, conte
 	return l, l.release
 }
 
+// withoutLimit returns the context that limitWait has derived ctx from, or ctx if it has no such limit.
+func withoutLimit(ctx context.Context) context.Context {
+	if l, ok := ctx.(*waitLimit); ok {
+		return withoutLimit(l.Context)
+	}
+	return ctx
+}
+
 func (l *waitLimit) begin() context.Context {
 	l.once.Do(func() { l.limited, l.cancel = context.WithDeadline(l.Context, l.deadline) })
 	return l.limited

@@ -31,7 +31,7 @@ func (p *liveness) beat(ctx context.Context, now time.Time) {
 	if !p.heard.IsZero() {
 		p.pause = max(p.pause, now.Sub(p.heard))
 	}
-	p.gone, p.heard = ctx.Done(), now
+	p.gone, p.heard = withoutLimit(ctx).Done(), now
 	p.extended, p.doubted = time.Time{}, time.Time{}
 }
 
