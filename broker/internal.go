@@ -53,6 +53,13 @@ func (b *Broker) makeInternal(ctx context.Context, name string) (cluster.Topic, 
 	spec.ReplicationFactor = min(spec.ReplicationFactor, int16(max(len(b.image().Brokers()), len(b.plan.Voters))))
 	made, err := b.addTopic(ctx, spec, nil)
 	if protocol.Code(err) == kerr.TopicAlreadyExists.Code {
+		if _, isKnown := b.image().Topic(name); !isKnown { // the controller's refusal can arrive before the topic
+			ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
+			defer cancel()
+			if err := b.metadata.CatchUp(ctx); err != nil {
+				return made, err
+			}
+		}
 		if t, ok := b.image().Topic(name); ok {
 			return *t, nil
 		}
