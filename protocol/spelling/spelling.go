@@ -3,24 +3,38 @@
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package spelling
 
-import "iter"
+import (
+	"iter"
+	"slices"
+)
 
 // maxDistance is the largest edit distance at which a name is suggested.
 const maxDistance = 2
 
-// Nearest returns the known name with the smallest edit distance to name, or "" if none is within two edits or name has
-// at most two bytes. In a tie, the first wins.
+// maxShortName is the length up to which two edits often lead to an unrelated word, as from "yes" to "tls".
+const maxShortName = 5
+
+// Nearest returns the known name with the smallest edit distance to name, or "" if none is near. A name of six or more
+// bytes may have two edits. One of three to five bytes may have one edit or misplaced letters, and a shorter one gets no
+// suggestion. In a tie, the first wins.
 func Nearest(name string, known iter.Seq[string]) string {
 	if len(name) <= maxDistance {
 		return "" // any short name would be near
 	}
 	nearest, least := "", maxDistance+1
 	for candidate := range known {
-		if distance := edits(name, candidate); distance < least {
+		distance := edits(name, candidate)
+		isTypo := distance < maxDistance || len(name) > maxShortName || hasSameBytes(name, candidate)
+		if isTypo && distance < least {
 			nearest, least = candidate, distance
 		}
 	}
 	return nearest
+}
+
+// hasSameBytes reports whether a and b differ at most in the order of their bytes.
+func hasSameBytes(a, b string) bool {
+	return slices.Equal(slices.Sorted(slices.Values([]byte(a))), slices.Sorted(slices.Values([]byte(b))))
 }
 
 // edits returns the Levenshtein distance between a and b: the number of bytes to insert, remove or replace.

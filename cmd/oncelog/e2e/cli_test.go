@@ -63,9 +63,12 @@ func TestMistakesAreAnsweredWithWhatWasMeant(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
 		"topic descibe orders":            `unknown command "descibe" for "oncelog topic"; did you mean describe?`,
+		"topic lsit":                      `unknown command "lsit" for "oncelog topic"; did you mean list?`,
+		"get":                             `unknown command "get" for "oncelog"; see oncelog --help`,
 		"topic create":                    "oncelog topic create needs at least one TOPIC: see oncelog topic create --help",
 		"group describe":                  "oncelog group describe needs at least one GROUP: see oncelog group describe --help",
 		"topic create x --partition 3":    "unknown flag: --partition; did you mean --partitions?",
+		"topic delete t --yes":            "unknown flag: --yes: see oncelog topic delete --help",
 		"consume x --from-beginning":      "unknown flag: --from-beginning; consume starts at the beginning already",
 		"consume -t x":                    "unknown shorthand flag: 't' in -t; name the topic without a flag",
 		"consume x --max-messages 1":      "unknown flag: --max-messages; use --count",

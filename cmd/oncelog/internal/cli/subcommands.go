@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/oncelog/oncelog/protocol/spelling"
 )
 
 // Execute runs the command of root that args name.
@@ -40,14 +42,24 @@ func needsSubcommand(cmd *cobra.Command) bool {
 func unknownCommand(parent *cobra.Command, name string) error {
 	meant := commandsElsewhere(parent, name)
 	if len(meant) == 0 {
-		parent.SuggestionsMinimumDistance = 2
-		meant = parent.SuggestionsFor(name)
+		meant = similarCommands(parent, name)
 	}
 	advice := commandsHint(parent)
 	if len(meant) > 0 && len(meant) <= 3 {
 		advice = "did you mean " + strings.Join(meant, " or ") + "?"
 	}
 	return Usage("unknown command %q for %q; %s", name, parent.CommandPath(), advice)
+}
+
+// similarCommands returns the subcommands of parent of which name is the beginning, a synonym or a misspelling.
+func similarCommands(parent *cobra.Command, name string) []string {
+	parent.SuggestionsMinimumDistance = 0 // cobra's limit does not depend on the length of the name
+	similar := parent.SuggestionsFor(name)
+	nearest := spelling.Nearest(strings.ToLower(name), slices.Values(commandNames(parent)))
+	if nearest != "" && !slices.Contains(similar, nearest) {
+		similar = append(similar, nearest)
+	}
+	return similar
 }
 
 // commandsElsewhere returns the paths of the commands called name that are one level below the root's commands, or one
@@ -74,11 +86,14 @@ func commandsHint(parent *cobra.Command) string {
 	if !parent.HasParent() {
 		return "see " + parent.Name() + " --help"
 	}
-	var names []string
+	return "its commands are " + strings.Join(commandNames(parent), ", ")
+}
+
+func commandNames(parent *cobra.Command) (names []string) {
 	for _, below := range parent.Commands() {
 		if below.IsAvailableCommand() {
 			names = append(names, below.Name())
 		}
 	}
-	return "its commands are " + strings.Join(names, ", ")
+	return names
 }
