@@ -195,6 +195,8 @@ func TestThePageMovesAGroupWithoutMembers(t *testing.T) {
 	}
 	c.call("POST /api/group/offsets", seek("99", ""), 200, `"offset":2`)
 	c.call("POST /api/group/offsets", seek("start", `, "preview": true`), 200, `"offset":0`)
+	c.call("POST /api/group/offsets", seek("earliest", `, "preview": true`), 200, `"offset":0`)
+	c.call("POST /api/group/offsets", seek("-1", ""), 400, "a number with a sign")
 	c.call("POST /api/group/offsets", seek("@-1", ""), 400, "milliseconds since 1970")
 	c.call("POST /api/group/offsets", `{"group": "billing", "topics": ["orders", "typo"], "to": "start"}`, 404, "topic typo does not exist")
 	committed("2")

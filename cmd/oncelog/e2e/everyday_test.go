@@ -73,10 +73,52 @@ func TestSeekShowsOldAndNewOffsets(t *testing.T) {
 	seek(cli.ExitFailed, "has no partition 2", "-p", "0,2")
 	seek(cli.ExitOK, "orders-0: 1 -> 2", "-p", "0", "--to", "9999999999999")
 	seek(cli.ExitOK, "orders-0: 2 -> 0\norders-1: 1 -> 0\n")
+	seek(cli.ExitOK, "orders-0: 0 -> 2 (skips 2)\norders-1: 0 -> 2 (skips 2)\n", "--to", "latest")
+	for _, signed := range []string{"-10", "-2", "-1", "-0", "+0", "+1"} {
+		seek(cli.ExitUsage, "--to cannot be a number with a sign, such as "+signed, "--to", signed)
+	}
+	seek(cli.ExitOK, "orders-0: 2 -> 1\norders-1: 2 -> 1\n", "--to", "-1h")
+	seek(cli.ExitOK, "orders-0: 1 -> 0\norders-1: 1 -> 0\n", "--to", "earliest")
 
 	c.run("", "consume", "orders", "--share", "packers", "-o", "start", "-n", "4")
 	c.run("", "group", "seek", "packers", "orders", "--to", "1")
 	c.says(cli.ExitOK, "orders-1: 1 -> 0\n", "group", "seek", "packers", "orders", "-p", "1")
+}
+
+func TestProduceWarnsOfAPartitionFromAnotherTopic(t *testing.T) {
+	t.Parallel()
+	c := newChanger(t, "--topic", "orders:3")
+	produce := func(fields string, flags ...string) (partition, warnings string) {
+		t.Helper()
+		twice := strings.Repeat(`{"value": "v", `+fields+"}\n", 2)
+		code, out, errOut := execute(t, twice, append([]string{"produce", "orders", "--input", "json", "-b", c.Bootstrap}, flags...)...)
+		if code != cli.ExitOK {
+			t.Fatalf("%s: exit %d, %s", fields, code, errOut)
+		}
+		return strings.Fields(out)[1], errOut
+	}
+	const deadLetter = `"topic": "orders.dlq", "key": "anna"`
+	byKey, warnings := produce(deadLetter)
+	if warnings != "" {
+		t.Errorf("without a partition: %s", warnings)
+	}
+	for _, p := range []string{"0", "1", "2"} {
+		for fields, mustWarn := range map[string]bool{
+			deadLetter:                         p != byKey,
+			`"topic": "orders.dlq"`:            false,
+			`"topic": "orders", "key": "anna"`: false,
+			`"key": "anna"`:                    false,
+		} {
+			got, warnings := produce(fields + `, "partition": ` + p)
+			hasWarnedOnce := strings.Count(warnings, "puts its key into partition "+byKey+" of orders") == 1
+			if got != p || mustWarn && !hasWarnedOnce || !mustWarn && warnings != "" {
+				t.Errorf("%s from partition %s went to %s, with %q; want a warning: %t", fields, p, got, warnings, mustWarn)
+			}
+		}
+		if got, warnings := produce(deadLetter, "-p", p); got != p || warnings != "" {
+			t.Errorf("with -p %s: partition %s, %q", p, got, warnings)
+		}
+	}
 }
 
 func TestGroupListHasTheLagOfThePage(t *testing.T) {

@@ -45,7 +45,7 @@ func groupSeek(a *cli.App) *cobra.Command {
 			return seek(ctx, a, admin, args[0], target)
 		}),
 	}
-	cmd.Flags().StringVar(&f.to, "to", "start", "start, end, a time or an offset; limited to offsets that exist")
+	cmd.Flags().StringVar(&f.to, "to", "start", "start (earliest), end (latest), a time or an offset; limited to offsets that exist")
 	cmd.Flags().Int32SliceVarP(&f.partitions, "partition", "p", nil, "move only this partition; can be repeated")
 	return cmd
 }

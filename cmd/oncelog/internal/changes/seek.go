@@ -28,11 +28,14 @@ type Target struct {
 	number int64
 }
 
-// ParseTarget parses the position to which a group's offsets are to move: start, end, a time or an offset. Its error
-// text is meant to follow the name of the argument.
+// ParseTarget parses the position to which a group's offsets are to move: start or earliest, end or latest, a time or
+// an offset. Its error text is meant to follow the name of the argument.
 func ParseTarget(to string) (Target, error) {
-	if to == "start" || to == "end" {
-		return Target{kind: to}, nil
+	switch to {
+	case "start", "earliest":
+		return Target{kind: "start"}, nil
+	case "end", "latest":
+		return Target{kind: "end"}, nil
 	}
 	if ms, isTime := times.Parse(to, time.Now()); isTime {
 		return Target{"time", ms}, nil
@@ -42,7 +45,10 @@ func ParseTarget(to string) (Target, error) {
 	}
 	number, err := strconv.ParseInt(to, 10, 64)
 	if err != nil {
-		return Target{}, fmt.Errorf("must be start, end, an offset, or a time such as %s, not %q", times.Examples, to)
+		return Target{}, fmt.Errorf("must be start (earliest), end (latest), an offset, or a time such as %s, not %q", times.Examples, to)
+	}
+	if strings.ContainsAny(to, "+-") { // elsewhere, a sign counts from the end or from the committed offset
+		return Target{}, fmt.Errorf("cannot be a number with a sign, such as %s: write the new offset itself, start or end", to)
 	}
 	return Target{"offset", number}, nil
 }

@@ -44,7 +44,8 @@ func ProduceCommand(a *cli.App) *cobra.Command {
 
 With --input json, each line is an object such as {"key": "k", "value": "v"}. You can
 also pipe in the output of consume --json: partition, timestamp, headers and bytes are
-kept.
+kept. The command warns if a record from another topic keeps a partition that is not that
+of its key. To let the key choose, drop the field partition, as in the last example.
 
 With --schema, values are JSON, and are written as Avro, Protobuf or JSON with the schema
 of a file, which is registered as TOPIC-value. Instead of a file, it can be the id of a
@@ -53,7 +54,11 @@ above it, and are registered too. --schema-message chooses another message than 
 
 With --txn, all records are one transaction. It is committed at the end of the input,
 aborted with --abort, or left open with --hang, as by an application that crashes.`,
-		Example: "  echo hello | oncelog produce orders -k customer-1\n  seq 10 | oncelog produce orders --txn pay-1 --abort\n  oncelog consume orders -e --json | oncelog produce copy --input json",
+		Example: `  echo hello | oncelog produce orders -k customer-1
+  seq 10 | oncelog produce orders --txn pay-1 --abort
+  oncelog consume orders -e --json | oncelog produce copy --input json
+  oncelog consume orders.dlq -e --json | ` + dropPartition + ` |
+    oncelog produce orders --input json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.check(); err != nil {
 				return err

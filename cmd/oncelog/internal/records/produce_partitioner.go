@@ -1,7 +1,9 @@
 package records
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -11,7 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/protocol"
 )
+
+// dropPartition is a command that removes the partitions from the output of consume --json.
+const dropPartition = "jq -c 'del(.partition)'"
 
 // A partitioner uses the partition that a record names. For -1, it chooses as Java's producer does, by the key if there is one.
 type partitioner struct{}
@@ -33,6 +39,33 @@ func (t topicPartitioner) PartitionByBackup(r *kgo.Record, n int, backup kgo.Top
 		return int(r.Partition)
 	}
 	return t.TopicBackupPartitioner.PartitionByBackup(r, n, backup)
+}
+
+// warnOfKeptPartition prints a warning for the first record whose line names another topic, and a partition that the
+// record's key would not get in this one. The caller must have called checkPartition for r.
+func (s *sender) warnOfKeptPartition(r *kgo.Record, line []byte) error {
+	canCompare := r.Key != nil && r.Partition >= 0 && s.partitions > 0
+	if s.warned || s.flags.input != "json" || !canCompare {
+		return nil
+	}
+	byKey := kgo.StickyKeyPartitioner(nil).ForTopic(r.Topic).Partition(r, int(s.partitions))
+	if byKey == int(r.Partition) {
+		return nil
+	}
+	var origin struct {
+		Topic     string `json:"topic"`
+		Partition *int32 `json:"partition"`
+	}
+	if err := json.Unmarshal(bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\uFEFF"))), &origin); err != nil {
+		return err
+	}
+	if origin.Partition == nil || origin.Topic == "" || origin.Topic == r.Topic {
+		return nil
+	}
+	s.warned = true
+	fmt.Fprintf(s.app.Err, "warning: a record from %s keeps its partition %d, but Java's partitioner puts its key into partition %d of %s\n"+
+		"  to let the keys choose, pipe the input through %s\n", protocol.Printable(origin.Topic), r.Partition, byKey, r.Topic, dropPartition)
+	return nil
 }
 
 // checkPartition returns an error if the record names a partition that its topic does not have, or would not have once

@@ -32,6 +32,7 @@ type sender struct {
 	client *kgo.Client
 
 	partitions int32 // the topic has at least this many
+	warned     bool  // warnOfKeptPartition has printed its warning
 
 	sent     atomic.Int64
 	lost     atomic.Bool   // no broker responds, so sending more is pointless
@@ -116,6 +117,9 @@ func (s *sender) sendOne(ctx context.Context, topic string, lines *textfile.Scan
 	}
 	if err := s.checkPartition(ctx, record); err != nil {
 		return s.flags.named(&textfile.LineError{Line: number, Err: err})
+	}
+	if err := s.warnOfKeptPartition(record, lines.Bytes()); err != nil {
+		return s.flags.inputError(&textfile.LineError{Line: number, Err: err})
 	}
 	s.sent.Add(1)
 	if s.client.BufferedProduceRecords() == 0 {
