@@ -21,16 +21,24 @@ func ClockCommand(a *cli.App) *cobra.Command {
 		Long: `Move the clock of a broker or cluster that oncelog dev runs, so that a test need not wait.
 Records, committed offsets, transactions, transactional ids and producer ids expire as if the
 time had passed. Members of groups that are alive stay, and new records are new. The command
-ends when all that is due is done.
+ends when the brokers have expired and compacted what is due.
+
+As in Kafka, the newest segment of a partition is never compacted. To test compaction, move
+the clock past segment.ms (7 days by default), write a record with another key to each
+partition, and move the clock again. The last three examples do that.
 
 Without TIME, it prints how far the clock is ahead. oncelog reset sets it back.
 
 oncelog serve refuses this, unless it is started with oncelog.reset.enable=true and --http.
 
 A program can send POST /api/clock with {"by": "1h"} to the console's port instead.`,
-		Example: "  oncelog clock +1h\n  oncelog clock +8d -b localhost:9192\n  oncelog clock",
-		Args:    cli.AtMostOne("+TIME"),
-		RunE:    func(cmd *cobra.Command, args []string) error { return clock(cmd.Context(), a, &f, args) },
+		Example: `  oncelog clock
+  oncelog clock +1h -b localhost:9192
+  oncelog clock +8d
+  echo 0 | oncelog produce prices -p 0 -k other
+  oncelog clock +1s`,
+		Args: cli.AtMostOne("+TIME"),
+		RunE: func(cmd *cobra.Command, args []string) error { return clock(cmd.Context(), a, &f, args) },
 	}
 	cmd.Flags().StringVarP(&f.Address, "console", "b", cli.DefaultConsole, "address of the console or of the broker, host:port")
 	f.TokenFlag.On(cmd, "that the console needs beyond its own machine")
