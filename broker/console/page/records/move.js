@@ -110,7 +110,7 @@ function effect(moves, { since }) {
   const back = distance(moves, -1), forward = distance(moves, 1)
   const kept = moves.filter(move => move.kept && move.from !== null).length, unset = moves.filter(move => move.to === null).length
   return h('p', {},
-    since !== undefined && `The first record with a timestamp of ${dayOf(since)} ${timeOf(since).slice(0, 8)} or later counts. `,
+    since !== undefined && `The target in each partition is its first record at or after ${dayOf(since)} ${timeOf(since).slice(0, 8)}. `,
     back > 0 && `The group moves back by ${counted(back, 'offset')}. `,
     kept > 0 && `In ${counted(kept, 'partition')}, it has not got that far, and stays where it is. `,
     unset > 0 && `In ${counted(unset, 'partition')}, it has no offset, and gets none, because that could skip older records. ` +
