@@ -1,14 +1,27 @@
-package console
+package console_test
 
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 
+	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
 func TestReadersFollowTheEvents(t *testing.T) {
-	ring := event.NewRing(4)
+	synctest.Test(t, testReadersFollowTheEvents)
+}
+
+func testReadersFollowTheEvents(t *testing.T) {
+	r := &rig{T: t, broker: brokertest.Start(t, brokertest.Options{Properties: map[string]string{"broker.rack": "a"}})}
+	if err := r.broker.Send(t.Context(), "t", "a"); err != nil {
+		t.Fatal(err)
+	}
+	ring := event.NewRing(4) // only the test adds events to it
+	r.page = console.New(console.Config{Client: r.client(), Events: ring})
+	t.Cleanup(r.page.Close)
 	emit := func(kind event.Kind, node int32, state string) {
 		e := event.Of(kind)
 		e.Topic, e.Partition = "t", 0
@@ -16,13 +29,9 @@ func TestReadersFollowTheEvents(t *testing.T) {
 		e.Conn, e.State = 7, state
 		ring.Sink(node).Add(&e)
 	}
-	var r readers
 	want := func(when, want string) {
 		t.Helper()
-		s := &State{Topics: []Topic{{Name: "t", Partitions: []Partition{{}}}}}
-		r.update(ring)
-		r.addTo(s)
-		if got := fmt.Sprint(s.Topics[0].Partitions[0].Readers); got != want {
+		if got := fmt.Sprint(r.state().Topics[0].Partitions[0].Readers); got != want {
 			t.Errorf("%s: readers %s, want %s", when, got, want)
 		}
 	}

@@ -181,6 +181,12 @@ func (c *chunk) readMarker(b record.Batch) {
 // matchOverhead is about the memory of a match, and headerOverhead that of a header, without their bytes.
 const matchOverhead, headerOverhead = 500, 100
 
+// LargestMatch is the size of the largest match in the form Brief that has one header.
+const LargestMatch = matchOverhead + 3*briefText
+
+// PendingBytes returns the size of the matches that r has found and not yet reported. Tests compare it with Limits.Pending.
+func PendingBytes(r *Run) int { return r.pending }
+
 // pass accounts for a record that does not match the search. It lowers the timestamp by which the preceding match is
 // sorted to the record's, if that is lower. Without a preceding match, it lowers c.oldest instead.
 func (c *chunk) pass(one *record.Record) {

@@ -131,8 +131,11 @@ func (r *Run) findOffsets(ctx context.Context, partitions []*partition) {
 	r.listOffsets(ctx, partitions, latest, logfetch.ReadUncommitted, func(p *partition, offset int64) { p.end = offset })
 }
 
-// A table that starts at a time reads this many offsets beyond it: in total, and at least in each partition.
-const lookAhead, minLookAhead = 20_000, 100
+// LookAhead is the total number of offsets that a table reads beyond the time at which it starts.
+const LookAhead = 20_000
+
+// minLookAhead is the least that it reads of each partition.
+const minLookAhead = 100
 
 // seekTime restricts the search to records with a timestamp of at most millis. ListOffsets finds only the first later
 // record, or a marker, and records with earlier timestamps may follow it. So a query with a filter still reads from the
@@ -150,7 +153,7 @@ func (r *Run) seekTime(ctx context.Context, millis int64) {
 		}
 	})
 	slices.SortStableFunc(later, func(a, b *partition) int { return cmp.Compare(a.end-a.next, b.end-b.next) })
-	left := int64(lookAhead)
+	left := int64(LookAhead)
 	for i, p := range later {
 		more := min(max(left/int64(len(later)-i), minLookAhead), p.end-p.next)
 		p.next += more

@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// pollTime is the time between two checks for new records.
-const pollTime = 250 * time.Millisecond
+// PollTime is the time between two checks for new records.
+const PollTime = 250 * time.Millisecond
 
 // A Marker ends a transaction: the open records of the producer before Offset in this partition now have State.
 type Marker struct {
@@ -86,7 +86,7 @@ func (r *Run) Follow(ctx context.Context, report func(Event) error) error {
 		f.tails = append(f.tails, t)
 	}
 	for {
-		if !sleep.For(ctx, pollTime) {
+		if !sleep.For(ctx, PollTime) {
 			return ctx.Err()
 		}
 		r.warnings, f.failures = warnings{}, warnings{}

@@ -1,4 +1,4 @@
-package search_test
+package integration
 
 import (
 	"context"
@@ -99,8 +99,8 @@ func (w *world) page(q Query) (records []*Record, end End) {
 	run, err := w.Start(w.Context(), q)
 	w.must(err)
 	end, err = run.Page(w.Context(), func(e Event) error {
-		if run.Pending() > 2*w.Limits.Pending+2*LargestMatch {
-			w.Errorf("%d bytes of matches are pending; the limit is %d", run.Pending(), w.Limits.Pending)
+		if PendingBytes(run) > 2*w.Limits.Pending+2*LargestMatch {
+			w.Errorf("%d bytes of matches are pending; the limit is %d", PendingBytes(run), w.Limits.Pending)
 		}
 		if e.Record != nil {
 			records = append(records, e.Record)
