@@ -35,7 +35,7 @@ func block(t *testing.T, root, name, marker string) string {
 func TestReadmeAgreesWithTheResults(t *testing.T) {
 	const root = "../.."
 	readme := read(t, root, "README.md")
-	_, figures, _ := strings.Cut(readme, "\n## Figures\n")
+	_, figures, _ := strings.Cut(readme, "\n## How close is it to Kafka?\n")
 	rows := regexp.MustCompile(`(?m)^\| .* \| [\d,]+ \| [\d,]+ \|$`).FindAllString(figures, -1)
 	if len(rows) == 0 {
 		t.Fatal("the README has no figures")
