@@ -87,7 +87,7 @@ oncelog conformance run -b HOST:9092 --yes-this-cluster --md result.md   # a bro
 ```
 
 - **If the last line says `0 failed`, the broker keeps the rules of all cases that passed.** Skipped cases need something that it does not offer. Cases that were `not run` say nothing: the broker stopped before them.
-- Each line with `FAIL` is a rule that the broker breaks, unless the case says that [its setup failed](../guides/check-a-broker.md#a-setup-that-fails). `oncelog conformance explain txn/zombie/3` shows what this case sends, and what Apache Kafka returns.
+- Each line with `FAIL` is a rule that the broker breaks, unless the case says that [its setup failed](../reference/conformance.md#a-setup-that-fails). `oncelog conformance explain txn/zombie/3` shows what this case sends, and what Apache Kafka returns.
 - If clients must log in, add `--command-config FILE`, with the same settings as for Kafka's own commands. [`oncelog verify run`](../reference/verify.md) also tests what the broker does when clients are killed or disconnected.
 
 ## Results
