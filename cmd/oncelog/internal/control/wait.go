@@ -38,7 +38,7 @@ func waitGroup(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "group GROUP", Short: "Wait until a group has read a topic, or has a number of members",
 		Long: `With --topic, wait until the group has read all records that are in the topic now. It has read
-a record if it has committed an offset behind it. Records of open and aborted transactions do
+a record if it has committed an offset beyond it. Records of open and aborted transactions do
 not count, and neither does an offset beyond the end of the log. If a fault rule has hit the
 last commit, the command also waits until the client has had a successful response. It allows
 200 ms for the first record of an empty topic, and follows Kafka Streams and Quix Streams through
