@@ -213,7 +213,7 @@ func runSuite(ctx context.Context, a *cli.App, f suiteFlags) error {
 // suiteAccess sets the TLS configuration and the login in config from the client flags. The --command-config file may
 // also supply the brokers.
 func suiteAccess(a *cli.App, config *conformance.Config) (err error) {
-	a.Client.Brokers = config.Brokers
+	a.UseBrokers(config.Brokers)
 	config.TLS, config.Login, err = a.Client.Access()
 	config.Brokers = a.Client.Brokers
 	return err

@@ -137,7 +137,7 @@ func verifyBroker(ctx context.Context, a *cli.App, f *runFlags) error {
 	if err := f.check(ctx); err != nil {
 		return err
 	}
-	a.Client.Brokers = f.brokers // for the error message if no broker responds
+	a.UseBrokers(f.brokers)
 	for f.seed == 0 {
 		f.seed = rand.Uint64()
 	}

@@ -17,4 +17,6 @@ type App struct {
 
 	reached atomic.Pointer[[]kgo.Opt] // the options with which Dial has reached a broker
 	dials   dialWatcher
+	// triedBrokers is set if the command connects to Client.Brokers, which otherwise holds only the default of -b.
+	triedBrokers atomic.Bool
 }

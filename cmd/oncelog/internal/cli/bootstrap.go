@@ -21,6 +21,7 @@ func (a *App) ChooseBootstrap(ctx context.Context, extra ...kgo.Opt) error {
 	if err != nil || len(a.Client.Brokers) < 2 {
 		return err
 	}
+	a.triedBrokers.Store(true)
 	client, err := kgo.NewClient(append(opts, extra...)...)
 	if err != nil {
 		return Usage("%w", err)

@@ -271,6 +271,12 @@ func (c *ClientFlags) sasl() (sasl.Mechanism, error) {
 	return login, nil
 }
 
+// UseBrokers records the brokers of a command that connects without Dial, for the advice if none of them responds.
+func (a *App) UseBrokers(brokers []string) {
+	a.Client.Brokers = brokers
+	a.triedBrokers.Store(true)
+}
+
 // Dial creates a Kafka client from the flags and the extra options, and pings a broker, so that a wrong address or
 // login is reported immediately.
 func (a *App) Dial(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, error) {
@@ -278,6 +284,7 @@ func (a *App) Dial(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	a.triedBrokers.Store(true)
 	client, err := kgo.NewClient(slices.Concat(opts, extra, []kgo.Opt{kgo.WithHooks(&a.dials)})...)
 	if err != nil {
 		return nil, Usage("%w", err)

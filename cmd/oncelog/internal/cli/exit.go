@@ -75,8 +75,8 @@ func (a *App) Report(ctx context.Context, err error) int {
 	switch {
 	case hint != "":
 		fmt.Fprintf(a.Err, "  %s\n", hint)
-	case code != ExitUnreachable, hasAdvice, isLeaderless:
-	case len(a.Client.Brokers) > 0 && (Page{Address: a.Client.Brokers[0]}).HasDemos(context.WithoutCancel(ctx)):
+	case code != ExitUnreachable, hasAdvice, isLeaderless, !a.triedBrokers.Load():
+	case a.triedConsole(context.WithoutCancel(ctx)):
 		fmt.Fprintf(a.Err, "  %s is the console of oncelog dev, not its broker; pass the address that it prints after \"Kafka\"\n",
 			a.Client.Brokers[0])
 	default:
@@ -85,13 +85,18 @@ func (a *App) Report(ctx context.Context, err error) int {
 	return code
 }
 
+// triedConsole reports whether the command has tried the brokers of -b, and the first of them is a console instead.
+func (a *App) triedConsole(ctx context.Context) bool {
+	return a.triedBrokers.Load() && len(a.Client.Brokers) > 0 && (Page{Address: a.Client.Brokers[0]}).HasDemos(ctx)
+}
+
 // IsNoBroker reports whether err means that no broker of -b has responded to the first request.
 func IsNoBroker(err error) bool { return errors.Is(err, errNoBroker) }
 
 // OrPage returns an errNoBroker error that wraps err if the first address of -b is a console page instead of a broker.
 // Otherwise it returns err unchanged.
 func (a *App) OrPage(ctx context.Context, err error) error {
-	if len(a.Client.Brokers) > 0 && (Page{Address: a.Client.Brokers[0]}).HasDemos(ctx) {
+	if a.triedConsole(ctx) {
 		return &exitError{ExitUnreachable, fmt.Errorf("%w: %w", errNoBroker, err)}
 	}
 	return err

@@ -7,9 +7,12 @@ import (
 	"io"
 	"io/fs"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -50,5 +53,25 @@ func TestASilentRegistryIsNoMissingBroker(t *testing.T) {
 	code := a.Report(t.Context(), fmt.Errorf("%w: %w", serde.ErrNoAnswer, context.DeadlineExceeded))
 	if code != ExitUnreachable || strings.Contains(told.String(), "broker") {
 		t.Errorf("exit code %d and %q, want %d and no word of a broker", code, told.String(), ExitUnreachable)
+	}
+}
+
+func TestOnlyACommandThatTriedTheBrokersAdvisesOnThem(t *testing.T) {
+	var contacted atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		contacted.Store(true)
+		http.NotFound(w, r)
+	}))
+	defer server.Close()
+	for _, tried := range []bool{false, true} {
+		var printed strings.Builder
+		a := &App{Err: &printed, Client: ClientFlags{Brokers: []string{server.Listener.Addr().String()}}}
+		if tried {
+			a.UseBrokers(a.Client.Brokers)
+		}
+		code := a.Report(t.Context(), a.OrPage(t.Context(), &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}))
+		if code != ExitUnreachable || strings.Contains(printed.String(), "oncelog dev") != tried || contacted.Load() != tried {
+			t.Errorf("tried: %t: exit code %d and %q; the address was contacted: %t", tried, code, &printed, contacted.Load())
+		}
 	}
 }

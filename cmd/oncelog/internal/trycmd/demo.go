@@ -172,7 +172,7 @@ func runDemos(ctx context.Context, a *cli.App, f *demoFlags, names []string) (er
 		return err
 	}
 	if f.Against != "" {
-		a.Client.Brokers = strings.Split(f.Against, ",") // for the error message if no broker responds
+		a.UseBrokers(strings.Split(f.Against, ","))
 	}
 	if page := pageOf(ctx, f.Against); page != "" && !f.assertOnly && a.Format != "json" {
 		fmt.Fprintf(a.Out, "Watch it in the brokers: %s\n\n", page)
