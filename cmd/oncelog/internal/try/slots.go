@@ -56,10 +56,10 @@ func slotsThatFit(connections int) int {
 	return min(max(maxConnections/(2*max(connections, 1)), 1), maxSlots)
 }
 
-// learnSlots sets s.slots for a program with --uses, and returns remarks on why its runs are sequential. It must be called
-// while the database has the results of the baseline run t, which l describes.
+// learnSlots sets s.slots for a program with --uses or {slot}, and returns remarks on why its runs are sequential. It must be
+// called while the database has the results of the baseline run t, which l describes.
 func (s *session) learnSlots(ctx context.Context, t *trial, l *plan.Learned) (remarks []string, err error) {
-	if len(t.settings.Uses) == 0 || hasFixedPort(t.settings) {
+	if len(t.settings.Uses) == 0 && !t.settings.HasSlots() || hasFixedPort(t.settings) {
 		return nil, nil
 	}
 	if !t.settings.HasSlots() {

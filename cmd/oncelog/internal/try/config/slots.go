@@ -21,9 +21,14 @@ func fillSlot(text string, slot int) string {
 
 func hasSlot(text string) bool { return fillSlot(text, 1) != text }
 
-// HasSlots reports whether a variable of --uses contains SlotPlaceholder. It requires Resolve.
+// HasSlots reports whether a variable of --uses contains SlotPlaceholder, or both an argument and --before do. It requires Resolve.
 func (s *Settings) HasSlots() bool {
-	return slices.ContainsFunc(s.Services, func(u Use) bool { return hasSlot(u.value) })
+	return s.hasSlotArgument() || slices.ContainsFunc(s.Services, func(u Use) bool { return hasSlot(u.value) })
+}
+
+// hasSlotArgument reports whether the program gets its slot in an argument. Unless --before has one too, the text is the program's own.
+func (s *Settings) hasSlotArgument() bool {
+	return hasSlot(s.Before) && slices.ContainsFunc(s.Program, hasSlot)
 }
 
 // InSlot returns text with slot in place of SlotPlaceholder. Without HasSlots, it returns text unchanged.
@@ -64,7 +69,8 @@ func (s *Settings) checkSlots() error {
 		return errors.New("{slot} needs --before, with a command that creates or empties the database of the slot")
 	case !s.HasSlots() && (hasSlot(s.Before) || slices.ContainsFunc(s.Effects, hasSlot)):
 		return errors.New("{slot} in --before or --effects must also be in a variable of --uses, " +
-			"such as DATABASE_URL='postgres://localhost/shop_{slot}'")
+			"such as DATABASE_URL='postgres://localhost/shop_{slot}', " +
+			"or in both --before and an argument, such as env DB_NAME=shop_{slot} ./app")
 	}
 	return nil
 }
@@ -72,7 +78,7 @@ func (s *Settings) checkSlots() error {
 // SharedBySlots returns why the settings do not separate runs in different slots, or "" if they do. It requires HasSlots.
 func (s *Settings) SharedBySlots() string {
 	for _, u := range s.Services {
-		if !hasSlot(u.value) {
+		if !hasSlot(u.value) && !s.hasSlotArgument() {
 			return u.Name + " has no {slot}"
 		}
 		if !hasSlot(s.Before) && !strings.Contains(s.Before, u.Name) {

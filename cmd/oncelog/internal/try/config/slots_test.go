@@ -9,8 +9,8 @@ import (
 func TestSlotsInTheSettings(t *testing.T) {
 	const own, before = "postgres://app:s3cr3t@localhost/shop_{slot}", "createdb shop_{slot}"
 	for _, c := range []struct {
-		db, cache, before, effect string
-		refused, shared           string
+		db, cache, before, effect, arg string
+		refused, shared                string
 	}{
 		{db: own, before: before},
 		{db: own, before: `psql "$DB" -f schema.sql`, effect: "./rows.sh"},
@@ -24,6 +24,11 @@ func TestSlotsInTheSettings(t *testing.T) {
 		{db: own, cache: "redis://localhost/{slot}", before: `psql "$DB"`, shared: "neither {slot} nor CACHE"},
 		{db: own, before: "createdb shop_1", shared: "neither {slot} nor DB"},
 		{db: own, before: before, effect: "file:s3cr3t.txt", shared: ".txt has no {slot}"},
+		{db: "5432", arg: "NAME=shop_{slot}", before: before, effect: "psql shop_{slot}"},
+		{db: "5432", arg: "NAME=shop_{slot}", before: before, effect: "file:out", shared: "file:out has no {slot}"},
+		{db: "5432", arg: "--format={slot}"},
+		{db: "5432", arg: "NAME=shop_{slot}", before: "reset", effect: "psql shop_{slot}", refused: "both --before and an argument"},
+		{db: "5432", arg: "NAME=${slot}", before: before, refused: "both --before and an argument"},
 		{db: own, refused: "needs --before"},
 		{db: "postgres://localhost/shop", before: before, refused: "must also be in a variable"},
 		{db: "postgres://localhost/shop", effect: "psql shop_{slot}", refused: "must also be in a variable"},
@@ -33,7 +38,7 @@ func TestSlotsInTheSettings(t *testing.T) {
 	} {
 		t.Setenv("DB", c.db)
 		t.Setenv("CACHE", c.cache)
-		s := Settings{Uses: []string{"DB"}, Before: c.before, Effects: []string{c.effect}}
+		s := Settings{Program: []string{"env", c.arg}, Uses: []string{"DB"}, Before: c.before, Effects: []string{c.effect}}
 		if c.cache != "" {
 			s.Uses = append(s.Uses, "CACHE")
 		}
