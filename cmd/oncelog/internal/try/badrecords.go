@@ -168,7 +168,7 @@ func (b *badRun) corruptInput() error {
 // if it has no output for r.
 func (b *badRun) nameOf(m *match.Matcher, r *kgo.Record) string {
 	hasResults := func(name string) bool {
-		return slices.ContainsFunc(b.learned.Yields, func(y judge.Yield) bool { return y.Counts[name] > 0 })
+		return slices.ContainsFunc(b.learned.Yields, func(y judge.Yield) bool { return y.Results()[name] > 0 })
 	}
 	if name := story.Identity(r.Key, nil); name != "" && hasResults(name) {
 		return name
@@ -254,7 +254,7 @@ func (b *badRun) awaitLastRecord(ctx context.Context) (goesOn bool, err error) {
 // in the run without failures.
 func (b *badRun) processed(w *watched, got []judge.Yield) bool {
 	for i, want := range b.learned.Yields {
-		if got[i].Counts[w.name] < want.Counts[w.name] {
+		if got[i].Lacks(&want, w.name) {
 			return false
 		}
 	}
@@ -324,9 +324,9 @@ func (b *badRun) judge(ctx context.Context, got []judge.Yield) (*verdict.BadReco
 func (b *badRun) processedAsGood(ctx context.Context, w *watched, got []judge.Yield) (bool, error) {
 	isCopy := func(r *kgo.Record) bool { return bytes.Equal(r.Value, w.value) }
 	for i, y := range got {
-		counted := y.Counts[w.name] > 0 && b.learned.Yields[i].Counts[w.name] > 0
+		counted := y.Results()[w.name] > 0 && b.learned.Yields[i].Results()[w.name] > 0
 		isTopic := slices.Contains(b.settings.Outputs, y.Effect)
-		if source := b.settings.EffectSource(y.Effect); counted && source != "" && b.settings.Match == "" {
+		if source := b.settings.EffectSource(y.Effect); counted && source != "" && b.settings.Match == "" && y.Counts[w.name] > 0 {
 			text, err := b.readEffect(ctx, source)
 			if err != nil {
 				return false, err

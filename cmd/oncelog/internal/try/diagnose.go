@@ -25,9 +25,12 @@ import (
 // message for the user, with the cause, the program's last output and advice. Errors other than timeouts and program
 // errors are returned unchanged.
 func (t *trial) describe(err error) error {
+	const mustWork = "the program must do its work once without a failure, but "
 	var own *programError
 	other := t.otherInput()
 	switch {
+	case t.baseline.refusals.essential != "" && (isLate(err) || errors.As(err, &own)):
+		return errors.New(withPrinted(mustWork+t.baseline.refusals.String(), t.dir, ""))
 	case isLate(err) && other != "":
 		return errors.New(other)
 	case isLate(err):
@@ -47,7 +50,7 @@ func (t *trial) describe(err error) error {
 		advice = "It had not connected to the test brokers. " + addressAdvice
 	}
 	advice = cmp.Or(t.tlsAdvice(), advice)
-	return errors.New(withPrinted("the program must do its work once without a failure, but "+err.Error(), t.dir, advice))
+	return errors.New(withPrinted(mustWork+err.Error(), t.dir, advice))
 }
 
 const addressAdvice = "The brokers' address is in KAFKA_BOOTSTRAP_SERVERS and similar variables, " +
@@ -63,9 +66,9 @@ func (t *trial) adviseOnAddress() {
 	if t.baseline.advise == nil || t.learned != nil || t.settings.Post != "" || t.starts != 1 || t.connected() {
 		return
 	}
-	if time.Since(t.programs[0].began) > adviceTime {
+	if !t.baseline.gaveAddress && time.Since(t.programs[0].began) > adviceTime {
 		t.baseline.advise("The program has not connected to the test brokers yet, and may still be starting. " + addressAdvice + ".")
-		t.baseline.advise = nil
+		t.baseline.gaveAddress = true
 	}
 }
 
@@ -149,6 +152,7 @@ func (t *trial) whyLate() string {
 	traffic, within := t.cluster.traffic, time.Since(t.began).Round(time.Second)
 	busy, last := busyWith(traffic.story())
 	inputs := strings.Join(t.settings.Inputs, " and ")
+	readNothing := inputs != "" && !traffic.any((*story.Line).HasRecords)
 	switch {
 	case t.learned != nil && !t.connected(): // The baseline run has shown that the address and the login are right.
 		return fmt.Sprintf("an instance was still starting after %v, and had not connected yet. If it needs longer, use --timeout", within)
@@ -165,10 +169,10 @@ func (t *trial) whyLate() string {
 			"if it reads a topic, use --input. It finds the test brokers in KAFKA_BOOTSTRAP_SERVERS", within)
 	case !t.connected():
 		return fmt.Sprintf("it did not connect to the test brokers within %v. %s", within, addressAdvice)
-	case inputs != "" && !traffic.any((*story.Line).HasRecords):
-		return fmt.Sprintf("it read nothing from %s within %v, though it is connected. Is this the right topic?", inputs, within)
-	case !traffic.consumed(t.cluster.ends) && traffic.readsOnlyFirst() && t.settings.Partitions > 1 && !t.settings.Fixture:
+	case (readNothing || !traffic.consumed(t.cluster.ends)) && traffic.readsOnlyFirst() && t.settings.Partitions > 1 && !t.settings.Fixture:
 		return fmt.Sprintf("it reads only partition 0 of %s, which has %d. Use --partitions 1", inputs, t.settings.Partitions)
+	case readNothing:
+		return fmt.Sprintf("it read nothing from %s within %v, though it is connected. Is this the right topic?", inputs, within)
 	case !traffic.consumed(t.cluster.ends):
 		return fmt.Sprintf("it did not read all %d records from %s within %v. If it needs longer, use --timeout",
 			len(t.input)*t.settings.Copies(), inputs, within)
@@ -220,6 +224,8 @@ func (t *trial) whyNoEffects(l *plan.Learned) (why, advice string) {
 		todo = append(todo, unsent)
 	}
 	switch {
+	case t.baseline.refusals.essential != "":
+		return "the program has no results, and " + t.baseline.refusals.String(), ""
 	case len(todo) > 0 && len(t.settings.Inputs) == 0:
 		if places == "" && len(t.cluster.created) > 0 {
 			topic := t.cluster.created[0]
@@ -267,6 +273,9 @@ func (t *trial) whyNoOtherEffects(l *plan.Learned, places string) (why, advice s
 	switch match := t.settings.Match; {
 	case len(t.plain) == 0:
 		return "the program wrote nothing to " + places, cmp.Or(t.tlsAdvice(), "If its results are elsewhere, use another --effects")
+	case slices.ContainsFunc(l.Yields, func(y judge.Yield) bool { return y.Unchanged && l.Places[y.Effect].Many }):
+		return fmt.Sprintf("oncelog cannot see what the program changes in %s, because a line holds several records", places),
+			"Let --effects print one line for each record"
 	case empty || slices.ContainsFunc(l.Yields, func(y judge.Yield) bool { return y.Unchanged }):
 		why = fmt.Sprintf("the program changed nothing in %s. It got records such as %s",
 			places, protocol.Shorten(string(t.plain[0].Value), judge.MaxName))

@@ -24,6 +24,7 @@
 //	try.go        runs the program repeatedly; schedule.go orders the runs
 //	learn.go      performs the baseline run, and records which requests the program sends
 //	places.go     finds where its results name their input records; pace.go decides when its work is done
+//	initial.go    reads the rows that --before leaves; refusals.go reports the requests that no retry can cure
 //	recognize.go  collects the signs of its client library
 //	trial.go      supervises one run; perform.go, outage.go, rebalance.go and pause.go inject its failure
 //	handlers.go   repeats a failure, and lets the write of the error handler fail too

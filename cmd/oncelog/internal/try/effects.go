@@ -49,8 +49,10 @@ type output struct {
 	results []result
 	raw     []result // of a topic: with the records of aborted transactions
 	topic   bool
-	query   bool // a result that names no record may be a total
-	printed bool // it is the program's stdout
+	query   bool         // a result that names no record may be a total
+	printed bool         // it is the program's stdout
+	initial *initialRows // nil unless --before leaves rows that name input records
+	keyless []string     // the lines of a file that name none, if only --before has run
 }
 
 // A result is a record, a line or a call.
@@ -81,7 +83,7 @@ func (t *trial) count(ctx context.Context, usual kgo.IsolationLevel) ([]judge.Yi
 			t.places[topic] = match.Place{OwnKeys: true}
 		}
 	}
-	return countAll(m, outputs, t.places), nil
+	return t.countAll(m, outputs, t.places), nil
 }
 
 // readOutputs returns the topics, the outputs of --effects, and those of --calls. If the user named none of the first
@@ -108,6 +110,7 @@ func (t *trial) readOutputs(ctx context.Context, m *match.Matcher, usual kgo.Iso
 		if err != nil {
 			return nil, err
 		}
+		o.initial = t.baseline.initial[o.name]
 		all = append(all, o)
 	}
 	if t.learned == nil {
@@ -119,13 +122,6 @@ func (t *trial) readOutputs(ctx context.Context, m *match.Matcher, usual kgo.Iso
 		all = append(all, output{name: service, results: t.calls.of(service, !ignoresReads)})
 	}
 	return all, nil
-}
-
-func countAll(m *match.Matcher, outputs []output, places map[string]match.Place) (all []judge.Yield) {
-	for i := range outputs {
-		all = append(all, outputs[i].count(m, places[outputs[i].name]))
-	}
-	return all
 }
 
 // count returns the results of o by the input records that they name at place.
@@ -225,6 +221,8 @@ func (t *trial) readLines(ctx context.Context, m *match.Matcher, i int) (output,
 	for lines.Scan() {
 		if key, found := m.Line(lines.Text()); !lines.Blank() && (found || o.query) {
 			o.results = append(o.results, result{Result: match.Result{Text: lines.Text()}, first: key, compared: t.comparable(lines.Text())})
+		} else if !lines.Blank() && t.baseline.keepsKeyless && len(text) <= judge.MaxValues {
+			o.keyless = append(o.keyless, t.comparable(lines.Text()))
 		}
 	}
 	if err := lines.Err(); err != nil {

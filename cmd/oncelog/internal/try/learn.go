@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +22,9 @@ import (
 // baseline for later runs. It returns an error with advice if the program produces no results.
 func (s *session) learn(ctx context.Context) error {
 	if err := s.findInputs(ctx); err != nil {
+		return err
+	}
+	if err := s.findInitialRows(ctx); err != nil {
 		return err
 	}
 	t := s.trial(0, working)
@@ -49,7 +50,7 @@ func (s *session) learn(ctx context.Context) error {
 		onSlots, err = s.learnSlots(ctx, t, learned)
 	}
 	if err == nil {
-		err = s.learnInitial(ctx, learned)
+		err = s.learnInitial(ctx, t, learned)
 	}
 	if err == nil {
 		err = errors.Join(t.checkUsed(learned), t.calls.checkKeys())
@@ -274,39 +275,6 @@ func sentKeys(lines []story.Line) map[string]int {
 	return sent
 }
 
-// learnInitial stores in l the content that --before alone puts into each output, such as the balances that the program
-// later changes. It uses a separate run without the program, because even a query may change something: sqlite3 creates
-// the file that it reads.
-func (s *session) learnInitial(ctx context.Context, l *plan.Learned) (err error) {
-	if s.Settings.Before == "" || !slices.ContainsFunc(s.Settings.Effects, config.IsOutside) {
-		return nil
-	}
-	t := s.trial(0, working)
-	t.dir = filepath.Join(t.dir, "initial")
-	t.sent = l.Sent
-	defer func() { err = errors.Join(err, t.close(), os.RemoveAll(t.dir)) }()
-	ctx, cancel := boundRun(ctx, t.settings, l, 0)
-	defer cancel()
-	if err := t.prepare(ctx); err != nil {
-		return err
-	}
-	m, err := t.matcher()
-	if err != nil {
-		return err
-	}
-	for i := range t.settings.Effects {
-		// An error means that nothing is there yet, such as a table that the program creates.
-		o, err := t.readLines(ctx, m, i)
-		if initial := o.count(m, l.Places[o.name]); err == nil && len(initial.Values) > 0 {
-			y := &l.Yields[len(t.settings.Outputs)+i]
-			y.Initial = initial.Values
-			y.Unchanged = y.Values != nil && sameResults([]judge.Yield{initial}, []judge.Yield{*y})
-		}
-	}
-	l.CountOut()
-	return context.Cause(ctx)
-}
-
 // startupLimit returns how long a program without --input may stay silent after its start, and still have work: three
 // times its observed startup time plus twice s.Quiet.
 func startupLimit(l *plan.Learned, s *config.Settings) time.Duration {
@@ -355,7 +323,7 @@ func (t *trial) leftOut(yields []judge.Yield) (keys []string) {
 	}
 	for _, r := range t.input {
 		key := story.Identity(r.Key, r.Value)
-		if !slices.ContainsFunc(yields, func(y judge.Yield) bool { return y.Counts[key] > 0 }) && !slices.Contains(keys, key) {
+		if !slices.ContainsFunc(yields, func(y judge.Yield) bool { return y.Results()[key] > 0 }) && !slices.Contains(keys, key) {
 			keys = append(keys, key)
 		}
 	}

@@ -95,8 +95,8 @@ func (t *trial) withoutResult(yields []judge.Yield) []string {
 	yields = slices.Clone(yields)
 	for i, y := range yields {
 		if source := t.settings.EffectSource(y.Effect); committed && source != "" && config.IsOutside(source) && mayHoldTotals(y) {
-			yields[i].Counts = map[string]int{}
-			for key, rows := range y.Counts {
+			yields[i] = judge.NewYield(y.Effect)
+			for key, rows := range y.Results() {
 				yields[i].Counts[key] = rows * len(t.input)
 			}
 		}
@@ -106,7 +106,7 @@ func (t *trial) withoutResult(yields []judge.Yield) []string {
 
 // mayHoldTotals reports whether y has at most one row for each key.
 func mayHoldTotals(y judge.Yield) bool {
-	return !slices.ContainsFunc(slices.Collect(maps.Values(y.Counts)), func(rows int) bool { return rows > 1 })
+	return !slices.ContainsFunc(slices.Collect(maps.Values(y.Results())), func(rows int) bool { return rows > 1 })
 }
 
 // longestPause returns the longest time, in seconds, from a delivery or a result to the next result.
@@ -218,7 +218,10 @@ func (t *trial) hasOpenInput(ctx context.Context) (open, known bool, err error) 
 // silence returns for how long a program that has not shown that it is done must be quiet. yields are its results.
 func (t *trial) silence(yields []judge.Yield) time.Duration {
 	pause := max(t.usualPause(), t.timeToCommit())
-	missing := slices.ContainsFunc(judge.Compare(t.learned.Yields, yields), func(w judge.Wrong) bool { return len(w.Lost) > 0 })
+	missing := false
+	for i := range yields {
+		missing = missing || yields[i].LacksAny(&t.learned.Yields[i])
+	}
 	hasTimer := t.learned.Pause > 2*t.settings.Quiet.Seconds() // whose period may be longer than the pause that was seen
 	if t.learned.CommitsLast && t.phase != rechecking || !t.learned.CommitsLast && hasTimer && missing {
 		return max(pause, t.settings.Patience())

@@ -30,8 +30,12 @@ func guessPlaces(m *match.Matcher, outputs []output) (places map[string]match.Pl
 	return places, omit
 }
 
-// texts returns the results of o, except for the records of a topic that name no input record.
+// texts returns the results of o, except for the records of a topic that name no input record, and the rows of --before that the
+// program has not changed.
 func (o *output) texts() (all []match.Result) {
+	if o.initial != nil {
+		return o.changedRows()
+	}
 	for i := range o.results {
 		if !o.topic || o.results[i].first != "" {
 			all = append(all, o.results[i].Result)
@@ -87,7 +91,7 @@ func (s *session) confirmPlaces(ctx context.Context, t *trial, l *plan.Learned) 
 				story.InLine(protocol.Shorten(ambiguous.Text, maxQuoted)), matchAdvice)
 		}
 	}
-	t.setYields(l, countAll(m, t.baseline.outputs, l.Places))
+	t.setYields(l, t.countAll(m, t.baseline.outputs, l.Places))
 	return nil
 }
 

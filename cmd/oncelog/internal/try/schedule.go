@@ -45,6 +45,7 @@ func (q *schedule) add(failures []plan.Failure) {
 func (q *schedule) isLate() bool { return !q.until.IsZero() && time.Now().After(q.until) }
 
 // isSettled reports whether the try needs no more failures, because each output has both lost and duplicated records.
+// The loss of a new group is not enough, because it may hide a likelier one.
 func (q *schedule) isSettled(try *verdict.Result) bool {
 	if !q.endsEarly || q.runs[0] == nil {
 		return false
@@ -52,7 +53,9 @@ func (q *schedule) isSettled(try *verdict.Result) bool {
 	r := verdict.Result{Settings: try.Settings, Learned: try.Learned, Tried: q.listed("")}
 	r.Effects, _ = verdict.Tally(r.Learned.Yields, r.Tried)
 	r.RequireEvidence()
-	return len(r.Effects) > 0 && !slices.ContainsFunc(r.Effects, func(e verdict.Effect) bool { return e.Guarantee != verdict.None })
+	return len(r.Effects) > 0 && !slices.ContainsFunc(r.Effects, func(e verdict.Effect) bool {
+		return e.Guarantee != verdict.None || e.Aborted == 0 && r.Tried[e.LostRun-1].HasNewGroup()
+	})
 }
 
 // order returns the indexes of the failures in the order of their start. A long outage or pause takes as long as many other
@@ -107,7 +110,7 @@ func (s *session) tryAll(ctx context.Context, chosen []plan.Failure) error {
 	}
 	runs, settled, whyUntried := q.runs, q.isSettled(s.result), "there was no time left for it"
 	if settled {
-		whyUntried = "the verdict could not get worse"
+		whyUntried = verdict.Settled
 	} else if ctx.Err() != nil {
 		whyUntried = "the try was interrupted"
 	}
@@ -203,7 +206,7 @@ func (s *session) repeatPairsAlone(ctx context.Context, q *schedule, n int) erro
 }
 
 // runMissing performs the runs that q lacks, at most concurrency at a time. When the time is over, it starts only the
-// control run. When the verdict is settled, it starts only the runs that stand beside it.
+// control run. When the verdict is settled, it starts only the runs that --transactional-input asks for.
 func (s *session) runMissing(ctx context.Context, q *schedule, concurrency int) error {
 	failures, runs := q.failures, q.runs
 	spare, paused := q.spareSlots(concurrency, s.slots), 0
@@ -227,7 +230,8 @@ func (s *session) runMissing(ctx context.Context, q *schedule, concurrency int) 
 			break
 		}
 		mu.Lock()
-		needless := !f.IsBeside(&s.Settings) && q.isSettled(s.result)
+		requested := s.Settings.TransactionalInput && f.Kind().Transactional
+		needless := !requested && q.isSettled(s.result)
 		skipped := needless || i > 0 && q.isLate()
 		if !skipped && f.Act == plan.LongPause {
 			paused++
@@ -331,7 +335,7 @@ func (q *schedule) listed(why string) (all []verdict.Run) {
 // processors, and the size of the input.
 func (s *session) concurrency() int {
 	outside := s.Settings.Before != "" || slices.ContainsFunc(s.Settings.Effects, config.IsOutside)
-	shared := outside && !s.Settings.OwnFolder || len(s.Settings.Uses) > 0 // a database or a file
+	shared := outside && !s.Settings.OwnFolder || len(s.Settings.Uses) > 0 || s.Settings.HasSlots() // a database or a file
 	if shared && s.slots == 0 || hasFixedPort(&s.Settings) {
 		return 1
 	}

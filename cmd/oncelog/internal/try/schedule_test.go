@@ -94,6 +94,10 @@ func TestATryEndsEarlyOnlyIfNoOutputHasAGuarantee(t *testing.T) {
 	if !q.isSettled(r) {
 		t.Error("the try goes on")
 	}
+	if q.runs[4].Failure.Act = plan.KillNewGroup; q.isSettled(r) {
+		t.Error("the loss of a new group ends the try")
+	}
+	q.runs[4].Failure.Act = plan.KillBefore
 	for _, run := range q.runs {
 		run.UnsentBatch = true
 	}
@@ -104,6 +108,25 @@ func TestATryEndsEarlyOnlyIfNoOutputHasAGuarantee(t *testing.T) {
 	}
 	if q.runs[4].Beside = true; q.isSettled(r) {
 		t.Error("a run beside the verdict ends the try")
+	}
+}
+
+func TestASettledTryLeavesOutInputFromTransactions(t *testing.T) {
+	key := []string{"order-1"}
+	s := &session{result: new(verdict.Result), Options: Options{Store: verdict.Store{Dir: t.TempDir()}}}
+	s.result.Settings.Inputs = []string{"orders"}
+	s.result.Learned.Yields = []judge.Yield{{Effect: "a", Counts: map[string]int{key[0]: 1}}}
+	q := &schedule{endsEarly: true}
+	q.add([]plan.Failure{{Act: plan.Nothing}, {Act: plan.KillBefore}, {Act: plan.TxnInput}, {Act: plan.TxnInputStop}})
+	q.runs[0] = &verdict.Run{N: 1, Failure: q.failures[0], Outcome: verdict.Kept}
+	q.runs[1] = &verdict.Run{N: 2, Outcome: verdict.Broken, Effects: []judge.Wrong{{Effect: "a", Lost: key, Doubled: key}}}
+	if err := s.runMissing(t.Context(), q, 1); err != nil {
+		t.Fatal(err)
+	}
+	s.result.Tried = q.listed(verdict.Settled)
+	s.result.SetTransactions(q.failures)
+	if n, what := s.result.Performed(), s.result.Transactions.What; n != 2 || !strings.Contains(what, verdict.Settled) {
+		t.Errorf("%d runs took place, want 2; with input from transactions: %s", n, what)
 	}
 }
 

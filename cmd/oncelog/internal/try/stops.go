@@ -80,7 +80,7 @@ func (t *trial) noteStop(ctx context.Context, missing []string, yields []judge.Y
 	}
 	stop.Record = stuckAt(lines, open, missing, about)
 	stop.Duplicate = !slices.Contains(missing, stop.Record) &&
-		slices.ContainsFunc(yields, func(y judge.Yield) bool { return y.Counts[stop.Record] > 0 })
+		slices.ContainsFunc(yields, func(y judge.Yield) bool { return y.Results()[stop.Record] > 0 })
 	t.recovery.stopped = stop
 	return err
 }

@@ -79,10 +79,14 @@ type trial struct {
 
 // A baselineState holds what only the baseline run needs.
 type baselineState struct {
-	advise       func(string)        // Options.Advise; nil once it was called
-	outputs      []output            // at the last count
-	omit         map[string][]string // see guessPlaces
-	ignoresReads bool                // Learned.IgnoresReads
+	advise       func(string) // Options.Advise
+	keepsKeyless bool         // see output.keyless
+	gaveAddress  bool         // the advice on the address was given
+	refusals     refusals
+	initial      map[string]*initialRows // by output
+	outputs      []output                // at the last count
+	omit         map[string][]string     // see guessPlaces
+	ignoresReads bool                    // Learned.IgnoresReads
 }
 
 // A failureState records how the failure of a run went.
@@ -167,6 +171,7 @@ func (t *trial) prepare(ctx context.Context) (err error) {
 	if err := t.before(ctx); err != nil {
 		return err
 	}
+	t.baseline.refusals.read = t.cluster.events.Last() // The requests of --before are not the program's.
 	if t.input, err = t.encode(ctx, t.input); err != nil || !slices.Contains(t.settings.Effects, "stdout") {
 		return err
 	}
@@ -253,7 +258,7 @@ func (t *trial) supervise(ctx context.Context, toCome bool) (over bool, err erro
 			return false, err
 		}
 	}
-	if err := errors.Join(t.printed.check(), t.checkPosts()); err != nil {
+	if err := errors.Join(t.checkRefusals(), t.printed.check(), t.checkPosts()); err != nil {
 		return false, err
 	}
 	t.adviseOnAddress()

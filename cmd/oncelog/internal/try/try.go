@@ -69,6 +69,7 @@ type session struct {
 	concurrent bool       // several runs execute concurrently
 	slots      int        // the number of runs that can each have their own services; 0 if they share them
 	freeSlots  slotPool
+	initial    map[string]*initialRows // by output
 
 	controlDone chan struct{} // closed when run 1 has ended; nil if it is not part of the session
 	single      atomic.Bool   // a second instance has exited, and no run has had two
@@ -190,7 +191,7 @@ func (s *session) trial(n int, begins phase) *trial {
 	return &trial{
 		settings: &s.result.Settings, plain: s.Input, input: s.Input, encoder: s.Encoder, guard: s.guard, concurrent: s.concurrent,
 		dir: s.Store.RunFolder(s.result.Try, n), phase: begins, forwarder: s.forwarder, schemas: s.schemas,
-		baseline: baselineState{advise: s.Advise}, slot: firstSlot,
+		baseline: baselineState{advise: s.Advise, initial: s.initial}, slot: firstSlot,
 	}
 }
 

@@ -64,8 +64,9 @@ With --uses, each write of a record gets an error, and some runs pause the progr
 session timeout, so that locks and marks in the database can expire.
 
 Runs that share a database go one after the other. To run them in parallel, write {slot} in
-the name of the database in the variable of --uses, and let --before create that database.
-{slot} becomes a number from 1 to 9 there, in --before, in --effects and in the arguments.
+the name of the database, and let --before create that database. The name can be in the
+variable of --uses, or in an argument, as in "env DB_NAME=shop_{slot} ./app". {slot} becomes
+a number from 1 to 9 there, in --before and in --effects.
 
 Two runs get their input from committed and aborted transactions. Their result stands beside
 the verdict. With --transactional-input, it counts in the verdict.
@@ -74,8 +75,8 @@ With --bad-records, it also says what the program does with records that it cann
 stop, skip them, put them aside, or lose others. The guarantee is judged without them.
 
 Exit codes: 0: the guarantee is as good as --expect, or nothing was expected. 1: it is
-not, the program stops, or it could not be tried; or it must lose no records, and bad ones
-kept it from processing good ones.`,
+not, a value differs, the program stops, or it could not be tried; or it must lose no
+records, and bad ones kept it from processing good ones.`,
 		Example: `  oncelog try --input orders --calls PAYMENTS_URL -- python billing.py
   oncelog try --input orders --expect at-least-once -- java -jar app.jar {brokers}
   oncelog try --post http://localhost:8080/orders --output orders -- ./api

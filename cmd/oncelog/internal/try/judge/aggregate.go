@@ -85,6 +85,7 @@ func (e *Observation) compared(yields []Yield) []Yield {
 // baseline returns the expected values, from the run without failures, and the actual values of this run.
 func (e *Observation) baseline(want, got *Yield) (*values.Baseline, values.Texts) {
 	b := &values.Baseline{Texts: want.Values, Initial: want.Initial, Ignore: e.Ignore, Inputs: e.inputValues}
+	b.InitialUnstable = want.InitialUnstable
 	b.LastValues = want.OwnKeys || slices.Contains(e.Aggregates, want.Effect)
 	if !want.OwnKeys || got.Values == nil {
 		return b, got.Values

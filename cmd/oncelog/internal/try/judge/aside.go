@@ -96,7 +96,7 @@ func (e *Observation) names(r *kgo.Record, key string) bool {
 
 func putAside(all []Wrong, w *Wrong, key, topic string) {
 	is := func(other string) bool { return other == key }
-	w.Lost = slices.DeleteFunc(w.Lost, is)
+	w.Lost, w.Unchanged = slices.DeleteFunc(w.Lost, is), slices.DeleteFunc(w.Unchanged, is)
 	w.Values = slices.DeleteFunc(w.Values, func(v Value) bool { return v.Key == key })
 	w.Aside = append(w.Aside, key)
 	w.AsideIn = topic

@@ -61,7 +61,7 @@ func compareCounts(want, got *Yield) Wrong {
 // count as content if they have a nonzero digit, because they may be a total.
 func (y *Yield) IsEmpty() bool {
 	isTotal := func(text string) bool { return strings.ContainsAny(text, "123456789") }
-	return y.Unchanged || len(y.Counts) == 0 && !slices.ContainsFunc(y.Values[""], isTotal)
+	return y.Unchanged || len(y.Counts)+len(y.Changes) == 0 && !slices.ContainsFunc(y.Values[""], isTotal)
 }
 
 // Assess compares the number, the values and the order of the run's results with those of the run without failures,
@@ -132,6 +132,7 @@ func (y *Yield) ComparesValues(source string) bool {
 
 func (e *Observation) compareValues(w *Wrong, want, got *Yield) {
 	b, texts := e.baseline(want, got)
+	e.compareWithInitial(w, b, texts)
 	if e.Control {
 		if want.ComparesValues(e.Sources[want.Effect]) {
 			for _, d := range e.changedTotals(b, texts) {
@@ -145,18 +146,20 @@ func (e *Observation) compareValues(w *Wrong, want, got *Yield) {
 		w.Reordered = b.Reordered(texts)
 	}
 	if want.ComparesValues(e.Sources[want.Effect]) {
-		redelivered, replaced := e.redeliveries(), b.Replaced(texts)
+		again, replaced := e.redeliveries(), b.Replaced(texts)
+		redelivered := func(key string) bool {
+			if key == "" { // a line without a key may depend on any record
+				return slices.ContainsFunc(e.Usual, func(y Yield) bool { return slices.ContainsFunc(inOrder(y.Results()), again) })
+			}
+			return again(key)
+		}
 		w.Lost, w.Doubled = union(w.Lost, replaced), union(w.Doubled, replaced)
 		for _, d := range b.Compare(texts, redelivered) {
 			if !slices.Contains(replaced, d.Key) {
 				w.addDifference(d)
 			}
 		}
-		keys := w.Differs
-		if slices.Contains(keys, "") { // a line without a key may depend on any record
-			keys = inOrder(want.Counts)
-		}
-		w.Repeated = slices.ContainsFunc(keys, redelivered)
+		w.Repeated = slices.ContainsFunc(w.Differs, redelivered)
 	}
 }
 
@@ -173,15 +176,18 @@ func union(keys, more []string) []string {
 func (w *Wrong) addDifference(d values.Difference) {
 	v := Value{Key: d.Key, Got: protocol.Shorten(d.Got, maxShownValue), Usual: protocol.Shorten(d.Want, maxShownValue), Ignore: d.Ignore}
 	switch {
+	case d.Kind != values.Lost && slices.Contains(w.Unchanged, d.Key): // the loss explains it
+		return
 	case d.Kind == values.Doubled:
 		v.Harm = Doubled
 		w.Doubled = append(w.Doubled, d.Key)
 	case d.Kind == values.Lost:
 		v.Harm = Lost
-		w.Lost = append(w.Lost, d.Key)
+		w.Lost = union(w.Lost, []string{d.Key})
 	case d.Key == "" && w.Broken(): // a total or a number of rows, which follows from the others
 		return
 	default:
+		v.Overshoots = d.Overshoots
 		w.Differs = append(w.Differs, d.Key)
 	}
 	w.Values = append(w.Values, v)

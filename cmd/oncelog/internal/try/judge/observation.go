@@ -5,6 +5,7 @@
 //
 //	observation.go what a run has observed; result.go what is found; text.go puts that into words
 //	compare.go     compares the results with those of the run without a failure
+//	initial.go     finds the lost updates and deletions of the rows that --before has left
 //	aggregate.go   finds the outputs in which only the last value of each key counts
 //	aside.go       excuses records that are in another topic; letters.go those with a share group's dead letter
 //	cause.go       finds the mistakes: loss.go, duplicate.go, servicecauses.go (outside Kafka), commits.go and sequence.go
@@ -153,7 +154,7 @@ func onlyDoubled(all []Wrong) (doubled []Wrong) {
 func (e *Observation) WithoutResult(yields ...Yield) (keys []string) {
 	has := map[int]bool{}
 	for i := range yields {
-		for key, n := range yields[i].Counts {
+		for key, n := range yields[i].Results() {
 			inputs := e.inputsOf(key)
 			for _, at := range inputs[:min(n, len(inputs))] {
 				has[at] = true

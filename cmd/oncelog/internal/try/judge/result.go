@@ -39,9 +39,14 @@ type Yield struct {
 	Counts map[string]int `json:"counts"`        // by the key of the input record
 	Raw    map[string]int `json:"raw,omitempty"` // of a topic: with the records of aborted transactions
 
-	Values    values.Texts `json:"values,omitempty"`    // the results themselves; nil if they are too large
+	Values    values.Texts `json:"values,omitzero"`     // the results themselves; nil if they are too large
 	Initial   values.Texts `json:"initial,omitempty"`   // the content that --before has put there
 	Unchanged bool         `json:"unchanged,omitempty"` // the program did not change Initial
+
+	// InitialUnstable has the fields of Initial that --before fills differently each time, such as a serial id.
+	InitialUnstable []string `json:"initial_unstable,omitempty"`
+	// Changes has the number of rows of each key that the program has added to Initial, updated or deleted. Counts has all rows.
+	Changes map[string]int `json:"changes,omitzero"`
 
 	OwnKeys bool `json:"own_keys,omitempty"` // its records name no input record, so they are listed under their own keys
 	// Last holds the last value of each key of a topic. It is indexed like Values, and omits the entries that equal those.
@@ -96,6 +101,8 @@ type Wrong struct {
 	Aside     []string `json:"put_aside,omitempty"` // keys that are missing, but are in the topic AsideIn
 	AsideIn   string   `json:"put_aside_in,omitempty"`
 	Repeated  bool     `json:"repeated,omitempty"` // a value differs, and the program had a reason to process its record twice
+	// Unchanged holds those keys of Lost that have a row which is still as --before left it.
+	Unchanged []string `json:"unchanged,omitempty"`
 	// Steps is what happened to the first record of each harm for which the run shows no cause.
 	Steps []string `json:"steps,omitempty"`
 	// DeadLetter explains why the dead letter of a key in Lost does not make up for the loss.
@@ -104,6 +111,13 @@ type Wrong struct {
 
 // Broken reports whether records were lost or duplicated, or aborted ones have results.
 func (w Wrong) Broken() bool { return len(w.Lost)+len(w.Doubled)+len(w.Aborted) > 0 }
+
+// MayHideLoss reports whether a value differs in a way that repeated work does not explain.
+func (w Wrong) MayHideLoss() bool {
+	return slices.ContainsFunc(w.Differs, func(key string) bool {
+		return !slices.ContainsFunc(w.Values, func(v Value) bool { return v.Key == key && v.Overshoots })
+	})
+}
 
 // isNotable reports whether w has any deviation to report, including those that do not break a guarantee.
 func (w Wrong) isNotable() bool {
@@ -117,6 +131,8 @@ type Value struct {
 	Got    string   `json:"got"`              // the number that shows the harm, or else the whole text
 	Usual  string   `json:"usual"`            // the same without a failure
 	Ignore []string `json:"ignore,omitempty"` // patterns for --ignore that would hide the difference
+	// Overshoots is set if the record was delivered again, and only numbers differ, which have moved further than without a failure.
+	Overshoots bool `json:"overshoots,omitempty"`
 }
 
 // A Stop describes a program that makes no progress after a failure has ended, also after a restart.

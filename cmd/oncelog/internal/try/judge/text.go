@@ -17,6 +17,7 @@ type Incident struct {
 	Lost   bool   // false if they were duplicated
 	value  *Value // of the first key, if a number shows the harm
 	calls  bool   // the effect is a service of --calls
+	old    bool   // the first key still has a row of --before
 	Other  string // describes the harm if it is neither a loss nor a duplicate
 }
 
@@ -34,7 +35,7 @@ func Incidents(wrong ...Wrong) (all []Incident) {
 }
 
 func (w *Wrong) incident(keys []string, harm Harm) Incident {
-	f := Incident{Effect: w.Effect, Keys: keys, Lost: harm == Lost, calls: w.Calls}
+	f := Incident{Effect: w.Effect, Keys: keys, Lost: harm == Lost, calls: w.Calls, old: slices.Contains(w.Unchanged, keys[0])}
 	if at := slices.IndexFunc(w.Values, func(v Value) bool { return v.Key == keys[0] && v.Harm == harm }); at >= 0 {
 		f.value = &w.Values[at]
 	}
@@ -88,6 +89,8 @@ func (f Incident) String() string {
 		return fmt.Sprintf("%s never reached %s", story.ListOf(f.Keys, len(f.Keys)), effect)
 	case f.calls:
 		return fmt.Sprintf("%s reached %s twice", story.ListOf(f.Keys, len(f.Keys)), effect)
+	case f.Lost && f.old:
+		return fmt.Sprintf("%s unchanged in %s", Subject(f.Keys), effect)
 	case f.Lost:
 		return fmt.Sprintf("%s missing from %s", Subject(f.Keys), effect)
 	}

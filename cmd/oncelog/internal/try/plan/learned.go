@@ -94,7 +94,7 @@ func (l *Learned) Commits() bool {
 func (l *Learned) CountOut() {
 	l.Out = 0
 	for _, y := range l.Yields {
-		for _, n := range y.Counts {
+		for _, n := range y.Results() {
 			if !y.Unchanged {
 				l.Out += n
 			}

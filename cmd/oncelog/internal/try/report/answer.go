@@ -47,7 +47,7 @@ func Write(r *verdict.Result, w io.Writer) {
 // WriteDuration prints to w how long the runs took, and how many of them the counts of the verdict refer to.
 func WriteDuration(r *verdict.Result, w io.Writer) {
 	took := time.Duration(r.Seconds * float64(time.Second)).Round(time.Second)
-	fmt.Fprintf(w, "Runs 1 to %d took %v. The verdict counts %d of them.\n", r.LastRun(), took, r.Runs)
+	fmt.Fprintf(w, "%s took %v. The verdict counts %d of them.\n", protocol.Count(r.Performed(), "run"), took, r.Runs)
 }
 
 // writeVerdicts prints the verdict on each output. A condition that all outputs share is printed once, below the last.
@@ -80,7 +80,13 @@ func writeProofs(r *verdict.Result, w io.Writer) bool {
 	for i := range r.Effects {
 		e := &r.Effects[i]
 		for _, n := range proofs(e) {
-			run := &r.Tried[n-1]
+			run := new(r.Tried[n-1])
+			if slices.Contains(runs, n) { // A stop belongs to no output, so it is printed once.
+				run.Stops = nil
+			}
+			if harm(run, e.Name) == "" {
+				continue
+			}
 			fmt.Fprintf(w, "  run %-3d %s: %s\n", n, harm(run, e.Name), run.What)
 			writeDetails(run, w, run.Wrong(e.Name))
 			writeCauses(w, slices.Concat(e.CausesIn(n), whyStops(run)))

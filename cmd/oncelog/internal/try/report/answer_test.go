@@ -86,10 +86,12 @@ func TestNoGuaranteeListsNoFailures(t *testing.T) {
 	}
 }
 
-func TestTheDurationRelatesTheNumbersOfRunsToTheirCount(t *testing.T) {
+func TestTheDurationCountsTheRunsThatTookPlace(t *testing.T) {
+	runs := make([]verdict.Run, 27)
+	runs[3], runs[4] = verdict.Run{Outcome: verdict.Untried}, verdict.Run{Outcome: verdict.Untried, Seconds: 2}
 	var text strings.Builder
-	WriteDuration(&verdict.Result{Seconds: 61.6, Runs: 24, Tried: make([]verdict.Run, 27), DuplicateEvent: &verdict.Run{N: 28}}, &text)
-	if want := "Runs 1 to 28 took 1m2s. The verdict counts 24 of them.\n"; text.String() != want {
+	WriteDuration(&verdict.Result{Seconds: 61.6, Runs: 24, Tried: runs, DuplicateEvent: &verdict.Run{N: 28}}, &text)
+	if want := "27 runs took 1m2s. The verdict counts 24 of them.\n"; text.String() != want {
 		t.Errorf("got %q, want %q", &text, want)
 	}
 }
@@ -132,6 +134,20 @@ func TestAChangedStatusGetsStepsAndNoGuess(t *testing.T) {
 		for part, want := range map[string]bool{"Step 2: Writes a to orders.DLT": true, "A sum": isNumber, "--ignore": isNumber} {
 			if strings.Contains(text.String(), part) != want {
 				t.Errorf("want %q: %t, in\n%s", part, want, &text)
+			}
+		}
+	}
+}
+
+func TestAStopIsPrintedOnceForAllOutputs(t *testing.T) {
+	for doubled := range 2 {
+		run := judged(1, verdict.Broken, 0, doubled)
+		run.Stops, run.Causes = &judge.Stop{Record: "a", Error: "boom"}, []judge.Cause{{What: "It is stuck."}}
+		r := &verdict.Result{Tried: []verdict.Run{run}}
+		r.Effects, r.Runs = verdict.Tally([]judge.Yield{{Effect: "rows", Counts: oneReceipt[0].Counts}, oneReceipt[0]}, r.Tried)
+		for part, want := range map[string]int{"stops at a": 1, "boom": 1, "It is stuck.": 1, "in receipts twice": doubled} {
+			if got := strings.Count(answer(r), part); got != want {
+				t.Errorf("%q is there %d times, want %d:%s", part, got, want, answer(r))
 			}
 		}
 	}

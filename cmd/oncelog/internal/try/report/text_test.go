@@ -123,6 +123,9 @@ func TestWhatFailsExpect(t *testing.T) {
 	stops := with(judged(2, verdict.Broken, 0, 0), func(r *verdict.Run) { r.Stops = &judge.Stop{Record: "a"} })
 	differs := with(judged(2, verdict.Broken, 0, 0),
 		func(r *verdict.Run) { r.Effects = []judge.Wrong{{Effect: "receipts", Differs: []string{"a"}}} })
+	counter := with(judged(1, verdict.Broken, 0, 0), func(r *verdict.Run) {
+		r.Effects = []judge.Wrong{{Effect: "receipts", Differs: []string{"a"}, Values: []judge.Value{{Key: "a", Overshoots: true}}}}
+	})
 	reordered := with(judged(2, verdict.Kept, 0, 0),
 		func(r *verdict.Run) { r.Effects = []judge.Wrong{{Effect: "receipts", Reordered: []string{"a"}}} })
 	unfinished := with(judged(2, verdict.Late, 0, 0), func(r *verdict.Run) { r.Unfinished = true })
@@ -135,8 +138,10 @@ func TestWhatFailsExpect(t *testing.T) {
 	}{
 		"stops":                   {[]verdict.Run{kept, stops}, "STOPS", "", false, false},
 		"stops, and duplicates":   {[]verdict.Run{doubled, stops}, "AT LEAST ONCE, AND STOPS", verdict.AtLeastOnce, false, false},
-		"differs":                 {[]verdict.Run{kept, differs}, "DIFFERS", "", true, false},
-		"differs, and duplicates": {[]verdict.Run{doubled, differs}, "AT LEAST ONCE", verdict.AtLeastOnce, true, false},
+		"differs":                 {[]verdict.Run{kept, differs}, "DIFFERS", "", false, false},
+		"differs, and duplicates": {[]verdict.Run{doubled, differs}, "AT LEAST ONCE", verdict.AtLeastOnce, false, false},
+		"a counter":               {[]verdict.Run{counter}, "DIFFERS", "", true, false},
+		"a counter, and a status": {[]verdict.Run{counter, differs}, "DIFFERS", "", false, false},
 		"another order":           {[]verdict.Run{kept, reordered}, "EFFECTIVELY ONCE", verdict.EffectivelyOnce, true, true},
 		"a run did not end":       {[]verdict.Run{kept, unfinished}, "EFFECTIVELY ONCE SO FAR", verdict.EffectivelyOnce, false, false},
 		"a crash before the step": {[]verdict.Run{kept, judged(2, verdict.Crashed, 0, 0)}, "EFFECTIVELY ONCE SO FAR", verdict.EffectivelyOnce,
@@ -151,9 +156,14 @@ func TestWhatFailsExpect(t *testing.T) {
 		if e.Title() != c.title || e.Guarantee != c.guarantee || atLeast != c.atLeast || exactly != c.exactly {
 			t.Errorf("%s: %s (%q); at-least-once passes: %t, effectively-once: %t", name, e.Title(), e.Guarantee, atLeast, exactly)
 		}
-		var cases strings.Builder
-		if err := JUnit(r, &cases, verdict.EffectivelyOnce); err != nil || strings.Contains(cases.String(), "<failure") == c.exactly {
-			t.Errorf("%s: JUnit disagrees with the exit code (%v):\n%s", name, err, cases.String())
+		if why := r.Fails(verdict.AtMostOnce); c.title == "DIFFERS" && !strings.Contains(why, "--ignore") {
+			t.Errorf("%s: at-most-once fails with %q", name, why)
+		}
+		for expected, passes := range map[verdict.Guarantee]bool{verdict.AtLeastOnce: c.atLeast, verdict.EffectivelyOnce: c.exactly} {
+			var cases strings.Builder
+			if err := JUnit(r, &cases, expected); err != nil || strings.Contains(cases.String(), "<failure") == passes {
+				t.Errorf("%s: JUnit disagrees with the exit code (%v):\n%s", name, err, cases.String())
+			}
 		}
 		if text, err := json.Marshal(e); err != nil || strings.Contains(string(text), `"guarantee"`) != (c.guarantee != "") {
 			t.Errorf("%s: %s, %v", name, text, err)

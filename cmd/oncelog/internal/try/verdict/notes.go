@@ -7,6 +7,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
@@ -32,6 +33,10 @@ func Notes(r *Result) (notes []string) {
 		text := "Nothing was written to %s without a failure, so it has no verdict."
 		if slices.Contains(r.Learned.Topics(), name) {
 			text = "No record in %s names an input record, so it has no verdict. If it holds totals, try it as the only --output."
+		}
+		isCall := func(s story.Step) bool { return s.API == story.APICall && s.Service == name && !s.OnlyReads() }
+		if slices.ContainsFunc(r.Learned.Steps, isCall) {
+			text = "The requests to %s named no input record, so it has no verdict. oncelog does not read a compressed body."
 		}
 		notes = append(notes, fmt.Sprintf(text, protocol.Shorten(name, judge.MaxName)))
 	}

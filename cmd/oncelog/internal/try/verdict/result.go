@@ -74,7 +74,7 @@ type Effect struct {
 	Lost        int           `json:"lost"`                          // runs in which a record had fewer results than without a failure
 	Doubled     int           `json:"doubled"`                       // runs in which a record had more
 	Uncommitted int           `json:"doubled_uncommitted,omitempty"` // runs in which only readers of uncommitted records find some twice
-	LostRun     int           `json:"lost_run,omitempty"`            // the simplest run with a loss; 0 if none
+	LostRun     int           `json:"lost_run,omitempty"`            // the likeliest and simplest run with a loss; 0 if none
 	DoubledRun  int           `json:"doubled_run,omitempty"`         // the simplest run with a duplicate; 0 if none
 	Open        []judge.Harm  `json:"open,omitempty"`                // harms that were not seen, but that an untried failure could cause
 	Cause       string        `json:"cause,omitempty"`               // the name of the first cause, such as "commit-before-work"

@@ -157,6 +157,17 @@ func (r *Result) LastRun() int {
 	return last
 }
 
+// Performed returns the number of runs that took place after the baseline run.
+func (r *Result) Performed() int {
+	n := r.LastRun()
+	for i := range r.Tried {
+		if one := &r.Tried[i]; one.Outcome == Untried && one.Seconds == 0 {
+			n--
+		}
+	}
+	return n
+}
+
 // Story reads the stored log of a run's requests and process events.
 func (s Store) Story(try string, run int) (lines []story.Line, err error) {
 	return ReadStory(s.RunFolder(try, run))

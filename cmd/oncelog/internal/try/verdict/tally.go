@@ -76,6 +76,10 @@ func (e *Effect) add(runs []Run, r *Run) {
 		e.Doubled++
 		e.DoubledRun = e.clearer(runs, e.DoubledRun, r.N, judge.Doubled, func(w judge.Wrong) int { return len(w.Doubled) })
 	}
+	if len(w.Differs) > 0 {
+		e.Differs++
+		e.DiffersRun = e.clearer(runs, e.DiffersRun, r.N, "", func(judge.Wrong) int { return 0 })
+	}
 	count := func(n, simplest *int, happened bool) {
 		if happened {
 			*n++
@@ -84,20 +88,33 @@ func (e *Effect) add(runs []Run, r *Run) {
 	}
 	count(&e.Aborted, &e.AbortedRun, len(w.Aborted) > 0)
 	count(&e.Stops, &e.StopsRun, r.Stops != nil)
-	count(&e.Differs, &e.DiffersRun, len(w.Differs) > 0)
 	count(&e.Reordered, &e.ReorderedRun, len(w.Reordered) > 0)
 	count(&e.Aside, &e.AsideRun, len(w.Aside) > 0)
 }
 
-// clearer is like simpler, but first prefers a run that shows a cause of the harm in the output e.
+// HasNewGroup reports whether the run's failure needs a group that has never committed. That happens once in a service's life.
+func (r *Run) HasNewGroup() bool { return r.Failure.Act == plan.KillNewGroup }
+
+// clearer is like simpler, but first prefers a failure that can happen on any day, and then a run that shows a cause of the harm
+// in the output e. The harm "" is a value that differs, of which it first prefers one that may be a loss.
 func (e *Effect) clearer(runs []Run, a, b int, harm judge.Harm, size func(judge.Wrong) int) int {
-	switch explainsA, explainsB := len(e.causesOf(runs, a, harm)) > 0, len(e.causesOf(runs, b, harm)) > 0; {
-	case explainsA == explainsB:
-		return simpler(runs, a, b, size)
-	case explainsA:
-		return a
+	if a == 0 {
+		return b
 	}
-	return b
+	for _, isPreferred := range []func(n int) bool{
+		func(n int) bool { return harm == "" && runs[n-1].Wrong(e.Name).MayHideLoss() },
+		func(n int) bool { return !runs[n-1].HasNewGroup() },
+		func(n int) bool { return len(e.causesOf(runs, n, harm)) > 0 },
+	} {
+		switch {
+		case isPreferred(a) == isPreferred(b):
+		case isPreferred(a):
+			return a
+		default:
+			return b
+		}
+	}
+	return simpler(runs, a, b, size)
 }
 
 // simpler returns whichever of the run numbers a and b is the clearer example of a fault, or b if a is 0. It prefers,

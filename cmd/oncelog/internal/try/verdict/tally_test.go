@@ -8,6 +8,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 )
 
 // oneReceipt is the result of a program in a run without a failure.
@@ -173,6 +174,28 @@ func TestNeverCommittingIsTheOnlyCause(t *testing.T) {
 	for _, effect := range effects {
 		if len(effect.Causes) != 1 || effect.Cause != "never-commits" || !strings.HasPrefix(effect.Causes[0].Advice, "Call CommitMessages") {
 			t.Errorf("%s: %+v", effect.Name, effect.Causes)
+		}
+	}
+}
+
+func TestTheLossOfANewGroupIsCitedLast(t *testing.T) {
+	for _, act := range []plan.Act{plan.KillApplied, "unavailable", "down-long", "down-killed"} {
+		for rare := range 2 {
+			runs := []Run{judged(1, Broken, 5, 0), judged(2, Broken, 5, 0)}
+			runs[rare].Failure.Act, runs[1-rare].Failure.Act = plan.KillNewGroup, act
+			runs[rare].Causes = []judge.Cause{{Name: "starts-at-end", Harm: judge.Lost, Effects: []string{"receipts"}}}
+			if effects, _ := Tally(oneReceipt, runs); effects[0].LostRun != runs[1-rare].N {
+				t.Errorf("the new group of run %d is cited instead of %s", rare+1, act)
+			}
+		}
+	}
+}
+
+func TestCallsWithoutARecordAreNotCalledMissing(t *testing.T) {
+	for service, want := range map[string]string{"API": "The requests to API named no input record", "OTHER": "Nothing was written to API"} {
+		r := &Result{Empty: []string{"API"}, Learned: plan.Learned{Steps: []story.Step{{API: story.APICall, Service: service, Word: "POST"}}}}
+		if got := Notes(r); !strings.HasPrefix(got[0], want) {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -27,10 +27,7 @@ func (r *Result) SetTransactions(planned []plan.Failure) {
 	t := &Transactions{Outcome: Kept, What: "no aborted record had a result."}
 	r.Transactions = t
 	for _, act := range []plan.Act{plan.TxnInput, plan.TxnInputStop} {
-		run := Run{Problem: "--runs or --budget left no run for it"}
-		if r.Interrupted() {
-			run.Problem = "the try was interrupted"
-		}
+		run := Run{Problem: r.whyEnded()}
 		if at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.Failure.Act == act }); at >= 0 {
 			run = r.Tried[at]
 		} else if act == plan.TxnInputStop && !slices.ContainsFunc(planned, func(f plan.Failure) bool { return f.Act == act }) {
@@ -48,6 +45,22 @@ func (r *Result) SetTransactions(planned []plan.Failure) {
 			t.Outcome, t.What = Untried, when+"not checked, because "+run.Problem+"."
 		}
 	}
+}
+
+// Settled is the Problem of a run that was left out because no output had a guarantee left.
+const Settled = "the verdict could not get worse"
+
+// whyEnded returns why r.Tried lacks the last runs of the plan.
+func (r *Result) whyEnded() string {
+	var now Result
+	now.Effects, _ = Tally(r.Learned.Yields, r.Tried)
+	switch {
+	case r.Interrupted():
+		return "the try was interrupted"
+	case r.Settings.Runs == 0 && !r.CutShort && len(now.Effects) > 0 && !now.HasGuaranteeLeft():
+		return Settled
+	}
+	return "--runs or --budget left no run for it"
 }
 
 // ownHarms describes what went wrong in run, whose input comes from transactions, unless its failure alone may explain it.

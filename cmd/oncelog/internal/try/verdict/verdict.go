@@ -28,8 +28,9 @@ func (r *Result) Fails(expected Guarantee) string {
 			return fmt.Sprintf("%s is %s, but --expect is %s", e.Name, e.Guarantee, expected)
 		case e.Stops > 0:
 			return fmt.Sprintf("the program stops in run %d, but --expect is %s", e.StopsRun, expected)
-		case e.Differs > 0 && expected == EffectivelyOnce:
-			return fmt.Sprintf("%s differs in run %d, but --expect is %s", e.Name, e.DiffersRun, expected)
+		case e.Differs > 0 && expected.forbidsDifference(r.Tried[e.DiffersRun-1].Wrong(e.Name)):
+			return fmt.Sprintf("%s differs in run %d, which may be a loss or a duplicate, but --expect is %s. "+
+				"If the value may change, leave it out with --ignore", e.Name, e.DiffersRun, expected)
 		}
 		if why := e.failsWithoutGuarantee(expected); why != "" {
 			return why
@@ -62,7 +63,8 @@ func (r *Result) Unproven(expected Guarantee) string {
 	for i := range r.Effects {
 		e := &r.Effects[i]
 		if e.Differs > 0 {
-			return fmt.Sprintf("%s differs in run %d, which may be a loss or a duplicate.", e.Name, e.DiffersRun)
+			return fmt.Sprintf("%s differs in run %d, where a record was delivered again. If the value may change, use --ignore.",
+				e.Name, e.DiffersRun)
 		}
 		if slices.ContainsFunc(e.Open, expected.forbids) {
 			return r.Shortfall()
@@ -100,5 +102,10 @@ func Breaks(w *judge.Wrong, expected Guarantee) bool {
 	case len(w.Aborted) > 0:
 		return expected != "" && expected != None
 	}
-	return len(w.Differs) > 0 && expected == EffectivelyOnce
+	return expected.forbidsDifference(*w)
+}
+
+// forbidsDifference reports whether a value in w differs in a way that may break g.
+func (g Guarantee) forbidsDifference(w judge.Wrong) bool {
+	return len(w.Differs) > 0 && g.forbids(judge.Doubled) || w.MayHideLoss() && g.forbids(judge.Lost)
 }

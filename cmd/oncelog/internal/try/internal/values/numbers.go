@@ -194,6 +194,31 @@ func byDirection(move, change float64, redelivered bool) Kind {
 	return Other
 }
 
+// overshoots reports whether the pairs of key differ only in numbers that have moved further than without a failure, as a counter
+// of attempts does. A number that falls short, or another word, may be work that was left half done.
+func (b *Baseline) overshoots(key string, pairs []pair) bool {
+	usual, initial := b.final(key, b.Texts[key]), b.final(key, b.Initial[key])
+	return allNumbers(pairs, func(label string, change float64) bool {
+		to, _ := total(usual, label)
+		from, _ := total(initial, label) // 0 for a row that did not exist
+		return (change < 0) == (to < from)
+	})
+}
+
+// allNumbers reports whether each field that differs in the pairs is a number, and fits accepts its deviation from the baseline.
+func allNumbers(pairs []pair, fits func(label string, change float64) bool) bool {
+	for _, p := range pairs {
+		for _, label := range p.labels {
+			got, isNumber := number(p.got.fields[label].value)
+			want, wasNumber := number(p.want.fields[label].value)
+			if !isNumber || !wasNumber || !fits(label, got-want) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 // varies reports whether the values of moves, the per-key changes of a field, are not all equal, which shows that the
 // field depends on each key's input.
 func varies(moves map[string]float64) bool {

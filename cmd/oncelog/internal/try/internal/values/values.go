@@ -3,6 +3,7 @@
 // fields.go splits a text into fields, values.go finds those that differ, numbers.go decides whether a changed number is
 // a duplicate or a loss, order.go compares the order of a key's results, and replaced.go finds a loss behind a duplicate.
 // offsets.go finds the fields that contain an offset, and totals.go the totals that were carried over or started over.
+// initial.go compares rows with those that were there before the program started.
 // docs/internals/decisions/0605-try.md explains the rules.
 package values
 
@@ -22,6 +23,8 @@ type Baseline struct {
 	Initial  Texts    // the contents before the program started
 	Unstable []string // the labels of fields that differ between runs without a failure
 	Ignore   []*regexp.Regexp
+	// InitialUnstable has the labels of the fields of Initial that differ from run to run.
+	InitialUnstable []string
 	// LastValues is set if Texts has only the last value of each key of a topic. No field is then taken for a serial id.
 	LastValues bool
 	// Inputs returns the values of the input records that a key's results come from.
@@ -40,10 +43,11 @@ const (
 
 // A Difference is a result that differs from the baseline.
 type Difference struct {
-	Key       string
-	Kind      Kind
-	Got, Want string   // the texts; for Doubled and Lost, the numbers
-	Ignore    []string // for Other: patterns that would hide it
+	Key        string
+	Kind       Kind
+	Got, Want  string   // the texts; for Doubled and Lost, the numbers
+	Ignore     []string // for Other: patterns that would hide it
+	Overshoots bool     // for Other: the record was redelivered, and only numbers differ, which have all moved further
 }
 
 // maxPaired limits the changed rows of a key that are paired by similarity, which takes quadratic time.
@@ -236,6 +240,7 @@ func (b *Baseline) Compare(got Texts, redelivered func(key string) bool) (all []
 		d, known := explained[key]
 		if !known {
 			d = pairs[key][0].difference(key, skip)
+			d.Overshoots = redelivered(key) && b.overshoots(key, pairs[key])
 		}
 		all = append(all, d)
 	}
