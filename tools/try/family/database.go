@@ -23,7 +23,8 @@ type order struct {
 // time. A request is "INSERT UNIQUE ORDERS", where UNIQUE is true or false, and ORDERS is a JSON array. With UPDATE in
 // place of INSERT, the table has only the last event of each key, and UNIQUE rejects an older one.
 type database struct {
-	file string
+	file   string
+	update update // if it is not zero, each request applies it instead
 
 	mu     sync.Mutex // guards the file and serial
 	serial int
@@ -73,7 +74,9 @@ func (d *database) insert(request string) error {
 	}
 	for _, o := range orders {
 		d.serial++
-		if command == "UPDATE" {
+		if command == d.update.command {
+			table = d.update.apply(table, o)
+		} else if command == "UPDATE" {
 			table = upsert(table, o, unique)
 		} else if !unique || !strings.Contains(string(table), fmt.Sprintf("|%d|", o.Event)) {
 			table = fmt.Appendf(table, "%d|%v|%d|%d|%s\n", d.serial, o.Key, o.Quantity, o.Event,

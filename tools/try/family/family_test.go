@@ -121,3 +121,16 @@ func TestEachProgramHasItsRecording(t *testing.T) {
 		}
 	}
 }
+
+func TestEachUpdateHasACorrectAndAFaultyConsumer(t *testing.T) {
+	guarantees := map[string]string{}
+	for _, name := range updaters {
+		c := mustParse(t, name)
+		guarantees[c["variant"]] += c.guarantee() + " "
+	}
+	for name := range updates {
+		if got := guarantees[name]; got != "effectively-once at-most-once " {
+			t.Errorf("the consumers with the variant %s are %s", name, got)
+		}
+	}
+}

@@ -57,12 +57,15 @@ func (j *judge) try(ctx context.Context, c combination, dir string) (v verdict, 
 	defer cancel()
 	cmd := exec.CommandContext(ctx, j.oncelog, j.arguments(c)...)
 	if c.is("result", "database") {
+		if err := os.WriteFile(filepath.Join(dir, "initial"), initialTable(c), 0o644); err != nil {
+			return v, err
+		}
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			return v, err
 		}
 		defer l.Close()
-		go (&database{file: filepath.Join(dir, "table")}).serve(l)
+		go (&database{file: filepath.Join(dir, "table"), update: updates[c["variant"]]}).serve(l)
 		cmd.Env = append(os.Environ(), databaseVariable+"="+l.Addr().String())
 	}
 	var stderr bytes.Buffer
@@ -82,17 +85,25 @@ func (j *judge) arguments(c combination) []string {
 	all := append([]string{"try", "-o", "json", "--input", inputTopic, "--data", "orders.jsonl", "--key-field", "order"}, j.flags...)
 	all = append(all, map[string][]string{
 		"topic":    {"--output", resultTopic},
-		"database": {"--uses", databaseVariable, "--before", ": > table", "--effects", "cat table"},
+		"database": {"--uses", databaseVariable, "--before", "cp initial table", "--effects", "cat table"},
 		"calls":    {"--calls", callsVariable},
 	}[c["result"]]...)
 	return append(all, "--topic", retryTopic, "--topic", deadTopic, "--", j.consumer, consumeCommand, c.String())
 }
 
-func writeInput(c combination, file string) error {
-	var lines bytes.Buffer
+// orders returns the input of c.
+func orders(c combination) (all []order) {
 	for n := range records {
 		o := order{Event: 1001 + n, Quantity: 1 + n%5}
 		o.Key = map[string]any{"text": fmt.Sprint("order-", n+1), "numbers": n + 1, "repeated": fmt.Sprint("account-", 1+n%6)}[c["keys"]]
+		all = append(all, o)
+	}
+	return all
+}
+
+func writeInput(c combination, file string) error {
+	var lines bytes.Buffer
+	for _, o := range orders(c) {
 		if err := json.NewEncoder(&lines).Encode(o); err != nil {
 			return err
 		}

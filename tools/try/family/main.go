@@ -2,7 +2,7 @@
 // sinks.go) has a switch for each way in which real consumers differ (switches.go), and truth.go derives the guarantee of
 // each combination. If oncelog try disagrees, settle it from the files of the runs, never by changing truth.go alone.
 //
-//	family [FLAG...]                 tries combinations that cover every valid pair of switches
+//	family [FLAG...]                 tries combinations that cover every valid pair of switches, and those of updates.go
 //	family [FLAG...] -draw 20        tries others, at random
 //	family [FLAG...] COMBINATION...  tries these, such as timer,after,retry,calls,no,many,numbers,finish,safe
 //	family [FLAG...] -record DIR [NAME...]  tries the programs of hazards.go, and stores their deciding runs
@@ -77,26 +77,27 @@ func run() (err error) {
 	return j.tryAll(ctx, all, *dir, *jobs)
 }
 
-// selected returns the named combinations, or else n random ones, or else those that cover all pairs.
+// selected returns the named combinations, or else n random ones, or else those that cover all pairs and the updaters.
 func selected(names []string, n int, seed uint64) (all []combination, err error) {
+	switch {
+	case len(names) > 0:
+	case n > 0:
+		fmt.Println("seed", seed)
+		return draw(n, seed), nil
+	default:
+		all, names = pairwise(), updaters
+	}
 	for _, name := range names {
 		c, err := parse(name)
 		if err != nil {
 			return nil, err
 		}
-		if c["variant"] != "" {
+		if c["variant"] != "" && !c.changesRows() {
 			return nil, fmt.Errorf("%s has a variant, so it can only be tried with -record", name)
 		}
 		all = append(all, c)
 	}
-	switch {
-	case len(all) > 0:
-		return all, nil
-	case n > 0:
-		fmt.Println("seed", seed)
-		return draw(n, seed), nil
-	}
-	return pairwise(), nil
+	return all, nil
 }
 
 // tryAll prints a line for each combination, and returns an error unless all got their true verdict.

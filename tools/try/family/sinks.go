@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -91,7 +92,7 @@ func (p *consumer) insert(ctx context.Context, records []*kgo.Record) error {
 		return err
 	}
 	defer conn.Close()
-	command := "INSERT"
+	command := cmp.Or(updates[p.combination["variant"]].command, "INSERT")
 	if p.has("upsert") {
 		command = "UPDATE"
 	}

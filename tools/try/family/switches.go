@@ -24,7 +24,7 @@ var switches = []struct {
 	{"setting", []string{"safe", "acks-1", "read-uncommitted", "tv1"}},
 }
 
-// A combination has a value for each switch, by its name. A program of hazards.go may also have a "variant".
+// A combination has a value for each switch, by its name. A program of hazards.go or updates.go may also have a "variant".
 type combination map[string]string
 
 // String returns the values in the order of the switches, such as "one,after,retry,topic,no,one,text,none,safe".
@@ -40,8 +40,8 @@ func (c combination) String() string {
 // parse returns the valid combination whose String is text.
 func parse(text string) (combination, error) {
 	text, variant, varies := strings.Cut(text, "+")
-	if varies && !slices.Contains(variants, variant) {
-		return nil, fmt.Errorf("the variant %q must be one of %v", variant, variants)
+	if all := slices.Concat(variants, slices.Sorted(maps.Keys(updates))); varies && !slices.Contains(all, variant) {
+		return nil, fmt.Errorf("the variant %q must be one of %v", variant, all)
 	}
 	c, values := combination{"variant": variant}, strings.Split(text, ",")
 	for i, s := range switches {
@@ -65,6 +65,7 @@ func (c combination) valid() bool {
 	case c.is("dedup", "yes") && c.is("result", "topic"): // a topic has no unique key
 	case c.is("setting", "acks-1") && (c.is("commit", "transaction") || !c.produces()): // a transaction requires acks=all
 	case c.is("setting", "tv1") && !c.is("commit", "transaction"):
+	case c.changesRows() && (!c.is("result", "database") || c.is("dedup", "no")): // an update of a row is idempotent
 	default:
 		return true
 	}
