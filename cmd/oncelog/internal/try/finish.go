@@ -90,6 +90,9 @@ func (t *trial) workToEnd(ctx context.Context, restarted bool) (stalled bool, er
 	if err == nil {
 		err = t.settle(ctx)
 	}
+	if err == nil && !t.control && !restarted {
+		err = t.awaitTimerIfMissing(ctx)
+	}
 	switch {
 	case errors.Is(err, errStalled):
 		return true, nil

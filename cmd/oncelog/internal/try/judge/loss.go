@@ -20,6 +20,9 @@ const markedBeforeSend = "marked-before-send"
 // ProvesLoss reports whether c explains a loss that cannot be a mere delay.
 func (c Cause) ProvesLoss() bool { return c.Harm == Lost && c.Name != markedBeforeSend }
 
+// IgnoresError reports whether c is that the program goes on after the error of a service.
+func (c Cause) IgnoresError() bool { return c.Name == "ignores-service-error" }
+
 // A loss is the evidence on an input record whose result is missing from one output.
 type loss struct {
 	*Observation

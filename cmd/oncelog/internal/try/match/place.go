@@ -159,8 +159,10 @@ func (m *Matcher) Confirm(results, fewer []Result, omitted []string) (p Place, e
 	for _, c := range m.candidates(fewer) {
 		after[c.label] = c.results
 	}
+	hasAllKeys := map[string]bool{} // A field with only some keys, such as the day of a date, can follow them by chance.
 	for _, c := range m.candidates(results) {
 		if c.follows(after[c.label], omitted) {
+			hasAllKeys[c.label] = len(c.results) == len(m.Keys)
 			p.Fields = append(p.Fields, c.label)
 			p.Many = p.Many || c.many
 		}
@@ -171,7 +173,8 @@ func (m *Matcher) Confirm(results, fewer []Result, omitted []string) (p Place, e
 		}
 		fields := m.fields(r)
 		for _, label := range p.Fields {
-			if keys := fields[label]; len(keys) > 0 && !p.Many && keys[0] != m.At(p, r)[0] {
+			isOverruled := hasAllKeys[p.Fields[0]] && !hasAllKeys[label] && len(fields[p.Fields[0]]) > 0
+			if keys := fields[label]; len(keys) > 0 && !p.Many && !isOverruled && keys[0] != m.At(p, r)[0] {
 				return p, &AmbiguousError{r.Text, []string{m.At(p, r)[0], keys[0]}}
 			}
 		}

@@ -154,3 +154,19 @@ func TestResultsWithoutTheFieldStillCount(t *testing.T) {
 		t.Errorf("%+v counts %v", place, got)
 	}
 }
+
+func TestAFieldWithAllKeysOverrulesADate(t *testing.T) {
+	var keys []string
+	var all, fewer []Result
+	for n := 1; n <= 12; n++ {
+		row := Result{Text: fmt.Sprintf("%d|Ann|1990-03-%d", n, 9+n)}
+		if keys, all = append(keys, fmt.Sprint(n)), append(all, row); n != 1 && n != 10 {
+			fewer = append(fewer, row)
+		}
+	}
+	var m Matcher
+	m.SetKeys(keys)
+	if p, err := m.Confirm(all, fewer, []string{"1", "10"}); err != nil || m.At(p, all[0])[0] != "1" {
+		t.Errorf("got %v and %v, want the first column", p, err)
+	}
+}

@@ -122,8 +122,8 @@ func TestHarmBesideTheVerdictFailsNoExpectation(t *testing.T) {
 }
 
 func TestAChangedStatusGetsStepsAndNoGuess(t *testing.T) {
-	for got, isNumber := range map[string]bool{"a|FAILED|1": false, "a|FAILED|2": false, "a|PAID|2": true} {
-		value := judge.Value{Key: "a", Got: got, Usual: "a|PAID|1", Ignore: []string{"pattern"}}
+	for got, isNumber := range map[string]bool{"a|FAILED|1": false, "a|FAILED|2": false, "a|PAID|2": true, "a|PAID|0": true} {
+		value := judge.Value{Key: "a", Got: got, Usual: "a|PAID|1", Ignore: []string{"pattern"}, Overshoots: got == "a|PAID|2"}
 		r := &verdict.Run{Effects: []judge.Wrong{{Effect: "rows", Differs: []string{"a"}, Repeated: true, Values: []judge.Value{value}}}}
 		AddSteps(r, []story.Line{
 			{Ms: 1, AnsweredMs: 2, API: "Fetch", Parts: orderA},
@@ -131,7 +131,7 @@ func TestAChangedStatusGetsStepsAndNoGuess(t *testing.T) {
 		})
 		var text strings.Builder
 		WriteRun(r, &text)
-		for part, want := range map[string]bool{"Step 2: Writes a to orders.DLT": true, "A sum": isNumber, "--ignore": isNumber} {
+		for part, want := range map[string]bool{"Step 2: Writes a to orders.DLT": true, "A sum": value.Overshoots, "--ignore": isNumber} {
 			if strings.Contains(text.String(), part) != want {
 				t.Errorf("want %q: %t, in\n%s", part, want, &text)
 			}

@@ -139,7 +139,8 @@ func details(r *verdict.Run, wrong ...judge.Wrong) (all [][2]string) {
 		for i, step := range w.Steps {
 			all = append(all, [2]string{fmt.Sprint("Step ", i+1), step})
 		}
-		at := slices.IndexFunc(w.Values, func(v judge.Value) bool { return v.Harm == "" })
+		mayBeLoss := w.MayHideLoss() // Such a value is the better example.
+		at := slices.IndexFunc(w.Values, func(v judge.Value) bool { return v.Harm == "" && v.Overshoots != mayBeLoss })
 		if at < 0 {
 			continue
 		}
@@ -149,8 +150,10 @@ func details(r *verdict.Run, wrong ...judge.Wrong) (all [][2]string) {
 		if !slices.Equal(words(v.Got), words(v.Usual)) {
 			continue // A changed word, such as a status, is no sum, and --ignore would hide a real fault.
 		}
-		if w.Repeated {
+		if v.Overshoots {
 			all = append(all, [2]string{"Possible cause", "A record or a request was repeated in this run. A sum or a count may include it twice."})
+		} else {
+			all = append(all, [2]string{"Check first", "A part of the record's work may be lost or overwritten, which --ignore would hide."})
 		}
 		var flags []string
 		for _, pattern := range v.Ignore {

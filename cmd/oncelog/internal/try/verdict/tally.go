@@ -95,8 +95,9 @@ func (e *Effect) add(runs []Run, r *Run) {
 // HasNewGroup reports whether the run's failure needs a group that has never committed. That happens once in a service's life.
 func (r *Run) HasNewGroup() bool { return r.Failure.Act == plan.KillNewGroup }
 
-// clearer is like simpler, but first prefers a failure that can happen on any day, and then a run that shows a cause of the harm
-// in the output e. The harm "" is a value that differs, of which it first prefers one that may be a loss.
+// clearer is like simpler, but first prefers a failure that can happen on any day, then a loss that needs only a short error,
+// and then a run that shows a cause of the harm in the output e.
+// The harm "" is a value that differs, of which it first prefers one that may be a loss.
 func (e *Effect) clearer(runs []Run, a, b int, harm judge.Harm, size func(judge.Wrong) int) int {
 	if a == 0 {
 		return b
@@ -104,6 +105,10 @@ func (e *Effect) clearer(runs []Run, a, b int, harm judge.Harm, size func(judge.
 	for _, isPreferred := range []func(n int) bool{
 		func(n int) bool { return harm == "" && runs[n-1].Wrong(e.Name).MayHideLoss() },
 		func(n int) bool { return !runs[n-1].HasNewGroup() },
+		func(n int) bool {
+			k := runs[n-1].Failure.Kind()
+			return k.Survived && !k.Long && slices.ContainsFunc(e.causesOf(runs, n, harm), judge.Cause.IgnoresError)
+		},
 		func(n int) bool { return len(e.causesOf(runs, n, harm)) > 0 },
 	} {
 		switch {

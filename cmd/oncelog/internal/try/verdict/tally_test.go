@@ -199,3 +199,16 @@ func TestCallsWithoutARecordAreNotCalledMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIgnoredErrorIsCitedBeforeACrash(t *testing.T) {
+	for act, want := range map[plan.Act]int{plan.ServiceError: 2, "down": 2, "unavailable": 2, "down-long": 1, "down-killed": 1} {
+		runs := []Run{judged(1, Broken, 1, 0), judged(2, Broken, 5, 0)}
+		runs[1].Failure.Act = act
+		for i, name := range []string{"commit-before-work", "ignores-service-error"} {
+			runs[i].Causes = []judge.Cause{{Name: name, Harm: judge.Lost, Effects: []string{"receipts"}}}
+		}
+		if effects, _ := Tally(oneReceipt, runs); effects[0].LostRun != want {
+			t.Errorf("%s: run %d is cited, want %d", act, effects[0].LostRun, want)
+		}
+	}
+}
