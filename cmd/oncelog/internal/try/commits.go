@@ -24,8 +24,8 @@ func (t *trial) awaitCommit(ctx context.Context) error {
 	return err
 }
 
-// awaitTimerIfMissing gives an idle program up to slowestTimer to commit its input, if results are missing. An earlier restart
-// would repair a loss that this commit makes final. For a program that commits last, settle has already waited.
+// awaitTimerIfMissing gives an idle program up to slowestTimer to commit its input, if results or writes are missing. An earlier
+// restart would repair a loss that this commit makes final. For a program that commits last, settle has already waited.
 func (t *trial) awaitTimerIfMissing(ctx context.Context) error {
 	traffic := t.cluster.traffic
 	mayCommit := func() bool {
@@ -36,7 +36,7 @@ func (t *trial) awaitTimerIfMissing(ctx context.Context) error {
 	}
 	// The program may have locked its database. If the error lasts, the final count reports it.
 	if yields, err := t.count(ctx, kgo.ReadUncommitted()); err == nil {
-		if missing, err := t.missing(ctx, yields); err != nil || len(missing) == 0 {
+		if missing, err := t.missing(ctx, yields); err != nil || len(missing)+len(t.evidence().SkippedWrites()) == 0 {
 			return err
 		}
 	}

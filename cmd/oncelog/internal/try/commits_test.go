@@ -6,9 +6,11 @@ import (
 	"net/http"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 )
@@ -44,5 +46,18 @@ func TestARestartDoesNotPreemptTheCommitTimer(t *testing.T) {
 	if e := r.Effects[0]; e.Lost != 1 || e.Cause != "ignores-service-error" || r.Tried[1].Revived {
 		t.Error("the restart has hidden the loss")
 		tell(t, r)
+	}
+}
+
+func TestALateRetryIsNoSkippedWrite(t *testing.T) {
+	for word, want := range map[string]int{"UPDATE": 0, "SELECT": 1} {
+		traffic := newTraffic()
+		traffic.working, traffic.busy = true, time.Now().Add(-time.Minute)
+		traffic.begin(&story.Line{API: story.APIRequest, Service: "DB", Word: word, Record: "a"}, true)
+		run := &trial{settings: new(config.Settings), cluster: &cluster{traffic: traffic}, input: []*kgo.Record{{Key: []byte("a")}}}
+		run.learned = &plan.Learned{Writes: map[string]int{"a": 1}}
+		if got := run.evidence().SkippedWrites(); len(got) != want {
+			t.Errorf("after a repeated %s, the writes of %v count as skipped", word, got)
+		}
 	}
 }

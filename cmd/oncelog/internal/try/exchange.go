@@ -2,6 +2,7 @@ package try
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -19,6 +20,7 @@ type exchange struct {
 	line    *story.Line
 	faults  *fault.Set
 	hit     *fault.Hit
+	omitted bool // from the story, as a poll
 }
 
 // begin adds the non-Kafka request l to the run's request log, and returns an exchange that tracks it and its response.
@@ -45,10 +47,26 @@ func (t *traffic) begin(l *story.Line, repeated bool) *exchange {
 		t.awaitsRetry = nil
 		t.busy = time.Now()
 	}
-	if !repeated || time.Since(t.busy) < pollingAfter {
+	x := &exchange{traffic: t, line: l, omitted: repeated && time.Since(t.busy) >= pollingAfter}
+	if !x.omitted {
 		t.addLocked(l)
 	}
-	return &exchange{traffic: t, line: l}
+	x.countOmittedLocked()
+	return x
+}
+
+// countOmittedLocked counts the request if it is a record's write that the story lacks. A late retry looks like a poll.
+func (x *exchange) countOmittedLocked() {
+	if l := x.line; x.omitted && l.Record != "" && !l.ServiceStep().OnlyReads() {
+		x.traffic.omitted[l.Record]++
+	}
+}
+
+// omittedWrites returns the number of writes that the story lacks, by key.
+func (t *traffic) omittedWrites() map[string]int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return maps.Clone(t.omitted)
 }
 
 // count numbers a non-Kafka request among those of its kind, so that a failure can target it, applies the rules in
@@ -108,6 +126,7 @@ func (x *exchange) Names(record string) {
 	defer x.traffic.mu.Unlock()
 	if x.line.Record == "" {
 		x.line.Record = record
+		x.countOmittedLocked()
 		x.line.EmptyPoll = false
 		x.traffic.busy = time.Now()
 	}

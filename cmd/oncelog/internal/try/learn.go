@@ -131,7 +131,8 @@ func (s *session) observeWork(ctx context.Context, t *trial) (l *plan.Learned, e
 		return nil, err
 	}
 	l.Client = judge.Recognize(shown, libraries(goProgram(t.settings.Program)))
-	l.CommitsFirst = t.evidence().CommitsFirst()
+	e := t.evidence()
+	l.CommitsFirst, l.Writes = e.CommitsFirst(), e.WritesByKey()
 	return l, nil
 }
 

@@ -35,6 +35,7 @@ func (t *trial) evidence() *judge.Observation {
 		GaveUp:   t.phase == gaveUp,
 		Stop:     t.recovery.stopped,
 
+		OmittedWrites:     t.cluster.traffic.omittedWrites(),
 		DeadLetterTopic:   s.DeadLetterTopic,
 		KilledInOutage:    t.failure.killedInOutage,
 		KilledAfterCommit: t.failure.killedAfterCommit,
@@ -43,7 +44,7 @@ func (t *trial) evidence() *judge.Observation {
 		e.Sources[s.EffectName(i)] = source
 	}
 	if l := t.learned; l != nil {
-		e.Client = l.Client.Name
+		e.Client, e.UsualWrites = l.Client.Name, l.Writes
 		e.Usual, e.Aggregates = l.Yields, l.Aggregates
 		e.UsualTopics, e.UsualLetters = l.Topics(), l.DeadLetters
 		e.UsualCommits, e.Remembers = l.Commits(), l.Remembers

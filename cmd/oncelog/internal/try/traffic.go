@@ -53,6 +53,7 @@ type traffic struct {
 	contacted    map[string]bool // services
 	encrypted    []string        // services
 	writes       map[recordWrite]int
+	omitted      map[string]int // see omittedWrites
 }
 
 // An instance holds the traffic state of one running start of the program.
@@ -93,7 +94,7 @@ func newTraffic() *traffic {
 	return &traffic{
 		began: now, busy: now, instances: map[int]*instance{}, topics: map[[16]byte]string{}, counts: map[story.Step]int{}, offsets: newOffsets(),
 		progress: progress{seen: map[string]bool{}}, produced: map[story.TopicPartition]int64{},
-		exchanges: map[*story.Line]bool{}, contacted: map[string]bool{}, writes: map[recordWrite]int{},
+		exchanges: map[*story.Line]bool{}, contacted: map[string]bool{}, writes: map[recordWrite]int{}, omitted: map[string]int{},
 	}
 }
 

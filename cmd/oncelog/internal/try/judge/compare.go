@@ -159,6 +159,7 @@ func (e *Observation) compareValues(w *Wrong, want, got *Yield) {
 				w.addDifference(d)
 			}
 		}
+		e.requireExtraWrites(w)
 		w.Repeated = slices.ContainsFunc(w.Differs, redelivered)
 	}
 }

@@ -6,6 +6,7 @@
 //	observation.go what a run has observed; result.go what is found; text.go puts that into words
 //	compare.go     compares the results with those of the run without a failure
 //	initial.go     finds the lost updates and deletions of the rows that --before has left
+//	writes.go      counts the writes to a database, for the losses that its rows cannot show
 //	aggregate.go   finds the outputs in which only the last value of each key counts
 //	aside.go       excuses records that are in another topic; letters.go those with a share group's dead letter
 //	cause.go       finds the mistakes: loss.go, duplicate.go, servicecauses.go (outside Kafka), commits.go and sequence.go
@@ -42,6 +43,7 @@ type Observation struct {
 	Usual        []Yield             `json:"usual"`
 	UsualTopics  []string            `json:"usual_topics,omitempty"`  // that it writes to
 	UsualLetters []string            `json:"usual_letters,omitempty"` // keys of the records that get a dead letter
+	UsualWrites  map[string]int      `json:"usual_writes,omitempty"`  // see WritesByKey
 	Unstable     map[string][]string `json:"unstable,omitempty"`      // the fields of each output that vary
 	Unordered    []string            `json:"unordered,omitempty"`     // the outputs whose order varies
 	Aggregates   []string            `json:"aggregates,omitempty"`    // the outputs in which only the last values count
@@ -69,6 +71,8 @@ type Observation struct {
 	KilledAfterCommit bool `json:"killed_after_commit,omitempty"` // it was a kill after all work was done and committed
 
 	Aborted []string `json:"aborted,omitempty"` // keys of the input records of aborted transactions
+
+	OmittedWrites map[string]int `json:"omitted_writes,omitempty"` // by key: repeated writes to a database that Story lacks
 
 	byKey map[string][]int // the cache of InputsOf
 }

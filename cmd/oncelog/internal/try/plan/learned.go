@@ -43,6 +43,7 @@ type Learned struct {
 	Sent         map[string]int `json:"sent,omitempty"`          // how many records with each key a producer wrote
 	ServiceSteps []ServiceStep  `json:"service_steps,omitempty"`
 	FirstWrites  []story.Step   `json:"first_writes,omitempty"` // each distinct write that can be made to fail
+	Writes       map[string]int `json:"writes,omitempty"`       // to a database, by key, if each record has its own
 	Encrypted    []string       `json:"encrypted,omitempty"`    // services to which it connects with TLS
 
 	Unrecognized map[string][]string `json:"unrecognized,omitempty"` // by service: commands and functions that may write too

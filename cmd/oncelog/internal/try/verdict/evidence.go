@@ -8,6 +8,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 )
 
 // MissingEvidence explains why the runs of a try can neither show nor rule out some harm to an output.
@@ -24,6 +25,7 @@ const (
 	writesAtShutdown = "writes-at-shutdown"
 	workNotHit       = "work-not-hit"
 	oldResults       = "old-results"
+	hiddenLoss       = "hidden-loss"
 	stillClaimed     = "still-claimed"
 )
 
@@ -65,10 +67,16 @@ func (r *Result) RequireEvidence() {
 func (r *Result) missingComparison(e *Effect) []MissingEvidence {
 	source := r.Settings.EffectSource(e.Name)
 	carriesOver := source != "" && config.IsOutside(source) && r.Settings.KeepsState()
+	hidden := slices.IndexFunc(r.Tried, func(one Run) bool { return one.Judged() && !one.Unfinished && one.Hidden[e.Name] != "" })
 	switch {
 	case carriesOver && e.Lost == 0:
 		return []MissingEvidence{{oldResults, []judge.Harm{judge.Lost},
 			"A lost record does not show if its result is still there from the run before.", "Use " + ResetAdvice(source) + "."}}
+	case hidden >= 0 && e.Lost == 0:
+		run := &r.Tried[hidden]
+		what := fmt.Sprintf("In run %d, the program committed a record of %s without its write. The rows cannot show that loss, "+
+			"because the record changes nothing, or a later one overwrites it.", run.N, story.InLine(run.Hidden[e.Name]))
+		return []MissingEvidence{{hiddenLoss, []judge.Harm{judge.Lost}, what, "Give each key one input record, which changes its row."}}
 	case e.MayBeClaimed && slices.ContainsFunc(r.Tried, func(one Run) bool { return one.UnsentBatch && one.HasLoss() }):
 		// A record that is sent when its lease ends may be a duplicate.
 		return []MissingEvidence{{stillClaimed, []judge.Harm{judge.Lost, judge.Doubled},
@@ -193,6 +201,7 @@ func (r *Run) shows(needs judge.Situations) bool {
 // noteSituations stores the situations of e in r. Requests that an outage refuses leave no trace, so its length is the planned one.
 func (r *Run) noteSituations(e *judge.Observation) {
 	r.Situations, r.UnsentBatch = e.Situations(), e.Remembers && e.MissesUnsentBatch()
+	r.Hidden = e.HiddenLosses()
 	for effect, seen := range r.Situations {
 		if seen.Has(judge.FailedWrite) && r.Failure.Kind().Long {
 			r.Situations[effect] |= judge.LongOutage

@@ -128,6 +128,7 @@ type Run struct {
 
 	Situations  map[string]judge.Situations `json:"-"` // by output
 	Changes     []story.Change              `json:"-"` // that the program's processes went through
+	Hidden      map[string]string           `json:"-"` // see Observation.HiddenLosses
 	UnsentBatch bool                        `json:"-"` // see Observation.MissesUnsentBatch
 
 	Traits         judge.Traits  `json:"-"`

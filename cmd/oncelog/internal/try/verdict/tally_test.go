@@ -212,3 +212,15 @@ func TestAnIgnoredErrorIsCitedBeforeACrash(t *testing.T) {
 		}
 	}
 }
+
+func TestALossThatCannotShowFailsExpect(t *testing.T) {
+	r := rejudge(t, versionedUpsert.name)
+	if why := r.Fails(EffectivelyOnce); why != "" {
+		t.Fatal(why)
+	}
+	e := &r.Effects[0]
+	r.Tried[1].Hidden = map[string]string{e.Name: "account-1"}
+	if r.RequireEvidence(); e.Title() != "CANNOT TELL" || r.Fails(AtLeastOnce) == "" || r.Fails(AtMostOnce) != "" {
+		t.Errorf("the verdict is %+v", e)
+	}
+}
