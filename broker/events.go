@@ -125,7 +125,9 @@ func (r *produceReply) emitRefused(ctx context.Context) {
 		}
 		if p.topic != nil && errors.Is(p.err, kerr.InvalidRecord) {
 			e.State = "not-compacted"
-			if p.topic.settings.Compacted() {
+			if invalid, ok := errors.AsType[*record.Invalid](p.err); ok && invalid.TooLarge {
+				e.State = "large-record"
+			} else if p.topic.settings.Compacted() {
 				e.State = "compacted"
 			}
 		}

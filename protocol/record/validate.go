@@ -48,6 +48,8 @@ type Invalid struct {
 	// Framing is set if the input is not exactly one whole batch of magic 2, in a codec that the request's version
 	// supports. Kafka checks this before it looks at the log.
 	Framing bool
+	// TooLarge is set if a record exceeds Limits.MaxRecord.
+	TooLarge bool
 }
 
 // Rejected identifies a record that the topic does not accept, because it lacks a key or its timestamp is out of
@@ -246,7 +248,8 @@ func (l *Limits) walk(b Batch, data []byte) (Info, error) {
 		case why != "":
 			return info, &Invalid{Record: i, Reason: string(why), Err: kerr.InvalidRecord}
 		case l.isTooLarge(b, data[:size]):
-			return info, invalid(kerr.InvalidRecord, "record %d is larger than max.decompressed.message.bytes (%d)", i, l.MaxRecord)
+			reason := fmt.Sprintf("record %d is larger than max.decompressed.message.bytes (%d)", i, l.MaxRecord)
+			return info, &Invalid{Record: -1, Reason: reason, Err: kerr.InvalidRecord, TooLarge: true}
 		case v.offsetDelta != i:
 			info.UnevenOffsets = true
 		}

@@ -2,7 +2,6 @@ package explain
 
 import (
 	"cmp"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -292,7 +291,7 @@ func requestVerdict(e *event.Event, code *kerr.Error) (verdict, bool) {
 		v.do = "raise segment.bytes of the topic, or send smaller records"
 	case code == kerr.RecordListTooLarge && hasSeveral:
 		v.do = "lower batch.size, or raise segment.bytes of the topic"
-	case code == kerr.InvalidRecord && strings.Contains(e.Reason, "max.decompressed.message.bytes"):
+	case code == kerr.InvalidRecord && e.State == "large-record":
 		v.text, v.do = "a record is too large after decompression", "raise max.decompressed.message.bytes of the broker, or send smaller records"
 	case code == kerr.InvalidRecord && e.State == "compacted":
 		v.text, v.do = verdicts[code].text, "give each record a key: the topic has cleanup.policy=compact"
