@@ -5,7 +5,7 @@ import { isInternal } from './words.js'
 
 const maxEvents = 6000
 const maxSnapshots = 40
-const restFactor = 5 // drawing may take at most a fifth of the time
+const restFactor = 5 // drawing may take at most a fifth of the time, unless that needs a longer rest than mostRest
 const leastRest = 200 // minimum milliseconds between redraws: users cannot read faster
 const mostRest = 2000 // the same under a constant stream of events: each redraw leaves garbage, which costs memory
 const pause = 1000 // milliseconds
@@ -70,7 +70,10 @@ export class Store {
     const began = this.#drawn = performance.now()
     this.#due = Infinity
     for (const listener of this.#listeners) listener(this)
-    setTimeout(() => { this.#rested = began + (performance.now() - began) * restFactor }) // runs after the browser has rendered
+    setTimeout(() => { // runs after the browser has rendered
+      const ended = performance.now() // very late if the machine has stalled or slept
+      this.#rested = Math.min(began + (ended - began) * restFactor, ended + mostRest)
+    })
   }
 
   // snapshot installs a State from the server, and reapplies any newer events.
