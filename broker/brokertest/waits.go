@@ -25,7 +25,7 @@ func (s *Server) WaitFor(ctx context.Context, group string, topics ...string) er
 }
 
 // WaitForMembers waits until a group has the given number of members, all partitions are assigned, and the members
-// fetch them. If a member has not fetched after 5 s, it succeeds, and names the member in the log of the test.
+// fetch them. If a member has not fetched after 5 to 12 s, it succeeds, and names the member in the log of the test.
 func (s *Server) WaitForMembers(ctx context.Context, group string, members int) error {
 	s.faults.failures.named.Add(group)
 	return s.await(func(c *await.Cluster) error { return c.Members(ctx, group, members) })

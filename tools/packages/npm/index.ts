@@ -51,7 +51,7 @@ export interface Broker {
   /**
    * Waits until a consumer group has read all records that are in `topic` now, or has that many `members`.
    * The wait for members also waits until they fetch their partitions, so that they receive the next record. If a member has not
-   * fetched after 5 s, the promise resolves, and a process warning names the member.
+   * fetched after 5 to 12 s, the promise resolves, and a process warning names the member.
    */
   waitFor(group: string, until: { topic?: string, members?: number } & Patience): Promise<void>
   /** Waits until the id's newest transaction has ended and no longer blocks consumers. Returns whether it was committed. */

@@ -51,7 +51,7 @@ func unknownCommand(parent *cobra.Command, name string) error {
 	return Usage("unknown command %q for %q; %s", name, parent.CommandPath(), advice)
 }
 
-// similarCommands returns the subcommands of parent of which name is the beginning, a synonym or a misspelling.
+// similarCommands returns the subcommands of parent that name may stand for, as a prefix, a synonym or a misspelling.
 func similarCommands(parent *cobra.Command, name string) []string {
 	parent.SuggestionsMinimumDistance = 0 // cobra's limit does not depend on the length of the name
 	similar := parent.SuggestionsFor(name)

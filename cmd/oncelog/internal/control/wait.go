@@ -46,9 +46,9 @@ their repartition topics.
 
 With --members, wait until the group has this number of members, all partitions are assigned,
 and each member fetches its partitions. A record that you write next then reaches the group,
-even with auto.offset.reset=latest. If a member has not fetched after 5 s, such as a paused
-one, the command succeeds and names it. Only oncelog reports fetches: with another broker, the
-command prints what it could not check. --members 0 waits until all members have left.`,
+even with auto.offset.reset=latest. If a member has not fetched after 5 to 12 s, such as a
+paused one, the command succeeds and names it. Only oncelog reports fetches: with another broker,
+the command prints what it could not check. --members 0 waits until all members have left.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			counts := cmd.Flags().Changed("members")
 			if len(topics) == 0 && !counts {

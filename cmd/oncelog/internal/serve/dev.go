@@ -104,8 +104,8 @@ KAFKA_* variables are settings, as in Kafka's container image. With --isolated, 
 packages pass, those that set an address or a directory, or that a broker would reject, are
 skipped with a warning: they are probably meant for your application or for another broker.
 
-With --strict, or the variable ONCELOG_STRICT=1, clients meet in every run several states that
-Kafka shows only sometimes, such as a new topic that is still unknown. The first member of a
+With --strict, or the variable ONCELOG_STRICT=1, clients meet in every run several states of Kafka
+that oncelog otherwise skips, such as a new topic that is still unknown. The first member of a
 group then waits as on Kafka. See ` + strictmode.Guide + `
 
 With --faults, a proxy in front of the brokers injects faults into requests,

@@ -96,7 +96,7 @@ class Broker:
         """Wait until a consumer group has read all records that are in ``topic`` now, or has that many ``members``.
 
         The wait for members also waits until they fetch their partitions, so that they receive the next record. If a
-        member has not fetched after 5 s, the method returns, and a RuntimeWarning names the member.
+        member has not fetched after 5 to 12 s, the method returns, and a RuntimeWarning names the member.
         """
         if members and topic is not None:  # two requests, because -W error applies only to the notes of the first
             deadline = time.monotonic() + timeout

@@ -58,8 +58,8 @@ func (e *Observation) SkippedWrites() (keys []string) {
 	return keys
 }
 
-// HiddenLosses returns, by output, a key of which the program committed a record without its writes, and whose rows cannot show
-// that: the record changes nothing, or a later one overwrites its change.
+// HiddenLosses finds committed records that lack their writes, and returns the key of one for each output that cannot show the loss.
+// That happens if the record changes nothing, or if a later record overwrites its change.
 func (e *Observation) HiddenLosses() map[string]string {
 	hidden := map[string]string{}
 	for _, key := range slices.Backward(e.SkippedWrites()) {

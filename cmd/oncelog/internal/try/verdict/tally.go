@@ -97,7 +97,7 @@ func (r *Run) HasNewGroup() bool { return r.Failure.Act == plan.KillNewGroup }
 
 // clearer is like simpler, but first prefers a failure that can happen on any day, then a loss that needs only a short error,
 // and then a run that shows a cause of the harm in the output e.
-// The harm "" is a value that differs, of which it first prefers one that may be a loss.
+// An empty harm stands for a value that differs. A difference that may be a loss then comes before all of these.
 func (e *Effect) clearer(runs []Run, a, b int, harm judge.Harm, size func(judge.Wrong) int) int {
 	if a == 0 {
 		return b

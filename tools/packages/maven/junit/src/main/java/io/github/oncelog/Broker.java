@@ -155,7 +155,7 @@ public final class Broker {
 
     /**
      * Waits until a consumer group has the given number of members and they fetch their partitions, so that they receive the next
-     * record. If a member has not fetched after 5 s, the method returns, and prints a note that names the member.
+     * record. If a member has not fetched after 5 to 12 s, the method returns, and prints a note that names the member.
      */
     public void waitForMembers(String group, int members) throws IOException, InterruptedException {
         waitForMembers(group, members, DEFAULT_TIMEOUT);
