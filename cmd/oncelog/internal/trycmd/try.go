@@ -145,7 +145,7 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.BoolVar(&f.TransactionalInput, "transactional-input", false,
 		"the input topics are written in transactions: count the runs with such input in the verdict and the exit code")
 	flags.IntVar(&f.Runs, "runs", 0, "how many failures to try (default: each kind at the writes and the commit of a record)")
-	flags.Uint64Var(&f.Seed, "seed", 1, "choose other failures; the same seed chooses the same ones")
+	flags.Uint64Var(&f.Seed, "seed", 1, "choose other failures")
 	flags.StringVar(&f.expect, "expect", "", "fail unless the program is at-most-once, at-least-once or effectively-once")
 	flags.StringVar(&f.junit, "junit", "", "write the result as JUnit XML to this file")
 	flags.StringVar(&f.html, "html", "", "write a report to this file")
