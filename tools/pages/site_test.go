@@ -21,11 +21,15 @@ import (
 
 // play opens the playground (the console page with brokers that run inside the browser) from a plain file server, with
 // query appended to its URL, in a tab that expires after limit. The server stops as soon as the brokers respond,
-// because the page needs no server from then on.
+// because the page needs no server from then on. It forbids caching, which would hide a later request.
 func play(t *testing.T, limit time.Duration, query string) *tab {
 	t.Helper()
 	browser := browse(t)
-	server := httptest.NewServer(http.FileServer(http.Dir(filepath.Join(root(t), "dist", "site"))))
+	files := http.FileServer(http.Dir(filepath.Join(root(t), "dist", "site")))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cache-Control", "no-store")
+		files.ServeHTTP(w, r)
+	}))
 	defer server.Close()
 	tb := openFor(t, limit, browser, server.URL+query, looks[2])
 	tb.until(t, patience, "broker (make site)", `document.documentElement.dataset.broker === 'ready'`)

@@ -14,6 +14,7 @@ import (
 	"compress/gzip"
 	"crypto/sha256"
 	"embed"
+	"encoding/base64"
 	"fmt"
 	"maps"
 	"os"
@@ -61,8 +62,9 @@ func build(dir string) error {
 	if err != nil {
 		return err
 	}
-	index := files["index.html"]
+	index := withIcon(files["index.html"], files[iconName])
 	delete(files, "index.html")
+	delete(files, iconName)
 	pageDir := "page-" + sum(files)
 	for name, content := range files {
 		site[pageDir+"/"+name] = content
@@ -135,10 +137,19 @@ func scripts(program string) (map[string][]byte, error) {
 	return files, err
 }
 
+const iconName = "favicon.svg"
+
+// withIcon returns index.html with the icon as a data URL. Chromium loads an icon again whenever the page's URL
+// changes, and by then the playground must work offline.
+func withIcon(index, icon []byte) []byte {
+	return bytes.ReplaceAll(index, []byte(iconName), []byte("data:image/svg+xml;base64,"+base64.StdEncoding.EncodeToString(icon)))
+}
+
 // withPolicy returns index.html with the console's Content-Security-Policy as a meta tag instead of a header, and with
 // a message for browsers in which scripts do not run. Other pages may embed it.
 func withPolicy(index []byte) []byte {
 	policy := strings.Replace(page.Policy, "script-src 'self'", "script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'", 1)
+	policy = strings.Replace(policy, "img-src 'self'", "img-src data:", 1)
 	for old, with := range map[string]string{
 		`<meta charset="utf-8">`: `<meta charset="utf-8">` + "\n" + `<meta http-equiv="Content-Security-Policy" content="` + policy + `">`,
 		`<div id="place"></div>`: `<div id="place">Loading… If this text stays, open the console from a web server, with JavaScript.</div>`,
