@@ -5,13 +5,16 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
+	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
 // A follower runs a demo on its own brokers through the HTTP API, and responds to its steps.
@@ -115,6 +118,34 @@ func TestADemoIsStopped(t *testing.T) {
 			t.Error("nothing was explained")
 		}
 	}
+}
+
+// The stream of a stopped demo ends without an error, however long the demo has waited for its user.
+func TestADemoIsStoppedAfterALongPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network, mux := memnet.New(), http.NewServeMux()
+		s := &stage{network: network, healthy: allHealthy}
+		mux.HandleFunc("POST /{name}", s.play)
+		listener, err := network.Listen("tcp", "localhost:80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: mux}}
+		server.Start()
+		defer server.Close()
+		client := http.Client{Transport: &http.Transport{DialContext: network.Dial}}
+		defer client.CloseIdleConnections()
+		response, err := client.Post(server.URL+"/window?pace=step", "", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		time.AfterFunc(3*stepTime, s.playing.Load().stop)
+		steps, err := io.ReadAll(response.Body)
+		if err != nil || bytes.Count(steps, []byte(`"kind":"explain"`)) != 1 {
+			t.Errorf("the stream ends with %v, want no error and one explanation:\n%s", err, steps)
+		}
+	})
 }
 
 // playing returns the names of the demos that are listed as playing.

@@ -114,6 +114,7 @@ func (s *stage) play(w http.ResponseWriter, r *http.Request) {
 		writeStep(step)
 	}
 	result, err := demo.Run(ctx, d.Name, options)
+	renewDeadline(w) // for the end of the response: the demo may have waited for its user since the last step
 	if ctx.Err() != nil {
 		return // the demo was stopped, or the client disconnected
 	}
@@ -131,6 +132,11 @@ const Failed demo.Kind = "failed"
 // stepTime is the write timeout for sending one step.
 const stepTime = 10 * time.Second
 
+// renewDeadline allows stepTime for the next writes to w.
+func renewDeadline(w http.ResponseWriter) {
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(stepTime)) // not every writer supports it
+}
+
 // stepWriter returns a function that writes a step of a demo's narration to w as a server-sent event. It ignores write
 // errors, because the request's context ends the demo when the client disconnects.
 func stepWriter(w http.ResponseWriter) func(demo.Step) {
@@ -140,7 +146,7 @@ func stepWriter(w http.ResponseWriter) func(demo.Step) {
 		if err != nil {
 			panic(err) // text and numbers can always be written
 		}
-		_ = control.SetWriteDeadline(time.Now().Add(stepTime))
+		renewDeadline(w)
 		_, _ = fmt.Fprintf(w, "data: %s\n\n", line)
 		_ = control.Flush()
 	}
