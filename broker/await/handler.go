@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"runtime"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -31,6 +32,8 @@ const (
 	maxMembers = 100_000
 	// maxResponseBytes bounds the records that one request holds, as sizeOf counts them, and maxHeldBytes those of all requests.
 	maxResponseBytes, maxHeldBytes = 32 << 20, 64 << 20
+	// collectInterval is the number of record bytes that large reads may add between two garbage collections.
+	collectInterval = 8 << 20
 )
 
 // Ended is the response of /api/wait/transaction.
@@ -46,6 +49,7 @@ type handler struct {
 	reads  Reads
 	slots  chan struct{} // a semaphore for concurrent waits
 	held   atomic.Int64  // bytes of records
+	added  atomic.Int64  // bytes that count toward collectInterval
 }
 
 // Handler returns an HTTP handler for the following requests. Each takes ?timeout=30s, which is also the default. reach
@@ -93,7 +97,11 @@ func (h *handler) serve(wait func(context.Context, *Cluster, *http.Request) (any
 			reserve: func(bytes int64) error {
 				more := bytes - held
 				held = bytes
-				return checkHeld(bytes, h.held.Add(more), more > 0)
+				all := h.held.Add(more)
+				if all > collectInterval && more > 0 {
+					h.collectAfter(more)
+				}
+				return checkHeld(bytes, all, more > 0)
 			},
 		}
 		response, err := h.wait(r, c, wait)
@@ -111,6 +119,15 @@ func (h *handler) serve(wait func(context.Context, *Cluster, *http.Request) (any
 			return
 		}
 		_ = json.NewEncoder(w).Encode(response) // the client has gone if this fails
+	}
+}
+
+// collectAfter counts the bytes that a read has added, and waits for a garbage collection once they reach collectInterval.
+// A read leaves several times its size as garbage, so at Go's own pace the heap can grow to four times maxHeldBytes.
+func (h *handler) collectAfter(bytes int64) {
+	if h.added.Add(bytes) >= collectInterval {
+		runtime.GC()
+		h.added.Store(0) // only now, so that the other reads wait too
 	}
 }
 
