@@ -3,6 +3,7 @@ package demo
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -65,11 +66,8 @@ const cutOffRecords = 20
 // cut off from its followers, which elect a new leader.
 func replaceLeader(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	producer := sc.Producer("producer", how...)
-	sc.Agreed(ctx) // with acks=0, the producer would not learn that it sent to the wrong broker
+	sc.storeFirstRecords(ctx, producer)
 	leader := sc.Leader(ctx, 0)
-	sc.stream(ctx, producer, "before", cutOffRecords)
-	sc.Reaches(ctx, 0, cutOffRecords)
-	sc.awaitReplication(ctx, 3)
 	sc.reportReplicas("before the failure", leader)
 	sc.Ask("cut-off-1", "Broker %d is the leader. It loses contact with its followers, but does not notice yet. The producer sends it %d more records, from cut-off-1.", leader, cutOffRecords)
 	sc.Part(ctx, leader)
@@ -87,6 +85,24 @@ func replaceLeader(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	sc.awaitReplication(ctx, 3)
 	sc.Does(hostName(leader), "", "becomes a follower, and deletes the records that only it had")
 	sc.reportReplicas("at the end", sc.Leader(ctx, 0))
+}
+
+// arrivalTime is how long a scene waits for records with acks=0 before it takes them for lost.
+const arrivalTime = 10 * time.Second
+
+// storeFirstRecords sends the records that precede the failure, and waits until all replicas have them. On a busy machine,
+// the leader can change by itself, and a producer with acks=0 does not notice. Then it sends them once more.
+func (sc *Scene) storeFirstRecords(ctx context.Context, producer *Client) {
+	sc.Agreed(ctx)
+	sc.stream(ctx, producer, "before", cutOffRecords)
+	if producer.OptValue(kgo.RequiredAcks) == kgo.NoAck() && sc.awaitOffset(ctx, 0, 1, arrivalTime) != nil {
+		sc.Agreed(ctx)
+		sc.Does(producer.Name, "", "sends its records again, because none has reached the log")
+		producer.PurgeTopicsFromProducing(sc.Topic) // so that it looks up the leader again
+		sc.stream(ctx, producer, "before", cutOffRecords)
+	}
+	sc.Reaches(ctx, 0, cutOffRecords)
+	sc.awaitReplication(ctx, 3)
 }
 
 // stream sends n records with the keys when-1, when-2 and so on, without waiting for responses. The client's hooks

@@ -281,15 +281,22 @@ func (sc *Scene) read(ctx context.Context, topic string, level kgo.IsolationLeve
 	return clients.Read(ctx, topic, ends, each, append(direct, kgo.FetchIsolationLevel(level))...)
 }
 
-// Reaches waits until the high watermark of a partition of sc.Topic is at least n.
+// Reaches waits for up to a minute until the high watermark of a partition of sc.Topic is at least n.
 func (sc *Scene) Reaches(ctx context.Context, partition int32, n int64) {
-	sc.must(until(ctx, func() error {
+	sc.must(sc.awaitOffset(ctx, partition, n, time.Minute)) // a demo that pauses for the learner has no deadline
+}
+
+// awaitOffset is like Reaches, but returns an error after timeout.
+func (sc *Scene) awaitOffset(ctx context.Context, partition int32, n int64, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return until(ctx, func() error {
 		ends, err := sc.ends(ctx, sc.Topic)
 		if err == nil && ends[partition] < n {
 			err = fmt.Errorf("%s-%d ends at %d, want %d: %w", sc.Topic, partition, ends[partition], n, errNotYet)
 		}
 		return err
-	}))
+	})
 }
 
 // ends returns the high watermark of each partition of a topic.
