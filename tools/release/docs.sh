@@ -1,7 +1,8 @@
 #!/bin/bash
 # docs.sh v1.2.3: puts this version and the names of the published packages into the manual, and removes what it says about the time
-# before the first release.
+# before the first release. A release that is named by a commit has no published packages, so it changes nothing.
 set -euo pipefail
+[[ $1 =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]] || exit 0
 cd "$(dirname "$0")/../../docs"
 # shellcheck source=tools/release/names
 . ../tools/release/names

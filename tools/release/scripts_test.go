@@ -67,15 +67,28 @@ func startPortal(t *testing.T, states []string) string {
 	return server.URL
 }
 
-func TestReleasedDocsNeedNoClone(t *testing.T) {
+// releasedDocs runs docs.sh for the release name on a copy of the manual, and returns the directory of that copy.
+func releasedDocs(t *testing.T, name string) string {
+	t.Helper()
 	root := t.TempDir()
 	docs, scripts := filepath.Join(root, "docs"), filepath.Join(root, "tools", "release")
 	if err := errors.Join(os.CopyFS(docs, os.DirFS("../../docs")), os.CopyFS(scripts, os.DirFS("."))); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("bash", filepath.Join(scripts, "docs.sh"), "v1.2.3").CombinedOutput(); err != nil {
+	if out, err := exec.Command("bash", filepath.Join(scripts, "docs.sh"), name).CombinedOutput(); err != nil {
 		t.Fatalf("%v:\n%s", err, out)
 	}
+	return docs
+}
+
+func TestAReleaseNamedByACommitKeepsTheDocs(t *testing.T) {
+	if out, err := exec.Command("diff", "-r", "../../docs", releasedDocs(t, "8b5d6c7a")).CombinedOutput(); err != nil {
+		t.Fatalf("%v:\n%s", err, out)
+	}
+}
+
+func TestReleasedDocsNeedNoClone(t *testing.T) {
+	docs := releasedDocs(t, "v1.2.3")
 	outdated := regexp.MustCompile(`(Until|No package) .{0,30}published|until the first release|>0\.0\.0-dev<|(~|\$HOME)/oncelog[/"]`)
 	err := filepath.WalkDir(docs, func(page string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(page) != ".md" {
@@ -83,7 +96,7 @@ func TestReleasedDocsNeedNoClone(t *testing.T) {
 		}
 		text, err := os.ReadFile(page)
 		if found := outdated.Find(text); found != nil {
-			t.Errorf("docs.sh leaves %q in %s", found, strings.TrimPrefix(page, root))
+			t.Errorf("docs.sh leaves %q in %s", found, strings.TrimPrefix(page, docs))
 		}
 		return err
 	})
