@@ -35,6 +35,7 @@ func (*Broker) Addr() net.Addr                                                  
 func (*Broker) Events() *event.Ring                                                  { panic(0) }
 func (*Broker) NodeID() int32                                                        { panic(0) }
 func (*Broker) ClusterID() string                                                    { panic(0) }
+func (*Broker) Clear(ctx context.Context) (notes []string, err error)                { panic(0) }
 func (*Broker) ClockAhead() time.Duration                                            { panic(0) }
 func (*Broker) PassTime(ctx context.Context, d time.Duration) error                  { panic(0) }
 func (*Broker) AsksLogin() bool                                                      { panic(0) }

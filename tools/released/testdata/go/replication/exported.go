@@ -142,6 +142,7 @@ func (*Partition) AppendMarker(ctx context.Context, m log.Marker) error         
 func (*Partition) DeleteRecords(ctx context.Context, offset int64) (lowWatermark int64, err error) {
 	panic(0)
 }
+func (*Partition) RaiseStartOffset(ctx context.Context, offset int64) error       { panic(0) }
 func (*Partition) RenewReadLease()                                                { panic(0) }
 func (*Partition) CheckReadLease(ctx context.Context, margin time.Duration) error { panic(0) }
 func (*Partition) FollowersHolding(offset int64) []int32                          { panic(0) }

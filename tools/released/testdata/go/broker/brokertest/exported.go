@@ -24,6 +24,7 @@ func (*Cluster) Start(ctx context.Context, node int32) error                    
 func (*Cluster) Stop(node int32) error                                               { panic(0) }
 func (*Cluster) Kill(node int32) error                                               { panic(0) }
 func (*Cluster) Addresses() []string                                                 { panic(0) }
+func (*Cluster) Clear(ctx context.Context) error                                     { panic(0) }
 func (*Cluster) Reset(ctx context.Context) error                                     { panic(0) }
 func (*Cluster) WaitFor(ctx context.Context, group string, topics ...string) error   { panic(0) }
 func (*Cluster) WaitForMembers(ctx context.Context, group string, members int) error { panic(0) }
@@ -75,6 +76,7 @@ type Server struct {
 func (*Server) Address() string                                                            { panic(0) }
 func (*Server) Dial(ctx context.Context, network string, address string) (net.Conn, error) { panic(0) }
 func (*Server) Stop() error                                                                { panic(0) }
+func (*Server) Clear(ctx context.Context) error                                            { panic(0) }
 func (*Server) Reset(ctx context.Context) error                                            { panic(0) }
 func (*Server) Explain(t testing.TB)                                                       { panic(0) }
 func (*Server) Fault(t testing.TB, rule string)                                            { panic(0) }

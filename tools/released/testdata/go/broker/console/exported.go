@@ -54,6 +54,7 @@ type Config struct {
 	Registry    func(ctx context.Context, path string, into any) error
 	Wait        http.Handler
 	Reset       http.Handler
+	Clear       http.Handler
 	Send        http.Handler
 	Clock       http.Handler
 	Commands    http.Handler

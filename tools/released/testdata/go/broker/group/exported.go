@@ -22,6 +22,7 @@ type Config struct {
 	Verify                        VerifyFunc
 	Ahead                         func() time.Duration
 	WasReset                      func() bool
+	OnInitialDelay                func(group string, client string)
 	SessionTimeoutMin             time.Duration
 	SessionTimeoutMax             time.Duration
 	InitialRebalanceDelay         time.Duration
@@ -128,8 +129,10 @@ func New(config Config) (*Coordinator, error) { panic(0) }
 const PreparingRebalance State = 1
 
 type ShareConfig struct {
-	Settings func(group string) consumer.Config
-	States   ShareStates
+	Settings         func(group string) consumer.Config
+	States           ShareStates
+	InitializesLate  func(ctx context.Context) bool
+	OnLateAssignment func(ctx context.Context, group string)
 }
 type ShareStart struct {
 	consumer.Partition

@@ -15,7 +15,8 @@ type Answer = explain.Answer
 func Ask(ctx context.Context, client *kgo.Client, events []event.Event, questions []Question) []Answer {
 	panic(0)
 }
-func Attach(config *console.Config) { panic(0) }
+func Attach(config *console.Config)       { panic(0) }
+func AttachStrict(config *console.Config) { panic(0) }
 func Groups(ctx context.Context, client *kgo.Client, events []event.Event, groups []string) []string {
 	panic(0)
 }

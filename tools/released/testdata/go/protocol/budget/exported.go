@@ -7,12 +7,13 @@ type Account struct {
 	_ [0]func()
 }
 
-func (*Account) Reserve(size int64) error                 { panic(0) }
-func (*Account) Encoded(size int)                         { panic(0) }
-func (*Account) Write(w io.Writer, response []byte) error { panic(0) }
-func (*Account) Release()                                 { panic(0) }
-func (*Account) Reserved() int64                          { panic(0) }
-func (*Account) Err() error                               { panic(0) }
+func (*Account) Reserve(size int64) error                             { panic(0) }
+func (*Account) ReserveWithin(least int64, most int64) (int64, error) { panic(0) }
+func (*Account) Encoded(size int)                                     { panic(0) }
+func (*Account) Write(w io.Writer, response []byte) error             { panic(0) }
+func (*Account) Release()                                             { panic(0) }
+func (*Account) Reserved() int64                                      { panic(0) }
+func (*Account) Err() error                                           { panic(0) }
 
 const Free = 65536
 
@@ -28,6 +29,7 @@ type Pool struct {
 }
 
 func (*Pool) Open(ctx context.Context, drop func()) (context.Context, *Account) { panic(0) }
+func (*Pool) Unread() (size int64)                                              { panic(0) }
 
 const Setting = "oncelog.response.max.bytes"
 

@@ -13,9 +13,11 @@ const AtFollower = "follower"
 const AtLeader = "leader"
 const Broker Kind = 13
 const Commit Kind = 11
+const CutBatch = "cut-batch"
 const DeadLetter = "dead-letter"
 const DefaultSize = 16384
 const Delayed Transit = "late"
+const DeleteSchema = "delete"
 const Delivery Kind = 15
 const Disconnect = "disconnect"
 const Dropped Transit = "no"
@@ -97,14 +99,19 @@ const Expire = "expire"
 const Fault Kind = 14
 const Fence Kind = 7
 const Fetch = "fetch"
+const FindSchema = "find"
+const FirstRebalance = "first-rebalance"
 const Gap = "gap"
 const Group Kind = 10
 
 type Kind uint8
 
+func (Kind) IsAside() bool             { panic(0) }
 func (Kind) String() string            { panic(0) }
 func KindOf(name string) (Kind, error) { panic(0) }
 
+const LateMarkers = "late-markers"
+const LateMetadata = "late-metadata"
 const Leader Kind = 12
 const Leave = "leave"
 const Left = "left"
@@ -116,18 +123,24 @@ const NoResponse = "no-response"
 
 func Of(kind Kind) Event                     { panic(0) }
 func Offsets(first int64, last int64) string { panic(0) }
-func OutcomeText(outcome string) string      { panic(0) }
+
+const OtherOrder = "other-order"
+
+func OutcomeText(outcome string) string { panic(0) }
 
 const Passed Transit = "yes"
 
 func Pronoun(first int64, last int64) string { panic(0) }
 
+const ReadSetting = "read-setting"
 const Reader Kind = 16
 
 func Records(first int64, last int64) string { panic(0) }
 
 const Redirected = "redirected"
 const Refused Kind = 5
+const RegisterSchema = "register"
+const Registry Kind = 18
 const Reject = "reject"
 const Release = "release"
 const Renew = "renew"
@@ -154,14 +167,21 @@ func (*Ring) Last() uint64                                            { panic(0)
 func (*Ring) Wait(ctx context.Context, after uint64) error            { panic(0) }
 func (*Ring) Kept() (all []Event)                                     { panic(0) }
 
+const SchemaNotFound = "not-found"
+const SchemaRefused = "refused"
+const SchemaRegistered = "registered"
 const SchemaVersion = 1
+const SentAsJSON = "json-text"
 
 type Sink struct {
 	_ struct{}
 }
 
-func (Sink) On() bool                { panic(0) }
-func (Sink) Add(e *Event)            { panic(0) }
+func (Sink) On() bool     { panic(0) }
+func (Sink) Add(e *Event) { panic(0) }
+
+const Strict Kind = 17
+
 func TodaysNames(text string) string { panic(0) }
 
 const Transaction Kind = 6
@@ -169,5 +189,6 @@ const Transaction Kind = 6
 type Transit string
 
 const Truncate Kind = 9
+const UnreadyCoordinator = "unready-coordinator"
 
 func Upgrade(all []Event) { panic(0) }

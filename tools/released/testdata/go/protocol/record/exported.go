@@ -104,11 +104,12 @@ type Info struct {
 	UnevenOffsets bool
 }
 type Invalid struct {
-	Record  int32
-	Reason  string
-	Err     *kerr.Error
-	More    []Rejected
-	Framing bool
+	Record   int32
+	Reason   string
+	Err      *kerr.Error
+	More     []Rejected
+	Framing  bool
+	TooLarge bool
 }
 
 func (*Invalid) Error() string { panic(0) }
@@ -125,6 +126,7 @@ type Limits struct {
 	Compacted       bool
 	NoZstd          bool
 	Decompressed    int
+	MaxRecord       int
 	Budget          *Budget
 }
 

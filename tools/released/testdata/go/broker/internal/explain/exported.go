@@ -63,6 +63,7 @@ type Query struct {
 	ProducerID      *int64
 	Since           time.Time
 	Events          func(context.Context) (all []event.Event, missing []string, err error)
+	_               struct{}
 }
 type Question struct {
 	_ [0]func()
