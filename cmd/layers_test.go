@@ -51,7 +51,7 @@ var layers = map[string][]string{
 	"broker/registry":          {"protocol/record", "protocol/event", "protocol/iomutex", "protocol/lazy", "broker/registry"},
 	"broker/registry/store":    {"protocol/record", "replication/shard"},
 	"broker/registry/schema":   {"protocol/lazy", "broker/registry/schema"},
-	"broker/fault":             {"protocol", "broker/internal/commits"},
+	"broker/fault":             {"protocol", "broker/internal/commits", "broker/internal/decision"},
 	// it is a client of any broker; brokertest is for tests
 	"broker/console": {
 		"protocol", "broker/logread", "broker/internal/search", "broker/internal/fetching", "broker/fault", "broker/console",
@@ -59,6 +59,7 @@ var layers = map[string][]string{
 	},
 	"broker/proxy": {
 		"protocol", "broker/fault", "broker/internal/commits", "broker/internal/connfail", "broker/proxy", "conformance/wire",
+		"broker/internal/decision", "broker/internal/logfetch",
 	},
 	"broker/brokertest/sim": {"protocol", "log", "replication", "broker", "conformance/verify", "conformance/sharegroup"}, // tests only
 	"cmd":                   {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd", "internal"},
@@ -89,6 +90,7 @@ var layers = map[string][]string{
 
 	// The analysis behind oncelog why.
 	"broker/internal/history":  {"protocol", "txn", "broker/fault", "broker/internal/history"},
+	"broker/internal/decision": {"protocol"},
 	"broker/internal/progress": {"protocol", "broker/logread", "broker/internal/fetching"},
 	"broker/internal/diagnosis": {
 		"protocol", "broker/logread", "broker/internal/fetching", "broker/internal/history", "broker/internal/progress",

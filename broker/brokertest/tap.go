@@ -11,11 +11,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/decision"
 	"github.com/oncelog/oncelog/protocol"
 )
 
 // A tap is the broker's end of a client's connection. It passes all bytes unchanged until the test has its first fault.
-// From the next request on, they go through the fault proxy, and neither side notices. So tests without faults reach
+// From the next request or fetched response on, they go through the fault proxy, and neither side notices. So tests without faults reach
 // the broker directly, and a fault also affects the clients that are connected already.
 type tap struct {
 	net.Conn
@@ -27,11 +28,10 @@ type tap struct {
 
 	requests, responses frames // of Read and of Write
 
-	mu          sync.Mutex // guards the fields below
-	proxy       net.Conn   // nil until the connection is diverted
-	due         int        // the responses to requests from before the proxy that the client has not got yet
-	caughtUp    func()     // lets the proxy read, once due is 0; nil until the connection is diverted
-	read, write time.Time  // the broker's deadlines
+	mu          sync.Mutex         // guards the fields below
+	proxy       net.Conn           // nil until the connection is diverted
+	pending     []decision.Pending // the requests without a response, until the connection is diverted
+	read, write time.Time          // the broker's deadlines
 }
 
 // frames follows the frames in a stream of bytes.
@@ -99,24 +99,20 @@ func (t *tap) Read(b []byte) (int, error) {
 			t.see(head)
 		}
 		if at += size; head != nil && getsResponse(head) {
-			t.addDue(1)
+			t.addPending(t.requests.head)
 		}
 	}
 	return n, err
 }
 
 // tryDivert reports whether the proxy has taken over the client's connection. unread is the start of the next request.
+// Neither a request nor a response may have passed in part.
 func (t *tap) tryDivert(unread []byte) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.proxy = t.divert(func() net.Conn {
 		_ = t.Conn.SetDeadline(time.Time{}) // it fails only if the connection is closed, which the proxy's first read reports
-		ready := make(chan struct{})
-		t.caughtUp = sync.OnceFunc(func() { close(ready) })
-		if t.due == 0 {
-			t.caughtUp()
-		}
-		return &handedOver{t.Conn, io.MultiReader(bytes.NewReader(bytes.Clone(unread)), t.Conn), ready, t.caughtUp}
+		return &handedOver{t.Conn, io.MultiReader(bytes.NewReader(bytes.Clone(unread)), t.Conn), t.pending}
 	})
 	if t.proxy != nil {
 		_ = errors.Join(t.proxy.SetReadDeadline(t.read), t.proxy.SetWriteDeadline(t.write)) // as above
@@ -124,32 +120,49 @@ func (t *tap) tryDivert(unread []byte) bool {
 	return t.proxy != nil
 }
 
-// Write passes the responses to requests from before the proxy to the client, and later ones to the proxy.
+// Write passes responses to the client, or to the proxy. It diverts the connection for a fetch that has waited since before the
+// first fault. The broker never reads while it writes.
 func (t *tap) Write(b []byte) (written int, err error) {
 	for written < len(b) && err == nil {
-		t.mu.Lock()
-		proxy, due := t.proxy, t.due
-		t.mu.Unlock()
 		var n int
-		if proxy != nil && due == 0 {
-			n, err = proxy.Write(b[written:])
+		isBetweenFrames := t.requests.seen == 0 && t.responses.seen == 0
+		if t.diverted() != nil || isBetweenFrames && t.awaitsRecords() && t.tryDivert(nil) {
+			n, err = t.diverted().Write(b[written:])
 			return written + n, err
 		}
 		size, head := t.responses.next(b[written:])
 		n, err = t.Conn.Write(b[written : written+size])
 		if written += n; head != nil {
-			t.addDue(-1)
+			t.removePending()
 		}
 	}
 	return written, err
 }
 
-func (t *tap) addDue(n int) {
+// addPending records a request that will get a response. frame is its start, from its size on.
+func (t *tap) addPending(frame []byte) {
+	// The broker responds to one kind of bad header, that of a newer ApiVersions, whose correlation id is parsed nevertheless.
+	request, _, _ := protocol.ParseRequest(frame[4:])
+	one := decision.Pending{Request: request}
+	if decision.IsFetch(request.Key) && len(frame) < maxHead {
+		one.Frame = bytes.Clone(frame)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.due = max(0, t.due+n); t.due == 0 && t.caughtUp != nil {
-		t.caughtUp()
-	}
+	t.pending = append(t.pending, one)
+}
+
+func (t *tap) removePending() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.pending = t.pending[min(1, len(t.pending)):]
+}
+
+// awaitsRecords reports whether the next response is that to a fetch.
+func (t *tap) awaitsRecords() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.pending) > 0 && decision.IsFetch(t.pending[0].Key)
 }
 
 func (t *tap) diverted() net.Conn {
@@ -193,20 +206,14 @@ func (t *tap) currentLocked() net.Conn {
 // A handedOver is the client's connection as the proxy gets it.
 type handedOver struct {
 	net.Conn
-	all     io.Reader       // the bytes that the tap has read already, and then the connection
-	ready   <-chan struct{} // closed when the client has all earlier responses, which the proxy's own must not overtake
-	release func()          // closes ready
+	all     io.Reader // the bytes that the tap has read already, and then the connection
+	pending []decision.Pending
 }
 
-func (h *handedOver) Read(b []byte) (int, error) {
-	<-h.ready
-	return h.all.Read(b)
-}
+func (h *handedOver) Read(b []byte) (int, error) { return h.all.Read(b) }
 
-func (h *handedOver) Close() error {
-	defer h.release()
-	return h.Conn.Close()
-}
+// Pending implements decision.Resumed.
+func (h *handedOver) Pending() []decision.Pending { return h.pending }
 
 // NetConn returns the client's connection.
 func (t *tap) NetConn() net.Conn { return t.Conn }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/decision"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -25,8 +26,15 @@ type Event struct {
 	Parts           []Part   `json:"parts,omitempty"`
 	Acknowledges    bool     `json:"acknowledges,omitempty"` // it acknowledges records of a share group, which ShareFetch can do, too
 
-	byID bool // it requests a schema by its ID from a schema registry
+	byID      bool // it requests a schema by its ID from a schema registry
+	forgotten int  // the number of parts, at the end, that a Fetch only removes from its session
+
+	//lint:ignore U1000 package decision calls its promoted method
+	decisionHolder
 }
+
+// A decisionHolder lets the proxy ask Set.Decide about one request several times; see decision.Attach.
+type decisionHolder = decision.Holder
 
 // A Part is one topic, or partition of it, that a request names.
 type Part struct {
@@ -68,6 +76,12 @@ func (e *Event) Describe(r kmsg.Request, topic func(id [16]byte) string) {
 	switch r := r.(type) {
 	case *kmsg.FindCoordinatorRequest:
 		d.coordinator(r)
+	case *kmsg.FetchRequest:
+		removed := description{event: new(Event), topic: topic}
+		for _, t := range r.ForgottenTopics {
+			removed.walk(reflect.ValueOf(t), Part{})
+		}
+		e.forgotten = len(removed.event.Parts)
 	case *kmsg.DeleteTopicsRequest:
 		for _, name := range r.TopicNames {
 			e.Parts = append(e.Parts, Part{Topic: name, Partition: -1, ProducerID: -1, ProducerEpoch: -1, Sequence: -1})

@@ -75,7 +75,7 @@ func (r *activeRule) checkHappened(wasActive bool) error {
 		reason = fmt.Sprintf("the rule matched %d of the requests, but nth= or chance= selected none, or an earlier rule took them. "+
 			"To affect the retry after another rule's fault, write nth=2", r.Matched)
 	default:
-		reason = "no request matched the rule. Check its names, and add it before the client sends the request"
+		reason = "no request matched the rule. " + r.missed.reason(&r.Rule)
 	}
 	return fmt.Errorf("the fault %q never happened: %s", r.Rule.text(), reason)
 }

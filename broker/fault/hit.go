@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/oncelog/oncelog/protocol/event"
@@ -119,6 +120,7 @@ func (h *Hit) emitEvent(outcome string, lasting bool) {
 	}
 	if h.Act == Error {
 		e.Code = h.Rule.Code
+		e.Rejected, e.Served = strings.Join(h.Rejected, " "), strings.Join(h.Served, " ")
 	}
 	e.State = string(h.Act)
 	e.Rule = h.RuleID

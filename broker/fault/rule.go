@@ -45,6 +45,9 @@ func (r *Rule) canAffect(e *Event) bool {
 	case Expire, BumpEpoch:
 		return e.TransactionalID != ""
 	}
+	if r.failsPartitions(e) {
+		return slices.ContainsFunc(e.Parts[:max(len(e.Parts)-e.forgotten, 0)], func(p Part) bool { return r.Match.selects(e, &p) })
+	}
 	return true
 }
 
@@ -84,17 +87,21 @@ func (m *Match) Matches(e *Event) bool {
 // partition, producer ID and sequence, or nil.
 func (m *Match) part(e *Event) *Part {
 	for i := range e.Parts {
-		p := &e.Parts[i]
-		pid := p.ProducerID
-		if pid < 0 {
-			pid = e.ProducerID
-		}
-		if like(m.Topic, p.Topic) && (m.Partition == nil || *m.Partition == p.Partition) &&
-			(m.ProducerID == nil || *m.ProducerID == pid) && (m.Sequence == nil || *m.Sequence == p.Sequence) {
-			return p
+		if m.selects(e, &e.Parts[i]) {
+			return &e.Parts[i]
 		}
 	}
 	return nil
+}
+
+// selects reports whether p, a part of e, meets m's conditions on topic, partition, producer ID and sequence.
+func (m *Match) selects(e *Event, p *Part) bool {
+	pid := p.ProducerID
+	if pid < 0 {
+		pid = e.ProducerID
+	}
+	return like(m.Topic, p.Topic) && (m.Partition == nil || *m.Partition == p.Partition) &&
+		(m.ProducerID == nil || *m.ProducerID == pid) && (m.Sequence == nil || *m.Sequence == p.Sequence)
 }
 
 // like reports whether name matches the pattern want. An empty pattern matches everything, and one that ends in *

@@ -52,6 +52,7 @@ type commitsHolder = commits.Holder
 type activeRule struct {
 	Standing
 	counts map[string]int64
+	missed misses          // the requests before its first match
 	undone int64           // hits that are not done yet
 	failed int64           // hits whose fault did not happen
 	reason string          // the outcome of the last of those
@@ -100,6 +101,12 @@ type Hit struct {
 	Action  string    `json:"-"`                // likewise
 
 	Forwarded, Delivered event.Transit `json:"-"` // for the fields of these names in its event
+
+	// Rejected has the partitions of a Produce or Fetch request that have got the code of an Error rule, such as "audit-0".
+	// A very long list is cut short.
+	Rejected []string `json:"rejected,omitempty"`
+	// Served has the other partitions of that request, for which the client has got the broker's own response.
+	Served []string `json:"served,omitempty"`
 
 	set  *Set
 	rule *activeRule
@@ -314,26 +321,6 @@ func (s *Set) Wants(key int16) bool {
 	return slices.ContainsFunc(s.rules, func(r *activeRule) bool {
 		return len(r.Rule.Match.APIs) == 0 && !r.Rule.AtOnce() || slices.Contains(r.Rule.Match.APIs, key)
 	})
-}
-
-// Decide counts e in all fault rules that match it, and returns the fault to inject for the first rule that acts on it,
-// or nil. Later rules count the event but do not act on it. The caller carries out the Hit and then calls its Done.
-func (s *Set) Decide(e Event) *Hit {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	kept := e
-	kept.Parts, kept.Groups = slices.Clone(e.Parts[:min(len(e.Parts), maxParts)]), slices.Clone(e.Groups[:min(len(e.Groups), maxParts)])
-	var hit *Hit
-	for _, r := range s.rules {
-		if r.Rule.AtOnce() || !r.Rule.Match.Matches(&e) || !r.Rule.canAffect(&e) {
-			continue
-		}
-		r.Matched++
-		if r.countMatch(&e) && hit == nil {
-			hit = s.hitLocked(r, kept)
-		}
-	}
-	return hit
 }
 
 func (s *Set) findLocked(id string) int {

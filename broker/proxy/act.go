@@ -3,7 +3,6 @@ package proxy
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,8 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/broker/internal/commits"
-	"github.com/oncelog/oncelog/conformance/wire"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -32,11 +29,14 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 		s.p.applyBrokerFault(ctx, e.takeHit())
 		return s.forward(ctx, e, frame, answered)
 	}
-	if rule.Act == fault.Drop || rule.Act == fault.Error && rule.At != "answer" {
-		e.hit.Forwarded, e.hit.Digests = event.Dropped, s.p.digestsOf(request)
-	}
 	switch rule.Act {
 	case fault.Drop:
+		e.hit.Forwarded, e.hit.Digests = event.Dropped, s.p.digestsOf(request)
+		if check := s.recordCheck(e.hit, request); rule.Then == "hang" {
+			e.check = check
+		} else {
+			check()
+		}
 		e.ends, e.silent = true, true
 		return s.enqueue(ctx, e)
 	case fault.LoseAnswer, fault.Close:
@@ -45,6 +45,7 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 			return s.forward(ctx, e, frame, true)
 		}
 		e.silent = true
+		s.recordCheck(e.hit, request)()
 		e.commit.Forward()
 		if _, err := s.upstream.Write(frame); err != nil {
 			s.abandon(e)
@@ -56,10 +57,13 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 			return s.forward(ctx, e, frame, true)
 		}
 		e.hit.Forwarded, e.hit.Digests = event.Delayed, s.p.digestsOf(request)
-		return s.holdBack(ctx, e, frame, answered)
+		return s.holdBack(ctx, e, request, frame, answered)
 	case fault.Duplicate:
 		return s.duplicate(ctx, e, frame, answered)
 	case fault.Error:
+		if e.decision.FailsPartitions {
+			return s.rejectPartitions(ctx, e, request, frame, answered)
+		}
 		return s.injectError(ctx, e, request, frame, answered)
 	}
 	panic("an act that nobody does: " + rule.Act)
@@ -69,7 +73,7 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 var stores = []kmsg.Key{kmsg.Produce, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.EndTxn}
 
 // holdBack forwards a request once its Delay, Reorder or Hold rule lets it go.
-func (s *session) holdBack(ctx context.Context, e *exchange, frame []byte, answered bool) (err error) {
+func (s *session) holdBack(ctx context.Context, e *exchange, request kmsg.Request, frame []byte, answered bool) (err error) {
 	hit := e.takeHit()
 	defer e.endWrite()
 	executed, signalExecuted := context.WithCancel(ctx)
@@ -81,23 +85,9 @@ func (s *session) holdBack(ctx context.Context, e *exchange, frame []byte, answe
 			signalExecuted()
 		}
 	}
-	switch hit.Act {
-	case fault.Delay:
-		var outcome string
-		outcome, err = delay(ctx, hit)
-		hit.Done(outcome)
-	case fault.Reorder:
-		err = s.reorder(ctx, hit)
-	default:
-		hit.Begin("held")
-		if hit.Last(ctx) != nil {
-			err = context.Cause(ctx)
-			hit.Over(disconnected(hit))
-		} else {
-			hit.Over("let go")
-		}
-	}
-	if err != nil {
+	check := s.recordCheck(hit, request)
+	err = s.wait(ctx, hit, "held")
+	if check(); err != nil {
 		s.abandon(e)
 		return err
 	}
@@ -105,6 +95,26 @@ func (s *session) holdBack(ctx context.Context, e *exchange, frame []byte, answe
 		<-executed.Done() // if the client has gone, the next read would end the session before the broker responds
 	}
 	return err
+}
+
+// wait blocks until the Delay, Reorder or Hold rule of hit lets its message go. It records the outcome, which for Hold is held,
+// and returns an error if ctx ends first.
+func (s *session) wait(ctx context.Context, hit *fault.Hit, held string) error {
+	switch hit.Act {
+	case fault.Delay:
+		outcome, err := delay(ctx, hit)
+		hit.Done(outcome)
+		return err
+	case fault.Reorder:
+		return s.reorder(ctx, hit)
+	}
+	hit.Begin(held)
+	if hit.Last(ctx) != nil {
+		hit.Over(disconnected(hit))
+		return context.Cause(ctx)
+	}
+	hit.Over("let go")
+	return nil
 }
 
 // reorder blocks until enough other requests have overtaken that of hit, or the time of its Reorder rule is over. It
@@ -171,16 +181,19 @@ func (p *Proxy) endReorder(o *reorderWait) {
 	delete(p.slow, o)
 }
 
-// countResponse counts the completed request event as overtaking each matching request that a Reorder rule holds on
+// countResponse counts the completed exchange e as overtaking each matching request that a Reorder rule holds on
 // another connection, and releases those that have been overtaken often enough.
-func (p *Proxy) countResponse(event *fault.Event) {
-	if event == nil {
+func (p *Proxy) countResponse(e *exchange) {
+	if e.event == nil && e.delivery == nil {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for o := range p.slow {
-		if o.conn == event.Conn || o.left == 0 || !o.rule.Match.Matches(event) {
+		overtakes := func(event *fault.Event) bool {
+			return event != nil && event.Conn != o.conn && o.rule.Match.Matches(event)
+		}
+		if o.left == 0 || !overtakes(e.event) && !overtakes(e.delivery) {
 			continue
 		}
 		if o.left--; o.left == 0 {
@@ -267,6 +280,12 @@ func (p *Proxy) resend(r protocol.Request, frame []byte, node int32, answered bo
 // is expected, it has the connection closed.
 func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Request, frame []byte, answered bool) error {
 	rule := e.hit.Rule
+	places, _ := s.p.requestedParts(request)
+	e.hit.Rejected = s.p.namesOf(places)
+	if rule.At != "answer" {
+		e.hit.Forwarded, e.hit.Digests = event.Dropped, s.p.digestsOf(request)
+		s.recordCheck(e.hit, request)()
+	}
 	switch {
 	case !answered: // a broker can reject a Produce with acks=0 only by disconnecting
 		e.ends, e.silent = true, true
@@ -290,138 +309,4 @@ func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Req
 		return s.forward(ctx, e, frame, true)
 	}
 	return s.enqueue(ctx, e)
-}
-
-// finishLocally completes an exchange that does not wait for the broker: it writes the proxy's own response, or else
-// closes the client's connection as the fault requires.
-func (s *session) finishLocally(ctx context.Context, e *exchange) error {
-	if e.local != nil {
-		if _, err := s.client.Write(e.local); err != nil {
-			return err
-		}
-		e.commit.End(commits.Failed)
-		s.notifyWatchers(e, e.local)
-		if e.hit != nil {
-			e.hit.Delivered = event.Replaced
-			e.hit.Done("answered " + wire.CodeName(e.hit.Rule.Code))
-		}
-		s.p.countResponse(e.event)
-		return nil
-	}
-	outcome := "dropped before it reached the broker"
-	if rule := e.hit.Rule; rule.Act == fault.Close || rule.Act == fault.LoseAnswer || rule.At == "answer" {
-		outcome = "sent to the broker, without waiting for the answer"
-	}
-	return s.closeClient(ctx, e, outcome)
-}
-
-// closeClient records outcome as the result of the fault injected into e, and returns an error that ends the client's
-// connection. If the rule has then=hang, it first blocks until ctx or the test ends, so that the client waits without a response.
-func (s *session) closeClient(ctx context.Context, e *exchange, outcome string) error {
-	hit := e.takeHit()
-	hit.Delivered = event.Dropped
-	if e.silent && hit.Act == fault.LoseAnswer {
-		hit.Miss(outcome + ": a request with acks=0 gets no response that could be lost")
-	} else {
-		hit.Done(outcome)
-	}
-	if hit.Rule.Then == "hang" {
-		select {
-		case <-ctx.Done(): // the client gives up, or the proxy closes
-			return context.Cause(ctx)
-		case <-hit.Finished():
-		}
-	}
-	return errFault
-}
-
-// forwardResponse reads the broker's response to e, which has begun to arrive, and forwards it to the client, after
-// rewriting broker addresses and applying any fault.
-func (s *session) forwardResponse(ctx context.Context, e *exchange) error {
-	size, head, err := s.upstream.beginFrame(minResponse, s.p.config.MaxFrame)
-	if err != nil {
-		return err
-	}
-	if id := correlation(head); id != e.request.CorrelationID {
-		return fmt.Errorf("the broker responded to request %d instead of %d: %w", id, e.request.CorrelationID, protocol.ErrClose)
-	}
-	if e.event == nil && !rewrites(e.request) {
-		return s.upstream.copyFrame(s.client, size)
-	}
-	frame, err := s.p.readResponse(ctx, s.upstream, size)
-	if err != nil {
-		return err
-	}
-	defer s.p.responses.release(size)
-	if size > uncounted {
-		defer s.closeIfStalled()()
-	}
-	if rewrites(e.request) {
-		if frame, err = s.rewrite(e, frame); err != nil {
-			return err
-		}
-	}
-	s.notifyWatchers(e, frame)
-	s.p.countResponse(e.event)
-	outcome := e.commitOutcome(frame)
-	if e.hit != nil {
-		err = s.applyResponseFault(ctx, e, frame)
-	} else {
-		_, err = s.client.Write(frame)
-	}
-	if err == nil {
-		e.commit.End(outcome)
-	}
-	return err
-}
-
-// applyResponseFault carries out the fault of e.hit on the broker's response frame, and sends the client whatever the
-// fault lets through.
-func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []byte) error {
-	e.hit.Delivered = event.Passed
-	if e.hit.Rule.Act.Apart() {
-		s.p.applyBrokerFault(ctx, e.takeHit())
-		_, err := s.client.Write(frame)
-		return err
-	}
-	response, err := decodeResponse(e.request, frame)
-	if err != nil {
-		return err
-	}
-	outcome := "the broker answered " + outcomeOf(response)
-	switch rule := e.hit.Rule; rule.Act {
-	case fault.LoseAnswer:
-		return s.closeClient(ctx, e, outcome+", but the answer was lost")
-	case fault.Close:
-		_, err := s.client.Write(frame[:len(frame)/2])
-		return errors.Join(s.closeClient(ctx, e, outcome+", but only half of the answer was sent"), err)
-	case fault.Delay:
-		delayed, err := delay(ctx, e.hit)
-		if err != nil {
-			e.takeHit().Done(delayed) // the client has given up, which is an effect of the delay
-			return err
-		}
-		e.hit.Delivered = event.Delayed
-		outcome += ", which was " + delayed
-	case fault.Error:
-		outcome += ", which was made " + wire.CodeName(rule.Code)
-		if !setErrorCodes(response, rule.Code) {
-			e.takeHit().Fail(fmt.Errorf("a response to %s v%d cannot contain an error", e.event.API(), e.request.Version))
-			_, err := s.client.Write(frame)
-			return err
-		}
-		e.hit.Delivered = event.Replaced
-		if frame, err = protocol.AppendResponse(nil, e.request.CorrelationID, response); err != nil {
-			return err
-		}
-	}
-	if _, err := s.client.Write(frame); err != nil {
-		return err
-	}
-	if e.hit.Rule.Act == fault.Duplicate {
-		s.sendDuplicate(e, true)
-		return nil
-	}
-	e.takeHit().Done(outcome)
-	return nil
 }

@@ -106,6 +106,16 @@ func (e *exchange) commitOutcome(frame []byte) commits.State {
 	return commits.Rejected
 }
 
+// confirmCommit reports the success of an OffsetCommit whose response frame the client is about to get.
+func (e *exchange) confirmCommit(frame []byte) {
+	if e.confirm == nil {
+		return
+	}
+	if response, err := decodeResponse(e.request, frame); err == nil && outcomeOf(response) == "ok" {
+		e.confirm()
+	}
+}
+
 // undecidedCodes are the codes in a failed response with which the broker may still have stored the commit, or a part of it.
 var undecidedCodes = []string{"NONE", "REQUEST_TIMED_OUT", "NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE"}
 

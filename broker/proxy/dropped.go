@@ -54,7 +54,7 @@ func (s *session) discardRequest(ctx context.Context) error {
 	var e exchange
 	_, message, err := s.readRequest(&e, size)
 	if err == nil && e.event.Key == keyProduce {
-		s.p.faults.Discarded(s.lastRule, *e.event, s.p.digestsOf(message))
+		s.p.faults.Discarded(*s.endedBy.Load(), *e.event, s.p.digestsOf(message))
 	}
 	return err
 }

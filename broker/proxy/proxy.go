@@ -18,6 +18,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/commits"
+	"github.com/oncelog/oncelog/broker/internal/decision"
 	"github.com/oncelog/oncelog/internal/memory"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -262,6 +263,9 @@ func (p *Proxy) Relay(client, broker net.Conn, node int32) {
 		defer p.untrackConn(client)
 		s := newSession(p, client, broker, node)
 		s.relayed = true
+		if resumed, ok := client.(decision.Resumed); ok {
+			s.resume(resumed.Pending())
+		}
 		p.runSession(s)
 	})
 }

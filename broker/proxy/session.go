@@ -7,20 +7,21 @@ import (
 	"io"
 	"net"
 	"sync"
-	"time"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/commits"
 	"github.com/oncelog/oncelog/protocol"
 )
 
 const (
 	keyProduce       = 0
+	keyFetch         = 1
 	keySASLHandshake = 17
 	keyApiVersions   = 18
+	sessionsSince    = 7 // the first version of Fetch with sessions
 	// maxInFlight limits the requests of a connection that await their response.
 	maxInFlight = 1024
 	minRequest  = 8 // a request's key, version and correlation id
@@ -40,46 +41,13 @@ type session struct {
 	queue            chan *exchange
 	arrived          chan error    // bytes from the broker are available, or its connection has failed
 	next             chan struct{} // they were read
-	lastRule         string        // the id of the newest rule that has hit a request
 	relayed          bool          // the client has dialed the broker's own address; see Proxy.Relay
 	began            bool          // the client has sent a request
 	own              bool          // the client is one of oncelog's commands that control a test
-}
+	loggedIn         bool          // the client uses SASL
 
-// An exchange is a request and the plan for its response.
-type exchange struct {
-	request protocol.Request
-	local   []byte // the response, if the proxy generates it
-	hit     *fault.Hit
-	event   *fault.Event // nil if the request was not inspected
-	frame   []byte       // of a request that is sent again
-	silent  bool         // no response of the broker is awaited
-	ends    bool         // nothing on this connection is forwarded after it
-
-	executed func()           // of Hit.HoldBack; nil unless a fault has held the request back
-	commit   *commits.Attempt // nil unless the request is a commit that is tracked
-	written  func()           // of Proxy.beginWrite
-}
-
-// settle reports that the broker has executed the request of e, or never will.
-func (e *exchange) settle() {
-	if e.executed != nil {
-		e.executed()
-	}
-}
-
-// endWrite reports that a Produce request that a rule has held back, or its duplicate, can store nothing any more.
-func (e *exchange) endWrite() {
-	if e.written != nil {
-		e.written()
-	}
-}
-
-// takeHit returns the injected fault that applies to e, if any, and clears it, so that only one caller records its outcome.
-func (e *exchange) takeHit() *fault.Hit {
-	hit := e.hit
-	e.hit = nil
-	return hit
+	endedBy atomic.Pointer[string] // the id of the rule after whose fault nothing is forwarded
+	fetch   atomic.Pointer[keptFetch]
 }
 
 func newSession(p *Proxy, client, upstream net.Conn, node int32) *session {
@@ -123,6 +91,9 @@ func (s *session) forwardRequests(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if s.endedBy.Load() != nil {
+			return s.discardRequests(ctx)
+		}
 		s.began = true
 		request, body, err := protocol.ParseRequest(head)
 		switch {
@@ -138,12 +109,10 @@ func (s *session) forwardRequests(ctx context.Context) error {
 		}
 		s.identify(request)
 		e := &exchange{request: request}
-		look := (s.p.faults.Wants(request.Key) || s.p.watched() || s.p.tracksCommit(request) || asksForCommits(request)) && !findsPage(request)
-		look = look || s.p.tracksTarget(request)
-		// Before an outage too, to tell progress from a repeated commit.
-		look = look || s.p.config.Inside != nil && kmsg.Key(request.Key) == kmsg.OffsetCommit
+		s.keepFetch(e, head, size)
+		s.loggedIn = s.loggedIn || request.Key == keySASLHandshake
 		answered, known := expectsResponse(request, body)
-		if look || !known {
+		if s.p.inspects(request) || !known {
 			err = s.inspect(ctx, e, size)
 		} else {
 			commits.Of(s.p.faults).Progress.See(kmsg.Key(request.Key), nil)
@@ -233,55 +202,6 @@ func (s *session) enqueue(ctx context.Context, e *exchange) error {
 	}
 }
 
-// inspect reads and decodes the client's next request, of size bytes, and passes it to the fault rules and the traffic
-// watchers. It then forwards the request or applies the fault of the matching rule.
-func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
-	if err := s.p.requests.reserve(ctx, size); err != nil {
-		return err
-	}
-	defer s.p.requests.release(size)
-	frame, message, err := s.readRequest(e, size)
-	if err != nil {
-		return err
-	}
-	e.hit = s.p.faults.Decide(*e.event)
-	commits.Of(s.p.faults).Progress.See(kmsg.Key(e.request.Key), message)
-	s.p.seeTarget(e.event, e.hit)
-	e.commit = s.p.beginCommit(e, message)
-	e.written = s.p.beginWrite(e)
-	s.p.notifyWatchers(Message{At: time.Now(), Conn: s.id, Peer: s.client.RemoteAddr().String(), Size: size, Raw: frame[4:], Event: e.event, Hit: e.hit})
-	produce, ok := message.(*kmsg.ProduceRequest)
-	answered := !ok || produce.Acks != 0
-	if e.hit == nil {
-		return s.forward(ctx, e, frame, answered)
-	}
-	s.lastRule = e.hit.RuleID
-	s.p.logger.Info("fault hits", "rule", e.hit.RuleID, "act", e.hit.Act, "api", e.event.API(), "client", e.event.ClientID, "node", e.event.Node)
-	return s.applyFault(ctx, e, message, frame, answered)
-}
-
-// readRequest reads and decodes the client's next request, of size bytes, and describes it in e.event.
-func (s *session) readRequest(e *exchange, size int) (frame []byte, message kmsg.Request, err error) {
-	if frame, err = s.client.readFrame(size); err != nil {
-		return nil, nil, err
-	}
-	request, body, err := protocol.ParseRequest(frame[4:])
-	if err != nil {
-		return nil, nil, err
-	}
-	message = kmsg.RequestForKey(request.Key)
-	message.SetVersion(request.Version)
-	if err := protocol.Decode(message, body); err != nil {
-		return nil, nil, err
-	}
-	e.event = &fault.Event{
-		Key: request.Key, Version: request.Version, Conn: s.id, Port: protocol.PortOf(s.upstream.LocalAddr()),
-		Correlation: request.CorrelationID, Node: s.node, ClientID: request.ClientName(),
-	}
-	e.event.Describe(message, s.p.topicName)
-	return frame, message, nil
-}
-
 // forward sends a request's frame to the broker. If answered reports that a response is expected, it first queues e, so
 // that the reader of the response finds it.
 func (s *session) forward(ctx context.Context, e *exchange, frame []byte, answered bool) error {
@@ -358,21 +278,6 @@ func (s *session) respond(ctx context.Context, e *exchange, arrived *bool) error
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-}
-
-// abandon cleans up a request whose connection has ended: it records that as the outcome of its injected fault, if any,
-// and releases the memory of its kept frame.
-func (s *session) abandon(e *exchange) {
-	e.settle()
-	e.commit.End(commits.Failed)
-	e.endWrite()
-	if e.hit != nil {
-		e.hit.Miss(disconnected(e.hit))
-	}
-	if e.frame != nil {
-		s.p.requests.drop(len(e.frame))
-	}
-	e.hit, e.frame = nil, nil
 }
 
 // nextExchange waits for the next queued exchange, or for the end of the session. It sets *arrived if bytes from the

@@ -26,7 +26,7 @@ type Message struct {
 	Size   int          // its full size in bytes
 	Raw    []byte       // without the length prefix; watchers get the first 64 KiB
 	Event  *fault.Event // of the request; its response has the same one
-	Hit    *fault.Hit   // the fault that hit it; only for a request
+	Hit    *fault.Hit   // the fault that hit it; for a response, only if a fetch has matched by its records
 }
 
 // A Watcher receives the messages that match its filter. A slow one misses some.
@@ -98,7 +98,10 @@ func (p *Proxy) notifyWatchers(m Message) {
 // notifyWatchers passes the response frame of e, which includes its length prefix, to the observer and the watchers, if
 // the request was inspected.
 func (s *session) notifyWatchers(e *exchange, frame []byte) {
-	if e.event != nil {
-		s.p.notifyWatchers(Message{At: time.Now(), Conn: s.id, Peer: s.client.RemoteAddr().String(), Answer: true, Size: len(frame) - 4, Raw: frame[4:], Event: e.event})
+	if e.event == nil {
+		return
 	}
+	m := Message{At: time.Now(), Conn: s.id, Peer: s.client.RemoteAddr().String(), Answer: true, Size: len(frame) - 4, Raw: frame[4:]}
+	m.Event, m.Hit = e.event, e.deliveryHit
+	s.p.notifyWatchers(m)
 }

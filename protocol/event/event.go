@@ -222,6 +222,12 @@ type Event struct {
 	Forwarded Transit `json:"forwarded"` // whether the proxy has forwarded the request that a fault hit
 	Delivered Transit `json:"delivered"` // whether it has delivered the response
 
+	// Rejected has the partitions of a Produce or Fetch request to which a fault has given its error, such as "audit-0 audit-1".
+	// Forwarded, Delivered and Digests then describe only these. A very long list is cut short.
+	Rejected string `json:"rejected"`
+	// Served has the other partitions of that request, for which the client has got the broker's own response.
+	Served string `json:"served"`
+
 	// Digests identifies records that were not appended, in Duplicate, Refused and Fault events: see record.Batch.Digests. A Fault
 	// has TOPIC:PARTITION:DIGESTS for each batch of the request, with spaces between them.
 	Digests string `json:"digests"`

@@ -65,6 +65,8 @@ func (e *Event) AppendJSON(dst []byte) []byte {
 	w.number("for_ms", int64(e.ForMillis), 0)
 	w.text("forwarded", string(e.Forwarded))
 	w.text("delivered", string(e.Delivered))
+	w.text("rejected", e.Rejected)
+	w.text("served", e.Served)
 	w.text("digests", e.Digests)
 	w.text("from", e.From)
 	w.text("state", e.State)

@@ -45,7 +45,8 @@ export const stores = x => x.events.filter(e => e.kind === 'append' || e.kind ==
 
 // acknowledgedBy returns those events of stores(x) whose success was reported to the client.
 function acknowledgedBy(x) {
-  const fails = (error, e) => error.delivered === 'replaced' || error.kind === 'refused' && partitionName(error) === partitionName(e)
+  const replaces = (fault, e) => fault.delivered === 'replaced' && !fault.served?.split(' ').includes(partitionName(e))
+  const fails = (error, e) => replaces(error, e) || error.kind === 'refused' && partitionName(error) === partitionName(e)
   return x.responded && !x.answerLost ? stores(x).filter(e => !x.events.some(error => fails(error, e))) : []
 }
 

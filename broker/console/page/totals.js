@@ -68,7 +68,7 @@ function neverStored(view) {
   const stored = new Set(produces.flatMap(stores).filter(e => e.pid >= 0).map(identity))
   let sum = 0
   for (const x of produces) {
-    const refused = x.events.filter(e => e.kind === 'refused' && !(e.offset >= 0))
+    const refused = x.events.filter(e => e.kind === 'refused' && !(e.offset >= 0) || e.served && e.forwarded === 'no')
     for (const e of refused.length || stores(x).length ? refused : x.events.filter(e => e.kind === 'fault')) {
       if (stored.has(identity(e))) continue
       const n = e.digests?.split(':').at(-1).length / digestLength

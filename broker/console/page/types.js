@@ -73,6 +73,8 @@
  * @property {number} [for_ms]
  * @property {string} [forwarded]
  * @property {string} [delivered]
+ * @property {string} [rejected]
+ * @property {string} [served]
  * @property {string} [digests]
  * @property {string} [from]
  * @property {string} [state]

@@ -13,10 +13,11 @@ const NoProgress = "no client has written or committed progress during or after 
 
 // Progress records when clients try to write, or to commit something new. It is safe for concurrent use.
 type Progress struct {
-	mu      sync.Mutex // guards the fields below
-	steps   int64
-	last    time.Time
-	offsets map[position]int64
+	mu          sync.Mutex // guards the fields below
+	steps       int64
+	last        time.Time
+	offsets     map[position]int64
+	unconfirmed map[position]bool // the newest change of the offset has had no successful response
 }
 
 // A position identifies an offset of a group. Requests have either the name or the ID of its topic.
@@ -77,8 +78,37 @@ func (p *Progress) commitLocked(request *kmsg.OffsetCommitRequest) (moved bool) 
 	return moved
 }
 
+// BeginCommit must precede See for a commit whose response the caller will see. It returns nil if the commit changes no offset, where
+// a first offset of 0 is no change. Otherwise its retries count as changes too, until the caller confirms that one has succeeded.
+func (p *Progress) BeginCommit(request *kmsg.OffsetCommitRequest) (confirm func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var changed []position
+	for _, topic := range request.Topics {
+		for _, partition := range topic.Partitions {
+			if p.unconfirmed == nil || len(p.unconfirmed) >= maxEntries {
+				p.unconfirmed = map[position]bool{}
+			}
+			at := position{request.Group, topic.Topic, topic.TopicID, partition.Partition}
+			if p.offsets[at] != partition.Offset || p.unconfirmed[at] {
+				changed, p.unconfirmed[at] = append(changed, at), true
+			}
+		}
+	}
+	if len(changed) == 0 {
+		return nil
+	}
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		for _, at := range changed {
+			delete(p.unconfirmed, at)
+		}
+	}
+}
+
 func (p *Progress) forgetOffsets() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.offsets = nil
+	p.offsets, p.unconfirmed = nil, nil
 }

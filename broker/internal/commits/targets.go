@@ -17,11 +17,12 @@ const (
 	maxTargetTopics = 16
 )
 
-// Targets records what the rules without api= or topic= have hit, to find those that have missed the service under test.
+// Targets records what rules have hit, to find those that have missed the service under test.
 // It is safe for concurrent use.
 type Targets struct {
 	mu           sync.Mutex              // guards the fields below
 	rules        map[string]*target      // by rule ID
+	contents     map[string]*contents    // by rule ID
 	transactions map[string]*transaction // by transactional ID
 }
 
@@ -136,14 +137,15 @@ func (t *Targets) MarkInput(topic string, isInput bool) {
 	}
 }
 
-// End forgets a rule. It returns a note if the rule has hit only lookups or the writing of the input, and otherwise "".
+// End forgets a rule. It returns a note if the rule has hit only lookups, idle requests or the writing of the input, and otherwise "".
 func (t *Targets) End(ruleID string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	hits := t.rules[ruleID]
+	hits, contents := t.rules[ruleID], t.contents[ruleID]
 	delete(t.rules, ruleID)
+	delete(t.contents, ruleID)
 	if hits == nil || hits.other || slices.Contains(slices.Collect(maps.Values(hits.topics)), false) {
-		return ""
+		return contents.note(ruleID)
 	}
 	if len(hits.topics) == 0 {
 		return fmt.Sprintf("rule %s (%s) has hit only %s requests, and no write, fetch or commit. "+

@@ -151,7 +151,7 @@ func (n *narrator) consequence(fault, batch *history.Event) {
 		}
 	case fault.Forwarded == event.Repeated:
 		n.addf("The broker gets the same request twice, as after a retry.")
-	case fault.Forwarded == event.Delayed && fault.Lasting:
+	case fault.Lasting && fault.State == "hold":
 		n.addf("It waits until you let it go, with Next in the console or with oncelog fault next %s.", fault.Rule)
 	}
 }

@@ -53,12 +53,17 @@ func writesOf(h *history.History, wanted func(topic string) bool) map[string][]*
 }
 
 // rejectedBeside returns the errors for the other batches of b's request, if its client has got the acknowledgment for b in the same
-// response. After a fault, the client may have stopped waiting for that.
+// response. After any fault but an error for those batches, the client may have stopped waiting for that.
 func rejectedBeside(b *history.Batch) []*history.Event {
-	if !b.Acknowledged || b.Outcome().Failure != history.ErrorResponse || len(b.Request.Faults) > 0 || b.Outcome().HeldBy != nil {
+	if !b.Acknowledged || b.Outcome().Failure != history.ErrorResponse || b.Outcome().HeldBy != nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(b.Request.Events), func(e *history.Event) bool { return e.Kind != event.Refused })
+	if slices.ContainsFunc(b.Request.Faults, func(fault *history.Event) bool { return !fault.Spares(b.Event) }) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(b.Request.Events), func(e *history.Event) bool {
+		return e.Kind != event.Refused && e.Kind != event.Fault
+	})
 }
 
 // retryReasonOf returns why the records of b may be stored again, and the evidence.

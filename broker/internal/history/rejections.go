@@ -3,6 +3,8 @@ package history
 import (
 	"cmp"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -65,11 +67,28 @@ func (h *History) findRejections() {
 		if !r.Detailed && e.Code == kerr.UnknownTopicOrPartition.Code && slices.Contains(topicLookups, kmsg.Key(e.API)) {
 			r.TopicCreated = First(h.elections[e.Topic], func(elected *Event) bool { return elected.At >= e.Began() })
 		}
-		h.Rejections = append(h.Rejections, r)
+		h.Rejections = append(append(h.Rejections, r), r.ofOtherTopics()...)
 		if e.Group != "" {
 			h.Group(e.Group).Rejections = append(h.Group(e.Group).Rejections, r)
 		}
 	}
+}
+
+// ofOtherTopics returns a rejection for each further topic to which the fault of r has given its error.
+func (r *Rejection) ofOtherTopics() (others []*Rejection) {
+	topics := []string{r.Topic}
+	for name := range strings.FieldsSeq(r.Rejected) {
+		dash := strings.LastIndex(name, "-")
+		partition, err := strconv.ParseInt(name[dash+1:], 10, 32)
+		if err != nil || dash <= 0 || slices.Contains(topics, name[:dash]) { // no topic has a name that cannot be parsed
+			continue
+		}
+		other := *r
+		other.Event = &Event{new(*r.Event.Event), r.Request, r.position}
+		other.Topic, other.Partition, other.Sequence = name[:dash], int32(partition), -1
+		topics, others = append(topics, other.Topic), append(others, &other)
+	}
+	return others
 }
 
 // topicLookups lists the requests with which programs find out whether they must create a topic. They name no partition.

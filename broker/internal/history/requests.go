@@ -2,7 +2,9 @@ package history
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -100,13 +102,18 @@ func (r *Request) acknowledges(e *Event) bool {
 	if !slices.Contains([]Failure{NoFailure, Repeated, ErrorResponse}, r.Failure) {
 		return false
 	}
-	if slices.ContainsFunc(r.Faults, func(fault *Event) bool { return fault.Delivered == event.Replaced }) {
+	if slices.ContainsFunc(r.Faults, func(fault *Event) bool { return fault.Delivered == event.Replaced && !fault.Spares(e) }) {
 		return false
 	}
 	if len(r.refusals) == 0 {
 		return r.Response.Code == 0
 	}
 	return !slices.ContainsFunc(r.refusals, func(refusal *Event) bool { return refusal.PartitionID() == e.PartitionID() })
+}
+
+// Spares reports whether the fault e has given its error to other partitions of a request, and not to that of batch.
+func (e *Event) Spares(batch *Event) bool {
+	return slices.Contains(strings.Fields(e.Served), fmt.Sprint(batch.Topic, "-", batch.Partition))
 }
 
 func (h *History) findRequests() {

@@ -1,0 +1,83 @@
+package brokertest_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/internal/sweep"
+)
+
+// polled returns the number of records that a consumer gets within a virtual time.
+func polled(t *testing.T, consumer *kgo.Client, within time.Duration) (n int) {
+	ctx, cancel := context.WithTimeout(t.Context(), within)
+	defer cancel()
+	for ctx.Err() == nil {
+		n += consumer.PollFetches(ctx).NumRecords()
+	}
+	return n
+}
+
+// The proxy opens only at the first rule, so it has not seen the Fetch that is waiting then.
+func TestTheFirstFaultKeepsARecordFromARunningConsumer(t *testing.T) {
+	rules := []string{"hold", "delay for=1m", "lose-response then=hang", "drop then=hang", "error code=NOT_LEADER_OR_FOLLOWER times=all"}
+	for _, rule := range sweep.Slice(0, rules) {
+		for _, pause := range []time.Duration{0, 7 * time.Second} {
+			t.Run(fmt.Sprint(rule, " ", pause), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					s, test := brokertest.Start(t, brokertest.Options{Topics: withOrders}), &failureLog{TB: t}
+					consumer := ordersClient(t, s, nil, kgo.ConsumeTopics("orders"))
+					polled(t, consumer, 12*time.Second)
+					s.Fault(test, rule+" api=Fetch topic=orders")
+					polled(t, consumer, pause)
+					if err := writeOrder(t, ordersClient(t, s, nil), 1, "a"); err != nil {
+						t.Fatal(err)
+					}
+					during := polled(t, consumer, 3*time.Second)
+					test.cleanup()
+					if after := polled(t, consumer, 20*time.Second); during != 0 || after != 1 || test.errors != "" {
+						t.Errorf("%d records during the fault, and %d after it; errors: %q", during, after, test.errors)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestTheHistoryTellsServedTopicsFromRejectedOnes(t *testing.T) {
+	for keys, want := range map[string]string{
+		"topic=audit":             "map[audit:rejected orders:acknowledged=true]",
+		"topic=audit at=response": "map[audit:acknowledged=falserejected orders:acknowledged=true]",
+		"times=1":                 "map[audit:rejected orders:rejected]",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := brokertest.Start(t, brokertest.Options{Topics: []broker.NewTopic{{Name: "orders"}, {Name: "audit"}}})
+			producer := ordersClient(t, s, nil, kgo.ManualFlushing())
+			s.Fault(t, "error api=Produce code=INVALID_RECORD "+keys)
+			producer.Produce(t.Context(), &kgo.Record{Topic: "orders"}, nil)
+			producer.Produce(t.Context(), &kgo.Record{Topic: "audit"}, nil)
+			<-time.After(time.Second) // virtual, for the metadata
+			if err := producer.Flush(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			h, got := history.New(s.Events().Kept()), map[string]string{}
+			for _, b := range h.Batches {
+				got[b.Topic] += fmt.Sprint("acknowledged=", b.Acknowledged)
+			}
+			for _, r := range h.Rejections {
+				got[r.Topic] += "rejected"
+			}
+			if fmt.Sprint(got) != want {
+				t.Errorf("%s: %v, want %s", keys, got, want)
+			}
+		})
+	}
+}

@@ -1,0 +1,101 @@
+// Package decision has what the fault rules, the proxy and brokertest share about single requests, without adding to their
+// exported APIs.
+package decision
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// A Stage is the occasion on which the proxy asks the rules about a request.
+type Stage int
+
+// The stages of a request.
+const (
+	// Arrival is when the request reaches the proxy.
+	Arrival Stage = iota
+	// Remainder follows an error for some of its partitions. The event has the others, which only further such errors can affect.
+	Remainder
+	// Delivery is when the response to a fetch reaches the proxy. The event has the partitions with records.
+	Delivery
+)
+
+// A State lets the rules decide several times about one request, and still count it only once.
+type State struct {
+	Stage   Stage
+	Counted []string // the IDs of the rules that have counted the request
+	Due     []string // of those, the errors for single partitions that wait behind another one
+
+	FailsPartitions bool // the newest hit is an error for only the partitions that its rule selects
+}
+
+// A Holder gives a State to the struct that embeds it.
+type Holder struct{ state *State }
+
+func (h *Holder) holder() *Holder { return h }
+
+type holder interface{ holder() *Holder }
+
+// Attach sets the State of a struct that embeds a Holder.
+func Attach(to holder, s *State) { to.holder().state = s }
+
+// Detach removes and returns the State of a struct that embeds a Holder. If it has none, Detach returns a new one.
+func Detach(from holder) *State {
+	s := from.holder().state
+	if s == nil {
+		return new(State)
+	}
+	from.holder().state = nil
+	return s
+}
+
+// IsFetch reports whether requests with this API key wait for records.
+func IsFetch(key int16) bool { return kmsg.Key(key) == kmsg.Fetch || kmsg.Key(key) == kmsg.ShareFetch }
+
+var (
+	sessionErrors = []int16{kerr.FetchSessionIDNotFound.Code, kerr.InvalidFetchSessionEpoch.Code, kerr.FetchSessionTopicIDError.Code}
+	requestErrors = []int16{
+		kerr.TransactionalIDAuthorizationFailed.Code, kerr.ClusterAuthorizationFailed.Code, kerr.InvalidRequiredAcks.Code,
+		kerr.UnsupportedVersion.Code,
+	}
+)
+
+// IsSessionError reports whether an error code concerns a whole fetch session.
+func IsSessionError(code int16) bool { return slices.Contains(sessionErrors, code) }
+
+// IsPartitionError reports whether a rule can give code to single partitions of a request with this API key.
+func IsPartitionError(key, code int16) bool {
+	hasPartitions := kmsg.Key(key) == kmsg.Produce || kmsg.Key(key) == kmsg.Fetch
+	return hasPartitions && !IsSessionError(code) && !slices.Contains(requestErrors, code)
+}
+
+var replaced = map[kmsg.Key][]kmsg.Key{
+	kmsg.Produce:                {kmsg.AddPartitionsToTxn},
+	kmsg.Fetch:                  {kmsg.ShareFetch},
+	kmsg.ShareFetch:             {kmsg.Fetch, kmsg.ShareAcknowledge, kmsg.OffsetCommit},
+	kmsg.ShareAcknowledge:       {kmsg.OffsetCommit},
+	kmsg.OffsetCommit:           {kmsg.TxnOffsetCommit, kmsg.AddOffsetsToTxn, kmsg.ShareAcknowledge},
+	kmsg.TxnOffsetCommit:        {kmsg.OffsetCommit, kmsg.AddOffsetsToTxn},
+	kmsg.Heartbeat:              {kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat},
+	kmsg.ConsumerGroupHeartbeat: {kmsg.Heartbeat, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.LeaveGroup, kmsg.ShareGroupHeartbeat},
+	kmsg.ShareGroupHeartbeat:    {kmsg.Heartbeat, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.LeaveGroup, kmsg.ConsumerGroupHeartbeat},
+}
+
+// Replaces returns the requests that clients of another protocol send for the purpose of a request with this API key.
+func Replaces(key int16) []kmsg.Key { return replaced[kmsg.Key(key)] }
+
+// A Pending is a request that has reached the broker before the proxy took over its connection, and that has no response yet.
+type Pending struct {
+	protocol.Request
+	Frame []byte // with its length prefix; nil unless it is a small fetch
+}
+
+// A Resumed is a client's connection that the proxy takes over while it is in use.
+type Resumed interface {
+	// Pending returns the requests whose responses the proxy will get first, in their order.
+	Pending() []Pending
+}

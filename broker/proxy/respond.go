@@ -1,0 +1,172 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/commits"
+	"github.com/oncelog/oncelog/conformance/wire"
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// This file sends responses to the client, and carries out the faults that affect them.
+
+// finishLocally completes an exchange that does not wait for the broker: it writes the proxy's own response, or else
+// closes the client's connection as the fault requires.
+func (s *session) finishLocally(ctx context.Context, e *exchange) error {
+	if e.local != nil {
+		if _, err := s.client.Write(e.local); err != nil {
+			return err
+		}
+		e.commit.End(commits.Failed)
+		s.notifyWatchers(e, e.local)
+		if e.hit != nil {
+			e.hit.Delivered = event.Replaced
+			e.hit.Done("answered " + wire.CodeName(e.hit.Rule.Code))
+		}
+		s.p.countResponse(e)
+		return nil
+	}
+	if e.hit == nil { // see forwardRemainder
+		return errFault
+	}
+	outcome := "dropped before it reached the broker"
+	if rule := e.hit.Rule; rule.Act == fault.Close || rule.Act == fault.LoseAnswer || rule.At == "answer" {
+		outcome = "sent to the broker, without waiting for the answer"
+	}
+	return s.closeClient(ctx, e, outcome)
+}
+
+// closeClient records outcome as the result of the fault injected into e, and returns an error that ends the client's
+// connection. If the rule has then=hang, it first blocks until ctx or the test ends, so that the client waits without a response.
+func (s *session) closeClient(ctx context.Context, e *exchange, outcome string) error {
+	hit := e.takeHit()
+	hit.Delivered = event.Dropped
+	if e.silent && hit.Act == fault.LoseAnswer {
+		hit.Miss(outcome + ": a request with acks=0 gets no response that could be lost")
+	} else {
+		hit.Done(outcome)
+	}
+	if hit.Rule.Then == "hang" {
+		select {
+		case <-ctx.Done(): // the client gives up, or the proxy closes
+			return context.Cause(ctx)
+		case <-hit.Finished():
+		}
+	}
+	return errFault
+}
+
+// forwardResponse reads the broker's response to e, which has begun to arrive, and forwards it to the client, after
+// rewriting broker addresses and applying any fault.
+func (s *session) forwardResponse(ctx context.Context, e *exchange) error {
+	size, head, err := s.upstream.beginFrame(minResponse, s.p.config.MaxFrame)
+	if err != nil {
+		return err
+	}
+	if id := correlation(head); id != e.request.CorrelationID {
+		return fmt.Errorf("the broker responded to request %d instead of %d: %w", id, e.request.CorrelationID, protocol.ErrClose)
+	}
+	isRewritten, isReviewed := rewrites(e.request) && !e.resumed, s.needsReview(e)
+	if e.event == nil && !isRewritten && !isReviewed {
+		return s.upstream.copyFrame(s.client, size)
+	}
+	frame, err := s.p.readResponse(ctx, s.upstream, size)
+	if err != nil {
+		return err
+	}
+	defer s.p.responses.release(size)
+	if size > uncounted {
+		defer s.closeIfStalled()()
+	}
+	if isRewritten {
+		if frame, err = s.rewrite(e, frame); err != nil {
+			return err
+		}
+	}
+	if isReviewed {
+		if frame, err = s.review(e, frame); err != nil {
+			return err
+		}
+	}
+	return s.deliver(ctx, e, frame)
+}
+
+// deliver sends the client the response frame of e, subject to the fault of e.hit.
+func (s *session) deliver(ctx context.Context, e *exchange, frame []byte) (err error) {
+	s.notifyWatchers(e, frame)
+	s.p.countResponse(e)
+	outcome := e.commitOutcome(frame)
+	switch {
+	case e.hit != nil && e.delivery != nil:
+		err = s.applyDeliveryFault(ctx, e, frame)
+	case e.hit != nil:
+		err = s.applyResponseFault(ctx, e, frame)
+	default:
+		e.confirmCommit(frame)
+		_, err = s.client.Write(frame)
+	}
+	if err == nil {
+		e.commit.End(outcome)
+	}
+	return err
+}
+
+// applyResponseFault carries out the fault of e.hit on the broker's response frame, and sends the client whatever the
+// fault lets through.
+func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []byte) error {
+	e.hit.Delivered = event.Passed
+	if e.hit.Rule.Act.Apart() {
+		s.p.applyBrokerFault(ctx, e.takeHit())
+		_, err := s.client.Write(frame)
+		return err
+	}
+	response, err := decodeResponse(e.request, frame)
+	if err != nil {
+		return err
+	}
+	outcome := "the broker answered " + outcomeOf(response)
+	switch rule := e.hit.Rule; rule.Act {
+	case fault.LoseAnswer:
+		return s.closeClient(ctx, e, outcome+", but the answer was lost")
+	case fault.Close:
+		_, err := s.client.Write(frame[:len(frame)/2])
+		return errors.Join(s.closeClient(ctx, e, outcome+", but only half of the answer was sent"), err)
+	case fault.Delay:
+		delayed, err := delay(ctx, e.hit)
+		if err != nil {
+			e.takeHit().Done(delayed) // the client has given up, which is an effect of the delay
+			return err
+		}
+		e.hit.Delivered = event.Delayed
+		outcome += ", which was " + delayed
+	case fault.Error:
+		outcome += ", which was made " + wire.CodeName(rule.Code)
+		if !setErrorCodes(response, rule.Code) {
+			e.takeHit().Fail(fmt.Errorf("a response to %s v%d cannot contain an error", e.hit.API, e.request.Version))
+			_, err := s.client.Write(frame)
+			return err
+		}
+		if fetch, ok := response.(*kmsg.FetchResponse); ok {
+			setNoRecords(fetch)
+		}
+		e.hit.Delivered, e.hit.Rejected = event.Replaced, s.p.namesOf(placesOf(response))
+		if frame, err = protocol.AppendResponse(nil, e.request.CorrelationID, response); err != nil {
+			return err
+		}
+	}
+	if _, err := s.client.Write(frame); err != nil {
+		return err
+	}
+	if e.hit.Rule.Act == fault.Duplicate {
+		s.sendDuplicate(e, true)
+		return nil
+	}
+	e.takeHit().Done(outcome)
+	return nil
+}
