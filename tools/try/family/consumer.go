@@ -70,6 +70,8 @@ func consume(ctx context.Context, c combination) error {
 			return err
 		}
 		return p.loop(ctx, t.handle)
+	case p.has(letterVariants...):
+		return p.loop(ctx, p.processWithLetters)
 	case p.session != nil:
 		return p.loop(ctx, p.transact)
 	}
@@ -113,6 +115,8 @@ func (p *consumer) settings() []kgo.Opt {
 		opts = append(opts, kgo.MaxVersions(kversion.V3_7_0()))
 	case p.is("setting", "acks-1"):
 		opts = append(opts, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()))
+	case p.writesTwoTopics():
+		opts = append(opts, kgo.ManualFlushing())
 	case p.has("acks-0"):
 		opts = append(opts, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck()))
 	case p.has("no-idempotence"):

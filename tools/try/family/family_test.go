@@ -41,6 +41,7 @@ func TestVerdicts(t *testing.T) {
 		"timer,after,retry,calls,yes,one,numbers,finish,read-uncommitted",
 		"size,after,no-seek,topic,no,many,text,none,acks-1",
 		"one,after,retry-topic-once,calls,yes,one,repeated,none,safe",
+		transactional + "+unchecked-audit",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -78,7 +79,11 @@ func TestPairwiseCoversEveryValidPair(t *testing.T) {
 func TestOnlyTheTrueVerdictPasses(t *testing.T) {
 	const safe, repeats = "one,after,retry,calls,yes,one,text,none,safe", "one,after,retry,calls,no,one,text,none,safe"
 	const uncommitted = "one,after,retry,calls,yes,one,text,none,read-uncommitted"
+	const unchecked, receipts = transactional + "+unchecked-audit", `{"name": "receipts", "guarantee": "effectively-once"}`
 	for _, c := range []struct{ combination, effects, want string }{
+		{unchecked, receipts + `, {"name": "audit", "guarantee": "at-most-once"}`, "<nil>"},
+		{unchecked, receipts + `, {"name": "audit", "guarantee": "effectively-once"}`, "too good"},
+		{unchecked, receipts, "no verdict"},
 		{safe, `{"guarantee": "effectively-once"}`, "<nil>"},
 		{safe, `{"guarantee": "at-most-once"}`, "false alarm"},
 		{safe, `{"differs": 1}`, "false alarm"},

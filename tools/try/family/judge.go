@@ -32,20 +32,24 @@ type verdict struct {
 	Try           string
 	Runs, Planned int
 	Seconds       float64
-	Effects       []struct {
-		Guarantee      string
-		Conditions     []struct{ ID string }
-		Stops, Differs int
-		LostRun        int `json:"lost_run"`
-		DoubledRun     int `json:"doubled_run"`
-	}
-	Tried []struct {
+	Effects       []effect
+	Tried         []struct {
 		Run        int
 		Outcome    string
 		Unfinished bool
 		Failure    struct{ Act string }
 		Causes     []struct{ Name string }
 	}
+}
+
+// An effect is the verdict on one output.
+type effect struct {
+	Name           string
+	Guarantee      string
+	Conditions     []struct{ ID string }
+	Stops, Differs int
+	LostRun        int `json:"lost_run"`
+	DoubledRun     int `json:"doubled_run"`
 }
 
 // try runs oncelog try in dir, which it empties first, on the consumer with the switches c.
@@ -88,6 +92,9 @@ func (j *judge) arguments(c combination) []string {
 		"database": {"--uses", databaseVariable, "--before", "cp initial table", "--effects", "cat table"},
 		"calls":    {"--calls", callsVariable},
 	}[c["result"]]...)
+	if c.has(auditVariants...) {
+		all = append(all, "--output", auditTopic)
+	}
 	return append(all, "--topic", retryTopic, "--topic", deadTopic, "--", j.consumer, consumeCommand, c.String())
 }
 
@@ -111,12 +118,21 @@ func writeInput(c combination, file string) error {
 	return os.WriteFile(file, lines.Bytes(), 0o644)
 }
 
-// check returns an error unless the verdict is the true guarantee of c with its conditions, without a stop or a difference.
+// check returns an error unless each output of c has its true verdict.
 func (v *verdict) check(c combination) error {
-	if len(v.Effects) != 1 {
+	if len(v.Effects) != c.outputs() {
 		return fmt.Errorf("no verdict: %d outputs were judged", len(v.Effects))
 	}
-	e := v.Effects[0]
+	for _, e := range v.Effects {
+		if err := e.check(c.at(e.Name)); err != nil {
+			return fmt.Errorf("%w (%s)", err, e.Name)
+		}
+	}
+	return nil
+}
+
+// check returns an error unless the verdict is the true guarantee of c with its conditions, without a stop or a difference.
+func (e *effect) check(c combination) error {
 	lost := e.Guarantee == "none" || e.Guarantee == "at-most-once"
 	duplicated := e.Guarantee == "none" || e.Guarantee == "at-least-once"
 	var conditions []string

@@ -2,7 +2,7 @@
 // sinks.go) has a switch for each way in which real consumers differ (switches.go), and truth.go derives the guarantee of
 // each combination. If oncelog try disagrees, settle it from the files of the runs, never by changing truth.go alone.
 //
-//	family [FLAG...]                 tries combinations that cover every valid pair of switches, and those of updates.go
+//	family [FLAG...]                 tries combinations that cover every valid pair of switches, and those of updates.go and topics.go
 //	family [FLAG...] -draw 20        tries others, at random
 //	family [FLAG...] COMBINATION...  tries these, such as timer,after,retry,calls,no,many,numbers,finish,safe
 //	family [FLAG...] -record DIR [NAME...]  tries the programs of hazards.go, and stores their deciding runs
@@ -16,6 +16,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -77,7 +78,7 @@ func run() (err error) {
 	return j.tryAll(ctx, all, *dir, *jobs)
 }
 
-// selected returns the named combinations, or else n random ones, or else those that cover all pairs and the updaters.
+// selected returns the named combinations, or else n random ones, or else those that cover all pairs and the listed variants.
 func selected(names []string, n int, seed uint64) (all []combination, err error) {
 	switch {
 	case len(names) > 0:
@@ -85,14 +86,14 @@ func selected(names []string, n int, seed uint64) (all []combination, err error)
 		fmt.Println("seed", seed)
 		return draw(n, seed), nil
 	default:
-		all, names = pairwise(), updaters
+		all, names = pairwise(), slices.Concat(updaters, twoTopicWriters)
 	}
 	for _, name := range names {
 		c, err := parse(name)
 		if err != nil {
 			return nil, err
 		}
-		if c["variant"] != "" && !c.changesRows() {
+		if c["variant"] != "" && !c.changesRows() && !c.writesTwoTopics() {
 			return nil, fmt.Errorf("%s has a variant, so it can only be tried with -record", name)
 		}
 		all = append(all, c)

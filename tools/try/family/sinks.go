@@ -33,6 +33,9 @@ func (p *consumer) newSink() (_ sink, err error) {
 		raw, err := newRawProducer(p.combination)
 		return raw.send, err
 	}
+	if p.has(auditVariants...) {
+		return p.storeWithAudit, nil
+	}
 	client := p.client
 	if p.is("pace", "workers") && p.session == nil {
 		client, err = kgo.NewClient(p.settings()...)

@@ -24,7 +24,7 @@ var switches = []struct {
 	{"setting", []string{"safe", "acks-1", "read-uncommitted", "tv1"}},
 }
 
-// A combination has a value for each switch, by its name. A program of hazards.go or updates.go may also have a "variant".
+// A combination has a value for each switch, by its name. A program of hazards.go, updates.go or topics.go may also have a "variant".
 type combination map[string]string
 
 // String returns the values in the order of the switches, such as "one,after,retry,topic,no,one,text,none,safe".
@@ -66,6 +66,7 @@ func (c combination) valid() bool {
 	case c.is("setting", "acks-1") && (c.is("commit", "transaction") || !c.produces()): // a transaction requires acks=all
 	case c.is("setting", "tv1") && !c.is("commit", "transaction"):
 	case c.changesRows() && (!c.is("result", "database") || c.is("dedup", "no")): // an update of a row is idempotent
+	case c.writesTwoTopics() && !slices.Contains(twoTopicWriters, c.String()): // topics.go supports no other switches
 	default:
 		return true
 	}

@@ -1,6 +1,9 @@
 package main
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // guarantee returns the true delivery guarantee of the consumer in the spelling of --expect, apart from its conditions.
 // It follows from the switches and the hazards of docs/concepts/how-delivery-goes-wrong.md, and not from the failures of
@@ -17,6 +20,15 @@ func (c combination) guarantee() string {
 	return "effectively-once"
 }
 
+// at returns a consumer whose guarantee is the one that c has for the named output.
+func (c combination) at(output string) combination {
+	if c.has("unchecked-audit") && output == resultTopic {
+		c = maps.Clone(c)
+		c["variant"] = ""
+	}
+	return c
+}
+
 // loses reports whether an offset can be committed while its record has no result, and is stored nowhere else.
 func (c combination) loses() bool {
 	commitsEarly := c.is("commit", "before", "timer", "completion") // commit-before-work
@@ -25,7 +37,7 @@ func (c combination) loses() bool {
 	severalResults := !c.is("pace", "one") && c.is("records", "one")
 	retries := c.is("error", "retry-topic") || c.is("error", "retry") && !c.is("commit", "transaction")
 	abandons := c.is("shutdown", "commit") && (severalResults || retries) // shutdown
-	return commitsEarly || dropsFailed || abandons
+	return commitsEarly || dropsFailed || abandons || c.has("unchecked-audit", "unchecked-letter")
 }
 
 // duplicates reports whether the result of a record can be stored twice.
@@ -33,6 +45,8 @@ func (c combination) duplicates() bool {
 	redelivered := !c.is("commit", "before") // crash-before-commit
 	forwarded := c.is("error", "retry-topic", "retry-topic-once")
 	switch {
+	case c.has(auditVariants...) && c.is("error", "retry"): // after an error of the other topic, the stored record is sent again
+		return !c.is("commit", "transaction")
 	case c.is("result", "topic"): // retry-without-idempotence, because acks=1 rules out idempotence
 		return redelivered && !c.is("commit", "transaction") || c.is("setting", "acks-1")
 	case c.is("dedup", "no"): // repeated-side-effect, also after a lost response

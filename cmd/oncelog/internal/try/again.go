@@ -81,6 +81,7 @@ func reopen(ctx context.Context, o Options, earlier *verdict.Result) (s *session
 // without failures, has the same request. It does not if the ID changes at each start, or if the client batches records
 // as they arrive.
 func atSameRequest(f plan.Failure, run, usual []story.Line) plan.Failure {
+	run, usual = story.Join(run), story.Join(usual)
 	hit := slices.IndexFunc(run, func(l story.Line) bool { return l.Act != "" && l.StepAPI() == f.Step.API })
 	if hit < 0 || f.Step.Service != "" { // a service step is identified by its name
 		return f

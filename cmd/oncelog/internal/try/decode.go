@@ -39,6 +39,9 @@ func (t *traffic) requestLocked(program int, m proxy.Message) *story.Line {
 	if protocol.Decode(message, body) == nil {
 		t.describeLocked(l, message, e.Node)
 	}
+	if l.API == "Produce" && l.Act == fault.Error {
+		markSelected(l, &m.Hit.Rule.Match, *e)
+	}
 	l.EmptyPoll = t.offsets.noteRequest(l) || l.EmptyPoll
 	// A client that looks for its coordinator has something to send. After a lost OffsetCommit, librdkafka can take 20 s to resend it.
 	if !l.EmptyPoll || l.API == "FindCoordinator" && !t.offsets.preparesTransaction(program, message) {
@@ -48,6 +51,19 @@ func (t *traffic) requestLocked(program int, m proxy.Message) *story.Line {
 		t.countLocked(l)
 	}
 	return l
+}
+
+// markSelected marks the parts of the Produce request l, whose event is e, as failed if an error rule selects them. The
+// response decides later, but none comes with acks=0, or if the program ends first.
+func markSelected(l *story.Line, rule *fault.Match, e fault.Event) {
+	selected := map[story.TopicPartition]bool{}
+	for _, p := range e.Parts {
+		e.Parts = []fault.Part{p}
+		selected[story.At(p.Topic, p.Partition)] = rule.Matches(&e)
+	}
+	for i, p := range l.Parts {
+		l.Parts[i].Failed = selected[story.At(p.Topic, p.Partition)]
+	}
 }
 
 // describeLocked fills in the request log entry l from the decoded request message, which was sent to the broker node.

@@ -50,6 +50,7 @@ func (s *tally) add(l *story.Line) {
 // slightly fewer. For requests without records, it chooses the last one if missed reports that the step was never
 // reached.
 func (t *trace) retarget(step *story.Step, run []story.Line, missed bool) {
+	run = story.Join(run)
 	then := slices.IndexFunc(t.untilFailure, func(s tally) bool {
 		return s.records > 0 && s.API == step.API && s.Topic == step.Topic && s.Txid == step.Txid
 	})
@@ -83,6 +84,7 @@ func (t *trace) retarget(step *story.Step, run []story.Line, missed bool) {
 // traceOf returns the request counts of the program instance that was killed, interrupted or paused in run, a log of
 // requests and process events. The trace is empty if none was. usual is the log of the run without failures.
 func traceOf(run, usual []story.Line) (t trace) {
+	run = story.Join(run)
 	at := slices.IndexFunc(run, func(l story.Line) bool {
 		return slices.Contains([]story.Change{story.Killed, story.Interrupted, story.Paused}, l.Change)
 	})

@@ -142,7 +142,7 @@ func (t *traffic) story() (all []story.Line) {
 	defer t.mu.Unlock()
 	for _, l := range t.lines {
 		if !l.EmptyPoll || !story.IsPoll(l.API) {
-			all = append(all, *l)
+			all = append(all, l.Split()...)
 		}
 	}
 	return all
@@ -178,7 +178,7 @@ func (t *traffic) observe(program int, m proxy.Message) {
 			t.busy = time.Now()
 		}
 		t.working = t.working || l.API == "ShareFetch" && len(l.Steps) > 0 || l.HasRecords()
-		t.progress.note(l)
+		t.progress.note(&l.Split()[0]) // its served partitions, if it has any
 	}
 	t.showLocked(l)
 }
@@ -198,7 +198,8 @@ func (t *traffic) showLocked(l *story.Line) {
 func (t *traffic) noteRetryLocked(l *story.Line, hit *fault.Hit) {
 	switch {
 	case hit != nil && (hit.Act == fault.Drop || hit.Act == fault.LoseAnswer || hit.Act == fault.Error):
-		t.awaitsRetry = l
+		lines := l.Split()
+		t.awaitsRetry = &lines[len(lines)-1] // served partitions need no retry
 	case t.awaitsRetry != nil && l.Retries(t.awaitsRetry):
 		t.awaitsRetry = nil
 	}

@@ -2,7 +2,6 @@ package judge
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -61,15 +60,9 @@ func (e *Observation) Causes(run int, wrong []Wrong) (found []Cause) {
 	return found
 }
 
-// endsInFailure reports whether, for any topic, the last of the Produce requests in writes has failed.
+// endsInFailure reports whether the last of writes, which go to one output, has failed.
 func endsInFailure(writes []*story.Line) bool {
-	last := map[string]*story.Line{}
-	for _, l := range writes {
-		for _, topic := range l.Topics() {
-			last[topic] = l
-		}
-	}
-	return slices.ContainsFunc(slices.Collect(maps.Values(last)), (*story.Line).Failed)
+	return len(writes) > 0 && writes[len(writes)-1].Failed()
 }
 
 // assumedStored reports whether a loss is explained by acks=0 or acks=1: the program treated a record as stored when it
@@ -145,7 +138,11 @@ func (e *Observation) readBetween(key string, first, last *story.Line) bool {
 func (e *Observation) withoutReportedLosses(all []Wrong) (wrong []Wrong) {
 	for _, w := range all {
 		w.Lost = slices.DeleteFunc(w.Lost, func(key string) bool {
-			return !slices.ContainsFunc(e.writes(key), func(l *story.Line) bool { return l.Acks == 0 || l.OK() && l.Act == "" })
+			writes := e.writes(key)
+			if slices.Contains(e.Outputs, w.Effect) { // another topic may have accepted the record
+				writes = e.workOn(key, w.Effect)
+			}
+			return !slices.ContainsFunc(writes, func(l *story.Line) bool { return l.Acks == 0 || l.OK() && l.Act == "" })
 		})
 		if w.isNotable() {
 			wrong = append(wrong, w)

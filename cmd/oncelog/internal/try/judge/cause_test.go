@@ -234,3 +234,12 @@ func TestOvertaken(t *testing.T) {
 		}
 	}
 }
+
+func TestARecordInAnotherTopicDoesNotUndoAReportedLoss(t *testing.T) {
+	e := observed("ab", to("audit", write(story.Line{})), write(story.Line{Codes: rejection}))
+	e.Outputs = append(e.Outputs, "audit")
+	got := e.withoutReportedLosses([]Wrong{{Effect: "receipts", Lost: []string{"a"}}, {Effect: "audit", Lost: []string{"a"}}})
+	if len(got) != 1 || got[0].Effect != "audit" {
+		t.Errorf("%+v, want only the loss of the acknowledged record in audit", got)
+	}
+}

@@ -31,6 +31,8 @@ func (e *Observation) doubled(key, effect string) string {
 	switch {
 	case first.Txid != "":
 		return e.doubledInTransaction(key, writes)
+	case retried && e.resentAfterRejection(first, last):
+		return "resent-with-rejected"
 	case retried && first.ProducerID < 0:
 		return "no-idempotence"
 	case retried && first != last:
@@ -43,6 +45,14 @@ func (e *Observation) doubled(key, effect string) string {
 		return "revoked-partition"
 	}
 	return "output-and-offset-apart"
+}
+
+// resentAfterRejection reports whether the write first was acknowledged, another partition of its request was rejected,
+// and the write last followed that response.
+func (e *Observation) resentAfterRejection(first, last *story.Line) bool {
+	return first.OK() && !first.Failed() && last.Ms >= first.AnsweredMs && e.has(func(l *story.Line) bool {
+		return l.SameRequest && l.Port == first.Port && l.Ms == first.Ms
+	})
 }
 
 // sentFromDatabase reports whether the Produce request last came from another instance than first, and that instance had used

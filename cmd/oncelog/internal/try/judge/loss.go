@@ -74,11 +74,10 @@ func (l *loss) beforeCommit(is func(*story.Line) bool) *story.Line {
 
 // inErrorHandler recognizes losses at a retry topic or a dead-letter topic.
 func (l *loss) inErrorHandler() string {
-	aside := l.last(func(o *story.Line) bool {
-		return carries(o, l.key, func(topic string) bool {
-			return !slices.Contains(l.UsualTopics, topic) && topic != l.effect && CountIn(l.Usual, topic, l.key) == 0
-		})
-	})
+	isAside := func(topic string) bool {
+		return !slices.Contains(l.UsualTopics, topic) && topic != l.effect && CountIn(l.Usual, topic, l.key) == 0
+	}
+	aside := l.last(func(o *story.Line) bool { return carries(o, l.key, isAside) })
 	switch {
 	case aside != nil && aside.Failed() && aside.Txid == "" && l.commit != nil:
 		return "dead-letter-failed"
@@ -88,7 +87,8 @@ func (l *loss) inErrorHandler() string {
 	// The copy was fetched or finished only after the service had recovered, and had taken another record with the key.
 	if n := len(l.work); n > 0 && aside != nil && l.usualDeliveries(l.key) > 1 && l.work[n-1].OK() {
 		later := slices.IndexFunc(l.work, func(w *story.Line) bool { return w.OK() && w.Ms > aside.Ms })
-		for _, r := range l.Copies[aside.Parts[0].Topic] {
+		topics := aside.Topics()
+		for _, r := range l.Copies[topics[slices.IndexFunc(topics, isAside)]] {
 			if c := l.firstCommit(r); later >= 0 && c != nil && c.Ms > l.work[later].Ms && l.copiesOf(l.key, []*kgo.Record{r}) > 0 {
 				return "overtaken-in-retry-topic"
 			}

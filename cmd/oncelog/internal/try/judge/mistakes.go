@@ -63,6 +63,10 @@ var mistakes = map[string]mistake{
 			"So the broker could not see that it was the same one.",
 		"Leave retries to the client. If it was the client, try a newer version of it. Or make duplicates harmless.", 0,
 	},
+	"resent-with-rejected": {
+		"A request failed only for some of its partitions. The program or its client also sent a record again that the broker had acknowledged.",
+		"Send only the failed records again, or write them all in a transaction. Or make duplicates harmless.", 0,
+	},
 	"offset-outside-transaction": {
 		"The output is written in a transaction, but the offset is not part of it.",
 		"Add the offsets to the transaction (sendOffsetsToTransaction).", library.AddOffsets,

@@ -58,7 +58,7 @@ func Choose(l *Learned, s *config.Settings) []Failure {
 //
 //   - Each kind of failure is tried once for each service before any kind is repeated.
 //   - Each further topic, endpoint or transaction gets a crash, an error and a pause. Long outages and SIGTERM come only
-//     at a service's first write.
+//     at a service's first write, but each output topic gets the outages of the broker.
 //   - A database transaction has two steps, its first write and its COMMIT, however many tables it changes.
 //   - Each distinct write to a database gets an error.
 //   - With --uses, the pauses within the work on a record come twice: once briefly, and once for the session timeout.
@@ -153,7 +153,7 @@ func atSteps(l *Learned, s *config.Settings, random *rand.Rand) (all []candidate
 			}
 			for _, k := range kindsAt(api) {
 				if k.isTriedAt(&step, l, s) {
-					all = append(all, k.candidates(last[step.Kind()], l.pointsOf(step), random)...)
+					all = append(all, k.candidates(last[step.Kind()], l.pointsOf(step, s.Outputs), random)...)
 				}
 			}
 		}

@@ -155,3 +155,19 @@ func TestALargerLimitContinuesTheDefaultPlan(t *testing.T) {
 		}
 	}
 }
+
+// The broker serves the other topics of a request, so an outage of one topic shows nothing about them.
+func TestEachOutputGetsTheOutagesOfTheBroker(t *testing.T) {
+	l := &Learned{Stays: true}
+	for _, topic := range []string{"audit", "receipts", "metrics"} {
+		l.Steps = append(l.Steps, story.Step{API: "Produce", Topic: topic, Nth: 1})
+	}
+	planned := Planned(l, &config.Settings{Inputs: []string{"orders"}, Outputs: []string{"receipts"}})
+	for _, act := range []Act{"reject-long", "reject-killed", "reject-stopped"} {
+		for _, step := range l.Steps {
+			if f := (Failure{Act: act, Step: step}); slices.Contains(planned, f) != (step.Topic != "metrics") {
+				t.Errorf("%s: planned is %t", f, slices.Contains(planned, f))
+			}
+		}
+	}
+}

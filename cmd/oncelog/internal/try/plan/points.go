@@ -17,6 +17,7 @@ const (
 	firstEnd                        // the end of that write
 	eachWrite                       // the beginning of the write to each topic, endpoint or table
 	eachEnd                         // the end of that write
+	eachOutput                      // the write to each topic that gets a verdict
 	unknownSteps                    // each step at a service whose writes are not recognized, as with TLS
 	lookup                          // the first query to each service, and each endpoint that only reads
 	firstCommit                     // the first OffsetCommit, ShareAcknowledge and EndTxn
@@ -32,7 +33,8 @@ const (
 // A kind that is not listed is tried once, at its step with the best priority.
 //
 // Each write has its own error handling and deduplication, so each gets a crash, an error and a pause. The retry policy
-// and the shutdown usually belong to the whole program, so they are tested at one write of each service.
+// and the shutdown usually belong to the whole program, so they are tested at one write of each service. But the broker
+// rejects only one topic, and serves the others of the request, so each output needs its own outages.
 var defaultPoints = map[Act]points{
 	KillBefore:             eachWrite | eachCommit,
 	KillApplied:            eachEnd | unknownSteps | eachCommit,
@@ -46,11 +48,11 @@ var defaultPoints = map[Act]points{
 	"unavailable":          eachWrite | lookup,
 	"throttled":            firstWrite,
 	"down-long":            firstWrite,
-	"reject-long":          firstWrite,
+	"reject-long":          firstWrite | eachOutput,
 	"down-killed":          firstWrite,
-	"reject-killed":        firstWrite,
+	"reject-killed":        firstWrite | eachOutput,
 	"down-stopped":         firstWrite,
-	"reject-stopped":       firstWrite,
+	"reject-stopped":       firstWrite | eachOutput,
 	"stop":                 firstWrite | firstCommit | firstFetch,
 	"lose-request":         eachEnd | unknownSteps | lookup | firstCommit,
 	"lose-answer":          eachEnd | unknownSteps | txnEnd | txnOffsets | firstPost,
@@ -60,7 +62,7 @@ var defaultPoints = map[Act]points{
 }
 
 // pointsOf returns the points that step is, which must be the first of its kind in l.Steps.
-func (l *Learned) pointsOf(step story.Step) points {
+func (l *Learned) pointsOf(step story.Step, outputs []string) points {
 	var each, first, unseen points
 	if len(l.ServiceSteps) == 0 {
 		unseen = unseenWork
@@ -70,6 +72,9 @@ func (l *Learned) pointsOf(step story.Step) points {
 		each, first = eachWrite|eachEnd, firstWrite|firstEnd|eachWrite|eachEnd
 		if step.OnlyReads() {
 			each = lookup
+		}
+		if slices.Contains(outputs, step.Topic) {
+			each |= eachOutput
 		}
 	case "OffsetCommit", "ShareAcknowledge":
 		each, first = eachCommit, firstCommit|unseen

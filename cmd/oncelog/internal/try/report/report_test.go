@@ -29,6 +29,13 @@ func paid(program int, ms float64, act fault.Act) story.Line {
 	return l
 }
 
+// audited returns the Produce request l with the same record for the topic audit in front.
+func audited(l story.Line) story.Line {
+	l.Parts = []story.Part{l.Parts[0], l.Parts[0]}
+	l.Parts[0].Topic = "audit"
+	return l
+}
+
 func commits(program int, ms float64, offset int64) story.Line {
 	return story.Line{Ms: ms, AnsweredMs: ms, Program: program, API: "OffsetCommit", Parts: []story.Part{{Topic: "orders", Offset: offset}}}
 }
@@ -65,6 +72,10 @@ func TestATimelineFollowsOneRecord(t *testing.T) {
 				"The program starts", "Reads order-12 from orders", "Commits the offset of order-12, though its work is not done",
 				"Writes order-12 to receipts; the request is lost", "The program is killed (SIGKILL)",
 			},
+		},
+		"two topics in a request": {
+			story: []story.Line{audited(paid(1, 1, "")), audited(paid(1, 2, ""))},
+			want:  []string{"Writes order-12 to receipts", "Writes order-12 to receipts again"},
 		},
 		"two instances": {
 			story: []story.Line{starts(1, 1), readOrder(1, 2), starts(2, 3), readOrder(2, 4), paid(2, 5, ""), paid(1, 6, "")},

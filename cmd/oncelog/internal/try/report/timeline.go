@@ -281,23 +281,27 @@ func (t *timeline) fetch(l *story.Line) string {
 	return ""
 }
 
+// produce describes the Produce request l if it writes the followed record. Of several topics, it prefers the harmed one.
 func (t *timeline) produce(l *story.Line) (text string, wrong bool) {
+	var topic string
 	for _, p := range l.Parts {
-		if !slices.ContainsFunc(p.Names(), t.is) {
-			continue
+		if (topic == "" || p.Topic == t.Effect) && slices.ContainsFunc(p.Names(), t.is) {
+			topic = p.Topic
 		}
-		if l.Txid != "" {
-			t.open = append(t.open, openTxn{l.Program, l.Txid})
-		}
-		text = fmt.Sprintf("writes %s to %s", t.key, p.Topic)
-		if p.Topic == t.Effect && l.Act != fault.Drop {
-			if t.writes++; t.writes > 1 {
-				return text + " again", true
-			}
-		}
-		return text, false
 	}
-	return "", false
+	if topic == "" {
+		return "", false
+	}
+	if txn := (openTxn{l.Program, l.Txid}); l.Txid != "" && !slices.Contains(t.open, txn) {
+		t.open = append(t.open, txn)
+	}
+	text = fmt.Sprintf("writes %s to %s", t.key, topic)
+	if topic == t.Effect && l.Act != fault.Drop {
+		if t.writes++; t.writes > 1 {
+			return text + " again", true
+		}
+	}
+	return text, false
 }
 
 // commit describes the commit l if it covers the followed record and none has succeeded before, and otherwise returns

@@ -1,6 +1,6 @@
 // Package story describes what a program did in one run of oncelog try: its requests with their responses, and the events
-// of its process. step.go identifies a request at which a failure can be injected, records.go names records, and
-// released.go reads the stories of earlier releases.
+// of its process. step.go identifies a request at which a failure can be injected, records.go names records,
+// partial.go splits a Produce that failed in part, and released.go reads the stories of earlier releases.
 //
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package story
@@ -23,7 +23,7 @@ const (
 )
 
 // A Line is one entry in the story of a run: a request of the program with its response, or an event of the program's
-// process. Lookups and empty polls have no line.
+// process. Lookups and empty polls have no line, and a Produce that failed in part has two.
 type Line struct {
 	Ms      float64 `json:"ms"`                // since the run began
 	Program int     `json:"program,omitempty"` // the number of the instance that sent it, from 1
@@ -45,6 +45,7 @@ type Line struct {
 	Codes       []string `json:"codes,omitempty"`            // the error codes of the response
 	Parts       []Part   `json:"parts,omitempty"`
 
+	SameRequest  bool `json:"same_request,omitempty"`  // Produce: the previous line has the served partitions of this request
 	TV1          bool `json:"tv1,omitempty"`           // EndTxn: it belongs to the older transaction protocol
 	NoGeneration bool `json:"no_generation,omitempty"` // TxnOffsetCommit: it lacks the member's generation
 
@@ -121,6 +122,7 @@ type Part struct {
 
 	Batch    *NumberedBatch `json:"batch,omitempty"`    // of Produce; nil without idempotence
 	Rejected string         `json:"rejected,omitempty"` // of Produce: the error with which the broker refused to append it
+	Failed   bool           `json:"-"`                  // of Produce, for Split: it got an error, or a rule selected it for one
 }
 
 // Names returns p.Keys, in which each written record that names an input record only in its value has that record's key.
@@ -204,7 +206,8 @@ func (l *Line) GotServiceError() bool {
 
 // Unsent reports whether a fault kept the request from reaching the broker.
 func (l *Line) Unsent() bool {
-	return l.Act == fault.Drop || l.HeldBack && l.AnsweredMs == 0
+	rejected := l.API == "Produce" && l.Act == fault.Error // also if no response shows it
+	return l.Act == fault.Drop || rejected || l.HeldBack && l.AnsweredMs == 0
 }
 
 // Precedes reports whether the commit l happened before the Produce request write. A client does not wait for a write
@@ -243,6 +246,9 @@ func (l *Line) String() string {
 	}
 	var b strings.Builder
 	b.WriteString(l.Name())
+	if l.SameRequest {
+		b.WriteString(" (same request)")
+	}
 	const maxParts = 4
 	for i, p := range l.Parts {
 		if i == maxParts {
