@@ -104,6 +104,7 @@ var layers = map[string][]string{
 		"internal/leaders",
 	},
 
+	"broker/internal/inject":     {"protocol", "broker"},
 	"broker/internal/deadletter": {"protocol/record", "log"},
 
 	// The parts of a broker. None imports package broker, or a part that is listed after it.

@@ -2,7 +2,8 @@
 // network and file system, without ports or files. For clients that take no dialer, Options.TCP gives it a real port.
 //
 //   - [Start] starts one broker. [StartCluster] starts several, which a test can kill and restart.
-//   - [Server.Fault] loses, delays, repeats or rejects the requests of clients.
+//   - [Server.Fault] loses, delays, repeats or rejects the requests of clients, and breaks transactions.
+//     [Cluster.Fault] also kills brokers.
 //   - [Server.WaitFor], [Server.WaitForTransaction] and [Server.Records] replace sleeps. A [Cluster] has them too.
 //   - [Server.Clear], [Server.Reset] and [Server.ResetTo] let several tests use one broker.
 //
@@ -82,6 +83,7 @@ type Server struct {
 	properties map[string]string
 	faults     *faults
 	closed     atomic.Bool
+	stale      atomic.Bool       // a rule has killed it, and starts another Server in its place
 	inCluster  bool              // the cluster closes faults
 	note       func(text string) // receives notes on conditions that a wait could not confirm
 }
@@ -128,6 +130,7 @@ func Open(ctx context.Context, options Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.faults.brokers.add(s.NodeID(), options).server.Store(s)
 	s.faults.failures.running = func() *Server { return s }
 	if err := s.createTopics(ctx, options.Topics); err != nil {
 		return nil, errors.Join(err, s.Stop())
@@ -141,7 +144,7 @@ func open(ctx context.Context, options Options, faults *faults) (*Server, error)
 	s.note = func(text string) { cmp.Or(options.Logger, slog.Default()).Warn(text) }
 	config := broker.Config{
 		Properties: s.properties, Features: options.Features, FS: s.FS, Logger: options.Logger, Events: options.Events,
-		HoldTransaction: options.HoldTransaction,
+		HoldTransaction: s.withHolds(options.HoldTransaction),
 	}
 	switch {
 	case options.TCP && options.Network != nil:
@@ -235,7 +238,7 @@ func (s *Server) Stop() error {
 // to the log of the test. Topics, groups, producers and faults stay, so an application can keep running between two tests.
 func (s *Server) Clear(ctx context.Context) error {
 	s.faults.failures.explainFailed()
-	notes, err := s.Broker.Clear(ctx)
+	notes, err := s.current().Clear(ctx)
 	for _, note := range notes {
 		s.note(note)
 	}
@@ -259,5 +262,5 @@ func (s *Server) Reset(ctx context.Context) error {
 	if err := s.faults.rules.End(ctx); err != nil {
 		return err
 	}
-	return s.Broker.Reset(ctx)
+	return s.current().Reset(ctx)
 }

@@ -28,8 +28,8 @@ const faultTime = 30 * time.Second
 // topic=receipts". It fails the test if the fault has not happened by then. It also affects clients that are connected
 // already and, in a cluster, the requests to all brokers. A reset removes the rule.
 //
-// It takes the rules for requests in https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md. To break a
-// broker, use the methods of Cluster.
+// It takes the rules for requests in https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md, and
+// bump-epoch, expire, hold-markers and hold-coordinator. In a cluster, it also takes kill; see [Cluster.Fault].
 func (s *Server) Fault(t testing.TB, rule string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), faultTime)
@@ -52,7 +52,9 @@ func (s *Server) Fault(t testing.TB, rule string) {
 	})
 }
 
-// Fault injects a fault into the requests to all brokers, as Server.Fault does.
+// Fault injects a fault into the requests to all brokers, as Server.Fault does. It also takes kill, as in
+// "kill api=EndTxn for=2s" or "kill topic=orders". The broker starts again when the fault ends, unless the test has started
+// or stopped it since. Its entry in Servers is stale until Start or StartAll renews it, so use the methods of Cluster.
 func (c *Cluster) Fault(t testing.TB, rule string) {
 	t.Helper()
 	s := c.anyServer()
@@ -69,6 +71,7 @@ type faults struct {
 	own   sync.Map                    // the local addresses of this package's clients, which no rule affects
 
 	founders []string // the addresses of a cluster's first brokers
+	brokers  brokers
 
 	used   atomic.Bool            // a client other than those of this package has sent a request
 	killed atomic.Pointer[Server] // the last broker that was killed
@@ -84,11 +87,13 @@ func (f *faults) add(ctx context.Context, s *Server, line string) (id string, er
 	switch {
 	case err != nil:
 		return "", err
-	case rule.Act.Inside() || rule.OfRegistry():
-		return "", errors.New("brokertest has rules only for the requests to brokers; " +
-			"break a broker with the methods of Cluster, or use package rig")
+	case rule.OfRegistry():
+		return "", errors.New("brokertest has no rules for a schema registry: use oncelog dev --faults --schema-registry")
 	case plaintextPort(s.properties) == "":
 		return "", errors.New("faults need PLAINTEXT as the first listener, without TLS or SASL")
+	}
+	if err := f.brokers.Check(rule); err != nil {
+		return "", err
 	}
 	if f.proxy.Load() == nil {
 		if err := f.open(ctx, s); err != nil {
@@ -110,7 +115,7 @@ func (f *faults) open(ctx context.Context, s *Server) error {
 	private := memnet.New()
 	config := proxy.Config{
 		Upstream: append([]string{s.Address()}, f.founders...), Dial: s.dialOwn,
-		Listen: "127.0.0.1:0", Listener: private.Listen, Faults: &f.rules,
+		Listen: "127.0.0.1:0", Listener: private.Listen, Faults: &f.rules, Inside: &f.brokers,
 	}
 	p, err := proxy.Open(config)
 	if err != nil {
@@ -129,8 +134,15 @@ func (f *faults) open(ctx context.Context, s *Server) error {
 }
 
 // Close closes the broker as broker.Broker.Close does. If ctx has ended already, that kills it. A test that does so gets a
-// note at its end if no client has written or committed progress since.
+// note at its end if no client has written or committed progress since. It returns an error if a rule has killed s.
 func (s *Server) Close(ctx context.Context) error {
+	if s.stale.Load() {
+		return errStale
+	}
+	return s.close(ctx)
+}
+
+func (s *Server) close(ctx context.Context) error {
 	if ctx.Err() != nil {
 		s.faults.killed.Store(s)
 		s.faults.atKill.Store(s.faults.progress())
@@ -143,7 +155,8 @@ func (s *Server) Close(ctx context.Context) error {
 func (f *faults) close() error {
 	f.noteKill()
 	if p := f.proxy.Swap(nil); p != nil {
-		return p.Close()
+		defer f.brokers.restarts.Wait()
+		return errors.Join(f.endBrokerFaults(), p.Close())
 	}
 	return nil
 }

@@ -75,10 +75,14 @@ func (s *Server) divert(c net.Conn, client func() net.Conn) net.Conn {
 		return nil
 	}
 	near, far := pipe()
-	// The broker has checked the id, and may not have finished starting.
-	node, _ := strconv.Atoi(cmp.Or(s.properties["node.id"], s.properties["broker.id"], "1"))
-	p.Relay(client(), &addressedConn{near, c.RemoteAddr()}, int32(node))
+	p.Relay(client(), &addressedConn{near, c.RemoteAddr()}, s.configuredID())
 	return far
+}
+
+// configuredID returns the node id, also before the broker has finished starting.
+func (s *Server) configuredID() int32 {
+	node, _ := strconv.Atoi(cmp.Or(s.properties["node.id"], s.properties["broker.id"], "1")) // the broker has checked it
+	return int32(node)
 }
 
 // An addressedConn has the address by which the broker knows the client, so that the proxy's events match the broker's.

@@ -54,7 +54,9 @@ func (s *Server) Records(ctx context.Context, topic string, count int) (records 
 }
 
 // Clock advances the cluster's clock by the given duration, so that records, offsets and transactions expire; see Broker.PassTime.
-func (s *Server) Clock(ctx context.Context, by time.Duration) error { return s.PassTime(ctx, by) }
+func (s *Server) Clock(ctx context.Context, by time.Duration) error {
+	return s.current().PassTime(ctx, by)
+}
 
 // ResetTo resets the broker, removes the rules of Fault, and then loads a fixture: a file with topics, records and group
 // offsets, such as oncelog save writes. If the file is invalid, nothing is changed.
@@ -75,7 +77,7 @@ func (s *Server) ResetTo(ctx context.Context, file string) error {
 	if err := s.faults.rules.End(ctx); err != nil {
 		return err
 	}
-	return ready.Replace(ctx, s.Broker, s.reach()...)
+	return ready.Replace(ctx, s.current(), s.reach()...)
 }
 
 // reach returns the options for a client that no fault rule affects. In a cluster, it also works while this broker is down.

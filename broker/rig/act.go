@@ -8,9 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/inject"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/log/vfs"
 )
@@ -58,15 +57,15 @@ var targetedActs = []fault.Act{fault.Kill, fault.Pause, fault.Isolate, fault.Slo
 func (r *Rig) Do(ctx context.Context, rule fault.Rule, e fault.Event) (string, proxy.End, error) {
 	switch rule.Act {
 	case fault.HoldCoordinator, fault.HoldMarkers:
-		return r.holdTransaction(rule, e)
+		return r.holds.Begin(rule, e)
 	case fault.Expire:
-		outcome, err := r.expire(ctx, e.TransactionalID)
+		outcome, err := inject.Expire(ctx, r.Brokers(), e.TransactionalID)
 		return outcome, nil, err
 	case fault.Clock:
 		outcome, err := r.passTime(ctx, rule.By)
 		return outcome, nil, err
 	}
-	node, err := r.targetOf(ctx, e)
+	node, err := inject.Target(ctx, r.Nodes(), r.Brokers(), e)
 	if err != nil {
 		return "", nil, err
 	}
@@ -84,26 +83,6 @@ func (r *Rig) Do(ctx context.Context, rule fault.Rule, e fault.Event) (string, p
 		return m.addDiskFault("each write and sync fails", vfs.Rule{Op: vfs.OpWrite, Error: vfs.EIO}, vfs.Rule{Op: vfs.OpSync, Error: vfs.EIO})
 	}
 	return r.outages.Begin(r, rule.Act, node)
-}
-
-// targetOf returns the ID of the broker that a fault applies to: the node of e, or the only broker, or the leader of
-// e's first partition.
-func (r *Rig) targetOf(ctx context.Context, e fault.Event) (int32, error) {
-	nodes := r.Nodes()
-	switch {
-	case e.Node >= 0:
-		return e.Node, nil
-	case len(nodes) == 1:
-		return nodes[0], nil
-	case len(e.Parts) > 0:
-		for _, b := range r.Brokers() {
-			if leader := b.Leader(ctx, e.Parts[0].Topic, max(e.Parts[0].Partition, 0)); leader >= 0 {
-				return leader, nil
-			}
-		}
-		return -1, fmt.Errorf("%s-%d does not exist, or has no leader at the moment", e.Parts[0].Topic, max(e.Parts[0].Partition, 0))
-	}
-	return -1, errors.New("no such broker")
 }
 
 // addDiskFault adds the rules to the broker's disk, and returns an outcome text that includes what, and a function that
@@ -137,26 +116,6 @@ func (m *member) hasDiskFault() bool {
 	defer m.mu.Unlock()
 	return len(m.faults) > 0
 }
-
-// expire aborts the transaction of txid as a timeout would, by trying each running broker until it finds the
-// coordinator. It returns a description of the outcome.
-func (r *Rig) expire(ctx context.Context, txid string) (string, error) {
-	if txid == "" {
-		return "", errNoID
-	}
-	for _, m := range r.all() {
-		b := m.alive()
-		if b == nil {
-			continue
-		}
-		if err := b.ExpireTransaction(ctx, txid); !errors.Is(err, kerr.NotCoordinator) {
-			return fmt.Sprintf("the transaction of %s is aborted, and its producer fenced", txid), err
-		}
-	}
-	return "", fmt.Errorf("%s has no coordinator at the moment", txid)
-}
-
-var errNoID = errors.New("the request names no transactional id")
 
 // passTime advances the cluster's clock by the given duration, and returns a description of the outcome.
 func (r *Rig) passTime(ctx context.Context, by time.Duration) (string, error) {

@@ -16,4 +16,3 @@ package rig
 //	slow.go     the connections between brokers, whose bytes can be late
 //	act.go      carries out fault rules
 //	outages.go  the rules that kill, pause and isolate, also for brokers in other processes
-//	hold.go     the rules that hold transactions

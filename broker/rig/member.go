@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/broker/internal/inject"
 )
 
 // A start is one attempt to start a broker again.
@@ -43,10 +44,7 @@ func (m *member) kill() error {
 	return m.whileRunning(func(b *broker.Broker) {
 		m.set(nil)
 		m.disk.SetRules() // a dying broker does not wait for a slow disk
-		at, cancel := context.WithCancel(context.Background())
-		cancel()
-		// The error is ignored: the next start recovers the directory as a killed process leaves it.
-		_ = b.Close(at)
+		inject.Kill(b.Close)
 		m.paused.open() // as after a real kill, the next process is not paused
 		m.mu.Lock()
 		m.applyDiskFaultsLocked()
@@ -107,7 +105,7 @@ func (m *member) open(ctx context.Context) error {
 	m.rig.mu.Unlock()
 	switch {
 	case closed:
-		return errClosed
+		return inject.ErrClosed
 	case m.alive() != nil:
 		return nil
 	}

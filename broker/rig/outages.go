@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/inject"
 	"github.com/oncelog/oncelog/broker/proxy"
 )
 
@@ -32,7 +33,7 @@ type kind struct {
 var outages = map[fault.Act]kind{
 	fault.Kill: {
 		Brokers.Kill, Brokers.Start,
-		"broker %d was killed", "broker %d is running again",
+		inject.Killed, inject.Restarted,
 	},
 	fault.Pause: {
 		Brokers.Pause, Brokers.Resume,
@@ -58,7 +59,7 @@ func (o *Outages) Begin(brokers Brokers, act fault.Act, node int32) (outcome str
 	cause := o.add(this)
 	return fmt.Sprintf(how.began, node), func(ctx context.Context) (string, error) {
 		if !o.removeLast(this, cause) {
-			return fmt.Sprintf("broker %d stays as it is, because of another rule or a command", node), nil
+			return fmt.Sprintf(inject.Unchanged, node), nil
 		}
 		err := how.end(brokers, node)
 		if err == nil && act == fault.Kill {

@@ -3,7 +3,6 @@ package rig
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -16,8 +15,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/broker/internal/inject"
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/freeport"
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
@@ -29,12 +28,12 @@ type Rig struct {
 	Plain bool
 
 	outages Outages
+	holds   inject.Holds
 	ports   freeport.Reservation // of OpenMemory
 
 	mu      sync.Mutex        // guards the fields below
 	members map[int32]*member // by node id
 	links   map[link]*gate    // links that have been cut or slowed
-	holds   []*hold
 	closed  bool
 }
 
@@ -134,7 +133,9 @@ func (m *member) installHooks(config *broker.Config) {
 		}
 		return behind(c, in, out), nil
 	}
-	config.HoldTransaction = m.awaitHolds
+	config.HoldTransaction = func(ctx context.Context, txid, topic string, partition int32) {
+		m.rig.holds.Await(ctx, m.id.Load(), txid, topic, partition)
+	}
 }
 
 // forNodes reports whether the listener at address is a controller listener, which other brokers use instead of clients.
@@ -225,12 +226,9 @@ func (r *Rig) Close(ctx context.Context) error {
 	defer r.ports.Release()
 	r.mu.Lock()
 	r.closed = true
-	members, holds := slices.Collect(maps.Values(r.members)), r.holds
-	r.holds = nil
+	members := slices.Collect(maps.Values(r.members))
 	r.mu.Unlock()
-	for _, h := range holds {
-		close(h.over)
-	}
+	r.holds.Close()
 	for _, g := range r.allLinks() {
 		g.open()
 		g.slow(0)
@@ -241,8 +239,6 @@ func (r *Rig) Close(ctx context.Context) error {
 	}
 	return closing.Wait()
 }
-
-var errClosed = errors.New("the brokers are being closed")
 
 // all returns the records of all brokers, whether they run or not, sorted by node ID.
 func (r *Rig) all() []*member {
@@ -265,7 +261,5 @@ func (m *member) set(b *broker.Broker) {
 
 // emitState emits a Broker event with the state that a fault has caused, because the broker cannot report that itself.
 func (m *member) emitState(state string) {
-	e := event.Of(event.Broker)
-	e.State = state
-	m.config.Events.Sink(m.id.Load()).Add(&e)
+	inject.EmitState(m.config.Events, m.id.Load(), state)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/inject"
 )
 
 // When a fault rule kills a partition's leader immediately, at a Produce request or at its response, another broker
@@ -287,7 +288,7 @@ func TestWhatCannotBeDone(t *testing.T) {
 			}
 		}
 		s.begin(s.client(kgo.TransactionalID("pay"))) // which creates a coordinator
-		if _, err := s.rig.expire(s.Context(), "nobody"); !errors.Is(err, kerr.TransactionalIDNotFound) {
+		if _, err := inject.Expire(s.Context(), s.rig.Brokers(), "nobody"); !errors.Is(err, kerr.TransactionalIDNotFound) {
 			s.Errorf("expire of nobody: %v", err)
 		}
 		id := s.do("kill")

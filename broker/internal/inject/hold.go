@@ -1,26 +1,35 @@
-package rig
+package inject
 
 import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
 )
+
+// Holds has the active hold-markers and hold-coordinator faults of a cluster. It is safe for concurrent use, and the zero
+// value has none.
+type Holds struct {
+	mu     sync.Mutex // guards the fields below
+	holds  []*hold
+	closed bool
+}
 
 // A hold blocks the completion of matching transactions whose outcome is decided.
 type hold struct {
 	act   fault.Act
 	match fault.Match
 	over  chan struct{}
-	used  bool // it has held a transaction; guarded by Rig.mu
+	used  bool // it has held a transaction; guarded by Holds.mu
 }
 
-// holdTransaction injects a fault that blocks the markers or the completion of transactions: those that an immediate
+// Begin injects a fault that blocks the markers or the completion of transactions: those that an immediate
 // rule matches, or else those with the transactional id of the triggering request e. It returns a description of the
 // outcome, and a function that ends the fault.
-func (r *Rig) holdTransaction(rule fault.Rule, e fault.Event) (string, proxy.End, error) {
+func (s *Holds) Begin(rule fault.Rule, e fault.Event) (string, proxy.End, error) {
 	h := &hold{act: rule.Act, match: rule.Match, over: make(chan struct{})}
 	if !rule.AtOnce() {
 		if e.TransactionalID == "" {
@@ -28,12 +37,12 @@ func (r *Rig) holdTransaction(rule fault.Rule, e fault.Event) (string, proxy.End
 		}
 		h.match = fault.Match{Transactional: e.TransactionalID}
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.closed {
-		return "", nil, errClosed
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return "", nil, ErrClosed
 	}
-	r.holds = append(r.holds, h)
+	s.holds = append(s.holds, h)
 	what, whose := "get their markers, but stay incomplete", "transactions"
 	if rule.Act == fault.HoldMarkers {
 		what = "get no markers"
@@ -42,10 +51,10 @@ func (r *Rig) holdTransaction(rule fault.Rule, e fault.Event) (string, proxy.End
 		whose += " of " + h.match.Transactional
 	}
 	return fmt.Sprintf("%s that end %s", whose, what), func(context.Context) (string, error) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if at := slices.Index(r.holds, h); at >= 0 {
-			r.holds = slices.Delete(r.holds, at, at+1)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if at := slices.Index(s.holds, h); at >= 0 {
+			s.holds = slices.Delete(s.holds, at, at+1)
 			close(h.over)
 		}
 		if !h.used {
@@ -55,17 +64,27 @@ func (r *Rig) holdTransaction(rule fault.Rule, e fault.Event) (string, proxy.End
 	}, nil
 }
 
-// awaitHolds implements broker.Config.HoldTransaction. It blocks while an injected fault holds back the transaction's
-// marker for the partition or, if topic is "", its completion, or until ctx ends.
-func (m *member) awaitHolds(ctx context.Context, txid, topic string, partition int32) {
+// Close releases all transactions. Begin fails from then on.
+func (s *Holds) Close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, h := range s.holds {
+		close(h.over)
+	}
+	s.holds, s.closed = nil, true
+}
+
+// Await implements broker.Config.HoldTransaction for the broker node. It blocks while an injected fault holds back the
+// transaction's marker for the partition or, if topic is "", its completion, or until ctx ends.
+func (s *Holds) Await(ctx context.Context, node int32, txid, topic string, partition int32) {
 	act := fault.HoldCoordinator
-	e := fault.Event{Key: -1, Correlation: -1, Node: m.id.Load(), TransactionalID: txid, ProducerID: -1}
+	e := fault.Event{Key: -1, Correlation: -1, Node: node, TransactionalID: txid, ProducerID: -1}
 	if topic != "" {
 		act = fault.HoldMarkers
 		e.Parts = []fault.Part{{Topic: topic, Partition: partition, ProducerID: -1, Sequence: -1}}
 	}
 	for {
-		h := m.rig.findHold(act, &e)
+		h := s.findHold(act, &e)
 		if h == nil {
 			return
 		}
@@ -79,10 +98,10 @@ func (m *member) awaitHolds(ctx context.Context, txid, topic string, partition i
 
 // findHold returns the first active fault of the kind act, HoldMarkers or HoldCoordinator, that holds back the
 // transaction in e, or nil.
-func (r *Rig) findHold(act fault.Act, e *fault.Event) *hold {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, h := range r.holds {
+func (s *Holds) findHold(act fault.Act, e *fault.Event) *hold {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, h := range s.holds {
 		if h.act == act && h.match.Matches(e) {
 			h.used = true
 			return h

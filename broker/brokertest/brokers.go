@@ -1,0 +1,150 @@
+package brokertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/inject"
+	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/broker/rig"
+	"github.com/oncelog/oncelog/protocol/iomutex"
+)
+
+// brokers implements proxy.Inside for a single broker or a cluster. Rules act in the proxy's goroutines, so they use
+// this list of the brokers, and never Cluster.Servers, which tests read without a lock.
+type brokers struct {
+	open     func(context.Context, *member) (*Server, error) // Cluster.open; nil for a single broker
+	voters   int                                             // the number of a cluster's first brokers
+	holds    inject.Holds
+	restarts sync.WaitGroup
+
+	mu      sync.Mutex // guards members
+	members []*member  // sorted by node id
+}
+
+// replacements names what to use instead of the faults that Fault does not take.
+var replacements = map[fault.Act]string{
+	fault.Clock:    "Server.Clock",
+	fault.SlowDisk: "Cluster.Faults(node).SetRules",
+	fault.FailDisk: "Cluster.Faults(node).SetRules",
+	fault.Isolate:  "Cluster.Network.Cut with the names from HostName",
+	fault.Pause:    "Rig.Pause of package rig",
+}
+
+// Check returns an error if the rule cannot be carried out.
+func (b *brokers) Check(rule fault.Rule) error {
+	switch {
+	case !rule.Act.Inside():
+		return nil
+	case replacements[rule.Act] != "":
+		return fmt.Errorf("brokertest does not support %s as a rule: use %s", rule.Act, replacements[rule.Act])
+	case rule.Act == fault.Kill && b.open == nil:
+		return errors.New("kill needs a Cluster: use StartCluster, which can also start a single broker")
+	}
+	return rig.CheckTarget(rule, b.nodes())
+}
+
+// Do injects the fault of a rule that Check accepts.
+func (b *brokers) Do(ctx context.Context, rule fault.Rule, e fault.Event) (string, proxy.End, error) {
+	switch rule.Act {
+	case fault.HoldCoordinator, fault.HoldMarkers:
+		return b.holds.Begin(rule, e)
+	case fault.Expire:
+		outcome, err := inject.Expire(ctx, b.running(), e.TransactionalID)
+		return outcome, nil, err
+	case fault.Kill:
+		return b.kill(ctx, e)
+	}
+	return "", nil, fmt.Errorf("brokertest does not support %s as a rule", rule.Act)
+}
+
+// add appends a broker that does not run yet.
+func (b *brokers) add(node int32, options Options) *member {
+	m := &member{id: node, lifecycle: iomutex.New()}
+	m.options.Store(&options)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.members = append(b.members, m)
+	return m
+}
+
+func (b *brokers) truncate(n int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.members = b.members[:n]
+}
+
+func (b *brokers) all() []*member {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Clone(b.members)
+}
+
+func (b *brokers) nodes() (all []int32) {
+	for _, m := range b.all() {
+		all = append(all, m.id)
+	}
+	return all
+}
+
+func (b *brokers) running() (all []*broker.Broker) {
+	for _, m := range b.all() {
+		if s := m.alive(); s != nil {
+			all = append(all, s.Broker)
+		}
+	}
+	return all
+}
+
+// anyAlive returns the first broker that runs, or nil.
+func (b *brokers) anyAlive() *Server {
+	for _, m := range b.all() {
+		if s := m.alive(); s != nil {
+			return s
+		}
+	}
+	return nil
+}
+
+// current returns the broker for an operation on the whole cluster: that of s or, if a rule has killed s, one that runs.
+func (s *Server) current() *broker.Broker {
+	if other := s.faults.brokers.anyAlive(); other != nil && s.stale.Load() {
+		return other.Broker
+	}
+	return s.Broker
+}
+
+// A holdFunc has the signature of Options.HoldTransaction.
+type holdFunc = func(ctx context.Context, transactionalID, topic string, partition int32)
+
+// withHolds returns a function that calls the test's own, which may be nil, and then waits while a rule holds the transaction.
+func (s *Server) withHolds(own holdFunc) holdFunc {
+	return func(ctx context.Context, transactionalID, topic string, partition int32) {
+		if own != nil {
+			own(ctx, transactionalID, topic, partition)
+		}
+		s.faults.brokers.holds.Await(ctx, s.configuredID(), transactionalID, topic, partition)
+	}
+}
+
+// endBrokerFaults ends the lasting faults of brokers that have been stopped. A closed proxy would not end them, so their
+// tests would wait in vain.
+func (f *faults) endBrokerFaults() error {
+	f.brokers.holds.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), faultTime)
+	defer cancel()
+	for _, r := range f.rules.List() {
+		if !r.Rule.Act.Inside() || r.Matched < r.Rule.Nth {
+			continue
+		}
+		if err := f.rules.Finish(ctx, r.ID); ctx.Err() != nil { // any other error is a verdict, which the rule's test gets at its end
+			return err
+		}
+	}
+	return nil
+}
