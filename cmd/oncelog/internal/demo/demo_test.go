@@ -17,15 +17,16 @@ import (
 )
 
 // Every demo runs to its end on brokers that it starts itself, each of its scenes has the expected outcome, and every
-// record that it asks the learner about is in the scene's table of outcomes.
+// record that it asks the learner about is in the scene's table of outcomes. inBinary in tools/pages plays them in real time.
 func TestDemos(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes long; make test-all runs it")
 	}
 	for _, d := range All() {
 		t.Run(d.Name, func(t *testing.T) {
+			result, steps := playVirtually(t, d.Name, 0)
 			asked := ""
-			options := Options{Steps: func(s Step) {
+			for _, s := range steps {
 				if testing.Verbose() {
 					t.Logf("%s %-8s %-12s %s", s.Time.Format("05.000"), s.Kind, s.Who, s.What)
 				}
@@ -33,20 +34,12 @@ func TestDemos(t *testing.T) {
 					asked = s.Record
 				}
 				if s.Result == nil || asked == "" {
-					return
+					continue
 				}
 				if !slices.ContainsFunc(s.Result.Rows, func(row Row) bool { return row.Record == asked }) {
 					t.Errorf("%s: the reader is asked about %s, which the ledger does not have", s.Scene, asked)
 				}
 				asked = ""
-			}}
-			result, err := Run(t.Context(), d.Name, options)
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Logf("took %v", result.Took)
-			for _, wrong := range result.Failed {
-				t.Error(wrong)
 			}
 			if len(result.Scenes) == 0 {
 				t.Error("no scene was played")
