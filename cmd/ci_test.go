@@ -33,7 +33,7 @@ func newCheckout(t *testing.T) checkout {
 	c.standIn("nice", `exec "$@"`)
 	c.standIn("id", "echo 0")
 	c.standIn("uname", "echo Linux")
-	for _, name := range strings.Fields("cat cp date dirname echo env getconf mkdir mktemp mv rm sed xargs") {
+	for _, name := range strings.Fields("awk cat cp date dirname echo env getconf mkdir mktemp mv rm sed tee xargs") {
 		path, err := exec.LookPath(name)
 		c.must(err)
 		c.must(os.Symlink(path, filepath.Join(c.dir, "bin", name)))

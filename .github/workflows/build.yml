@@ -23,7 +23,7 @@ jobs:
       - if: matrix.group == 'long'
         run: sudo apt-get update && sudo apt-get install -y --no-install-recommends strace
       - run: .ci/run ${{ matrix.group }}
-      - if: failure() # the output of failed steps, and the logs of the brokers of failed tests
+      - if: failure() || hashFiles('out/ci/*.log') != '' # the output and the brokers' logs of failed and of intermittent tests
         uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with: {name: "out-${{ matrix.group }}", path: out, if-no-files-found: ignore, overwrite: true}
   platforms: # the tests of make wine, on the real systems

@@ -3,6 +3,8 @@
 # Needs bin/oncelog and dist/site (make build site), and npm. Screenshots go to out/pages.
 # If root has no Chromium, it installs Debian's headless shell, which needs half the time of a whole Chromium.
 # axe-core, which checks accessibility, comes from npm into a cache outside of the repository.
+# If ONCELOG_INTERMITTENT names a file and there are no flags, each failed test is repeated once, alone. The names of those that
+# then pass are appended to that file. Only .ci/run sets it.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ../fetch.sh
@@ -30,5 +32,45 @@ if ! test -s "$AXE"; then
   mv "$new" "$cache"
 fi
 
+run_tests() { go test -count=1 -vet=off -parallel 4 -timeout 30m ./... "$@"; } # pages mostly wait for brokers
+
+# only_tests_failed LOG reports whether the output of each failed package ends with the line FAIL, which follows its last test.
+# That is not so after a build failure, a panic, a timeout, an exit, or a complaint of TestMain.
+only_tests_failed() {
+  awk '/^FAIL\t/ { packages++; if (last != "FAIL") broken = 1 } { last = $0 } END { exit broken || !packages }' "$1"
+}
+
+# repeat_failed LOG runs each failed test of the log again. It exits unless all of them pass.
+repeat_failed() {
+  local failed name output
+  failed=$(awk '/^--- FAIL: / { print $3 }' "$1")
+  if test -z "$failed" || ! only_tests_failed "$1"; then
+    echo "pages: no test is repeated, because the run itself has failed"
+    exit 1
+  fi
+  for name in $failed; do
+    if test "$name" = TestDemosEndInTheBrowserAsInTheBinary; then
+      echo "pages: $name is not repeated, because it checks records for loss"
+      exit 1
+    fi
+    if ! output=$(run_tests -v -run "^$name\$" 2>&1) || [[ $output != *"--- PASS: $name ("* ]]; then
+      printf '%s\n' "$output" "pages: $name did not pass at its second attempt either"
+      exit 1
+    fi
+    echo "pages: $name passed at its second attempt"
+    echo "$name" >>"$ONCELOG_INTERMITTENT"
+  done
+}
+
 go vet ./...
-go test -count=1 -vet=off -parallel 4 -timeout 30m ./... "$@" # pages mostly wait for brokers
+if test -z "${ONCELOG_INTERMITTENT-}" || test $# != 0; then
+  run_tests "$@"
+  exit
+fi
+first=../../out/ci/pages-first-attempt.log
+mkdir -p "${first%/*}"
+if run_tests 2>&1 | tee "$first"; then
+  rm "$first"
+else
+  repeat_failed "$first"
+fi
