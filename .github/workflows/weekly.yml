@@ -54,6 +54,8 @@ jobs:
           - {run: make test-all, apt: strace, minutes: 45}
           - {run: make race, minutes: 45} # like test-all, with new seeds; .ci/run has fixed ones
           - {run: make race RACE=./cmd/... && make race RACE=./protocol/..., minutes: 60}
+          - {run: make pages, minutes: 45} # unlike .ci/run, it repeats no failed test
+          - run: GOMEMLIMIT=off make test-all PKG=./cmd/oncelog/e2e RUN=TestRoutesHaveBoundedMemory # garbage counts too
           # The disk tests skip themselves unless they may mount file systems.
           - {run: 'sudo env "PATH=$PATH" GOFLAGS=-buildvcs=false make fulldisk baddisk', minutes: 90}
     name: ${{ matrix.run }}

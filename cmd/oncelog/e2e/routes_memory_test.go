@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -125,6 +126,8 @@ func TestRoutesHaveBoundedMemory(t *testing.T) {
 	if raceDetector() {
 		t.Skip("the race detector multiplies the memory")
 	}
+	// With a limit, the peak does not depend on the collector's pace. It is soft, so a route that keeps too much alive still fails.
+	t.Setenv("GOMEMLIMIT", cmp.Or(os.Getenv("GOMEMLIMIT"), "150MiB"))
 	dev := []string{"dev", "--port", "0", "--console-port", "0", "--faults", "--log-dirs", t.TempDir()}
 	p := start(t, append(dev, "--topic", "packed:4", "--topic", "plain:4")...)
 	fillTopic(t, p, "packed", 1000, kgo.ZstdCompression())
