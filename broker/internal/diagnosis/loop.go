@@ -54,6 +54,7 @@ const (
 	restarts  = "the consumer ends before it commits, and starts again at the same record"
 	rejected  = "the consumer's commits are rejected"
 	aborted   = "the consumer's transactions do not commit"
+	injected  = "a fault rule makes the attempts fail"
 	seeksBack = "the consumer goes back to the same record"
 )
 
@@ -171,9 +172,9 @@ func mostFrequent(failures []Failure) (most Failure) {
 	return most
 }
 
-// failureOf returns how the work on r has ended. next is the range that repeats it, or nil. The result is zero if the work
+// apparentFailure returns how the work on r has ended. next is the range that repeats it, or nil. The result is zero if the work
 // goes on, or if only a rebalance or a lost connection has interrupted it.
-func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
+func (f *facts) apparentFailure(p progress.Place, r, next *readers.Range) Failure {
 	from, until := r.Began.At, f.now.UnixNano()
 	if next != nil {
 		until = next.Began.At

@@ -30,6 +30,10 @@ type past struct {
 	stabilized  int64                               // when the last rebalance ended
 	libraries   *history.Libraries
 	firstWrites map[string]int64 // when each topic got its first record, if the events show it
+
+	history          *history.History
+	hits             []*history.Hit  // of all fault rules
+	transactionalIDs map[string]bool // that have sent offsets of the group
 }
 
 // A stepBack holds a commit, and the next one, which has a lower offset.
@@ -41,6 +45,7 @@ func pastOf(h *history.History, group string) past {
 		removals: history.After(g.Removals, reset), rebalances: history.After(g.Rebalances, reset),
 		firstWrites: h.FirstWrites(), stepsBack: map[progress.Place]stepBack{}, missingRetries: h.MissingRetries(),
 		libraries: h.Libraries(), timedOutIDs: map[string]bool{},
+		history: h, hits: h.Hits(), transactionalIDs: map[string]bool{},
 		ineffective: map[progress.Place][]*history.Event{}, advances: map[progress.Place]int64{},
 	}
 	if e := history.Last(g.Changes, func(e *history.Event) bool { return e.State == progress.Stable && e.Action == "" }); e.After(reset) {
@@ -63,6 +68,9 @@ func pastOf(h *history.History, group string) past {
 func (p *past) addCommits(place progress.Place, commits []*history.Commit) {
 	offset := int64(0)
 	for _, c := range commits {
+		if c.TransactionalID != "" {
+			p.transactionalIDs[c.TransactionalID] = true
+		}
 		if !c.TookEffect() {
 			p.ineffective[place] = append(p.ineffective[place], c.Event)
 		} else if c.Offset != offset { // a timer also commits an offset that has not changed

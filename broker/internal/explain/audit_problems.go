@@ -58,7 +58,11 @@ func (a *Audit) losses(wanted func(*event.Event) bool) (found []Explanation) {
 		case one.Result != history.Dropped: // the client got an error, which is explained as a rejection
 		case one.Records != nil && listed[records]:
 		case one.fate == fateMissing:
-			found = append(found, aboutBatch(Lost, NeverArrived, one.Event, one.Event))
+			x := aboutBatch(Lost, NeverArrived, one.Event, one.Event)
+			if a.mayStillRetry(one.Attempt) {
+				x.Do = ifStillRetrying + x.Do
+			}
+			found = append(found, x)
 		default:
 			x := aboutBatch(Unknown, NeverArrived, one.Event, one.Event)
 			x.Do = "look for the records with oncelog find: the events and the log no longer show whether the client sent them again"

@@ -17,6 +17,8 @@ const (
 	NewerInstance  Cause = "fenced by a newer instance"
 	TimedOut       Cause = "timeout"
 	EndedByRule    Cause = "a fault rule ended the transaction"
+	FencedByRule   Cause = "a fault rule fenced the producer"
+	TimedOutByRule Cause = "a fault rule kept the transaction open"
 	EpochBump      Cause = "epoch bump"
 	ExpiredID      Cause = "expired id"
 	UnknownMapping Cause = "unknown mapping"
@@ -105,6 +107,14 @@ var meanings = map[Cause]meaning{
 	EndedByRule: {
 		do:    "check that the client repeats the transaction: a fault rule made it time out early",
 		means: "A fault rule made the transaction time out early.",
+	},
+	FencedByRule: {
+		do:    "check that the program goes on and repeats any aborted work: a fault rule fenced its producer",
+		means: "A fault rule fenced the producer, as the start of a newer instance would.",
+	},
+	TimedOutByRule: {
+		do:    "check that the program goes on and repeats any aborted work: a fault rule made its transaction time out",
+		means: "A fault rule kept the transaction open until its timeout.",
 	},
 	EpochBump: {
 		do:    "nothing, if the request was only late: the producer already uses its next epoch. Otherwise create a new producer",

@@ -46,6 +46,7 @@ type Explanation struct {
 	library   library.Library    // whose words Do has
 	rejection *history.Rejection // of Refused
 	copy      *Copy              // of Duplicated and Equal
+	byRule    bool               // a fault rule has caused the rejection
 	mayBeLoss bool               // its records are not known to be stored and committed
 }
 

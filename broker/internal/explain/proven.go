@@ -43,7 +43,7 @@ func (x *Explanation) isProven() bool {
 
 func (x *Explanation) isProvenRejection() bool {
 	switch r := x.rejection; {
-	case r.Injected: // the test has asked for it
+	case x.byRule: // the test has asked for it
 		return false
 	case x.Cause == AfterReset: // the clients of an earlier test get such errors while they close
 		return r.API == kmsg.Produce.Int16() || r.Remnant == history.OldProducer || r.Persists

@@ -122,25 +122,30 @@ func (n *recordNarrator) ending(marker *stored) string {
 			}
 		}
 		return " by " + e.Who()
-	case e.API == kmsg.InitProducerID.Int16():
-		n.advise(ownID)
-		return fmt.Sprintf(", because %s started with the same transactional id", e.Who())
 	default:
-		return n.timeout(history.Last(n.history.Fences, func(f *history.Fence) bool { return f.Transition == e }))
+		return n.fenced(e)
 	}
 	return ""
 }
 
-// timeout is like ending for a transaction that the coordinator has aborted. f is nil if a new coordinator has only resumed the abort.
-func (n *recordNarrator) timeout(f *history.Fence) string {
-	if f == nil {
-		return ""
+// fenced is like ending for a transaction that the coordinator has aborted with the given decision.
+func (n *recordNarrator) fenced(decision *history.Event) string {
+	var cause Cause // stays empty if a new coordinator has only resumed the abort
+	if f := history.Last(n.history.Fences, func(f *history.Fence) bool { return f.Transition == decision }); f != nil {
+		cause, _ = explainFence(n.history, f)
 	}
-	n.advise(fenceAdvice(fenceCause(f)))
-	if fenceCause(f) == EndedByRule {
+	switch {
+	case cause.isOfRule():
+		n.advise(cause.Do())
 		return ", because a fault rule ended it"
+	case decision.API == kmsg.InitProducerID.Int16():
+		n.advise(ownID)
+		return fmt.Sprintf(", because %s started with the same transactional id", decision.Who())
+	case cause == TimedOut:
+		n.advise(fenceAdvice(cause))
+		return ", because it was open for longer than its timeout"
 	}
-	return ", because it was open for longer than its timeout"
+	return ""
 }
 
 // ownID is the advice for two instances that fence each other.

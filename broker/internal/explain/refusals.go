@@ -77,6 +77,12 @@ func explainRefusal(h *history.History, r *history.Rejection) Explanation {
 	x := Explanation{Problem: Refused, Refused: new(*r.Event.Event), Error: r.CodeName(), rejection: r}
 	cause, do := p.findCause()
 	x.Cause, x.Do = cause, cmp.Or(do, cause.Do())
+	if x.byRule = cause.isOfRule(); !x.byRule {
+		if fault, do := p.findFault(cause); fault != nil {
+			x.byRule, x.Do = true, do
+			p.show(fault)
+		}
+	}
 	if r.Request != nil {
 		p.show(r.Request.Faults...)
 	}

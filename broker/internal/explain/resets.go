@@ -67,6 +67,7 @@ func (w *Warner) addFence(e *event.Event) {
 		w.fences = map[[2]int64]Cause{}
 	}
 	if e.Kind == event.Fence {
-		w.fences[[2]int64{e.ProducerID, int64(e.ProducerEpoch) - 1}] = fenceCause(&history.Fence{ByClient: e.API >= 0})
+		fence := &history.Fence{Event: &history.Event{Event: e}, ByClient: e.API >= 0}
+		w.fences[[2]int64{e.ProducerID, int64(e.ProducerEpoch) - 1}] = fenceCause(fence)
 	}
 }

@@ -257,9 +257,12 @@ func (p *readership) whyResumed(f readers.Finding) reason {
 }
 
 // neverCommits reports whether the consumer of r has been closed, and the events show no commit of its group at any time.
+// A client that a fault rule has given a final error may have had nothing to commit.
 func (p *readership) neverCommits(r *readers.Range) bool {
 	group := p.history.Group(r.Group)
-	return r.Ending.Kind == readers.CleanStop && len(group.Commits) == 0 && len(group.Rejections) == 0
+	endsClient := func(e *history.Rejection) bool { return e.Injected && e.Client == r.Client && !e.Err().Retriable }
+	neverTried := len(group.Commits) == 0 && len(group.Rejections) == 0
+	return r.Ending.Kind == readers.CleanStop && neverTried && !slices.ContainsFunc(p.history.Rejections, endsClient)
 }
 
 // whyRedelivered returns the reason why a share group delivered f.First again.

@@ -41,7 +41,8 @@ func transactionalCause(h *history.History, e *history.Event) (cause Cause, evid
 func epochEnd(h *history.History, e *history.Event) (Cause, []*history.Event) {
 	switch transition, fence := h.EpochEnd(e); {
 	case fence != nil:
-		return fenceCause(fence), []*history.Event{transition, fence.Event, fence.ForcedBy}
+		cause, fault := explainFence(h, fence)
+		return cause, []*history.Event{transition, fence.Event, fault}
 	case transition != nil:
 		return EpochBump, []*history.Event{transition}
 	}
@@ -59,7 +60,8 @@ func fences(h *history.History, wanted func(*event.Event) bool, listed []*histor
 		if !f.Interrupted || !wantsWith(wanted, f.Event, f.Transaction) || slices.ContainsFunc(listed, covers) {
 			continue
 		}
-		cause, because := fenceCause(f), factsOf(f.Transition, f.ForcedBy)
+		cause, fault := explainFence(h, f)
+		because := factsOf(f.Transition, fault)
 		found = append(found, Explanation{Problem: Fenced, Fence: new(*f.Event.Event), Cause: cause, Because: because, Do: fenceAdvice(cause)})
 	}
 	return found
@@ -67,7 +69,7 @@ func fences(h *history.History, wanted func(*event.Event) bool, listed []*histor
 
 // fenceAdvice returns the advice for a fence if no later request shows that the producer is still running.
 func fenceAdvice(cause Cause) string {
-	if cause == EndedByRule {
+	if cause.isOfRule() {
 		return cause.Do()
 	}
 	return "if the producer had crashed or exited, check that its work was repeated. Otherwise " + cause.Do()
@@ -81,8 +83,11 @@ func transactionalAdvice(h *history.History, e *history.Event, cause Cause) stri
 	return cause.Do()
 }
 
+// fenceCause returns the cause that f shows by itself.
 func fenceCause(f *history.Fence) Cause {
 	switch {
+	case f.ByClient && f.Client == proxyClientID:
+		return FencedByRule
 	case f.ByClient:
 		return NewerInstance
 	case f.ForcedBy != nil && f.ForcedBy.Kind == event.Fault: // a test that moves the clock lets time go by

@@ -1,0 +1,169 @@
+package diagnosis
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// This file finds the fault rule behind a timeout or a failed attempt, which is then no reason to change the program.
+// The mere presence of a rule excuses nothing.
+
+const (
+	// retryPause is the longest time, in nanoseconds, between two attempts of a client that keeps trying.
+	retryPause = int64(5 * time.Second)
+	// halfSession is half of the shortest session timeout that brokers allow by default, in nanoseconds.
+	halfSession = int64(3 * time.Second)
+)
+
+// A blockage is a time in which a fault kept requests from succeeding.
+type blockage struct {
+	fault       *history.Event
+	from, until int64
+}
+
+// blockages returns the outages that rules have caused at the given brokers, and the faults of the requests that concerns selects.
+func blockages(h *history.History, concerns func(*history.Event) bool, nodes ...int32) (all []blockage) {
+	hits := h.Hits()
+	for _, hit := range hits {
+		if act := fault.Act(hit.State); !act.Apart() && act != fault.Duplicate && concerns(hit.Event) {
+			all = append(all, blockageOf(hit))
+		}
+	}
+	if len(hits) == 0 {
+		return nil
+	}
+	for _, o := range h.Outages() {
+		if o.Cause != nil && slices.Contains(nodes, o.Node) {
+			all = append(all, blockageOf(o.Cause))
+		}
+	}
+	return all
+}
+
+func blockageOf(hit *history.Hit) blockage {
+	b := blockage{hit.Event, hit.Began(), hit.At}
+	switch {
+	case hit.End != nil:
+		b.until = hit.End.At
+	case hit.Lasting:
+		b.until = math.MaxInt64
+	}
+	return b
+}
+
+// blockedUntil returns a fault of a rule that had begun to block by the time from, and still did so at the timeout, or nil.
+func blockedUntil(all []blockage, from int64, timeout *history.Event) *history.Event {
+	for _, last := range all {
+		isRetried := func(b blockage) bool { return b.fault.Rule == last.fault.Rule && b.from <= from }
+		switch gap := timeout.At - last.until; {
+		case last.from > timeout.At, last.until <= from:
+		case last.from <= from && gap <= history.ResponseWindow:
+			return last.fault
+		case last.from > from && gap <= retryPause && slices.ContainsFunc(all, isRetried):
+			return last.fault
+		}
+	}
+	return nil
+}
+
+// TransactionBlocker returns the fault that held up the producer or the coordinator for at least the second half of the
+// transaction whose timeout is f, or nil.
+func TransactionBlocker(h *history.History, f *history.Fence) *history.Event {
+	t := f.Transaction
+	if t == nil || t.Begin == nil {
+		return nil
+	}
+	written := t.Begin.At
+	if last := history.Newest(t.Batches); last != nil {
+		written = last.At
+	}
+	all := blockages(h, func(e *history.Event) bool { return e.TransactionalID == t.ID }, t.Begin.Node, f.Node)
+	all = slices.DeleteFunc(all, func(b blockage) bool { return b.until < written || b.from < written-history.ResponseWindow })
+	for i, b := range all {
+		if hangsUntil(h, b.fault, f.Event) {
+			all[i].until = f.At
+		}
+	}
+	return blockedUntil(all, t.Begin.At+(f.At-t.Begin.At)/2, f.Event)
+}
+
+// hangsUntil reports whether the fault hit has left its client without a response, and no retry has arrived before the timeout.
+func hangsUntil(h *history.History, hit, timeout *history.Event) bool {
+	if !strings.Contains(hit.Reason, " then=hang") { // only the rule's text shows it
+		return false
+	}
+	for i := hit.Position(); i < timeout.Position(); i++ {
+		if e := h.At(i); e.Client == hit.Client && e.API == hit.API && e.Connection() != hit.Connection() {
+			return false
+		}
+	}
+	return true
+}
+
+// memberRequests lists the requests that keep a session alive, or that heartbeats must wait for on their connection.
+var memberRequests = []kmsg.Key{
+	kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat, kmsg.OffsetCommit, kmsg.OffsetFetch,
+}
+
+// GroupBlocker returns the fault that held up the member or the coordinator until a change of their group, such as a timeout.
+// It returns nil if there is none, or if the member has left by itself.
+func GroupBlocker(h *history.History, change *history.Event) *history.Event {
+	if change == nil || change.Action != "" && change.Action != event.Expire {
+		return nil
+	}
+	concerns := func(e *history.Event) bool {
+		isOwn := e.Group == change.Group && e.Client == change.Client
+		return change.Action == event.Expire && isOwn && slices.Contains(memberRequests, kmsg.Key(e.API))
+	}
+	return blockedUntil(blockages(h, concerns, change.Node), change.At-halfSession, change)
+}
+
+var commitRequests = []kmsg.Key{kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.EndTxn}
+
+// faultOf returns the fault that has ended an attempt of the group's client between two times, or nil. An error that clients
+// retry ends none.
+func (f *facts) faultOf(client string, from, until int64) *history.Event {
+	for _, hit := range history.During(f.hits, from, until) {
+		isOwn := hit.Client == client || hit.Group == f.name || f.transactionalIDs[hit.TransactionalID]
+		fences := hit.State == string(fault.BumpEpoch) || hit.State == string(fault.Expire)
+		dropsCommit := hit.State == string(fault.Drop) && slices.Contains(commitRequests, kmsg.Key(hit.API))
+		if isFinal := hit.Code != 0 && !hit.Err().Retriable; isOwn && (fences || dropsCommit || isFinal) {
+			return hit.Event
+		}
+	}
+	for _, fence := range history.During(f.history.Fences, from, until) {
+		if !fence.ByClient && f.transactionalIDs[fence.TransactionalID] {
+			return TransactionBlocker(f.history, fence)
+		}
+	}
+	return nil
+}
+
+// failureOf is like apparentFailure, but gives no advice for a failure that a fault rule has caused.
+func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
+	failure, until := f.apparentFailure(p, r, next), f.now.UnixNano()
+	if failure.Cause == "" || len(f.hits) == 0 {
+		return failure
+	}
+	if next != nil {
+		until = next.Began.At
+	}
+	hit := f.faultOf(r.Client, r.SentAt(r.First).From, until)
+	if failure.Cause == tooSlow {
+		hit = GroupBlocker(f.history, failure.Evidence)
+	}
+	if hit == nil {
+		return failure
+	}
+	return Failure{injected, failure.Text + ", after a fault of rule " + hit.Rule, "", hit}
+}
