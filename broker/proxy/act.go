@@ -42,6 +42,9 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 	case fault.LoseAnswer, fault.Close:
 		e.ends = true
 		if answered && (rule.Act == fault.LoseAnswer || rule.At == "answer") {
+			if rule.Then == "hang" && e.request.Key == keyFetch { // that keeps later records back too
+				e.check = s.recordCheck(e.hit, request)
+			}
 			return s.forward(ctx, e, frame, true)
 		}
 		e.silent = true

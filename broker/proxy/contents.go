@@ -28,9 +28,8 @@ func (p *Proxy) seeContent(hit *fault.Hit, content commits.Content) {
 
 // needsRecords reports whether hit is pointless unless its request is a fetch that has records.
 func needsRecords(hit *fault.Hit) bool {
-	actsOnResponse := hit.Act == fault.LoseAnswer || hit.Rule.At == "answer"
 	isIdleShareFetch := kmsg.Key(hit.Event.Key) == kmsg.ShareFetch && !hit.Event.Acknowledges
-	return hit.Rule.Match.Topic != "" && !hit.Act.Apart() && (hit.Event.Key == keyFetch || isIdleShareFetch && actsOnResponse)
+	return hit.Rule.Match.Topic != "" && !hit.Act.Apart() && (hit.Event.Key == keyFetch || isIdleShareFetch)
 }
 
 // seeRecords records whether a fetch that hit affects has selected records. delivered has the partitions with records.
@@ -43,10 +42,14 @@ func (p *Proxy) seeRecords(hit *fault.Hit, delivered []fault.Part) {
 }
 
 // recordCheck returns a function that asks the broker whether it has selected records for a request whose response hit will not see.
-// The caller must call it when the fault ends, and the end of the rule waits for that. It does nothing unless request is a Fetch.
+// The caller must call it when the fault ends, and the end of the rule waits for that. It does nothing unless hit needs records.
 func (s *session) recordCheck(hit *fault.Hit, request kmsg.Request) (check func()) {
 	fetch, ok := request.(*kmsg.FetchRequest)
-	if !ok || !needsRecords(hit) || !commits.Of(s.p.faults).Targets.NeedsCheck(hit.RuleID) {
+	switch {
+	case !needsRecords(hit) || !commits.Of(s.p.faults).Targets.NeedsCheck(hit.RuleID):
+		return func() {}
+	case !ok, s.loggedIn && s.p.config.Login == nil: // a ShareFetch of the proxy's own would acquire the records
+		s.p.seeContent(hit, commits.Unchecked)
 		return func() {}
 	}
 	probe := logfetch.NewRequest(fetch.IsolationLevel, checkBytes)
@@ -58,14 +61,14 @@ func (s *session) recordCheck(hit *fault.Hit, request kmsg.Request) (check func(
 			}
 		}
 	}
-	canLogIn, checked := !s.loggedIn || s.p.config.Login != nil, hit.HoldBack()
+	mayHaveOthers, checked := fetch.SessionEpoch > 0 && hit.Rule.Match.Partition == nil, hit.HoldBack()
 	return func() {
 		defer checked()
-		if canLogIn {
-			s.p.seeContent(hit, s.contentOf(probe))
-		} else {
-			s.p.seeContent(hit, commits.Unchecked)
+		content := s.contentOf(probe)
+		if content == commits.NoRecords && mayHaveOthers {
+			content = commits.PartlyChecked
 		}
+		s.p.seeContent(hit, content)
 	}
 }
 

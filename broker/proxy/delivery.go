@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -57,7 +58,7 @@ func (s *session) needsReview(e *exchange) bool {
 }
 
 // review asks the rules about the records in the response frame of e, and returns it with the errors for single partitions.
-// Any other fault is left in e.hit.
+// Any other fault is left in e.deliveryHit.
 func (s *session) review(e *exchange, frame []byte) ([]byte, error) {
 	response, err := decodeResponse(e.request, frame)
 	if err != nil {
@@ -81,8 +82,9 @@ func (s *session) review(e *exchange, frame []byte) ([]byte, error) {
 func (s *session) decideDelivery(e *exchange, response kmsg.Response) {
 	places, parts := s.p.deliveredParts(response)
 	if e.hit != nil {
-		s.p.seeRecords(e.hit, parts)
-		return
+		if s.p.seeRecords(e.hit, parts); !passesResponse(e.hit.Act) {
+			return
+		}
 	}
 	for i := range e.rejections {
 		s.p.seeRecords(e.rejections[i].hit, parts)
@@ -92,13 +94,21 @@ func (s *session) decideDelivery(e *exchange, response kmsg.Response) {
 		return
 	}
 	e.delivery = withParts(s.fetchEvent(e), parts...)
-	if e.hit = s.decide(e, decision.Delivery, e.delivery); e.hit == nil {
+	hit := s.decide(e, decision.Delivery, e.delivery)
+	if hit == nil {
 		return
 	}
-	e.deliveryHit, e.hit.Forwarded = e.hit, event.Passed
+	e.shownHit, hit.Forwarded = hit, event.Passed
 	if e.decision.FailsPartitions {
-		s.assignPlaces(e, places, parts)
+		s.assignPlaces(e, hit, places, parts)
+	} else {
+		e.deliveryHit = hit
 	}
+}
+
+// passesResponse reports whether the client gets the broker's response despite a fault at that response.
+func passesResponse(act fault.Act) bool {
+	return act == fault.Delay || act == fault.Duplicate || act.Apart()
 }
 
 // fetchEvent returns the event for a fetch, also if it was not inspected.
@@ -115,9 +125,15 @@ func (s *session) fetchEvent(e *exchange) *fault.Event {
 	return s.eventOf(e.request)
 }
 
-// applyDeliveryFault carries out e.hit, which decideDelivery has found. The broker has served the fetch, so a fault of the request
+// applyDeliveryFault carries out e.deliveryHit, after any earlier fault. The broker has served the fetch, so a fault of the request
 // affects the response frame instead, which looks the same to the client.
 func (s *session) applyDeliveryFault(ctx context.Context, e *exchange, frame []byte) (err error) {
+	if e.hit != nil {
+		if err := s.applyResponseFault(ctx, e, frame, io.Discard); err != nil {
+			return err
+		}
+	}
+	e.hit, e.deliveryHit = e.deliveryHit, nil
 	rule := e.hit.Rule
 	if rule.Act == fault.Drop || rule.Act == fault.LoseAnswer {
 		s.endedBy.Store(&e.hit.RuleID)
@@ -145,7 +161,7 @@ func (s *session) applyDeliveryFault(ctx context.Context, e *exchange, frame []b
 	case rule.Act == fault.Duplicate && !s.keepForDuplicate(e):
 		e.takeHit().Fail(errors.New("the Fetch was waiting already, and the proxy had not kept it"))
 	default:
-		return s.applyResponseFault(ctx, e, frame)
+		return s.applyResponseFault(ctx, e, frame, s.client)
 	}
 	if err == nil {
 		_, err = s.client.Write(frame)

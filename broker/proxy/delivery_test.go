@@ -92,3 +92,40 @@ func TestAWaitingShareFetchGetsOnlyFaultsOfItsResponse(t *testing.T) {
 		})
 	}
 }
+
+func TestAnEarlierFaultDoesNotShieldAWaitingFetch(t *testing.T) {
+	for _, earlier := range []string{"delay for=1ms", "delay for=1ms at=response", "duplicate"} {
+		for form, want := range map[string]string{"hold": gotNothing, "drop": gotClosed, "error code=29": gotError} {
+			inShop(t, earlier+", "+form, func(s *shop, conn *rawConn) {
+				first := s.rule(earlier + " api=Fetch")
+				conn.start(s.fetching(orders))
+				pass(time.Second)
+				second := s.rule(form + " api=Fetch topic=orders")
+				s.write(orders)
+				pass(time.Second)
+				s.want("the client and the hits", fmt.Sprint(conn.result(orders), len(s.faults.Hits(first)), len(s.faults.Hits(second))), want+"1 1")
+			})
+		}
+	}
+}
+
+func TestAMonitorOfATopicSeesTheFaultOfAnIdleSession(t *testing.T) {
+	inShop(t, "drop", func(s *shop, conn *rawConn) {
+		next := conn.beginSession(*s.fetching(orders))
+		w, err := s.proxy.Watch(matching(s.T, "topic=orders"))
+		if err != nil {
+			s.Fatal(err)
+		}
+		s.rule("drop api=Fetch topic=orders")
+		s.write(orders)
+		conn.call(next)
+		ctx, cancel := context.WithTimeout(s.Context(), time.Second)
+		defer cancel()
+		if _, err := w.Next(ctx); err != nil { // the request
+			s.Fatal(err)
+		}
+		if got, err := w.Next(ctx); err != nil || !strings.HasPrefix(got.Fault, "rule 1") || got.Problem != "" {
+			s.Error(got.Line(), err)
+		}
+	})
+}

@@ -22,7 +22,8 @@ type exchange struct {
 	decision    decision.State
 	rejections  []rejection  // the errors for single partitions, which are not in hit
 	delivery    *fault.Event // has the partitions with records; nil unless the rules were asked about the response
-	deliveryHit *fault.Hit   // their first fault, for the watchers
+	deliveryHit *fault.Hit   // their fault, until it becomes hit
+	shownHit    *fault.Hit   // the same, or their first rejection, for the watchers
 
 	executed func()           // of Hit.HoldBack; nil unless a fault has held the request back
 	commit   *commits.Attempt // nil unless the request is a commit that is tracked
@@ -65,8 +66,11 @@ func (s *session) abandon(e *exchange) {
 	if e.hit != nil {
 		e.hit.Miss(disconnected(e.hit))
 	}
+	if e.deliveryHit != nil {
+		e.deliveryHit.Miss(disconnected(e.deliveryHit))
+	}
 	if e.frame != nil {
 		s.p.requests.drop(len(e.frame))
 	}
-	e.hit, e.frame, e.check = nil, nil, nil
+	e.hit, e.deliveryHit, e.frame, e.check = nil, nil, nil, nil
 }

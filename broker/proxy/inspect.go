@@ -43,7 +43,8 @@ func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 	commits.Of(s.p.faults).Progress.See(kmsg.Key(e.request.Key), message)
 	e.commit = s.p.beginCommit(e, message)
 	e.written = s.p.beginWrite(e)
-	s.p.notifyWatchers(Message{At: time.Now(), Conn: s.id, Peer: s.client.RemoteAddr().String(), Size: size, Raw: frame[4:], Event: e.event, Hit: e.hit})
+	m := Message{At: time.Now(), Conn: s.id, Peer: s.client.RemoteAddr().String(), Size: size, Raw: frame[4:], Event: e.event, Hit: e.hit}
+	s.p.notifyWatchers(m)
 	produce, ok := message.(*kmsg.ProduceRequest)
 	answered := !ok || produce.Acks != 0
 	if e.hit == nil {

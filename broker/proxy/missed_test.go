@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/protocol/record"
@@ -24,12 +25,25 @@ func TestARuleThatHitsOnlyEmptyFetchesHasANote(t *testing.T) {
 			id, fetch := s.rule(form+" api=Fetch topic=orders"), s.fetching(audit, orders)
 			s.write(audit)
 			conn.start(fetch)
-			if pass(time.Minute); form != "hold" && form != "drop then=hang" { // too late
+			if pass(time.Minute); form != "hold" && !strings.HasSuffix(form, "then=hang") { // too late
 				s.write(orders)
 			}
 			s.wantNote(id, "has hit only fetches without records")
 		})
 	}
+	inShop(t, "a session may have other partitions", func(s *shop, conn *rawConn) {
+		next := conn.beginSession(*s.fetching(partition{"orders", 0}, orders))
+		id := s.rule("drop api=Fetch topic=orders")
+		next.Topics = s.fetching(orders).Topics
+		conn.call(next)
+		s.wantNote(id, "could not check")
+	})
+	inShop(t, "a ShareFetch", func(s *shop, _ *rawConn) {
+		id := s.rule("drop api=ShareFetch topic=orders")
+		s.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("orders"))
+		s.outcome(id)
+		s.wantNote(id, "could not check")
+	})
 	inShop(t, "a broker that requires a login", func(s *shop, conn *rawConn) {
 		id := s.rule("drop api=Fetch topic=orders")
 		conn.call(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"})
@@ -39,6 +53,13 @@ func TestARuleThatHitsOnlyEmptyFetchesHasANote(t *testing.T) {
 }
 
 func TestAFaultMeetsTheRecordsThatArriveWhileItLasts(t *testing.T) {
+	inShop(t, "after the loss of an empty response", func(s *shop, conn *rawConn) {
+		id := s.rule("lose-response api=Fetch topic=orders then=hang")
+		conn.start(s.fetching(orders))
+		s.outcome(id)
+		s.write(orders)
+		s.wantNote(id, "")
+	})
 	for _, form := range []string{"hold", "delay for=2s", "drop then=hang", "lose-response", "error code=6 at=response"} {
 		inShop(t, form, func(s *shop, conn *rawConn) {
 			id := s.rule(form + " api=Fetch topic=orders")

@@ -35,7 +35,7 @@ func (s *session) rejectPartitions(ctx context.Context, e *exchange, request kms
 	if inSession := isFetch && fetch.SessionEpoch > 0; !hasOthers && !inSession {
 		return s.injectError(ctx, e, request, frame, answered)
 	}
-	s.assignPlaces(e, places, parts)
+	s.assignPlaces(e, e.takeHit(), places, parts)
 	if !isFetch {
 		return s.forwardRemainder(ctx, e, request.(*kmsg.ProduceRequest), frame, answered)
 	}
@@ -47,10 +47,10 @@ func (s *session) rejectPartitions(ctx context.Context, e *exchange, request kms
 	return s.forward(ctx, e, frame, true)
 }
 
-// assignPlaces moves e.hit to e.rejections with the places that it selects, and offers the others to further rules.
+// assignPlaces adds hit to e.rejections with the places that it selects, and offers the others to further rules.
 // parts has the Part for each place.
-func (s *session) assignPlaces(e *exchange, places []place, parts []fault.Part) {
-	for hit := e.takeHit(); hit != nil; hit = s.decide(e, decision.Remainder, withParts(&hit.Event, parts...)) {
+func (s *session) assignPlaces(e *exchange, hit *fault.Hit, places []place, parts []fault.Part) {
+	for ; hit != nil; hit = s.decide(e, decision.Remainder, withParts(&hit.Event, parts...)) {
 		r := rejection{hit: hit}
 		places, parts = r.take(places, parts)
 		hit.Forwarded, e.rejections = event.Passed, append(e.rejections, r)

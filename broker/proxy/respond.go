@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -103,10 +104,10 @@ func (s *session) deliver(ctx context.Context, e *exchange, frame []byte) (err e
 	s.p.countResponse(e)
 	outcome := e.commitOutcome(frame)
 	switch {
-	case e.hit != nil && e.delivery != nil:
+	case e.deliveryHit != nil:
 		err = s.applyDeliveryFault(ctx, e, frame)
 	case e.hit != nil:
-		err = s.applyResponseFault(ctx, e, frame)
+		err = s.applyResponseFault(ctx, e, frame, s.client)
 	default:
 		e.confirmCommit(frame)
 		_, err = s.client.Write(frame)
@@ -119,11 +120,11 @@ func (s *session) deliver(ctx context.Context, e *exchange, frame []byte) (err e
 
 // applyResponseFault carries out the fault of e.hit on the broker's response frame, and sends the client whatever the
 // fault lets through.
-func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []byte) error {
+func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []byte, client io.Writer) error {
 	e.hit.Delivered = event.Passed
 	if e.hit.Rule.Act.Apart() {
 		s.p.applyBrokerFault(ctx, e.takeHit())
-		_, err := s.client.Write(frame)
+		_, err := client.Write(frame)
 		return err
 	}
 	response, err := decodeResponse(e.request, frame)
@@ -135,7 +136,7 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 	case fault.LoseAnswer:
 		return s.closeClient(ctx, e, outcome+", but the answer was lost")
 	case fault.Close:
-		_, err := s.client.Write(frame[:len(frame)/2])
+		_, err := client.Write(frame[:len(frame)/2])
 		return errors.Join(s.closeClient(ctx, e, outcome+", but only half of the answer was sent"), err)
 	case fault.Delay:
 		delayed, err := delay(ctx, e.hit)
@@ -149,7 +150,7 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 		outcome += ", which was made " + wire.CodeName(rule.Code)
 		if !setErrorCodes(response, rule.Code) {
 			e.takeHit().Fail(fmt.Errorf("a response to %s v%d cannot contain an error", e.hit.API, e.request.Version))
-			_, err := s.client.Write(frame)
+			_, err := client.Write(frame)
 			return err
 		}
 		if fetch, ok := response.(*kmsg.FetchResponse); ok {
@@ -160,7 +161,7 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 			return err
 		}
 	}
-	if _, err := s.client.Write(frame); err != nil {
+	if _, err := client.Write(frame); err != nil {
 		return err
 	}
 	if e.hit.Rule.Act == fault.Duplicate {

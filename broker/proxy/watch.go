@@ -79,9 +79,13 @@ func (p *Proxy) notifyWatchers(m Message) {
 	if p.config.Observe != nil {
 		p.config.Observe(m)
 	}
+	p.sendToWatchers(m, func(match *fault.Match) bool { return match.Matches(m.Event) })
+}
+
+func (p *Proxy) sendToWatchers(m Message, wanted func(*fault.Match) bool) {
 	copied := false
 	for _, w := range p.watching() {
-		if !w.match.Matches(m.Event) {
+		if !wanted(&w.match) {
 			continue
 		}
 		if !copied {
@@ -102,6 +106,18 @@ func (s *session) notifyWatchers(e *exchange, frame []byte) {
 		return
 	}
 	m := Message{At: time.Now(), Conn: s.id, Peer: s.client.RemoteAddr().String(), Answer: true, Size: len(frame) - 4, Raw: frame[4:]}
-	m.Event, m.Hit = e.event, e.deliveryHit
+	m.Event, m.Hit = e.event, e.shownHit
 	s.p.notifyWatchers(m)
+	if request := s.fetchOf(e); request != nil && e.shownHit != nil {
+		s.p.notifyOfDelivery(request, m, e.delivery)
+	}
+}
+
+// notifyOfDelivery passes a fetch and its response to the watchers that it matches only by delivery, its partitions with records.
+func (p *Proxy) notifyOfDelivery(frame []byte, response Message, delivery *fault.Event) {
+	request := response
+	request.Answer, request.Size, request.Raw, request.Hit = false, len(frame)-4, frame[4:], nil
+	for _, m := range []Message{request, response} {
+		p.sendToWatchers(m, func(match *fault.Match) bool { return !match.Matches(m.Event) && match.Matches(delivery) })
+	}
 }

@@ -7,15 +7,16 @@ type Content int
 
 // The contents of requests.
 const (
-	NoRecords   Content = iota + 1 // a fetch for which the broker had no selected records
-	SameOffsets                    // a commit that changed no offset
-	Unchecked                      // a fetch for which the proxy could not find that out
-	Work                           // any other request
+	NoRecords     Content = iota + 1 // a fetch for which the broker had no selected records
+	SameOffsets                      // a commit that changed no offset
+	Unchecked                        // a fetch for which the proxy could not find that out
+	PartlyChecked                    // a fetch without records in the partitions that it names, whose session may have others
+	Work                             // any other request
 )
 
 // Escaped follows "a ShareFetch" in the text about records that a rule has let pass.
 const Escaped = "that was already waiting, or that named no partition, has delivered records unharmed, because the broker " +
-	"had acquired them. Use lose-response or at=response, or start the consumer after the rule"
+	"had acquired them. Use lose-response or at=response, or start the consumer after the rule and its records"
 
 // contents summarizes what the requests had that one rule has hit.
 type contents struct {
@@ -58,13 +59,13 @@ func (c *contents) note(ruleID string) string {
 		text = "has missed records: a ShareFetch " + Escaped
 	case c.seen[Work]:
 		return ""
-	case c.seen[Unchecked]:
+	case c.seen[Unchecked], c.seen[PartlyChecked]:
 		text = "has hit fetches, but the proxy could not check whether the broker had records for them"
 	case c.seen[NoRecords] && c.seen[SameOffsets]:
 		text = "has hit only fetches without records, and commits that changed no offset. Write the input right after the rule"
 	case c.seen[NoRecords]:
 		text = "has hit only fetches without records of its topic, which an idle consumer sends all the time. " +
-			"Write the record right after the rule, or use times=all"
+			"Write the record right after the rule, or keep the rule with times=all until the consumer fetches again"
 	default:
 		text = "has hit only commits that changed no offset, which some idle consumers send at each interval. " +
 			"Write the input right after the rule, or use times=all"

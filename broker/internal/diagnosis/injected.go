@@ -1,6 +1,8 @@
 package diagnosis
 
 import (
+	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -158,6 +160,9 @@ func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
 	if next != nil {
 		until = next.Began.At
 	}
+	if kept := f.faultOfResponse(p, r, r.First, until); kept != nil && isLost(kept) {
+		return Failure{} // the program has not got the record
+	}
 	hit := f.faultOf(r.Client, r.SentAt(r.First).From, until)
 	if failure.Cause == tooSlow {
 		hit = GroupBlocker(f.history, failure.Evidence)
@@ -166,4 +171,36 @@ func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
 		return failure
 	}
 	return Failure{injected, failure.Text + ", after a fault of rule " + hit.Rule, "", hit}
+}
+
+var fetchRequests = []kmsg.Key{kmsg.Fetch, kmsg.ShareFetch}
+
+// faultOfResponse returns the fault that has lost, replaced or held the response in which r was sent offset, or nil. It
+// considers the faults that began by the time until.
+func (f *facts) faultOfResponse(p progress.Place, r *readers.Range, offset, until int64) *history.Hit {
+	if !r.Share && r.Position > offset { // it has fetched on
+		return nil
+	}
+	sent := r.SentAt(offset)
+	return history.First(history.During(f.hits, sent.From, math.MaxInt64), func(hit *history.Hit) bool {
+		isOwn := slices.Contains(fetchRequests, kmsg.Key(hit.API)) && hit.Client == r.Client && hit.Node == r.Node
+		isAffected := isLost(hit) || hit.Delivered == event.Delayed
+		isThatFetch := hit.Forwarded == event.Passed && hit.Began() <= min(until, sent.To+history.ResponseWindow)
+		return isOwn && isAffected && isThatFetch && !slices.Contains(strings.Fields(hit.Served), p.String())
+	})
+}
+
+// isLost reports whether the client has not got the response that hit has affected, and never will.
+func isLost(hit *history.Hit) bool {
+	delivered := cmp.Or(hit.End, hit.Event).Delivered
+	return delivered == event.Dropped || delivered == event.Replaced
+}
+
+// keptBack describes the fault because of which r has not got offset, or has got it only just now. It returns "" if there is none.
+func (f *facts) keptBack(p progress.Place, r *readers.Range, offset int64) string {
+	hit := f.faultOfResponse(p, r, offset, math.MaxInt64)
+	if hit == nil || !isLost(hit) && blockageOf(hit).until < f.now.UnixNano()-history.ResponseWindow {
+		return ""
+	}
+	return fmt.Sprintf("fault rule %s has kept back the response with offset %d of %s for %s", hit.Rule, offset, p, cmp.Or(r.Client, "a member"))
 }

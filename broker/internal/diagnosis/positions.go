@@ -143,6 +143,9 @@ func (f *facts) activityIn(p progress.Place) (found finding) {
 		if !r.Contains(offset) {
 			continue
 		}
+		if text := f.keptBack(p, r, offset); text != "" {
+			return finding{text: text}
+		}
 		sent, verb := r.SentAt(offset).To, "committed past"
 		if f.Type == progress.Share {
 			verb = "acknowledged"
