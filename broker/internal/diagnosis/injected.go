@@ -190,6 +190,22 @@ func (f *facts) faultOfResponse(p progress.Place, r *readers.Range, offset, unti
 	})
 }
 
+// refetchedUntil returns until when a rule that has kept failing the given ranges explains their repeats, or 0. A client can fetch
+// thousands of times a second then, so the oldest faults have lost their events, and the newest came after the events were read.
+func (f *facts) refetchedUntil(p progress.Place, repeats []*readers.Range) int64 {
+	var lost []*history.Hit
+	for _, r := range slices.Backward(repeats) {
+		hit := f.faultOfResponse(p, r, r.First, math.MaxInt64)
+		if hit == nil || !isLost(hit) || hit == history.Newest(lost) {
+			continue
+		}
+		if lost = append(lost, hit); len(lost) == minFailures {
+			return lost[0].At + retryPause
+		}
+	}
+	return 0
+}
+
 // isLost reports whether the client has not got the response that hit has affected, and never will.
 func isLost(hit *history.Hit) bool {
 	delivered := cmp.Or(hit.End, hit.Event).Delivered

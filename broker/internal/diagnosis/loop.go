@@ -108,14 +108,18 @@ func (f *facts) loopIn(p progress.Place) *Loop {
 		return nil
 	}
 	var failures []Failure
-	sinceProgress := 0
+	sinceProgress, refetchedUntil := 0, f.refetchedUntil(p, d.repeats)
 	for i, r := range d.repeats {
 		var next *readers.Range
 		if i+1 < len(d.repeats) {
 			next = d.repeats[i+1]
 		}
 		sent := r.SentAt(d.record).From
-		if failure := f.failureOf(p, r, next); failure.Cause != "" && sent > f.advances[p] { // or else it was moved back since
+		failure := f.failureOf(p, r, next)
+		if failure.Cause == seeksBack && sent <= refetchedUntil {
+			continue
+		}
+		if failure.Cause != "" && sent > f.advances[p] { // or else it was moved back since
 			if failures = append(failures, failure); sent > f.advanced {
 				sinceProgress++
 			}

@@ -35,6 +35,11 @@ func TestAFaultOfAWaitingFetchIsNotTheServicesMistake(t *testing.T) {
 				if !strings.Contains(lines, "fault rule 1 has kept back the response with offset 1 of orders-0") {
 					t.Error(lines)
 				}
+				older := c.ring.Kept()
+				<-time.After(3 * time.Second)
+				if lines := explain.GroupLines(t.Context(), c.client(), older, []string{"billing"}); strings.Contains(lines[0], "stuck") {
+					t.Error("with events that are older than the fetches:", lines)
+				}
 			})
 		})
 	}
