@@ -46,6 +46,7 @@ func TestRequestsThatCannotBe(t *testing.T) {
 				InitProducerIDRequest{strings.Repeat("a", math.MaxInt16+1), time.Minute, -1, -1, 5}, kerr.InvalidRequest,
 			},
 			"no timeout":                  {InitProducerIDRequest{"a", 0, -1, -1, 5}, kerr.InvalidTransactionTimeout},
+			"the largest timeout":         {InitProducerIDRequest{"b", 15 * time.Minute, -1, -1, 5}, nil},
 			"timeout above the largest":   {InitProducerIDRequest{"a", 15*time.Minute + 1, -1, -1, 5}, kerr.InvalidTransactionTimeout},
 			"producer id without epoch":   {InitProducerIDRequest{"a", time.Minute, 3, -1, 5}, kerr.InvalidRequest},
 			"epoch without a producer id": {InitProducerIDRequest{"a", time.Minute, -1, 3, 5}, kerr.InvalidRequest},

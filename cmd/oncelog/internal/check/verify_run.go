@@ -259,7 +259,7 @@ func (f *runFlags) run(ctx context.Context, recorder *verify.Recorder, level int
 		}
 	}
 	load.Calm()
-	logf("the clients leave, and all is read")
+	logf("the clients leave, and all is read; if a broker is stuck, this can take minutes")
 	err = load.Finish(ctx)
 	if !f.keep {
 		err = errors.Join(err, load.Remove(context.WithoutCancel(ctx)))
