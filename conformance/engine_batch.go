@@ -105,6 +105,11 @@ func appendRecord(dst []byte, delta int32, key, value string) []byte {
 	if key != "" {
 		r.Key = []byte(key)
 	}
+	return appendSized(dst, r)
+}
+
+// appendSized sets the length of r, and appends r to dst.
+func appendSized(dst []byte, r kmsg.Record) []byte {
 	r.Length = int32(len(r.AppendTo(nil)) - 1) // excludes the length byte, which is still 0
 	return r.AppendTo(dst)
 }

@@ -45,6 +45,7 @@ func Cases() []Case {
 		offsetsListCases,
 		offsetsEpochCases,
 		offsetsRecordsCases,
+		compactionDisruption.cases(),
 		topicCreateCases,
 		topicDeleteCases,
 		topicAutoCases,
@@ -119,8 +120,13 @@ func Cases() []Case {
 		aclTransactionCases,
 		quotaBytesCases,
 		quotaPartitionsCases,
+		enduranceCases,
+		recoveryCases,
+		leaderDisruption.cases(),
+		crashDisruption.cases(),
 		protocolCloseCases,
 		txnOverflowCases,
+		destructiveEnduranceCases,
 	)
 	for i := range cases {
 		if cases[i].Level == "" {

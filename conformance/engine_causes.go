@@ -40,6 +40,7 @@ var failureHeadings = [...]string{
 var deliveryFirst = slices.Concat(deliveryRules, []string{
 	"topic/delete/2", "topic/delete/3", "group/offset/1", "consumer/offset", "consumer/fence", "consumer/rebalance",
 	"follower/committed", "share/acknowledge", "share/isolation", "share/lock",
+	crashArea, leaderArea, compactionArea, "endurance",
 })
 
 const (
@@ -61,7 +62,7 @@ func (c Check) kind() failureKind {
 		return kindDied
 	case c.Setup:
 		return kindSetup
-	case codes && c.Got == "NONE", c.Want == "connection closed" && c.Got == "an answer":
+	case (codes || c.Want == "an error") && c.Got == "NONE", c.Want == "connection closed" && c.Got == "an answer":
 		return kindAccepted
 	case codes && slices.Contains(strings.Split(c.Want, " or "), "NONE"):
 		return kindRejected

@@ -42,6 +42,11 @@ type Config struct {
 	// case that it has checked fails, whatever the case's level.
 	Baseline *Report
 
+	// Restart kills all brokers, as SIGKILL does, and starts them again with their data. With Start, it need only kill
+	// them. It must return within Timeout, and need not wait until the brokers respond. The cases of the area "crash"
+	// share one call in each repetition. If it is nil, only a Filter selects them, and they are skipped.
+	Restart func(ctx context.Context) error
+
 	// Dial opens the connections to brokers, for example in the network of a brokertest.Cluster. If it is nil, they use TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }

@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -58,15 +59,15 @@ func TestShardsHoldEachCaseOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if want := len(Cases()) / 3; len(cases) < want || len(cases) > want+1 {
-			t.Errorf("shard %s has %d cases of %d", text, len(cases), len(Cases()))
+		if want := len(defaultCases()) / 3; len(cases) < want || len(cases) > want+1 {
+			t.Errorf("shard %s has %d cases of %d", text, len(cases), len(defaultCases()))
 		}
 		for _, c := range cases {
 			all = append(all, c.ID)
 		}
 	}
 	var want []string
-	for _, c := range Cases() {
+	for _, c := range defaultCases() {
 		want = append(want, c.ID)
 	}
 	slices.Sort(all)
@@ -75,3 +76,24 @@ func TestShardsHoldEachCaseOnce(t *testing.T) {
 		t.Errorf("the shards hold %d cases, there are %d", len(all), len(want))
 	}
 }
+
+// A run without Restart and Filter must have no new skipped cases, because --strict-skip would fail it.
+func TestCrashIsSelectedByRestartOrByName(t *testing.T) {
+	restart := func(context.Context) error { return nil }
+	for _, tt := range []struct {
+		config Config
+		want   bool
+	}{
+		{Config{Destructive: true, Start: "broker"}, false},
+		{Config{Restart: restart}, true},
+		{Config{Restart: restart, Filter: []string{"txn"}}, false},
+		{Config{Filter: []string{"crash/txn"}}, true},
+	} {
+		if cases, err := tt.config.selected(); err != nil || slices.ContainsFunc(cases, Case.needsCrash) != tt.want {
+			t.Errorf("%+v: %v; want cases of a crash: %t", tt.config, err, tt.want)
+		}
+	}
+}
+
+// defaultCases returns the cases of a run without Filter and Restart.
+func defaultCases() []Case { return slices.DeleteFunc(Cases(), Case.needsCrash) }

@@ -54,6 +54,9 @@ func Explain(c Case) Explanation {
 	for _, n := range c.Needs {
 		e.Needs = append(e.Needs, n.String())
 	}
+	if c.needsCrash() {
+		e.Needs = append(e.Needs, "--restart", "stored data")
+	}
 	e.Recorded = recordedBy(c.ID)
 	from, rule := recordedFor(c.ID, "", map[string]int16{transactionVersion: 2})
 	e.From, e.Exchanges = from, rule.Exchanges

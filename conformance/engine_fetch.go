@@ -87,7 +87,12 @@ func (t *T) batches(p partition, isolation int8) (all []stored) {
 // readAll fetches p from offset 0 until a response has no batches, and calls visit with each non-empty response. An
 // error ends the case.
 func (t *T) readAll(p partition, isolation int8, visit func(fetched)) {
-	for next := int64(0); ; {
+	t.readFrom(p, 0, isolation, visit)
+}
+
+// readFrom is like readAll, but begins at the offset next.
+func (t *T) readFrom(p partition, next int64, isolation int8, visit func(fetched)) {
+	for {
 		f := t.fetch(p, fetchCall{offset: next, isolation: isolation})
 		t.mustRead(fmt.Sprintf("Fetch from offset %d", next), f.ErrorCode)
 		if len(f.batches) == 0 {

@@ -20,22 +20,50 @@ func (r Result) targetDied() bool { return slices.ContainsFunc(r.Checks, Check.i
 // judge runs one conformance case, cleans up after it and returns its result. If the tested broker has died, the
 // case fails, and judge restarts the broker and sets died: another case may have caused the crash.
 func (s *suite) judge(ctx context.Context, c Case) (r Result, died bool) {
+	a, r := s.begin(ctx, c)
+	if a == nil {
+		return r, false
+	}
+	return s.finish(ctx, a)
+}
+
+// An attempt is one run of a case.
+type attempt struct {
+	Case
+	t          *T
+	generation int // of the target
+	seconds    float64
+}
+
+// begin runs the body of c. If the case cannot run, it returns nil and the result.
+func (s *suite) begin(ctx context.Context, c Case) (*attempt, Result) {
 	switch reason := s.missing(c); {
 	case ctx.Err() != nil:
-		return s.notRun(c, "the run was stopped"), false
+		return nil, s.notRun(c, "the run was stopped")
 	case s.target.lost():
-		return s.notRun(c, "the target died, and nothing was given that starts it (--start)"), false
+		return nil, s.notRun(c, "the target died, and nothing was given that starts it (--start)")
 	case reason != "":
-		return s.result(c, Skip, reason), false
+		return nil, s.result(c, Skip, reason)
 	}
-	started, generation := time.Now(), s.target.generation()
-	t := s.newT(ctx, c.ID)
-	t.setup.stepsUnderTest = slices.ContainsFunc(stepsUnderTest, c.matches)
-	panicked := t.runWithin(s.config.Timeout, c.Run)
-	seconds := time.Since(started).Seconds()
-	if panicked != nil {
-		t.record("the case", false, "no panic", fmt.Sprint(panicked))
+	a := &attempt{Case: c, generation: s.target.generation(), t: s.newT(ctx, c.ID)}
+	a.t.setup.stepsUnderTest = slices.ContainsFunc(stepsUnderTest, c.matches)
+	a.run(ctx, s.config.Timeout, c.Run)
+	return a, Result{}
+}
+
+// run runs a part of the case, with new connections and its own time limit.
+func (a *attempt) run(ctx context.Context, timeout time.Duration, body func(*T)) {
+	started := time.Now()
+	a.t.ctx = ctx
+	if panicked := a.t.runWithin(timeout, body); panicked != nil {
+		a.t.record("the case", false, "no panic", fmt.Sprint(panicked))
 	}
+	a.seconds += time.Since(started).Seconds()
+}
+
+// finish cleans up after a case, and returns the same as judge.
+func (s *suite) finish(ctx context.Context, a *attempt) (r Result, died bool) {
+	t, generation := a.t, a.generation
 	var lost error
 	if t.failed() {
 		died, lost = s.revive(ctx, generation)
@@ -49,12 +77,18 @@ func (s *suite) judge(ctx context.Context, c Case) (r Result, died bool) {
 	} else if died {
 		t.record(targetCheck, false, "keeps responding", "it died and was started anew")
 	}
+	return s.resultOf(ctx, a), died && ctx.Err() == nil
+}
+
+// resultOf returns the result of a case that has ended, and writes its trace if it failed.
+func (s *suite) resultOf(ctx context.Context, a *attempt) Result {
+	c, t := a.Case, a.t
 	if t.failed() && ctx.Err() != nil {
-		return s.notRun(c, "the run was stopped during the case"), false // the stop alone may have caused the failure
+		return s.notRun(c, "the run was stopped during the case") // the stop alone may have caused the failure
 	}
 	verdict, why := s.verdict(c, t)
-	r = s.result(c, verdict, why)
-	r.Seconds, r.Checks, r.generation = seconds, t.checks, generation
+	r := s.result(c, verdict, why)
+	r.Seconds, r.Checks, r.generation = a.seconds, t.checks, a.generation
 	r.compareWithBaseline(s.config.Baseline)
 	if r.SetupFailed() {
 		r.Reason = strings.TrimSuffix(setupReason+"; "+r.Reason, "; ")
@@ -69,7 +103,7 @@ func (s *suite) judge(ctx context.Context, c Case) (r Result, died bool) {
 			r.Reason = strings.TrimPrefix(r.Reason+"; ", "; ") + "what was sent could not be kept: " + err.Error()
 		}
 	}
-	return r, died
+	return r
 }
 
 // result returns a Result for c with the given verdict and reason, and without any checks.
@@ -90,13 +124,19 @@ func (s *suite) missing(c Case) string {
 	if c.Destructive && !s.config.Destructive {
 		return "may end a weak broker; it was not asked for (--destructive)"
 	}
+	if c.needsCrash() && s.config.Restart == nil {
+		return needsRestart
+	}
 	return s.cluster.Load().missing(c.Needs)
 }
 
 func (s *suite) newT(ctx context.Context, id string) *T {
 	// Each attempt uses its own names, because the broker remembers a transactional id after a case ends.
 	prefix := fmt.Sprintf("oncelog-%s-%s-%d", s.run, strings.ReplaceAll(id, "/", "-"), s.tries.Add(1))
-	return &T{ctx: ctx, cluster: s.cluster.Load(), prefix: prefix, identity: s.config.identity(), wire: new(wire.Recorder)}
+	return &T{
+		ctx: ctx, cluster: s.cluster.Load(), prefix: prefix, identity: s.config.identity(), wire: new(wire.Recorder),
+		producerIDs: &s.producerIDs,
+	}
 }
 
 // runWithin runs a case body with a timeout and then closes the case's connections. The body has its own goroutine,

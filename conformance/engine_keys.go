@@ -26,6 +26,7 @@ const (
 	keyAddPartitionsToTxn   = int16(kmsg.AddPartitionsToTxn)
 	keyAddOffsetsToTxn      = int16(kmsg.AddOffsetsToTxn)
 	keyEndTxn               = int16(kmsg.EndTxn)
+	keyWriteTxnMarkers      = int16(kmsg.WriteTxnMarkers)
 	keyTxnOffsetCommit      = int16(kmsg.TxnOffsetCommit)
 	keyDescribeConfigs      = int16(kmsg.DescribeConfigs)
 	keyCreatePartitions     = int16(kmsg.CreatePartitions)

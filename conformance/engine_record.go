@@ -38,7 +38,7 @@ func Record(ctx context.Context, config Config, name string, rounds int) (Record
 			}
 		}
 	}
-	return recording, errors.Join(ctx.Err(), out.err)
+	return recording, errors.Join(ctx.Err(), s.restartErr, out.err)
 }
 
 // Differ returns the ids of the cases that neither passed nor were skipped. For the newest Apache Kafka there must be

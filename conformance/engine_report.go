@@ -152,12 +152,30 @@ func (r Report) Summary() string {
 	return line
 }
 
-// tail returns the end of a run's output: the causes of its failures, if any, and the summary.
+// tail returns the end of a run's output: the causes of its failures, if any, what it left out, and the summary.
 func (r Report) tail() string {
 	if causes := r.Causes(); causes != "" {
-		return "\n" + causes + "\n" + r.Summary() + "\n"
+		return "\n" + causes + "\n" + r.leftOut() + r.Summary() + "\n"
 	}
-	return r.Summary() + "\n"
+	return r.leftOut() + r.Summary() + "\n"
+}
+
+// leftOut returns a line for each disruption whose cases were all skipped, and one if no case of a crash was selected.
+func (r Report) leftOut() (lines string) {
+	if r.Target.Speaks == "" { // a schema registry
+		return ""
+	}
+	for _, d := range []disruption{compactionDisruption, leaderDisruption, crashDisruption} {
+		results := slices.DeleteFunc(slices.Clone(r.Results), func(one Result) bool { return !Case{ID: one.ID}.matches(d.area) })
+		ran := slices.ContainsFunc(results, func(one Result) bool { return one.Verdict != Skip })
+		switch {
+		case len(results) > 0 && !ran:
+			lines += fmt.Sprintf("left out: %s; %s\n", d.name, results[0].Reason)
+		case len(results) == 0 && d.area == crashArea:
+			lines += "left out: a crash; the cases crash/* try one, with --restart COMMAND\n"
+		}
+	}
+	return lines
 }
 
 // WriteText writes the whole report for a terminal.
@@ -229,6 +247,9 @@ func (r Result) Rerun(brokers []string) string {
 	command := fmt.Sprintf("oncelog conformance run %s %s %s", flag, strings.Join(brokers, ","), r.ID)
 	if r.Destructive {
 		command += " --destructive"
+	}
+	if (Case{ID: r.ID}).needsCrash() {
+		command += " --restart COMMAND"
 	}
 	return command
 }

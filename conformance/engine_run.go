@@ -24,6 +24,9 @@ type suite struct {
 	target  *target
 	tries   atomic.Int64 // number of cases started so far
 
+	producerIDs idSet
+	restartErr  error // wraps ErrRestart if a round could not crash the broker
+
 	recording bool // results keep the data that Record needs
 }
 
@@ -59,6 +62,9 @@ func (c Config) selected() ([]Case, error) {
 		return nil, err
 	}
 	cases, err := Select(Cases(), c.Filter)
+	if c.Restart == nil && len(c.Filter) == 0 {
+		cases = slices.DeleteFunc(cases, Case.needsCrash)
+	}
 	return c.Shard.of(cases), err
 }
 
@@ -98,7 +104,7 @@ func Run(ctx context.Context, config Config) (Report, error) {
 	}
 	report.Seconds = time.Since(report.Started).Seconds()
 	out.write(report.tail())
-	return report, errors.Join(ctx.Err(), out.err)
+	return report, errors.Join(ctx.Err(), s.restartErr, out.err)
 }
 
 // report returns a Report for this run with a zero Result for each case.
@@ -112,14 +118,17 @@ func (s *suite) report() Report {
 // round runs every case once and returns the results in the order of s.cases. It first runs most cases concurrently.
 // Then it runs, one at a time, the cases during which the tested broker died, those marked Alone, and the destructive
 // ones, which are last in the list. The argument round seeds the shuffle of the concurrent cases, if the Config has a
-// Seed.
+// Seed. The crash comes at the end, so that a failed restart costs no other result.
 func (s *suite) round(ctx context.Context, round uint64, out *progress) []Result {
 	results := make([]Result, len(s.cases))
-	var together, alone []int
+	var together, alone, crashing []int
 	for i, c := range s.cases {
-		if c.Destructive || c.Alone {
+		switch {
+		case c.needsCrash():
+			crashing = append(crashing, i)
+		case c.Destructive || c.Alone:
 			alone = append(alone, i)
-		} else {
+		default:
 			together = append(together, i)
 		}
 	}
@@ -135,6 +144,7 @@ func (s *suite) round(ctx context.Context, round uint64, out *progress) []Result
 		results[i], _ = s.judge(ctx, s.cases[i])
 		out.ends(results[i], s.config.Brokers)
 	}
+	s.acrossCrash(ctx, crashing, results, out)
 	return results
 }
 
@@ -166,22 +176,30 @@ func (s *suite) rerunInterrupted(ctx context.Context, indexes []int, results []R
 // parallel runs the cases with the given indexes concurrently and stores their results. It returns the indexes of the
 // cases that must run again, because the tested broker died and was restarted while they ran.
 func (s *suite) parallel(ctx context.Context, indexes []int, results []Result, out *progress) (again []int) {
-	queue := make(chan int)
 	var mu sync.Mutex
+	s.concurrently(indexes, func(i int) {
+		out.starts(s.cases[i])
+		r, died := s.judge(ctx, s.cases[i])
+		results[i] = r
+		if !died {
+			out.ends(r, s.config.Brokers)
+			return
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		again = append(again, i)
+	})
+	return again
+}
+
+// concurrently calls do for each index, with at most Config.Parallel calls at a time, and waits for all of them.
+func (s *suite) concurrently(indexes []int, do func(int)) {
+	queue := make(chan int)
 	var workers sync.WaitGroup
 	for range s.config.Parallel {
 		workers.Go(func() {
 			for i := range queue {
-				out.starts(s.cases[i])
-				r, died := s.judge(ctx, s.cases[i])
-				results[i] = r
-				if died {
-					mu.Lock()
-					again = append(again, i)
-					mu.Unlock()
-					continue
-				}
-				out.ends(r, s.config.Brokers)
+				do(i)
 			}
 		})
 	}
@@ -190,7 +208,6 @@ func (s *suite) parallel(ctx context.Context, indexes []int, results []Result, o
 	}
 	close(queue)
 	workers.Wait()
-	return again
 }
 
 // progress serializes the output of the workers and keeps the first write error.

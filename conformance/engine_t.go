@@ -55,6 +55,10 @@ type T struct {
 	raced     bool           // see races
 	wire      *wire.Recorder // nil records nothing
 
+	producerIDs *idSet        // of the whole run; nil during the cleanup
+	afterCrash  func(crash)   // the second part of a case of a crash
+	patience    time.Duration // replaces waitTime if it is longer
+
 	// oldest holds the lowest usable version by API key while the case runs with the oldest versions, and is otherwise nil.
 	oldest map[int16]int16
 }
@@ -153,7 +157,7 @@ func codeName(code int16) string {
 // until polls cond until it returns true. If that does not happen within waitTime, it ends the case as failed and
 // reports the last value of seen.
 func (t *T) until(what string, cond func() (seen string, ok bool)) {
-	t.untilWithin(waitTime, what, cond)
+	t.untilWithin(max(waitTime, t.patience), what, cond)
 }
 
 // untilWithin polls cond until it returns true, and ends the case as failed if that takes longer than timeout. The

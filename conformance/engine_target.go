@@ -49,6 +49,12 @@ func (tg *target) lost() bool {
 	return tg.dead
 }
 
+func (tg *target) markDead() {
+	tg.mu.Lock()
+	defer tg.mu.Unlock()
+	tg.dead = true
+}
+
 // revive restarts the broker under test if it no longer responds. generation is the number of its starts that the
 // caller last saw; died is true if it was restarted since then, by this call or by another worker.
 //

@@ -79,11 +79,16 @@ func (t *T) autoTopic(tp *topic, partitions int) {
 
 // createTopic sends CreateTopics for one topic and returns its result. Configs are name, value pairs.
 func (t *T) createTopic(name string, partitions int32, replicas int16, configs ...string) kmsg.CreateTopicsResponseTopic {
-	one := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: replicas}
-	for i := 0; i+1 < len(configs); i += 2 {
-		one.Configs = append(one.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: configs[i], Value: &configs[i+1]})
-	}
+	one := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: replicas, Configs: topicConfigs(configs)}
 	return single(t, t.createTopics(false, one))
+}
+
+// topicConfigs converts name, value pairs to the configs of CreateTopics.
+func topicConfigs(configs []string) (all []kmsg.CreateTopicsRequestTopicConfig) {
+	for i := 0; i+1 < len(configs); i += 2 {
+		all = append(all, kmsg.CreateTopicsRequestTopicConfig{Name: configs[i], Value: &configs[i+1]})
+	}
+	return all
 }
 
 // createTopics sends one CreateTopics request and returns the result for each topic. Topics that were created are

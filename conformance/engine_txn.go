@@ -49,18 +49,18 @@ func (t *T) initRequest(c initCall) *kmsg.InitProducerIDRequest {
 func (t *T) initProducerID(c initCall) *kmsg.InitProducerIDResponse {
 	req := t.initRequest(c)
 	var resp *kmsg.InitProducerIDResponse
+	once := func(node int32) int16 {
+		if resp = rpc[*kmsg.InitProducerIDResponse](t, node, req); resp.ErrorCode == codeNone {
+			t.producerIDs.add(resp.ProducerID)
+		}
+		return resp.ErrorCode
+	}
 	if c.txid == "" {
-		t.settle("InitProducerId", isCoordinatorMoving, func() int16 {
-			resp = rpc[*kmsg.InitProducerIDResponse](t, t.any(), req)
-			return resp.ErrorCode
-		})
+		t.settle("InitProducerId", isCoordinatorMoving, func() int16 { return once(t.any()) })
 		return resp
 	}
 	req.TransactionalID = &c.txid
-	t.coordinate(transactionCoordinator, c.txid, func(node int32) int16 {
-		resp = rpc[*kmsg.InitProducerIDResponse](t, node, req)
-		return resp.ErrorCode
-	})
+	t.coordinate(transactionCoordinator, c.txid, once)
 	return resp
 }
 

@@ -6,10 +6,16 @@
 set -eu
 here=$(cd "$(dirname "$0")" && pwd); root=$here/..; oncelog=$root/bin/oncelog
 PORT=${PORT:-30400}; KAFKAS=${KAFKAS-4.4.0 2,4.3.1 2,4.3.1 1,3.9.2 2}
-out=$(mkdir -p "${1:-$root/out/matrix}" && cd "${1:-$root/out/matrix}" && pwd); scratch=$(mktemp -d); kafka=
+out=$(mkdir -p "${1:-$root/out/matrix}" && cd "${1:-$root/out/matrix}" && pwd); scratch=$(mktemp -d)
 . "$here/broker.sh"
-trap 'stop_broker || true; test -z "$kafka" || "$here/kafka/down.sh" $kafka; rm -rf "$scratch"' EXIT
+trap 'stop_broker || true; stop_kafka; rm -rf "$scratch"' EXIT
 columns=()
+stop_kafka() {
+  local pids
+  read -ra pids <<<"$(cat "$scratch/kafka.pids" 2>/dev/null)"
+  test ${#pids[@]} = 0 || "$here/kafka/down.sh" "${pids[@]}"
+  rm -rf "$scratch/kafka.pids" "$scratch/kafka"
+}
 test -n "${RESUME:-}" || rm -f "$out"/*.done
 pending() { # NAME FILE: adds the column of a target, and succeeds if the target must still be tested
   name=$1 report=$out/$2
@@ -30,13 +36,20 @@ judge() { # ADDRESS [FLAG...]: tests the target of the last column; a broker tha
 warm_up() { # ADDRESS [FLAG...]: Kafka creates its coordinators' topics, which takes a busy machine longer than a case waits
   "$oncelog" conformance run -b "$@" --parallel 1 --traces "" txn/flow group/offset/1 share/join/1 >"$out/warm-up.txt" || true
 }
+judge_kafka() { # SCRIPT: tests the Kafka that this script of tools/kafka starts
+  local start="'$here/kafka/$1' $PORT '$scratch/kafka' >'$scratch/kafka.pids'"
+  sh -c "$start"
+  warm_up "127.0.0.1:$PORT"
+  judge "127.0.0.1:$PORT" --restart "kill -9 \$(cat '$scratch/kafka.pids') && sleep 1 && $start"
+  stop_kafka
+}
 for brokers in 1 3; do
   pending "oncelog, $brokers broker$(test $brokers = 1 || echo s)" "oncelog-$brokers" || continue
   flags=(--brokers "$brokers")
   test $brokers = 1 || flags+=(--racks "a,b,c")
-  BROKERS='' start_broker "${flags[@]}"
-  judge "$B"
-  stop_broker; rm -rf "$scratch/data"; B=
+  judge "127.0.0.1:$PORT" --restart "kill -9 \$(cat '$scratch/pid')" \
+    --start "'$oncelog' dev --headless --port $PORT --log-dirs '$scratch/data' ${flags[*]} & echo \$! >'$scratch/pid'"
+  rm -rf "$scratch/data"
 done
 if pending "oncelog, with a login" oncelog-login; then
   BROKERS='' start_broker --user admin:secret --acl --set connections.max.reauth.ms=3600000
@@ -47,17 +60,10 @@ while read -r version level; do
   test -n "$version" || continue
   features=; case $version in 3.*) level= ;; *) features=transaction.version=$level ;; esac
   pending "Apache Kafka $version${level:+, transaction.version $level}" "kafka-$version${level:+-tv$level}" || continue
-  kafka=$(KAFKA_VERSION=$version KAFKA_FEATURES=$features KAFKA_HEAP_OPTS="${KAFKA_HEAP_OPTS:--Xmx400m}" "$here/kafka/up.sh" "$PORT" "$scratch/kafka-$version-$level")
-  warm_up "127.0.0.1:$PORT"
-  judge "127.0.0.1:$PORT"
-  "$here/kafka/down.sh" "$kafka"; kafka=
+  KAFKA_VERSION=$version KAFKA_FEATURES=$features KAFKA_HEAP_OPTS="${KAFKA_HEAP_OPTS:--Xmx400m}" judge_kafka up.sh
 done < <(tr ',' '\n' <<<"$KAFKAS")
 if test -n "$KAFKAS" && pending "Apache Kafka 4.4.0, 3 brokers" kafka-cluster; then
-  kafka=$(KAFKA_VERSION=4.4.0 "$here/kafka/cluster.sh" "$PORT" "$scratch/kafka-cluster")
-  warm_up "127.0.0.1:$PORT"
-  judge "127.0.0.1:$PORT"
-  # shellcheck disable=SC2086 # three pids
-  "$here/kafka/down.sh" $kafka; kafka=
+  KAFKA_VERSION=4.4.0 judge_kafka cluster.sh
 fi
 if test -n "$KAFKAS" && pending "Apache Kafka 4.3.1, with a login" kafka-login; then
   export -f warm_up judge; export oncelog out name report
@@ -66,7 +72,8 @@ if test -n "$KAFKAS" && pending "Apache Kafka 4.3.1, with a login" kafka-login; 
 fi
 if pending kfake kfake; then
   kfake=$("$here/kfake.sh" "$scratch/kfake")
-  judge "127.0.0.1:$PORT" --parallel 1 --timeout 1m --start "exec '$kfake' 127.0.0.1:$PORT"
+  judge "127.0.0.1:$PORT" --parallel 1 --timeout 1m --restart "kill -9 \$(cat '$scratch/pid')" \
+    --start "'$kfake' 127.0.0.1:$PORT '$scratch/kfake-data' & echo \$! >'$scratch/pid'"
 fi
 export CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/oncelog-interop
 if pending "librdkafka's mock cluster" librdkafka-mock; then
@@ -95,7 +102,8 @@ oncelog conformance run -b HOST:9092 --yes-this-cluster --md result.md   # a bro
 `make matrix` writes this page. It tests the brokers on one machine, one after the other, and runs four cases at the same time. Clusters of three brokers have three racks and the rack-aware replica selector.
 kfake and librdkafka's mock cluster get one case at a time, because some cases make them stop.
 The mock cluster supports only a few requests, and accepts any sequence number.
-The rules `txn/overflow/*` are also marked – if a broker did not use up the epochs of a producer within five minutes.
+The rules `txn/overflow/*` and `endurance/*` are also marked – if a broker needed more than five minutes, and `compaction/*` if it did not compact in time.
+For `crash/*`, all brokers of a target get SIGKILL. kfake has a data directory. The mock cluster and the targets with a login are not crashed.
 The column "oncelog" stands for its three targets. If only some of them offer what a rule needs, the cell names them.
 
 HEAD

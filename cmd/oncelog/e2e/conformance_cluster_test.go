@@ -9,6 +9,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/conformance"
+	"github.com/oncelog/oncelog/internal/sweep"
 )
 
 // runClusterSuite runs the conformance rules that match filter against three brokers in virtual time, and returns the results.
@@ -32,8 +33,10 @@ func runClusterSuite(t *testing.T, options brokertest.Options, filter ...string)
 func TestConformanceOfACluster(t *testing.T) {
 	t.Parallel()
 	filter := []string{"deadletter", "share/added"}
+	filter = append(filter, sweep.Slice(0, []string{"leader/sequence/1", "leader"})...)
 	for _, c := range conformance.Cases() {
-		if slices.ContainsFunc(c.Needs, func(n conformance.Need) bool { return n.Brokers > 1 }) {
+		needsCluster := slices.ContainsFunc(c.Needs, func(n conformance.Need) bool { return n.Brokers > 1 })
+		if needsCluster && !strings.HasPrefix(c.ID, "leader/") {
 			filter = append(filter, c.ID)
 		}
 	}

@@ -145,6 +145,10 @@ func TestConformanceExitCodes(t *testing.T) {
 		{"a case is skipped", []string{"protocol/close/1"}, cli.ExitOK, "1 skipped"},
 		{"a case is skipped and must not be", []string{"protocol/close/1", "--strict-skip"}, cli.ExitIncomplete, "1 skipped"},
 		{"a plan changes nothing", []string{"protocol/close", "txn/empty", "--dry-run"}, cli.ExitOK, "2 would run · 2 skipped"},
+		{"a restart fails", []string{"crash/id", "--restart", "echo gone&& exit 7"}, cli.ExitIncomplete, `status 7, and printed "gone"`},
+		{"beside XPASS", []string{"crash/id", "idempotence/wrap", "--expect", expect, "--restart", "exit 7"}, cli.ExitFailed, "1 not run"},
+		{"an empty restart", []string{"--restart", ""}, cli.ExitUsage, ""},
+		{"a plan restarts nothing", []string{"crash/id", "--restart", "exit 7", "--dry-run"}, cli.ExitOK, "1 would run"},
 		{"a part", []string{"idempotence/wrap", "--shard", "2/2"}, cli.ExitOK, "1 passed"},
 		{"a plan as JSON", []string{"txn/empty/1", "--dry-run", "-o", "json"}, cli.ExitOK, `"verdict": "PLAN"`},
 	} {

@@ -79,6 +79,9 @@ func conformanceRun(a *cli.App) *cobra.Command {
 		Long: `Run all cases against a broker, or those whose ids begin with ID. The suite creates
 its own topics and groups, named oncelog-..., and deletes them.
 
+With --restart, also check that the guarantees survive a crash. The command must kill
+all brokers with SIGKILL and start them again. With --start, it need only kill them.
+
 With --registry-url, run the rules for schema registries instead, whose ids begin with
 registry.
 
@@ -89,10 +92,11 @@ The report of --json has this schema: ` + manual.URL + `conformance-report.schem
 
 Exit codes: 0: every case passed or was skipped. 1: the broker died, or a case failed, or
 passed although it was listed as failing. 2: the command line is wrong. 3: no broker
-responded. 4: a case did not run, or a case was skipped and you passed --strict-skip.
-130: you interrupted the run.`,
+responded. 4: a case did not run, as after a failed --restart, or a case was skipped and
+you passed --strict-skip. 130: you interrupted the run.`,
 		Example: `  oncelog conformance run -b localhost:9092 idempotence txn/fencing
   oncelog conformance run --destructive --start 'my-broker --port 9092'
+  oncelog conformance run crash --restart 'docker restart -s KILL broker'
   oncelog conformance run --shard 2/4 --expect known-failures.txt --strict
   oncelog conformance run --json r.json --junit r.xml --html r.html --md r.md`,
 		RunE: func(cmd *cobra.Command, ids []string) error {
@@ -110,6 +114,7 @@ responded. 4: a case did not run, or a case was skipped and you passed --strict-
 	flags.BoolVar(&f.Destructive, "destructive", false, "also run the cases that can crash a weak broker, last and one by one")
 	flags.StringVar(&f.Start, "start", "",
 		"shell command that starts the broker if none responds, and again if it dies; it is stopped at the end")
+	restartFlag(cmd, &f.Config)
 	flags.BoolVar(&f.Strict, "strict", false, "fail if a SHOULD case differs")
 	flags.BoolVar(&f.strictSkip, "strict-skip", false, "exit with code 4 if a case is skipped")
 	flags.StringVar(&f.expect, "expect", "",
@@ -174,6 +179,9 @@ func (f *suiteFlags) readExpect(file io.Reader) error {
 // with the exit code for the result. The text report is printed as the cases finish.
 func runSuite(ctx context.Context, a *cli.App, f suiteFlags) error {
 	if f.registryURL != "" {
+		if f.Restart != nil {
+			return cli.Usage("--restart cannot be used with --registry-url")
+		}
 		return runRegistrySuite(ctx, a, f)
 	}
 	config, err := f.config()
@@ -203,6 +211,9 @@ func runSuite(ctx context.Context, a *cli.App, f suiteFlags) error {
 			err = errors.Join(err, r.WriteJSON(a.Out))
 		}
 		err = errors.Join(err, f.write(r))
+	}
+	if errors.Is(err, conformance.ErrRestart) && !r.OK() {
+		return cli.Failed(cli.ExitFailed, "%v; also, %w", reportError(r, f.strictSkip), err)
 	}
 	if err != nil {
 		return suiteError(ctx, a, err)
@@ -265,6 +276,8 @@ func suiteError(ctx context.Context, a *cli.App, err error) error {
 		return cli.Usage("%w; pass --yes-this-cluster to allow it", err)
 	case errors.Is(err, conformance.ErrConfig):
 		return cli.Usage("%w", err)
+	case errors.Is(err, conformance.ErrRestart):
+		return cli.Failed(cli.ExitIncomplete, "%w", err)
 	case errors.Is(err, conformance.ErrAccess):
 		return cli.Failed(cli.ExitUnreachable, "%w; pass --command-config with the properties of a client that can connect", err)
 	}

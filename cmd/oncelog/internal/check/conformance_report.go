@@ -192,6 +192,7 @@ Exit code 1: the broker broke a rule; the recording says which.`,
 	flags.StringSliceVar(&config.Filter, "filter", nil, "run only the cases whose ids begin like this (repeat); default: all")
 	flags.BoolVar(&config.AllowRemote, "yes-this-cluster", false, "allow a broker on another machine")
 	flags.StringVar(&to, "to", filepath.Join("conformance", "oracle"), "directory for the recording")
+	restartFlag(cmd, &config)
 	flags.IntVar(&rounds, "rounds", 3, "how often each case runs; responses that differ between rounds are not recorded")
 	return cmd
 }

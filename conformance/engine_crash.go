@@ -1,0 +1,148 @@
+package conformance
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// The cases of a crash run in two parts. Case.Run prepares a state and sets T.afterCrash. When all cases have done so,
+// the suite crashes the broker once, and runs their second parts.
+
+const (
+	crashArea    = "crash"
+	needsRestart = "needs a command that kills and restarts the broker (--restart)"
+	keepsNoData  = "needs a broker that stores its data; after the restart, it had none of the suite's topics and offsets"
+)
+
+func (c Case) needsCrash() bool { return c.matches(crashArea) }
+
+// A crash holds what the suite saw of a crash.
+type crash struct {
+	at          time.Time      // when the last broker's connection had ended
+	producerIDs map[int64]bool // those that any case of the run got before it
+}
+
+// An idSet collects the producer ids that the cases of a run get. It is safe for concurrent use.
+type idSet struct {
+	mu  sync.Mutex // guards ids
+	ids map[int64]bool
+}
+
+// add does nothing if s is nil.
+func (s *idSet) add(id int64) {
+	if s == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ids == nil {
+		s.ids = map[int64]bool{}
+	}
+	s.ids[id] = true
+}
+
+func (s *idSet) snapshot() map[int64]bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.ids)
+}
+
+// acrossCrash runs the cases with the given indexes across one crash, and stores their results.
+func (s *suite) acrossCrash(ctx context.Context, indexes []int, results []Result, out *progress) {
+	report := func(i int, r Result) {
+		results[i] = r
+		out.ends(r, s.config.Brokers)
+	}
+	var waiting []int
+	prepared := map[int]*attempt{}
+	for _, i := range indexes { // in order, because the last cases must be close to the crash
+		out.starts(s.cases[i])
+		a, r := s.begin(ctx, s.cases[i])
+		if a != nil && a.t.afterCrash != nil {
+			waiting, prepared[i] = append(waiting, i), a
+			continue
+		}
+		if a != nil {
+			r, _ = s.finish(ctx, a)
+		}
+		report(i, r)
+	}
+	if len(waiting) == 0 {
+		return
+	}
+	conclude := s.crashOnce(ctx, slices.Collect(maps.Values(prepared)))
+	s.concurrently(waiting, func(i int) { report(i, conclude(prepared[i])) })
+}
+
+// crashOnce crashes the broker and waits for its return. It returns the function that takes a prepared case to its result.
+func (s *suite) crashOnce(ctx context.Context, prepared []*attempt) (conclude func(*attempt) Result) {
+	at, err := s.kill(ctx)
+	if err != nil {
+		reason := "the run was stopped during the case"
+		if ctx.Err() == nil {
+			s.restartErr = fmt.Errorf("%w: %w", ErrRestart, err)
+			reason = s.restartErr.Error()
+		}
+		_, lost := s.revive(ctx, s.target.generation())
+		return func(a *attempt) Result {
+			if lost == nil {
+				s.cleanUp(ctx, a.t)
+			}
+			return s.notRun(a.Case, reason)
+		}
+	}
+	seen := crash{at: at, producerIDs: s.producerIDs.snapshot()}
+	lost := s.awaitReturn(ctx)
+	empty := lost == nil && s.returnedEmpty(ctx, prepared)
+	generation := s.target.generation()
+	return func(a *attempt) Result {
+		a.generation, a.t.cluster = generation, s.cluster.Load()
+		switch {
+		case lost != nil:
+			a.t.record(targetCheck, false, "keeps responding", lost.Error())
+			return s.resultOf(ctx, a)
+		case empty:
+			a.t.skipped, a.t.undo = keepsNoData, nil
+		default:
+			a.t.patience = s.config.Timeout / 2 // the broker may still be loading its logs
+			a.run(ctx, s.config.Timeout, func(t *T) { t.afterCrash(seen) })
+		}
+		r, _ := s.finish(ctx, a)
+		return r
+	}
+}
+
+// returnedEmpty reports whether the broker has none of the topics and offsets of the prepared cases, even after waitTime.
+// If a request fails, it returns false, so that the cases show the error.
+func (s *suite) returnedEmpty(ctx context.Context, prepared []*attempt) (empty bool) {
+	panicked := s.newT(ctx, crashArea).runWithin(3*waitTime, func(t *T) {
+		hasData := func(a *attempt) bool { return t.findsDataOf(a.t) }
+		for deadline := time.Now().Add(waitTime); time.Now().Before(deadline); t.pause(time.Second) {
+			if slices.ContainsFunc(prepared, hasData) {
+				return
+			}
+		}
+		empty = true
+	})
+	return empty && panicked == nil
+}
+
+// findsDataOf reports whether the broker has one of the topics of another case, or an offset of one of its groups.
+func (t *T) findsDataOf(other *T) bool {
+	const byName = 9 // the last version of OffsetFetch with topic names
+	for _, tp := range other.topics {
+		if t.metadata(t.any(), tp.name).ErrorCode != codeUnknownTopicOrPartition {
+			return true
+		}
+		for _, group := range other.groups {
+			if c := t.fetchOffsetAt(byName, group, tp.at(0), false); c.code == codeNone && c.offset > 0 {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,139 @@
+package conformance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/oncelog/oncelog/protocol/sleep"
+)
+
+// ErrRestart indicates that Config.Restart failed, did not return in time, or left a broker running.
+// The cases of a crash then count as not run, and the report has the results of all others.
+var ErrRestart = errors.New("the restart failed")
+
+const (
+	disconnectTimeout = 10 * time.Second // for the brokers' connections to end after Config.Restart has returned
+	probeInterval     = 50 * time.Millisecond
+)
+
+// kill calls Config.Restart, and returns the time by which a connection to each broker had ended. All brokers must go
+// down, because any of them may hold the state of a case.
+func (s *suite) kill(ctx context.Context) (last time.Time, err error) {
+	var watchers sync.WaitGroup
+	defer watchers.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	addresses := s.cluster.Load().seeds()
+	ended := make([]time.Time, len(addresses))
+	giveUp := time.AfterFunc(aliveTimeout, cancel)
+	defer giveUp.Stop()
+	for i, addr := range addresses {
+		c, err := s.config.identity().dial(ctx, nil, addr)
+		if err == nil {
+			defer c.close()
+			_, err = apiVersions(c)
+		}
+		if err != nil {
+			return last, fmt.Errorf("the broker at %s did not respond before it: %w", addr, err)
+		}
+		watchers.Go(func() { ended[i] = awaitDisconnect(ctx, c) })
+	}
+	giveUp.Stop()
+	if err := s.callRestart(ctx); err != nil {
+		return last, err
+	}
+	giveUp.Reset(disconnectTimeout)
+	watchers.Wait()
+	for i, at := range ended {
+		if at.IsZero() {
+			return last, fmt.Errorf("a connection to %s was still open %v later; it must kill every broker", addresses[i], disconnectTimeout)
+		}
+		if at.After(last) {
+			last = at
+		}
+	}
+	return last, nil
+}
+
+// awaitDisconnect returns the time at which c ends, or the zero time if ctx is done first. It keeps sending requests,
+// so that the broker does not close the connection as idle.
+func awaitDisconnect(ctx context.Context, c *conn) time.Time {
+	for sleep.For(ctx, probeInterval) {
+		_, err := c.send(versionsRequest(0))
+		if err == nil {
+			_, err = c.readFrame()
+		}
+		if err != nil && ctx.Err() == nil {
+			return time.Now()
+		}
+	}
+	return time.Time{}
+}
+
+// callRestart calls Config.Restart with the time limit of a case. It abandons a function that ignores its context.
+func (s *suite) callRestart(ctx context.Context) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, s.config.Timeout, fmt.Errorf("it did not end within %v (--timeout)", s.config.Timeout))
+	defer cancel()
+	returned := make(chan error, 1)
+	go func() { returned <- s.config.Restart(ctx) }()
+	select {
+	case err := <-returned:
+		if ctx.Err() == nil {
+			return err
+		}
+	case <-ctx.Done():
+		select {
+		case <-returned:
+		case <-time.After(stopTimeout):
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// awaitReturn waits until all brokers respond again after a crash. If none responds, it first runs Config.Start, if
+// that is set. After an error, the target counts as dead.
+func (s *suite) awaitReturn(ctx context.Context) error {
+	brokers := len(s.cluster.Load().brokers)
+	advice := "; without --start, --restart must also start the broker"
+	if s.config.Start != "" {
+		advice = ""
+		if _, err := s.revive(ctx, s.target.generation()); err != nil {
+			return fmt.Errorf("it did not return after the crash: %w", err)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	for {
+		err := s.reconnect(ctx, brokers)
+		if err == nil {
+			return nil
+		}
+		if !sleep.For(ctx, probeInterval) {
+			s.target.markDead()
+			return fmt.Errorf("it did not return within %v after the crash (%w)%s", startTimeout, err, advice)
+		}
+	}
+}
+
+// reconnect replaces the snapshot of the cluster. It returns an error unless that many brokers are listed and respond.
+func (s *suite) reconnect(ctx context.Context, brokers int) error {
+	ctx, cancel := context.WithTimeout(ctx, aliveTimeout)
+	defer cancel()
+	c, err := openCluster(ctx, s.config)
+	if err != nil {
+		return err
+	}
+	if len(c.brokers) < brokers {
+		return fmt.Errorf("the metadata lists %d of %d brokers", len(c.brokers), brokers)
+	}
+	for _, addr := range c.seeds() {
+		if _, err := inspect(ctx, s.config.identity(), addr); err != nil {
+			return fmt.Errorf("%s: %w", addr, err)
+		}
+	}
+	s.cluster.Store(c)
+	return nil
+}
