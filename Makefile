@@ -27,7 +27,7 @@ RACE     ?= ./broker/brokertest ./replication ./broker ./broker/await ./log ./br
 BUILD_FLAGS := -trimpath -gcflags=all=-dwarf=false
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another directory.
-SAME_BUILD := test test-all test-long test-patterns patterns family hazards race check golden released sim members planted pages site cross explanations interop compare-kafka races
+SAME_BUILD := test test-all test-long test-patterns patterns family hazards race check golden released sim members planted mutants pages site cross explanations interop compare-kafka races
 $(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) $(BUILD_FLAGS)
 $(filter-out race,$(SAME_BUILD)): export CGO_ENABLED := 0
 
@@ -222,6 +222,9 @@ else
 	$(GO) test -count=1 -overlay bin/planted/overlay.json -vet=off -tags planted,synctests -timeout 15m -v \
 		-run '^(TestRulesFindPlantedBugs|TestPlantedBugsAreFound)$$' ./broker/brokertest/sim ./cmd/oncelog/e2e ./replication
 endif
+
+mutants: ## count how many of 100 random changes to the broker the conformance suite finds
+	$(GO) run -C tools ./mutants -seed $(NEW_SEED) $(if $(DRAW),-draw $(DRAW)) $(if $(JOBS),-jobs $(JOBS)) $(ONLY)
 
 flood: ## send each array of each request with 100,000 elements to a broker that has 1 GiB (Linux)
 	$(GO) test -count=1 -run '^TestFloods$$' -v -timeout 120m ./cmd/oncelog/e2e -flood -flood-program '$(abspath $(PROGRAM))' -flood-only '$(ONLY)'
