@@ -64,8 +64,8 @@ func (c *contents) note(ruleID string) string {
 	case c.seen[NoRecords] && c.seen[SameOffsets]:
 		text = "has hit only fetches without records, and commits that changed no offset. Write the input right after the rule"
 	case c.seen[NoRecords]:
-		text = "has hit only fetches without records of its topic, which an idle consumer sends all the time. " +
-			"Write the record right after the rule, or keep the rule with times=all until the consumer fetches again"
+		text = "has hit only fetches without records that it selects, which an idle consumer sends all the time. " +
+			"Write such a record first, right after the rule, or keep the rule with times=all until the consumer fetches again"
 	default:
 		text = "has hit only commits that changed no offset, which some idle consumers send at each interval. " +
 			"Write the input right after the rule, or use times=all"
