@@ -103,10 +103,11 @@ func TestARuleThatHitsOnlyIdleCommitsHasANote(t *testing.T) {
 }
 
 func TestAFaultThatNeverHappenedSaysWhy(t *testing.T) {
+	const never, early = ", so the rule can never match. Remove ", "Add it before the client sends the request"
 	const near = "Requests that differed from it in one key had "
 	for rule, want := range map[string]string{
-		"drop api=Fetch group=billing":          "Fetch requests have no group, so the rule can never match. Remove group=, or use client= instead",
-		"drop api=EndTxn topic=receipts":        "EndTxn requests have no topic, so the rule can never match. Remove topic=, or use client= instead",
+		"drop api=Fetch group=billing":          "Fetch requests have no group" + never + "group=, or use client= instead",
+		"drop api=EndTxn topic=receipts":        "EndTxn requests have no topic" + never + "topic=, or use client= instead",
 		"drop api=OffsetCommit group=billing-1": near + "api=TxnOffsetCommit",
 		"drop api=Heartbeat group=billing":      near + "api=ConsumerGroupHeartbeat",
 		"drop api=EndTxn txid=billing":          near + "txid=billing-2",
@@ -116,7 +117,7 @@ func TestAFaultThatNeverHappenedSaysWhy(t *testing.T) {
 		"drop api=DescribeGroups group=z":       near + `group="a\n", group=b, group=c, other values of group=`,
 		"drop api=Fetch topic=orders":           idleFetches,
 		"bump-epoch api=Produce":                "The Produce requests had no transactional id",
-		"drop api=DeleteTopics":                 "No DeleteTopics request arrived while the rule was active. Add it before the client sends the request",
+		"drop api=DeleteTopics":                 "No DeleteTopics request arrived while the rule was active. " + early,
 		"drop api=EndTxn txid=a client=b":       "Clients sent EndTxn requests, but none came close to the rule. Check all its names",
 	} {
 		inShop(t, rule, func(s *shop, conn *rawConn) {

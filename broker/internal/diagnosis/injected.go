@@ -218,5 +218,6 @@ func (f *facts) keptBack(p progress.Place, r *readers.Range, offset int64) strin
 	if hit == nil || !isLost(hit) && blockageOf(hit).until < f.now.UnixNano()-history.ResponseWindow {
 		return ""
 	}
-	return fmt.Sprintf("fault rule %s has kept back the response with offset %d of %s for %s", hit.Rule, offset, p, cmp.Or(r.Client, "a member"))
+	const format = "fault rule %s has kept back the response with offset %d of %s for %s"
+	return fmt.Sprintf(format, hit.Rule, offset, p, cmp.Or(r.Client, "a member"))
 }

@@ -160,7 +160,9 @@ func (m *matcher) match(w *write, r fingerprint) recordPlace {
 func (m *matcher) judge(c earlierRecord, w *write, r fingerprint) (cause Cause, evidence *history.Event) {
 	moved, key := c.Connection() != w.Connection(), content{w.Client, r.digest}
 	// An equal record of c's own request was rejected in the partition of w, so r is the retry of that one.
-	isRetriedBeside := func(attempt *history.Event) bool { return attempt.SameRequest(c.Event) && attempt.Partition == w.Partition }
+	isRetriedBeside := func(attempt *history.Event) bool {
+		return attempt.SameRequest(c.Event) && attempt.Partition == w.Partition
+	}
 	switch {
 	case c.Principal != w.Principal && c.retryReason != DeliveredTwice: // the proxy repeats a request with its own login
 	case c.Partition != w.Partition && r.keyed, c.SameRequest(w.Event): // a retry is another request, and a key keeps its partition

@@ -51,7 +51,8 @@ func TestTheRetryOfARejectedPartitionIsNoDuplicateOfAServedOne(t *testing.T) {
 			c := newDevCluster(t, 1)
 			_, err := kadm.NewClient(c.client()).CreateTopic(t.Context(), 2, 1, nil, "mails")
 			c.must(err)
-			producer := c.client(append(c.proxied, kgo.ManualFlushing(), kgo.DisableIdempotentWrite(), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+			producer := c.client(append(c.proxied, kgo.ManualFlushing(), kgo.DisableIdempotentWrite(),
+				kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 			id := c.addRule("error api=Produce partition=1 code=NOT_ENOUGH_REPLICAS at=" + at)
 			for partition := range int32(2) {
 				producer.Produce(t.Context(), &kgo.Record{Topic: "mails", Partition: partition, Value: []byte("x")}, nil)
