@@ -25,6 +25,7 @@ var destructiveEnduranceCases = []Case{{
 	ID:          "endurance/epoch/1",
 	Title:       "InitProducerId with epoch 32766 and no open transaction returns a new producer id with epoch 0, as does its retry",
 	Requirement: "KIP-360; TransactionMetadata.prepareProducerIdRotation",
+	Level:       Should, // a producer that is fenced instead loses nothing
 	Needs:       append(tv1(), api(keyInitProducerID, 3)),
 	Destructive: true,
 	Run: func(t *T) {

@@ -16,6 +16,8 @@ const (
 	crashArea    = "crash"
 	needsRestart = "needs a command that kills and restarts the broker (--restart)"
 	keepsNoData  = "needs a broker that stores its data; after the restart, it had none of the suite's topics and offsets"
+
+	offsetsByName = 9 // the last version of OffsetCommit and OffsetFetch with topic names
 )
 
 func (c Case) needsCrash() bool { return c.matches(crashArea) }
@@ -63,6 +65,9 @@ func (s *suite) acrossCrash(ctx context.Context, indexes []int, results []Result
 		out.starts(s.cases[i])
 		a, r := s.begin(ctx, s.cases[i])
 		if a != nil && a.t.afterCrash != nil {
+			if len(waiting) == 0 {
+				s.commitAnOffset(ctx, a.t)
+			}
 			waiting, prepared[i] = append(waiting, i), a
 			continue
 		}
@@ -76,6 +81,20 @@ func (s *suite) acrossCrash(ctx context.Context, indexes []int, results []Result
 	}
 	conclude := s.crashOnce(ctx, slices.Collect(maps.Values(prepared)))
 	s.concurrently(waiting, func(i int) { report(i, conclude(prepared[i])) })
+}
+
+// commitAnOffset gives a prepared case a group with an offset, so that returnedEmpty can tell lost topics from a broker
+// that stores nothing, whichever cases were selected. A rejected commit breaks no rule of that case.
+func (s *suite) commitAnOffset(ctx context.Context, prepared *T) {
+	panicked := s.newT(ctx, crashArea).runWithin(waitTime, func(t *T) {
+		group := t.name("group")
+		if t.commitOffset(group, prepared.topics[0].at(0), commitCall{version: new(int16(offsetsByName)), offset: 1}) == codeNone {
+			prepared.groups = append(prepared.groups, group)
+		}
+	})
+	if panicked != nil {
+		prepared.record("the case", false, "no panic", fmt.Sprint(panicked))
+	}
 }
 
 // crashOnce crashes the broker and waits for its return. It returns the function that takes a prepared case to its result.
@@ -97,7 +116,8 @@ func (s *suite) crashOnce(ctx context.Context, prepared []*attempt) (conclude fu
 	}
 	seen := crash{at: at, producerIDs: s.producerIDs.snapshot()}
 	lost := s.awaitReturn(ctx)
-	empty := lost == nil && s.returnedEmpty(ctx, prepared)
+	empty := lost == nil && !s.storesData && s.returnedEmpty(ctx, prepared)
+	s.storesData = lost == nil && !empty
 	generation := s.target.generation()
 	return func(a *attempt) Result {
 		a.generation, a.t.cluster = generation, s.cluster.Load()
@@ -133,13 +153,12 @@ func (s *suite) returnedEmpty(ctx context.Context, prepared []*attempt) (empty b
 
 // findsDataOf reports whether the broker has one of the topics of another case, or an offset of one of its groups.
 func (t *T) findsDataOf(other *T) bool {
-	const byName = 9 // the last version of OffsetFetch with topic names
 	for _, tp := range other.topics {
 		if t.metadata(t.any(), tp.name).ErrorCode != codeUnknownTopicOrPartition {
 			return true
 		}
 		for _, group := range other.groups {
-			if c := t.fetchOffsetAt(byName, group, tp.at(0), false); c.code == codeNone && c.offset > 0 {
+			if c := t.fetchOffsetAt(offsetsByName, group, tp.at(0), false); c.code == codeNone && c.offset > 0 {
 				return true
 			}
 		}

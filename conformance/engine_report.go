@@ -68,7 +68,7 @@ type Result struct {
 // add merges another run of the same case into r: it updates the counts of runs and keeps the result with the worst verdict.
 func (r *Result) add(next Result) {
 	runs, differed := r.Runs, r.Differed
-	if next.Verdict.severity() > r.Verdict.severity() || next.targetDied() {
+	if next.isWorseThan(*r) || next.targetDied() {
 		*r = next
 	}
 	r.Runs, r.Differed = runs, differed
@@ -78,6 +78,18 @@ func (r *Result) add(next Result) {
 	if next.Verdict != Pass && next.Verdict != Skip && next.Verdict != UnexpectedPass {
 		r.Differed++
 	}
+}
+
+// isWorseThan compares two runs of a case. A case of a disruption passes only if each of its runs observed one.
+func (r Result) isWorseThan(other Result) bool {
+	disrupted := slices.ContainsFunc(everyDisruption, Case{ID: r.ID}.matches)
+	switch {
+	case disrupted && r.Verdict == Skip && other.Verdict == Pass:
+		return true
+	case disrupted && r.Verdict == Pass && other.Verdict == Skip:
+		return false
+	}
+	return r.Verdict.severity() > other.Verdict.severity()
 }
 
 // Label returns the verdict for display: "NOT RUN" for a case that was not run, so that readers do not mistake it for SKIP.
@@ -172,7 +184,7 @@ func (r Report) leftOut() (lines string) {
 		case len(results) > 0 && !ran:
 			lines += fmt.Sprintf("left out: %s; %s\n", d.name, results[0].Reason)
 		case len(results) == 0 && d.area == crashArea:
-			lines += "left out: a crash; the cases crash/* try one, with --restart COMMAND\n"
+			lines += "left out: a crash; to try one, select the cases crash/* and pass --restart COMMAND\n"
 		}
 	}
 	return lines

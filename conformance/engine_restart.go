@@ -34,7 +34,7 @@ func (s *suite) kill(ctx context.Context) (last time.Time, err error) {
 		c, err := s.config.identity().dial(ctx, nil, addr)
 		if err == nil {
 			defer c.close()
-			_, err = apiVersions(c)
+			err = probe(c)
 		}
 		if err != nil {
 			return last, fmt.Errorf("the broker at %s did not respond before it: %w", addr, err)
@@ -62,15 +62,21 @@ func (s *suite) kill(ctx context.Context) (last time.Time, err error) {
 // so that the broker does not close the connection as idle.
 func awaitDisconnect(ctx context.Context, c *conn) time.Time {
 	for sleep.For(ctx, probeInterval) {
-		_, err := c.send(versionsRequest(0))
-		if err == nil {
-			_, err = c.readFrame()
-		}
-		if err != nil && ctx.Err() == nil {
+		if err := probe(c); err != nil && ctx.Err() == nil {
 			return time.Now()
 		}
 	}
 	return time.Time{}
+}
+
+// probe returns an error unless c serves ApiVersions twice. It must succeed before the restart, so that a broker that
+// closes a connection for this request, or for its repetition, does not seem to have crashed.
+func probe(c *conn) error {
+	if _, err := apiVersions(c); err != nil {
+		return err
+	}
+	_, err := apiVersions(c)
+	return err
 }
 
 // callRestart calls Config.Restart with the time limit of a case. It abandons a function that ignores its context.
@@ -100,6 +106,7 @@ func (s *suite) awaitReturn(ctx context.Context) error {
 	advice := "; without --start, --restart must also start the broker"
 	if s.config.Start != "" {
 		advice = ""
+		s.killSurvivors(ctx)
 		if _, err := s.revive(ctx, s.target.generation()); err != nil {
 			return fmt.Errorf("it did not return after the crash: %w", err)
 		}
@@ -115,6 +122,16 @@ func (s *suite) awaitReturn(ctx context.Context) error {
 			s.target.markDead()
 			return fmt.Errorf("it did not return within %v after the crash (%w)%s", startTimeout, err, advice)
 		}
+	}
+}
+
+// killSurvivors kills the remaining processes of Config.Start if no broker responds. Otherwise revive would stop them
+// cleanly, and they could save what a crash loses.
+func (s *suite) killSurvivors(ctx context.Context) {
+	probeCtx, cancel := context.WithTimeout(ctx, aliveTimeout)
+	defer cancel()
+	if _, err := openCluster(probeCtx, s.config); err != nil && ctx.Err() == nil {
+		s.target.kill()
 	}
 }
 

@@ -26,6 +26,7 @@ type suite struct {
 
 	producerIDs idSet
 	restartErr  error // wraps ErrRestart if a round could not crash the broker
+	storesData  bool  // the broker has returned from a crash with data, so a later loss of all data is a failure
 
 	recording bool // results keep the data that Record needs
 }

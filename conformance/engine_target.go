@@ -160,6 +160,15 @@ func (tg *target) stop() {
 	tg.end()
 }
 
+// kill kills the processes of the broker under test if this run started them.
+func (tg *target) kill() {
+	tg.mu.Lock()
+	defer tg.mu.Unlock()
+	if tg.group != nil {
+		tg.group.Kill()
+	}
+}
+
 func (tg *target) end() {
 	if tg.group == nil {
 		return

@@ -4,6 +4,7 @@ package conformance
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -167,5 +168,33 @@ func TestCrashThatDoesNotRepeatFails(t *testing.T) {
 	results := s.round(t.Context(), 0, &progress{})
 	if results[0].Verdict != Fail || !results[0].targetDied() || results[1].Verdict != Pass {
 		t.Errorf("results %+v, want a crash and a pass", results)
+	}
+}
+
+func TestSurvivorOfACrashGetsNoCleanStop(t *testing.T) {
+	addr, command := mortal(t)
+	dir := t.TempDir()
+	command = fmt.Sprintf("trap 'touch saved' TERM; cd '%s'; %s & tail -f /dev/null", dir, command)
+	s, err := open(t.Context(), Config{Brokers: []string{addr}, Start: command})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.target.stop()
+	s.config.Restart = func(ctx context.Context) error {
+		c, err := s.config.identity().dial(ctx, nil, addr)
+		if err != nil {
+			return err
+		}
+		defer c.close()
+		return c.sendRaw([]byte{0xff, 0xff, 0, 0, 0, 0, 0, 1, 0xff, 0xff})
+	}
+	if _, err := s.kill(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.awaitReturn(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if saved, err := os.ReadDir(dir); err != nil || len(saved) > 0 {
+		t.Errorf("the shell of the start command saved %v: %v", saved, err)
 	}
 }

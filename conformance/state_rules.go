@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // The disruptions that a state must survive. Only a crash reaches the coordinators.
@@ -19,7 +21,7 @@ var stateRules = slices.Concat(producerStateRules, txnStateRules, offsetStateRul
 // After a restart, Kafka forgets a producer whose records were all deleted, so each producer keeps some.
 var producerStateRules = []stateRule{{
 	id:          "sequence/1",
-	title:       "a retry of the newest batch returns its original base_offset, and no retry is stored again",
+	title:       "a retry of the newest batch is acknowledged as a duplicate, and no retry is stored again",
 	requirement: "KIP-98; UnifiedLog.rebuildProducerState, ProducerStateEntry.findDuplicateBatch",
 	areas:       everyDisruption,
 	prepare: func(s *state) func() {
@@ -30,7 +32,11 @@ var producerStateRules = []stateRule{{
 		newest := s.write(p, filler, filler, filler) // compaction removes these records
 		return func() {
 			end := s.t.highWatermark(s.log)
-			s.t.accepted("retry of the newest batch", s.send(p, 2, filler, filler, filler), newest)
+			if retry := s.send(p, 2, filler, filler, filler); retry.ErrorCode == kerr.DuplicateSequenceNumber.Code {
+				s.t.observe("retry of the newest batch", codeName(retry.ErrorCode)) // a success for clients, without an offset
+			} else {
+				s.t.accepted("retry of the newest batch", retry, newest)
+			}
 			// Kafka's snapshots hold only the newest batch, so it may reject these.
 			s.t.observe("retry of an older batch", codeName(s.send(p, 1, "older").ErrorCode))
 			s.t.observe("retry of the first batch", codeName(s.send(p, 0, "first").ErrorCode))
@@ -124,6 +130,10 @@ var lastStateRules = []stateRule{{
 	protocols:   (*T).protocols,
 	coordinator: true,
 	prepare: func(s *state) func() {
+		const abortTime = crashTimeout + waitTime // a broker may start the timeout anew
+		if deadline, _ := s.t.ctx.Deadline(); time.Until(deadline) < abortTime {
+			s.t.skipf("needs a longer --timeout: the abort may take %v", abortTime)
+		}
 		p := s.t.producerWith(initCall{txid: s.t.name("txid"), timeout: int32(crashTimeout.Milliseconds())}, s.tv)
 		began := time.Now()
 		s.write(p, "open")
@@ -131,7 +141,7 @@ var lastStateRules = []stateRule{{
 			if open := s.crash.at.Sub(began); open >= crashTimeout {
 				s.t.skipf("needs a crash within the timeout of %v, but it came after %v", crashTimeout, open.Round(time.Second))
 			}
-			s.t.patience = max(s.t.patience, crashTimeout+waitTime) // a broker may start the timeout anew
+			s.t.patience = max(s.t.patience, abortTime)
 			s.showsFinally("records committed")
 			s.rejected("EndTxn commit after the timeout", p.endFinally(true).ErrorCode)
 		}

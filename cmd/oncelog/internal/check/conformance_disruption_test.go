@@ -28,6 +28,7 @@ type disruptedRun struct {
 	brokers    int
 	properties map[string]string
 	timeout    time.Duration
+	repeat     int
 	restart    func(context.Context, *brokertest.Cluster) error
 	bug        plantedBug // begins with the restart, the first election or the first Fetch, so after the state was prepared
 }
@@ -52,9 +53,10 @@ func (d disruptedRun) run(t *testing.T, ids ...string) (report conformance.Repor
 		c := brokertest.StartCluster(t, max(1, d.brokers), options)
 		var active atomic.Bool
 		config := conformance.Config{Brokers: c.Addresses(), Filter: ids, Parallel: 4, Destructive: true, Timeout: d.timeout}
+		config.Repeat = d.repeat
 		config.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := c.Network.Dial(ctx, network, address)
-			return &buggyConn{Conn: conn, bug: d.bug.afterDisruption(&active)}, err
+			return &buggyConn{Conn: conn, bug: d.bug.afterDisruption(&active), dead: new(atomic.Bool)}, err
 		}
 		if d.restart != nil {
 			config.Restart = func(ctx context.Context) error {
@@ -134,7 +136,7 @@ var lostStates = map[string]struct {
 	"blocks of producer ids": {"crash/id", responseBug(func(resp *kmsg.InitProducerIDResponse) { resp.ProducerID %= 1000 })},
 	"pending offsets":        {"crash/offset/3", requestBug(func(req *kmsg.OffsetFetchRequest) { req.RequireStable = false })},
 	"offsets":                {"crash/offset", requestBug(func(req *kmsg.OffsetFetchRequest) { req.Groups[0].Group = "another" })},
-	"topics, but not offsets": {"crash/offset/1", responseBug(func(resp *kmsg.MetadataResponse) {
+	"topics, but not offsets": {"crash/offset/1 crash/txn/1", responseBug(func(resp *kmsg.MetadataResponse) {
 		for i := range resp.Topics {
 			resp.Topics[i].ErrorCode = kerr.UnknownTopicOrPartition.Code
 		}
@@ -212,8 +214,9 @@ func TestWhatWasNotObservedIsSkipped(t *testing.T) {
 	}{
 		{disruptedRun{}, "crash", "a crash; needs a command"},
 		{disruptedRun{}, "leader", "a change of the partition's leader; needs 3 brokers"},
-		{disruptedRun{}, "acl", "a crash; the cases crash/* try one, with --restart"},
+		{disruptedRun{}, "acl", "a crash; to try one, select the cases crash/* and pass --restart"},
 		{disruptedRun{restart: crashing((*brokertest.Cluster).Wipe)}, "crash/offset", "a crash; needs a broker that stores its data"},
+		{disruptedRun{restart: crashing(), timeout: 5 * time.Second}, "crash/timeout", "a crash; needs a longer --timeout"},
 		{disruptedRun{restart: late}, "crash/timeout", "a crash; needs a crash within"},
 		{disruptedRun{properties: map[string]string{"log.cleaner.backoff.ms": "3600000"}}, "compaction", "compaction; needs compaction"},
 	} {
@@ -245,4 +248,47 @@ func TestFailedRestartIsAnErrorAndKeepsOtherResults(t *testing.T) {
 func TestBrokerThatDoesNotReturnFails(t *testing.T) {
 	d := disruptedRun{restart: func(_ context.Context, c *brokertest.Cluster) error { return c.Kill(1) }}
 	wantText(t, d.want(t, conformance.Fail, "crash/txn/5"), "--restart must also start the broker")
+}
+
+func TestRejectedProbeIsNoRestart(t *testing.T) {
+	closesOnV0 := plantedBug{request: func(req kmsg.Request) bool { return req.Key() == kmsg.ApiVersions.Int16() && req.GetVersion() == 0 }}
+	d := disruptedRun{restart: func(context.Context, *brokertest.Cluster) error { return nil }, bug: closesOnV0}
+	if report, err := d.run(t, "crash/id"); !errors.Is(err, conformance.ErrRestart) || report.NotRun() != 1 {
+		t.Errorf("%v; %s", err, report.Summary())
+	}
+}
+
+func TestDuplicateSequenceNumberAcknowledgesARetry(t *testing.T) {
+	for code, verdict := range map[*kerr.Error]conformance.Verdict{
+		kerr.DuplicateSequenceNumber:  conformance.Pass,
+		kerr.OutOfOrderSequenceNumber: conformance.Fail,
+	} {
+		bug := responseBug(func(resp *kmsg.ProduceResponse) {
+			p := &resp.Topics[0].Partitions[0]
+			p.ErrorCode, p.BaseOffset = code.Code, -1
+		})
+		disruptedRun{restart: crashing(), bug: bug}.want(t, verdict, "crash/sequence/1")
+	}
+}
+
+func TestPassedRoundHidesNoOtherRound(t *testing.T) {
+	restarts := map[string]func(context.Context, *brokertest.Cluster) error{
+		"keeps": crashing(),
+		"loses": crashing((*brokertest.Cluster).Wipe),
+		"fails": func(context.Context, *brokertest.Cluster) error { return errors.New("no such container") },
+	}
+	for rounds, want := range sweep.Map("keeps loses", map[string]string{
+		"keeps keeps": "PASS", "keeps loses": "FAIL", "loses keeps": "SKIP", "loses loses": "SKIP",
+		"keeps fails": "NOT RUN", "fails keeps": "NOT RUN",
+	}) {
+		round := -1
+		d := disruptedRun{repeat: 2, restart: func(ctx context.Context, c *brokertest.Cluster) error {
+			round++
+			return restarts[strings.Fields(rounds)[round]](ctx, c)
+		}}
+		report, err := d.run(t, "crash/offset/1")
+		if got := report.Results[0].Label(); got != want || (err != nil) != (want == "NOT RUN") {
+			t.Errorf("%s: %s, %v; want %s", rounds, got, err, want)
+		}
+	}
 }
