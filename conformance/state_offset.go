@@ -1,5 +1,7 @@
 package conformance
 
+import "slices"
+
 var offsetStateRules = []stateRule{{
 	id:          "offset/1",
 	title:       "OffsetFetch returns the offset of the last OffsetCommit",
@@ -11,7 +13,7 @@ var offsetStateRules = []stateRule{{
 		for _, offset := range []int64{7, 3} {
 			s.t.mustCode("OffsetCommit", s.t.commitOffset(group, s.log, commitCall{offset: offset}), codeNone)
 		}
-		return func() { s.t.equal("committed offset", s.t.fetchOffset(group, s.log, false).offsetOrError(), 3) }
+		return func() { s.t.equal("committed offset", s.caughtUpOffset(group, -1, 7), 3) }
 	},
 }, {
 	id:          "offset/2",
@@ -37,7 +39,7 @@ var offsetStateRules = []stateRule{{
 	prepare: func(s *state) func() {
 		p, group := s.pendingOffset()
 		return func() {
-			s.t.equal("offset before EndTxn", s.t.fetchOffset(group, s.log, false).offsetOrError(), 3)
+			s.t.equal("offset before EndTxn", s.caughtUpOffset(group, -1), 3)
 			stable := s.t.fetchOffset(group, s.log, true)
 			if !s.tryCommit(p) {
 				s.t.equal("offset after the rejected commit", s.t.settledOffset(group, s.log), 3)
@@ -71,6 +73,17 @@ var offsetStateRules = []stateRule{{
 		}
 	},
 }}
+
+// caughtUpOffset returns the result of OffsetFetch without require_stable, once it is none of the group's earlier offsets.
+// Kafka serves that request at the high watermark of __consumer_offsets, which can lag after a crash of a cluster.
+func (s *state) caughtUpOffset(group string, earlier ...int64) string {
+	var c committedOffset
+	s.t.until("OffsetFetch returns the last committed offset", func() (string, bool) {
+		c = s.t.fetchOffset(group, s.log, false)
+		return c.offsetOrError(), c.code != codeNone || !slices.Contains(earlier, c.offset)
+	})
+	return c.offsetOrError()
+}
 
 // pendingOffset returns a producer that has committed offset 3 for the group. Its open transaction has offset 7 and
 // the record "open".

@@ -292,3 +292,26 @@ func TestPassedRoundHidesNoOtherRound(t *testing.T) {
 		}
 	}
 }
+
+func TestOffsetMayLagOnlyWithoutRequireStable(t *testing.T) {
+	for _, tt := range sweep.Slice(0, []struct {
+		id    string
+		first int64 // the offset of the first response after the crash
+		want  conformance.Verdict
+	}{
+		{"crash/offset/1", -1, conformance.Pass},
+		{"crash/offset/3", -1, conformance.Pass},
+		{"crash/offset/3", 7, conformance.Fail}, // the pending offset
+		{"crash/offset/2", -1, conformance.Fail},
+	}) {
+		var responded atomic.Bool
+		bug := responseBug(func(resp *kmsg.OffsetFetchResponse) {
+			group := resp.Groups[0]
+			served := group.ErrorCode == 0 && group.Topics[0].Partitions[0].ErrorCode == 0
+			if served && !responded.Swap(true) {
+				group.Topics[0].Partitions[0].Offset = tt.first
+			}
+		})
+		disruptedRun{restart: crashing(), bug: bug}.want(t, tt.want, tt.id)
+	}
+}
