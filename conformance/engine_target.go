@@ -10,6 +10,7 @@ import (
 
 	"github.com/oncelog/oncelog/protocol/iomutex"
 	"github.com/oncelog/oncelog/protocol/procgroup"
+	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 const (
@@ -96,7 +97,26 @@ func (s *suite) revive(ctx context.Context, generation int) (died bool, err erro
 func (tg *target) start(ctx context.Context, config Config) (*cluster, error) {
 	tg.mu.Lock()
 	defer tg.mu.Unlock()
-	return tg.restart(ctx, config)
+	c, err := tg.restart(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	return awaitBrokers(ctx, c, func() (*cluster, error) { return awaitTarget(ctx, config, tg.ended) })
+}
+
+// awaitBrokers returns a new snapshot of c once no broker has joined for half a second. The first broker of a cluster
+// can respond before the others have registered, and no response has their final number.
+func awaitBrokers(ctx context.Context, c *cluster, snapshot func() (*cluster, error)) (*cluster, error) {
+	for sleep.For(ctx, time.Second/2) {
+		next, err := snapshot()
+		if err != nil || len(next.brokers) <= len(c.brokers) {
+			return next, err
+		}
+		c = next
+	}
+	return nil, ctx.Err()
 }
 
 // restart stops any remaining processes of the broker under test, runs the start command, waits until the broker

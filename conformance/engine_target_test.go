@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/oncelog/oncelog/protocol/freeport"
 )
@@ -197,4 +199,20 @@ func TestSurvivorOfACrashGetsNoCleanStop(t *testing.T) {
 	if saved, err := os.ReadDir(dir); err != nil || len(saved) > 0 {
 		t.Errorf("the shell of the start command saved %v: %v", saved, err)
 	}
+}
+
+func TestStartWaitsForBrokersThatJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		c, err := awaitBrokers(t.Context(), &cluster{brokers: map[int32]string{0: ""}}, func() (*cluster, error) {
+			c := &cluster{brokers: map[int32]string{}}
+			for id := range min(3, 1+int32(time.Since(began)/(400*time.Millisecond))) {
+				c.brokers[id] = ""
+			}
+			return c, nil
+		})
+		if err != nil || len(c.brokers) != 3 {
+			t.Errorf("%+v, %v; want 3 brokers", c, err)
+		}
+	})
 }
