@@ -93,6 +93,7 @@ var layers = map[string][]string{
 	"broker/internal/decision": {"protocol"},
 	"broker/internal/progress": {"protocol", "broker/logread", "broker/internal/fetching"},
 	"broker/internal/diagnosis": {
+		"broker/fault", "broker/internal/decision",
 		"protocol", "broker/logread", "broker/internal/fetching", "broker/internal/history", "broker/internal/progress",
 		"broker/internal/readers", "broker/internal/account", "broker/internal/connfail", "internal/leaders",
 	},

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/commits"
+	"github.com/oncelog/oncelog/broker/internal/decision"
 	"github.com/oncelog/oncelog/conformance/wire"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -48,6 +50,9 @@ func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 func (s *session) closeClient(ctx context.Context, e *exchange, outcome string) error {
 	hit := e.takeHit()
 	hit.Delivered = event.Dropped
+	if hit.Rule.Then == "hang" {
+		hit.Action = cmp.Or(hit.Action, decision.Hang)
+	}
 	if e.silent && hit.Act == fault.LoseAnswer {
 		hit.Miss(outcome + ": a request with acks=0 gets no response that could be lost")
 	} else {

@@ -77,8 +77,8 @@ const (
 	// Fault: a fault rule fired: Rule, API, State (the rule's action), Outcome, Reason (the rule's text and the outcome),
 	// Code if it responds with an error, and the names from the request. Lasting is set if the fault continues until the
 	// rule ends or a user releases it; another event reports its end. Took is the time since the rule fired. Action is
-	// NoResponse, or Disconnect if the connection has ended before the fault. Forwarded and Delivered have the effect
-	// on the request and its response, whatever the rule's action is.
+	// NoResponse, Disconnect if the connection has ended before the fault, or "hang" if it stays open without responses. Forwarded
+	// and Delivered have the effect on the request and its response, whatever the rule's action is.
 	Fault
 	// Delivery: records of a share group changed state: Group, Topic, Partition, Offset to LastOffset, State ("acquired",
 	// "available", "acknowledged" or "archived"), Deliveries. Member holds or held the records, and Client is its client

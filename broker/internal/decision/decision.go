@@ -99,3 +99,6 @@ type Resumed interface {
 	// Pending returns the requests whose responses the proxy will get first, in their order.
 	Pending() []Pending
 }
+
+// Hang is the Action of a Fault event after which the client's connection stays open without responses.
+const Hang = "hang"

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/decision"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
@@ -101,7 +102,7 @@ func TransactionBlocker(h *history.History, f *history.Fence) *history.Event {
 
 // hangsUntil reports whether the fault hit has left its client without a response, and no retry has arrived before the timeout.
 func hangsUntil(h *history.History, hit, timeout *history.Event) bool {
-	if !strings.Contains(hit.Reason, " then=hang") { // only the rule's text shows it
+	if hit.Action != decision.Hang {
 		return false
 	}
 	for i := hit.Position(); i < timeout.Position(); i++ {
@@ -173,8 +174,6 @@ func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
 	return Failure{injected, failure.Text + ", after a fault of rule " + hit.Rule, "", hit}
 }
 
-var fetchRequests = []kmsg.Key{kmsg.Fetch, kmsg.ShareFetch}
-
 // faultOfResponse returns the fault that has lost, replaced or held the response in which r was sent offset, or nil. It
 // considers the faults that began by the time until.
 func (f *facts) faultOfResponse(p progress.Place, r *readers.Range, offset, until int64) *history.Hit {
@@ -183,7 +182,7 @@ func (f *facts) faultOfResponse(p progress.Place, r *readers.Range, offset, unti
 	}
 	sent := r.SentAt(offset)
 	return history.First(history.During(f.hits, sent.From, math.MaxInt64), func(hit *history.Hit) bool {
-		isOwn := slices.Contains(fetchRequests, kmsg.Key(hit.API)) && hit.Client == r.Client && hit.Node == r.Node
+		isOwn := decision.IsFetch(hit.API) && hit.Client == r.Client && hit.Node == r.Node
 		isAffected := isLost(hit) || hit.Delivered == event.Delayed
 		isThatFetch := hit.Forwarded == event.Passed && hit.Began() <= min(until, sent.To+history.ResponseWindow)
 		return isOwn && isAffected && isThatFetch && !slices.Contains(strings.Fields(hit.Served), p.String())
