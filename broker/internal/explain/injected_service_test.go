@@ -176,6 +176,10 @@ func (b *billing) atLeastOnce(ctx context.Context) error {
 		return err
 	}
 	defer client.Close()
+	// Otherwise the writers for an old and a new leader can wait for the id at one mutex, which stops virtual time.
+	if _, _, err := client.ProducerID(ctx); err != nil {
+		return err
+	}
 	return b.forEachOrder(ctx, client, func(order *kgo.Record) error {
 		if err := client.ProduceSync(ctx, kgo.SliceRecord(order.Value)).FirstErr(); err != nil {
 			return err
