@@ -127,7 +127,19 @@ func (p *past) findFault(cause Cause) (fault *history.Event, do string) {
 	}
 	group := p.h.Group(p.e.Group)
 	removal := history.Last(history.Before(group.Removals, p.e.Event), p.concerns)
-	return diagnosis.GroupBlocker(p.h, cmp.Or(removal, history.Newest(history.Before(group.Changes, p.e.Event)))), checkRejoin
+	change := cmp.Or(removal, history.Newest(history.Before(group.Changes, p.e.Event)))
+	return cmp.Or(diagnosis.GroupBlocker(p.h, change), p.heldPastMembership(removal)), checkRejoin
+}
+
+// heldPastMembership returns the fault that held back the request p.e for a whole session, in which its member id ceased to
+// exist, or nil. removal is nil for a member that had not finished joining.
+func (p *past) heldPastMembership(removal *history.Event) *history.Event {
+	const shortestSession = int64(6 * time.Second) // that brokers allow by default
+	fault := heldBy(p.h, p.e.Event)
+	if fault == nil || p.e.At-fault.Began() < shortestSession || removal != nil && !isOvertaken(p.e.Event, fault, removal) {
+		return nil
+	}
+	return fault
 }
 
 // mayStillRetry reports whether last is a recent retry of a batch that a rule had dropped. No event shows that a client gives up.

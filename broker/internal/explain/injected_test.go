@@ -176,7 +176,7 @@ func (c *devCluster) wantNoBlame() {
 				c.Errorf("the duplicate is not attributed to the rule:\n%s", brief)
 			}
 		case !neutralAdvice.MatchString(x.Do):
-			c.Errorf("oncelog why has the cause %q, and advises: %s", x.Cause, x.Do)
+			c.Errorf("oncelog why has the cause %q, and advises: %s\n%v\n%v", x.Cause, x.Do, x.Refused, x.Because)
 		}
 	}
 	if !strings.Contains(strings.ToLower(brief), "rule") && !strings.Contains(brief, "Fault 1") {
