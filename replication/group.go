@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/oncelog/oncelog/internal/memory"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
@@ -34,6 +35,8 @@ type group struct {
 	tasks              sync.WaitGroup
 	stop               func() error // stops Raft and waits for its goroutines; the log stays open
 	closeLog           func() error
+
+	releaseMemory func() // from memory.CountPartition
 }
 
 // Raft's timeouts for peers. The detector starts elections, not Raft's timers, so these may be long. A node without
@@ -125,6 +128,7 @@ func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 		return nil, fmt.Errorf("start raft of %v: %w", p.id, err)
 	}
 	g.raft = r
+	g.releaseMemory = memory.CountPartition(n.cfg.Dir, n.cfg.Logger)
 	g.transport.term, g.store.commitIndex = r.CurrentTerm, r.CommitIndex
 	g.transport.voters = func() []int32 { return votersOf(r.GetConfiguration().Configuration()) }
 	g.transport.leads = g.leads
@@ -262,6 +266,7 @@ func (g *group) shutdown() error {
 	g.transport.background.all.Wait()
 	g.tasks.Wait()
 	g.store.close()
+	g.releaseMemory()
 	return err
 }
 

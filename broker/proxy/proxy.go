@@ -207,7 +207,7 @@ func (p *Proxy) accept(l net.Listener, id int32) {
 		c, err := l.Accept()
 		switch {
 		case err == nil:
-			memory.LimitSending(c)
+			memory.LimitBuffers(c)
 			p.wg.Go(func() { p.serve(c, id) })
 		case p.ctx.Err() != nil || errors.Is(err, net.ErrClosed):
 			return
@@ -320,7 +320,7 @@ func (p *Proxy) dialBroker(ctx context.Context, id int32) (net.Conn, int32, erro
 	for _, address := range addresses {
 		c, err := p.config.Dial(ctx, "tcp", address)
 		if err == nil {
-			memory.LimitReceiving(c)
+			memory.LimitBuffers(c)
 			return c, p.nodeAt(id, address), nil
 		}
 		errs = append(errs, err)

@@ -31,6 +31,8 @@ type Budgets struct {
 	Events int64 // the number of events in each ring of the process
 	Proxy  int64 // the requests that a fault proxy holds, and separately its responses
 
+	Partitions int64 // the replicas that the process has in use; above it, CountPartition only warns; 0 for no warning
+
 	Connections    int64 // their number
 	Requests       int64 // all large requests together
 	LargestRequest int64 // one request, which is then alone
@@ -66,6 +68,7 @@ func For(limit int64, processes, brokers int) Budgets {
 	usable := share - baseCost
 	shrink(&b.Events, usable/eventCost, 1024)
 	shrink(&b.Proxy, usable/6, 2*mib)
+	b.Partitions = max(usable, 6*mib)
 
 	each := usable / int64(brokers)
 	shrink(&b.Connections, each/connectionCost, 512)
@@ -125,4 +128,7 @@ func Current() *Budgets {
 }
 
 // Use makes b the budgets of this process. It must be called before a broker or a proxy is opened.
-func Use(b Budgets) { current.Store(&b) }
+func Use(b Budgets) {
+	partitions.Store(new(partitionUse))
+	current.Store(&b)
+}

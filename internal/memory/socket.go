@@ -5,18 +5,13 @@ import "net"
 // socketBuffer is the size of a socket's buffer under a small limit. It is Kafka's default. Linux doubles it.
 const socketBuffer = 100 << 10
 
-// LimitSending bounds the bytes that the kernel holds for a client of c which does not read, if the process has a small limit.
-// Linux would let each buffer grow to 4 MiB, and cgroup v2 charges that to the container.
-func LimitSending(c net.Conn) {
+// LimitBuffers bounds the bytes that the kernel holds for c while either side does not read, if the process has a small limit.
+// Linux would let each buffer grow to several MiB, and cgroup v2 charges that to the container.
+func LimitBuffers(c net.Conn) {
 	if socket := limitedSocket(c); socket != nil {
-		_ = socket.SetWriteBuffer(socketBuffer) // fails only if the connection is closed, which its first use reports
-	}
-}
-
-// LimitReceiving is like LimitSending for the bytes that this process has not read from c yet.
-func LimitReceiving(c net.Conn) {
-	if socket := limitedSocket(c); socket != nil {
-		_ = socket.SetReadBuffer(socketBuffer) // fails only if the connection is closed
+		// These calls fail only if the connection is closed, which its first use reports.
+		_ = socket.SetWriteBuffer(socketBuffer)
+		_ = socket.SetReadBuffer(socketBuffer)
 	}
 }
 

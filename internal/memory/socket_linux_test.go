@@ -22,8 +22,7 @@ func TestSocketBuffersAreBoundedOnlyUnderASmallLimit(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		LimitSending(tls.Client(c, nil))
-		LimitReceiving(c)
+		LimitBuffers(tls.Client(c, nil))
 		for _, option := range []int{syscall.SO_SNDBUF, syscall.SO_RCVBUF} {
 			if size := socketOption(t, c.(*net.TCPConn), option); (size == 2*socketBuffer) != isBounded {
 				t.Errorf("with a limit of %d, option %d is %d", limit, option, size)

@@ -143,7 +143,7 @@ func (s *Server) accept(l net.Listener, e *Endpoint) {
 
 // acceptConn starts a goroutine that serves c, or closes c if a limit on the number or rate of connections is exceeded.
 func (s *Server) acceptConn(c net.Conn, e *Endpoint) {
-	memory.LimitSending(c)
+	memory.LimitBuffers(c)
 	ip := hostport.Host(c.RemoteAddr())
 	info := &protocol.Conn{
 		ID: s.nextID.Add(1), Local: c.LocalAddr(), Remote: c.RemoteAddr(), Host: "/" + ip, Listener: e.Name, Protocol: e.Protocol,

@@ -386,7 +386,7 @@ var brokerKeys = newKeyTable(slices.Concat(throttleKeys(), securityKeys, shareKe
 	{name: "request.timeout.ms", typ: typeInt, def: "30000",
 		doc: "Has no effect: each kind of request between brokers has a timeout of its own."},
 	{name: "socket.receive.buffer.bytes", typ: typeInt, def: "102400",
-		doc: "Has no effect: the operating system sizes the buffers of sockets."},
+		doc: "Has no effect: the operating system sizes this buffer, unless the container has less than 1 GiB of memory."},
 	{name: "socket.request.max.bytes", typ: typeInt, def: "104857600", check: atLeast(1),
 		bind: func(s *Broker) any { return &s.RequestMaxBytes },
 		doc:  "The maximum size of a request. After a larger one, the broker closes the connection."},

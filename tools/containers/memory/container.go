@@ -137,12 +137,21 @@ func judge(s state, kills int64, unreadable error) error {
 	return nil
 }
 
-// remove saves the container's log in the given file of the directory -logs, and removes the container.
+// remove saves the container's log in the given file of the directory -logs, and removes the container. It also returns
+// the error of judgeLog.
 func (c *container) remove(file string) error {
 	output, readErr := exec.Command("docker", "logs", c.name).CombinedOutput()
 	writeErr := os.WriteFile(filepath.Join(*logs, file), output, 0o644)
 	_, err := docker("rm", "--force", "--volumes", c.name)
-	return errors.Join(readErr, writeErr, err)
+	return errors.Join(readErr, writeErr, err, judgeLog(string(output)))
+}
+
+// judgeLog returns an error if the broker has warned of its partitions. Those of each workload fit, so that is a false alarm.
+func judgeLog(log string) error {
+	if strings.Contains(log, "more partitions are in use than fit safely into ") { // PartitionsWarning of internal/memory
+		return errors.New("the broker has warned that its partitions do not fit")
+	}
+	return nil
 }
 
 // docker runs a command of Docker, and returns its standard output. It takes no context, so that it also cleans up after an interrupt.

@@ -127,3 +127,14 @@ func TestSelectionMustNotBeEmpty(t *testing.T) {
 		}
 	}
 }
+
+func TestAWarningOfPartitionsFailsAWorkload(t *testing.T) {
+	for log, fails := range map[string]bool{
+		"WARN a batch is too large after decompression for the container's memory limit of 64 MiB":    false,
+		"WARN more partitions are in use than fit safely into the container's memory limit of 64 MiB": true,
+	} {
+		if err := judgeLog(log); (err != nil) != fails {
+			t.Errorf("%s: %v", log, err)
+		}
+	}
+}
