@@ -17,6 +17,9 @@ import (
 // commandTimeout limits the time in which a processor writes a result or commits.
 const commandTimeout = time.Minute
 
+// maxResult is franz-go's limit for a request. Each result is alone in its batch, so the topic's max.message.bytes decides.
+const maxResult = 100 << 20
+
 // A processor is a consumer group member that the page controls. It holds one record until the page has made it process the
 // record and commit the offset, in either order. Like a program that crashes, it neither commits nor aborts when it ends.
 type processor struct {
@@ -52,7 +55,7 @@ func (c *clients) serveProcessor(ctx context.Context, w http.ResponseWriter, que
 // newProcessor returns a processor for the parameters results and txid. With a txid, it has aborted its predecessor's open transaction.
 func (c *clients) newProcessor(ctx context.Context, query url.Values, options []kgo.Opt) (p *processor, err error) {
 	p = &processor{results: query.Get("results"), finished: make(chan struct{}, 1), mu: iomutex.New()}
-	options = append(options, kgo.DisableAutoCommit(), kgo.AllowAutoTopicCreation())
+	options = append(options, kgo.DisableAutoCommit(), kgo.AllowAutoTopicCreation(), kgo.ProducerBatchMaxBytes(maxResult))
 	if query.Get("txid") == "" {
 		p.client, err = c.newClient(options...)
 		return p, err

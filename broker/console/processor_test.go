@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // A consumer that crashes after one command loses its record, processes it twice, or, in a transaction, has one committed result.
@@ -60,6 +62,25 @@ func TestAProcessorCrashesBetweenItsSteps(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAProcessorWritesWhatTheTopicAccepts(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	client, err := kgo.NewClient(kgo.SeedBrokers(d.broker.Address()), kgo.Dialer(d.broker.Dial),
+		kgo.AllowAutoTopicCreation(), kgo.ProducerBatchMaxBytes(2<<20))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	large := &kgo.Record{Topic: "orders", Value: make([]byte, 1_020_000)} // above franz-go's default, and below the topic's
+	if err := client.ProduceSync(t.Context(), large).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	next := d.reads("topic=orders&group=billing&results=receipts")
+	number := next()
+	next()
+	d.commands(number, "process", http.StatusNoContent)
 }
 
 // commands sends a command to the worker with the given number, and checks the status of the response.

@@ -2,6 +2,7 @@
 //
 //	produce.go              oncelog produce
 //	produce_send.go         turns lines into records, sends them, and reports the results
+//	produce_size.go         keeps batches within the topic's limit
 //	produce_timeout.go      finds out why records have timed out
 //	produce_partitioner.go  chooses and checks partitions
 //	produce_schema.go       encodes values with a schema

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os/signal"
+	"sync"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -116,6 +117,7 @@ func (f *produceFlags) options() ([]kgo.Opt, error) {
 		return nil, cli.Usage("--acks must be 0, 1 or all, not %q", f.acks)
 	}
 	opts := append([]kgo.Opt{kgo.AllowAutoTopicCreation(), kgo.ProducerBatchCompression(codec), kgo.RecordPartitioner(partitioner{})}, acks...)
+	opts = append(opts, kgo.ProducerBatchMaxBytes(clientLimit), kgo.BrokerMaxWriteBytes(clientLimit))
 	if f.plain {
 		opts = append(opts, kgo.DisableIdempotentWrite())
 	}
@@ -151,6 +153,7 @@ func produce(ctx context.Context, a *cli.App, topic string, f *produceFlags) err
 		}
 	}
 	s := &sender{app: a, flags: f, client: client, out: bufio.NewWriter(a.Out)}
+	s.topicLimit = sync.OnceValue(func() int64 { return s.readTopicLimit(ctx, topic) })
 	if err := s.sendAll(ctx, topic); err != nil {
 		err = s.endedEarly(ctx, err)
 		if errors.Is(err, kgo.ErrRecordTimeout) {

@@ -34,6 +34,9 @@ type sender struct {
 	partitions int32 // the topic has at least this many
 	warned     bool  // warnOfKeptPartition has printed its warning
 
+	topicLimit     func() int64 // calls readTopicLimit once
+	unacknowledged atomic.Int64 // an upper bound of the bytes of the records that await their results
+
 	sent     atomic.Int64
 	lost     atomic.Bool   // no broker responds, so sending more is pointless
 	progress atomic.Int64  // Unix ns of the last result, or of the first send after it
@@ -63,7 +66,10 @@ func (s *sender) sendAll(ctx context.Context, topic string) error {
 		if s.flags.input == "json" && lines.Blank() {
 			continue
 		}
-		err = s.sendOne(current(), topic, lines)
+		err = s.sendOne(ctx, current, topic, lines)
+	}
+	if errors.Is(err, kgo.ErrRecordTimeout) { // sendOne has already waited for the results
+		return err
 	}
 	if err == nil {
 		err = s.flags.inputError(lines.Err())
@@ -106,7 +112,8 @@ func (s *sender) flush(ctx context.Context) error {
 	}
 }
 
-func (s *sender) sendOne(ctx context.Context, topic string, lines *textfile.Scanner) error {
+// sendOne produces the record of the current line. current returns the context for a record that is sent now.
+func (s *sender) sendOne(ctx context.Context, current func() context.Context, topic string, lines *textfile.Scanner) error {
 	number := lines.Line()
 	record, err := s.flags.record(topic, lines.Bytes())
 	if err == nil && s.flags.encode != nil && record.Value != nil {
@@ -115,17 +122,29 @@ func (s *sender) sendOne(ctx context.Context, topic string, lines *textfile.Scan
 	if err != nil {
 		return s.flags.inputError(&textfile.LineError{Line: number, Err: err})
 	}
-	if err := s.checkPartition(ctx, record); err != nil {
+	if err := s.checkPartition(current(), record); err != nil {
 		return s.flags.named(&textfile.LineError{Line: number, Err: err})
 	}
 	if err := s.warnOfKeptPartition(record, lines.Bytes()); err != nil {
 		return s.flags.inputError(&textfile.LineError{Line: number, Err: err})
 	}
+	least, most := encodedSize(record)
+	if err := s.awaitCapacity(ctx, most); err != nil || s.lost.Load() {
+		return err
+	}
 	s.sent.Add(1)
+	if err := s.checkSize(least); err != nil {
+		s.result(number, record, err)
+		return nil
+	}
 	if s.client.BufferedProduceRecords() == 0 {
 		s.progress.Store(time.Now().UnixNano())
 	}
-	s.client.Produce(ctx, record, func(r *kgo.Record, err error) { s.result(number, r, err) })
+	s.unacknowledged.Add(most)
+	s.client.Produce(current(), record, func(r *kgo.Record, err error) {
+		s.unacknowledged.Add(-most)
+		s.result(number, r, err)
+	})
 	return nil
 }
 

@@ -56,14 +56,10 @@ func (s *sender) unwritable(ctx context.Context, admin *kadm.Client, topic strin
 
 // minInSync returns the topic's min.insync.replicas, or 0 if it cannot be read.
 func minInSync(ctx context.Context, admin *kadm.Client, topic string) int {
-	described, err := admin.DescribeTopicConfigs(ctx, topic)
-	if err != nil || len(described) == 0 {
+	value, err := topicSetting(ctx, admin, topic, "min.insync.replicas")
+	n, invalid := strconv.Atoi(value)
+	if err != nil || invalid != nil {
 		return 0
 	}
-	for _, config := range described[0].Configs {
-		if n, err := strconv.Atoi(config.MaybeValue()); config.Key == "min.insync.replicas" && err == nil {
-			return n
-		}
-	}
-	return 0
+	return n
 }
