@@ -7,6 +7,14 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/schema/ordered"
 )
 
+// An undefinedError is the error of a schema that uses types without a definition.
+type undefinedError struct{ names []string }
+
+func (e *undefinedError) Error() string { return fmt.Sprintf("the type %q is not defined", e.names[0]) }
+
+// UndefinedTypes returns the full names of the types, so that a command can look for them in other files.
+func (e *undefinedError) UndefinedTypes() []string { return e.names }
+
 // A pathError is an error in a part of a record.
 type pathError struct {
 	field string // a field name; otherwise item is set

@@ -152,6 +152,17 @@ func (b *builder) find(text, space string) *node {
 	return b.types[full]
 }
 
+// undefined returns the sorted full names of the types that are still placeholders.
+func (b *builder) undefined() (names []string) {
+	for full, one := range b.types {
+		if one.kind == "" {
+			names = append(names, full)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 // countName adds the length of a full name to the total, and sets b.err if that exceeds maxNameBytes. Each use of a
 // name repeats its namespace, which can be long.
 func (b *builder) countName(length int) {

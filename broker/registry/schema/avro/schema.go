@@ -49,10 +49,8 @@ func Parse(text string, references []string, strict bool) (*Schema, error) {
 	if b.err != nil {
 		return nil, b.err
 	}
-	for full, one := range b.types {
-		if one.kind == "" {
-			return nil, fmt.Errorf("the type %q must have one definition", full)
-		}
+	if names := b.undefined(); len(names) > 0 {
+		return nil, &undefinedError{names}
 	}
 	// A type is written where it is first used, so the stored text can be deeper than the one that was sent.
 	if depthOf(tree(s.root, s.outside, false)) > maxDepth {

@@ -170,7 +170,7 @@ func (c *compiler) reference(schema *ordered.Value, keyword string) check {
 	text := c.get(schema, keyword, ordered.String).Content
 	target := c.index.target(schema, text)
 	if target == nil {
-		c.fail("%s %q is in neither the schema nor its references", keyword, text)
+		c.fail("%s %w", keyword, unresolvedError(text))
 		return nil
 	}
 	_, anchor, _ := strings.Cut(text, "#")

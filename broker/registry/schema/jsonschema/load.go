@@ -151,12 +151,22 @@ func (l *loader) parts(value *ordered.Value) (parts []*node) {
 	return append(parts, l.types(value)...)
 }
 
+// An unresolvedError is the text of a reference that has no target.
+type unresolvedError string
+
+func (e unresolvedError) Error() string {
+	return fmt.Sprintf("%q is in neither the schema nor its references", string(e))
+}
+
+// UnresolvedReference returns the text of the reference, for the advice of a command.
+func (e unresolvedError) UnresolvedReference() string { return string(e) }
+
 // reference loads the schema that the $ref of value refers to. It records an error if there is none.
 func (l *loader) reference(value *ordered.Value) *node {
 	text := l.get(value, "$ref", ordered.String).Content
 	found := l.index.target(value, text)
 	if found == nil {
-		l.fail("$ref %q is in neither the schema nor its references", text)
+		l.fail("$ref %w", unresolvedError(text))
 		found = &ordered.Value{Kind: ordered.Object}
 	}
 	return l.load(found)

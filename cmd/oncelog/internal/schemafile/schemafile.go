@@ -3,7 +3,9 @@ package schemafile
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,9 +25,7 @@ const maxSize = 1 << 20
 type File struct {
 	Name string // as passed to Read
 
-	kind  schema.Kind
-	text  string      // of an Avro or JSON schema
-	proto *serde.File // a Protobuf schema with its imports
+	content *serde.File
 }
 
 // KindOf returns the schema type that the extension of a file name stands for, and reports whether there is one.
@@ -35,42 +35,33 @@ func KindOf(name string) (schema.Kind, bool) {
 }
 
 // Read reads the named schema file. For a Protobuf file, it also reads the imports, and checks that the named message
-// can be encoded, or the first one if message is "". It does not parse other schemas; see [File.Validate].
+// can be encoded, or the first one if message is "". It does not parse other schemas; see [Set.Add].
 func Read(name, message string) (*File, error) {
 	kind, known := KindOf(name)
 	if !known {
 		return nil, fmt.Errorf("the name of a schema file must end in .avsc, .json or .proto, not %q", name)
 	}
-	f := &File{Name: name, kind: kind}
+	f := &File{Name: name, content: &serde.File{}}
 	var err error
 	if kind == schema.Protobuf {
-		f.proto, err = readProto(name, message)
+		f.content, err = readProto(name, message)
 	} else {
-		f.text, err = ReadText(name)
+		f.content.Text, err = ReadText(name)
 	}
 	if err != nil {
 		return nil, err
 	}
+	f.content.Kind = kind
 	return f, nil
-}
-
-// Validate returns an error that names the file if oncelog's registry would refuse the schema as invalid.
-func (f *File) Validate() error {
-	if f.kind == schema.Protobuf {
-		return nil // Read has parsed it
-	}
-	if _, err := schema.Parse(f.kind, f.text, nil); err != nil {
-		return fmt.Errorf("%s: %w", f.Name, err)
-	}
-	return nil
 }
 
 // Register registers the schema under subject, unless it is already there, and returns its id.
 func (f *File) Register(ctx context.Context, c *serde.Client, subject string) (id int, err error) {
-	if f.kind == schema.Protobuf {
-		return c.RegisterFile(ctx, subject, f.proto)
+	id, err = c.RegisterFile(ctx, subject, f.content)
+	if refusal, ok := errors.AsType[serde.Refusal](err); ok && refusal.Status == http.StatusUnprocessableEntity {
+		err = fmt.Errorf("%w%s", err, f.advice(f.validate(), "define the type in this file"))
 	}
-	return c.Register(ctx, subject, f.kind, f.text)
+	return id, err
 }
 
 // ReadText returns the text of the named file in UTF-8, without a byte-order mark and with LF line ends. It fails if

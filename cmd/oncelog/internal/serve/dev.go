@@ -99,6 +99,7 @@ http://localhost:8081. With --port 0, it takes a free port if that one is taken.
 --schema orders-value=order.avsc turns the registry on, and registers the schema in that file
 under the subject orders-value, after a fixture is loaded. The file ends in .avsc, .json or
 .proto, as for oncelog produce --schema. A subject that already has the schema gets no new version.
+An Avro file can use the types of earlier --schema flags.
 
 KAFKA_* variables are settings, as in Kafka's container image. With --isolated, which the test
 packages pass, those that set an address or a directory, or that a broker would reject, are

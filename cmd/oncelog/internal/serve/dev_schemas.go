@@ -19,6 +19,7 @@ type subjectSchema struct {
 // brokers start.
 func readSchemas(values []string) ([]subjectSchema, error) {
 	var schemas []subjectSchema
+	var files schemafile.Set
 	for _, value := range values {
 		subject, name, _ := strings.Cut(value, "=")
 		if subject = strings.TrimSpace(subject); subject == "" || name == "" {
@@ -26,7 +27,7 @@ func readSchemas(values []string) ([]subjectSchema, error) {
 		}
 		file, err := schemafile.Read(name, "")
 		if err == nil {
-			err = file.Validate()
+			err = files.Add(subject, file)
 		}
 		if err != nil {
 			return nil, cli.Usage("--schema: %w", err)
