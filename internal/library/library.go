@@ -4,6 +4,7 @@
 //	libraries.go  the table: the signs of each library, and its words for each remedy
 //	settings.go   the libraries' names for Kafka's settings
 //	reword.go     puts advice that uses Kafka's names into these words
+//	streams.go    recognizes the clients and the topics of Kafka Streams
 package library
 
 import (

@@ -11,6 +11,7 @@
 //	registry.go what the schema registry has refused; strict.go what the strict mode has done
 //	idle.go     the line that empty topics and idle groups share; named.go what a test has used, which comes first
 //	deletions.go which deliveries the deletion of a topic may hide
+//	streams.go  which topics and clients of Kafka Streams get no line
 //	text.go     lists and counts
 package account
 
@@ -113,6 +114,7 @@ type period struct {
 	parts      map[history.PartitionID]*part
 	deleted    map[string]int64    // by when each topic with records was deleted in the period
 	idleGroups map[string][]string // by topic; they have no line of their own
+	hidden     map[string]*writes  // the topics of Kafka Streams that get no line
 
 	deletedPartitions []history.PartitionID // of the topics in deleted
 }
@@ -133,8 +135,9 @@ func Of(sources Sources, scope Scope) Account {
 	p.findPartitions()
 	readings := p.activeReaders()
 	written := p.allWrites(readings)
+	p.findHiddenTopics(readings, written)
 
-	notable := p.withoutIdleGroups(readings, written)
+	notable := slices.DeleteFunc(p.withoutIdleGroups(readings, written), p.onlyRestores)
 	lines = slices.Concat(lines, p.topicLines(written), p.readerLines(notable), p.registryLines(), p.faultLines(), p.outageLines())
 	hasNoReader := len(readings) == 0 && p.hasChanges && p.hasAllFetches("") && !p.hasJoiningMember()
 	if p.selectsAll() && hasNoReader && hasOnlyTheTestWritten(written) {

@@ -55,6 +55,9 @@ func (p *period) addEndings(r *reading) {
 	var members []string
 	last := map[string]*readers.Range{}
 	for _, one := range r.ranges {
+		if removal := one.Ending.Removal; removal != nil && removal.At < p.from { // a range goes on if its consumer joins again
+			continue
+		}
 		if last[one.Member] == nil && one.Member != "" {
 			members = append(members, one.Member)
 		}

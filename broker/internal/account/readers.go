@@ -280,7 +280,7 @@ func (p *period) sentText(r *reading) string {
 			sent = append(sent, d.text(topic))
 		case d.mayBeMore:
 			unknown = append(unknown, topic)
-		default:
+		case p.hidden[topic] == nil || p.hidden[topic].records > 0:
 			none = append(none, topic)
 		}
 	}

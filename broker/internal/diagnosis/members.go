@@ -88,8 +88,11 @@ func absentMember(f *facts) finding {
 		do = "a static member does not leave when it closes, so start it again with the same group.instance.id"
 	}
 	effect := "keeps its partitions"
-	if s.RebalanceLeft > 0 {
+	isWaiting := func(other progress.Member) bool { return other.ID != m.ID && !f.sessions[other.ID].Closed }
+	if s.RebalanceLeft > 0 && slices.ContainsFunc(f.Members, isWaiting) {
 		effect = "the other members wait for it"
+	} else if s.RebalanceLeft > 0 {
+		effect = "stays in the group"
 	}
 	end := fmt.Sprintf("its session timeout of %s ends in %s", Seconds(s.Timeout), Seconds(s.Left))
 	if s.RebalanceLeft > 0 && s.RebalanceLeft < s.Left {

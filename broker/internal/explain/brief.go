@@ -26,7 +26,8 @@ const (
 // Brief returns the proven problems and, unless they show certain harm, the account of the period, in at most 14 printable lines.
 // overlapped adds that they may belong to other tests.
 func Brief(s *Summary, overlapped bool) string {
-	blocks, facts := s.briefParts()
+	blocks, rejected, others := s.briefParts()
+	facts := slices.Concat(rejected, others)
 	var last []string
 	if len(s.Unknown) > 0 {
 		last = append(last, "Not everything could be checked. "+protocol.Printable(s.Unknown[0]))
@@ -47,12 +48,16 @@ func Brief(s *Summary, overlapped bool) string {
 	}
 	lines := append(fit(blocks, room-1-min(len(s.account)+len(facts), minAccountLines)), heading)
 	room -= len(lines)
-	below := fit(facts, max(room-len(s.account), room/2))
-	return strings.Join(slices.Concat(lines, s.Account(room-len(below)), below, last), "\n") + "\n"
+	shown := fit(facts, max(room-len(s.account), room/2))
+	above := len(rejected)
+	if len(shown) < len(facts) { // the last line counts the rest
+		above = min(above, len(shown)-1)
+	}
+	return strings.Join(slices.Concat(lines, shown[:above], s.Account(room-len(shown)), shown[above:], last), "\n") + "\n"
 }
 
-// briefParts returns the lines of each proven entry, and a line for each other fact that the account lacks.
-func (s *Summary) briefParts() (blocks, facts [][]string) {
+// briefParts returns the lines of each proven entry, and a line for each rejected request and each other fact that the account lacks.
+func (s *Summary) briefParts() (blocks, rejected, facts [][]string) {
 	for _, entry := range s.Entries {
 		var proven, others []Explanation
 		for _, x := range entry {
@@ -65,14 +70,20 @@ func (s *Summary) briefParts() (blocks, facts [][]string) {
 		if len(proven) > 0 {
 			blocks = append(blocks, briefEntry(proven))
 		}
-		if len(others) > 0 {
-			facts = append(facts, []string{"  " + protocol.Printable(others[0].fact()) + moreLike(others)})
+		if len(others) == 0 {
+			continue
+		}
+		line := []string{"  " + protocol.Printable(others[0].fact()) + moreLike(others)}
+		if others[0].Problem == Refused {
+			rejected = append(rejected, line)
+		} else {
+			facts = append(facts, line)
 		}
 	}
 	for _, fact := range s.facts {
 		facts = append(facts, []string{"  " + protocol.Printable(fact)})
 	}
-	return blocks, facts
+	return blocks, rejected, facts
 }
 
 // moreLike counts the problems of an entry after the first.

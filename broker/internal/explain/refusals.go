@@ -3,12 +3,14 @@ package explain
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -36,12 +38,20 @@ const probeTopic = "any-topic.oncelog-find"
 // commandClientID is the client id of oncelog's commands, such as consume.
 const commandClientID = "oncelog"
 
+// precedesCreation reports whether a stream processor has looked up a topic in r that it creates itself. Each first start does that.
+// Kafka Streams looks up its changelogs with its admin client.
+func precedesCreation(r *history.Rejection) bool {
+	isLookup := r.API == kmsg.Metadata.Int16() || r.API == kmsg.DescribeTopicPartitions.Int16()
+	isOwn := protocol.IsRepartition(r.Topic) || protocol.IsChangelog(r.Topic) && strings.HasSuffix(r.Client, "-admin")
+	return isLookup && isOwn && r.Err() == kerr.UnknownTopicOrPartition && !r.TopicDeleted && r.Reset == nil
+}
+
 // routine reports whether an error is part of normal operation, such as NOT_COORDINATOR, so that clients simply retry.
 func routine(r *history.Rejection) bool {
 	if r.Detailed {
 		return false
 	}
-	if r.Topic == probeTopic || r.Client == await.ClientID || r.EndedByDeletion {
+	if r.Topic == probeTopic || r.Client == await.ClientID || r.EndedByDeletion || precedesCreation(r) {
 		return true
 	}
 	if r.Client == commandClientID && r.API == kmsg.Metadata.Int16() && r.Err() == kerr.UnknownTopicOrPartition {

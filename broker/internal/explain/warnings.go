@@ -2,7 +2,6 @@ package explain
 
 import (
 	"cmp"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -11,6 +10,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/diagnosis"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -38,7 +38,7 @@ func memberWarning(e *event.Event) (cause, do string) {
 		return "a consumer did not poll in time", pollSooner
 	case e.Action != event.Expire:
 		return "", ""
-	case strings.Contains(e.Client, "-StreamThread-"):
+	case library.IsStreamThread(e.Client):
 		return "", "" // Kafka Streams does not leave its group when it is closed, so each clean stop ends in a timeout.
 	}
 	return "a member of a group timed out",

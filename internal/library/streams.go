@@ -1,0 +1,14 @@
+package library
+
+import "strings"
+
+// IsStreamThread reports whether a client id is that of a group member or a producer of Kafka Streams. An application can set only
+// the beginning of these ids.
+func IsStreamThread(clientID string) bool { return strings.Contains(clientID, "-StreamThread-") }
+
+// IsStreamsTopicOf reports whether topic has the form APPLICATION-NAME-KIND, in which Kafka Streams names its changelogs and
+// repartition topics. The caller checks the kind. The id of an application is also that of its group.
+func IsStreamsTopicOf(application, topic string) bool {
+	rest, found := strings.CutPrefix(topic, application+"-")
+	return found && strings.Contains(rest, "-")
+}
