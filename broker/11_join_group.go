@@ -39,6 +39,7 @@ func (b *Broker) joinGroup(ctx context.Context, req *kmsg.JoinGroupRequest, resp
 		return kerr.InconsistentGroupProtocol
 	}
 	b.noteMemberChange(ctx)
+	b.noteApplication(ctx, req.Group)
 	arrived := fetching.Now()
 	err := b.groups.JoinGroup(ctx, memberClient(ctx), req, resp)
 	if err == nil && resp.ErrorCode == 0 {

@@ -19,6 +19,7 @@ func (b *Broker) heartbeat(ctx context.Context, req *kmsg.HeartbeatRequest, resp
 	if err := b.permissionsOf(ctx).Require(acl.Read, acl.Group, req.Group); err != nil {
 		return err
 	}
+	b.noteApplication(ctx, req.Group)
 	b.noteMember(ctx, req.Group, req.MemberID, fetching.Stamp{})
 	return b.groups.Heartbeat(ctx, req, resp)
 }

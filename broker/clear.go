@@ -22,10 +22,11 @@ const clearTime = 30 * time.Second
 //
 // Each partition is deleted up to its last committed record, also in a compacted topic. The markers and the aborted
 // records after it stay, so the offset of a group that has read everything is still in range. An open transaction stays
-// whole, with all that follows it. Internal topics and _schemas are not cleared.
+// whole, with all that follows it. Internal topics, _schemas and the changelogs of a running Kafka Streams application
+// are not cleared.
 //
-// Clear returns a note for each group that had not read the deleted records, and for each open transaction. It waits at
-// most 30 s for partitions without a leader.
+// Clear returns a note for each group whose connected members had not committed the deleted records, and for each open
+// transaction. It waits at most 30 s for partitions without a leader.
 //
 // Errors: ErrResetDisabled; ErrClosed; LEADER_NOT_AVAILABLE, with the name of the partition.
 func (b *Broker) Clear(ctx context.Context) (notes []string, err error) {
@@ -108,6 +109,7 @@ func (b *Broker) planClear(ctx context.Context) (*clearPlan, error) {
 	if missing := plan.checkCovers(topics); missing != nil {
 		return nil, errors.Join(missing, rangesErr)
 	}
+	plan.keepChangelogs()
 	return plan, cmp.Or(err, groupsErr, rangesErr)
 }
 

@@ -55,7 +55,9 @@ func (b *Broker) localOpenTransactions(ctx context.Context, _ struct{}) ([]txn.L
 type groupPosition struct {
 	Group   string           `json:"group"`
 	Share   bool             `json:"share,omitempty"`
-	Claimed []namedPartition `json:"claimed,omitempty"` // by its members; the index can be fetching.AnyIndex
+	Streams bool             `json:"streams,omitempty"` // it is the group of a Kafka Streams application
+	Running bool             `json:"running,omitempty"` // that application is not known to be closed
+	Claimed []namedPartition `json:"claimed,omitempty"` // by its connected members; the index can be fetching.AnyIndex
 	Offsets []groupOffset    `json:"offsets,omitempty"`
 }
 
@@ -95,7 +97,13 @@ func (b *Broker) fillGroupPosition(ctx context.Context, g *groupPosition) error 
 	if err != nil {
 		return err
 	}
+	if err := b.fillApplication(ctx, g, claims); err != nil {
+		return err
+	}
 	for _, claim := range claims {
+		if claim.Gone && !g.Running { // it has ended without leaving, in this test or in an earlier one
+			continue
+		}
 		for _, p := range claim.Partitions {
 			g.Claimed = append(g.Claimed, namedPartition(p))
 		}
@@ -180,8 +188,8 @@ func (p *clearPlan) notes() []string {
 	return append(notesAbout(behind, behindText, "groups are behind"), notesAbout(open, openText, "transactions are open")...)
 }
 
-// unreadIn returns the partitions in which the ranges have records that g has not consumed. A partition that no member claims counts
-// only if the offset is in range until now, so that a group of an earlier test is not named at each clear.
+// unreadIn returns the partitions in which the ranges have records that g has not consumed. Only those that a member claims count,
+// so that a group of an earlier test is not named.
 func (g *groupPosition) unreadIn(ranges []clearRange) (unread []namedPartition) {
 	offsets, claimed := map[namedPartition]int64{}, map[namedPartition]bool{}
 	for _, o := range g.Offsets {
@@ -199,7 +207,7 @@ func (g *groupPosition) unreadIn(ranges []clearRange) (unread []namedPartition) 
 			continue
 		}
 		isClaimed := claimed[r.namedPartition] || claimed[namedPartition{r.Topic, fetching.AnyIndex}]
-		if !r.isEmpty() && offset < r.To && (isClaimed || hasOffset && offset >= r.From) {
+		if !r.isEmpty() && offset < r.To && isClaimed {
 			unread = append(unread, r.namedPartition)
 		}
 	}

@@ -77,6 +77,7 @@ package broker
 //
 //	embedding.go            has the API beyond Kafka's protocol
 //	clear.go                deletes the records of all topics; clear_partitions.go has the leaders' part, clear_clients.go the notes
+//	clear_streams.go        the changelogs of Kafka Streams that a clear keeps
 //	reset.go                deletes everything between two tests; reset_check.go checks what can be loaded afterwards
 //	exclusive_access.go     lets one client go first, on all brokers
 //	clock.go                moves the cluster's clock forward

@@ -257,11 +257,11 @@ func TestAClearNamesTheGroupsThatAreBehind(t *testing.T) {
 		c.must(c.WaitForMembers(c.Context(), "elsewhere", 1))
 
 		const behind = " had not committed all records of in-0 that the clear has deleted"
-		c.clear("group classic"+behind, "group left"+behind, "group next"+behind)
+		c.clear("group classic"+behind, "group next"+behind)
 		c.must(c.WaitFor(c.Context(), "left", "in")) // deleted records are not waited for
 		c.clear()
 		c.write(c.producer, "in", "c")
-		c.clear("group classic"+behind, "group done"+behind, "group next"+behind)
+		c.clear("group classic"+behind, "group next"+behind)
 	})
 }
 
@@ -283,9 +283,11 @@ func TestAShareGroupFollowsAClear(t *testing.T) {
 		take("a")
 		c.clear()
 
+		c.write(c.producer, "in", "never acknowledged")
+		c.clear("group workers had not committed all records of in-0")
 		member.Close()
 		c.write(c.producer, "in", "never read")
-		c.clear("group workers had not committed all records of in-0")
+		c.clear()
 		c.write(c.producer, "in", "b")
 		member = clusterClient(c.T, c.Cluster, kgo.ShareGroup("workers"), kgo.ConsumeTopics("in"))
 		take("b")

@@ -3,7 +3,7 @@
 // history of what each connection was sent (decision 0512).
 //
 //	tracker.go  records which connection fetches which partition, on each broker
-//	members.go  records which connections act as members, to recognize them after a reset
+//	members.go  records which connections act as members, to recognize them after a reset; applications.go those of Kafka Streams
 //	states.go   tracks the state that events last reported for each connection and partition
 //	view.go     a broker's report about connections and members, and how reports are merged
 //	judge.go    attributes connections to members

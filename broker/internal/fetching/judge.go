@@ -72,6 +72,9 @@ func NewEvidence(v View) *Evidence {
 	return e
 }
 
+// HasFetches reports whether one of the clients has fetched an existing partition on a connection that is still open.
+func (e *Evidence) HasFetches() bool { return len(e.streams) > 0 }
+
 // Judge decides whether a group member fetches a partition. It returns Fetches, Silent (it does not), Polling (a long
 // poll from before the assignment still waits) or Unclear.
 //

@@ -37,6 +37,9 @@ type Tracker struct {
 	memberships  map[int64]map[uint64]*membership // by connection, and by the hash of the group
 	atReset      map[uint64][]*membership         // those at the last reset, by the hash of the client id
 	balances     map[uint64]map[Partition]int     // likewise; see Balance
+
+	applications  map[uint64]bool  // the hashes of the groups of Kafka Streams
+	applicationOf map[int64]uint64 // such a hash, by open connection
 }
 
 var seed = maphash.MakeSeed()
@@ -236,6 +239,7 @@ func (t *Tracker) Forget(connection int64) []Reading {
 		delete(t.closings, connection)
 	}
 	t.forgetMemberships(connection)
+	delete(t.applicationOf, connection)
 	t.mu.Unlock()
 	if c == nil {
 		return nil

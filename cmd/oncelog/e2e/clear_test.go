@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
@@ -16,13 +18,19 @@ func TestClear(t *testing.T) {
 		t.Run(flags, func(t *testing.T) {
 			t.Parallel()
 			p := start(t, append(strings.Fields("dev --port 0 --console-port 0 --topic orders"), strings.Fields(flags)...)...)
+			member, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(p.Bootstrap, ",")...),
+				kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer member.Close()
 			for _, step := range []struct {
 				args        string
 				code        int
 				out, errOut string
 			}{
+				{"wait group billing --members 1", cli.ExitOK, "", ""},
 				{"produce orders", cli.ExitOK, "", ""},
-				{"consume orders -e -g billing -f %v.", cli.ExitOK, "a.", ""},
 				{"produce orders", cli.ExitOK, "", ""},
 				{"clear orders", cli.ExitUsage, "", "orders"},
 				{"clear", cli.ExitOK, "Deleted the records of all topics.\n", "note: group billing had not committed all records of orders-0"},

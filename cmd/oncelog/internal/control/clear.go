@@ -21,10 +21,11 @@ func ClearCommand(a *cli.App) *cobra.Command {
 		Short: "Delete the records of all topics, and leave the clients alone",
 		Long: `Delete the records of all topics in a broker or cluster that oncelog dev runs. Use it between
 two tests if your application keeps running. Topics, settings, schemas, groups, members,
-producers, committed offsets and faults stay. Offsets do not begin at 0 again.
+producers, committed offsets and faults stay. Offsets do not begin at 0 again. A Kafka Streams
+application keeps its changelogs while it runs.
 
-A group that has read everything notices nothing. A note names each group that is behind,
-and each transaction that is open, because their records can reach the next test.
+A group that has read everything notices nothing. A note names each running group that is
+behind, and each open transaction, because their records can reach the next test.
 
 oncelog serve refuses this, unless it is started with oncelog.reset.enable=true and --http.
 

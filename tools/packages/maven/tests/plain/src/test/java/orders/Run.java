@@ -31,11 +31,16 @@ record Run(long passed, List<Throwable> failures) {
 
     /** Runs a class whose only test must pass, and returns what it has printed to standard error. */
     static String standardErrorOf(Class<?> testClass) {
+        return standardErrorOf(testClass, 1, Map.of());
+    }
+
+    /** Does the same for a class with this number of tests. */
+    static String standardErrorOf(Class<?> testClass, long tests, Map<String, String> configuration) {
         PrintStream original = System.err;
         var printed = new ByteArrayOutputStream();
         System.setErr(new PrintStream(printed, true));
         try {
-            assertEquals(new Run(1, List.of()), of(testClass));
+            assertEquals(new Run(tests, List.of()), of(testClass, configuration));
         } finally {
             System.setErr(original);
         }

@@ -1,0 +1,56 @@
+package broker
+
+import (
+	"context"
+	"slices"
+
+	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/internal/library"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// This file keeps the changelogs of running Kafka Streams applications out of a clear. Streams restores its state from them after
+// a fence. It does not leave its group when it is closed, so only its connections show whether it runs.
+
+// noteApplication records the connection of the request in ctx, if that is a request of Kafka Streams to its group.
+func (b *Broker) noteApplication(ctx context.Context, group string) {
+	if r := protocol.RequestFrom(ctx); r.Conn != nil && b.ResetAllowed() && library.IsStreamThread(r.ClientName()) {
+		b.fetches.fetchers.NoteApplication(r.Conn.ID, group)
+	}
+}
+
+// fillApplication sets g.Streams and g.Running for a group with the given members.
+func (b *Broker) fillApplication(ctx context.Context, g *groupPosition, members []fetching.Claim) error {
+	g.Streams, g.Running = b.fetches.fetchers.Application(g.Group)
+	threads := map[string]bool{}
+	for _, m := range members {
+		if library.IsStreamThread(m.Client) {
+			mayFollowCoordinator := m.Joined == fetching.Stamp{} && !m.Gone
+			g.Streams, g.Running = true, g.Running || mayFollowCoordinator
+			threads[m.Client] = true
+		}
+	}
+	if g.Running || len(threads) == 0 {
+		return nil
+	}
+	evidence, err := b.fetchEvidence(ctx, threads) // a fault may have closed only the connection to the coordinator
+	g.Running = evidence.HasFetches()
+	return err
+}
+
+// keepChangelogs empties the ranges in the changelogs of running applications. If the ids of several applications fit the name of a
+// changelog, as sales and sales-eu can, it belongs to the longest.
+func (p *clearPlan) keepChangelogs() {
+	applications := slices.DeleteFunc(slices.Clone(p.groups), func(g groupPosition) bool { return !g.Streams })
+	slices.SortFunc(applications, func(x, y groupPosition) int { return len(y.Group) - len(x.Group) })
+	for name, r := range p.ranges {
+		if !protocol.IsChangelog(r.Topic) {
+			continue
+		}
+		owner := slices.IndexFunc(applications, func(g groupPosition) bool { return library.IsStreamsTopicOf(g.Group, r.Topic) })
+		if owner >= 0 && applications[owner].Running {
+			r.To = r.From
+			p.ranges[name] = r
+		}
+	}
+}
