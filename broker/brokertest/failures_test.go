@@ -40,7 +40,7 @@ const (
 	duplicateText = `oncelog:
 orders-0: the record at offset 1 is a duplicate of offset 0
   cause   the response was lost (your fault rule), and billing retried without idempotence
-  do      remove kgo.DisableIdempotentWrite()
+  do      remove kgo.DisableIdempotentWrite(), and any kgo.RequiredAcks or kgo.MaxProduceRequestsInflightPerBroker
 `
 	nothingText = "No cause found."
 )

@@ -7,6 +7,8 @@ const ifItFailed = "If it failed, stop or try again: the offset of a later recor
 const (
 	raisePollInterval = "Raise max.poll.interval.ms above the time that the work between two polls takes."
 	askForVersions    = "If the client sets api.version.request=false, remove that."
+	raiseSession      = "Raise session.timeout.ms, and keep max.poll.interval.ms at least as high."
+	lowerTransaction  = "Lower transaction.timeout.ms, and keep message.timeout.ms and socket.timeout.ms at most as high."
 )
 
 // outsideBlock ends the advice for a setting of @confluentinc/kafka-javascript. A property of librdkafka overrides its counterpart in the
@@ -18,6 +20,12 @@ const NewerSarama = "Use Sarama 1.46.3 or later: with idempotence, older version
 
 // oneRecordPerSend is the workaround for KafkaJS, which reuses sequence numbers after an error (docs/results/clients.md).
 const oneRecordPerSend = "Send one record at a time, and wait for it: otherwise KafkaJS can lose records after an error."
+
+// These are RemoveConflicts for other libraries.
+const (
+	kafkaJSConflicts = ", and remove any retries: 0, and the option acks of send. "
+	saramaConflicts  = ", and remove any Producer.Retry.Max = 0. "
+)
 
 // table lists the recognized libraries and frameworks, each with its wording of the remedies. To add one, add a
 // row. The first row whose signs match is used, so frameworks come before the clients that they are built on. A remedy
@@ -41,7 +49,7 @@ var table = []row{
 	// Frameworks built on the Java client, which all identify as apache-kafka-java.
 	{"Kafka Streams", `^client\.id .*-StreamThread-\d+-consumer$`, words{
 		UseTransaction: "Set processing.guarantee=exactly_once_v2.",
-		UseIdempotence: "Remove producer.enable.idempotence=false, or set processing.guarantee=exactly_once_v2.",
+		UseIdempotence: "Set producer.enable.idempotence=true and producer.acks=all" + RemoveConflicts + ".",
 		WaitForWork:    "<Write with to(...). |>What the topology does elsewhere must be done when the operator returns.",
 	}},
 	{"Spring Cloud Stream", `KafkaTopicProvisioner|spring-cloud-stream-binder-kafka-`, words{
@@ -54,7 +62,7 @@ var table = []row{
 		StartAtBeginning: "Set spring.cloud.stream.bindings.NAME.group, " +
 			"and spring.cloud.stream.kafka.bindings.NAME.consumer.startOffset=earliest.",
 		UseIdempotence: "Set spring.cloud.stream.kafka.binder.producerProperties.enable.idempotence=true " +
-			"and spring.cloud.stream.kafka.binder.requiredAcks=all.",
+			"and spring.cloud.stream.kafka.binder.requiredAcks=all" + RemoveConflicts + ".",
 		UseTransaction: "Set spring.cloud.stream.kafka.binder.transaction.transactionIdPrefix to a value that no other instance has. " +
 			"Or make duplicates harmless.",
 		ReadOnlyCommitted: "Set spring.cloud.stream.kafka.binder.consumerProperties.isolation.level=read_committed.",
@@ -69,7 +77,8 @@ var table = []row{
 			"or with transactions a DefaultAfterRollbackProcessor.",
 		WaitForAcks:      "Set spring.kafka.producer.acks=all.",
 		StartAtBeginning: "Set spring.kafka.consumer.auto-offset-reset=earliest.",
-		UseIdempotence:   "Set spring.kafka.producer.properties.enable.idempotence=true and spring.kafka.producer.acks=all.",
+		UseIdempotence: "Set spring.kafka.producer.properties.enable.idempotence=true and spring.kafka.producer.acks=all" +
+			RemoveConflicts + ".",
 		UseTransaction: "Set spring.kafka.producer.transaction-id-prefix, or the transactionIdPrefix of your own ProducerFactory, " +
 			"to a value that no other instance has. " +
 			"Or make duplicates harmless.",
@@ -84,8 +93,8 @@ var table = []row{
 		CheckSends:       "Return what Emitter.send(...) gives from the @Incoming method, so that the record fails if the write fails.",
 		WaitForAcks:      "Set mp.messaging.outgoing.CHANNEL.acks=all.",
 		StartAtBeginning: "Set mp.messaging.incoming.CHANNEL.auto.offset.reset=earliest.",
-		UseIdempotence: "Set mp.messaging.outgoing.CHANNEL.enable.idempotence=true and mp.messaging.outgoing.CHANNEL.acks=all: " +
-			"the default of Quarkus is acks=1.",
+		UseIdempotence: "Set mp.messaging.outgoing.CHANNEL.enable.idempotence=true and mp.messaging.outgoing.CHANNEL.acks=all" +
+			RemoveConflicts + ".",
 		UseTransaction:    "Write with KafkaTransactions.withTransactionAndAck(message, ...), or make duplicates harmless.",
 		ReadOnlyCommitted: "Set mp.messaging.incoming.CHANNEL.isolation.level=read_committed.",
 	}},
@@ -134,7 +143,7 @@ var table = []row{
 		WaitForAcks:       `Use KafkaBroker(acks="all").`,
 		JoinGroup:         `Use @broker.subscriber(..., group_id="...", auto_offset_reset="earliest").`,
 		StartAtBeginning:  `Use @broker.subscriber(..., auto_offset_reset="earliest").`,
-		UseIdempotence:    "Use KafkaBroker(enable_idempotence=True).",
+		UseIdempotence:    `Use KafkaBroker(enable_idempotence=True, acks="all").`,
 		UseTransaction:    "Make duplicates harmless: FastStream commits no offsets in a transaction.",
 		ReadOnlyCommitted: `Use @broker.subscriber(..., isolation_level="read_committed").`,
 	}},
@@ -146,6 +155,8 @@ var table = []row{
 		UseTransaction:    "Use a transaction (transactional.id, send_offsets_to_transaction), or make duplicates harmless.",
 		AddOffsets:        "Add the offsets to the transaction (send_offsets_to_transaction).",
 		allowSlowWork:     raisePollInterval,
+		allowPauses:       raiseSession,
+		abortSooner:       lowerTransaction,
 		negotiateVersions: askForVersions,
 	}},
 	{"confluent-kafka-go", `^software confluent-kafka-go (\S*)`, words{
@@ -157,6 +168,8 @@ var table = []row{
 		UseTransaction:    "Use a transaction (transactional.id, SendOffsetsToTransaction), or make duplicates harmless.",
 		AddOffsets:        "Add the offsets to the transaction (SendOffsetsToTransaction).",
 		allowSlowWork:     raisePollInterval,
+		allowPauses:       raiseSession,
+		abortSooner:       lowerTransaction,
 		negotiateVersions: askForVersions,
 	}},
 	{"confluent-kafka-dotnet", `^software confluent-kafka-dotnet (\S*)`, words{
@@ -166,13 +179,15 @@ var table = []row{
 		CheckSends:        "Use await producer.ProduceAsync(...), which throws an exception if it fails. " + ifItFailed,
 		WaitForAcks:       "Set Acks = Acks.All.",
 		StartAtBeginning:  "Set AutoOffsetReset = AutoOffsetReset.Earliest.",
-		UseIdempotence:    "Set EnableIdempotence = true.",
+		UseIdempotence:    "Set EnableIdempotence = true and Acks = Acks.All, and remove any MessageSendMaxRetries = 0 or MaxInFlight above 5.",
 		JoinGroup:         "Set GroupId, and AutoOffsetReset = AutoOffsetReset.Earliest.",
 		UseTransaction:    "Use a transaction (TransactionalId, SendOffsetsToTransaction), or make duplicates harmless.",
 		AddOffsets:        "Add the offsets to the transaction (SendOffsetsToTransaction).",
 		ReadOnlyCommitted: "Set IsolationLevel = IsolationLevel.ReadCommitted.",
 		commitNowhereElse: "Set EnableAutoCommit = false.",
 		allowSlowWork:     "Raise MaxPollIntervalMs above the time that the work between two calls of Consume takes.",
+		allowPauses:       "Raise SessionTimeoutMs, and keep MaxPollIntervalMs at least as high.",
+		abortSooner:       "Lower TransactionTimeoutMs, and keep MessageTimeoutMs and SocketTimeoutMs at most as high.",
 		negotiateVersions: "If the client sets ApiVersionRequest = false, remove that.",
 	}},
 	{"confluent-kafka-javascript", `^software confluent-kafka-javascript (\S*)`, words{
@@ -180,15 +195,18 @@ var table = []row{
 			"With autoCommit: false, call consumer.commitOffsets([...]) after it, with the offset of the message plus 1.",
 		CommitOffsets: "Remove autoCommit: false, " +
 			"or call consumer.commitOffsets([...]) with its offset plus 1 when the work on a message is done.",
-		CheckSends:        "Use await producer.send(...) in eachMessage, and let its error leave eachMessage: the record is then read again.",
-		WaitForAcks:       "Create the producer with 'acks': -1" + outsideBlock,
-		StartAtBeginning:  "Create the consumer with 'auto.offset.reset': 'earliest'" + outsideBlock,
-		UseIdempotence:    "Create the producer with 'enable.idempotence': true and 'acks': -1" + outsideBlock,
+		CheckSends:       "Use await producer.send(...) in eachMessage, and let its error leave eachMessage: the record is then read again.",
+		WaitForAcks:      "Create the producer with 'acks': -1" + outsideBlock,
+		StartAtBeginning: "Create the consumer with 'auto.offset.reset': 'earliest'" + outsideBlock,
+		UseIdempotence: "Create the producer with 'enable.idempotence': true and 'acks': -1" + outsideBlock +
+			" Remove any retries of 0, and any limit above 5 for requests in flight.",
 		UseTransaction:    "Use a transaction (transactionalId, transaction.sendOffsets), or make duplicates harmless.",
 		AddOffsets:        "Add the offsets to the transaction (transaction.sendOffsets).",
 		ReadOnlyCommitted: "Create the consumer with 'isolation.level': 'read_committed'" + outsideBlock,
 		commitNowhereElse: "Create the consumer with 'enable.auto.commit': false" + outsideBlock,
 		allowSlowWork:     raisePollInterval,
+		allowPauses:       raiseSession,
+		abortSooner:       lowerTransaction,
 		negotiateVersions: askForVersions,
 	}},
 	{"librdkafka", `^software librdkafka (\S*)`, words{
@@ -200,6 +218,8 @@ var table = []row{
 		UseTransaction:    "Use a transaction (transactional.id, rd_kafka_send_offsets_to_transaction), or make duplicates harmless.",
 		AddOffsets:        "Add the offsets to the transaction (rd_kafka_send_offsets_to_transaction).",
 		allowSlowWork:     raisePollInterval,
+		allowPauses:       raiseSession,
+		abortSooner:       lowerTransaction,
 		negotiateVersions: askForVersions,
 	}},
 
@@ -224,7 +244,7 @@ var table = []row{
 		WaitForAcks:       `Set acks="all".`,
 		JoinGroup:         `Set group_id="..." and auto_offset_reset="earliest".`,
 		StartAtBeginning:  `Set auto_offset_reset="earliest".`,
-		UseIdempotence:    "Set enable_idempotence=True.",
+		UseIdempotence:    `Set enable_idempotence=True and acks="all".`,
 		UseTransaction:    "Use a transaction (transactional_id, send_offsets_to_transaction), or make duplicates harmless.",
 		AddOffsets:        "Add the offsets to the transaction (send_offsets_to_transaction).",
 		ReadOnlyCommitted: `Set isolation_level="read_committed".`,
@@ -234,12 +254,13 @@ var table = []row{
 	{"kafka-python", `^(?:software|client\.id) kafka-python[ -](\d\S*)`, words{
 		WaitForWork: "Call consumer.commit() only when the work on all records that were read is done<, after producer.flush()|>, " +
 			"with enable_auto_commit=False.",
-		CommitOffsets:     "Call consumer.commit() when the work on all records that were read is done<, after producer.flush()|>.",
-		CheckSends:        "Call producer.send(...).get(), which raises an error if it fails. " + ifItFailed,
-		WaitForAcks:       `Set acks="all".`,
-		JoinGroup:         `Set group_id="..." and auto_offset_reset="earliest".`,
-		StartAtBeginning:  `Set auto_offset_reset="earliest".`,
-		UseIdempotence:    "Set enable_idempotence=True.",
+		CommitOffsets:    "Call consumer.commit() when the work on all records that were read is done<, after producer.flush()|>.",
+		CheckSends:       "Call producer.send(...).get(), which raises an error if it fails. " + ifItFailed,
+		WaitForAcks:      `Set acks="all".`,
+		JoinGroup:        `Set group_id="..." and auto_offset_reset="earliest".`,
+		StartAtBeginning: `Set auto_offset_reset="earliest".`,
+		UseIdempotence: `Set enable_idempotence=True and acks="all", ` +
+			"and remove any retries=0 or max_in_flight_requests_per_connection above 5.",
 		UseTransaction:    "Use a transaction (transactional_id, send_offsets_to_transaction), or make duplicates harmless.",
 		AddOffsets:        "Add the offsets to the transaction (send_offsets_to_transaction).",
 		ReadOnlyCommitted: `Set isolation_level="read_committed".`,
@@ -254,8 +275,9 @@ var table = []row{
 		CheckSends:       "Use await lastValueFrom(client.emit(...)) in the handler, and throw a KafkaRetriableException if it fails.",
 		WaitForAcks:      "Set send: { acks: -1 } in the options of the client.",
 		StartAtBeginning: "Set subscribe: { fromBeginning: true } in the options of the server.",
-		UseIdempotence:   "Set producer: { idempotent: true, maxInFlightRequests: 1 } in the options of the client. " + oneRecordPerSend,
-		UseTransaction:   "Make duplicates harmless: NestJS commits no offsets in a transaction.",
+		UseIdempotence: "Set producer: { idempotent: true, maxInFlightRequests: 1 } in the options of the client" +
+			kafkaJSConflicts + oneRecordPerSend,
+		UseTransaction: "Make duplicates harmless: NestJS commits no offsets in a transaction.",
 	}},
 	{"kafkajs", `^client\.id kafkajs$|^assignor RoundRobinAssigner$|"logger":"kafkajs"`, words{
 		WaitForWork: "Use await <producer.send(...)|for the work> in eachMessage: the offset is committed after eachMessage has returned. " +
@@ -266,7 +288,7 @@ var table = []row{
 		CheckSends:        "Use await producer.send(...) in eachMessage or eachBatch, and let its error leave it: the record is then read again.",
 		WaitForAcks:       "Use producer.send({ acks: -1, ... }).",
 		StartAtBeginning:  "Use consumer.subscribe({ fromBeginning: true, ... }).",
-		UseIdempotence:    "Create the producer with idempotent: true and maxInFlightRequests: 1. " + oneRecordPerSend,
+		UseIdempotence:    "Create the producer with idempotent: true and maxInFlightRequests: 1" + kafkaJSConflicts + oneRecordPerSend,
 		UseTransaction:    "Use a transaction (transactionalId, transaction.sendOffsets), or make duplicates harmless.",
 		AddOffsets:        "Add the offsets to the transaction (transaction.sendOffsets).",
 		FinishRevoked:     "In eachBatch, use await heartbeat() before each record, and let its error leave eachBatch. Or use transactions.",
@@ -279,7 +301,7 @@ var table = []row{
 		CommitOffsets:    "Call CommitMessages when <WriteMessages has returned|the work on the message is done>.",
 		CheckSends:       "Check the error of WriteMessages, and do not set Async. " + ifItFailed,
 		WaitForAcks:      "Set RequiredAcks: kafka.RequireAll for the Writer, which by default waits for nothing.",
-		JoinGroup:        "Set GroupID and StartOffset: kafka.FirstOffset for the Reader.",
+		JoinGroup:        "Set GroupID and StartOffset: kafka.FirstOffset for the Reader, and remove any Partition.",
 		StartAtBeginning: "Set StartOffset: kafka.FirstOffset for the Reader.",
 		UseIdempotence:   "kafka-go has no idempotent writer: let readers drop duplicates by their key, or use another client.",
 		UseTransaction:   "Make duplicates harmless: the Reader and the Writer of kafka-go have no transactions.",
@@ -296,7 +318,8 @@ var table = []row{
 		JoinGroup:        "Set ConsumerGroup for the subscriber.",
 		StartAtBeginning: "Set Consumer.Offsets.Initial = sarama.OffsetOldest in OverwriteSaramaConfig of the subscriber.",
 		UseIdempotence: "Set Producer.Idempotent = true, Producer.RequiredAcks = sarama.WaitForAll and Net.MaxOpenRequests = 1 " +
-			"in a copy of kafka.DefaultSaramaSyncPublisherConfig(), and make that the OverwriteSaramaConfig of the publisher. " + NewerSarama,
+			"in a copy of kafka.DefaultSaramaSyncPublisherConfig(), and make that the OverwriteSaramaConfig of the publisher" +
+			saramaConflicts + NewerSarama,
 		UpdateClient:      NewerSarama,
 		UseTransaction:    "Make duplicates harmless: Watermill commits no offsets in a transaction.",
 		ReadOnlyCommitted: "Set Consumer.IsolationLevel = sarama.ReadCommitted in OverwriteSaramaConfig of the subscriber.",
@@ -314,10 +337,11 @@ var table = []row{
 		WaitForAcks:      "Set Producer.RequiredAcks = sarama.WaitForAll.",
 		JoinGroup:        "Use sarama.NewConsumerGroup, and set Consumer.Offsets.Initial = sarama.OffsetOldest.",
 		StartAtBeginning: "Set Consumer.Offsets.Initial = sarama.OffsetOldest.",
-		UseIdempotence: "Set Producer.Idempotent = true, Producer.RequiredAcks = sarama.WaitForAll and Net.MaxOpenRequests = 1. " +
-			NewerSarama,
-		UpdateClient:      NewerSarama,
-		UseTransaction:    "Use a transaction (Producer.Transaction.ID, AddMessageToTxnWithGroupMetadata), or make duplicates harmless.",
+		UseIdempotence: "Set Producer.Idempotent = true, Producer.RequiredAcks = sarama.WaitForAll and Net.MaxOpenRequests = 1" +
+			saramaConflicts + NewerSarama,
+		UpdateClient: NewerSarama,
+		UseTransaction: "Use a transaction (Producer.Transaction.ID, AddMessageToTxnWithGroupMetadata), or make duplicates harmless. " +
+			"A transaction needs Producer.Idempotent = true, Producer.RequiredAcks = sarama.WaitForAll and Net.MaxOpenRequests = 1.",
 		AddOffsets:        "Add the offsets to the transaction (AddMessageToTxnWithGroupMetadata).",
 		ReadOnlyCommitted: "Set Consumer.IsolationLevel = sarama.ReadCommitted.",
 		FinishRevoked:     "Return from ConsumeClaim when session.Context() is done or claim.Messages() is closed. Or use transactions.",
@@ -327,13 +351,13 @@ var table = []row{
 	}},
 	{"franz-go", `^software kgo v?(\S+)|^library github\.com/twmb/franz-go v(\S+)`, words{
 		WaitForWork: "Call CommitRecords only <after ProduceSync has returned|when the work on the records is done>, " +
-			"with kgo.DisableAutoCommit().",
+			"with kgo.DisableAutoCommit() in place of any kgo.GreedyAutoCommit() or kgo.AutoCommitMarks().",
 		CommitOffsets:     "Call CommitRecords <after ProduceSync has returned|when the work on the records is done>.",
 		CheckSends:        "Check FirstErr() of ProduceSync, or the error that the promise of Produce gets. " + ifItFailed,
 		WaitForAcks:       "Use kgo.RequiredAcks(kgo.AllISRAcks()).",
-		JoinGroup:         "Use kgo.ConsumerGroup(...).",
+		JoinGroup:         "Use kgo.ConsumerGroup(...), with kgo.ConsumeTopics in place of any kgo.ConsumePartitions.",
 		StartAtBeginning:  "Use kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), and remove any kgo.ConsumeStartOffset.",
-		UseIdempotence:    "Remove kgo.DisableIdempotentWrite().",
+		UseIdempotence:    "Remove kgo.DisableIdempotentWrite(), and any kgo.RequiredAcks or kgo.MaxProduceRequestsInflightPerBroker.",
 		UseTransaction:    "Use a transaction (kgo.NewGroupTransactSession), or make duplicates harmless.",
 		AddOffsets:        "Use kgo.NewGroupTransactSession: GroupTransactSession.End adds the offsets to the transaction.",
 		ReadOnlyCommitted: "Use kgo.FetchIsolationLevel(kgo.ReadCommitted()).",

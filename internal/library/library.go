@@ -45,6 +45,8 @@ const (
 
 	commitNowhereElse // than in the transaction
 	allowSlowWork
+	allowPauses
+	abortSooner
 	negotiateVersions
 )
 

@@ -9,23 +9,27 @@ import (
 // The phrases that stand for remedies in advice that uses Kafka's names. Each must end a clause, because a library's words for it
 // can be several sentences.
 const (
-	SetIdempotence    = "set enable.idempotence=true"
-	TurnOnIdempotence = "turn on idempotence (enable.idempotence=true, and acks=all): each batch then has a producer id and a " +
-		"sequence number, and the broker recognizes a duplicate"
-	UseAcksAll       = "use acks=all"
-	SetEarliest      = "set auto.offset.reset=earliest"
-	SetReadCommitted = "set isolation.level=read_committed"
-	SendOffsets      = "add the offsets to the transaction (sendOffsetsToTransaction)"
-	NoAutoCommit     = "set enable.auto.commit=false"
-	PollSooner       = "raise max.poll.interval.ms above the time that the work between two polls takes, or take fewer records in " +
+	SetIdempotence    = "set enable.idempotence=true and acks=all" + RemoveConflicts
+	TurnOnIdempotence = "turn on idempotence, so that the broker recognizes a retry: " + SetIdempotence
+	UseAcksAll        = "use acks=all"
+	SetEarliest       = "set auto.offset.reset=earliest"
+	SetReadCommitted  = "set isolation.level=read_committed"
+	SendOffsets       = "add the offsets to the transaction (sendOffsetsToTransaction)"
+	NoAutoCommit      = "set enable.auto.commit=false"
+	PollSooner        = "raise max.poll.interval.ms above the time that the work between two polls takes, or take fewer records in " +
 		"one poll (max.poll.records)"
-	NoFixedVersion = "if the client has a fixed version of Kafka, remove or correct it"
+	NoFixedVersion          = "if the client has a fixed version of Kafka, remove or correct it"
+	RaiseSessionTimeout     = "raise session.timeout.ms"
+	LowerTransactionTimeout = "lower transaction.timeout.ms"
 )
+
+// RemoveConflicts ends advice that turns on idempotence. With these settings, which no request shows, the producer would not start.
+const RemoveConflicts = ", and remove any retries=0 or max.in.flight.requests.per.connection above 5"
 
 var phrases = map[string]Remedy{
 	SetIdempotence: UseIdempotence, TurnOnIdempotence: UseIdempotence, UseAcksAll: WaitForAcks, SetEarliest: StartAtBeginning,
 	SetReadCommitted: ReadOnlyCommitted, SendOffsets: AddOffsets, NoAutoCommit: commitNowhereElse, PollSooner: allowSlowWork,
-	NoFixedVersion: negotiateVersions,
+	NoFixedVersion: negotiateVersions, RaiseSessionTimeout: allowPauses, LowerTransactionTimeout: abortSooner,
 }
 
 // setting matches a whole name with dots, and its value if that follows.

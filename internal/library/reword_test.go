@@ -54,8 +54,22 @@ func TestAdviceForConfluentJavaScriptNamesTheOverridingProperty(t *testing.T) {
 		NoAutoCommit:     "'enable.auto.commit': false",
 	} {
 		want := property + ", outside any kafkaJS block"
-		if got := Library("confluent-kafka-javascript").Reword(phrase); !strings.HasSuffix(got, want) {
-			t.Errorf("%s: %q, want it to end with %q", phrase, got, want)
+		if got := Library("confluent-kafka-javascript").Reword(phrase); !strings.Contains(got, want) {
+			t.Errorf("%s: %q, want it to contain %q", phrase, got, want)
+		}
+	}
+}
+
+// A producer that has acks=1 does not start with idempotence. That is the default of some frameworks.
+func TestAdviceOnIdempotenceNamesAcks(t *testing.T) {
+	for _, l := range All() {
+		if l == "kafka-go" || l == "Faust" { // they have no setting for idempotence
+			continue
+		}
+		for _, phrase := range []string{SetIdempotence, TurnOnIdempotence} {
+			if advice := l.Reword(phrase); !strings.Contains(strings.ToLower(advice), "acks") {
+				t.Errorf("%s: %s", l, advice)
+			}
 		}
 	}
 }
@@ -70,9 +84,11 @@ func TestReword(t *testing.T) {
 	}{
 		{"", SetIdempotence, SetIdempotence},
 		{"apache-kafka-java", TurnOnIdempotence, TurnOnIdempotence},
-		{"franz-go", TurnOnIdempotence, "remove kgo.DisableIdempotentWrite()"},
+		{"franz-go", TurnOnIdempotence,
+			"remove kgo.DisableIdempotentWrite(), and any kgo.RequiredAcks or kgo.MaxProduceRequestsInflightPerBroker"},
 		{"franz-go", "so " + SetReadCommitted + ". More", "so use kgo.FetchIsolationLevel(kgo.ReadCommitted()). More"},
-		{"kafkajs", SetIdempotence, "create the producer with idempotent: true and maxInFlightRequests: 1. " +
+		{"kafkajs", SetIdempotence, "create the producer with idempotent: true and maxInFlightRequests: 1, " +
+			"and remove any retries: 0, and the option acks of send. " +
 			"Send one record at a time, and wait for it: otherwise KafkaJS can lose records after an error"},
 		{"franz-go", SetEarliest, "use kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), and remove any kgo.ConsumeStartOffset"},
 		{"platformatic-kafka", SetReadCommitted, SetReadCommitted},

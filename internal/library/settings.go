@@ -9,11 +9,12 @@ type names map[string]string
 const absent = "-"
 
 var librdkafka = names{
-	"max.request.size":        "message.max.bytes",
-	"metadata.max.age.ms":     "topic.metadata.refresh.interval.ms",
-	"sasl.jaas.config":        "sasl.username and sasl.password",
-	"ssl.keystore.location":   "ssl.certificate.location",
-	"ssl.truststore.location": "ssl.ca.location",
+	"max.in.flight.requests.per.connection": "max.in.flight",
+	"max.request.size":                      "message.max.bytes",
+	"metadata.max.age.ms":                   "topic.metadata.refresh.interval.ms",
+	"sasl.jaas.config":                      "sasl.username and sasl.password",
+	"ssl.keystore.location":                 "ssl.certificate.location",
+	"ssl.truststore.location":               "ssl.ca.location",
 }
 
 var namesOf = map[Library]names{
@@ -185,8 +186,8 @@ var namesOf = map[Library]names{
 		"group.instance.id":                     "kgo.InstanceID",
 		"heartbeat.interval.ms":                 "kgo.HeartbeatInterval",
 		"max.in.flight.requests.per.connection": "kgo.MaxProduceRequestsInflightPerBroker",
-		"max.request.size":                      "kgo.BrokerMaxWriteBytes",
-		"metadata.max.age.ms":                   "kgo.MetadataMaxAge",
+		"max.request.size":                      "kgo.BrokerMaxWriteBytes (and kgo.ProducerBatchMaxBytes, if that is higher)",
+		"metadata.max.age.ms":                   "kgo.MetadataMaxAge (and kgo.MetadataMinAge, if that is higher)",
 		"partition.assignment.strategy":         "balancer in kgo.Balancers",
 		"request.timeout.ms":                    "kgo.ProduceRequestTimeout",
 		"sasl.jaas.config":                      "kgo.SASL",

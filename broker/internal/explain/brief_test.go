@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/explain"
+	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -40,7 +41,7 @@ func TestProblemsOverHTTP(t *testing.T) {
 		for query, want := range map[string]string{
 			"":                `"title":"orders-0: the record at offset 1 is a duplicate","count":1`,
 			"format=text":     "is a duplicate of offset 0",
-			"format=json":     `"advice":"set enable.idempotence=true","often_harmless":false`,
+			"format=json":     `"advice":"` + library.SetIdempotence + `","often_harmless":false`,
 			"topic=another":   `"problems":[]`,
 			"since=yesterday": "since must be",
 			"format=xml":      "format must be",

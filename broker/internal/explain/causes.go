@@ -178,7 +178,8 @@ var meanings = map[Cause]meaning{
 	NoAnswer: {text: "the broker could not finish the request in time", do: "the client must send the request again. " + ifRetries},
 	StoredAnyway: {
 		do: "let the client retry: a new leader may not have the batch. Without idempotence, a retry can be stored twice. " +
-			"If fewer replicas than min.insync.replicas run, restart the others. If they are only slow, raise request.timeout.ms",
+			"If fewer replicas than min.insync.replicas run, restart the others. " +
+			"If they are only slow, raise request.timeout.ms, and keep the client's overall timeout (delivery.timeout.ms) above it",
 		means: "The leader has stored the batch, but not enough replicas confirmed it in time.",
 	},
 	Injected: {
@@ -230,7 +231,7 @@ var meanings = map[Cause]meaning{
 	MaybeLowOffset: {do: "look for duplicates among the results. If there are any, send each partition's highest processed offset plus 1"},
 	MaybeInFlight:  {do: "when partitions are revoked, commit or discard the records that the program still holds"},
 	OffsetsPending: {do: "the consumer can start when that transaction ends; oncelog txn explain ID shows when it times out. " +
-		"To shorten the wait after a crash, restart with the same transactional.id, or lower transaction.timeout.ms"},
+		"To shorten the wait after a crash, restart with the same transactional.id, or " + library.LowerTransactionTimeout},
 
 	NoDeadLetter: {do: repairLetters},
 	LeaderReplaced: {

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,11 +25,12 @@ const (
 	ownInstanceID    = "If both must run, give each its own group.instance.id"
 	readAgain        = "Records since the last commit may be read again"
 	pollSooner       = library.PollSooner
-	longerSession    = "raise session.timeout.ms (with the new consumer protocol: group.consumer.session.timeout.ms of the broker)"
+	longerSession    = library.RaiseSessionTimeout + " (with the new consumer protocol: group.consumer.session.timeout.ms of the broker)"
 	missedHeartbeats = "If a running consumer missed its session timeout, keep heartbeat.interval.ms below a third of it, " +
 		"and do not let work or a pause block the heartbeats, or " + longerSession
 	newProducer = "create a new producer, unless a newer instance has replaced this one. " +
 		"If both must run, give each its own transactional.id. If the transaction took too long, raise transaction.timeout.ms"
+	classicProtocol  = "set group.protocol=classic and remove any group.remote.assignor"
 	checkLogin       = "check the user and the password or token (sasl.jaas.config). The user must exist for the client's SASL mechanism"
 	negotiateVersion = library.NoFixedVersion + ". Otherwise compare the client with the versions in " + manual.URL + "reference/apis.md"
 )
@@ -252,6 +254,12 @@ func verdictOf(e *event.Event) verdict {
 func connectionVerdict(e *event.Event) (verdict, bool) {
 	if e.Action == connfail.WrongProtocol {
 		do := "set security.protocol=" + e.State + " in the client"
+		if strings.HasPrefix(e.State, "SASL_") {
+			do += ", with a mechanism (sasl.mechanism) and credentials (sasl.jaas.config)"
+		}
+		if strings.HasSuffix(e.State, "SSL") {
+			do += ", and let it trust the broker's CA (ssl.truststore.location)"
+		}
 		return verdict{text: "the client and the listener have different security protocols", do: do, final: true}, true
 	}
 	v, ok := connectionVerdicts[e.Action]
@@ -270,12 +278,12 @@ func requestVerdict(e *event.Event, code *kerr.Error) (verdict, bool) {
 	switch {
 	case code == kerr.UnsupportedVersion && api == kmsg.ConsumerGroupHeartbeat:
 		v.text = "the cluster has not enabled the new consumer protocol"
-		v.do = "set group.protocol=classic, or upgrade the feature group.version to 1 and allow consumer in group.coordinator.rebalance.protocols"
+		v.do = classicProtocol + ", or upgrade the feature group.version to 1 and allow consumer in group.coordinator.rebalance.protocols"
 	case code == kerr.UnsupportedVersion && api == kmsg.ShareGroupHeartbeat:
 		v.text, v.do = "the cluster has not enabled share groups", "upgrade the feature share.version to 1"
 	case code == kerr.GroupIDNotFound && joins:
 		v.text = "a group of another kind has this id"
-		v.do = "choose another group.id. If it is a classic group that cannot be upgraded, stop its members, or set group.protocol=classic"
+		v.do = "choose another group.id. If it is a classic group that cannot be upgraded, stop its members, or " + classicProtocol
 	case code == kerr.UnknownMemberID && api == kmsg.OffsetCommit && withoutMember:
 		v.text = "the commit comes from outside the group"
 		v.do = "if it assigns partitions itself, give it its own group.id. If it resets offsets, stop the members first. " +

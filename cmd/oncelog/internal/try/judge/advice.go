@@ -21,7 +21,7 @@ func Recognize(shown, libraries string) Client {
 }
 
 // andAcksAll matches the part of the advice on idempotence that sets acks=all.
-var andAcksAll = lazy.Regexp(`(?: and|,) (?:\S+[aA]cks=all(?:: the default of Quarkus is acks=1)?|Producer\.RequiredAcks = \S+)`)
+var andAcksAll = lazy.Regexp(`(?: and|,) (?:\S*[aA]cks="?all"?|Acks = Acks\.All|Producer\.RequiredAcks = \S+)`)
 
 // storeByHand is added to advice that makes a librdkafka consumer commit when it closes or loses partitions.
 const storeByHand = " Commit explicit offsets, or set enable.auto.offset.store=false and store each offset after its work: " +

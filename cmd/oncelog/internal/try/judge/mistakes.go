@@ -56,7 +56,7 @@ var mistakes = map[string]mistake{
 	},
 	"no-idempotence": {
 		"The producer sent a record again because a response was lost, and the broker could not see that it was the same one.",
-		"Set enable.idempotence=true.", library.UseIdempotence,
+		"Set enable.idempotence=true and acks=all" + library.RemoveConflicts + ".", library.UseIdempotence,
 	},
 	"sent-as-new": {
 		"After an error or a lost response, the program or its client sent a record again with a new sequence number or producer id. " +
