@@ -52,6 +52,8 @@ type cell struct {
 	hazard    *hazard // nil in the tables of producers and consumers
 	healthy   bool    // its situation is one of healthySituations
 
+	misconfiguration *misconfiguration // nil except in adviceMode
+
 	summary string
 	wrong   []string
 }
@@ -71,7 +73,7 @@ func cellsOf(clients []driver.Client) (cells []*cell) {
 			}
 		}
 	}
-	cells = slices.Concat(cells, healthyCells(clients), hazardCells(clients))
+	cells = slices.Concat(cells, healthyCells(clients), hazardCells(clients), adviceCells(clients))
 	// The cells of one client follow each other, so that they reuse its processes.
 	slices.SortStableFunc(cells, func(a, b *cell) int { return strings.Compare(a.client.Title(), b.client.Title()) })
 	return cells
@@ -86,6 +88,8 @@ func (c *cell) unsupported() string {
 	library := c.client.Name
 	mode, situation := c.mode.name, c.situation.name
 	switch seeks := strings.HasPrefix(situation, "seek"); {
+	case c.mode == adviceMode && !c.misconfiguration.runsWith(library):
+		return "A client with a dash has no program for this misconfiguration."
 	case mode == share && !c.client.Has("share-groups"):
 		return "Only Java 4, confluent-kafka and franz-go run in share groups."
 	case mode == share && seeks:
@@ -111,6 +115,12 @@ type scene struct {
 	partitions int32 // of the topic
 	truth      truth
 	history    history // the truth of a hazard
+}
+
+func (c *cell) newScene(ctx context.Context, programs *driver.Pool) *scene {
+	s := &scene{cell: c, truth: newTruth(c.situation.causes), history: history{got: map[location]int{}}}
+	s.Ctx, s.Pool = ctx, programs
+	return s
 }
 
 var must, catch, concurrently = harness.Must, harness.Catch, harness.Concurrently
@@ -146,13 +156,14 @@ func (c *cell) run(ctx context.Context, programs *driver.Pool) (details []string
 func (c *cell) attempt(ctx context.Context, programs *driver.Pool) (details []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, cellTimeout)
 	defer cancel()
-	s := &scene{cell: c, truth: newTruth(c.situation.causes), history: history{got: map[location]int{}}}
-	s.Ctx, s.Pool = ctx, programs
+	s := c.newScene(ctx, programs)
 	play, happened := s.playSituation, fmt.Stringer(&s.truth)
 	if c.hazard != nil {
 		play, happened = s.playHazard, &s.history
 	} else if c.healthy {
 		play = s.playHealthy
+	} else if c.mode == adviceMode {
+		play, happened = s.playAdvice, &s.history
 	}
 	if err = catch(play); err != nil {
 		c.summary, c.wrong = "did not finish", []string{err.Error()}

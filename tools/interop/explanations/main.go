@@ -8,6 +8,8 @@
 // several brokers (cluster.go). Its truth is a history, with which check_hazards.go compares the statements.
 //
 // In a healthy test (healthy.go), correct programs restart and clean up. The text for its failure must blame nothing.
+//
+// A misconfiguration (misconfigurations.go) runs again with the settings that follow.go reads from the advice (advice_cells.go).
 package main
 
 import (

@@ -53,11 +53,13 @@ func writePage(path string, cells []*cell) error {
 	if !found {
 		return fmt.Errorf("%s must have the lines %q and %q", path, begin, end)
 	}
+	advice := slices.DeleteFunc(slices.Clone(cells), func(c *cell) bool { return c.mode != adviceMode })
+	cells = without(cells, advice)
 	producers := slices.DeleteFunc(slices.Clone(cells), func(c *cell) bool { return c.mode.records == 0 })
 	consumers := slices.DeleteFunc(slices.Clone(cells), func(c *cell) bool { return c.mode.records > 0 || c.hazard != nil || c.healthy })
 	healthy := slices.DeleteFunc(slices.Clone(cells), func(c *cell) bool { return !c.healthy })
 	tables := table("Producers", producerSituations, producers) + table("Consumers", consumerSituations, consumers) +
-		table("Results of the healthy tests", healthySituations, healthy) + hazardTable(cells)
+		table("Results of the healthy tests", healthySituations, healthy) + hazardTable(cells) + adviceTable(advice)
 	return os.WriteFile(path, []byte(before+begin+tables+end+after), 0o644)
 }
 
@@ -121,6 +123,15 @@ func hazardTable(cells []*cell) string {
 		text += " |\n"
 	}
 	return text
+}
+
+// adviceTable returns a section with a column for each misconfiguration.
+func adviceTable(cells []*cell) string {
+	var columns []situation
+	for _, m := range misconfigurations {
+		columns = append(columns, situation{name: m.name})
+	}
+	return table("Results of the advice", columns, cells)
 }
 
 func (c *cell) text() string {

@@ -25,6 +25,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 public class Driven {
   static final Duration POLL_TIME = Duration.ofMillis(100);
   private static final Pattern SETTING = Pattern.compile("\"(\\w+)\":\"?([^\",}]*)");
+  private static final Pattern OPTION = Pattern.compile("([^;=]+)=([^;]*)");
 
   TopicPartition input;
   private final DrivenAdmin admin = new DrivenAdmin();
@@ -141,6 +142,11 @@ public class Driven {
     return config;
   }
 
+  private void addOptions(Map<String, Object> config) {
+    var options = OPTION.matcher(settings.getOrDefault("options", ""));
+    options.results().forEach(m -> config.put(m.group(1), m.group(2)));
+  }
+
   private void openProducer(String bootstrap, String idempotent) {
     var config = new HashMap<>(Cells.login());
     config.put("bootstrap.servers", bootstrap);
@@ -164,6 +170,7 @@ public class Driven {
       config.put("transactional.id", id);
       config.put("transaction.timeout.ms", settings.get("transactionMillis"));
     }
+    addOptions(config);
     producer = new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer());
     if (id != null) {
       producer.initTransactions();
@@ -243,6 +250,7 @@ public class Driven {
         config.put("session.timeout.ms", settings.get("sessionMillis"));
       }
     }
+    addOptions(config);
     consumer = new KafkaConsumer<>(config);
   }
 

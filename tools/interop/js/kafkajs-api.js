@@ -14,7 +14,7 @@ class Client {
 class Producer extends Client {
   send(messages) {
     const sender = this.settings.transactionalId ? this.transaction : this.client
-    return sender.send({ topic: this.settings.topic, messages })
+    return sender.send({ topic: this.settings.topic, messages, ...this.sendOptions })
   }
 
   async begin() {

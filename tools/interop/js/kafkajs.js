@@ -15,14 +15,21 @@ function kafka(bootstrap) {
   return new Kafka({ ssl, sasl, brokers: [bootstrap], connectionTimeout: 10000, logLevel: logLevel.WARN, logCreator: () => warn })
 }
 
+function overrides({ options = '' }) {
+  return Object.fromEntries([...options.matchAll(/([^;=]+)=([^;]*)/g)].map(([, name, value]) => [name, JSON.parse(value)]))
+}
+
 class Producer extends api.Producer {
   open(settings) {
+    const { acks, retries = Number.MAX_SAFE_INTEGER, ...others } = overrides(settings)
+    this.sendOptions = { acks }
     const producer = kafka(settings.bootstrap).producer({
       ...(settings.idempotent && { idempotent: true, maxInFlightRequests: 1 }),
       // The docs require unlimited retries and call them the default of an idempotent producer, but that default is 5.
-      retry: settings.safest ? { retries: Number.MAX_SAFE_INTEGER } : undefined,
+      retry: settings.safest ? { retries } : undefined,
       transactionalId: settings.transactionalId,
       transactionTimeout: settings.transactionMillis,
+      ...others,
     })
     return this.connect(producer, settings)
   }
@@ -49,7 +56,7 @@ class Consumer extends api.Consumer {
       if (settings.safest || !payload.restart) this.failure = payload.error // a restart delivers uncommitted records again
     })
     await this.connect(consumer, settings)
-    await consumer.subscribe({ topics: this.topics(), fromBeginning: settings.reset === 'earliest' })
+    await consumer.subscribe({ topics: this.topics(), fromBeginning: settings.reset === 'earliest', ...overrides(settings) })
     await consumer.run({ autoCommit: settings.commits === 'auto', eachMessage: this.eachMessage })
   }
 

@@ -24,6 +24,7 @@ type Settings struct {
 	CommitMillis, SessionMillis, InputPartition  int32
 	Safest, OneByOne, OwnOffsets                 bool
 	Contents, DefaultVersion, FailFast           bool
+	Options                                      Options
 }
 
 // TransactionTimeout returns TransactionMillis as a duration.

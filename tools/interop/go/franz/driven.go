@@ -92,7 +92,7 @@ func openProducer(bootstrap string, idempotent bool, s driven.Settings) (driven.
 	if !idempotent {
 		opts = append(opts, kgo.DisableIdempotentWrite())
 	}
-	client, err := kgo.NewClient(options(bootstrap, opts...)...)
+	client, err := newClient(bootstrap, opts, s.Options)
 	return drivenClient{client: client, Settings: s}, err
 }
 
@@ -130,7 +130,7 @@ func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 	if s.TransactionalID != "" {
 		return openPipeline(s, state, opts)
 	}
-	client, err := kgo.NewClient(options(s.Bootstrap, opts...)...)
+	client, err := newClient(s.Bootstrap, opts, s.Options)
 	return drivenClient{client, s.Kind == "share", s.Settings, state}, err
 }
 

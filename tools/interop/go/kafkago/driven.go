@@ -14,12 +14,15 @@ import (
 
 type drivenProducer struct{ *kafka.Writer }
 
+// constants are the values that driven.Options can name.
+var constants = map[string]any{"kafka.FirstOffset": kafka.FirstOffset}
+
 func openProducer(bootstrap string, idempotent bool, s driven.Settings) (driven.Producer, error) {
 	if idempotent {
 		return nil, errors.ErrUnsupported
 	}
 	transport, _, err := connect()
-	return drivenProducer{&kafka.Writer{
+	writer := &kafka.Writer{
 		Addr: kafka.TCP(bootstrap), Topic: s.Topic, Transport: transport, RequiredAcks: kafka.RequireAll,
 		BatchTimeout: 10 * time.Millisecond, Async: true, ErrorLogger: errorLogger,
 		Balancer: kafka.BalancerFunc(func(m kafka.Message, _ ...int) int { return m.Partition }),
@@ -28,7 +31,8 @@ func openProducer(bootstrap string, idempotent bool, s driven.Settings) (driven.
 				m.WriterData.(func(error))(err)
 			}
 		},
-	}}, err
+	}
+	return drivenProducer{writer}, errors.Join(err, s.Options.SetFields(writer, constants))
 }
 
 func (p drivenProducer) Send(r driven.Record, done func(error)) {
@@ -82,6 +86,9 @@ func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 	}
 	if s.Latest {
 		config.StartOffset = kafka.LastOffset
+	}
+	if err := s.Options.SetFields(&config, constants); err != nil {
+		return nil, err
 	}
 	if s.Kind != "assign" {
 		config.GroupID = s.Group

@@ -13,6 +13,11 @@ type drivenProducer struct {
 	topic string
 }
 
+// constants are the values that driven.Options can name.
+var constants = map[string]any{
+	"sarama.WaitForAll": sarama.WaitForAll, "sarama.OffsetOldest": sarama.OffsetOldest, "sarama.ReadCommitted": sarama.ReadCommitted,
+}
+
 func drivenConfig(s driven.Settings) *sarama.Config {
 	c := config()
 	if s.Safest && !s.DefaultVersion {
@@ -38,6 +43,9 @@ func openProducer(bootstrap string, idempotent bool, s driven.Settings) (driven.
 	if !idempotent {
 		c.Producer.Idempotent = false
 		c.Net.MaxOpenRequests = sarama.NewConfig().Net.MaxOpenRequests
+	}
+	if err := s.Options.SetFields(c, constants); err != nil {
+		return nil, err
 	}
 	p, err := sarama.NewAsyncProducer([]string{bootstrap}, c)
 	if err != nil {
@@ -96,6 +104,9 @@ func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 	c.Consumer.Group.Session.Timeout = s.SessionTimeout()
 	if s.Latest {
 		c.Consumer.Offsets.Initial = sarama.OffsetNewest
+	}
+	if err := s.Options.SetFields(c, constants); err != nil {
+		return nil, err
 	}
 	if s.Kind != "assign" {
 		options := memberOptions{skipTo: s.Offset, commitInCleanup: s.Commits == "revoke", returnErrors: s.Safest}

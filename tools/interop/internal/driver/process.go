@@ -71,6 +71,10 @@ type Settings struct {
 	Compression    string `json:"compression,omitempty"`    // with Java, the codec
 	DefaultVersion bool   `json:"defaultVersion,omitempty"` // Sarama keeps its default Kafka version in spite of Safest
 
+	// Options override the other settings. They have the library's own names, in the form NAME=VALUE;NAME=VALUE. The adapters of
+	// clients with the fact no-explanations ignore them.
+	Options string `json:"options,omitempty"`
+
 	// Only the programs of Java, confluent-kafka and franz-go know these settings.
 	Acks           string `json:"acks,omitempty"`           // 0 or 1, in place of all
 	CommitMillis   int    `json:"commitMillis,omitempty"`   // how long commit-transaction waits

@@ -38,6 +38,22 @@ class Settings(NamedTuple):
     inputPartition: int = 0
     explicitAcks: bool = False
     defaultVersion: bool = False
+    options: str = ""
+
+    def overrides(self) -> dict[str, Any]:
+        """Returns the options, with numbers and Booleans as such."""
+        pairs = (option.split("=") for option in self.options.split(";") if option)
+        booleans = {"True": True, "False": False}
+        return {k: int(v) if v.isdigit() else booleans.get(v, v) for k, v in pairs}
+
+    def producer_arguments(self, idempotent: bool) -> dict[str, Any]:
+        """Returns the settings as kafka-python and aiokafka take them."""
+        return {
+            "enable_idempotence": idempotent,
+            "acks": "all",
+            "transactional_id": self.transactionalId,
+            "transaction_timeout_ms": self.transactionMillis,
+        } | self.overrides()
 
 
 class Record(NamedTuple):
@@ -102,7 +118,7 @@ class Subscription(NamedTuple):
             "fetch_max_wait_ms": 100,
             "heartbeat_interval_ms": 500,
             "session_timeout_ms": self.settings.sessionMillis,
-        }
+        } | self.settings.overrides()
 
 
 def report(value: str, error: object) -> None:

@@ -51,10 +51,7 @@ class Producer:
     async def _start(self, bootstrap: str, idempotent: bool) -> None:
         self.producer = aiokafka.AIOKafkaProducer(
             bootstrap_servers=bootstrap,
-            enable_idempotence=idempotent,
-            acks="all",
-            transactional_id=self.settings.transactionalId,
-            transaction_timeout_ms=self.settings.transactionMillis,
+            **self.settings.producer_arguments(idempotent),
             **LOGIN,
         )
         await self.producer.start()

@@ -29,10 +29,7 @@ class Producer:
         timeouts = {"request_timeout_ms": 8000, "delivery_timeout_ms": 10000}
         self.producer = kafka.KafkaProducer(
             bootstrap_servers=bootstrap,
-            enable_idempotence=idempotent,
-            acks="all",
-            transactional_id=settings.transactionalId,
-            transaction_timeout_ms=settings.transactionMillis,
+            **settings.producer_arguments(idempotent),
             **LOGIN,
             **({} if settings.safest else timeouts),
         )

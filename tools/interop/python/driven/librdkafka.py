@@ -25,6 +25,7 @@ class Producer:
             config["acks"] = settings.acks
         if settings.deliveryMillis:
             config["delivery.timeout.ms"] = settings.deliveryMillis
+        config |= settings.overrides()
         self.producer = kafka.Producer(config | login.librdkafka())
         if settings.transactionalId:
             self.producer.init_transactions()
@@ -116,7 +117,7 @@ class Consumer:
             config["session.timeout.ms"] = self.settings.sessionMillis
         if self.settings.uncommitted:
             config["isolation.level"] = "read_uncommitted"
-        self.consumer = kafka.Consumer(config)
+        self.consumer = kafka.Consumer(config | self.settings.overrides())
         if self.settings.noGeneration:
             self.metadata_before_join = self.consumer.consumer_group_metadata()
         self.close = self.consumer.close
