@@ -37,7 +37,7 @@ func (b *Broker) Clear(ctx context.Context) (notes []string, err error) {
 	defer cancel()
 	var plan *clearPlan
 	err = b.retryClearStep(ctx, func() (err error) {
-		plan, err = b.planClear(ctx)
+		plan, err = b.planClearAfterDisconnects(ctx)
 		return err
 	})
 	if err != nil {
@@ -86,6 +86,7 @@ type clearPlan struct {
 	ranges       map[namedPartition]clearRange
 	groups       []groupPosition
 	transactions map[int64]string // the transactional ids with a transaction that has not ended, by producer id
+	keepsState   bool             // it spares records in the changelog of a running application
 }
 
 // planClear collects the plan from all running brokers. It changes nothing.

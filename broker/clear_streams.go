@@ -3,14 +3,32 @@ package broker
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // This file keeps the changelogs of running Kafka Streams applications out of a clear. Streams restores its state from them after
 // a fence. It does not leave its group when it is closed, so only its connections show whether it runs.
+
+// clearDisconnectTime is longer than a broker needs to notice that a client has disconnected during a request.
+const clearDisconnectTime = 250 * time.Millisecond
+
+// planClearAfterDisconnects is like planClear. If the plan keeps the state of an application, it waits and plans again, because
+// that application may have been closed just before the clear.
+func (b *Broker) planClearAfterDisconnects(ctx context.Context) (*clearPlan, error) {
+	plan, err := b.planClear(ctx)
+	if err != nil || !plan.keepsState {
+		return plan, err
+	}
+	if !sleep.For(ctx, clearDisconnectTime) {
+		return nil, ctx.Err()
+	}
+	return b.planClear(ctx)
+}
 
 // noteApplication records the connection of the request in ctx, if that is a request of Kafka Streams to its group.
 func (b *Broker) noteApplication(ctx context.Context, group string) {
@@ -49,6 +67,7 @@ func (p *clearPlan) keepChangelogs() {
 		}
 		owner := slices.IndexFunc(applications, func(g groupPosition) bool { return library.IsStreamsTopicOf(g.Group, r.Topic) })
 		if owner >= 0 && applications[owner].Running {
+			p.keepsState = p.keepsState || !r.isEmpty()
 			r.To = r.From
 			p.ranges[name] = r
 		}

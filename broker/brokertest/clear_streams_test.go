@@ -2,6 +2,7 @@ package brokertest_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,6 +44,20 @@ func (c clearing) joinBare(group, client string) bareMember {
 	c.must(err)
 	c.must(kerr.ErrorForCode(synced.ErrorCode))
 	return m
+}
+
+// beginJoin starts a member whose JoinGroup request must still wait when stop closes it.
+func (c clearing) beginJoin(group, client string) (stop func()) {
+	next, ended := c.newBareMember(group, client), make(chan error, 1)
+	go func() {
+		_, err := next.join.RequestWith(c.Context(), next)
+		ended <- err
+	}()
+	return func() {
+		if next.Close(); <-ended == nil {
+			c.Error("the rebalance has ended too early")
+		}
+	}
 }
 
 func (c clearing) leave(m bareMember) {
@@ -95,16 +110,7 @@ func TestAClearKeepsChangelogsUntilStreamsIsClosed(t *testing.T) {
 		},
 		"it waits for its closed predecessor": func(c clearing, m bareMember) func() {
 			m.Close()
-			next, ended := c.newBareMember("sales", streamThread), make(chan error, 1)
-			go func() {
-				_, err := next.join.RequestWith(c.Context(), next)
-				ended <- err
-			}()
-			return func() {
-				if next.Close(); <-ended == nil {
-					c.Error("the rebalance has ended too early")
-				}
-			}
+			return c.beginJoin("sales", streamThread)
 		},
 		"it has lost only the connection to its coordinator": func(c clearing, m bareMember) func() {
 			m.Close()
@@ -139,4 +145,30 @@ func TestAClearDoesNotNameAMemberThatHasClosedWithoutLeaving(t *testing.T) {
 			c.clearKeeps(map[string]bool{"in": false})
 		}
 	})
+}
+
+// The broker does not read from a connection at the start of a request, so it notices such a disconnect late.
+func TestAClearDirectlyAfterStreamsIsClosedEmptiesItsChangelogs(t *testing.T) {
+	for name, beginRequest := range map[string]func(clearing) (stop func()){
+		"during a fetch": func(c clearing) func() {
+			c.write(c.producer, "out", "a")
+			consumer := clusterClient(c.T, c.Cluster, kgo.ClientID(streamThread), kgo.ConsumeTopics("out"))
+			c.must(consumer.PollFetches(c.Context()).Err())
+			return consumer.Close
+		},
+		"during a rebalance": func(c clearing) func() { return c.beginJoin("sales", streamThread) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inClearings(t, func(c clearing) {
+				c.must(c.Servers[0].EnsureTopic(c.Context(), salesChangelog, 1))
+				c.write(c.producer, salesChangelog, "state")
+				c.joinBare("sales", streamThread).Close()
+				stop := beginRequest(c)
+				synctest.Wait()
+				stop()
+				c.clear()
+				c.holds(salesChangelog)
+			})
+		})
+	}
 }
