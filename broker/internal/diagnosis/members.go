@@ -86,6 +86,8 @@ func absentMember(f *facts) finding {
 		}
 	case m.Static:
 		do = "a static member does not leave when it closes, so start it again with the same group.instance.id"
+	case f.Type == progress.Classic:
+		do += ", at most down to group.min.session.timeout.ms of the broker, with heartbeat.interval.ms below a third of it"
 	}
 	effect := "keeps its partitions"
 	isWaiting := func(other progress.Member) bool { return other.ID != m.ID && !f.sessions[other.ID].Closed }

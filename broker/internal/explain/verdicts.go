@@ -122,7 +122,8 @@ var verdicts = map[*kerr.Error]verdict{
 	// Transactions, if their history does not show more
 	kerr.InvalidTransactionTimeout: {
 		text: "the transaction timeout is out of bounds", final: true,
-		do: "set transaction.timeout.ms of the producer to between 1 and transaction.max.timeout.ms of the broker, or raise that limit",
+		do: "keep the timeout between 1 and transaction.max.timeout.ms of the broker. If it is above that, raise the limit, or " +
+			library.LowerTransactionTimeout,
 	},
 	kerr.ProducerFenced: {text: "the producer is fenced", do: newProducer, final: true},
 	kerr.TransactionalIDAuthorizationFailed: {
@@ -133,7 +134,8 @@ var verdicts = map[*kerr.Error]verdict{
 	kerr.InvalidGroupID: {text: "the group id is empty or too long", do: "set group.id to a name of 1 to 32,767 bytes", final: true},
 	kerr.InvalidSessionTimeout: {
 		cause: "session timeout out of bounds", final: true,
-		do: "set session.timeout.ms between group.min.session.timeout.ms and group.max.session.timeout.ms of the broker",
+		do: "if the timeout is below group.min.session.timeout.ms of the broker, " + library.RaiseSessionTimeout +
+			". If it is above group.max.session.timeout.ms, lower it, and keep heartbeat.interval.ms below a third of it",
 	},
 	kerr.InconsistentGroupProtocol: {
 		text: "the consumer has no protocol in common with the group", final: true,

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/explain"
 	"github.com/oncelog/oncelog/internal/library"
@@ -116,6 +117,34 @@ func TestAWarningHasTheWordsOfTheClientsLibrary(t *testing.T) {
 			wantPhrases(t, advice, want)
 		})
 	}
+}
+
+// librdkafka does not start if only the rejected timeout is changed, and others then contradict it.
+func TestAdviceOnARejectedTimeoutNamesThoseThatDependOnIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		ask[*kmsg.JoinGroupResponse](s, "c", 1, &kmsg.JoinGroupRequest{Group: "g", SessionTimeoutMillis: 1})
+		ask[*kmsg.InitProducerIDResponse](s, "p", 1, &kmsg.InitProducerIDRequest{
+			TransactionalID: new("a"), TransactionTimeoutMillis: 1 << 30, ProducerID: -1, ProducerEpoch: -1,
+		})
+		all := s.ring.Kept()
+		for i := range all {
+			all[i].Software = "librdkafka"
+		}
+		_, text := s.summary(all, 5)
+		wantPhrases(t, text, "keep max.poll.interval.ms at least as high", "keep message.timeout.ms and socket.timeout.ms at most as high")
+	})
+}
+
+func TestAdviceToLowerTheSessionTimeoutNamesItsBounds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		s.joinAlone()
+		s.client("c").Close()
+		tick()
+		lines := explain.GroupLines(t.Context(), s.client("asks"), s.ring.Kept(), []string{"g"})
+		wantPhrases(t, strings.Join(lines, ""), "lower session.timeout.ms", "group.min.session.timeout.ms", "heartbeat.interval.ms")
+	})
 }
 
 // KafkaJS sends no software name.

@@ -40,8 +40,17 @@ func (e *Observation) Explain(name string, run int) Cause {
 		advice = andAcksAll().ReplaceAllString(advice, "")
 	case m.remedy == library.UseTransaction && traits.Has(Transacts):
 		advice = "This output is written outside the program's transactions. Write it with the transactional producer, along with the offsets."
+	case m.remedy == library.UseTransaction && traits&(Produces|Idempotent) == Produces && e.omitsIdempotence(advice):
+		advice += " A transaction needs idempotence. " + e.Explain("no-idempotence", run).Advice
 	case librdkafka && !traits.Has(Transacts) && (m.remedy == library.FinishRevoked || name == CommittedAtShutdown):
 		advice += storeByHand
 	}
 	return Cause{Name: name, Run: run, What: m.what, Advice: advice}
+}
+
+// omitsIdempotence reports whether advice makes the program's own producer transactional, and does not say that it must be idempotent.
+// With a setting such as acks=1, that producer would not start.
+func (e *Observation) omitsIdempotence(advice string) bool {
+	keepsSettings := strings.HasPrefix(advice, "Use a transaction") || e.Client == "Spring Kafka"
+	return keepsSettings && !strings.Contains(advice, "A transaction needs")
 }
