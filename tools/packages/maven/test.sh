@@ -21,9 +21,9 @@ install() {
 # depend PROJECT PAGE TITLE: adds the dependency that a page shows to a project.
 depend() {
   snippet xml "$3" "$2" >lines.xml
-  # The page names the last release. The packages of a release must be those that it names.
-  test "$VERSION" = 0.0.0-dev || grep -q "<version>$VERSION</version>" lines.xml || {
-    echo "docs/guides/$2 names another version than $VERSION: run make record-release" >&2
+  # The page names the last release. The packages of a release, and of its candidates, must be those that it names.
+  test "$VERSION" = 0.0.0-dev || grep -q "<version>${VERSION%%-*}</version>" lines.xml || {
+    echo "docs/guides/$2 names another version than ${VERSION%%-*}: run make record-release" >&2
     return 1
   }
   sed -i.old "s|<version>.*</version>|<version>$VERSION</version>|" lines.xml
