@@ -16,6 +16,8 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {fetch-depth: 0}
+      - name: Check that the commit has no later tag, whose version this run would publish
+        run: test "$(tools/release/tag.sh)" = "$GITHUB_REF_NAME"
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with: {go-version: "1.26"}
       - run: sudo apt-get update && sudo apt-get install -y debian-archive-keyring libarchive-tools # for the image and the files
@@ -70,20 +72,18 @@ jobs:
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: {name: dist, path: dist}
       - uses: pypa/gh-action-pypi-publish@dc37677b2e1c63e2034f94d8a5b11f265b73ba33 # v1.14.2
-        with: {packages-dir: dist/packages/pypi}
+        with: {packages-dir: dist/packages/pypi, skip-existing: true} # so that the job can be repeated
   npm:
     needs: build
     runs-on: ubuntu-24.04
-    permissions: {id-token: write}
+    permissions: {contents: read, id-token: write}
     steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: {name: dist, path: dist}
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with: {node-version: "24", registry-url: "https://registry.npmjs.org"}
-      - run: | # first the packages that have the programs, then the one that needs them
-          for file in $(ls -r dist/packages/npm); do
-            npm publish "./dist/packages/npm/$file" --access public --tag ${{ contains(github.ref_name, '-') && 'next' || 'latest' }}
-          done
+      - run: tools/packages/npm/publish.sh dist/packages/npm
   maven: # no release candidates: one jar with all programs uses up the free quota of Maven Central for a month
     if: ${{ !contains(github.ref_name, '-') }}
     needs: build

@@ -1,8 +1,8 @@
 // Writes the folders to pack into $packed: oncelog, which the scripts were compiled into, and one for the program of each platform.
-// npm installs only the one whose "os" and "cpu" fit.
+// npm installs only the one whose "os" and "cpu" fit. These have a scope, because npm can refuse a name like oncelog-win32-x64 as spam.
 import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 
-const { packed, BINARIES, LICENSES, VERSION: version, npm: name, repository: address } = process.env
+const { packed, BINARIES, LICENSES, VERSION: version, npm: name, npm_scope: scope, repository: address } = process.env
 const write = (file, content) => { writeFileSync(`${packed}/${file}`, JSON.stringify(content, null, 2) + '\n') }
 
 const main = JSON.parse(readFileSync('package.json', 'utf8'))
@@ -21,10 +21,10 @@ for (const [os, goos] of [['linux', 'linux'], ['darwin', 'darwin'], ['win32', 'w
     copyFileSync(source, `${packed}/${platform}/${program}`)
     copyFileSync(LICENSES, `${packed}/${platform}/${licenses}`)
     write(`${platform}/package.json`, {
-      ...common, name: `${name}-${platform}`, description: `The program of oncelog for ${os} on ${cpu}`, os: [os], cpu: [cpu],
+      ...common, name: `${scope}/${platform}`, description: `The program of oncelog for ${os} on ${cpu}`, os: [os], cpu: [cpu],
       files: [program, licenses]
     })
-    optionalDependencies[`${name}-${platform}`] = version
+    optionalDependencies[`${scope}/${platform}`] = version
   }
 }
 write('oncelog/package.json', { ...main, ...common, name, optionalDependencies })

@@ -3,11 +3,11 @@ import { join } from 'node:path'
 
 /** Returns the path of the program. It is in a package of its own for each platform, of which npm installs the one for this computer. */
 export function program(): string {
-  const own = JSON.parse(readFileSync(join(__dirname, 'package.json'), 'utf8')) as { name: string, optionalDependencies: Partial<Record<string, string>> }
+  const own = JSON.parse(readFileSync(join(__dirname, 'package.json'), 'utf8')) as { optionalDependencies: Record<string, string> }
   const platform = `${process.platform}-${process.arch}`
-  const name = `${own.name}-${platform}`
-  const version = own.optionalDependencies[name]
-  if (version === undefined) throw new Error(`oncelog has no program for ${platform}`)
+  const dependency = Object.entries(own.optionalDependencies).find(([name]) => name.endsWith(`/${platform}`))
+  if (dependency === undefined) throw new Error(`oncelog has no program for ${platform}`)
+  const [name, version] = dependency
   try {
     return require.resolve(`${name}/oncelog${process.platform === 'win32' ? '.exe' : ''}`)
   } catch (cause) {

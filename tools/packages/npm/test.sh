@@ -1,7 +1,7 @@
 #!/bin/bash
 # Called by ../test.sh: checks the source, installs the package into an empty folder as docs/guides/testing.md says, and tests it there.
 set -euo pipefail
-: "${scratch:?}" "${examples:?}" "${works:?}" "${npm:?}" "${guides:?}" # ../test.sh sets them
+: "${scratch:?}" "${examples:?}" "${works:?}" "${npm:?}" "${npm_scope:?}" "${guides:?}" # ../test.sh sets them
 cd "$(dirname "$0")"
 here=$PWD
 npx eslint .
@@ -128,9 +128,26 @@ fi
 mkdir "$scratch/published" "$scratch/half"
 cd "$scratch/published"
 npm install --silent "$npm"
-test "$(find node_modules -maxdepth 1 -name "$npm-*" | wc -l)" -eq 1
+test "$(find "node_modules/$npm_scope" -mindepth 1 -maxdepth 1 | wc -l)" -eq 1
 cd "$scratch/half"
 npm install --silent --omit=optional "$main"
-fails "npm install $npm-.*@$VERSION" npx oncelog version
+fails "npm install $npm_scope/.*@$VERSION" npx oncelog version
 npm install --silent "$main" "$own"
 npx oncelog version
+
+# Earlier releases had files of the same names, but no scope. The new files install over them.
+mkdir -p "$scratch"/upgrade/{package,project}
+cd "$scratch/upgrade"
+unscoped=$npm-$(node -p 'process.platform + "-" + process.arch')
+printf '{"name": "%s", "version": "%s"}' "$unscoped" "$VERSION" >package/package.json
+tar -czf "${own##*/}" package
+printf '{"name": "%s", "version": "%s", "optionalDependencies": {"%s": "%s"}}' "$npm" "$VERSION" "$unscoped" "$VERSION" >package/package.json
+tar -czf "${main##*/}" package
+cd project
+npm install --silent --save-dev ../*.tgz
+cp "$main" "$own" ..
+npm install --silent --save-dev ../*.tgz
+node_modules/.bin/oncelog version
+npm uninstall --silent "$unscoped" # as docs/reference/upgrades.md says
+npm ci --silent --cache "$scratch/upgrade/cache"
+node_modules/.bin/oncelog version
