@@ -1,19 +1,70 @@
 #!/bin/bash
-# docs.sh v1.2.3: puts this version and the names of the published packages into the manual, and removes what it says about the time
-# before the first release. A release that is named by a commit has no published packages, so it changes nothing.
+# docs.sh v1.2.3: puts this version and the names of the published packages into the README, the manual and the examples, and removes what
+# they say about the time before the first release. For any other name, such as that of a commit or a candidate, it changes nothing.
+# shellcheck disable=SC2016 # the backticks are Markdown
 set -euo pipefail
-[[ $1 =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]] || exit 0
-cd "$(dirname "$0")/../../docs"
-# shellcheck source=tools/release/names
-. ../tools/release/names
-pages=(guides/testing.md guides/spring.md guides/go.md)
-sed -i.old -e '/docs.sh removes this line/{N;d;}' -e '/# until the first release/d' -e '/^make -C ~\/oncelog packages/d' \
-  -e "s|~/oncelog/tools/packages/pypi|$pypi|" -e "s|\"git+https:[^\"]*/pypi\"|$pypi|" -e "s|~/oncelog/dist/packages/npm/\*.tgz|$npm|" \
-  -e 's/^Until oncelog is .* at a clone\. //' -e '/^go mod edit .* -replace /d' \
-  -e "/<artifactId>oncelog-/{n;s|<version>.*<|<version>${1#v}<|;}" "${pages[@]}"
-rm "${pages[@]/%/.old}"
+[[ $1 =~ ^v[0-9]+\.[0-9]+\.[0-9]+$ ]] || exit 0
+version=${1#v}
+cd "$(dirname "$0")/../.."
+. tools/release/names
 
-rows="| pip | \`pip install $pypi\` |\n| npm | \`npm install --save-dev $npm\` |"
-grep -q '^| pip |' install.md && rows=
-awk -v rows="$rows" '/docs.sh removes this line/ {getline; next} {print} /^\| Scoop/ && rows {print rows}' install.md >install.md.new
-mv install.md.new install.md
+# rewrite FILE COMMAND...: passes the file through the command.
+rewrite() {
+  "${@:2}" <"$1" >"$1.new"
+  mv "$1.new" "$1"
+}
+
+without_warnings() { sed '/docs.sh removes this line/{N;d;}'; }
+
+guide() {
+  without_warnings | sed -e '/# until the first release/d' -e '/^make -C ~\/oncelog packages/d' \
+    -e "s|~/oncelog/tools/packages/pypi|$pypi|" -e "s|\"git+https:[^\"]*/pypi\"|$pypi|" -e "s|~/oncelog/dist/packages/npm/\*.tgz|$npm|" \
+    -e 's/^pip can also install the package without a clone\. //' \
+    -e 's/^Until oncelog is .* at a clone\. //' -e '/^go mod edit .* -replace /d' \
+    -e "/<artifactId>oncelog-/{n;s|<version>.*<|<version>$version<|;}"
+}
+
+readme() {
+  awk -v pypi="$pypi" '
+    sub(/^You need Go/, "To build it yourself, you need Go") {
+      print "Install it into a virtual environment of Python, or [with npm, Homebrew, Docker or Go](docs/install.md), and start a broker:"
+      print "\n```sh\npip install " pypi "\noncelog dev --faults\n```\n"
+      sub(/ \(\[other ways to install\][^)]*\)\)/, "")
+    }
+    /^cd examples\/shipping$/ { next }
+    /^Install the plugin/ {
+      printf "Save the test as `test_shipping.py` in a new directory, with [`shipping.py`](examples/shipping/shipping.py) beside it. "
+    }
+    {
+      sub(/does not need `make dev`/, "needs no other broker")
+      sub(/The broker of `make dev`/, "The broker of `oncelog dev`")
+      sub(/\.\/tools\/packages\/pypi/, pypi)
+      gsub(/out\/venv/, ".venv")
+      print
+    }'
+}
+
+# packages_first moves the sections that precede "From a release" behind it, and adds pip and npm to its table.
+packages_first() {
+  without_warnings | awk -v pypi="$pypi" -v npm="$npm" '
+    /^## From a clone/ { holding = 1 }
+    /^## From a release/ { holding = 0 }
+    holding { held = held $0 "\n"; next }
+    /^## GitHub Actions/ { printf "%s", held }
+    /^\| Homebrew/ {
+      print "| pip, with Python 3.10 or later | `pip install " pypi "` |"
+      print "| npm | `npm install --save-dev " npm "`; the command is then `npx oncelog` |"
+    }
+    { print }'
+}
+
+for page in docs/guides/{testing,spring,go}.md; do rewrite "$page" guide; done
+rewrite README.md readme
+grep -q '^| npm |' docs/install.md || rewrite docs/install.md packages_first
+rewrite docs/first-steps.md sed -e 's/^\[Build the program\].* of the clone\./[Install oncelog](install.md)./' \
+  -e 's/^`make dev` starts/In a clone, &/'
+rewrite docs/concepts/how-it-works.md \
+  sed 's|^In a clone, run `make build`.* in both\.|[Install oncelog](../install.md), and open two terminals.|'
+rewrite docs/reference/platforms.md sed 's/ \*\*These workflows have not run yet\.\*\*//'
+rewrite examples/projects/README.md sed 's/^\[Install the package for Java\].*, and run this/Run this/'
+rewrite examples/projects/spring-billing/pom.xml sed "s|<oncelog.version>.*<|<oncelog.version>$version<|"

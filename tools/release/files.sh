@@ -12,10 +12,11 @@ changed=$(git status --porcelain)
 test -z "$changed" || { printf 'a release contains only committed files; commit or remove these:\n%s\n' "$changed" >&2; exit 1; }
 tag=$(tools/release/tag.sh)
 export PATH=$PWD/bin:$PATH CGO_ENABLED=0
+flags=(-trimpath -gcflags=all=-dwarf=false) # so that the tools share compiled packages with the program
 # goreleaser reads no commit in a clone without a remote. It asks for the address only, and connects to nothing.
 test -n "$(git remote)" || export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=remote.origin.url GIT_CONFIG_VALUE_0="https://github.com/$repository"
-test -n "${GORELEASER-}" || GOBIN=$PWD/bin go install "github.com/goreleaser/goreleaser/v2@$goreleaser"
-GOBIN=$PWD/bin go install -trimpath "github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@$cyclonedx"
+test -n "${GORELEASER-}" || GOBIN=$PWD/bin go install "${flags[@]}" "github.com/goreleaser/goreleaser/v2@$goreleaser"
+GOBIN=$PWD/bin go install "${flags[@]}" "github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@$cyclonedx"
 
 rm -rf dist/build dist/release; mkdir -p dist/release
 tools/release/licenses.sh collect >dist/third-party-licenses.txt

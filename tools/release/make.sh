@@ -25,12 +25,14 @@ files() {
 }
 
 # module installs the program as users of Go do, with a clone in the place of GitHub.
+# With the flags of make build, Go does not compile the dependencies again.
 module() {
   local folder
   folder=$(mktemp -d)
   git clone -q --bare . "$folder/clone"
   GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$folder/clone.insteadOf" GIT_CONFIG_VALUE_0=https://github.com/oncelog/oncelog \
-    GOPRIVATE=github.com/oncelog/oncelog GOBIN=$folder/bin go install "github.com/oncelog/oncelog/cmd/oncelog@$(git rev-parse HEAD)"
+    GOPRIVATE=github.com/oncelog/oncelog GOBIN=$folder/bin CGO_ENABLED=0 \
+    go install -trimpath -gcflags=all=-dwarf=false "github.com/oncelog/oncelog/cmd/oncelog@$(git rev-parse HEAD)"
   PATH=$folder/bin:$PATH tools/release/works.sh
   rm -rf "$folder"
 }

@@ -4,7 +4,6 @@
 package release_test
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -67,23 +66,74 @@ func startPortal(t *testing.T, states []string) string {
 	return server.URL
 }
 
-// releasedDocs runs docs.sh for the release name on a copy of the manual, and returns the directory of that copy.
-func releasedDocs(t *testing.T, name string) string {
+// texts lists what docs.sh may change.
+var texts = []string{"README.md", "docs", "examples/projects/README.md", "examples/projects/spring-billing/pom.xml"}
+
+func run(t *testing.T, command ...string) {
 	t.Helper()
-	root := t.TempDir()
-	docs, scripts := filepath.Join(root, "docs"), filepath.Join(root, "tools", "release")
-	if err := errors.Join(os.CopyFS(docs, os.DirFS("../../docs")), os.CopyFS(scripts, os.DirFS("."))); err != nil {
-		t.Fatal(err)
+	if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v:\n%s", command, err, out)
 	}
-	if out, err := exec.Command("bash", filepath.Join(scripts, "docs.sh"), name).CombinedOutput(); err != nil {
-		t.Fatalf("%v:\n%s", err, out)
-	}
-	return docs
 }
 
-func TestAReleaseNamedByACommitKeepsTheDocs(t *testing.T) {
-	if out, err := exec.Command("diff", "-r", "../../docs", releasedDocs(t, "8b5d6c7a")).CombinedOutput(); err != nil {
-		t.Fatalf("%v:\n%s", err, out)
+// releasedDocs runs docs.sh for each release name on a copy of the texts, and returns the root of that copy.
+func releasedDocs(t *testing.T, names ...string) string {
+	t.Helper()
+	root := t.TempDir()
+	for _, path := range append([]string{"tools/release"}, texts...) {
+		copyFiles(t, root, path)
+	}
+	for _, name := range names {
+		run(t, "bash", filepath.Join(root, "tools/release/docs.sh"), name)
+	}
+	return root
+}
+
+// copyFiles copies a file or a directory of the repository to the same path below root.
+func copyFiles(t *testing.T, root, path string) {
+	t.Helper()
+	source := os.DirFS("../..")
+	err := fs.WalkDir(source, path, func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		content, err := fs.ReadFile(source, name)
+		if err != nil {
+			return err
+		}
+		if err := os.MkdirAll(filepath.Join(root, filepath.Dir(name)), 0o755); err != nil {
+			return err
+		}
+		return os.WriteFile(filepath.Join(root, name), content, 0o644)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestACommitOrACandidateKeepsTheDocs(t *testing.T) {
+	run(t, "diff", "-r", releasedDocs(t), releasedDocs(t, "8b5d6c7a", "v1.2.3-rc.1"))
+}
+
+func TestASecondReleaseChangesOnlyTheVersion(t *testing.T) {
+	run(t, "diff", "-r", releasedDocs(t, "v1.3.0"), releasedDocs(t, "v1.2.3", "v1.3.0"))
+}
+
+func TestReleasedDocsBeginWithThePackages(t *testing.T) {
+	root := releasedDocs(t, "v1.2.3")
+	for page, want := range map[string]string{
+		"README.md":              `(?s)\npip install [\w-]+\n.*\nmake dev\n.*\nmake test\n.*\nSave .*\npip install [\w-]+ pytest \S+\npytest\n`,
+		"docs/install.md":        `(?s)^# Install\n\n## From a release\n\n[^#]*\| pip.*\| npm.*\n## From a clone\n.*\n## GitHub Actions\n`,
+		"docs/first-steps.md":    `\[Install oncelog\]`,
+		"docs/guides/go.md":      "sh\ngo mod tidy\n",
+		"docs/guides/testing.md": `<version>1\.2\.3<`,
+		"docs/guides/spring.md":  `<version>1\.2\.3<`,
+
+		"examples/projects/spring-billing/pom.xml": `<oncelog.version>1\.2\.3<`,
+	} {
+		if text, err := os.ReadFile(filepath.Join(root, page)); err != nil || !regexp.MustCompile(want).Match(text) {
+			t.Errorf("%s does not match %s (error: %v)", page, want, err)
+		}
 	}
 }
 
@@ -102,5 +152,45 @@ func TestReleasedDocsNeedNoClone(t *testing.T) {
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+// mockNpm keeps the published packages in the file $DIR/published. It refuses to publish one twice, or the one named $REFUSED.
+const mockNpm = `#!/bin/sh
+test "$1" != view || exec grep "^$2 " "$DIR/published"
+package=$(basename "$2" .tgz | sed 's/-1/@1/; s|^oncelog-|@oncelog/|')
+test "${package%@*}" != "$REFUSED" && ! grep "^$package " "$DIR/published" && echo "$package $6" >>"$DIR/published"
+`
+
+func TestPublishingToNpmCanBeRepeated(t *testing.T) {
+	for version, tag := range map[string]string{"1.2.3-rc.1": "next", "1.2.3": "latest"} {
+		dir := t.TempDir()
+		write := func(name, content string) {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o755); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write("npm", mockNpm)
+		run(t, "mkdir", filepath.Join(dir, "package"))
+		var all []string
+		for _, name := range []string{"@oncelog/linux-x64", "@oncelog/win32-x64", "oncelog"} {
+			write("package/package.json", fmt.Sprintf("{\n  \"name\": %q,\n  \"version\": %q\n}\n", name, version))
+			file := strings.NewReplacer("@", "", "/", "-").Replace(name) + "-" + version + ".tgz"
+			run(t, "tar", "-czf", filepath.Join(dir, file), "-C", dir, "package")
+			all = append(all, name+"@"+version+" "+tag+"\n")
+		}
+		for _, c := range []struct {
+			refused string
+			want    []string
+		}{{"@oncelog/win32-x64", all[:1]}, {"", all}, {"", all}} {
+			publish := exec.Command("../packages/npm/publish.sh", dir)
+			publish.Env = append(os.Environ(), "DIR="+dir, "REFUSED="+c.refused, "PATH="+dir+":"+os.Getenv("PATH"))
+			if out, err := publish.CombinedOutput(); (err == nil) != (c.refused == "") {
+				t.Fatalf("%+v: got %v:\n%s", c, err, out)
+			}
+			if got, err := os.ReadFile(filepath.Join(dir, "published")); err != nil || string(got) != strings.Join(c.want, "") {
+				t.Fatalf("%+v: published %q, %v", c, got, err)
+			}
+		}
 	}
 }
