@@ -27,7 +27,8 @@ guide() {
 readme() {
   awk -v pypi="$pypi" '
     sub(/^You need Go/, "To build it yourself, you need Go") {
-      print "Install it into a virtual environment of Python, or [with npm, Homebrew, Docker or Go](docs/install.md), and start a broker:"
+      print "Install it into a virtual environment of Python, or [with npm, Homebrew, Docker or Go](docs/install.md)."
+      print "Then start a broker on `localhost:9092`, with a web console on http://localhost:10092. It runs until you press Ctrl-C:"
       print "\n```sh\npip install " pypi "\noncelog dev --faults\n```\n"
       sub(/ \(\[other ways to install\][^)]*\)\)/, "")
     }
@@ -36,6 +37,7 @@ readme() {
       printf "Save the test as `test_shipping.py` in a new directory, with [`shipping.py`](examples/shipping/shipping.py) beside it. "
     }
     {
+      sub(/^This runs a broker on .*/, "This runs the same broker:")
       sub(/does not need `make dev`/, "needs no other broker")
       sub(/The broker of `make dev`/, "The broker of `oncelog dev`")
       sub(/\.\/tools\/packages\/pypi/, pypi)

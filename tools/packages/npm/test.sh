@@ -141,7 +141,8 @@ cd "$scratch/upgrade"
 unscoped=$npm-$(node -p 'process.platform + "-" + process.arch')
 printf '{"name": "%s", "version": "%s"}' "$unscoped" "$VERSION" >package/package.json
 tar -czf "${own##*/}" package
-printf '{"name": "%s", "version": "%s", "optionalDependencies": {"%s": "%s"}}' "$npm" "$VERSION" "$unscoped" "$VERSION" >package/package.json
+printf '{"name": "%s", "version": "%s", "optionalDependencies": {"%s": "%s"}}' "$npm" "$VERSION" "$unscoped" "$VERSION" \
+  >package/package.json
 tar -czf "${main##*/}" package
 cd project
 npm install --silent --save-dev ../*.tgz
