@@ -64,12 +64,17 @@ func consume(ctx context.Context, c combination) error {
 		go p.retryList(ctx, s)
 	}
 	switch {
-	case p.has(transactorVariants...):
+	case p.needsTransactor():
 		t, err := newTransactor(p)
 		if err != nil {
 			return err
 		}
+		if p.has(intervalVariants...) {
+			return p.loop(ctx, t.transactInterval)
+		}
 		return p.loop(ctx, t.handle)
+	case p.has(intervalVariants...):
+		return p.loop(ctx, p.processInterval)
 	case p.has(letterVariants...):
 		return p.loop(ctx, p.processWithLetters)
 	case p.session != nil:
@@ -135,7 +140,7 @@ func (p *consumer) connect() (err error) {
 		opts = append(opts, kgo.ConsumeTopics(inputTopic, retryTopic))
 	}
 	switch {
-	case p.is("commit", "transaction") && !p.has(transactorVariants...):
+	case p.is("commit", "transaction") && !p.needsTransactor():
 		if p.session, err = kgo.NewGroupTransactSession(append(opts, kgo.TransactionalID(group))...); err == nil {
 			p.client = p.session.Client()
 		}

@@ -2,15 +2,15 @@ package main
 
 import "slices"
 
-// A variant changes the consumer in a way that fits only a few combinations. All but "transactor", "upsert", "audit" and
-// "letter" are mistakes.
+// A variant changes the consumer in a way that fits only a few combinations. All but "transactor", "upsert", "audit",
+// "letter" and the commit intervals are mistakes.
 var (
 	rawVariants        = []string{"new-producer", "reuses-sequence", "bumps-epoch"} // library.go
 	transactorVariants = []string{                                                  // transactions.go
 		"transactor", "repeats-transaction", "no-seek", "last-offset", "offsets-outside", "shared-id", "slow-work", "long-timeout",
 		"no-generation", "ignores-send", "keeps-producer", "offsets-later",
 	}
-	variants = slices.Concat(rawVariants, transactorVariants, auditVariants, letterVariants,
+	variants = slices.Concat(rawVariants, transactorVariants, auditVariants, letterVariants, intervalVariants,
 		[]string{"acks-0", "no-idempotence", "delivers-aborted", "ignores-dead-letter", "key-of-process", "upsert"})
 )
 

@@ -37,6 +37,7 @@ type verdict struct {
 		Run        int
 		Outcome    string
 		Unfinished bool
+		Revived    bool
 		Failure    struct{ Act string }
 		Causes     []struct{ Name string }
 	}
@@ -126,6 +127,11 @@ func (v *verdict) check(c combination) error {
 	for _, e := range v.Effects {
 		if err := e.check(c.at(e.Name)); err != nil {
 			return fmt.Errorf("%w (%s)", err, e.Name)
+		}
+	}
+	for _, run := range v.Tried {
+		if run.Revived && c.has(intervalVariants...) && !c.loses() {
+			return fmt.Errorf("false alarm: the consumer is said to need a restart in run %d", run.Run)
 		}
 	}
 	return nil

@@ -24,7 +24,7 @@ var switches = []struct {
 	{"setting", []string{"safe", "acks-1", "read-uncommitted", "tv1"}},
 }
 
-// A combination has a value for each switch, by its name. A program of hazards.go, updates.go or topics.go may also have a "variant".
+// A combination has a value for each switch, by its name. It may also have a "variant"; see hazards.go.
 type combination map[string]string
 
 // String returns the values in the order of the switches, such as "one,after,retry,topic,no,one,text,none,safe".
@@ -59,6 +59,8 @@ func parse(text string) (combination, error) {
 // valid reports whether a consumer can have these switches together. What oncelog try can find is no reason here.
 func (c combination) valid() bool {
 	switch {
+	case c.has(intervalVariants...): // timers.go supports no other switches
+		return slices.Contains(intervalCommitters(), c.String())
 	case c.is("commit", "completion") && !c.is("pace", "workers"): // other programs finish their records in order
 	case c.is("commit", "transaction") && c.is("error", "no-seek", "memory"): // a session seeks back, and owns its producer
 	case c.is("records", "many") && !c.is("pace", "size", "timer"): // the others have no batch

@@ -33,6 +33,10 @@ type transactor struct {
 	noResponse chan struct{} // receives when the response to an EndTxn cannot be read
 }
 
+func (c combination) needsTransactor() bool {
+	return c.has(transactorVariants...) || c.has(intervalVariants...) && c.is("commit", "transaction")
+}
+
 func newTransactor(p *consumer) (*transactor, error) {
 	t := &transactor{consumer: p, id: group + "-" + rand.Text(), noResponse: make(chan struct{}, 1)}
 	if p.has("shared-id") {
@@ -155,10 +159,10 @@ func (t *transactor) sendOffsets(ctx context.Context, records []*kgo.Record) (er
 	return err
 }
 
-func (t *transactor) seekBack(batch []*kgo.Record) {
+func (p *consumer) seekBack(batch []*kgo.Record) {
 	first := map[int32]kgo.EpochOffset{}
 	for _, r := range slices.Backward(batch) {
 		first[r.Partition] = kgo.EpochOffset{Epoch: -1, Offset: r.Offset}
 	}
-	t.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{inputTopic: first})
+	p.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{inputTopic: first})
 }

@@ -215,7 +215,8 @@ func (b *badRun) play(ctx context.Context) error {
 }
 
 // awaitLastRecord writes the withheld last input record once the program under test is idle, and waits until the
-// program has processed it. goesOn is false if the program exits first, or needs more than half of the usual timeout.
+// program has processed it and has had time to commit. goesOn is false if the program exits first, or needs more than
+// half of the usual timeout for that record.
 func (b *badRun) awaitLastRecord(ctx context.Context) (goesOn bool, err error) {
 	half := *b.settings
 	half.Timeout /= 2
@@ -239,7 +240,11 @@ func (b *badRun) awaitLastRecord(ctx context.Context) (goesOn bool, err error) {
 			return false, err
 		}
 		if b.processed(&b.watched[len(b.watched)-1], got) {
-			return true, nil
+			_, err := b.awaitPendingCommit(within, func(context.Context) (bool, error) { return len(b.missing(got)) > 0, nil })
+			if within.Err() != nil || isLate(err) {
+				err = context.Cause(ctx)
+			}
+			return true, err
 		}
 		if late || len(b.programs) == 0 {
 			return false, nil

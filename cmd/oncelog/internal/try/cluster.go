@@ -292,7 +292,9 @@ func (c *cluster) abortOpen(ctx context.Context) error {
 	}
 	for _, t := range listed {
 		for _, b := range c.rig.Brokers() {
-			if err := b.ExpireTransaction(ctx, t.TxnID); err != nil && !errors.Is(err, kerr.NotCoordinator) {
+			err := b.ExpireTransaction(ctx, t.TxnID)
+			endedMeanwhile := errors.Is(err, kerr.InvalidTxnState)
+			if err != nil && !endedMeanwhile && !errors.Is(err, kerr.NotCoordinator) {
 				return fmt.Errorf("abort the transaction of %s: %w", t.TxnID, err)
 			}
 		}

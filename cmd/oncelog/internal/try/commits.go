@@ -2,6 +2,8 @@ package try
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,29 +26,121 @@ func (t *trial) awaitCommit(ctx context.Context) error {
 	return err
 }
 
-// awaitTimerIfMissing gives an idle program up to slowestTimer to commit its input, if results or writes are missing. An earlier
-// restart would repair a loss that this commit makes final. For a program that commits last, settle has already waited.
-func (t *trial) awaitTimerIfMissing(ctx context.Context) error {
+// awaitPendingCommit must precede each stop that is not the run's failure. It waits while the program may still commit: its
+// transaction is open, or its input is not committed and lacksResults returns true. An earlier stop would abort that
+// transaction, and the restart would repair a loss that the commit makes final.
+//
+// cutShort reports that the wait has ended although the program's timer may not have fired yet.
+func (t *trial) awaitPendingCommit(ctx context.Context, lacksResults func(context.Context) (bool, error)) (cutShort bool, err error) {
 	traffic := t.cluster.traffic
-	mayCommit := func() bool {
-		return len(t.programs) > 0 && !traffic.committed(t.cluster.ends) && !traffic.inTransaction()
-	}
-	if t.learned.CommitsLast || len(t.learned.Groups) == 0 || !mayCommit() || t.evidence().InShareGroup() {
-		return nil
-	}
-	// The program may have locked its database. If the error lasts, the final count reports it.
-	if yields, err := t.count(ctx, kgo.ReadUncommitted()); err == nil {
-		if missing, err := t.missing(ctx, yields); err != nil || len(missing)+len(t.evidence().SkippedWrites()) == 0 {
-			return err
+	fired := traffic.watch(func(l *story.Line) bool { return l.API == "OffsetCommit" })
+	for began, lacks := time.Now(), false; len(t.programs) > 0; {
+		inTransaction := t.holdsTransaction()
+		if !inTransaction {
+			if may, err := t.mayCommitOffsets(ctx); err != nil || !may {
+				return false, err
+			}
+		}
+		if t.hasWaitedForCommit(ctx, began) {
+			// A program that commits last has shown in the baseline run that its timer is shorter than the wait.
+			return !t.learned.CommitsLast && (inTransaction || !isClosed(fired)), nil
+		}
+		if !inTransaction && !lacks {
+			if lacks, err = lacksResults(ctx); err != nil || !lacks {
+				return false, err
+			}
+		}
+		// A program that goes in circles still has its timer.
+		if err := t.pause(ctx); err != nil && (!errors.Is(err, errStalled) || len(t.programs) == 0) {
+			return false, err
 		}
 	}
-	for until := time.Now().Add(slowestTimer); mayCommit() && time.Now().Before(until); {
-		if open, known, err := t.hasOpenInput(ctx); err != nil || known && !open {
-			return err
-		}
-		if err := t.pause(ctx); err != nil {
-			return err
+	return false, nil
+}
+
+// hasWaitedForCommit reports whether a wait for a commit that began at the given time must end: the program has done no new
+// work for longer than a timer takes, the wait has lasted twice that time, or the run needs the rest of its --timeout.
+func (t *trial) hasWaitedForCommit(ctx context.Context, began time.Time) bool {
+	limit := t.settings.Patience()
+	if !t.learned.CommitsLast {
+		limit = max(limit, slowestTimer)
+		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < t.timeToFinish() {
+			return true
 		}
 	}
-	return nil
+	_, circling := t.cluster.traffic.progressed()
+	return max(t.cluster.traffic.quiet(), circling) >= limit || time.Since(began) >= 2*limit
+}
+
+// timeToFinish estimates how long the run needs to stop the program, and to restart it unless it has done so.
+func (t *trial) timeToFinish() time.Duration {
+	if t.phase == rechecking {
+		return 2 * t.settings.Quiet
+	}
+	return 7*t.settings.Quiet + time.Duration(t.learned.Seconds*float64(time.Second))
+}
+
+// mayCommitOffsets reports whether the program uses the offsets of a group, and has not committed all its input.
+func (t *trial) mayCommitOffsets(ctx context.Context) (bool, error) {
+	open, known, err := t.hasOpenInput(ctx)
+	if err != nil || known {
+		return open, err
+	}
+	usesOffsets := len(t.learned.Groups) > 0 || t.learned.Kinds["OffsetFetch"] > 0
+	return usesOffsets && !t.evidence().InShareGroup(), nil
+}
+
+// lacksResults reports whether results or writes may be missing for the input that the running program has got so far.
+func (t *trial) lacksResults(ctx context.Context) (bool, error) {
+	if t.cluster.traffic.any(func(l *story.Line) bool { return l.Abort && !l.EmptyPoll }) {
+		return true, nil // The count would include the aborted records.
+	}
+	yields, err := t.count(ctx, kgo.ReadUncommitted())
+	if err != nil {
+		return true, nil // The program may have locked its database. If the error lasts, the final count reports it.
+	}
+	missing, err := t.missing(ctx, yields)
+	missing = append(missing, t.evidence().SkippedWrites()...)
+	if len(t.withheld) > 0 {
+		var written []string
+		for _, r := range t.cluster.input {
+			written = append(written, story.Identity(r.Key, r.Value))
+		}
+		missing = t.evidence().Among(missing, written)
+	}
+	return len(missing) > 0, err
+}
+
+// timeToCommit returns for how long a running instance may be silent before it ends its open transaction, or 0 if none has one.
+// It may end it by a timer, and an abort before that would be a failure that the run has not planned.
+func (t *trial) timeToCommit() time.Duration {
+	if t.holdsTransaction() {
+		return t.settings.Patience()
+	}
+	return 0
+}
+
+// holdsTransaction reports whether an instance that is not paused has a transaction that it has yet to end.
+func (t *trial) holdsTransaction() bool {
+	return slices.ContainsFunc(t.programs, func(p *program) bool { return !p.paused && t.cluster.traffic.holdsTransaction(p.number) })
+}
+
+// holdsTransaction reports whether an instance has added records or offsets to a transaction since it last started a producer,
+// and has not tried to end it. A failed write counts unless it was fenced, because a program may notice it only at its commit.
+func (t *traffic) holdsTransaction(instance int) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	ended := map[string]bool{} // by transactional id
+	for _, l := range slices.Backward(t.lines) {
+		switch {
+		case l.Program != instance || l.Txid == "":
+		case l.API == "InitProducerID":
+			return false
+		case l.API == "EndTxn", slices.Contains(l.Codes, "PRODUCER_FENCED"), slices.Contains(l.Codes, "INVALID_PRODUCER_EPOCH"):
+			ended[l.Txid] = true
+		case !ended[l.Txid] && !l.EmptyPoll:
+			return true
+		}
+	}
+	return false
 }

@@ -154,6 +154,8 @@ func (t *trial) whyLate() string {
 	inputs := strings.Join(t.settings.Inputs, " and ")
 	readNothing := inputs != "" && !traffic.any((*story.Line).HasRecords)
 	switch {
+	case t.recovery.timerPending && traffic.holdsTransaction(t.starts):
+		return fmt.Sprintf("its transaction was still open after %v. %s", within, verdict.IntervalAdvice(t.learned.Client))
 	case t.learned != nil && !t.connected(): // The baseline run has shown that the address and the login are right.
 		return fmt.Sprintf("an instance was still starting after %v, and had not connected yet. If it needs longer, use --timeout", within)
 	case t.settings.On() && !traffic.any((*story.Line).Served):
@@ -179,6 +181,8 @@ func (t *trial) whyLate() string {
 	case t.printed.worked.After(traffic.began.Add(last)):
 		return fmt.Sprintf("it still printed lines that count as results after %v. Say which ones do: --match with a regular expression "+
 			"whose first group is the key of the input record", within)
+	case traffic.quiet() > 5*t.settings.Quiet:
+		return fmt.Sprintf("it was idle after %v, but oncelog was still waiting for a result or a commit. Use a longer --timeout", within)
 	}
 	return fmt.Sprintf("it still sent requests after %v (%s), though its input has ended. "+
 		"Use a longer --timeout, or a shorter --quiet than the pause between them", within, strings.Join(busy, ", "))

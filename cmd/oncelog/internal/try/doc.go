@@ -30,7 +30,7 @@
 //	handlers.go   repeats a failure, and lets the write of the error handler fail too
 //	state.go      gives a program with state its input in parts, and restarts it in between
 //	finish.go     lets the program work to its end; progress.go and stops.go detect that it is stuck
-//	commits.go    waits for a program that commits by a timer
+//	commits.go    waits for a commit by a timer before the program is stopped
 //	effects.go    reads the results of a run; deadletters.go the dead letters of a share group
 //	observe.go    hands them to package judge; snapshot.go saves the brokers' state
 //	diagnose.go   explains why a program could not be judged, and what to do; otherinput.go if it reads another topic

@@ -44,6 +44,7 @@ func (t *trial) finish(ctx context.Context) ([]judge.Yield, error) {
 			return nil, err
 		}
 		running := len(t.programs) > 0 && !t.cluster.traffic.joining() // or else it waits for the broker
+		interrupted := t.recovery.timerPending && t.holdsTransaction()
 		if stalled && len(t.programs) > 0 {
 			t.cluster.traffic.note(t.starts, story.Stalled, "SIGTERM")
 		}
@@ -57,14 +58,17 @@ func (t *trial) finish(ctx context.Context) ([]judge.Yield, error) {
 		missing, err := t.missing(ctx, yields)
 		t.recovery.revived = !stalled && len(missing) < len(incomplete)
 		switch {
+		case err == nil && restarted && interrupted && len(missing) > 0 && t.cluster.traffic.holdsTransaction(t.starts):
+			return nil, errLate // The stop has aborted results, which are not lost.
 		case err != nil || !stalled && (restarted || len(missing) == 0):
 			return yields, err
 		case stalled && restarted && sameResults(earlier, yields):
 			return yields, t.noteStop(ctx, missing, yields)
 		}
-		if earlier = yields; running {
+		if earlier = yields; running && !interrupted {
 			incomplete = missing
 		}
+		t.recovery.waitCutShort = t.recovery.waitCutShort || t.recovery.timerPending && len(missing) > 0
 		t.phase = rechecking
 		if _, err := t.start(); err != nil {
 			return nil, err
@@ -80,9 +84,7 @@ func (t *trial) workToEnd(ctx context.Context, restarted bool) (stalled bool, er
 		t.watchProgress()
 	}
 	if len(t.withheld) > 0 { // only a later commit shows that the program has passed over a record
-		if len(t.programs) > 0 {
-			_, err = t.wait(ctx, nil)
-		}
+		err = t.finishBatch(ctx)
 		if failed := t.feedWithheld(ctx, len(t.withheld)); failed != nil {
 			return false, failed
 		}
@@ -90,20 +92,42 @@ func (t *trial) workToEnd(ctx context.Context, restarted bool) (stalled bool, er
 	if err == nil {
 		err = t.settle(ctx)
 	}
-	if err == nil && !t.control && !restarted {
-		err = t.awaitTimerIfMissing(ctx)
-	}
 	switch {
 	case errors.Is(err, errStalled):
-		return true, nil
+		stalled, err = true, nil
 	case err != nil:
-		return false, err
 	case t.control:
-		return false, t.awaitCommit(ctx)
+		err = t.awaitCommit(ctx)
 	case restarted:
-		return t.hangs(ctx)
+		stalled, err = t.hangs(ctx)
 	}
-	return false, nil
+	if err == nil {
+		err = t.awaitTimer(ctx)
+	}
+	if errors.Is(err, errStalled) {
+		return true, nil
+	}
+	return stalled, err
+}
+
+// finishBatch waits until the program is done with its input so far. A program with a timer may handle a failure only when
+// that fires, and would drop further input together with the failed records.
+func (t *trial) finishBatch(ctx context.Context) error {
+	if len(t.programs) == 0 {
+		return nil
+	}
+	commitsAtOnce := t.learned.CommitsLast && !t.learned.CommitsLate
+	if _, err := t.wait(ctx, nil); err != nil || commitsAtOnce && !t.holdsTransaction() {
+		return err
+	}
+	return t.awaitTimer(ctx)
+}
+
+// awaitTimer waits for a commit that the program may still make, and notes if that wait was cut short.
+func (t *trial) awaitTimer(ctx context.Context) error {
+	cutShort, err := t.awaitPendingCommit(ctx, t.lacksResults)
+	t.recovery.timerPending = t.recovery.timerPending || cutShort
+	return err
 }
 
 func sameResults(a, b []judge.Yield) bool {

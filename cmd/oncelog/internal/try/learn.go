@@ -112,7 +112,7 @@ func (s *session) observeWork(ctx context.Context, t *trial) (l *plan.Learned, e
 	}
 	l = &plan.Learned{Seconds: p.seconds, In: len(s.Input), Stays: t.phase != exited, NoSignals: !procgroup.HasSignals}
 	after := readLoad()
-	l.CommitsLast = p.commitsLast()
+	l.CommitsLast, l.CommitsLate = p.commitsLast(), p.commitDelay() > t.settings.Quiet/2
 	if pause := p.longestPause(); pause > t.settings.Quiet.Seconds() {
 		l.Pause = pause
 	}
@@ -157,7 +157,7 @@ func (t *trial) workWithoutFailure(ctx context.Context) (p pace, err error) {
 func (t *trial) learnRequests(l *plan.Learned, working []story.Line) {
 	traffic := t.cluster.traffic
 	l.Encrypted = traffic.encryptedServices()
-	l.ServiceSteps = plan.ServiceSteps(working, t.settings.Uses, l.Encrypted)
+	l.ServiceSteps = plan.ServiceSteps(plan.SeparateRecords(working, t.recordsByKey()), t.settings.Uses, l.Encrypted)
 	l.FirstWrites, l.Unrecognized = plan.FirstWrites(working), plan.Unrecognized(working)
 	if first := slices.IndexFunc(working, func(l story.Line) bool { return l.API == "Produce" || l.API == story.APIPost }); first >= 0 {
 		l.Startup = (working[first].Ms - working[0].Ms) / 1000
@@ -187,6 +187,15 @@ func (t *trial) learnRequests(l *plan.Learned, working []story.Line) {
 			}
 		}
 	}
+}
+
+// recordsByKey counts the input records of each key.
+func (t *trial) recordsByKey() map[string]int {
+	records := map[string]int{}
+	for _, r := range t.input {
+		records[story.Identity(r.Key, r.Value)]++
+	}
+	return records
 }
 
 // learnResults reads the outputs of the baseline run t, and stores them in l as the expected results of every run. If

@@ -17,7 +17,7 @@ import (
 // This file decides when a program has done its work. Silence is no evidence: a program may collect records until a
 // timer fires. Results and committed offsets are.
 
-// A pace is what the baseline run had shown when its results changed for the last time.
+// A pace is what the baseline run had shown when it last changed its results or ended a transaction.
 type pace struct {
 	seconds     float64       // since the run began
 	working     []story.Line  // later requests, such as those of the shutdown, are not steps for failures
@@ -32,7 +32,9 @@ type pace struct {
 func (t *trial) awaitWork(ctx context.Context) (p pace, err error) {
 	traffic := t.cluster.traffic
 	var earlier []judge.Yield
-	for first, committed := true, false; ; first = false {
+	for first, committed, open := true, false, false; ; first = false {
+		wasOpen := open
+		open = traffic.inTransaction() // only once in a round, so that no commit is missed
 		var now []judge.Yield
 		if len(t.programs) > 0 && !t.settings.IsProducer() || traffic.usedServiceWithin(t.settings.Quiet) {
 			// The program may not have created its table yet. If the error lasts, the final count reports it.
@@ -47,12 +49,12 @@ func (t *trial) awaitWork(ctx context.Context) (p pace, err error) {
 				return p, err
 			}
 		}
-		if committed = traffic.committed(t.cluster.ends); first || changed {
+		if committed = traffic.committed(t.cluster.ends); first || changed || wasOpen && !open {
 			p.seconds = time.Since(t.began).Seconds()
 			p.working, p.committed = traffic.story(), committed
 		}
 		polls := first && traffic.usedServiceWithin(t.settings.Quiet) // requests that name no record may be work
-		if len(t.programs) == 0 || !changed && !polls && (t.isComplete(now) || traffic.quiet() >= t.settings.Patience()) {
+		if len(t.programs) == 0 || !changed && !polls && (!open && t.isComplete(now) || traffic.quiet() >= t.settings.Patience()) {
 			p.results = now
 			return p, nil
 		}
@@ -143,6 +145,22 @@ func (p *pace) commitsLast() bool {
 	return false
 }
 
+// commitDelay returns the time from the program's last work to its last commit, or 0 if no commit followed.
+func (p *pace) commitDelay() time.Duration {
+	var worked, committed float64
+	for i := range p.working {
+		switch l := &p.working[i]; {
+		case l.IsWork():
+			worked = max(l.Ms, l.AnsweredMs)
+		case (l.Commits() || l.API == "EndTxn") && !l.EmptyPoll:
+			committed = l.Ms
+		case l.HasRecords(): // work on a file sends no request
+			worked = max(worked, l.AnsweredMs)
+		}
+	}
+	return time.Duration(max(committed-worked, 0) * float64(time.Millisecond))
+}
+
 // writtenAtShutdown returns the outputs that have results in final, but had none while the program was running.
 func (p *pace) writtenAtShutdown(final []judge.Yield, topics []string) (names []string) {
 	for i := range final {
@@ -227,26 +245,6 @@ func (t *trial) silence(yields []judge.Yield) time.Duration {
 		return max(pause, t.settings.Patience())
 	}
 	return pause
-}
-
-// timeToCommit returns for how long a running instance may be silent before it ends its open transaction, or 0 if none has one.
-// An engine ends it by a timer, and an abort before that would be a failure that the run has not planned.
-func (t *trial) timeToCommit() time.Duration {
-	lines := t.cluster.traffic.story()
-	if slices.ContainsFunc(t.programs, func(p *program) bool { return !p.paused && holdsTransaction(lines, p.number) }) {
-		return t.settings.Patience()
-	}
-	return 0
-}
-
-// holdsTransaction reports whether the last transactional request of an instance is a write that succeeded.
-func holdsTransaction(lines []story.Line, instance int) bool {
-	for _, l := range slices.Backward(lines) {
-		if l.Program == instance && l.Txid != "" {
-			return l.API == "Produce" && len(l.Codes) == 0
-		}
-	}
-	return false
 }
 
 // usualPause returns for how long the program may be silent amid its work, with a margin. It is 0 in the baseline run,

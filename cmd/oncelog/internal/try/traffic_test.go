@@ -149,11 +149,14 @@ func TestOnlyAnInstanceThatCanStillCommitHoldsATransaction(t *testing.T) {
 	}{
 		"it polls":             {story.Line{Program: 2, API: "Fetch"}, true},
 		"another one commits":  {story.Line{Program: 1, API: "EndTxn", Txid: "other"}, true},
+		"it adds its offsets":  {story.Line{Program: 2, API: "TxnOffsetCommit", Txid: "bank"}, true},
+		"a write fails":        {story.Line{Program: 2, API: "Produce", Txid: "bank", Codes: []string{"RECORD_LIST_TOO_LARGE"}}, true},
+		"it commits another":   {story.Line{Program: 2, API: "EndTxn", Txid: "other"}, true},
 		"it commits":           {story.Line{Program: 2, API: "EndTxn", Txid: "bank"}, false},
 		"it starts a producer": {story.Line{Program: 2, API: "InitProducerID", Txid: "new"}, false},
 		"it is fenced":         {story.Line{Program: 2, API: "Produce", Txid: "bank", Codes: []string{"INVALID_PRODUCER_EPOCH"}}, false},
 	} {
-		if got := holdsTransaction([]story.Line{write, c.next}, 2); got != c.want {
+		if got := (&traffic{lines: []*story.Line{&write, &c.next}}).holdsTransaction(2); got != c.want {
 			t.Errorf("after a write, %s: got %v, want %v", name, got, c.want)
 		}
 	}

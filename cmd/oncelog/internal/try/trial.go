@@ -100,12 +100,14 @@ type failureState struct {
 
 // A recoveryState tracks the program after the failure.
 type recoveryState struct {
-	begun       bool      // the failure has ended, and the program must make progress
-	since       time.Time // when the failure ended
-	fruitless   int       // consecutive exits without progress
-	stepsAtExit int       // the progress at the last exit
-	stopped     *judge.Stop
-	revived     bool // Run.Revived
+	begun        bool      // the failure has ended, and the program must make progress
+	since        time.Time // when the failure ended
+	fruitless    int       // consecutive exits without progress
+	stepsAtExit  int       // the progress at the last exit
+	stopped      *judge.Stop
+	revived      bool // Run.Revived
+	timerPending bool // a wait for a commit ended before the program's timer may have fired
+	waitCutShort bool // Run.WaitCutShort
 }
 
 // A phase is the stage of a run. A run starts in one of the first two, and continues as follows:
@@ -229,6 +231,9 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 		mayClean := !cleaned && t.learned != nil && blocked
 		if mayClean && quiet > t.timeToCommit() {
 			cleaned = true
+			if t.holdsTransaction() && !t.learned.CommitsLast { // The abort may make the program restart.
+				t.recovery.waitCutShort = true
+			}
 			err := errors.Join(t.cluster.abortOpen(ctx), t.cluster.removeMembers(ctx, t.cluster.traffic.staleMembers()))
 			if err != nil {
 				return false, err
@@ -313,7 +318,7 @@ func (t *trial) quietPeriod(toCome bool) time.Duration {
 	case t.phase == rechecking && (len(t.settings.Inputs) == 0 || t.cluster.traffic.any(hasRecords)): // it may still work on them
 		return 5 * quiet
 	case toCome:
-		return 3*quiet + t.usualPause()
+		return max(3*quiet+t.usualPause(), t.timeToCommit())
 	case t.cluster.traffic.any(func(l *story.Line) bool { return l.Change == story.Resumed }): // a zombie may first have to reconnect
 		return 3 * quiet
 	case wrote < t.learned.Written:

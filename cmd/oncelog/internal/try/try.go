@@ -213,15 +213,19 @@ func (s *session) laterTrial(dir string) *trial {
 	return t
 }
 
-// extraTime returns how long the failure f extends the timeout of its run. An outage extends only the default timeout.
-func (t *trial) extraTime(f plan.Failure) time.Duration {
+// extraTime returns how long the failure f and the waits for commits extend the timeout of a run.
+// An outage extends only the default timeout.
+func (t *trial) extraTime(f plan.Failure) (extra time.Duration) {
+	if t.learned.CommitsLate || t.learned.Kinds["EndTxn"] > 0 { // The run may wait after the failure, the retry and the withheld input.
+		extra = 3 * t.settings.Patience()
+	}
 	switch {
 	case f.Act == plan.LongPause:
-		return t.learned.LongPause()
+		extra += t.learned.LongPause()
 	case f.Kind().Long && t.settings.TimeoutIsLeast:
-		return t.settings.Outage()
+		extra += t.settings.Outage()
 	}
-	return 0
+	return extra
 }
 
 // runOne runs the program with the failure f, as run n with its files in dir, and returns the judged run.
@@ -280,6 +284,7 @@ func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure)
 	}
 	r.Outlasted, r.Outage = t.failure.outlasted > 0, t.failure.outlasted.Seconds()
 	r.Revived = t.recovery.revived && !f.Kind().Long // after a long outage, a back-off may pause for as long again
+	r.WaitCutShort = t.recovery.waitCutShort
 	if t.failure.noCommit {
 		r.What = fmt.Sprintf("killed while %s was under way, after %.0f s without a commit", f.Step, (autoCommit + t.usualPause()).Seconds())
 	}

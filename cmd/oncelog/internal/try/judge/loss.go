@@ -139,10 +139,15 @@ func (l *loss) abortedLastWrite() bool {
 	return l.has(func(o *story.Line) bool { return o.Abort && o.Txid == w.Txid && o.Program == w.Program && o.Ms > w.Ms })
 }
 
+// skippedAfterRetries reports whether the record was delivered again, and then committed outside a transaction.
+func (l *loss) skippedAfterRetries() bool {
+	return l.redelivered(l.key) && l.commit != nil && l.commit.Txid == "" && l.commit.Ms > l.work[len(l.work)-1].Ms
+}
+
 // inWrite recognizes a Produce request whose failure the program did not notice, or accepted.
 func (l *loss) inWrite() string {
 	switch {
-	case !slices.Contains(l.Outputs, l.effect), l.inGroup() && l.abortedLastWrite():
+	case !slices.Contains(l.Outputs, l.effect), l.inGroup() && l.abortedLastWrite() && !l.skippedAfterRetries():
 		return ""
 	case l.assumedStored(l.work, l.commit):
 		return "acks"

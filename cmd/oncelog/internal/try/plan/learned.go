@@ -33,6 +33,7 @@ type Learned struct {
 
 	Pause       float64                `json:"pause,omitempty"`        // the longest time before a result, in seconds, if above --quiet
 	CommitsLast bool                   `json:"commits_last,omitempty"` // when it has committed all its input, its work is done
+	CommitsLate bool                   `json:"commits_late,omitempty"` // it pauses between its work and its commit, as for a timer
 	Groups      []string               `json:"groups,omitempty"`       // that it joins
 	Places      map[string]match.Place `json:"places,omitempty"`       // by output; without one, the first key in a result counts
 	Remarks     []string               `json:"remarks,omitempty"`      // sentences on the above, and on records without a result

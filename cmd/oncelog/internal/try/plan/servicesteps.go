@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 
@@ -65,6 +66,30 @@ func ServiceSteps(lines []story.Line, services, encrypted []string) (all []Servi
 		}
 	}
 	return all
+}
+
+// SeparateRecords returns a copy of lines in which the records of one key have different names, so that the plan does not take
+// them for one record with many writes. records has their number for each key. The requests for a key at a service are divided
+// evenly among its records, unless there are fewer requests than records, as with batches.
+func SeparateRecords(lines []story.Line, records map[string]int) []story.Line {
+	type work struct{ service, key string }
+	requests := map[work][]int{}
+	for i := range lines {
+		if l := &lines[i]; l.Record != "" && isStepAt(l, l.Service) {
+			of := work{l.Service, l.Record}
+			requests[of] = append(requests[of], i)
+		}
+	}
+	lines = slices.Clone(lines)
+	for of, indexes := range requests {
+		if len(indexes) < records[of.key] {
+			continue
+		}
+		for nth, i := range indexes {
+			lines[i].Record = fmt.Sprint(of.key, " ", nth*records[of.key]/len(indexes))
+		}
+	}
+	return lines
 }
 
 func isStepAt(l *story.Line, service string) bool {

@@ -80,3 +80,22 @@ func TestWhereWritesBeginAndEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestTheStepsDoNotDependOnTheOrderOfTheKeys(t *testing.T) {
+	for _, work := range []string{"BEGIN INSERT:? COMMIT", "BEGIN SELECT:? INSERT:? COMMIT BEGIN INSERT:? COMMIT", "SET:? GET:? SET:?"} {
+		stepsFor := func(keys string) []ServiceStep {
+			script, records := "", map[string]int{}
+			for key := range strings.SplitSeq(keys, "") {
+				script += " " + strings.ReplaceAll(work, "?", key)
+				records[key]++
+			}
+			return ServiceSteps(SeparateRecords(requestsOf(script), records), []string{"DB"}, nil)
+		}
+		want := stepsFor("abcdef")
+		for _, keys := range []string{"aaaabb", "aabbaa", "ababab", "abbbbb", "aaaaaa"} {
+			if got := stepsFor(keys); !slices.Equal(got, want) {
+				t.Errorf("%s for the keys %s: got %v, want %v", work, keys, got, want)
+			}
+		}
+	}
+}

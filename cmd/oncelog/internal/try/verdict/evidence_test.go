@@ -30,6 +30,7 @@ func TestAGuaranteeNeedsEvidence(t *testing.T) {
 		"only a loss":         {before, func(r *Result) { r.Tried[0].Effects = lost }, "cannot tell", workNotHit, ""},
 		"shortened":           {before, func(r *Result) { r.Planned = 9 }, "effectively-once so far", shortened, "at-least-once"},
 		"short, but enough":   {before | after, func(r *Result) { r.Planned = 9 }, "effectively-once so far", "", all},
+		"a wait cut short":    {before | after, func(r *Result) { r.Tried[0].WaitCutShort = true }, "effectively-once so far", "", all},
 		"a missed failure":    {before | after, func(r *Result) { r.Tried[0].Outcome = Missed }, "cannot tell", workNotHit, ""},
 		"a cache":             {before | after, func(r *Result) { r.Learned.AtShutdown = []string{"out"} }, "cannot tell", writesAtShutdown, ""},
 		"an old file":         {before | after, file, "cannot tell", oldResults, "at-most-once"},

@@ -76,7 +76,7 @@ type Effect struct {
 	Uncommitted int           `json:"doubled_uncommitted,omitempty"` // runs in which only readers of uncommitted records find some twice
 	LostRun     int           `json:"lost_run,omitempty"`            // the likeliest and simplest run with a loss; 0 if none
 	DoubledRun  int           `json:"doubled_run,omitempty"`         // the simplest run with a duplicate; 0 if none
-	Open        []judge.Harm  `json:"open,omitempty"`                // harms that were not seen, but that an untried failure could cause
+	Open        []judge.Harm  `json:"open,omitempty"`                // harms that were not seen, but that the runs do not rule out
 	Cause       string        `json:"cause,omitempty"`               // the name of the first cause, such as "commit-before-work"
 	Causes      []judge.Cause `json:"causes,omitempty"`              // with the advice, the loss first
 
@@ -115,6 +115,9 @@ type Run struct {
 	Outlasted  bool          `json:"outlasted,omitempty"`  // the program was not done with its input when a long outage ended
 	Outage     float64       `json:"outage,omitempty"`     // the seconds that it had lasted then
 	Revived    bool          `json:"revived,omitempty"`    // the program kept running, but went on only after oncelog had restarted it
+
+	// Results were missing, and oncelog restarted the program or aborted its transaction although it might still have committed.
+	WaitCutShort bool `json:"wait_cut_short,omitempty"` // so the run is no evidence against a loss
 
 	Single    bool                `json:"-"` // a second instance could not run
 	Unstable  map[string][]string `json:"-"` // of the control run, for Learned

@@ -193,7 +193,8 @@ func (e *Effect) CausesIn(run int) []judge.Cause {
 }
 
 // LeaveOpen sets r.Untried to the number of planned failures that were not tried. If there are any, it adds to each
-// output's Open the harms (losses, duplicates) that were not seen but are still possible.
+// output's Open the harms (losses, duplicates) that were not seen but are still possible. A wait that was cut short
+// leaves a loss open too.
 func (r *Result) LeaveOpen() {
 	r.Untried = r.Planned
 	for i := range r.Tried {
@@ -201,16 +202,13 @@ func (r *Result) LeaveOpen() {
 			r.Untried--
 		}
 	}
-	if r.Untried <= 0 {
-		r.Untried = 0
-		return
-	}
+	r.Untried = max(r.Untried, 0)
 	for i := range r.Effects {
 		e := &r.Effects[i]
-		if e.Lost == 0 {
+		if e.Lost == 0 && r.Untried+len(r.cutWaits()) > 0 {
 			e.Open = append(e.Open, judge.Lost)
 		}
-		if e.Doubled == 0 {
+		if e.Doubled == 0 && r.Untried > 0 {
 			e.Open = append(e.Open, judge.Doubled)
 		}
 	}

@@ -80,6 +80,9 @@ func (r *Run) Result() string {
 	if r.Revived {
 		all = append(all, "the program went on only after a restart")
 	}
+	if r.WaitCutShort {
+		all = append(all, "no commit came in time, so a restart may have hidden a loss")
+	}
 	if r.Unfinished {
 		all = append(all, r.Problem)
 	}

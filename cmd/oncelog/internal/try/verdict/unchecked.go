@@ -141,7 +141,25 @@ func (r *Result) setupGaps() (all []gap) {
 			"No run made two transactions commit in another order than that of their ids. " +
 				"An outbox relay that reads only the rows above the last id that it has sent skips the later one."})
 	}
-	return slices.Concat(all, r.serviceErrorGaps(), r.pauseGaps(), r.callGaps())
+	return slices.Concat(all, r.timerGaps(), r.serviceErrorGaps(), r.pauseGaps(), r.callGaps())
+}
+
+// cutWaits returns the runs of the verdict in which oncelog did not wait for a commit that could have lost records.
+func (r *Result) cutWaits() []Run {
+	return slices.DeleteFunc(slices.Clone(r.Tried), func(one Run) bool { return !one.Judged() || !one.WaitCutShort })
+}
+
+// timerGaps returns the losses that such runs may have hidden, unless other runs have shown a loss in each output.
+func (r *Result) timerGaps() []gap {
+	runs := r.cutWaits()
+	if len(runs) == 0 || !slices.ContainsFunc(r.Effects, func(e Effect) bool { return e.Lost == 0 }) {
+		return nil
+	}
+	count := protocol.Count(len(runs), "run")
+	return []gap{{"losses in " + count + " in which no commit came in time (shorten the commit interval)",
+		fmt.Sprintf("In %s, such as run %d, results were missing, and no commit came while oncelog waited. "+
+			"A restart may have repaired a loss that a later commit would have made final. %s",
+			count, runs[0].N, IntervalAdvice(r.Learned.Client))}}
 }
 
 // pauseGaps returns the long pauses that were left out, or were shorter than the session timeout.

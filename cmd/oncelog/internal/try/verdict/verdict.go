@@ -58,7 +58,7 @@ func (r *Result) RejectBaseline(causes []judge.Cause) error {
 }
 
 // Unproven returns a sentence on why the expected guarantee is not proven, because untried failures could still break
-// it or a value differs. It returns "" otherwise.
+// it, a wait was cut short, or a value differs. It returns "" otherwise.
 func (r *Result) Unproven(expected Guarantee) string {
 	for i := range r.Effects {
 		e := &r.Effects[i]
@@ -66,9 +66,13 @@ func (r *Result) Unproven(expected Guarantee) string {
 			return fmt.Sprintf("%s differs in run %d, where a record was delivered again. If the value may change, use --ignore.",
 				e.Name, e.DiffersRun)
 		}
-		if slices.ContainsFunc(e.Open, expected.forbids) {
-			return r.Shortfall()
+		if !slices.ContainsFunc(e.Open, expected.forbids) {
+			continue
 		}
+		if gaps := r.timerGaps(); len(gaps) > 0 && expected.forbids(judge.Lost) {
+			return gaps[0].text
+		}
+		return r.Shortfall()
 	}
 	return ""
 }
