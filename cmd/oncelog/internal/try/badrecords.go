@@ -101,6 +101,9 @@ func (b *badRun) run(ctx context.Context) (*verdict.BadRecords, error) {
 		return nil, err
 	}
 	advise(r, b.bad(), offsetsAtCrashes(b.cluster.traffic.story()))
+	if b.recovery.waitCutShort && len(b.missing(got)) == 0 {
+		r.What += " But no commit came in time, so a restart may have hidden a loss of good records."
+	}
 	if b.tombstone {
 		r.Advice = tombstoneAdvice(r)
 	}
@@ -240,10 +243,12 @@ func (b *badRun) awaitLastRecord(ctx context.Context) (goesOn bool, err error) {
 			return false, err
 		}
 		if b.processed(&b.watched[len(b.watched)-1], got) {
-			_, err := b.awaitPendingCommit(within, func(context.Context) (bool, error) { return len(b.missing(got)) > 0, nil })
+			lacks := len(b.missing(got)) > 0
+			cutShort, err := b.awaitPendingCommit(within, func(context.Context) (bool, error) { return lacks, nil })
 			if within.Err() != nil || isLate(err) {
-				err = context.Cause(ctx)
+				cutShort, err = true, context.Cause(ctx)
 			}
+			b.recovery.waitCutShort = b.recovery.waitCutShort || cutShort && lacks
 			return true, err
 		}
 		if late || len(b.programs) == 0 {

@@ -15,6 +15,9 @@ import (
 // other clients.
 const slowestTimer = 11 * time.Second
 
+// errOpenTransaction ends a run whose missing results were in a transaction that the program might still have committed.
+var errOpenTransaction = errors.New("the program's transaction was still open at the end of the run. Shorten its commit interval")
+
 // awaitCommit waits up to slowestTimer for an offset commit, if the program under test is running, is in a group and
 // has never committed. Most clients commit on a timer whose interval is longer than a run.
 func (t *trial) awaitCommit(ctx context.Context) error {
@@ -42,8 +45,7 @@ func (t *trial) awaitPendingCommit(ctx context.Context, lacksResults func(contex
 			}
 		}
 		if t.hasWaitedForCommit(ctx, began) {
-			// A program that commits last has shown in the baseline run that its timer is shorter than the wait.
-			return !t.learned.CommitsLast && (inTransaction || !isClosed(fired)), nil
+			return t.mayAwaitTimer() && (inTransaction || !isClosed(fired)), nil
 		}
 		if !inTransaction && !lacks {
 			if lacks, err = lacksResults(ctx); err != nil || !lacks {
@@ -70,6 +72,27 @@ func (t *trial) hasWaitedForCommit(ctx context.Context, began time.Time) bool {
 	}
 	_, circling := t.cluster.traffic.progressed()
 	return max(t.cluster.traffic.quiet(), circling) >= limit || time.Since(began) >= 2*limit
+}
+
+// mayAwaitTimer reports whether a program that has not committed in time may be waiting for a slower timer, instead of hanging.
+// A prompt commit in the baseline run does not rule that out, because a full batch may have caused it.
+func (t *trial) mayAwaitTimer() bool {
+	inTransaction := t.holdsTransaction()
+	if !inTransaction && !t.learned.CommitsLast {
+		return true
+	}
+	_, circling := t.cluster.traffic.progressed()
+	for _, l := range slices.Backward(t.cluster.traffic.story()) {
+		switch {
+		case inTransaction && l.API == "AddOffsetsToTxn": // TxnOffsetCommit would have followed at once
+			return false
+		case l.API == "EndTxn", l.Commits(), l.Change == story.Started:
+			return inTransaction || l.Abort && circling == 0 // The next commit may pass over the aborted records.
+		case !inTransaction && l.IsWork():
+			return l.OK() && !l.Failed() && circling == 0
+		}
+	}
+	return inTransaction
 }
 
 // timeToFinish estimates how long the run needs to stop the program, and to restart it unless it has done so.
@@ -140,6 +163,18 @@ func (t *traffic) holdsTransaction(instance int) bool {
 			ended[l.Txid] = true
 		case !ended[l.Txid] && !l.EmptyPoll:
 			return true
+		}
+	}
+	return false
+}
+
+// abortedLast reports whether the last transaction that the program has ended, apart from empty ones, was aborted.
+func (t *traffic) abortedLast() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, l := range slices.Backward(t.lines) {
+		if l.API == "EndTxn" && !l.EmptyPoll {
+			return l.Abort
 		}
 	}
 	return false

@@ -57,9 +57,11 @@ func (t *trial) finish(ctx context.Context) ([]judge.Yield, error) {
 		}
 		missing, err := t.missing(ctx, yields)
 		t.recovery.revived = !stalled && len(missing) < len(incomplete)
+		abortedResults := interrupted && len(missing) > 0 && t.cluster.traffic.holdsTransaction(t.starts)
 		switch {
-		case err == nil && restarted && interrupted && len(missing) > 0 && t.cluster.traffic.holdsTransaction(t.starts):
-			return nil, errLate // The stop has aborted results, which are not lost.
+		case err == nil && restarted && !stalled && abortedResults:
+			t.recovery.waitCutShort = true
+			return nil, errOpenTransaction
 		case err != nil || !stalled && (restarted || len(missing) == 0):
 			return yields, err
 		case stalled && restarted && sameResults(earlier, yields):
@@ -83,9 +85,12 @@ func (t *trial) workToEnd(ctx context.Context, restarted bool) (stalled bool, er
 	if !t.control && t.canRestart() {
 		t.watchProgress()
 	}
-	if len(t.withheld) > 0 { // only a later commit shows that the program has passed over a record
-		err = t.finishBatch(ctx)
-		if failed := t.feedWithheld(ctx, len(t.withheld)); failed != nil {
+	for len(t.withheld) > 0 { // only a later commit shows that the program has passed over a record
+		n := len(t.withheld)
+		if err = t.finishBatch(ctx); err == nil && t.cluster.traffic.abortedLast() && !t.holdsTransaction() {
+			n = (n + 1) / 2 // The next transaction may fail too, because of the sequence numbers of the aborted one.
+		}
+		if failed := t.feedWithheld(ctx, n); failed != nil {
 			return false, failed
 		}
 	}
@@ -102,7 +107,7 @@ func (t *trial) workToEnd(ctx context.Context, restarted bool) (stalled bool, er
 		stalled, err = t.hangs(ctx)
 	}
 	if err == nil {
-		err = t.awaitTimer(ctx)
+		err = t.awaitTimer(ctx, t.lacksResults)
 	}
 	if errors.Is(err, errStalled) {
 		return true, nil
@@ -116,16 +121,23 @@ func (t *trial) finishBatch(ctx context.Context) error {
 	if len(t.programs) == 0 {
 		return nil
 	}
-	commitsAtOnce := t.learned.CommitsLast && !t.learned.CommitsLate
-	if _, err := t.wait(ctx, nil); err != nil || commitsAtOnce && !t.holdsTransaction() {
+	if _, err := t.wait(ctx, nil); err != nil {
 		return err
 	}
-	return t.awaitTimer(ctx)
+	if commitsAtOnce := t.learned.CommitsLast && !t.learned.CommitsLate; commitsAtOnce && !t.holdsTransaction() {
+		return nil
+	}
+	return t.awaitTimer(ctx, func(ctx context.Context) (bool, error) {
+		if t.cluster.traffic.abortedLast() { // It has handled the failure.
+			return false, nil
+		}
+		return t.lacksResults(ctx)
+	})
 }
 
 // awaitTimer waits for a commit that the program may still make, and notes if that wait was cut short.
-func (t *trial) awaitTimer(ctx context.Context) error {
-	cutShort, err := t.awaitPendingCommit(ctx, t.lacksResults)
+func (t *trial) awaitTimer(ctx context.Context, lacksResults func(context.Context) (bool, error)) error {
+	cutShort, err := t.awaitPendingCommit(ctx, lacksResults)
 	t.recovery.timerPending = t.recovery.timerPending || cutShort
 	return err
 }

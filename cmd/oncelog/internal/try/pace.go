@@ -138,7 +138,8 @@ func (p *pace) longestPause() (longest float64) {
 // commitsLast reports whether the program committed all its input, and did no work after that.
 func (p *pace) commitsLast() bool {
 	for _, l := range slices.Backward(p.working) {
-		if l.IsWork() || l.Commits() && !l.EmptyPoll {
+		commits := l.Commits() || l.API == "EndTxn" && !l.Abort // librdkafka may send its offsets before its last records
+		if l.IsWork() || commits && !l.EmptyPoll {
 			return !l.IsWork() && p.committed && !p.commitEarly
 		}
 	}

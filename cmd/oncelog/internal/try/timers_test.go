@@ -16,10 +16,13 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 )
 
-func init() { programs["transacts by timer"], programs["commits hourly"] = transactsByTimer, commitsHourly }
+func init() {
+	programs["transacts by timer"], programs["commits hourly"] = transactsByTimer, commitsHourly
+}
 
 // transactsByTimer is a test program that writes each receipt at once, and ends its transaction 3 s after the first one.
-// If os.Args[3] is "forget", it passes over the records of an aborted transaction.
+// If os.Args[3] is "forget", it passes over the records of an aborted transaction. After a rejected write, the next
+// transaction fails too, as it can with librdkafka.
 func transactsByTimer(ctx context.Context) error {
 	s, err := kgo.NewGroupTransactSession(withBrokers([]kgo.Opt{kgo.TransactionalID("payments")})...)
 	if err != nil {
@@ -30,7 +33,7 @@ func transactsByTimer(ctx context.Context) error {
 		forgotten := func(r *kgo.Record) bool { return os.Args[3] == "forget" && seen[string(r.Key)] }
 		return slices.DeleteFunc(s.PollFetches(ctx).Records(), forgotten)
 	}
-	for {
+	for rejected := false; ; {
 		orders := poll(ctx)
 		if len(orders) == 0 {
 			continue
@@ -44,9 +47,10 @@ func transactsByTimer(ctx context.Context) error {
 			}
 		}
 		cancel()
-		if _, err := s.End(ctx, failed == nil); err != nil {
+		if _, err := s.End(ctx, kgo.TransactionEndTry(failed == nil && !rejected)); err != nil {
 			return err
 		}
+		rejected = failed != nil
 	}
 }
 
@@ -93,5 +97,35 @@ func TestAWaitThatIsCutShortLeavesALossOpen(t *testing.T) {
 	if why := r.Unproven(verdict.AtLeastOnce); !strings.Contains(why, "such as run 2") || r.Fails(verdict.AtLeastOnce) != "" {
 		t.Errorf("--expect holds only so far because %q", why)
 		tell(t, r)
+	}
+}
+
+// The program has committed at once in the baseline run, perhaps because its batch was full.
+func TestAHangingProgramWaitsForNoTimer(t *testing.T) {
+	requests := map[string]story.Line{
+		"write":     {API: "Produce"},
+		"failure":   {API: "Produce", Codes: []string{"RECORD_LIST_TOO_LARGE"}},
+		"commit":    {API: "OffsetCommit"},
+		"txn-write": {API: "Produce", Txid: "x"},
+		"add":       {API: "AddOffsetsToTxn", Txid: "x"},
+		"offsets":   {API: "TxnOffsetCommit", Txid: "x"},
+		"abort":     {API: "EndTxn", Txid: "x", Abort: true},
+		"end":       {API: "EndTxn", Txid: "x"},
+	}
+	for script, want := range map[string]bool{
+		"failure write": true, "write failure": false, "write commit": false,
+		"txn-write": true, "txn-write add offsets": true, "add offsets end txn-write": true,
+		"txn-write add": false, "add txn-write": false, "txn-write end": false, "txn-write abort": true,
+	} {
+		traffic := newTraffic()
+		for name := range strings.FieldsSeq(script) {
+			l := requests[name]
+			l.Program, l.AnsweredMs = 1, 1
+			traffic.lines = append(traffic.lines, &l)
+		}
+		run := &trial{cluster: &cluster{traffic: traffic}, learned: &plan.Learned{CommitsLast: true}, programs: []*program{{number: 1}}}
+		if got := run.mayAwaitTimer(); got != want {
+			t.Errorf("after %q, the program may wait for its timer: %t, want %t", script, got, want)
+		}
 	}
 }

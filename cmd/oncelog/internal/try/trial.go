@@ -231,7 +231,7 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 		mayClean := !cleaned && t.learned != nil && blocked
 		if mayClean && quiet > t.timeToCommit() {
 			cleaned = true
-			if t.holdsTransaction() && !t.learned.CommitsLast { // The abort may make the program restart.
+			if t.holdsTransaction() && t.mayAwaitTimer() { // The abort may make the program restart.
 				t.recovery.waitCutShort = true
 			}
 			err := errors.Join(t.cluster.abortOpen(ctx), t.cluster.removeMembers(ctx, t.cluster.traffic.staleMembers()))

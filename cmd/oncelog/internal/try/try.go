@@ -260,6 +260,8 @@ func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure)
 		r.Diverged = true
 	case errors.Is(err, errUnplanned):
 		r.Outcome, r.Problem = verdict.Missed, err.Error()
+	case errors.Is(err, errOpenTransaction):
+		r.Outcome, r.Problem = verdict.Untried, err.Error()
 	case errors.Is(err, errSingle):
 		r.Outcome, r.Problem = verdict.Untried, err.Error()
 		r.Single = true

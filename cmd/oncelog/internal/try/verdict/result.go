@@ -149,5 +149,5 @@ const (
 	Missed  Outcome = "missed"  // the program did not reach the step, so nothing failed
 	Crashed Outcome = "crashed" // the program failed for a reason of its own
 	Late    Outcome = "late"    // it did not finish in time
-	Untried Outcome = "untried" // the budget was used up, or the failure is not possible with this program
+	Untried Outcome = "untried" // the budget was used up, or the failure cannot be tried with this program
 )

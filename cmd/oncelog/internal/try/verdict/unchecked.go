@@ -146,7 +146,7 @@ func (r *Result) setupGaps() (all []gap) {
 
 // cutWaits returns the runs of the verdict in which oncelog did not wait for a commit that could have lost records.
 func (r *Result) cutWaits() []Run {
-	return slices.DeleteFunc(slices.Clone(r.Tried), func(one Run) bool { return !one.Judged() || !one.WaitCutShort })
+	return slices.DeleteFunc(slices.Clone(r.Tried), func(one Run) bool { return !one.WaitCutShort || one.Beside || one.Failure.Act == plan.Nothing })
 }
 
 // timerGaps returns the losses that such runs may have hidden, unless other runs have shown a loss in each output.
