@@ -45,6 +45,16 @@ func startBilling(t *testing.T, server *brokertest.Server) (stop func()) {
 	}
 }
 
+func connect(t *testing.T, server *brokertest.Server, options ...kgo.Opt) *kgo.Client {
+	t.Helper()
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(server.Address()), kgo.Dialer(server.Dial))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	return client
+}
+
 // The billing program writes a receipt for each order. Moving the clock 8 days ahead expires the orders, and ResetTo
 // brings them back, so that they are billed again.
 func TestBillsTheSameOrdersAgain(t *testing.T) {

@@ -48,16 +48,6 @@ func TestTransactionTimesOut(t *testing.T) {
 	})
 }
 
-func connect(t *testing.T, server *brokertest.Server, options ...kgo.Opt) *kgo.Client {
-	t.Helper()
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(server.Address()), kgo.Dialer(server.Dial))...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(client.Close)
-	return client
-}
-
 func send(t *testing.T, producer *kgo.Client, order string) {
 	t.Helper()
 	if err := producer.ProduceSync(t.Context(), kgo.StringRecord(order)).FirstErr(); err != nil {
