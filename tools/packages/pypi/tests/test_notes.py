@@ -89,11 +89,16 @@ def test_input_after_the_last_wait_has_a_note(recwarn: pytest.WarningsRecorder) 
 
 def test_a_clear_shows_its_notes_although_warnings_are_errors(pytester: pytest.Pytester) -> None:
     program = """
-import subprocess, oncelog
+import subprocess, confluent_kafka, oncelog
 with oncelog.start("--fixture", "behind.jsonl") as kafka:
+    settings = {"bootstrap.servers": kafka.bootstrap, "group.id": "billing", "enable.auto.commit": False}
+    member = confluent_kafka.Consumer(settings)
+    member.subscribe(["orders"])
+    assert member.poll(60).value() == b"a"
     assert len(kafka.records("orders")) == 1
     subprocess.run([oncelog.BINARY, "produce", "orders", "-b", kafka.bootstrap], input=b"late", check=True)
     kafka.clear()
+    member.close()
     kafka.send("orders", "next")
     assert [(record.offset, record.value) for record in kafka.records("orders")] == [(2, b"next")]
 """
@@ -104,4 +109,4 @@ with oncelog.start("--fixture", "behind.jsonl") as kafka:
     pytester.makefile(".jsonl", behind="\n".join(lines))
     result = pytester.run(sys.executable, "-W", "error", "-c", program)
     assert result.ret == 0
-    result.stderr.fnmatch_lines(["*since the test last read*", "<string>:6: RuntimeWarning: oncelog: *billing*"])
+    result.stderr.fnmatch_lines(["*since the test last read*", "<string>:10: RuntimeWarning: oncelog: *billing*"])
