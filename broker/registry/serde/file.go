@@ -12,7 +12,7 @@ import (
 
 // A File is a schema with the files that it imports. Imports must not form a cycle.
 type File struct {
-	Path    string // the path by which other files import it; for Avro, the name of its type
+	Path    string // its import path in Protobuf, or the full name of its type in Avro
 	Text    string
 	Imports []*File
 	Kind    schema.Kind // "" means Protobuf

@@ -39,7 +39,7 @@ var (
 		`(?:(?:=| = )"?(\w+(?:\.\w+)*)|: (true|false|-?\d+|\w+\.[A-Z]\w+)|\((kgo\.\S*)\)| above (\d+))?`)
 )
 
-// scale is the factor by which a setting is raised or lowered.
+// To follow "raise" or "lower", the check multiplies or divides the setting by scale.
 const scale = 10
 
 // follow returns the options of a user who does what the advice says, and knows nothing about the library.
