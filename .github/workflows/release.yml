@@ -33,7 +33,7 @@ jobs:
             dist/packages/maven
             dist/image.tar
       - uses: actions/upload-pages-artifact@fc324d3547104276b827a68afc52ff2a11cc49c9 # v5.0.0
-        with: {path: dist/site}
+        with: {path: dist/site, retention-days: 30} # as long as the job site can be repeated; the default is one day
   files:
     needs: build
     runs-on: ubuntu-24.04
