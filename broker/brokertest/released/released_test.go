@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -55,6 +56,8 @@ func TestProgramServesFolders(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		late := heldBack(facts)
+		now = slices.DeleteFunc(now, func(fact string) bool { return late[fact] })
 		same(t, "what lasts", slices.DeleteFunc(now, ages), slices.DeleteFunc(facts, ages))
 		p.end(syscall.SIGTERM)
 	})
@@ -65,6 +68,43 @@ func TestProgramServesFolders(t *testing.T) {
 func ages(fact string) bool {
 	kind, _, _ := strings.Cut(fact, " ")
 	return !slices.Contains([]string{"topic", "config", "quota", "cluster", "record"}, kind) || strings.Contains(fact, ": hidden, ") || strings.Contains(fact, ", marker ")
+}
+
+var hiddenRecord = regexp.MustCompile(`^record (\S+) \d+: hidden, (?:marker (\d+) )?.*producer (\d+) epoch`)
+
+// heldBack returns the lines that appear when the open transactions in facts time out. They are the records of
+// committed transactions that were hidden only because they follow an open one in their partition.
+func heldBack(facts []string) map[string]bool {
+	const commit = "00000001"
+	late := make(map[string]bool)
+	nextMarker := make(map[[2]string]string) // by partition and producer
+	for _, fact := range slices.Backward(facts) {
+		match := hiddenRecord.FindStringSubmatch(fact)
+		if match == nil {
+			continue
+		}
+		key, marker := [2]string{match[1], match[3]}, match[2]
+		if marker != "" {
+			nextMarker[key] = marker
+		} else if nextMarker[key] == commit {
+			late[strings.Replace(fact, ": hidden, ", ": committed, ", 1)] = true
+		}
+	}
+	return late
+}
+
+func TestOnlyCommittedRecordsAreHeldBack(t *testing.T) {
+	got := heldBack([]string{
+		`record load-1 0: hidden, null="open", producer 1 epoch 0`,
+		`record load-1 1: hidden, null="aborted", producer 2 epoch 0`,
+		`record load-1 2: hidden, marker 00000000 of producer 2 epoch 1`,
+		`record load-1 3: hidden, null="late", producer 2 epoch 1`,
+		`record load-1 4: hidden, marker 00000001 of producer 2 epoch 2`,
+	})
+	want := map[string]bool{`record load-1 3: committed, null="late", producer 2 epoch 1`: true}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
 }
 
 // forEach unpacks each archived data directory of an earlier release and runs test on it in a parallel subtest. then is
