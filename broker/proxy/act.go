@@ -47,14 +47,11 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 			}
 			return s.forward(ctx, e, frame, true)
 		}
-		e.silent = true
+		e.silent, e.sent = true, make(chan error, 1)
 		s.recordCheck(e.hit, request)()
-		e.commit.Forward()
-		if _, err := s.upstream.Write(frame); err != nil {
-			s.abandon(e)
-			return err
-		}
-		return s.enqueue(ctx, e)
+		err := s.forward(ctx, e, frame, true) // queues e first, because the broker can respond before the write returns
+		e.sent <- err
+		return err
 	case fault.Delay, fault.Reorder, fault.Hold:
 		if rule.Act == fault.Delay && rule.At == "answer" && answered {
 			return s.forward(ctx, e, frame, true)

@@ -15,6 +15,7 @@ type exchange struct {
 	event   *fault.Event // nil if the request was not inspected
 	frame   []byte       // of a request that is sent again
 	silent  bool         // no response of the broker is awaited
+	sent    chan error   // if not nil, gets the result of the write that a silent exchange must wait for
 	ends    bool         // nothing on this connection is forwarded after it
 	resumed bool         // the broker has got the request before the proxy took over the connection
 	bodyAt  int          // where the body begins in the frame of an inspected request

@@ -38,6 +38,11 @@ func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 	if e.hit == nil { // see forwardRemainder
 		return errFault
 	}
+	if e.sent != nil {
+		if err := <-e.sent; err != nil {
+			return err
+		}
+	}
 	outcome := "dropped before it reached the broker"
 	if rule := e.hit.Rule; rule.Act == fault.Close || rule.Act == fault.LoseAnswer || rule.At == "answer" {
 		outcome = "sent to the broker, without waiting for the answer"
