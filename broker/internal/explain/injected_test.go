@@ -115,6 +115,9 @@ func TestAFaultIsNotTheServicesMistake(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(sweep.Map("bump-epoch", injectedForms))) {
 		for _, s := range correctServices {
 			for _, rule := range s.rules(name) {
+				if s.name == "old transactions" && rule == "duplicate api=EndTxn " {
+					continue // the copy races with the next transaction; TestALateEndTxnIsNotTheServicesMistake has each order
+				}
 				s.runUnder(t, rule, func(c *devCluster, service *billing, id string) {
 					time.Sleep(c.faults.Hits(id)[0].Rule.For + 5*time.Second)
 					c.order("d")
@@ -123,6 +126,34 @@ func TestAFaultIsNotTheServicesMistake(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+// Under TV1, the copy of an EndTxn commits the next transaction, here after each of its requests. Only TV2 prevents that.
+func TestALateEndTxnIsNotTheServicesMistake(t *testing.T) {
+	for _, api := range []string{"AddPartitionsToTxn", "Produce", "AddOffsetsToTxn", "TxnOffsetCommit"} {
+		t.Run(api, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newDevCluster(t, 1)
+				c.order("a")
+				c.addRule("duplicate api=EndTxn after=5s")
+				service := c.startBilling((*billing).exactlyOnce, kgo.MaxVersions(kversion.V3_8_0()))
+				c.awaitCommit(service, 1)
+				delay := c.addRule("delay at=response for=6s api=" + api)
+				c.order("b")
+				c.awaitHit(delay)
+				c.awaitCommit(service, 2)
+				found := slices.Concat(c.summary().Entries...)
+				if !slices.ContainsFunc(found, func(x explain.Explanation) bool { return x.Cause == explain.LateEnd }) {
+					t.Errorf("the late request is missing in:\n%s", textOf(t, found...))
+				}
+				for _, x := range found {
+					if x.Do != explain.LateEnd.Do() && !neutralAdvice.MatchString(x.Do) {
+						t.Errorf("oncelog why has the cause %q, and advises: %s", x.Cause, x.Do)
+					}
+				}
+			})
+		})
 	}
 }
 

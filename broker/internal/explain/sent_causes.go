@@ -153,12 +153,22 @@ func (p *readership) byTransactions(f readers.Finding) (why reason, found bool) 
 			why = reason{AttemptAborted, "a transaction of " + p.producerOf(t) + " was aborted before it had offsets", onlyOutside, evidence{t.End}}
 		case len(t.Outputs) == 0 || t.Begin.Before(last.Event):
 		case fromStart || f.After.LookedUp:
-			text := "between the two deliveries, " + p.producerOf(t) + " committed a transaction that had records, but no offsets. " +
-				"If these records are results of this input, the repeat duplicates them"
-			return reason{ResultsWithoutOffsets, text, offsetsInside, evidence{t.End}}, true
+			return p.withoutOffsets(t), true
 		}
 	}
 	return why, why.cause != ""
+}
+
+// withoutOffsets returns the reason for a repeat after t was committed without offsets.
+func (p *readership) withoutOffsets(t *history.Transaction) reason {
+	if cause, _ := lateEnd(t); cause != "" { // the program may have had no chance to add them
+		text := "between the two deliveries, a transaction of " + p.producerOf(t) + " was committed before it had offsets: " +
+			string(cause) + ". If it has results of this input, the repeat duplicates them"
+		return reason{ResultsWithoutOffsets, text, useTV2, evidence{t.End}}
+	}
+	text := "between the two deliveries, " + p.producerOf(t) + " committed a transaction that had records, but no offsets. " +
+		"If these records are results of this input, the repeat duplicates them"
+	return reason{ResultsWithoutOffsets, text, offsetsInside, evidence{t.End}}
 }
 
 // whyNotCommitted looks for a commit past f.First that was undone, or for one that was rejected.
