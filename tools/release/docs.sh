@@ -60,8 +60,17 @@ packages_first() {
     { print }'
 }
 
+# changes names the release below the first heading, because the release notes link that page.
+changes() {
+  awk -v version="$version" '
+    /^## / && ++section == 1 { print $0 "\n\nThe release v" version " has these changes."; next }
+    section == 1 && /^The release v[0-9.]+ has these changes\.$/ { getline; next }
+    { print }'
+}
+
 for page in docs/guides/{testing,spring,go}.md; do rewrite "$page" guide; done
 rewrite README.md readme
+rewrite docs/reference/changes.md changes
 grep -q '^| npm |' docs/install.md || rewrite docs/install.md packages_first
 rewrite docs/first-steps.md sed -e 's/^\[Build the program\].* of the clone\./[Install oncelog](install.md)./' \
   -e 's/^`make dev` starts/In a clone, &/'

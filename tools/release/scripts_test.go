@@ -129,6 +129,7 @@ func TestReleasedDocsBeginWithThePackages(t *testing.T) {
 		"docs/guides/testing.md": `<version>1\.2\.3<`,
 		"docs/guides/spring.md":  `<version>1\.2\.3<`,
 
+		"docs/reference/changes.md":                `\n## After \S+\n\nThe release v1\.2\.3 has these changes\.\n`,
 		"examples/projects/spring-billing/pom.xml": `<oncelog.version>1\.2\.3<`,
 	} {
 		if text, err := os.ReadFile(filepath.Join(root, page)); err != nil || !regexp.MustCompile(want).Match(text) {
