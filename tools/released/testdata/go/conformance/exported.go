@@ -49,12 +49,14 @@ type Config struct {
 	Progress    io.Writer
 	Status      io.Writer
 	Baseline    *Report
+	Restart     func(ctx context.Context) error
 	Dial        func(ctx context.Context, network string, address string) (net.Conn, error)
 }
 
 var ErrAccess error
 var ErrConfig error
 var ErrRemote error
+var ErrRestart error
 
 const ExpectedFail Verdict = "XFAIL"
 

@@ -2,6 +2,7 @@ package fault
 
 import commits "github.com/oncelog/oncelog/broker/internal/commits"
 import context "context"
+import decision "github.com/oncelog/oncelog/broker/internal/decision"
 import event "github.com/oncelog/oncelog/protocol/event"
 import kmsg "github.com/twmb/franz-go/pkg/kmsg"
 import time "time"
@@ -38,7 +39,8 @@ type Event struct {
 	ProducerEpoch   int16
 	Parts           []Part
 	Acknowledges    bool
-	_               struct{}
+	decisionHolder
+	_ struct{}
 }
 
 func (*Event) API() string                                             { panic(0) }
@@ -62,6 +64,8 @@ type Hit struct {
 	Action    string
 	Forwarded event.Transit
 	Delivered event.Transit
+	Rejected  []string
+	Served    []string
 	_         struct{}
 }
 
@@ -149,6 +153,7 @@ type Set struct {
 	_ [0]func()
 }
 
+func (*Set) Decide(e Event) *Hit                                { panic(0) }
 func (*Set) Finish(ctx context.Context, id string) error        { panic(0) }
 func (*Set) Discarded(id string, request Event, digests string) { panic(0) }
 func (*Set) Tell(r *event.Ring)                                 { panic(0) }
@@ -162,7 +167,6 @@ func (*Set) List() []Standing                                   { panic(0) }
 func (*Set) Hits(id string) []Hit                               { panic(0) }
 func (*Set) Wait(ctx context.Context, id string, n int64) error { panic(0) }
 func (*Set) Wants(key int16) bool                               { panic(0) }
-func (*Set) Decide(e Event) *Hit                                { panic(0) }
 
 const SlowDisk Act = "slow-disk"
 
@@ -178,4 +182,5 @@ type Standing struct {
 
 const UnknownID Act = "unknown-id"
 
+type decisionHolder = decision.Holder
 type commitsHolder = commits.Holder

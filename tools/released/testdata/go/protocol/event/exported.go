@@ -75,6 +75,8 @@ type Event struct {
 	ForMillis           int32
 	Forwarded           Transit
 	Delivered           Transit
+	Rejected            string
+	Served              string
 	Digests             string
 	From                string
 	State               string

@@ -38,6 +38,8 @@ type File struct {
 	Path    string
 	Text    string
 	Imports []*File
+	Kind    schema.Kind
+	Subject string
 }
 type Place struct {
 	Topic string

@@ -1,0 +1,5 @@
+package decision
+
+type Holder struct {
+	_ struct{}
+}
