@@ -184,7 +184,7 @@ func (p *Proxy) endReorder(o *reorderWait) {
 // countResponse counts the completed exchange e as overtaking each matching request that a Reorder rule holds on
 // another connection, and releases those that have been overtaken often enough.
 func (p *Proxy) countResponse(e *exchange) {
-	if e.event == nil && e.delivery == nil {
+	if e.event == nil && e.delivery.event == nil {
 		return
 	}
 	p.mu.Lock()
@@ -193,7 +193,7 @@ func (p *Proxy) countResponse(e *exchange) {
 		overtakes := func(event *fault.Event) bool {
 			return event != nil && event.Conn != o.conn && o.rule.Match.Matches(event)
 		}
-		if o.left == 0 || !overtakes(e.event) && !overtakes(e.delivery) {
+		if o.left == 0 || !overtakes(e.event) && !overtakes(e.delivery.event) {
 			continue
 		}
 		if o.left--; o.left == 0 {

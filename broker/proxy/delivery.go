@@ -45,7 +45,7 @@ func (s *session) fetchOf(e *exchange) []byte {
 func (s *session) resume(pending []decision.Pending) {
 	s.queue = make(chan *exchange, maxInFlight+len(pending))
 	for _, request := range pending {
-		e := &exchange{request: request.Request, resumed: true}
+		e := &exchange{arrival: arrival{request: request.Request, resumed: true}}
 		if s.queue <- e; request.Frame != nil {
 			s.fetch.Store(&keptFetch{e, request.Frame})
 		}
@@ -58,11 +58,11 @@ func (s *session) needsReview(e *exchange) bool {
 }
 
 // review asks the rules about the records in the response frame of e, and returns it with the errors for single partitions.
-// Any other fault is left in e.deliveryHit.
-func (s *session) review(e *exchange, frame []byte) ([]byte, error) {
+// Any other fault is left in e.delivery. first is the first of these faults, or nil.
+func (s *session) review(e *exchange, frame []byte) (_ []byte, first *fault.Hit, err error) {
 	response, err := decodeResponse(e.request, frame)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if fetch, ok := response.(*kmsg.FetchResponse); ok && fetch.ErrorCode != 0 { // the client reads none of its partitions
 		e.missRejections(func(*fault.Hit) string {
@@ -70,20 +70,20 @@ func (s *session) review(e *exchange, frame []byte) ([]byte, error) {
 		})
 	}
 	if decision.IsFetch(e.request.Key) {
-		s.decideDelivery(e, response)
+		first = s.decideDelivery(e, response)
 	}
-	if len(e.rejections) == 0 {
-		return frame, nil
+	if len(e.rejections) > 0 {
+		frame, err = s.reject(e, response, len(frame))
 	}
-	return s.reject(e, response, len(frame))
+	return frame, first, err
 }
 
-// decideDelivery finds the faults for the records in a response.
-func (s *session) decideDelivery(e *exchange, response kmsg.Response) {
+// decideDelivery finds the faults for the records in a response, and returns the first one, or nil.
+func (s *session) decideDelivery(e *exchange, response kmsg.Response) *fault.Hit {
 	places, parts := s.p.deliveredParts(response)
 	if e.hit != nil {
 		if s.p.seeRecords(e.hit, parts); !passesResponse(e.hit.Act) {
-			return
+			return nil
 		}
 	}
 	for i := range e.rejections {
@@ -91,19 +91,20 @@ func (s *session) decideDelivery(e *exchange, response kmsg.Response) {
 		places, parts = e.rejections[i].take(places, parts)
 	}
 	if len(parts) == 0 {
-		return
+		return nil
 	}
-	e.delivery = withParts(s.fetchEvent(e), parts...)
-	hit := s.decide(e, decision.Delivery, e.delivery)
+	e.delivery.event = withParts(s.fetchEvent(e), parts...)
+	hit := s.decide(e, decision.Delivery, e.delivery.event)
 	if hit == nil {
-		return
+		return nil
 	}
-	e.shownHit, hit.Forwarded = hit, event.Passed
+	hit.Forwarded = event.Passed
 	if e.decision.FailsPartitions {
 		s.assignPlaces(e, hit, places, parts)
 	} else {
-		e.deliveryHit = hit
+		e.delivery.hit = hit
 	}
+	return hit
 }
 
 // passesResponse reports whether the client gets the broker's response despite a fault at that response.
@@ -125,7 +126,7 @@ func (s *session) fetchEvent(e *exchange) *fault.Event {
 	return s.eventOf(e.request)
 }
 
-// applyDeliveryFault carries out e.deliveryHit, after any earlier fault. The broker has served the fetch, so a fault of the request
+// applyDeliveryFault carries out e.delivery.hit, after any earlier fault. The broker has served the fetch, so a fault of the request
 // affects the response frame instead, which looks the same to the client.
 func (s *session) applyDeliveryFault(ctx context.Context, e *exchange, frame []byte) (err error) {
 	if e.hit != nil {
@@ -133,7 +134,7 @@ func (s *session) applyDeliveryFault(ctx context.Context, e *exchange, frame []b
 			return err
 		}
 	}
-	e.hit, e.deliveryHit = e.deliveryHit, nil
+	e.hit, e.delivery.hit = e.delivery.hit, nil
 	rule := e.hit.Rule
 	if rule.Act == fault.Drop || rule.Act == fault.LoseAnswer {
 		s.endedBy.Store(&e.hit.RuleID)

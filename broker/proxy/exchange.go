@@ -7,30 +7,60 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// An exchange is a request and the plan for its response.
+// An exchange is a request and its response. It passes three stages, and each has its own fields:
+//
+//  1. arrival: inspect decodes the request, and asks the rules about it.
+//  2. plan: applyFault carries out a fault of the request, and decides how the response is made.
+//  3. delivery: forwardResponse asks the rules about the records of a fetch, and carries out the faults of the response.
+//
+// The goroutine of the requests owns the exchange until enqueue, at the end of the plan. Then that of the responses does.
+//
+// Each hit of a rule gets exactly one outcome. Until then, it is in one of these places:
+//
+//	place         from                  ended by
+//	hit           arrival, or delivery  the function that carries out the fault; it calls takeHit
+//	rejections    plan, or delivery     finishRejections; missRejections if the client cannot get them
+//	delivery.hit  delivery              applyDeliveryFault moves it to hit, once an earlier fault has ended
+//
+// If the connection ends first, abandon ends the hits in all three.
 type exchange struct {
+	arrival
+	plan
+	delivery delivery
+
+	decision   decision.State // what the rules remember between the stages
+	hit        *fault.Hit     // the present fault of the whole exchange
+	rejections []rejection    // the errors for single partitions
+}
+
+// An arrival is a request, and the trackers that wait for its outcome.
+type arrival struct {
 	request protocol.Request
-	local   []byte // the response, if the proxy generates it
-	hit     *fault.Hit
-	event   *fault.Event // nil if the request was not inspected
-	frame   []byte       // of a request that is sent again
-	silent  bool         // no response of the broker is awaited
-	sent    chan error   // if not nil, gets the result of the write that a silent exchange must wait for
-	ends    bool         // nothing on this connection is forwarded after it
-	resumed bool         // the broker has got the request before the proxy took over the connection
-	bodyAt  int          // where the body begins in the frame of an inspected request
+	resumed bool // the broker has got the request before the proxy took over the connection
 
-	decision    decision.State
-	rejections  []rejection  // the errors for single partitions, which are not in hit
-	delivery    *fault.Event // has the partitions with records; nil unless the rules were asked about the response
-	deliveryHit *fault.Hit   // their fault, until it becomes hit
-	shownHit    *fault.Hit   // the same, or their first rejection, for the watchers
+	// These are set only if the request was inspected.
+	event   *fault.Event
+	bodyAt  int              // where the body begins in its frame
+	commit  *commits.Attempt // nil unless the request is a commit that is tracked
+	confirm func()           // of Progress.BeginCommit; nil unless the request is an OffsetCommit that changes an offset
+	written func()           // of Proxy.beginWrite
+}
 
-	executed func()           // of Hit.HoldBack; nil unless a fault has held the request back
-	commit   *commits.Attempt // nil unless the request is a commit that is tracked
-	written  func()           // of Proxy.beginWrite
-	confirm  func()           // of Progress.BeginCommit; nil unless the request is an OffsetCommit that changes an offset
-	check    func()           // of session.recordCheck, for the end of a fault that lets the connection hang
+// A plan is how a request gets its response. The zero value forwards that of the broker.
+type plan struct {
+	local    []byte     // the response, if the proxy generates it
+	silent   bool       // no response of the broker is awaited
+	sent     chan error // if not nil, gets the result of the write that a silent exchange must wait for
+	ends     bool       // nothing on this connection is forwarded after it
+	frame    []byte     // of a request that is sent again
+	executed func()     // of Hit.HoldBack; nil unless a fault has held the request back
+	check    func()     // of session.recordCheck, for the end of a fault that lets the connection hang
+}
+
+// A delivery is the response to a fetch that has records. It is zero unless the rules were asked about them.
+type delivery struct {
+	event *fault.Event // has the partitions with records
+	hit   *fault.Hit   // a fault of the whole response
 }
 
 // settle reports that the broker has executed the request of e, or never will.
@@ -54,8 +84,8 @@ func (e *exchange) takeHit() *fault.Hit {
 	return hit
 }
 
-// abandon cleans up a request whose connection has ended: it records that as the outcome of its injected fault, if any,
-// and releases the memory of its kept frame.
+// abandon cleans up a request whose connection has ended: it records that as the outcome of its injected faults, and releases
+// the memory of its kept frame.
 func (s *session) abandon(e *exchange) {
 	e.settle()
 	e.commit.End(commits.Failed)
@@ -64,14 +94,13 @@ func (s *session) abandon(e *exchange) {
 	if e.check != nil {
 		e.check()
 	}
-	if e.hit != nil {
-		e.hit.Miss(disconnected(e.hit))
-	}
-	if e.deliveryHit != nil {
-		e.deliveryHit.Miss(disconnected(e.deliveryHit))
+	for _, hit := range []*fault.Hit{e.hit, e.delivery.hit} {
+		if hit != nil {
+			hit.Miss(disconnected(hit))
+		}
 	}
 	if e.frame != nil {
 		s.p.requests.drop(len(e.frame))
 	}
-	e.hit, e.deliveryHit, e.frame, e.check = nil, nil, nil, nil
+	e.hit, e.delivery.hit, e.frame, e.check = nil, nil, nil, nil
 }

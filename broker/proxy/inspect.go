@@ -106,7 +106,7 @@ func (s *session) decide(e *exchange, stage decision.Stage, request *fault.Event
 	switch {
 	case kmsg.Key(request.Key) == kmsg.OffsetCommit && e.confirm == nil:
 		s.p.seeContent(hit, commits.SameOffsets)
-	case e.delivery != nil || !needsRecords(hit):
+	case e.delivery.event != nil || !needsRecords(hit):
 		s.p.seeContent(hit, commits.Work)
 	}
 	return hit

@@ -27,7 +27,7 @@ func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 			return err
 		}
 		e.commit.End(commits.Failed)
-		s.notifyWatchers(e, e.local)
+		s.notifyWatchers(e, e.local, nil)
 		if e.hit != nil {
 			e.hit.Delivered = event.Replaced
 			e.hit.Done("answered " + wire.CodeName(e.hit.Rule.Code))
@@ -100,21 +100,22 @@ func (s *session) forwardResponse(ctx context.Context, e *exchange) error {
 			return err
 		}
 	}
+	var atDelivery *fault.Hit
 	if isReviewed {
-		if frame, err = s.review(e, frame); err != nil {
+		if frame, atDelivery, err = s.review(e, frame); err != nil {
 			return err
 		}
 	}
+	s.notifyWatchers(e, frame, atDelivery)
 	return s.deliver(ctx, e, frame)
 }
 
-// deliver sends the client the response frame of e, subject to the fault of e.hit.
+// deliver sends the client the response frame of e, subject to its faults.
 func (s *session) deliver(ctx context.Context, e *exchange, frame []byte) (err error) {
-	s.notifyWatchers(e, frame)
 	s.p.countResponse(e)
 	outcome := e.commitOutcome(frame)
 	switch {
-	case e.deliveryHit != nil:
+	case e.delivery.hit != nil:
 		err = s.applyDeliveryFault(ctx, e, frame)
 	case e.hit != nil:
 		err = s.applyResponseFault(ctx, e, frame, s.client)

@@ -100,16 +100,16 @@ func (p *Proxy) sendToWatchers(m Message, wanted func(*fault.Match) bool) {
 }
 
 // notifyWatchers passes the response frame of e, which includes its length prefix, to the observer and the watchers, if
-// the request was inspected.
-func (s *session) notifyWatchers(e *exchange, frame []byte) {
+// the request was inspected. hit is the fault for the records of a fetch, or nil.
+func (s *session) notifyWatchers(e *exchange, frame []byte, hit *fault.Hit) {
 	if e.event == nil {
 		return
 	}
 	m := Message{At: time.Now(), Conn: s.id, Peer: s.client.RemoteAddr().String(), Answer: true, Size: len(frame) - 4, Raw: frame[4:]}
-	m.Event, m.Hit = e.event, e.shownHit
+	m.Event, m.Hit = e.event, hit
 	s.p.notifyWatchers(m)
-	if request := s.fetchOf(e); request != nil && e.shownHit != nil {
-		s.p.notifyOfDelivery(request, m, e.delivery)
+	if request := s.fetchOf(e); request != nil && hit != nil {
+		s.p.notifyOfDelivery(request, m, e.delivery.event)
 	}
 }
 
