@@ -90,7 +90,7 @@ var layers = map[string][]string{
 
 	// The analysis behind oncelog why.
 	"broker/internal/history":  {"protocol", "txn", "broker/fault", "broker/internal/history"},
-	"broker/internal/decision": {"protocol"},
+	"broker/internal/decision": {"protocol", "broker/internal/commits"},
 	"broker/internal/progress": {"protocol", "broker/logread", "broker/internal/fetching"},
 	"broker/internal/diagnosis": {
 		"broker/fault", "broker/internal/decision",

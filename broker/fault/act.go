@@ -144,6 +144,9 @@ func (r *Rule) Sentence() string {
 			words = append(words, "with "+k.name+"="+value)
 		}
 	}
+	if r.Idle == "no" {
+		words = append(words, "that is not idle")
+	}
 	return strings.Join(append(words, does), " ")
 }
 

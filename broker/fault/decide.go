@@ -15,9 +15,11 @@ func (s *Set) Decide(e Event) *Hit {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	state := decision.Detach(&e)
+	state.NeedsPartitions = false
 	var hit *Hit
 	for _, r := range s.rules {
 		switch {
+		case hit == nil && state.NeedsPartitions:
 		case r.Rule.AtOnce() || !s.isDueLocked(r, &e, state):
 		case hit == nil:
 			hit, state.FailsPartitions = s.hitLocked(r, r.Rule.Match.abridge(e)), r.Rule.failsPartitions(&e)
@@ -41,6 +43,12 @@ func (s *Set) isDueLocked(r *activeRule, e *Event, state *decision.State) bool {
 		return true
 	case state.Stage == decision.Remainder || slices.Contains(state.Counted, r.ID):
 		return false
+	case state.Stage == decision.Arrival && r.Rule.skipsIdle(e, state.Changes):
+		r.missed.idle = true
+		return false
+	case r.Rule.lacksPartitions(e):
+		state.NeedsPartitions = !r.isSpentFor(e)
+		return false
 	case state.Stage == decision.Delivery && kmsg.Key(e.Key) == kmsg.ShareFetch && !r.Rule.actsOnResponse():
 		// The broker has acquired the records, so the fault would cost them a delivery that the rule does not ask for.
 		if !r.isSpent() {
@@ -52,6 +60,24 @@ func (s *Set) isDueLocked(r *activeRule, e *Event, state *decision.State) bool {
 	state.Counted = append(state.Counted, r.ID)
 	r.Matched++
 	return r.countMatch(e)
+}
+
+// skipsIdle reports whether the rule ignores the arrival of e, which has these changes. A fetch can still match by its response.
+func (r *Rule) skipsIdle(e *Event, changes commits.Changes) bool {
+	selects := func(at commits.Partition) bool {
+		return r.Match.selects(e, &Part{Topic: at.Topic, Partition: at.Index, ProducerID: -1, Sequence: -1})
+	}
+	return r.Idle == "no" && decision.CanBeIdle(e.Key) && changes.In(selects) == 0
+}
+
+// lacksPartitions reports whether the rule has an error for partitions, and e is a Fetch that names none.
+func (r *Rule) lacksPartitions(e *Event) bool {
+	return r.Act == Error && kmsg.Key(e.Key) == kmsg.Fetch && decision.IsPartitionError(e.Key, r.Code) && len(e.requested()) == 0
+}
+
+// isSpentFor reports whether the rule has acted as often as times= allows on the requests that it counts together with e.
+func (r *activeRule) isSpentFor(e *Event) bool {
+	return r.Rule.Times > 0 && r.isExhausted(r.counts[r.countingKey(e, r.Rule.Per)]+1)
 }
 
 // actsOnResponse reports whether the rule lets the broker execute a request before its fault.

@@ -54,6 +54,9 @@ func (e *Event) API() string {
 	return nameOf(e.Key)
 }
 
+// requested returns the parts of e, without those that a Fetch only removes from its session.
+func (e *Event) requested() []Part { return e.Parts[:max(len(e.Parts)-e.forgotten, 0)] }
+
 // event returns a synthetic Event with the node, topic, partition and transactional ID of m, for a rule that acts
 // without a request.
 func (m *Match) event() Event {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -31,27 +32,30 @@ func TestFilesAcceptLoseResponse(t *testing.T) {
 
 func TestARuleIsReadAsItIsWritten(t *testing.T) {
 	for line, want := range map[string]string{
-		"drop":                              "drop times=1",
-		"  lose-answer   api=produce ":      "lose-answer api=Produce times=1",
-		"lose-response then=hang":           "lose-answer times=1 then=hang",
-		"close at=response":                 "close times=1 at=answer",
-		"lose-answer api=Produce,endtxn":    "lose-answer api=Produce,EndTxn times=1",
-		`drop client="my app" topic=a*`:     `drop client="my app" topic=a* times=1`,
-		"delay for=2s at=answer times=all":  "delay times=all for=2s at=answer",
-		"error code=not_leader_or_follower": "error times=1 code=NOT_LEADER_FOR_PARTITION",
-		"error code=6 nth=3 times=2":        "error nth=3 times=2 code=NOT_LEADER_FOR_PARTITION",
-		"error code=not_coordinator":        "error times=1 code=NOT_COORDINATOR",
-		"duplicate after=1m pid=4001 seq=0": "duplicate pid=4001 seq=0 times=1 after=1m0s",
-		"reorder behind=2 per=partition":    "reorder times=1 per=partition for=10s behind=2",
-		"drop then=hang chance=0.5 seed=7":  "drop times=all chance=0.5 seed=7 then=hang",
-		"close at=answer node=0 group=g":    "close group=g node=0 times=1 at=answer",
-		"hold-markers txid=pay-1 for=5s":    "hold-markers txid=pay-1 for=5s",
-		"clock by=60s":                      "clock by=1m0s",
-		"clock\tby=60s\t":                   "clock by=1m0s",
-		"kill api=EndTxn at=answer":         "kill api=EndTxn times=1 at=answer",
-		"fail-disk as=full node=2":          "fail-disk node=2 as=full",
-		"drop acknowledges=yes topic=t":     "drop topic=t acknowledges=yes times=1",
-		"drop acknowledges=any":             "drop times=1",
+		"drop":                                 "drop times=1",
+		"  lose-answer   api=produce ":         "lose-answer api=Produce times=1",
+		"lose-response then=hang":              "lose-answer times=1 then=hang",
+		"close at=response":                    "close times=1 at=answer",
+		"lose-answer api=Produce,endtxn":       "lose-answer api=Produce,EndTxn times=1",
+		`drop client="my app" topic=a*`:        `drop client="my app" topic=a* times=1`,
+		"delay for=2s at=answer times=all":     "delay times=all for=2s at=answer",
+		"error code=not_leader_or_follower":    "error times=1 code=NOT_LEADER_FOR_PARTITION",
+		"error code=6 nth=3 times=2":           "error nth=3 times=2 code=NOT_LEADER_FOR_PARTITION",
+		"error code=not_coordinator":           "error times=1 code=NOT_COORDINATOR",
+		"duplicate after=1m pid=4001 seq=0":    "duplicate pid=4001 seq=0 times=1 after=1m0s",
+		"reorder behind=2 per=partition":       "reorder times=1 per=partition for=10s behind=2",
+		"drop then=hang chance=0.5 seed=7":     "drop times=all chance=0.5 seed=7 then=hang",
+		"close at=answer node=0 group=g":       "close group=g node=0 times=1 at=answer",
+		"hold-markers txid=pay-1 for=5s":       "hold-markers txid=pay-1 for=5s",
+		"clock by=60s":                         "clock by=1m0s",
+		"clock\tby=60s\t":                      "clock by=1m0s",
+		"kill api=EndTxn at=answer":            "kill api=EndTxn times=1 at=answer",
+		"fail-disk as=full node=2":             "fail-disk node=2 as=full",
+		"drop acknowledges=yes topic=t":        "drop topic=t acknowledges=yes times=1",
+		"hold idle=no api=Fetch,Produce":       "hold api=Fetch,Produce idle=no times=1",
+		"lose-response idle=no api=ShareFetch": "lose-answer api=ShareFetch idle=no times=1",
+		"drop idle=any":                        "drop times=1",
+		"drop acknowledges=any":                "drop times=1",
 	} {
 		r := parse(t, line)
 		if got := r.String(); got != want {
@@ -99,6 +103,12 @@ func TestAWrongRuleIsToldWhatIsWanted(t *testing.T) {
 		"kill nth=2":                           "happens at once",
 		"kill at=answer":                       "at needs api=",
 		"expire":                               "expire needs txid=",
+		"drop idle=no":                         "idle=no needs api= with Fetch, ShareFetch or OffsetCommit, because no other request can be idle",
+		"kill idle=no":                         "idle=no needs api= with",
+		"drop idle=no api=TxnOffsetCommit":     "idle=no needs api= with",
+		"hold idle=no api=Fetch,ShareFetch":    "needs lose-response, or a fault with at=response: only the response shows",
+		"drop idle=yes api=Fetch":              "idle must be any or no",
+		"expire txid=*-1":                      "must be one whole name",
 		"bump-epoch txid=pay-*":                "must be one whole name",
 		"drop " + strings.Repeat("x", MaxRule): "at most 4096 are allowed",
 	} {
@@ -212,6 +222,7 @@ func TestARuleCountsWhatItMatches(t *testing.T) {
 		"drop topic=bills partition=1":          "",
 		"drop per=client":                       "1 2",
 		"drop per=partition nth=2 topic=orders": "5 6",
+		"drop client=*p*2 topic=*der*":          "2",
 		"drop group=h":                          "4",
 		"drop txid=pay-* times=all":             "4",
 		"drop pid=7 times=all":                  "1 2 3 5 6 7",
@@ -222,6 +233,22 @@ func TestARuleCountsWhatItMatches(t *testing.T) {
 	} {
 		if got := hits(t, line, all...); got != want {
 			t.Errorf("%q acts on %q, want %q", line, got, want)
+		}
+	}
+}
+
+// All short patterns and names are compared with a regular expression.
+func TestAStarStandsForAnyText(t *testing.T) {
+	all := []string{""}
+	for i := 0; len(all[i]) < 5; i++ {
+		all = append(all, all[i]+"a", all[i]+"b", all[i]+"*")
+	}
+	for _, pattern := range all[1:] {
+		same := regexp.MustCompile("^" + strings.ReplaceAll(pattern, "*", ".*") + "$")
+		for _, name := range all {
+			if got := like(pattern, name); got != same.MatchString(name) {
+				t.Fatalf("%q matches %q: %v", pattern, name, got)
+			}
 		}
 	}
 }
@@ -426,6 +453,8 @@ func TestARuleIsASentence(t *testing.T) {
 		"drop topic=orders partition=0":            "the next request with topic=orders with partition=0 does not reach the broker",
 		"drop api=Produce nth=2":                   "drop api=Produce nth=2 times=1",
 		"error code=6 times=2":                     "error times=2 code=NOT_LEADER_OR_FOLLOWER",
+		"hold api=Fetch idle=no":                   "the next Fetch request that is not idle waits until it is released",
+		"close at=response nth=2":                  "close nth=2 times=1 at=response",
 		"kill api=Produce":                         "kill api=Produce times=1",
 	} {
 		rule := parse(t, line)

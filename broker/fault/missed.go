@@ -74,6 +74,7 @@ func ofParts(values func(Part) []string) func(*Event) []string {
 type misses struct {
 	near      map[string][]string // by key, the values of requests that differed only in it; at most one more than maxNearMisses
 	idleFetch bool                // a fetch differed only because it named no partition
+	idle      bool                // a request matched, but idle=no skipped it
 	acquired  bool                // a ShareFetch matched only when it had acquired its records
 	unfit     bool                // a request matched, but lacked what the fault needs
 	far       bool                // a request of the rule's API differed in several keys
@@ -83,7 +84,7 @@ type misses struct {
 func (m *misses) see(r *Rule, e *Event) {
 	apis := Match{APIs: r.Match.APIs}
 	isNamed := func(key kmsg.Key) bool { return slices.Contains(r.Match.APIs, key.Int16()) }
-	if e.ClientID == commits.WaitClientID || !apis.Matches(e) && !slices.ContainsFunc(decision.Replaces(e.Key), isNamed) {
+	if decision.Spares(r.Match.Client, e.ClientID) || !apis.Matches(e) && !slices.ContainsFunc(decision.Replaces(e.Key), isNamed) {
 		return
 	}
 	if r.Match.Matches(e) {
@@ -129,6 +130,9 @@ func (m *misses) reason(r *Rule) string {
 		return fmt.Sprintf("%ss have no %s, so the rule can never match. Remove %s=, or use client= instead", requests, key.noun, key.name)
 	case m.acquired:
 		return "A ShareFetch " + commits.Escaped
+	case m.idle:
+		return fmt.Sprintf("The %ss were idle: they delivered no selected record, and committed no new offset. "+
+			"Check that the test writes its input after the rule, or starts the consumer after it", requests)
 	case m.unfit && (r.Act == Expire || r.Act == BumpEpoch):
 		return fmt.Sprintf("The %ss had no transactional id", requests)
 	case m.unfit && r.Act == UnknownID:

@@ -2,6 +2,7 @@ package fault
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +11,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/decision"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
@@ -236,7 +240,7 @@ var immediateKeys = []string{"topic", "partition", "txid", "node"}
 // checkRequired returns an error if the rule lacks a key that its action requires, or has keys that do not fit
 // together. given is the set of keys in the rule's text. It also sets the default timeout of Reorder.
 func (r *Rule) checkRequired(given map[string]bool) error {
-	if err := r.checkRegistry(); err != nil {
+	if err := cmp.Or(r.checkRegistry(), r.checkIdle()); err != nil {
 		return err
 	}
 	if r.AtOnce() {
@@ -257,10 +261,23 @@ func (r *Rule) checkRequired(given map[string]bool) error {
 		return fmt.Errorf("%s needs by=, such as by=60s", r.Act)
 	case (r.Act == BumpEpoch || r.Act == Expire) && r.AtOnce() && r.Match.Transactional == "":
 		return fmt.Errorf("%s needs txid=, a transactional id, or api= for that of a request", r.Act)
-	case (r.Act == BumpEpoch || r.Act == Expire) && r.AtOnce() && strings.HasSuffix(r.Match.Transactional, "*"):
+	case (r.Act == BumpEpoch || r.Act == Expire) && r.AtOnce() && strings.Contains(r.Match.Transactional, "*"):
 		return fmt.Errorf("txid=%s must be one whole name: without api= %s happens at once", shorten(r.Match.Transactional), r.Act)
 	case given["seed"] && !given["chance"]:
 		return errors.New("seed needs chance=, such as chance=0.1")
+	}
+	return nil
+}
+
+// checkIdle returns an error if the rule has idle=no, but cannot skip idle requests.
+func (r *Rule) checkIdle() error {
+	switch {
+	case r.Idle != "no":
+	case !slices.ContainsFunc(r.Match.APIs, decision.CanBeIdle):
+		return errors.New("idle=no needs api= with Fetch, ShareFetch or OffsetCommit, because no other request can be idle")
+	case slices.Contains(r.Match.APIs, kmsg.ShareFetch.Int16()) && !r.actsOnResponse():
+		return errors.New("idle=no with api=ShareFetch needs lose-response, or a fault with at=response: " +
+			"only the response shows whether there are records, and the broker has acquired them by then")
 	}
 	return nil
 }

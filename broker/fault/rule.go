@@ -9,12 +9,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/decision"
 )
 
 // A Rule specifies a fault and the events that it applies to. Parse creates one.
 type Rule struct {
 	Act   Act
 	Match Match
+	// Idle is "no" if the rule skips a fetch without selected records, and an OffsetCommit that changes no selected offset.
+	// Only package proxy can tell those from other requests.
+	Idle string
 
 	// The matching events are counted separately for each value of Per. The rule acts on Times of them, starting at the
 	// Nth, or on all from there if Times is 0. If Chance is above 0, it acts on only that fraction of them, chosen
@@ -39,14 +44,15 @@ func (r *Rule) AtOnce() bool { return r.Act.Apart() && len(r.Match.APIs) == 0 }
 
 // canAffect reports whether the request e names what the rule's fault needs.
 func (r *Rule) canAffect(e *Event) bool {
-	switch r.Act {
-	case UnknownID:
+	switch {
+	case decision.Spares(r.Match.Client, e.ClientID):
+		return false
+	case r.Act == UnknownID:
 		return e.byID
-	case Expire, BumpEpoch:
+	case r.Act == Expire, r.Act == BumpEpoch:
 		return e.TransactionalID != ""
-	}
-	if r.failsPartitions(e) {
-		return slices.ContainsFunc(e.Parts[:max(len(e.Parts)-e.forgotten, 0)], func(p Part) bool { return r.Match.selects(e, &p) })
+	case r.failsPartitions(e):
+		return slices.ContainsFunc(e.requested(), func(p Part) bool { return r.Match.selects(e, &p) })
 	}
 	return true
 }
@@ -54,7 +60,7 @@ func (r *Rule) canAffect(e *Event) bool {
 // A Match holds the conditions that an event must meet. An empty field matches everything.
 type Match struct {
 	APIs          []int16
-	Client        string // may end in *, as may Topic, Group and TransactionalID
+	Client        string // may contain * for any text, as may Topic, Group and TransactionalID
 	Topic         string
 	Partition     *int32
 	Group         string
@@ -104,13 +110,20 @@ func (m *Match) selects(e *Event, p *Part) bool {
 		(m.ProducerID == nil || *m.ProducerID == pid) && (m.Sequence == nil || *m.Sequence == p.Sequence)
 }
 
-// like reports whether name matches the pattern want. An empty pattern matches everything, and one that ends in *
-// matches by prefix.
-func like(want, name string) bool {
-	if prefix, ok := strings.CutSuffix(want, "*"); ok {
-		return strings.HasPrefix(name, prefix)
+// like reports whether name matches a pattern, in which each * stands for any text. An empty pattern matches everything.
+func like(pattern, name string) bool {
+	prefix, rest, isPattern := strings.Cut(pattern, "*")
+	if !isPattern {
+		return pattern == "" || pattern == name
 	}
-	return want == "" || want == name
+	name, ok := strings.CutPrefix(name, prefix)
+	last := strings.LastIndex(rest, "*") + 1
+	for middle := range strings.SplitSeq(rest[:last], "*") {
+		if ok {
+			_, name, ok = strings.Cut(name, middle)
+		}
+	}
+	return ok && strings.HasSuffix(name, rest[last:])
 }
 
 // String formats the rule as one line that Parse accepts.
@@ -155,6 +168,7 @@ var keys = [...]key{
 	numberKey("seq", func(r *Rule) **int32 { return &r.Match.Sequence }),
 	numberKey("node", func(r *Rule) **int32 { return &r.Match.Node }),
 	choiceKey("acknowledges", true, func(r *Rule) *string { return &r.Match.Acknowledges }, "any", "yes"),
+	choiceKey("idle", true, func(r *Rule) *string { return &r.Idle }, "any", "no"),
 	countKey("nth", true, func(r *Rule) *int64 { return &r.Nth }),
 	{"times", true, "a number from 1 on, or all", (*Rule).setTimes, (*Rule).times},
 	choiceKey("per", true, func(r *Rule) *string { return &r.Per }, "all", "client", "connection", "group", "partition", "pid", "txid"),
@@ -186,7 +200,7 @@ func valueKey[T comparable](name string, anywhere bool, want string, at func(*Ru
 }
 
 func textKey(name string, at func(*Rule) *string) key {
-	return valueKey(name, true, "a name, or the beginning of one and *", at, "", func(text string) (string, bool) { return text, text != "" })
+	return valueKey(name, true, "a name, which may contain *", at, "", func(text string) (string, bool) { return text, text != "" })
 }
 
 // numberKey defines the key=value option name of a fault rule as an optional non-negative integer, stored in the

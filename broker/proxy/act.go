@@ -7,9 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/decision"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -32,23 +34,14 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 	switch rule.Act {
 	case fault.Drop:
 		e.hit.Forwarded, e.hit.Digests = event.Dropped, s.p.digestsOf(request)
-		if check := s.recordCheck(e.hit, request); rule.Then == "hang" {
-			e.check = check
-		} else {
-			check()
-		}
 		e.ends, e.silent = true, true
 		return s.enqueue(ctx, e)
 	case fault.LoseAnswer, fault.Close:
 		e.ends = true
 		if answered && (rule.Act == fault.LoseAnswer || rule.At == "answer") {
-			if rule.Then == "hang" && e.request.Key == keyFetch { // that keeps later records back too
-				e.check = s.recordCheck(e.hit, request)
-			}
 			return s.forward(ctx, e, frame, true)
 		}
 		e.silent, e.sent = true, make(chan error, 1)
-		s.recordCheck(e.hit, request)()
 		err := s.forward(ctx, e, frame, true) // queues e first, because the broker can respond before the write returns
 		e.sent <- err
 		return err
@@ -57,7 +50,7 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 			return s.forward(ctx, e, frame, true)
 		}
 		e.hit.Forwarded, e.hit.Digests = event.Delayed, s.p.digestsOf(request)
-		return s.holdBack(ctx, e, request, frame, answered)
+		return s.holdBack(ctx, e, frame, answered)
 	case fault.Duplicate:
 		return s.duplicate(ctx, e, frame, answered)
 	case fault.Error:
@@ -73,7 +66,7 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 var stores = []kmsg.Key{kmsg.Produce, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.EndTxn}
 
 // holdBack forwards a request once its Delay, Reorder or Hold rule lets it go.
-func (s *session) holdBack(ctx context.Context, e *exchange, request kmsg.Request, frame []byte, answered bool) (err error) {
+func (s *session) holdBack(ctx context.Context, e *exchange, frame []byte, answered bool) (err error) {
 	hit := e.takeHit()
 	defer e.endWrite()
 	executed, signalExecuted := context.WithCancel(ctx)
@@ -85,9 +78,7 @@ func (s *session) holdBack(ctx context.Context, e *exchange, request kmsg.Reques
 			signalExecuted()
 		}
 	}
-	check := s.recordCheck(hit, request)
-	err = s.wait(ctx, hit, "held")
-	if check(); err != nil {
+	if err = s.wait(ctx, hit, "held"); err != nil {
 		s.abandon(e)
 		return err
 	}
@@ -190,16 +181,23 @@ func (p *Proxy) countResponse(e *exchange) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for o := range p.slow {
-		overtakes := func(event *fault.Event) bool {
-			return event != nil && event.Conn != o.conn && o.rule.Match.Matches(event)
-		}
-		if o.left == 0 || !overtakes(e.event) && !overtakes(e.delivery.event) {
+		if o.left == 0 || !o.isOvertakenBy(e) {
 			continue
 		}
 		if o.left--; o.left == 0 {
 			close(o.done)
 		}
 	}
+}
+
+// isOvertakenBy reports whether e is on another connection, and the rule of o matches it.
+func (o *reorderWait) isOvertakenBy(e *exchange) bool {
+	match := &o.rule.Match
+	matches := func(event *fault.Event) bool {
+		return event != nil && event.Conn != o.conn && match.Matches(event) && !decision.Spares(match.Client, event.ClientID)
+	}
+	isSkipped := o.rule.Idle == "no" && decision.CanBeIdle(e.request.Key) && e.changesFor(match) == 0
+	return matches(e.event) && !isSkipped || matches(e.delivery.event)
 }
 
 // duplicate forwards a request and keeps its frame, so that it is sent again after the response, or right away if
@@ -281,10 +279,11 @@ func (p *Proxy) resend(r protocol.Request, frame []byte, node int32, answered bo
 func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Request, frame []byte, answered bool) error {
 	rule := e.hit.Rule
 	places, _ := s.p.requestedParts(request)
-	e.hit.Rejected = s.p.namesOf(places)
+	if !decision.IsSessionError(e.request.Key, rule.Code) {
+		e.hit.Rejected = s.p.namesOf(places)
+	}
 	if rule.At != "answer" {
 		e.hit.Forwarded, e.hit.Digests = event.Dropped, s.p.digestsOf(request)
-		s.recordCheck(e.hit, request)()
 	}
 	switch {
 	case !answered: // a broker can reject a Produce with acks=0 only by disconnecting
@@ -307,6 +306,16 @@ func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Req
 		e.hit.Forwarded, e.hit.Digests = event.Passed, ""
 		e.takeHit().Fail(err)
 		return s.forward(ctx, e, frame, true)
+	}
+	return s.enqueue(ctx, e)
+}
+
+// endFetchSession responds to a Fetch as if its session were out of step. The client then names all its partitions in its next Fetch,
+// and replaces the session.
+func (s *session) endFetchSession(ctx context.Context, e *exchange) (err error) {
+	response := &kmsg.FetchResponse{Version: e.request.Version, ErrorCode: kerr.InvalidFetchSessionEpoch.Code}
+	if e.local, err = protocol.AppendResponse(nil, e.request.CorrelationID, response); err != nil {
+		return err
 	}
 	return s.enqueue(ctx, e)
 }

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"cmp"
+	"io"
 	"slices"
 	"time"
 
@@ -106,14 +107,15 @@ func (e *exchange) commitOutcome(frame []byte) commits.State {
 	return commits.Rejected
 }
 
-// confirmCommit reports the success of an OffsetCommit whose response frame the client is about to get.
-func (e *exchange) confirmCommit(frame []byte) {
-	if e.confirm == nil {
-		return
+// writeResponse sends the client the whole response frame of e. If that confirms an OffsetCommit, it first reports the success.
+func (e *exchange) writeResponse(client io.Writer, frame []byte) error {
+	if e.confirm != nil {
+		if response, err := decodeResponse(e.request, frame); err == nil && outcomeOf(response) == "ok" {
+			e.confirm()
+		}
 	}
-	if response, err := decodeResponse(e.request, frame); err == nil && outcomeOf(response) == "ok" {
-		e.confirm()
-	}
+	_, err := client.Write(frame)
+	return err
 }
 
 // undecidedCodes are the codes in a failed response with which the broker may still have stored the commit, or a part of it.

@@ -4,15 +4,14 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/commits"
 	"github.com/oncelog/oncelog/broker/internal/decision"
 	"github.com/oncelog/oncelog/conformance/wire"
-	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -54,7 +53,8 @@ func (s *session) resume(pending []decision.Pending) {
 
 // needsReview reports whether rules are concerned with the partitions in the response to e.
 func (s *session) needsReview(e *exchange) bool {
-	return len(e.rejections) > 0 || decision.IsFetch(e.request.Key) && (e.hit != nil || s.p.faults.Wants(e.request.Key))
+	precedesCommit := e.request.Key == keyFetch && s.p.faults.Wants(kmsg.OffsetCommit.Int16()) // see Progress.SeeRecords
+	return len(e.rejections) > 0 || precedesCommit || decision.IsFetch(e.request.Key) && (e.hit != nil || s.p.faults.Wants(e.request.Key))
 }
 
 // review asks the rules about the records in the response frame of e, and returns it with the errors for single partitions.
@@ -81,13 +81,15 @@ func (s *session) review(e *exchange, frame []byte) (_ []byte, first *fault.Hit,
 // decideDelivery finds the faults for the records in a response, and returns the first one, or nil.
 func (s *session) decideDelivery(e *exchange, response kmsg.Response) *fault.Hit {
 	places, parts := s.p.deliveredParts(response)
+	for _, part := range parts {
+		commits.Of(s.p.faults).Progress.SeeRecords(e.request.ClientName(), commits.Partition{Topic: part.Topic, Index: part.Partition})
+	}
 	if e.hit != nil {
 		if s.p.seeRecords(e.hit, parts); !passesResponse(e.hit.Act) {
 			return nil
 		}
 	}
 	for i := range e.rejections {
-		s.p.seeRecords(e.rejections[i].hit, parts)
 		places, parts = e.rejections[i].take(places, parts)
 	}
 	if len(parts) == 0 {
@@ -155,10 +157,6 @@ func (s *session) applyDeliveryFault(ctx context.Context, e *exchange, frame []b
 	case rule.Act == fault.Hold, rule.Act == fault.Reorder:
 		e.hit.Delivered = event.Delayed
 		err = s.wait(ctx, e.takeHit(), "the broker had served it already, so its response with records was held")
-	case rule.Act == fault.Error && e.request.Key == keyFetch && e.request.Version >= sessionsSince && decision.IsSessionError(rule.Code):
-		frame, err = protocol.AppendResponse(nil, e.request.CorrelationID, &kmsg.FetchResponse{Version: e.request.Version, ErrorCode: rule.Code})
-		e.hit.Delivered = event.Replaced
-		e.takeHit().Done(fmt.Sprint("replaced the broker's response with ", wire.CodeName(rule.Code)))
 	case rule.Act == fault.Duplicate && !s.keepForDuplicate(e):
 		e.takeHit().Fail(errors.New("the Fetch was waiting already, and the proxy had not kept it"))
 	default:

@@ -38,17 +38,26 @@ func TestAFaultOfABrokerMeetsTheRecordsOfAWaitingFetch(t *testing.T) {
 	for rule, want := range map[string]string{
 		"kill": gotClosed + gotClosed, "kill at=response": gotOK + gotOK, "pause for=2s": gotNothing + gotOK, "isolate": gotOK + gotOK,
 	} {
-		inShop(t, rule, func(s *shop, conn *rawConn) {
-			s.proxy.config.Inside = harmless{}
-			conn.start(s.fetching(orders))
-			synctest.Wait()
-			id := s.rule(rule + " api=Fetch topic=orders")
+		check := func(s *shop, conn *rawConn, id string) {
 			s.write(orders)
 			pass(time.Second)
 			during := conn.result(orders)
 			pass(2 * time.Second)
 			s.want("the client", during+conn.result(orders), want)
 			s.want("outcome", s.outcome(id), "done")
+		}
+		inShop(t, rule, func(s *shop, conn *rawConn) {
+			s.proxy.config.Inside = harmless{}
+			conn.start(s.fetching(orders))
+			synctest.Wait()
+			check(s, conn, s.rule(rule+" api=Fetch topic=orders"))
+		})
+		inShop(t, rule+" idle=no", func(s *shop, conn *rawConn) {
+			s.proxy.config.Inside = harmless{}
+			id := s.rule(rule + " api=Fetch idle=no")
+			s.want("an idle Fetch", fmt.Sprint(outcomeOf(conn.call(s.fetching(orders))), len(s.faults.Hits(id))), "ok0")
+			conn.start(s.fetching(orders))
+			check(s, conn, id)
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/decision"
 	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -76,16 +77,18 @@ type effectCase struct {
 	key    string
 	client string
 	topics int
+
+	skipsIdle bool // the rule has idle=no, and idle requests come first
 }
 
-func effectCases(api kmsg.Key, form string) (all []effectCase) {
+func effectCases(api kmsg.Key, form string, skipsIdle bool) (all []effectCase) {
 	clients := []string{starting, idle}
 	if api == kmsg.Fetch {
 		clients = append(clients, waitingSession, idleSession)
 	}
 	for _, key := range selectingKeys[api] {
 		for _, client := range clients {
-			all = append(all, effectCase{form, api, key, client, 1}, effectCase{form, api, key, client, 2})
+			all = append(all, effectCase{form, api, key, client, 1, skipsIdle}, effectCase{form, api, key, client, 2, skipsIdle})
 		}
 	}
 	return all
@@ -103,7 +106,7 @@ func (c effectCase) spares(p partition) bool {
 // effect returns what must happen. The broker serves a Fetch that matches only by its response, or that has other partitions.
 func (c effectCase) effect() effect {
 	want := effects[c.form]
-	late := c.client == idle || c.client == waitingSession || c.client == idleSession && c.selectsPartition()
+	late := c.skipsIdle || c.client == idle || c.client == waitingSession || c.client == idleSession && c.selectsPartition()
 	if served := c.api == kmsg.Fetch && (late || c.topics == 2 && c.spares(audit)); served && want.forwarded != event.Repeated {
 		if want.forwarded == event.Delayed {
 			want.delivered = event.Delayed
@@ -111,6 +114,13 @@ func (c effectCase) effect() effect {
 		want.forwarded = event.Passed
 	}
 	return want
+}
+
+// mayMiss reports whether the fault hits a Fetch whose records the proxy does not see in time, so that the rule gets a note.
+func (c effectCase) mayMiss() bool {
+	atArrival := !c.skipsIdle && (c.client == starting || c.client == idleSession && !c.selectsPartition())
+	isUnseen := c.is(fault.Drop) || effects[c.form].forwarded == event.Delayed || c.form == "close" && c.key == "topic"
+	return c.api == kmsg.Fetch && atArrival && isUnseen
 }
 
 // stores returns how often the request must have taken effect in p, during the fault or after it.
@@ -130,14 +140,20 @@ func (c effectCase) stores(p partition, after bool) int64 {
 func TestEachRuleHasItsEffectAtTheClient(t *testing.T) {
 	for api := range selectingKeys {
 		for form := range sweep.Map("error code="+gotError, effects) {
-			t.Run(api.Name()+"/"+form, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					shop := newShop(t)
-					for _, c := range effectCases(api, form) {
-						shop.prepare(c).check()
-					}
+			play := func(name string, brokers int, skipsIdle bool) {
+				t.Run(api.Name()+"/"+name, func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
+						shop := newShop(t, brokers)
+						for _, c := range effectCases(api, form, skipsIdle) {
+							shop.prepare(c).check()
+						}
+					})
 				})
-			})
+			}
+			if play(form, 1, false); decision.CanBeIdle(api.Int16()) {
+				play(form+" idle=no", 1, true)
+				play(form+" idle=no on three brokers", 3, true)
+			}
 		}
 	}
 }
@@ -149,7 +165,13 @@ func (x *trial) check() {
 		if x.key != "api" {
 			decoy = x.rule(fmt.Sprintf("drop api=%s %s=%s", x.api.Name(), x.key, otherValues[x.key]))
 		}
-		id = x.rule(fmt.Sprintf("%s api=%s %s", x.form, x.api.Name(), x.selector()))
+		rule := fmt.Sprintf("%s api=%s %s", x.form, x.api.Name(), x.selector())
+		if !x.skipsIdle {
+			id = x.rule(rule)
+			return
+		}
+		id = x.rule(rule + " idle=no")
+		x.sendIdle()
 	})
 	pass(500 * time.Millisecond)
 	x.checkState(x.effect().during, false)
@@ -157,10 +179,10 @@ func (x *trial) check() {
 		if end, ok := x.request.(*kmsg.EndTxnRequest); ok { // so that the held request does not race with the markers of this one
 			end.ProducerEpoch = 100
 		}
-		x.connect(x.proxy.AddressOf(1)).call(x.request)
+		x.connect(x.proxy.AddressOf(x.node)).call(x.request)
 	}
 	pass(time.Second)
-	if note, err := x.finish(id); err != nil || note != "" {
+	if note, err := x.finish(id); err != nil || (note != "") != x.mayMiss() || x.mayMiss() && !strings.Contains(note, "may have hit only") {
 		x.Errorf("%v: the rule ends with %v and the note %q", x.effectCase, err, note)
 	}
 	pass(500 * time.Millisecond)
@@ -192,10 +214,9 @@ func (x *trial) checkState(want string, after bool) {
 func (x *trial) checkHit(id string) {
 	var rejected, served []string
 	for _, p := range x.partitions {
-		namesNone := x.client == idleSession && !x.selectsPartition() && x.effect().forwarded == event.Dropped
 		if x.spares(p) {
 			served = append(served, p.String())
-		} else if x.is(fault.Error) && x.hasRecords() && !namesNone {
+		} else if x.is(fault.Error) && x.hasRecords() {
 			rejected = append(rejected, p.String())
 		}
 	}
@@ -225,7 +246,7 @@ func listedIn(t *testing.T, rule string) []string {
 }
 
 func TestEachFaultAndKeyHasItsEffectTested(t *testing.T) {
-	counting := []string{"nth", "times", "per", "chance", "seed"} // package fault tests these
+	counting := []string{"nth", "times", "per", "chance", "seed", "idle"} // package fault tests these, and skipsIdle the last
 	forms := " " + strings.Join(slices.Collect(maps.Keys(effects)), " ") + " "
 	for _, name := range listedIn(t, "zzzzzzzzzz") {
 		if act := fault.Act(name); act.Apart() || act == fault.UnknownID {

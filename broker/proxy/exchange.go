@@ -54,7 +54,6 @@ type plan struct {
 	ends     bool       // nothing on this connection is forwarded after it
 	frame    []byte     // of a request that is sent again
 	executed func()     // of Hit.HoldBack; nil unless a fault has held the request back
-	check    func()     // of session.recordCheck, for the end of a fault that lets the connection hang
 }
 
 // A delivery is the response to a fetch that has records. It is zero unless the rules were asked about them.
@@ -91,9 +90,6 @@ func (s *session) abandon(e *exchange) {
 	e.commit.End(commits.Failed)
 	e.endWrite()
 	e.missRejections(disconnected)
-	if e.check != nil {
-		e.check()
-	}
 	for _, hit := range []*fault.Hit{e.hit, e.delivery.hit} {
 		if hit != nil {
 			hit.Miss(disconnected(hit))
@@ -102,5 +98,5 @@ func (s *session) abandon(e *exchange) {
 	if e.frame != nil {
 		s.p.requests.drop(len(e.frame))
 	}
-	e.hit, e.delivery.hit, e.frame, e.check = nil, nil, nil, nil
+	e.hit, e.delivery.hit, e.frame = nil, nil, nil
 }

@@ -1,9 +1,14 @@
 package proxy
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -16,5 +21,63 @@ func TestAnInjectedFetchErrorHasEmptyRecords(t *testing.T) {
 	}
 	if got := response.(*kmsg.FetchResponse).Topics[0].Partitions[0]; got.RecordBatches == nil || got.HighWatermark != -1 {
 		t.Errorf("got %#v, want records that are not null, and the high watermark -1", got)
+	}
+}
+
+func TestAnIdleSessionGetsTheErrorOfItsPartitions(t *testing.T) {
+	for _, keys := range []string{"", "times=all", "nth=3", "chance=0.2", "at=response", "client=app per=client"} {
+		inShop(t, keys, func(s *shop, _ *rawConn) {
+			consumer := s.client(kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(500*time.Millisecond))
+			pass(5 * time.Second)
+			id := s.rule("error api=Fetch code=TOPIC_AUTHORIZATION_FAILED " + keys)
+			ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
+			defer cancel()
+			if err := consumer.PollFetches(ctx).Err(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+				s.Errorf("the application has got %v", err)
+			}
+			s.wantNote(id, "")
+		})
+	}
+	inShop(t, "a rule that is used up leaves sessions alone", func(s *shop, conn *rawConn) {
+		next := conn.beginSession(*s.fetching(orders))
+		s.rule("error api=Fetch code=TOPIC_AUTHORIZATION_FAILED")
+		s.want("a full Fetch", outcomeOf(s.connect(s.proxy.AddressOf(1)).call(s.fetching(orders))), gotError)
+		s.want("the session", outcomeOf(conn.call(next)), "ok")
+	})
+	inShop(t, "the request that closes a session does not use up the rule", func(s *shop, conn *rawConn) {
+		last := conn.beginSession(*s.fetching(orders))
+		s.rule("error api=Fetch code=TOPIC_AUTHORIZATION_FAILED")
+		last.SessionEpoch = -1
+		s.want("response and matches", fmt.Sprint(outcomeOf(conn.call(last)), s.faults.List()[0].Matched), "ok0")
+	})
+}
+
+func TestTheErrorOfASessionGoesToNoPartition(t *testing.T) {
+	for _, code := range []*kerr.Error{kerr.FetchSessionIDNotFound, kerr.InvalidFetchSessionEpoch, kerr.FetchSessionTopicIDError} {
+		for _, keys := range []string{"", "topic=orders", "at=response", "idle=no", "idle=no topic=orders at=response"} {
+			inShop(t, code.Message+" "+keys, func(s *shop, conn *rawConn) {
+				id, fetch := s.rule("error api=Fetch code="+code.Message+" "+keys), s.fetching(orders)
+				s.write(orders)
+				fetch.SessionEpoch = 0
+				got := conn.call(fetch).(*kmsg.FetchResponse)
+				if s.outcome(id); got.ErrorCode != code.Code || got.SessionID != 0 || len(got.Topics)+len(s.faults.Hits(id)[0].Rejected) > 0 {
+					s.Errorf("%+v, and the hit %+v", got, s.faults.Hits(id))
+				}
+			})
+		}
+	}
+	inShop(t, "a version without sessions", func(s *shop, conn *rawConn) {
+		id, fetch := s.rule("error api=Fetch code=FETCH_SESSION_ID_NOT_FOUND"), s.fetching(orders)
+		s.write(orders)
+		fetch.Version = 6
+		conn.call(fetch)
+		s.want("client and outcome", conn.result(orders)+s.outcome(id), gotOK+"nothing was done: a response to Fetch v6 cannot contain an error code")
+	})
+	for _, code := range []*kerr.Error{kerr.ShareSessionNotFound, kerr.InvalidShareSessionEpoch, kerr.ShareSessionLimitReached} {
+		topics := []kmsg.ShareFetchRequestTopic{{Partitions: []kmsg.ShareFetchRequestTopicPartition{{}}}}
+		response, err := errorResponse(&kmsg.ShareFetchRequest{Version: 1, Topics: topics}, code.Code)
+		if got, _ := response.(*kmsg.ShareFetchResponse); err != nil || got.ErrorCode != code.Code || len(got.Topics) > 0 {
+			t.Errorf("%s: %+v, %v", code.Message, response, err)
+		}
 	}
 }

@@ -36,9 +36,7 @@ func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 	if err != nil {
 		return err
 	}
-	if commit, ok := message.(*kmsg.OffsetCommitRequest); ok {
-		e.confirm = commits.Of(s.p.faults).Progress.BeginCommit(commit)
-	}
+	s.p.findChanges(e, message)
 	e.hit = s.decide(e, decision.Arrival, e.event)
 	commits.Of(s.p.faults).Progress.See(kmsg.Key(e.request.Key), message)
 	e.commit = s.p.beginCommit(e, message)
@@ -48,6 +46,9 @@ func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 	produce, ok := message.(*kmsg.ProduceRequest)
 	answered := !ok || produce.Acks != 0
 	if e.hit == nil {
+		if fetch, ok := message.(*kmsg.FetchRequest); ok && fetch.SessionEpoch > 0 && e.decision.NeedsPartitions {
+			return s.endFetchSession(ctx, e)
+		}
 		return s.forward(ctx, e, frame, answered)
 	}
 	rule := e.hit.RuleID
@@ -103,11 +104,6 @@ func (s *session) decide(e *exchange, stage decision.Stage, request *fault.Event
 		return nil
 	}
 	s.p.logger.Info("fault hits", "rule", hit.RuleID, "act", hit.Act, "api", request.API(), "client", request.ClientID, "node", request.Node)
-	switch {
-	case kmsg.Key(request.Key) == kmsg.OffsetCommit && e.confirm == nil:
-		s.p.seeContent(hit, commits.SameOffsets)
-	case e.delivery.event != nil || !needsRecords(hit):
-		s.p.seeContent(hit, commits.Work)
-	}
+	s.p.seeContent(hit, e.contentOf(hit))
 	return hit
 }

@@ -20,47 +20,40 @@ func (s *shop) wantNote(id, want string) {
 }
 
 func TestARuleThatHitsOnlyEmptyFetchesHasANote(t *testing.T) {
+	const sure, unsure = ") has hit only fetches without records", ") may have hit only fetches without records"
 	for form := range effects {
-		inShop(t, form, func(s *shop, conn *rawConn) {
-			id, fetch := s.rule(form+" api=Fetch topic=orders"), s.fetching(audit, orders)
-			s.write(audit)
-			conn.start(fetch)
-			if pass(time.Minute); form != "hold" && !strings.HasSuffix(form, "then=hang") { // too late
-				s.write(orders)
-			}
-			s.wantNote(id, "has hit only fetches without records")
-		})
+		for _, keys := range []string{" api=Fetch topic=orders", " api=Fetch partition=1", " api=Fetch"} {
+			inShop(t, form+keys, func(s *shop, conn *rawConn) {
+				id := s.rule(form + keys)
+				conn.start(s.fetching(orders))
+				pass(time.Minute)
+				switch {
+				case strings.HasPrefix(form, "error"), strings.HasPrefix(form, "close") && !strings.Contains(keys, "topic"): // they had their effect
+					s.wantNote(id, "")
+				case form == "lose-response", strings.HasPrefix(form, "duplicate"), strings.HasSuffix(form, "at=response"):
+					s.wantNote(id, sure+" that it selects. Add idle=no")
+				default:
+					s.wantNote(id, unsure+". Add idle=no")
+				}
+			})
+		}
 	}
-	inShop(t, "a session may have other partitions", func(s *shop, conn *rawConn) {
-		next := conn.beginSession(*s.fetching(partition{"orders", 0}, orders))
-		id := s.rule("drop api=Fetch topic=orders")
-		next.Topics = s.fetching(orders).Topics
-		conn.call(next)
-		s.wantNote(id, "could not check")
+	inShop(t, "records of another topic", func(s *shop, conn *rawConn) {
+		id, fetch := s.rule("lose-response api=Fetch topic=orders"), s.fetching(audit, orders)
+		s.write(audit)
+		conn.call(fetch)
+		s.wantNote(id, sure)
 	})
 	inShop(t, "a ShareFetch", func(s *shop, _ *rawConn) {
 		id := s.rule("drop api=ShareFetch topic=orders")
 		s.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("orders"))
 		s.outcome(id)
-		s.wantNote(id, "could not check")
-	})
-	inShop(t, "a broker that requires a login", func(s *shop, conn *rawConn) {
-		id := s.rule("drop api=Fetch topic=orders")
-		conn.call(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"})
-		conn.call(s.fetching(orders))
-		s.wantNote(id, "could not check")
+		s.wantNote(id, unsure+". To wait for a record, use lose-response or at=response, and add idle=no")
 	})
 }
 
-func TestAFaultMeetsTheRecordsThatArriveWhileItLasts(t *testing.T) {
-	inShop(t, "after the loss of an empty response", func(s *shop, conn *rawConn) {
-		id := s.rule("lose-response api=Fetch topic=orders then=hang")
-		conn.start(s.fetching(orders))
-		s.outcome(id)
-		s.write(orders)
-		s.wantNote(id, "")
-	})
-	for _, form := range []string{"hold", "delay for=2s", "drop then=hang", "lose-response", "error code=6 at=response"} {
+func TestAFaultOfAResponseMeetsTheRecordsThatArriveBeforeIt(t *testing.T) {
+	for _, form := range []string{"lose-response", "lose-response then=hang", "delay for=2s at=response"} {
 		inShop(t, form, func(s *shop, conn *rawConn) {
 			id := s.rule(form + " api=Fetch topic=orders")
 			conn.start(s.fetching(orders))
@@ -104,6 +97,7 @@ func TestARuleThatHitsOnlyIdleCommitsHasANote(t *testing.T) {
 
 func TestAFaultThatNeverHappenedSaysWhy(t *testing.T) {
 	const never, early = ", so the rule can never match. Remove ", "Add it before the client sends the request"
+	const late = "Check that the test writes its input after the rule, or starts the consumer after it"
 	const near = "Requests that differed from it in one key had "
 	for rule, want := range map[string]string{
 		"drop api=Fetch group=billing":          "Fetch requests have no group" + never + "group=, or use client= instead",
@@ -116,6 +110,7 @@ func TestAFaultThatNeverHappenedSaysWhy(t *testing.T) {
 		"drop api=Produce txid=billing":         near + "no transactional id",
 		"drop api=DescribeGroups group=z":       near + `group="a\n", group=b, group=c, other values of group=`,
 		"drop api=Fetch topic=orders":           idleFetches,
+		"drop api=Fetch idle=no":                "The Fetch requests were idle: they delivered no selected record, and committed no new offset. " + late,
 		"bump-epoch api=Produce":                "The Produce requests had no transactional id",
 		"drop api=DeleteTopics":                 "No DeleteTopics request arrived while the rule was active. " + early,
 		"drop api=EndTxn txid=a client=b":       "Clients sent EndTxn requests, but none came close to the rule. Check all its names",

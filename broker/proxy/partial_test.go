@@ -17,7 +17,7 @@ import (
 func inShop(t *testing.T, name string, test func(*shop, *rawConn)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			s := newShop(t)
+			s := newShop(t, 1)
 			test(s, s.connect(s.proxy.AddressOf(1)))
 		})
 	})

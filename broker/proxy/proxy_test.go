@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/fault"
@@ -35,20 +37,46 @@ func (b memoryBroker) Address() string { return b.Addr().String() }
 
 func openBroker(t *testing.T) memoryBroker {
 	t.Helper()
-	network := memnet.New()
-	b, err := broker.Open(t.Context(), broker.Config{FS: vfs.NewMem(), Listen: network.Listen, Dial: network.Dial, Properties: map[string]string{
-		"listeners": "PLAINTEXT://127.0.0.1:9092", "group.initial.rebalance.delay.ms": "0",
-		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
-	}})
-	if err != nil {
+	return openBrokers(t, 1)[0]
+}
+
+// openBrokers opens a cluster with the node ids 1 to n.
+func openBrokers(t *testing.T, n int) []memoryBroker {
+	t.Helper()
+	network, all := memnet.New(), make([]memoryBroker, n)
+	var voters []string
+	for i := range n {
+		voters = append(voters, fmt.Sprintf("%d@127.0.0.1:%d", i+1, 9192+i))
+	}
+	var opening errgroup.Group
+	for i := range n {
+		properties := map[string]string{
+			"listeners": "PLAINTEXT://127.0.0.1:9092", "group.initial.rebalance.delay.ms": "0",
+			"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
+		}
+		if n > 1 {
+			maps.Copy(properties, map[string]string{
+				"node.id": fmt.Sprint(i + 1), "cluster.id": "proxy", "controller.quorum.voters": strings.Join(voters, ","),
+				"listeners":                 fmt.Sprintf("PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d", 9092+i, 9192+i),
+				"controller.listener.names": "CONTROLLER",
+			})
+		}
+		opening.Go(func() error {
+			b, err := broker.Open(t.Context(), broker.Config{FS: vfs.NewMem(), Listen: network.Listen, Dial: network.Dial, Properties: properties})
+			if all[i] = (memoryBroker{b, network}); err == nil {
+				t.Cleanup(func() {
+					if err := b.Close(context.Background()); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			return err
+		})
+	}
+	if err := opening.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		if err := b.Close(context.Background()); err != nil {
-			t.Error(err)
-		}
-	})
-	return memoryBroker{b, network}
+	return all
 }
 
 func newStand(t *testing.T) *stand {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/decision"
 	"github.com/oncelog/oncelog/conformance/wire"
 	"github.com/oncelog/oncelog/protocol"
 )
@@ -64,14 +65,20 @@ func groupCodes(response reflect.Value) (fields []reflect.Value) {
 }
 
 // setErrorCodes sets code on the innermost elements of a response, such as its partitions, or on the response itself if
-// no element has an error code in its version. It reports whether the encoded response contains the code.
+// no element has an error code in its version. The error of a session replaces all elements, as in Kafka. It reports whether
+// the encoded response contains the code.
 func setErrorCodes(response kmsg.Response, code int16) bool {
+	v := reflect.ValueOf(response).Elem()
+	if decision.IsSessionError(response.Key(), code) {
+		version := response.GetVersion()
+		v.SetZero()
+		response.SetVersion(version)
+	}
 	if metadata, ok := response.(*kmsg.MetadataResponse); ok && slices.Contains(topicErrors, code) {
 		for i := range metadata.Topics {
 			metadata.Topics[i].Partitions = nil
 		}
 	}
-	v := reflect.ValueOf(response).Elem()
 	var fields []reflect.Value
 	for i := range v.NumField() {
 		eachErrorCode(v.Field(i), func(f reflect.Value) { fields = append(fields, f) })

@@ -120,8 +120,7 @@ func (s *session) deliver(ctx context.Context, e *exchange, frame []byte) (err e
 	case e.hit != nil:
 		err = s.applyResponseFault(ctx, e, frame, s.client)
 	default:
-		e.confirmCommit(frame)
-		_, err = s.client.Write(frame)
+		err = e.writeResponse(s.client, frame)
 	}
 	if err == nil {
 		e.commit.End(outcome)
@@ -135,8 +134,7 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 	e.hit.Delivered = event.Passed
 	if e.hit.Rule.Act.Apart() {
 		s.p.applyBrokerFault(ctx, e.takeHit())
-		_, err := client.Write(frame)
-		return err
+		return e.writeResponse(client, frame)
 	}
 	response, err := decodeResponse(e.request, frame)
 	if err != nil {
@@ -172,7 +170,7 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 			return err
 		}
 	}
-	if _, err := client.Write(frame); err != nil {
+	if err := e.writeResponse(client, frame); err != nil {
 		return err
 	}
 	if e.hit.Rule.Act == fault.Duplicate {

@@ -21,7 +21,6 @@ const (
 	keyFetch         = 1
 	keySASLHandshake = 17
 	keyApiVersions   = 18
-	sessionsSince    = 7 // the first version of Fetch with sessions
 	// maxInFlight limits the requests of a connection that await their response.
 	maxInFlight = 1024
 	minRequest  = 8 // a request's key, version and correlation id
@@ -44,7 +43,6 @@ type session struct {
 	relayed          bool          // the client has dialed the broker's own address; see Proxy.Relay
 	began            bool          // the client has sent a request
 	own              bool          // the client is one of oncelog's commands that control a test
-	loggedIn         bool          // the client uses SASL
 
 	endedBy atomic.Pointer[string] // the id of the rule after whose fault nothing is forwarded
 	fetch   atomic.Pointer[keptFetch]
@@ -110,7 +108,6 @@ func (s *session) forwardRequests(ctx context.Context) error {
 		s.identify(request)
 		e := &exchange{arrival: arrival{request: request}}
 		s.keepFetch(e, head, size)
-		s.loggedIn = s.loggedIn || request.Key == keySASLHandshake
 		answered, known := expectsResponse(request, body)
 		if s.p.inspects(request) || !known {
 			err = s.inspect(ctx, e, size)

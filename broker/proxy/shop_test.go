@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/commits"
 	"github.com/oncelog/oncelog/conformance/wire"
 	"github.com/oncelog/oncelog/protocol"
@@ -134,23 +135,41 @@ func (c *rawConn) result(p partition) string {
 	return "no result"
 }
 
-// A shop is a stand with the topics of orders and audit.
+// A shop is a stand with the topics of orders and audit. One broker leads both, and is the group coordinator.
 type shop struct {
 	*stand
-	direct *rawConn // to the broker
+	node   int32               // that broker
+	others map[int32]partition // the other brokers, each with a further partition of the topic of orders
+	direct *rawConn            // to that broker
 	events *event.Ring
 	trials int
 }
 
-func newShop(t *testing.T) *shop {
-	s := &shop{stand: newStand(t), events: event.NewRing(4096)}
+func newShop(t *testing.T, brokers int) *shop {
+	all := openBrokers(t, brokers)
+	s := &shop{stand: &stand{T: t, broker: all[0], faults: new(fault.Set)}, others: map[int32]partition{}, events: event.NewRing(4096)}
+	s.proxy = openBefore(t, s.faults, s.broker.Network, s.broker.Address())
 	s.faults.Tell(s.events)
-	s.direct = s.connect(s.broker.Address())
+	for _, kind := range []int8{1, 0} {
+		found := s.connect(s.proxy.Address()).must(&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: "any", CoordinatorType: kind})
+		s.node = found.(*kmsg.FindCoordinatorResponse).NodeID
+	}
+	type assignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment
+	var ofOrders assignment
+	for index := range int32(max(brokers, 2)) {
+		node := (s.node+index+int32(brokers)-2)%int32(brokers) + 1
+		if ofOrders = append(ofOrders, assignment{{Partition: index, Replicas: []int32{node}}}...); node != s.node {
+			s.others[node] = partition{orders.topic, index}
+		}
+	}
+	s.direct = s.connect(all[s.node-1].Address())
 	s.direct.must(&kmsg.CreateTopicsRequest{Version: 4, TimeoutMillis: 5000, Topics: []kmsg.CreateTopicsRequestTopic{
-		{Topic: orders.topic, NumPartitions: 2, ReplicationFactor: 1}, {Topic: audit.topic, NumPartitions: 1, ReplicationFactor: 1},
+		{Topic: orders.topic, NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: ofOrders},
+		{Topic: audit.topic, NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assignment{{Replicas: []int32{s.node}}}},
 	}})
-	for kind := range int8(2) {
-		s.connect(s.proxy.Address()).must(&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: "any", CoordinatorType: kind})
+	if brokers > 1 { // the proxy learns their addresses, and the coordinator loads
+		s.connect(s.proxy.Address()).must(&kmsg.MetadataRequest{Version: 9})
+		s.direct.must(committing("any", 0, audit))
 	}
 	return s
 }
@@ -271,7 +290,7 @@ func (x *trial) selector() string {
 	if x.key == "api" {
 		return ""
 	}
-	values := map[string]any{"client": "shop", "node": 1, "topic": orders.topic, "partition": orders.index, "pid": x.pid, "seq": 0}
+	values := map[string]any{"client": "shop", "node": x.node, "topic": orders.topic, "partition": orders.index, "pid": x.pid, "seq": 0}
 	return fmt.Sprint(x.key, "=", cmp.Or[any](values[x.key], x.name))
 }
 
@@ -282,11 +301,11 @@ func (x *trial) send(addRules func()) {
 		if addRules(); isFetch {
 			x.write(x.partitions...)
 		}
-		x.conn = x.connect(x.proxy.AddressOf(1))
+		x.conn = x.connect(x.proxy.AddressOf(x.node))
 		x.conn.start(x.request)
 		return
 	}
-	x.conn = x.connect(x.proxy.AddressOf(1))
+	x.conn = x.connect(x.proxy.AddressOf(x.node))
 	x.conn.must(new(kmsg.ApiVersionsRequest))
 	if !isFetch {
 		pass(3 * time.Second)
@@ -298,9 +317,13 @@ func (x *trial) send(addRules func()) {
 		fetch = x.conn.beginSession(*fetch)
 	}
 	if x.client == idleSession {
-		if addRules(); x.selectsPartition() { // a fetch without records must not use up the rule
+		switch addRules(); {
+		case x.selectsPartition() || x.skipsIdle: // a fetch without records must not use up the rule
 			x.conn.must(fetch)
 			fetch.SessionEpoch++
+		case x.is(fault.Error): // the client must name its partitions
+			x.want("the end of the session", outcomeOf(x.conn.call(fetch)), "INVALID_FETCH_SESSION_EPOCH")
+			fetch = x.request.(*kmsg.FetchRequest)
 		}
 	}
 	x.conn.start(fetch)
@@ -308,6 +331,30 @@ func (x *trial) send(addRules func()) {
 		addRules()
 	}
 	x.write(x.partitions...)
+}
+
+// sendIdle sends each broker a request of the trial's API key that does nothing, and that must succeed.
+func (x *trial) sendIdle() {
+	send := func(node int32, request kmsg.Request) {
+		conn := x.connect(x.proxy.AddressOf(node))
+		defer conn.Close()
+		if response := conn.call(request); response == nil || outcomeOf(response) != "ok" {
+			x.Errorf("%v: an idle request to broker %d has got %+v", x.effectCase, node, response)
+		}
+	}
+	if x.api == kmsg.OffsetCommit {
+		send(x.node, committing(x.name, 0, x.partitions...))
+		return
+	}
+	fetch := x.fetching(x.partitions...)
+	fetch.MaxWaitMillis = 100
+	send(x.node, fetch)
+	for node, p := range x.others {
+		fetch.Topics = []kmsg.FetchRequestTopic{{Topic: p.topic, Partitions: []kmsg.FetchRequestTopicPartition{
+			{Partition: p.index, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, PartitionMaxBytes: 1 << 20},
+		}}}
+		send(node, fetch)
+	}
 }
 
 // stored returns how many records, markers or offsets the trial has stored for p.

@@ -29,7 +29,7 @@ func (p *Proxy) seeTarget(e *fault.Event, hit *fault.Hit) {
 	}
 	if hit != nil && affectsOneClient(hit.Act) {
 		match := hit.Rule.Match
-		namesProducer := match.ProducerID != nil || match.Transactional != "" && !strings.HasSuffix(match.Transactional, "*")
+		namesProducer := match.ProducerID != nil || match.Transactional != "" && !strings.Contains(match.Transactional, "*")
 		call.Rule = commits.Rule{ID: hit.RuleID, Act: hit.Act.Name()}
 		call.AnyAPI, call.AnyTopic = len(match.APIs) == 0, match.Topic == "" && !namesProducer
 	}

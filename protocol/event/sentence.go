@@ -367,7 +367,9 @@ var outcomeWords = strings.NewReplacer(
 // OutcomeText returns the outcome of a fault in the words of the manual. JSON keeps its own words, because programs compare them.
 func OutcomeText(outcome string) string { return TodaysNames(outcomeWords.Replace(outcome)) }
 
-var formerNames = strings.NewReplacer("lose-answer", "lose-response", "NOT_LEADER_FOR_PARTITION", "NOT_LEADER_OR_FOLLOWER")
+var formerNames = strings.NewReplacer(
+	"lose-answer", "lose-response", " at=answer", " at=response", "NOT_LEADER_FOR_PARTITION", "NOT_LEADER_OR_FOLLOWER",
+)
 
 // TodaysNames replaces the former names of faults and errors in a text for people. JSON keeps them, because programs compare them.
 func TodaysNames(text string) string { return formerNames.Replace(text) }

@@ -7,12 +7,26 @@ type Content int
 
 // The contents of requests.
 const (
-	NoRecords     Content = iota + 1 // a fetch for which the broker had no selected records
-	SameOffsets                      // a commit that changed no offset
-	Unchecked                        // a fetch for which the proxy could not find that out
-	PartlyChecked                    // a fetch without records in the partitions that it names, whose session may have others
-	Work                             // any other request
+	NoRecords      Content = iota + 1 // a fetch for which the broker had no selected records
+	SameOffsets                       // a commit that changed no selected offset
+	UnseenFetch                       // a Fetch that was hit before the proxy could see its records
+	UnseenAcquired                    // the same for a ShareFetch
+	FirstCommit                       // a commit that may repeat an offset from before the proxy saw the group
+	Work                              // any other request
 )
+
+// Changes has the partitions in which a request commits a new offset, or acknowledges records. Each has FirstCommit or Work.
+type Changes map[Partition]Content
+
+// In returns the greatest content among the selected partitions, or 0 if the request changes none of them.
+func (c Changes) In(selects func(Partition) bool) (greatest Content) {
+	for partition, content := range c {
+		if content > greatest && selects(partition) {
+			greatest = content
+		}
+	}
+	return greatest
+}
 
 // Escaped follows "a ShareFetch" in the text about records that a rule has let pass.
 const Escaped = "that was already waiting, or that named no partition, has delivered records unharmed, because the broker " +
@@ -20,9 +34,9 @@ const Escaped = "that was already waiting, or that named no partition, has deliv
 
 // contents summarizes what the requests had that one rule has hit.
 type contents struct {
-	act     string
-	seen    [Work + 1]bool
-	escaped bool
+	act      string
+	greatest Content
+	escaped  bool
 }
 
 // SeeContent records the content of a request that a rule has hit.
@@ -30,7 +44,7 @@ func (t *Targets) SeeContent(rule Rule, content Content) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := entryOf(&t.contents, rule.ID)
-	c.act, c.seen[content] = rule.Act, true
+	c.act, c.greatest = rule.Act, max(c.greatest, content)
 }
 
 // SeeEscape records that a ShareFetch has delivered records that a rule selects, but on which it could no longer act.
@@ -41,34 +55,27 @@ func (t *Targets) SeeEscape(rule Rule) {
 	c.act, c.escaped = rule.Act, true
 }
 
-// NeedsCheck reports whether it is worth a request to the broker to find the content of another fetch that a rule has hit.
-func (t *Targets) NeedsCheck(ruleID string) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	c := t.contents[ruleID]
-	return c == nil || !c.seen[Work] && !c.seen[Unchecked]
+// notes has the note for a rule, by the greatest content that it has hit.
+var notes = map[Content]string{
+	NoRecords:      "has hit only fetches without records that it selects. Add idle=no, so that it waits for such a record",
+	SameOffsets:    "has hit only commits that changed no offset, or other idle requests. Add idle=no, so that it waits for a new offset",
+	UnseenFetch:    "may have hit only fetches without records. Add idle=no, so that it waits for a record",
+	UnseenAcquired: "may have hit only fetches without records. To wait for a record, use lose-response or at=response, and add idle=no",
+	FirstCommit: "may have hit only commits that changed no offset, because the proxy had seen no earlier commit of their partitions. " +
+		"Let the group commit a record of each partition before you add the rule",
 }
 
 // note returns the note for a rule whose hits may have tested nothing, or "". c may be nil.
 func (c *contents) note(ruleID string) string {
-	var text string
-	switch {
-	case c == nil || c.seen == [Work + 1]bool{}: // without a hit, the test fails
+	if c == nil || c.greatest == 0 { // without a hit, the test fails
 		return ""
-	case c.escaped:
+	}
+	text := notes[c.greatest]
+	if c.escaped {
 		text = "has missed records: a ShareFetch " + Escaped
-	case c.seen[Work]:
+	}
+	if text == "" {
 		return ""
-	case c.seen[Unchecked], c.seen[PartlyChecked]:
-		text = "has hit fetches, but the proxy could not check whether the broker had records for them"
-	case c.seen[NoRecords] && c.seen[SameOffsets]:
-		text = "has hit only fetches without records, and commits that changed no offset. Write the input right after the rule"
-	case c.seen[NoRecords]:
-		text = "has hit only fetches without records that it selects, which an idle consumer sends all the time. " +
-			"Write such a record first, right after the rule, or keep the rule with times=all until the consumer fetches again"
-	default:
-		text = "has hit only commits that changed no offset, which some idle consumers send at each interval. " +
-			"Write the input right after the rule, or use times=all"
 	}
 	return fmt.Sprintf("rule %s (%s) %s", ruleID, c.act, text)
 }

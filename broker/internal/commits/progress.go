@@ -17,14 +17,36 @@ type Progress struct {
 	steps       int64
 	last        time.Time
 	offsets     map[position]int64
-	unconfirmed map[position]bool // the newest change of the offset has had no successful response
+	unconfirmed map[position]Content // the newest change of the offset has had no successful response
+	fetched     map[fetcher]bool
 }
 
-// A position identifies an offset of a group. Requests have either the name or the ID of its topic.
+// A fetcher is a client ID, and a partition whose records that client was sent.
+type fetcher struct {
+	client string
+	Partition
+}
+
+// A position identifies an offset of a group. It has the ID of its topic only if the name is unknown.
 type position struct {
 	group, topic string
 	topicID      [16]byte
 	partition    int32
+}
+
+func positionOf(group string, topic *kmsg.OffsetCommitRequestTopic, partition int32) position {
+	if topic.Topic != "" {
+		return position{group: group, topic: topic.Topic, partition: partition}
+	}
+	return position{group: group, topicID: topic.TopicID, partition: partition}
+}
+
+// offsetLocked returns the newest offset that was committed for a position, also if the name of its topic was unknown then.
+func (p *Progress) offsetLocked(at position, topicID [16]byte) (offset int64, known bool) {
+	if offset, known = p.offsets[at]; !known {
+		offset, known = p.offsets[position{group: at.group, topicID: topicID, partition: at.partition}]
+	}
+	return offset, known
 }
 
 // Steps returns a number that grows with each progress, and the time of the last.
@@ -43,6 +65,9 @@ func MayBeProgress(api kmsg.Key) bool {
 func (p *Progress) See(api kmsg.Key, request kmsg.Request) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if api == kmsg.DeleteGroups || api == kmsg.OffsetDelete || api == kmsg.DeleteTopics {
+		p.offsets = nil // the same offset can be a change again
+	}
 	moved := api == kmsg.Produce || api == kmsg.TxnOffsetCommit || api == kmsg.EndTxn
 	switch request := request.(type) {
 	case *kmsg.OffsetCommitRequest:
@@ -66,39 +91,58 @@ func (p *Progress) See(api kmsg.Key, request kmsg.Request) {
 func (p *Progress) commitLocked(request *kmsg.OffsetCommitRequest) (moved bool) {
 	for _, topic := range request.Topics {
 		for _, partition := range topic.Partitions {
-			if p.offsets == nil || len(p.offsets) >= maxEntries {
-				p.offsets = map[position]int64{}
-			}
-			at := position{request.Group, topic.Topic, topic.TopicID, partition.Partition}
-			before, known := p.offsets[at]
+			at := positionOf(request.Group, &topic, partition.Partition)
+			before, known := p.offsetLocked(at, topic.TopicID)
 			moved = moved || before != partition.Offset && (known || request.MemberID != "")
-			p.offsets[at] = partition.Offset
+			put(&p.offsets, at, partition.Offset)
 		}
 	}
 	return moved
 }
 
-// BeginCommit must precede See for a commit whose response the caller will see. It returns nil if the commit changes no offset, where
-// a first offset of 0 is no change. Otherwise its retries count as changes too, until the caller confirms that one has succeeded.
-func (p *Progress) BeginCommit(request *kmsg.OffsetCommitRequest) (confirm func()) {
+// put adds an entry to a map. A full map is emptied first.
+func put[K comparable, V any](entries *map[K]V, key K, value V) {
+	if *entries == nil || len(*entries) >= maxEntries {
+		*entries = map[K]V{}
+	}
+	(*entries)[key] = value
+}
+
+// SeeRecords records that a client is sent records of a partition. Its first commit for that partition then counts as Work.
+func (p *Progress) SeeRecords(client string, partition Partition) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	put(&p.fetched, fetcher{client, partition}, true)
+}
+
+// BeginCommit must precede See for a commit whose response the caller will see. It returns the offsets that the commit changes. A first
+// offset of 0 is no change, because it follows no record. Retries count as changes too, until the caller confirms that one has succeeded.
+// confirm is nil if there is no change.
+func (p *Progress) BeginCommit(client string, request *kmsg.OffsetCommitRequest) (changes Changes, confirm func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var changed []position
+	changes = Changes{}
 	for _, topic := range request.Topics {
-		for _, partition := range topic.Partitions {
-			if p.unconfirmed == nil || len(p.unconfirmed) >= maxEntries {
-				p.unconfirmed = map[position]bool{}
+		for _, one := range topic.Partitions {
+			at, partition := positionOf(request.Group, &topic, one.Partition), Partition{topic.Topic, one.Partition}
+			content := Work
+			switch before, known := p.offsetLocked(at, topic.TopicID); {
+			case before == one.Offset:
+				content = p.unconfirmed[at]
+			case !known && !p.fetched[fetcher{client, partition}]:
+				content = FirstCommit
 			}
-			at := position{request.Group, topic.Topic, topic.TopicID, partition.Partition}
-			if p.offsets[at] != partition.Offset || p.unconfirmed[at] {
-				changed, p.unconfirmed[at] = append(changed, at), true
+			if content != 0 {
+				changed, changes[partition] = append(changed, at), content
+				put(&p.unconfirmed, at, content)
 			}
 		}
 	}
 	if len(changed) == 0 {
-		return nil
+		return nil, nil
 	}
-	return func() {
+	return changes, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		for _, at := range changed {
@@ -110,5 +154,5 @@ func (p *Progress) BeginCommit(request *kmsg.OffsetCommitRequest) (confirm func(
 func (p *Progress) forgetOffsets() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.offsets, p.unconfirmed = nil, nil
+	p.offsets, p.unconfirmed, p.fetched = nil, nil, nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/commits"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -30,7 +31,10 @@ type State struct {
 	Counted []string // the IDs of the rules that have counted the request
 	Due     []string // of those, the errors for single partitions that wait behind another one
 
+	Changes commits.Changes // of a request that can be idle; the proxy sets it before the Arrival
+
 	FailsPartitions bool // the newest hit is an error for only the partitions that its rule selects
+	NeedsPartitions bool // an error is due for the partitions of a Fetch that names none, so no rule has counted the request
 }
 
 // A Holder gives a State to the struct that embeds it.
@@ -56,21 +60,35 @@ func Detach(from holder) *State {
 // IsFetch reports whether requests with this API key wait for records.
 func IsFetch(key int16) bool { return kmsg.Key(key) == kmsg.Fetch || kmsg.Key(key) == kmsg.ShareFetch }
 
+// CanBeIdle reports whether a rule with idle=no may skip requests with this API key.
+func CanBeIdle(key int16) bool { return IsFetch(key) || kmsg.Key(key) == kmsg.OffsetCommit }
+
+// Spares reports whether a rule ignores the requests of client, because they belong to oncelog's own waits and explanations.
+// named is the rule's value of client=.
+func Spares(named, client string) bool {
+	const console = "oncelog-console" // the released value of console.ClientID
+	return (client == commits.WaitClientID || client == console) && named != client
+}
+
 var (
-	sessionErrors = []int16{kerr.FetchSessionIDNotFound.Code, kerr.InvalidFetchSessionEpoch.Code, kerr.FetchSessionTopicIDError.Code}
+	shareSessionErrors = []int16{kerr.ShareSessionNotFound.Code, kerr.InvalidShareSessionEpoch.Code, kerr.ShareSessionLimitReached.Code}
+	sessionErrors      = map[kmsg.Key][]int16{
+		kmsg.Fetch:      {kerr.FetchSessionIDNotFound.Code, kerr.InvalidFetchSessionEpoch.Code, kerr.FetchSessionTopicIDError.Code},
+		kmsg.ShareFetch: shareSessionErrors, kmsg.ShareAcknowledge: shareSessionErrors,
+	}
 	requestErrors = []int16{
 		kerr.TransactionalIDAuthorizationFailed.Code, kerr.ClusterAuthorizationFailed.Code, kerr.InvalidRequiredAcks.Code,
 		kerr.UnsupportedVersion.Code,
 	}
 )
 
-// IsSessionError reports whether an error code concerns a whole fetch session.
-func IsSessionError(code int16) bool { return slices.Contains(sessionErrors, code) }
+// IsSessionError reports whether an error code concerns the whole session of a request with this API key.
+func IsSessionError(key, code int16) bool { return slices.Contains(sessionErrors[kmsg.Key(key)], code) }
 
 // IsPartitionError reports whether a rule can give code to single partitions of a request with this API key.
 func IsPartitionError(key, code int16) bool {
 	hasPartitions := kmsg.Key(key) == kmsg.Produce || kmsg.Key(key) == kmsg.Fetch
-	return hasPartitions && !IsSessionError(code) && !slices.Contains(requestErrors, code)
+	return hasPartitions && !IsSessionError(kmsg.Fetch.Int16(), code) && !slices.Contains(requestErrors, code)
 }
 
 var replaced = map[kmsg.Key][]kmsg.Key{

@@ -150,7 +150,7 @@ func listFaults(ctx context.Context, a *cli.App, f *cli.ControlFlags, method, pa
 	for _, r := range all.Rules {
 		rows = append(rows, cli.Cells(r.ID, r.Matched, r.Hits, r.Lasting, event.TodaysNames(r.Line)))
 	}
-	return a.Print(all, []string{"ID", "MATCHED", "HITS", "LAST", "RULE"}, rows)
+	return a.Print(all, []string{"ID", "MATCHED", "HITS", "LASTING", "RULE"}, rows)
 }
 
 func printHits(ctx context.Context, a *cli.App, f *cli.ControlFlags, path string) error {

@@ -29,7 +29,7 @@ type monitorFlags struct {
 func (f *monitorFlags) on(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringSliceVar(&f.apis, "api", nil, "show only these APIs, such as Produce,EndTxn")
-	flags.StringVar(&f.client, "client", "", "show only this client id; this and the names below may end in *")
+	flags.StringVar(&f.client, "client", "", "show only this client id; this and the names below may contain *")
 	flags.StringVar(&f.topic, "topic", "", "show only requests with this topic")
 	flags.StringVar(&f.group, "group", "", "show only requests with this group")
 	flags.StringVar(&f.txid, "txid", "", "show only requests with this transactional id")

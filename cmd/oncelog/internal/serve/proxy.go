@@ -58,8 +58,10 @@ const RulesHelp = `A rule is a fault, then key=value in any order. Faults of req
   unknown-id    a schema registry does not have the schema of a record
   drop, lose-response, delay and hold can affect a registry: api=SchemaRegistry.
 
-Which requests, where a name may end in *:
+Which requests, where * in a name stands for any text (put it in quotes):
   api=Produce,EndTxn client= topic= partition= group= txid= pid= seq= node=
+  idle=no             skip a Fetch without records, and an OffsetCommit that
+                      changes no offset
 How many of them, by default only the first:
   times=3|all         the first three, or all
   nth=5               start with the fifth
