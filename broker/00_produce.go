@@ -304,6 +304,8 @@ func (b *Broker) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadli
 		p.topic.counters.produced(p.batch)
 	case errors.Is(p.err, replication.ErrGuardGone) && req.Version == 11:
 		p.err = fmt.Errorf("the transaction has already ended: %w", kerr.TransactionAbortable)
+	case errors.Is(p.err, context.Canceled) && errors.Is(p.err, kerr.RequestTimedOut) && b.isClosing():
+		p.err = fmt.Errorf("the broker was stopping: %w", kerr.RequestTimedOut)
 	}
 }
 

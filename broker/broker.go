@@ -324,12 +324,10 @@ func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 func (b *Broker) Close(ctx context.Context) error {
 	b.life.closing.Lock()
 	defer b.life.closing.Unlock()
-	select {
-	case <-b.life.closed:
+	if b.isClosing() {
 		return nil
-	default:
-		close(b.life.closed)
 	}
+	close(b.life.closed)
 	var all []error
 	if b.server != nil && ctx.Err() == nil { // a done context means that the broker is killed
 		b.emitBrokerState("stopped")
@@ -352,6 +350,16 @@ func (b *Broker) Close(ctx context.Context) error {
 		b.server.Buffers().Close()
 	}
 	return errors.Join(all...)
+}
+
+// isClosing reports whether Close has been called.
+func (b *Broker) isClosing() bool {
+	select {
+	case <-b.life.closed:
+		return true
+	default:
+		return false
+	}
 }
 
 // stopBackgroundWork stops the broker's background tasks and coordinators. Operations that wait for the metadata log or
