@@ -59,7 +59,7 @@ func (p *period) hitsText(hits []*history.Hit) string {
 	if len(apis.names) == 1 {
 		noun = apis.names[0] + " request"
 	}
-	action, count := event.TodaysNames(last.State), int64(len(hits))
+	action, count := event.TodaysNames(hits[0].State), int64(len(hits)) // the requests behind a lost response count as dropped
 	text := fmt.Sprintf("%s hit %s of %s", action, counted(count, noun, p.hasChanges), someOf(clients.names))
 	if last.API < 0 {
 		text = fmt.Sprintf("%s fired %s", action, counted(count, "time", p.hasChanges))

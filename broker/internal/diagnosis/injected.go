@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
@@ -15,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -219,4 +221,28 @@ func (f *facts) keptBack(p progress.Place, r *readers.Range, offset int64) strin
 	}
 	const format = "fault rule %s has kept back the response with offset %d of %s for %s"
 	return fmt.Sprintf(format, hit.Rule, offset, p, cmp.Or(r.Client, "a member"))
+}
+
+// skippedAfterError finds a consumer that has fetched on although a fault had replaced the response with offset, as after a reset to
+// the end of the log. Its position then does not show that it has got the record. The broker keeps one time for the records of
+// a second, so the text names no offset.
+func (f *facts) skippedAfterError(p progress.Place, r *readers.Range, offset int64) finding {
+	sent := r.SentAt(offset)
+	hit := history.First(history.During(f.hits, sent.From, r.Last.At), func(hit *history.Hit) bool {
+		if hit.Delivered != event.Replaced || hit.Request == nil || hit.Request.Response == nil {
+			return false
+		}
+		served := hit.Request.Response
+		isThatFetch := served.Node == r.Node && served.Conn == r.Conn && served.Began() < sent.To && served.At >= sent.From-int64(time.Microsecond)
+		return hit.API == kmsg.Fetch.Int16() && isThatFetch && !slices.Contains(strings.Fields(hit.Served), p.String())
+	})
+	if hit == nil || r.Position <= offset {
+		return finding{}
+	}
+	const format = "fault rule %s has replaced a response with records of %s by %s, and %s went on without fetching them again"
+	found := finding{text: fmt.Sprintf(format, hit.Rule, p, hit.ErrorName(), cmp.Or(r.Client, "a member"))}
+	if hit.Err() == kerr.OffsetOutOfRange {
+		found.do = "if it must not skip records after this error, " + library.SetEarliest
+	}
+	return found
 }

@@ -146,6 +146,9 @@ func (f *facts) activityIn(p progress.Place) (found finding) {
 		if text := f.keptBack(p, r, offset); text != "" {
 			return finding{text: text}
 		}
+		if skipped := f.skippedAfterError(p, r, offset); skipped.text != "" {
+			return skipped
+		}
 		sent, verb := r.SentAt(offset).To, "committed past"
 		if f.Type == progress.Share {
 			verb = "acknowledged"

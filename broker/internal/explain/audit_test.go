@@ -74,6 +74,30 @@ func TestAnOvertakenFirstBatch(t *testing.T) {
 	})
 }
 
+func TestARuleThatHitsAFirstBatchGetsAWarning(t *testing.T) {
+	for _, byRule := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, 1, nil)
+			first := s.init("shop", "")
+			if byRule {
+				hit := event.Of(event.Fault)
+				hit.Rule, hit.State, hit.Code, hit.Forwarded = "1", "error", kerr.NotLeaderForPartition.Code, event.Dropped
+				hit.Client, hit.API, hit.Topic, hit.Partition = "shop", kmsg.Produce.Int16(), topic, 0
+				hit.At, hit.ProducerID, hit.ProducerEpoch, hit.Sequence = time.Now().UnixNano(), first.id, first.epoch, 0
+				s.ring.Relay(&hit)
+			}
+			second := first.then(1)
+			second.value = "second"
+			s.must(s.send(second))
+			s.wantRejected(s.send(first))
+			found, _ := s.problems(s.events())
+			if found[0].Cause != explain.Overtaken || strings.Contains(found[0].Do, "nth=2") != byRule {
+				t.Errorf("by a rule=%t: %+v", byRule, found[0])
+			}
+		})
+	}
+}
+
 // Two producers with one id are told apart by their records, because their client ids can be equal.
 func TestAReusedProducerID(t *testing.T) {
 	for _, c := range []struct {
@@ -166,6 +190,14 @@ func TestRequestsBehindALostResponse(t *testing.T) {
 		if len(found) != 1 || found[0].Problem != explain.Lost || found[0].Batch.Correlation != 4 {
 			t.Errorf("only c is lost: %+v", found)
 		}
+	})
+}
+
+func TestARuleKeepsItsNameIfItSwallowsLaterRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		s.behindFaults("lose-response then=hang").play("a b / b")
+		wantPhrases(t, s.brief(), "lose-response hit 2 Produce requests")
 	})
 }
 

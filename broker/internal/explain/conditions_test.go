@@ -1,6 +1,7 @@
 package explain_test
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/broker/internal/explain"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -201,4 +203,44 @@ func TestTheRemovalOfAMemberDecidesWhetherPollsAreNamed(t *testing.T) {
 			t.Errorf("%+v: %+v", c, found)
 		}
 	}
+}
+
+func TestAnUnknownTransactionalIDSuggestsARestart(t *testing.T) {
+	for _, isKnown := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, 1, nil)
+			if s.coordinator("app", 1, "pay"); isKnown {
+				s.init("app", "pay")
+			}
+			time.Sleep(time.Second)
+			survivor := sending{client: "app", txid: "pay", id: 1 << 40}
+			for _, reject := range []func(sending) error{s.send, s.commit} {
+				s.wantRejected(reject(survivor))
+				if text := s.newestText(s.events()); strings.Contains(text, "may have restarted without its data") == isKnown {
+					t.Errorf("known=%t: %s", isKnown, text)
+				}
+			}
+		})
+	}
+}
+
+func TestAWriteDuringAStopSaysSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 3, keepForever)
+		leader := s.servers[s.leader()-1]
+		for _, other := range s.servers {
+			if other != leader {
+				s.cluster.Network.Cut(brokertest.HostName(leader.NodeID()), brokertest.HostName(other.NodeID()))
+			}
+		}
+		p := &rawProducer{stage: s, dial: leader.Dial, address: leader.Address(), name: "shop", acks: -1}
+		p.write("a")
+		time.Sleep(10 * time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		t.Log("the stop has returned", leader.Close(ctx))
+		text := s.newestText(s.events())
+		wantPhrases(t, text, "REQUEST_TIMED_OUT: the broker was stopping")
+		wantNone(t, text, "context canceled")
+	})
 }

@@ -22,6 +22,7 @@ const proxyClientID = "oncelog-proxy"
 const (
 	onlyLate        = "nothing: a fault rule has delayed or repeated this request"
 	ifStillRetrying = "nothing, if the client is still retrying: a fault rule has dropped its retries too. Otherwise "
+	spareFirstBatch = "A fault rule has hit this first batch of its producer, and Kafka 4.4 then does the same. To spare it, add nth=2 to the rule"
 	checkRejoin     = "check that the consumer joins again: a fault rule held up its requests or its coordinator"
 )
 

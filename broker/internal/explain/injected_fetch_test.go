@@ -1,6 +1,7 @@
 package explain_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -63,6 +64,35 @@ func TestTheRetryOfARejectedPartitionIsNoDuplicateOfAServedOne(t *testing.T) {
 			brief := explain.Brief(c.summary(), false)
 			if strings.Contains(brief, "duplicate") != isDuplicate || len(c.faults.Hits(id)[0].Served) != 1 {
 				t.Errorf("at=%s: %s", at, brief)
+			}
+		})
+	}
+}
+
+// The consumer goes on at the end of the log, on the same connection, so its position does not show that it has got the record.
+func TestARecordThatIsSkippedAfterAnErrorIsNotBlamedOnCommits(t *testing.T) {
+	for _, isSkipped := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newDevCluster(t, 1)
+			consumer := c.client(append(c.proxied, kgo.ClientID("billing"), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"),
+				kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.DisableAutoCommit())...)
+			go func() {
+				for !consumer.PollFetches(context.Background()).IsClientClosed() {
+				}
+			}()
+			<-time.After(7 * time.Second)
+			if !isSkipped { // the error hits the response with the second record
+				c.order("a")
+				<-time.After(time.Second)
+			}
+			id := c.addRule("error api=Fetch topic=orders code=OFFSET_OUT_OF_RANGE")
+			c.order("b")
+			c.awaitHit(id)
+			<-time.After(time.Minute)
+			lines := strings.Join(explain.GroupLines(t.Context(), c.client(), c.ring.Kept(), []string{"billing"}), "\n")
+			namesRule := strings.Contains(lines, "fault rule 1 has replaced") && strings.Contains(lines, "OFFSET_OUT_OF_RANGE")
+			if namesRule != isSkipped || strings.Contains(lines, "check that it commits") == isSkipped {
+				t.Errorf("skipped=%t: %s", isSkipped, lines)
 			}
 		})
 	}

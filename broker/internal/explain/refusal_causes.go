@@ -2,6 +2,7 @@ package explain
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -128,6 +129,9 @@ func lateCommitAdvice(leave *history.Event) string {
 func (p *past) sequenceAdvice(cause Cause) string {
 	if cause == UnknownProducer && p.partition().CoversAllWrites() { // so the partition has had no batch that it could forget
 		return startEpoch
+	}
+	if cause == Overtaken && slices.ContainsFunc(p.shown, func(e *history.Event) bool { return e != nil && e.Kind == event.Fault }) {
+		return cause.Do() + ". " + spareFirstBatch
 	}
 	isFailure := func(e *history.Event) bool {
 		return e != nil && e.Kind != event.Append && e.Err() != kerr.OutOfOrderSequenceNumber

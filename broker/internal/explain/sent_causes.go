@@ -174,7 +174,7 @@ func (p *readership) withoutOffsets(t *history.Transaction) reason {
 // whyNotCommitted looks for a commit past f.First that was undone, or for one that was rejected.
 func (p *readership) whyNotCommitted(f readers.Finding) (why reason, found bool) {
 	sent := f.Before.SentAt(f.First).From
-	commits := between(p.commits(f.After.Group), sent, f)
+	commits := between(p.commits(f.After.Group), sent, f.AtLookup())
 	last := history.Last(commits, (*history.Commit).TookEffect)
 	if passed := history.Last(commits, func(c *history.Commit) bool { return c.Offset > f.First && c.TookEffect() }); passed != nil {
 		if passed == last {
@@ -242,7 +242,7 @@ func (p *readership) isOneShort(f readers.Finding) bool {
 // whyResumed returns the reason for a repeat by a consumer that began at the group's committed offset.
 func (p *readership) whyResumed(f readers.Finding) reason {
 	who := clientOf(f.Before)
-	if slices.ContainsFunc(p.fetches.Partition(p.partition).Commits, f.WasCommittedBy) { // its event is gone
+	if slices.ContainsFunc(p.fetches.Partition(p.partition).Commits, f.AtLookup().WasCommittedBy) { // its event is gone
 		return reason{cause: Unexplained}
 	}
 	if why, found := p.byLowOffset(f); found {

@@ -3,6 +3,7 @@ package explain_test
 import (
 	"context"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -416,4 +417,30 @@ func TestAnAbortWhoseInputMayBeInAnotherTopic(t *testing.T) {
 			}
 		})
 	}
+}
+
+// An asynchronous framework goes on with its records after a rebalance, and commits them when the next owner has looked up its offset.
+func TestACommitAfterTheLookupDoesNotHideARebalance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		s.writeSome(10)
+		var late atomic.Pointer[consumer]
+		afterLookup := kgo.AdjustFetchOffsetsFn(func(_ context.Context, at map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+			if c := late.Load(); c != nil && len(at[topic]) > 0 {
+				time.Sleep(100 * time.Millisecond)
+				if err := c.commitAt(4); err != nil {
+					t.Error(err)
+				}
+				time.Sleep(100 * time.Millisecond)
+			}
+			return at, nil
+		})
+		first := s.consume("g", "c", eager, afterLookup)
+		s.commitEach(first, 2)
+		late.Store(first)
+		s.consume("g", "d", eager, afterLookup)
+		late.Store(nil)
+		_, text := s.summary(s.ring.Kept(), 5)
+		wantPhrases(t, text, "offsets 2-9 were sent to group g again", "the group rebalanced before", "when partitions are revoked")
+	})
 }

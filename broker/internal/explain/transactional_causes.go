@@ -77,10 +77,17 @@ func fenceAdvice(cause Cause) string {
 
 // transactionalAdvice returns the advice for a result of transactionalCause.
 func transactionalAdvice(h *history.History, e *history.Event, cause Cause) string {
-	if cause == UnknownMapping && h.CoversProducer(e) { // so it has not expired
-		return startAnew
+	if cause != UnknownMapping {
+		return cause.Do()
 	}
-	return cause.Do()
+	do := cause.Do()
+	if h.CoversProducer(e) { // so it has not expired
+		do = startAnew
+	}
+	if !h.KnowsTransactionalID(e) {
+		do += ". The events show no earlier use of this transactional id, so the broker may have restarted without its data"
+	}
+	return do
 }
 
 // fenceCause returns the cause that f shows by itself.

@@ -69,7 +69,7 @@ func (o *owner) fitAfter(c, r *Range) fit {
 
 // fitAtStart returns the fit of r if o has just been assigned the partition. previous is its newest range, or nil.
 func (o *owner) fitAtStart(previous, r *Range) fit {
-	switch offset, known := o.lookupBetween(previous, r); {
+	switch offset, _, known := o.lookupBetween(previous, r); {
 	case !known && previous != nil: // it has kept the partition and its position
 		return seeking
 	case !known && o.Member != "" && o.firstLookup() != nil: // it has yet to learn where to begin

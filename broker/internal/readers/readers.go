@@ -33,9 +33,10 @@ type Range struct {
 	GroupOffset int64
 	Ending      Ending // of this range or, if its consumer has only continued it elsewhere, of the last range that does so
 
-	owner  *owner // nil if it is not known
-	origin *Range // nil if it continues no other range
-	next   *Range // the following one of its consumer; nil if none is known
+	lookup logread.FetchEntry // its Began is when the client requested GroupOffset
+	owner  *owner             // nil if it is not known
+	origin *Range             // nil if it continues no other range
+	next   *Range             // the following one of its consumer; nil if none is known
 }
 
 // Origin returns the range with which r's consumer began to read, or last sought. That is r, unless r only continues another
@@ -144,6 +145,16 @@ func (f Finding) As(group string) Finding {
 func (f Finding) WasCommittedBy(commit logread.FetchEntry) bool {
 	isBetween := commit.Last.After(f.Before.Began) && f.After.Began.After(commit.Last)
 	return isBetween && commit.Group == f.After.Group && commit.End > f.First
+}
+
+// AtLookup returns a copy of f whose later range begins when its consumer looked up the group's offset, if it did. What is committed
+// after that cannot change where the consumer begins.
+func (f Finding) AtLookup() Finding {
+	if f.After.LookedUp {
+		f.After = new(*f.After)
+		f.After.Began = f.After.lookup.Began
+	}
+	return f
 }
 
 // Repeats returns the offsets that a group was sent again. Without a group, only repeats on one connection count,

@@ -15,7 +15,7 @@ func (a *attribution) describeStarts() {
 		}
 		previous := newest[r.owner]
 		r.Reassigned = previous != nil && r.owner.isReassignedBetween(previous, r)
-		r.GroupOffset, r.LookedUp = r.owner.lookupBetween(previous, r)
+		r.GroupOffset, r.lookup, r.LookedUp = r.owner.lookupBetween(previous, r)
 		if previous != nil && previous.End == r.First && !r.LookedUp {
 			r.origin = previous.Origin()
 		}
@@ -39,7 +39,8 @@ func (o *owner) isReassignedBetween(previous, r *Range) bool {
 }
 
 // lookupBetween returns the newest committed offset that o's client looked up before r, and after previous began, which may be nil.
-func (o *owner) lookupBetween(previous, r *Range) (offset int64, known bool) {
+// lookup.Began is the time of that request.
+func (o *owner) lookupBetween(previous, r *Range) (offset int64, lookup logread.FetchEntry, known bool) {
 	newest := o.Began
 	if previous != nil {
 		newest = previous.Began
@@ -54,7 +55,7 @@ func (o *owner) lookupBetween(previous, r *Range) (offset int64, known bool) {
 			offset, known = result, true
 		}
 	}
-	return offset, known
+	return offset, logread.FetchEntry{Began: newest}, known
 }
 
 // splitAtReturn ends r where its member lost the partition, if it got it back and resumed at just that offset. The broker has then
