@@ -185,7 +185,7 @@ func audit(h *history.History, wanted func(topic string) bool, load loader) *Aud
 	topics := slices.AppendSeq(slices.Collect(maps.Keys(a.writes)), maps.Keys(attempts))
 	slices.Sort(topics)
 	for _, topic := range slices.Compact(topics) {
-		if err := loadSuspects(suspects(a.writes[topic], attempts[topic]), load); err != nil {
+		if err := loadSuspects(suspects(h, a.writes[topic], attempts[topic]), load); err != nil {
 			a.Unchecked[topic] = err.Error()
 		}
 		a.settle(a.writes[topic], attempts[topic])
@@ -220,7 +220,7 @@ func (a *Audit) settle(writes []*write, attempts []*attempt) {
 }
 
 // suspects returns the writes of a topic that can be an original or a copy, or contain the records of an attempt.
-func suspects(writes []*write, attempts []*attempt) (found []*write) {
+func suspects(h *history.History, writes []*write, attempts []*attempt) (found []*write) {
 	reconnected, held := map[string]bool{}, map[string]*history.Event{} // by client id
 	for _, w := range writes {
 		reconnected[w.Client] = reconnected[w.Client] || w.firstOnConnection
@@ -230,7 +230,7 @@ func suspects(writes []*write, attempts []*attempt) (found []*write) {
 	}
 	retriesUntil, storedAgain := map[string]int64{}, map[*history.Batch]bool{}
 	for _, w := range writes {
-		if w.retryReason != "" || w.evidence != nil && !w.isIdempotent() {
+		if w.retryReason != "" || w.evidence != nil && !w.isIdempotent() || w.Outcome().Evidence.EndsDelay() {
 			retriesUntil[w.Client] = w.At + history.RetryTime
 			storedAgain[w.StoredAgain] = true
 		}
@@ -239,7 +239,7 @@ func suspects(writes []*write, attempts []*attempt) (found []*write) {
 		if w.replaced {
 			continue
 		}
-		if mayBeRetry || nearReconnect || slices.ContainsFunc(attempts, func(a *attempt) bool { return a.mayBeIn(w) }) {
+		if mayBeRetry || nearReconnect || w.mayFollowStall(h) || slices.ContainsFunc(attempts, func(a *attempt) bool { return a.mayBeIn(w) }) {
 			found = append(found, w)
 		}
 	}

@@ -32,8 +32,12 @@ func (a *Audit) duplicates(wanted func(*event.Event) bool, limit int) (found []E
 // advice returns the advice for a copy that the audit has found.
 func (c *Copy) advice() string {
 	switch first, second := c.earlier, c.later; {
+	case c.Cause == Reconnected && c.followsFault():
+		return ifResentOrRetried
 	case second.ProducerID < 0 || c.Cause == Forgotten || c.Cause == NewProducer:
 		return c.Cause.Do()
+	case c.Cause == Delayed && !c.repeatsTransaction:
+		return ifResent
 	case first.TransactionalID != "":
 		return CommitRepeated.Do()
 	case first.ProducerID != second.ProducerID:

@@ -115,6 +115,9 @@ func (x *Explanation) brief() (title, cause, do string) {
 	case x.Cause == NewProducer:
 		title += " (" + x.copy.original() + ")"
 		cause += " (first " + x.copy.earlier.Who() + ", then " + x.Batch.Who() + ")"
+	case x.Problem == Equal && x.copy != nil:
+		title += " (" + x.copy.original() + ")"
+		cause += x.copy.ruleRemark()
 	case x.Cause == Injected && x.mayBeLoss:
 		cause, do = "", "check the result of each send and commit, and repeat it or stop before you commit the input"
 	case x.Cause == Injected: // the title names the rule, and the test has asked for it
@@ -144,6 +147,14 @@ func (c *Copy) original() string {
 	return (&Stretch{partition: c.Partition}).offsets(c.FirstPartition, c.First, c.First+c.Count-1)
 }
 
+// ruleRemark returns the words that follow the cause of c if that is a fault rule, or "".
+func (c *Copy) ruleRemark() string {
+	if c.evidence == nil || c.evidence.Rule == "" {
+		return ""
+	}
+	return " (your fault rule)"
+}
+
 // retryTriggers has what happened before a client retried, by the cause of the duplicate.
 var retryTriggers = map[Cause]string{
 	AnswerLost:       "the response was lost",
@@ -156,10 +167,7 @@ var retryTriggers = map[Cause]string{
 // briefRetry returns the cause and the advice for a duplicate.
 func (x *Explanation) briefRetry() (cause, do string) {
 	trigger, isRetry := retryTriggers[x.Cause]
-	cause, do = cmp.Or(trigger, x.Cause.text()), x.Do
-	if e := x.copy.evidence; e != nil && e.Rule != "" {
-		cause += " (your fault rule)"
-	}
+	cause, do = cmp.Or(trigger, x.Cause.text())+x.copy.ruleRemark(), x.Do
 	how := "with another producer id, epoch or sequence number"
 	if x.Batch.ProducerID < 0 {
 		how, do = "without idempotence", x.library.Reword(library.SetIdempotence)

@@ -210,7 +210,7 @@ var meanings = map[Cause]meaning{
 		text: "equal records came on a new connection, and the events do not show whether the first response arrived",
 		do:   ifRetried,
 	},
-	Delayed: {do: ifRetried},
+	Delayed: {do: ifResentOrRetried},
 	NewProducer: {do: "if the program creates a new producer after an error and sends the records again, they are duplicates. " +
 		"Idempotence cannot prevent those: " + ownKeys},
 

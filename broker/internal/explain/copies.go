@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // This file has the rule for "this is a copy". A record is a copy of an earlier one if
@@ -16,6 +17,7 @@ import (
 // does. The later request must then have the rejected records too.
 //
 // If a producer with another client id then sends the record on a new connection, the two are only known to be equal.
+// So are those that an application sends again after its own timeout; see resends.go.
 //
 // Each record without a response accounts for one copy at most. Batches, timestamps and partitions can differ: librdkafka builds
 // new batches for a retry, KafkaJS and kafka-go set new timestamps, and KafkaJS assigns records without a key to partitions again.
@@ -32,6 +34,7 @@ type Copy struct {
 	Cause                     Cause
 
 	earlier, later, evidence *history.Event // of both writes and of the cause; nil if they are not known
+	repeatsTransaction       bool           // the original is in another transaction
 }
 
 // An earlierRecord is a record that a later one may repeat.
@@ -87,6 +90,7 @@ func findCopies(h *history.History, writes []*write, attempts []*attempt) []Copy
 		}
 	}
 	m.followNewProducers(writes)
+	m.followResends(writes, attempts)
 	return m.found
 }
 
@@ -116,7 +120,7 @@ func (m *matcher) followNewProducers(writes []*write) {
 			})
 			if i >= 0 {
 				c := list[i]
-				m.note(Copy{w.Topic, c.Partition, w.Partition, c.offset, r.offset, 1, NewProducer, c.Event, w.Event, c.evidence})
+				m.note(Copy{w.Topic, c.Partition, w.Partition, c.offset, r.offset, 1, NewProducer, c.Event, w.Event, c.evidence, false})
 				list = without(list, i)
 			}
 			left[r.digest] = list
@@ -145,7 +149,10 @@ func (m *matcher) match(w *write, r fingerprint) recordPlace {
 				continue
 			}
 			candidates[key], m.repeating[w] = without(list, i), append(m.repeating[w], r.offset)
-			m.note(Copy{w.Topic, c.original.Partition, w.Partition, c.original.Offset, r.offset, 1, cause, c.Event, w.Event, evidence})
+			m.note(Copy{
+				w.Topic, c.original.Partition, w.Partition, c.original.Offset, r.offset, 1, cause,
+				c.Event, w.Event, evidence, c.Transaction != nil && c.Transaction != w.Transaction,
+			})
 			if cause == Reconnected || cause == Delayed {
 				return own
 			}
@@ -178,7 +185,7 @@ func (m *matcher) judge(c earlierRecord, w *write, r fingerprint) (cause Cause, 
 		return GaveUp, c.Outcome().HeldBy
 	case m.expected[key] && !c.mayBeAbandoned(): // it is the retry of another request
 	case !moved && w.evidence != nil && c.evidence.EndsDelay():
-		return Delayed, c.evidence
+		return Delayed, m.faultBehind(c.evidence)
 	case !moved || c.until.After(w.Event): // the first connection went on working
 	case c.Partition != w.Partition && c.evidence == nil:
 	case c.evidence != nil && c.timestamp == r.timestamp && r.timestamp >= 0: // the failure may have destroyed a response on its way
@@ -253,6 +260,11 @@ func (m *matcher) note(c Copy) {
 // proven reports whether the records are known to be copies, and not only equal.
 func (c *Copy) proven() bool {
 	return !slices.Contains([]Cause{Reconnected, Delayed, NewProducer}, c.Cause)
+}
+
+// followsFault reports whether a fault rule or an outage has touched the first of the records.
+func (c *Copy) followsFault() bool {
+	return c.evidence != nil && (c.evidence.Kind == event.Fault || c.evidence.Kind == event.Broker)
 }
 
 // originalOf returns the place of the record that the one at p repeats, if c contains p.

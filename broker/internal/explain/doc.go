@@ -26,6 +26,7 @@
 //	audit.go           reads the records that the events give a reason to compare; audit_problems.go lists the results
 //	writes.go          finds why the records of a batch may come again
 //	copies.go          has the rule for "this is a copy"
+//	resends.go         finds the records that an application may have sent again after its own timeout
 //	attempts.go        finds what became of batches that were dropped, rejected or taken for retries
 //	record_stored.go   says how often one record is stored; logs_view.go marks the batches in the page's view of logs
 //

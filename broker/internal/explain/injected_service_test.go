@@ -30,6 +30,7 @@ type devCluster struct {
 	*testing.T
 	ring            *event.Ring
 	faults          *fault.Set
+	network         *memnet.Network
 	direct, proxied []kgo.Opt
 }
 
@@ -48,6 +49,7 @@ func newDevCluster(t *testing.T, n int) *devCluster {
 	p, err := proxy.Open(config)
 	c.must(err)
 	t.Cleanup(func() { c.must(p.Close()) })
+	c.network = network
 	c.direct = []kgo.Opt{kgo.SeedBrokers(direct...), kgo.Dialer(network.Dial)}
 	c.proxied = []kgo.Opt{kgo.SeedBrokers(proxied...), kgo.Dialer(network.Dial)}
 	for _, name := range []string{"orders", "invoices"} {

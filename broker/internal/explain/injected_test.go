@@ -201,7 +201,8 @@ func (c *devCluster) wantNoBlame() {
 	brief, hasDuplicate := explain.Brief(s, false), false
 	for _, x := range slices.Concat(s.Entries...) {
 		switch {
-		case x.Problem == explain.Duplicated: // without transactions, a fatal error for a stored batch leads to a real duplicate
+		// Without transactions, a fatal error for a stored batch or for its commit leads to a real duplicate. All orders differ.
+		case x.Problem == explain.Duplicated, x.Cause == explain.Delayed:
 			hasDuplicate = true
 			if !strings.Contains(brief, "(your fault rule)") {
 				c.Errorf("the duplicate is not attributed to the rule:\n%s", brief)

@@ -29,7 +29,7 @@ func (x *Explanation) isProven() bool {
 	case Partial, InputRepeated:
 		return !slices.Contains([]Cause{MaybeLateEnd, MaybeLowOffset, MaybeInFlight, Unexplained}, x.Cause)
 	case Equal:
-		return x.Cause == NewProducer
+		return x.mayBeDuplicate()
 	case Skipped:
 		return x.Cause == DeletedUnread || x.Cause == BehindAtClear
 	case Redelivered: // correct consumers get records again too, after a kill, a rebalance or a seek
@@ -39,6 +39,11 @@ func (x *Explanation) isProven() bool {
 		return x.isProvenRejection()
 	}
 	return false
+}
+
+// mayBeDuplicate reports whether x is about equal records of which the first has met a fault, or had no successful response.
+func (x *Explanation) mayBeDuplicate() bool {
+	return x.Cause == NewProducer || x.Problem == Equal && x.copy != nil && x.copy.followsFault()
 }
 
 func (x *Explanation) isProvenRejection() bool {

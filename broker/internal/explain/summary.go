@@ -136,7 +136,7 @@ func (x *Explanation) severity() int {
 		return certainLoss
 	case x.Problem == Unavailable, x.Problem == Stuck:
 		return noProgress
-	case x.Cause == NewProducer:
+	case x.mayBeDuplicate():
 		return possibleHarm
 	case x.Problem == Equal, x.Cause == BeganLater:
 		return oftenIntended

@@ -18,6 +18,7 @@
 //	aside.go         the events of the strict mode and of the schema registry
 //	libraries.go     the library of each client
 //	period.go        the faults and outages, and how far the events reach back
+//	stalls.go        when they can have kept a producer waiting
 package history
 
 import (
@@ -87,6 +88,7 @@ type History struct {
 	successes  map[action]*Event    // the newest
 	starts     map[string]*Event    // the first InitProducerId, by client id
 	brokers    brokers
+	stalls     stalls
 
 	deletions      []*Event // the DeleteTopics requests
 	missingRetries []*Event
@@ -116,6 +118,7 @@ func build(events []event.Event, firstPosition int) *History {
 	h.findRemnants()
 	h.findTransactions()
 	h.findFences()
+	h.findStalls()
 	return h
 }
 

@@ -258,11 +258,11 @@ const maxAccountLines = 20
 
 // nothingFound returns the lines that say that no problem was found, in which period, and what has happened in it.
 func (f *whyFlags) nothingFound(s *why.Summary) []string {
-	lines := []string{"Found no record that the broker has lost or rejected, or that a retry has stored twice."}
+	lines := []string{"Found no record that the broker has lost or rejected, or that was stored twice after a failed or delayed request."}
 	if len(s.Unknown) > 0 {
 		lines[0] = "Found no problem, but not everything could be checked."
 	} else if len(s.Recovered) > 0 {
-		lines[0] = "Found no record that the broker has lost, or that a retry has stored twice."
+		lines[0] = "Found no record that the broker has lost, or that was stored twice after a failed or delayed request."
 	}
 	add := func(label string, texts ...string) {
 		for _, text := range texts {
