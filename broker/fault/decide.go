@@ -70,9 +70,10 @@ func (r *Rule) skipsIdle(e *Event, changes commits.Changes) bool {
 	return r.Idle == "no" && decision.CanBeIdle(e.Key) && changes.In(selects) == 0
 }
 
-// lacksPartitions reports whether the rule has an error for partitions, and e is a Fetch that names none.
+// lacksPartitions reports whether the rule has an error for partitions, and e is a fetch that names none.
 func (r *Rule) lacksPartitions(e *Event) bool {
-	return r.Act == Error && kmsg.Key(e.Key) == kmsg.Fetch && decision.IsPartitionError(e.Key, r.Code) && len(e.requested()) == 0
+	isForPartitions := decision.IsPartitionError(kmsg.Fetch.Int16(), r.Code) && !decision.IsSessionError(e.Key, r.Code)
+	return r.Act == Error && decision.IsFetch(e.Key) && isForPartitions && len(e.requested()) == 0
 }
 
 // isSpentFor reports whether the rule has acted as often as times= allows on the requests that it counts together with e.

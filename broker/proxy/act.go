@@ -296,6 +296,7 @@ func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Req
 		}
 		return s.enqueue(ctx, e)
 	case rule.At == "answer":
+		e.failing = places
 		return s.forward(ctx, e, frame, true)
 	}
 	response, err := errorResponse(request, rule.Code)
@@ -310,11 +311,22 @@ func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Req
 	return s.enqueue(ctx, e)
 }
 
-// endFetchSession responds to a Fetch as if its session were out of step. The client then names all its partitions in its next Fetch,
-// and replaces the session.
-func (s *session) endFetchSession(ctx context.Context, e *exchange) (err error) {
-	response := &kmsg.FetchResponse{Version: e.request.Version, ErrorCode: kerr.InvalidFetchSessionEpoch.Code}
-	if e.local, err = protocol.AppendResponse(nil, e.request.CorrelationID, response); err != nil {
+// endSession responds to a fetch as if its session were out of step. The client then names all its partitions in its next fetch,
+// and replaces the session. It forwards a request that is in no session, or that closes it.
+func (s *session) endSession(ctx context.Context, e *exchange, request kmsg.Request, frame []byte) error {
+	var code int16
+	if fetch, ok := request.(*kmsg.FetchRequest); ok && fetch.SessionEpoch > 0 {
+		code = kerr.InvalidFetchSessionEpoch.Code
+	} else if fetch, ok := request.(*kmsg.ShareFetchRequest); ok && fetch.ShareSessionEpoch > 0 {
+		code = kerr.InvalidShareSessionEpoch.Code
+	} else {
+		return s.forward(ctx, e, frame, true)
+	}
+	response, err := errorResponse(request, code)
+	if err == nil {
+		e.local, err = protocol.AppendResponse(nil, e.request.CorrelationID, response)
+	}
+	if err != nil {
 		return err
 	}
 	return s.enqueue(ctx, e)

@@ -9,6 +9,8 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/commits"
 	"github.com/oncelog/oncelog/broker/internal/decision"
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/record"
 )
 
 // This file finds out whether a request is idle, for rules with idle=no and for the note on a rule that has hit only idle requests.
@@ -27,6 +29,39 @@ func (p *Proxy) findChanges(e *exchange, request kmsg.Request) {
 			for _, one := range t.Partitions {
 				if len(one.AcknowledgementBatches) > 0 {
 					e.decision.Changes[commits.Partition{Topic: p.topicName(t.TopicID), Index: one.Partition}] = commits.Work
+				}
+			}
+		}
+	}
+}
+
+// tracksPositions reports whether a rule for OffsetCommit needs the request r and its response, to judge a first commit.
+func (p *Proxy) tracksPositions(r protocol.Request) bool {
+	return r.Key == keyFetch && p.faults.Wants(kmsg.OffsetCommit.Int16())
+}
+
+// seePositions records from where the client of e fetches, according to its request or its response. A Fetch that was already
+// waiting, or a partition that its session leaves out, is at the end of the log, so its next batch begins at its position.
+func (p *Proxy) seePositions(e *exchange, message any) {
+	if !p.tracksPositions(e.request) {
+		return
+	}
+	see := func(at place, offset int64) {
+		partition := commits.Partition{Topic: p.partAt(at).Topic, Index: at.partition}
+		commits.Of(p.faults).Progress.SeePosition(e.request.ClientName(), partition, offset)
+	}
+	switch message := message.(type) {
+	case *kmsg.FetchRequest:
+		for _, t := range message.Topics {
+			for _, one := range t.Partitions {
+				see(place{t.Topic, t.TopicID, one.Partition}, one.FetchOffset)
+			}
+		}
+	case *kmsg.FetchResponse:
+		for _, t := range message.Topics {
+			for _, one := range t.Partitions {
+				if first, err := record.Peek(one.RecordBatches); err == nil {
+					see(place{t.Topic, t.TopicID, one.Partition}, first.BaseOffset())
 				}
 			}
 		}
@@ -64,10 +99,9 @@ func (e *exchange) contentOf(hit *fault.Hit) commits.Content {
 
 // needsRecords reports whether hit is pointless unless its request is a fetch that has records. A client gets an error either way.
 func needsRecords(hit *fault.Hit) bool {
-	rule, key := &hit.Rule, kmsg.Key(hit.Event.Key)
-	onlyFetches := key == kmsg.Fetch && rule.Act != fault.Error || key == kmsg.ShareFetch && !hit.Event.Acknowledges
+	rule, onlyFetches := &hit.Rule, decision.IsFetch(hit.Event.Key) && !hit.Event.Acknowledges
 	canBeUsedUp := len(rule.Match.APIs) > 0 && rule.Times > 0 && rule.Act != fault.Close
-	return onlyFetches && !rule.Act.Apart() && (rule.Match.Topic != "" || canBeUsedUp)
+	return onlyFetches && !rule.Act.Apart() && rule.Act != fault.Error && (rule.Match.Topic != "" || canBeUsedUp)
 }
 
 // seeRecords records whether a fetch that hit affects has selected records. delivered has the partitions with records.

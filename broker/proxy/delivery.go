@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/broker/internal/commits"
 	"github.com/oncelog/oncelog/broker/internal/decision"
 	"github.com/oncelog/oncelog/conformance/wire"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -53,8 +52,8 @@ func (s *session) resume(pending []decision.Pending) {
 
 // needsReview reports whether rules are concerned with the partitions in the response to e.
 func (s *session) needsReview(e *exchange) bool {
-	precedesCommit := e.request.Key == keyFetch && s.p.faults.Wants(kmsg.OffsetCommit.Int16()) // see Progress.SeeRecords
-	return len(e.rejections) > 0 || precedesCommit || decision.IsFetch(e.request.Key) && (e.hit != nil || s.p.faults.Wants(e.request.Key))
+	concernsRule := decision.IsFetch(e.request.Key) && (e.hit != nil || s.p.faults.Wants(e.request.Key))
+	return len(e.rejections) > 0 || concernsRule || s.p.tracksPositions(e.request)
 }
 
 // review asks the rules about the records in the response frame of e, and returns it with the errors for single partitions.
@@ -81,9 +80,7 @@ func (s *session) review(e *exchange, frame []byte) (_ []byte, first *fault.Hit,
 // decideDelivery finds the faults for the records in a response, and returns the first one, or nil.
 func (s *session) decideDelivery(e *exchange, response kmsg.Response) *fault.Hit {
 	places, parts := s.p.deliveredParts(response)
-	for _, part := range parts {
-		commits.Of(s.p.faults).Progress.SeeRecords(e.request.ClientName(), commits.Partition{Topic: part.Topic, Index: part.Partition})
-	}
+	s.p.seePositions(e, response)
 	if e.hit != nil {
 		if s.p.seeRecords(e.hit, parts); !passesResponse(e.hit.Act) {
 			return nil

@@ -53,6 +53,7 @@ type plan struct {
 	sent     chan error // if not nil, gets the result of the write that a silent exchange must wait for
 	ends     bool       // nothing on this connection is forwarded after it
 	frame    []byte     // of a request that is sent again
+	failing  []place    // the requested partitions, if the response is to get an error; a session's response can omit them
 	executed func()     // of Hit.HoldBack; nil unless a fault has held the request back
 }
 

@@ -38,6 +38,27 @@ func TestAnIdleSessionGetsTheErrorOfItsPartitions(t *testing.T) {
 			s.wantNote(id, "")
 		})
 	}
+	inShop(t, "a share consumer", func(s *shop, _ *rawConn) {
+		consumer := s.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(500*time.Millisecond))
+		poll := func() error {
+			ctx, cancel := context.WithTimeout(s.Context(), 20*time.Second)
+			defer cancel()
+			return consumer.PollFetches(ctx).Err()
+		}
+		s.want("before the rule", fmt.Sprint(poll()), context.DeadlineExceeded.Error())
+		id := s.rule("error api=ShareFetch code=TOPIC_AUTHORIZATION_FAILED")
+		if err := poll(); !errors.Is(err, kerr.TopicAuthorizationFailed) || len(s.faults.Hits(id)[0].Event.Parts) == 0 {
+			s.Errorf("the application has got %v, from %+v", err, s.faults.Hits(id))
+		}
+		s.wantNote(id, "")
+	})
+	inShop(t, "a response that leaves out the requested partition", func(s *shop, conn *rawConn) {
+		next := conn.beginSession(*s.fetching(orders))
+		s.rule("error api=Fetch code=TOPIC_AUTHORIZATION_FAILED at=response")
+		next.Topics = s.fetching(orders).Topics
+		got := conn.call(next).(*kmsg.FetchResponse)
+		s.want("the partition and the whole response", fmt.Sprint(conn.result(orders), got.ErrorCode), gotError+"0")
+	})
 	inShop(t, "a rule that is used up leaves sessions alone", func(s *shop, conn *rawConn) {
 		next := conn.beginSession(*s.fetching(orders))
 		s.rule("error api=Fetch code=TOPIC_AUTHORIZATION_FAILED")

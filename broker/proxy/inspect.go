@@ -21,7 +21,7 @@ func (p *Proxy) inspects(r protocol.Request) bool {
 		return true
 	}
 	wanted := func(key kmsg.Key) bool { return p.faults.Wants(key.Int16()) }
-	concernsRule := p.faults.Wants(r.Key) || p.tracksTarget(r) || slices.ContainsFunc(decision.Replaces(r.Key), wanted)
+	concernsRule := p.faults.Wants(r.Key) || p.tracksTarget(r) || p.tracksPositions(r) || slices.ContainsFunc(decision.Replaces(r.Key), wanted)
 	return (concernsRule || p.watched() || p.tracksCommit(r) || asksForCommits(r)) && !findsPage(r)
 }
 
@@ -37,6 +37,7 @@ func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 		return err
 	}
 	s.p.findChanges(e, message)
+	s.p.seePositions(e, message)
 	e.hit = s.decide(e, decision.Arrival, e.event)
 	commits.Of(s.p.faults).Progress.See(kmsg.Key(e.request.Key), message)
 	e.commit = s.p.beginCommit(e, message)
@@ -45,10 +46,10 @@ func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 	s.p.notifyWatchers(m)
 	produce, ok := message.(*kmsg.ProduceRequest)
 	answered := !ok || produce.Acks != 0
-	if e.hit == nil {
-		if fetch, ok := message.(*kmsg.FetchRequest); ok && fetch.SessionEpoch > 0 && e.decision.NeedsPartitions {
-			return s.endFetchSession(ctx, e)
-		}
+	switch {
+	case e.hit == nil && e.decision.NeedsPartitions:
+		return s.endSession(ctx, e, message, frame)
+	case e.hit == nil:
 		return s.forward(ctx, e, frame, answered)
 	}
 	rule := e.hit.RuleID

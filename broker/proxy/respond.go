@@ -157,6 +157,10 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 		outcome += ", which was " + delayed
 	case fault.Error:
 		outcome += ", which was made " + wire.CodeName(rule.Code)
+		if fetch, ok := response.(*kmsg.FetchResponse); ok && len(e.failing) > 0 {
+			fetch.ErrorCode = 0 // with one, the client would read no partition
+			failPlaces(fetch, e.failing, rule.Code)
+		}
 		if !setErrorCodes(response, rule.Code) {
 			e.takeHit().Fail(fmt.Errorf("a response to %s v%d cannot contain an error", e.hit.API, e.request.Version))
 			_, err := client.Write(frame)

@@ -18,10 +18,10 @@ type Progress struct {
 	last        time.Time
 	offsets     map[position]int64
 	unconfirmed map[position]Content // the newest change of the offset has had no successful response
-	fetched     map[fetcher]bool
+	fetchedFrom map[fetcher]int64    // the first offset that was seen
 }
 
-// A fetcher is a client ID, and a partition whose records that client was sent.
+// A fetcher is a client ID, and a partition that it fetches.
 type fetcher struct {
 	client string
 	Partition
@@ -108,11 +108,13 @@ func put[K comparable, V any](entries *map[K]V, key K, value V) {
 	(*entries)[key] = value
 }
 
-// SeeRecords records that a client is sent records of a partition. Its first commit for that partition then counts as Work.
-func (p *Progress) SeeRecords(client string, partition Partition) {
+// SeePosition records that a client fetches a partition from offset. A first commit above its first position counts as Work.
+func (p *Progress) SeePosition(client string, partition Partition, offset int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	put(&p.fetched, fetcher{client, partition}, true)
+	if _, known := p.fetchedFrom[fetcher{client, partition}]; !known {
+		put(&p.fetchedFrom, fetcher{client, partition}, offset)
+	}
 }
 
 // BeginCommit must precede See for a commit whose response the caller will see. It returns the offsets that the commit changes. A first
@@ -126,11 +128,12 @@ func (p *Progress) BeginCommit(client string, request *kmsg.OffsetCommitRequest)
 	for _, topic := range request.Topics {
 		for _, one := range topic.Partitions {
 			at, partition := positionOf(request.Group, &topic, one.Partition), Partition{topic.Topic, one.Partition}
+			from, hasFetched := p.fetchedFrom[fetcher{client, partition}]
 			content := Work
 			switch before, known := p.offsetLocked(at, topic.TopicID); {
 			case before == one.Offset:
 				content = p.unconfirmed[at]
-			case !known && !p.fetched[fetcher{client, partition}]:
+			case !known && (!hasFetched || one.Offset <= from):
 				content = FirstCommit
 			}
 			if content != 0 {
@@ -154,5 +157,5 @@ func (p *Progress) BeginCommit(client string, request *kmsg.OffsetCommitRequest)
 func (p *Progress) forgetOffsets() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.offsets, p.unconfirmed, p.fetched = nil, nil, nil
+	p.offsets, p.unconfirmed, p.fetchedFrom = nil, nil, nil
 }

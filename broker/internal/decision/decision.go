@@ -34,7 +34,7 @@ type State struct {
 	Changes commits.Changes // of a request that can be idle; the proxy sets it before the Arrival
 
 	FailsPartitions bool // the newest hit is an error for only the partitions that its rule selects
-	NeedsPartitions bool // an error is due for the partitions of a Fetch that names none, so no rule has counted the request
+	NeedsPartitions bool // an error is due for the partitions of a fetch that names none, so no rule has counted the request
 }
 
 // A Holder gives a State to the struct that embeds it.
