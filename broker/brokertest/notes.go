@@ -60,6 +60,10 @@ func (f *faults) seeRequest(c net.Conn, head []byte) {
 		}
 	}
 	commits.Of(&f.rules).Progress.See(api, message)
+	if commit, ok := message.(*kmsg.OffsetCommitRequest); ok {
+		_, confirm := commits.Of(&f.rules).Offsets.BeginCommit(request.ClientName(), commit)
+		confirm() // without a rule, it most likely succeeds
+	}
 }
 
 // progress returns a number that grows when a client writes or commits progress.

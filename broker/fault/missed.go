@@ -115,10 +115,19 @@ func (m *misses) add(key string, values []string) {
 		m.near = map[string][]string{}
 	}
 	for _, value := range values {
-		if value = shorten(value); len(m.near[key]) <= maxNearMisses && !slices.Contains(m.near[key], value) {
+		if value = abbreviate(value); len(m.near[key]) <= maxNearMisses && !slices.Contains(m.near[key], value) {
 			m.near[key] = append(m.near[key], value)
 		}
 	}
+}
+
+// abbreviate leaves out the middle of a long name. Generated client ids differ at their end.
+func abbreviate(name string) string {
+	const kept = 40
+	if len(name) <= 2*kept {
+		return name
+	}
+	return strings.ToValidUTF8(name[:kept]+"..."+name[len(name)-kept:], "")
 }
 
 // reason returns one or two sentences on why no request has matched r.

@@ -22,7 +22,7 @@ func (p *Proxy) findChanges(e *exchange, request kmsg.Request) {
 		for i, t := range request.Topics {
 			request.Topics[i].Topic = cmp.Or(t.Topic, p.topicName(t.TopicID))
 		}
-		e.decision.Changes, e.confirm = commits.Of(p.faults).Progress.BeginCommit(e.event.ClientID, request)
+		e.decision.Changes, e.confirm = commits.Of(p.faults).Offsets.BeginCommit(e.event.ClientID, request)
 	case *kmsg.ShareFetchRequest:
 		e.decision.Changes = commits.Changes{}
 		for _, t := range request.Topics {
@@ -42,13 +42,14 @@ func (p *Proxy) tracksPositions(r protocol.Request) bool {
 
 // seePositions records from where the client of e fetches, according to its request or its response. A Fetch that was already
 // waiting, or a partition that its session leaves out, is at the end of the log, so its next batch begins at its position.
-func (p *Proxy) seePositions(e *exchange, message any) {
+func (s *session) seePositions(e *exchange, message any) {
+	p := s.p
 	if !p.tracksPositions(e.request) {
 		return
 	}
 	see := func(at place, offset int64) {
 		partition := commits.Partition{Topic: p.partAt(at).Topic, Index: at.partition}
-		commits.Of(p.faults).Progress.SeePosition(e.request.ClientName(), partition, offset)
+		commits.Of(p.faults).Offsets.SeePosition(commits.Fetcher{Client: e.request.ClientName(), Conn: s.id, Partition: partition}, offset)
 	}
 	switch message := message.(type) {
 	case *kmsg.FetchRequest:
@@ -66,6 +67,11 @@ func (p *Proxy) seePositions(e *exchange, message any) {
 			}
 		}
 	}
+}
+
+// deletesOffsets reports whether a commit after r can change an offset although it repeats an earlier one.
+func deletesOffsets(r protocol.Request) bool {
+	return slices.Contains([]kmsg.Key{kmsg.DeleteGroups, kmsg.OffsetDelete, kmsg.DeleteTopics}, kmsg.Key(r.Key))
 }
 
 // changesFor returns what the request of e changes in the partitions that match selects, or 0.

@@ -80,7 +80,7 @@ func (s *session) review(e *exchange, frame []byte) (_ []byte, first *fault.Hit,
 // decideDelivery finds the faults for the records in a response, and returns the first one, or nil.
 func (s *session) decideDelivery(e *exchange, response kmsg.Response) *fault.Hit {
 	places, parts := s.p.deliveredParts(response)
-	s.p.seePositions(e, response)
+	s.seePositions(e, response)
 	if e.hit != nil {
 		if s.p.seeRecords(e.hit, parts); !passesResponse(e.hit.Act) {
 			return nil

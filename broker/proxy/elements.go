@@ -100,6 +100,12 @@ func completeElements(request kmsg.Request, response kmsg.Response) {
 	switch response := response.(type) {
 	case *kmsg.FetchResponse:
 		setNoRecords(response)
+	case *kmsg.ShareFetchResponse: // Java's client cannot parse null records
+		for _, topic := range response.Topics {
+			for i := range topic.Partitions {
+				topic.Partitions[i].Records = []byte{}
+			}
+		}
 	case *kmsg.FindCoordinatorResponse: // as in Kafka, an error names no broker
 		response.NodeID, response.Port = -1, -1
 		for i := range response.Coordinators {

@@ -42,7 +42,7 @@ type arrival struct {
 	event   *fault.Event
 	bodyAt  int              // where the body begins in its frame
 	commit  *commits.Attempt // nil unless the request is a commit that is tracked
-	confirm func()           // of Progress.BeginCommit; nil unless the request is an OffsetCommit that changes an offset
+	confirm func()           // of Offsets.BeginCommit; nil unless the request is an OffsetCommit
 	written func()           // of Proxy.beginWrite
 }
 

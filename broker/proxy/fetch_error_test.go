@@ -22,6 +22,13 @@ func TestAnInjectedFetchErrorHasEmptyRecords(t *testing.T) {
 	if got := response.(*kmsg.FetchResponse).Topics[0].Partitions[0]; got.RecordBatches == nil || got.HighWatermark != -1 {
 		t.Errorf("got %#v, want records that are not null, and the high watermark -1", got)
 	}
+	shared := []kmsg.ShareFetchRequestTopic{{Partitions: []kmsg.ShareFetchRequestTopicPartition{{}}}}
+	if response, err = errorResponse(&kmsg.ShareFetchRequest{Version: 1, Topics: shared}, kerr.NotLeaderForPartition.Code); err != nil {
+		t.Fatal(err)
+	}
+	if response.(*kmsg.ShareFetchResponse).Topics[0].Partitions[0].Records == nil {
+		t.Error("a ShareFetch has null records")
+	}
 }
 
 func TestAnIdleSessionGetsTheErrorOfItsPartitions(t *testing.T) {

@@ -96,6 +96,14 @@ func TestWhichCommitsAreIdle(t *testing.T) {
 		s.write(orders)
 		<-conn.done
 	}
+	rejected := func(s *shop, conn *rawConn) {
+		request := committing("billing", 9, orders)
+		request.MemberID, request.Generation = "gone", 1
+		if outcomeOf(conn.call(request)) == "ok" {
+			s.Error("the broker has accepted the commit of a former member")
+		}
+	}
+	fetchAtEnd := func(s *shop, _ *rawConn) { s.connect(s.proxy.AddressOf(1)).must(s.fetching(orders)) }
 	onlyAudit := func(_ *shop, conn *rawConn) {
 		request := committing("billing", 5, orders, audit)
 		request.Topics[1].Partitions[0].Offset++
@@ -120,22 +128,25 @@ func TestWhichCommitsAreIdle(t *testing.T) {
 		hits           int
 		note           string
 	}{
-		"a repeated offset":                    {steps{commit(5, orders)}, steps{commit(5, orders), commit(5, orders)}, 0, ""},
-		"a new offset, and its repeat":         {steps{commit(5, orders)}, steps{commit(6, orders), commit(6, orders)}, 1, ""},
-		"a lower offset":                       {steps{commit(5, orders)}, steps{commit(0, orders)}, 1, ""},
-		"a first offset of 0":                  {nil, steps{commit(0, orders)}, 0, ""},
-		"a first offset":                       {nil, steps{commit(5, orders)}, 1, may},
-		"a first offset after its record":      {nil, steps{fetch, commit(1, orders)}, 1, ""},
-		"a first offset after a waiting Fetch": {steps{await}, steps{receive, commit(1, orders)}, 1, ""},
-		"a first offset before its record":     {nil, steps{fetchMidBatch, commit(3, orders)}, 1, may},
-		"a first offset, then a new one":       {nil, steps{commit(5, orders), commit(6, orders)}, 2, ""},
-		"a new offset of another topic":        {steps{commit(5, orders, audit)}, steps{onlyAudit}, 0, ""},
-		"a repeat by the id of the topic":      {steps{commit(5, orders)}, steps{byID(5)}, 0, ""},
-		"a rewind by the id of the topic":      {steps{commit(5, orders), byID(0)}, steps{commit(5, orders)}, 1, ""},
-		"the same offset after a deletion":     {steps{commit(5, orders), deleteGroup}, steps{fetch, commit(5, orders)}, 1, ""},
-		"the retry of a failed commit":         {steps{commit(4, orders), after("error code=16"), commit(5, orders)}, steps{commit(5, orders)}, 1, ""},
-		"the repeat of a delayed response":     {steps{after("delay for=1s at=response"), commit(5, orders)}, steps{commit(5, orders)}, 0, ""},
-		"the repeat of a duplicated commit":    {steps{after("duplicate"), commit(5, orders)}, steps{commit(5, orders)}, 0, ""},
+		"a repeated offset":                     {steps{commit(5, orders)}, steps{commit(5, orders), commit(5, orders)}, 0, ""},
+		"a new offset, and its repeat":          {steps{commit(5, orders)}, steps{commit(6, orders), commit(6, orders)}, 1, ""},
+		"a lower offset":                        {steps{commit(5, orders)}, steps{commit(0, orders)}, 1, ""},
+		"a first offset of 0":                   {nil, steps{commit(0, orders)}, 0, ""},
+		"a first offset":                        {nil, steps{commit(5, orders)}, 1, may},
+		"a first offset after its record":       {nil, steps{fetch, commit(1, orders)}, 1, ""},
+		"a first offset after a waiting Fetch":  {steps{await}, steps{receive, commit(1, orders)}, 1, ""},
+		"a first offset before its record":      {nil, steps{fetchMidBatch, commit(3, orders)}, 1, may},
+		"a first offset after another's record": {nil, steps{fetch, fetchAtEnd, commit(1, orders)}, 1, may},
+		"a repeat after a rejected commit":      {steps{commit(5, orders), rejected}, steps{commit(5, orders)}, 0, ""},
+		"0 after a rejected commit":             {steps{rejected}, steps{commit(0, orders)}, 0, ""},
+		"a first offset, then a new one":        {nil, steps{commit(5, orders), commit(6, orders)}, 2, ""},
+		"a new offset of another topic":         {steps{commit(5, orders, audit)}, steps{onlyAudit}, 0, ""},
+		"a repeat by the id of the topic":       {steps{commit(5, orders)}, steps{byID(5)}, 0, ""},
+		"a rewind by the id of the topic":       {steps{commit(5, orders), byID(0)}, steps{commit(5, orders)}, 1, ""},
+		"the same offset after a deletion":      {steps{commit(5, orders), deleteGroup}, steps{fetch, commit(5, orders)}, 1, ""},
+		"the retry of a failed commit":          {steps{commit(4, orders), after("error code=16"), commit(5, orders)}, steps{commit(5, orders)}, 1, ""},
+		"the repeat of a delayed response":      {steps{after("delay for=1s at=response"), commit(5, orders)}, steps{commit(5, orders)}, 0, ""},
+		"the repeat of a duplicated commit":     {steps{after("duplicate"), commit(5, orders)}, steps{commit(5, orders)}, 0, ""},
 	} {
 		inShop(t, name, func(s *shop, conn *rawConn) {
 			for _, step := range c.before {

@@ -37,7 +37,7 @@ func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 		return err
 	}
 	s.p.findChanges(e, message)
-	s.p.seePositions(e, message)
+	s.seePositions(e, message)
 	e.hit = s.decide(e, decision.Arrival, e.event)
 	commits.Of(s.p.faults).Progress.See(kmsg.Key(e.request.Key), message)
 	e.commit = s.p.beginCommit(e, message)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/conformance/wire"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // A Told is a decoded request or response, without secrets, as monitors receive it.
@@ -60,7 +61,7 @@ func (t *Told) Line() string {
 	fmt.Fprintf(&b, "  %d bytes", t.Bytes)
 	for _, note := range []string{t.Problem, t.Fault} {
 		if note != "" {
-			b.WriteString("  ! " + note)
+			b.WriteString("  ! " + event.TodaysNames(note))
 		}
 	}
 	if t.Missed > 0 {

@@ -109,6 +109,7 @@ func TestAFaultThatNeverHappenedSaysWhy(t *testing.T) {
 		"drop topic=audit partition=7":          near + "partition=0. " + idleFetches,
 		"drop api=Produce txid=billing":         near + "no transactional id",
 		"drop api=DescribeGroups group=z":       near + `group="a\n", group=b, group=c, other values of group=`,
+		"drop api=DeleteGroups group=z":         near + "group=" + strings.Repeat("x", 40) + "..." + strings.Repeat("x", 36) + "-end",
 		"drop api=Fetch topic=orders":           idleFetches,
 		"drop api=Fetch idle=no":                "The Fetch requests were idle: they delivered no selected record, and committed no new offset. " + late,
 		"bump-epoch api=Produce":                "The Produce requests had no transactional id",
@@ -120,6 +121,7 @@ func TestAFaultThatNeverHappenedSaysWhy(t *testing.T) {
 				s.prepare(effectCase{api: kmsg.TxnOffsetCommit, topics: 1}).request, s.prepare(effectCase{api: kmsg.EndTxn, topics: 1}).request,
 				conn.beginSession(*s.fetching(audit)), s.producing(record.NoProducer(), audit, orders),
 				&kmsg.ConsumerGroupHeartbeatRequest{Group: "billing"}, &kmsg.DescribeGroupsRequest{Groups: []string{"a\n", "b", "c", "d", "e"}},
+				&kmsg.DeleteGroupsRequest{Groups: []string{strings.Repeat("x", 100) + "-end"}},
 			}
 			id := s.rule(rule)
 			for _, request := range requests {

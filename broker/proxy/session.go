@@ -108,6 +108,9 @@ func (s *session) forwardRequests(ctx context.Context) error {
 		s.identify(request)
 		e := &exchange{arrival: arrival{request: request}}
 		s.keepFetch(e, head, size)
+		if deletesOffsets(request) {
+			commits.Of(s.p.faults).Offsets.Forget()
+		}
 		answered, known := expectsResponse(request, body)
 		if s.p.inspects(request) || !known {
 			err = s.inspect(ctx, e, size)

@@ -4,7 +4,7 @@
 //
 // The fault proxy feeds a Tracker (tracker.go), and waits read its Report (report.go). The Report also lists the Produce
 // requests that a rule holds back while their retries pass (writes.go). Progress shows whether an outage has met any
-// work (progress.go).
+// work (progress.go), and Offsets whether a commit is idle (offsets.go).
 package commits
 
 import (

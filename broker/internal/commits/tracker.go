@@ -23,6 +23,7 @@ const (
 // A Tracker follows commit requests. It is safe for concurrent use, and the zero value is empty.
 type Tracker struct {
 	Progress Progress
+	Offsets  Offsets
 	Targets  Targets
 	Clients  Clients
 
@@ -283,6 +284,7 @@ func (t *Tracker) pruneLocked() {
 // Clear forgets all commits, as a reset requires.
 func (t *Tracker) Clear() {
 	t.Progress.forgetOffsets()
+	t.Offsets.Forget()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.entries, t.offsets, t.staged = nil, nil, 0
