@@ -289,6 +289,9 @@ func TestImportsPointDown(t *testing.T) {
 		if target == "internal/memory" && (under(dir, "replication") || under(dir, "broker")) { // it imports nothing
 			continue
 		}
+		if target == "internal/printed" && (under(dir, "conformance") || under(dir, "cmd")) { // it imports nothing
+			continue
+		}
 		if target == "internal/manual" { // any message may link to the manual
 			continue
 		}

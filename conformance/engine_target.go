@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/printed"
 	"github.com/oncelog/oncelog/protocol/iomutex"
 	"github.com/oncelog/oncelog/protocol/procgroup"
 	"github.com/oncelog/oncelog/protocol/sleep"
@@ -28,6 +29,7 @@ type target struct {
 	group   *procgroup.Group
 	alive   *os.File      // reaches EOF when no process holds the other end of the pipe
 	ended   chan struct{} // closed when the command and its children have exited
+	output  *printed.File // of the latest start
 	starts  int
 	dead    bool // it died and cannot be started
 }
@@ -123,11 +125,15 @@ func awaitBrokers(ctx context.Context, c *cluster, snapshot func() (*cluster, er
 // responds, and returns a snapshot of its cluster. The caller must hold tg.mu.
 func (tg *target) restart(ctx context.Context, config Config) (*cluster, error) {
 	tg.end()
+	cmd := procgroup.Shell(tg.command)
+	var err error
+	if tg.output, err = printed.Capture(cmd); err != nil {
+		return nil, err
+	}
 	alive, held, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
-	cmd := procgroup.Shell(tg.command)
 	if runtime.GOOS != "windows" { // there, a process cannot inherit more files, and Kill waits for all processes
 		cmd.ExtraFiles = []*os.File{held}
 	}
@@ -147,7 +153,8 @@ func (tg *target) restart(ctx context.Context, config Config) (*cluster, error) 
 	tg.starts++
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	return awaitTarget(ctx, config, ended)
+	c, err := awaitTarget(ctx, config, ended)
+	return c, tg.output.AddTo(err)
 }
 
 // awaitTarget polls until the broker under test responds or ctx is done, and returns a snapshot of its cluster. ended
@@ -190,6 +197,10 @@ func (tg *target) kill() {
 }
 
 func (tg *target) end() {
+	if tg.output != nil {
+		defer tg.output.Remove()
+		tg.output = nil
+	}
 	if tg.group == nil {
 		return
 	}

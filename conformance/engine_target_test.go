@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -215,4 +216,22 @@ func TestStartWaitsForBrokersThatJoin(t *testing.T) {
 			t.Errorf("%+v, %v; want 3 brokers", c, err)
 		}
 	})
+}
+
+func TestTargetThatDoesNotStartShowsItsOutput(t *testing.T) {
+	addr, _ := mortal(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	written := filepath.Join(t.TempDir(), "written")
+	config := Config{Brokers: []string{addr}, Dial: func(context.Context, string, string) (net.Conn, error) {
+		if _, err := os.Stat(written); err == nil {
+			cancel() // in place of the time limit
+		}
+		return nil, net.ErrClosed
+	}}
+	config.Start = fmt.Sprintf("seq 10000; echo panic: no segment >&2; touch '%s'", written)
+	_, err := Run(ctx, config)
+	if err == nil || !strings.Contains(err.Error(), `10000\npanic: no segment"`) || len(err.Error()) > 3000 {
+		t.Errorf("the error must end with the end of the output: %v", err)
+	}
 }

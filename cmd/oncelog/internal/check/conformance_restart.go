@@ -4,18 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/oncelog/oncelog/conformance"
+	"github.com/oncelog/oncelog/internal/printed"
 	"github.com/oncelog/oncelog/protocol/procgroup"
 )
-
-// maxRestartOutput is how many of the last bytes of a failed command's output its error shows.
-const maxRestartOutput = 500
 
 // restartFlag adds --restart to cmd, which sets config.Restart.
 func restartFlag(cmd *cobra.Command, config *conformance.Config) {
@@ -31,22 +27,14 @@ func restartFlag(cmd *cobra.Command, config *conformance.Config) {
 
 // runRestart runs a shell command. A broker that it starts in the background keeps running.
 func runRestart(ctx context.Context, command string) error {
-	output, err := os.CreateTemp("", "oncelog-restart-") // such a broker would keep a pipe open
+	cmd := procgroup.Shell(command)
+	output, err := printed.Capture(cmd)
 	if err != nil {
 		return err
 	}
-	defer os.Remove(output.Name())
-	defer output.Close()
-	cmd := procgroup.Shell(command)
-	cmd.Stdout, cmd.Stderr = output, output
-	failure := procgroup.Run(ctx, cmd)
-	if failure == nil {
-		return nil
+	defer output.Remove()
+	if err := procgroup.Run(ctx, cmd); err != nil {
+		return fmt.Errorf("the command ended with %w", output.AddTo(err))
 	}
-	size, seekErr := output.Seek(0, io.SeekEnd)
-	last, readErr := io.ReadAll(io.NewSectionReader(output, max(0, size-maxRestartOutput), maxRestartOutput))
-	if text := strings.TrimSpace(string(last)); text != "" {
-		failure = fmt.Errorf("%w, and printed %q", failure, text)
-	}
-	return errors.Join(fmt.Errorf("the command ended with %w", failure), seekErr, readErr)
+	return nil
 }
