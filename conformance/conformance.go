@@ -16,6 +16,7 @@ package conformance
 //	engine_run.go         a whole run; engine_config.go has its settings
 //	engine_judge.go       one case: what it needs, its cleanup and its verdict
 //	engine_setup.go       tells a failed setup from a broken rule
+//	engine_readback.go    tells wrong records from the differences that SHOULD excuses
 //	engine_cases.go       puts the lists of all sections in the order of a report
 //	engine_versions.go    repeats the delivery rules with the oldest API versions
 //	engine_life.go        the cases that txn_life.go generates for several sections of txn
@@ -29,6 +30,7 @@ package conformance
 //
 //	engine_t.go           T, with the checks and everything that a case created
 //	engine_conn.go        one connection; engine_identity.go has its login
+//	engine_route.go       finds the controller, and keeps requests to the versions that the broker offers
 //	engine_topic.go       topics; likewise the files of batches, groups, offsets, quotas and so on
 
 import (
@@ -47,6 +49,7 @@ const (
 	// Must marks a rule that every broker has to follow: a difference fails the run.
 	Must Level = "MUST"
 	// Should marks a rule that clients can work without: a difference is noted, and fails the run only if Config.Strict is set.
+	// Wrong records after an acknowledgement always fail it; see Check.WrongRecords.
 	Should Level = "SHOULD"
 	// Observed marks behavior that was seen in Apache Kafka: a difference is only noted.
 	Observed Level = "OBSERVED"

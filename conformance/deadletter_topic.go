@@ -188,7 +188,7 @@ var deadLetterConfigCases = []Case{{
 		const feature = "share.version"
 		level := t.cluster.features[feature]
 		for _, node := range t.cluster.nodes() {
-			supported := rpc[*kmsg.ApiVersionsResponse](t, node, versionsRequest(4)).SupportedFeatures
+			supported := t.apiVersions(t.node(node), 4).SupportedFeatures
 			t.equal("a broker supports the level", slices.ContainsFunc(supported, func(f kmsg.ApiVersionsResponseSupportedFeature) bool {
 				return f.Name == feature && f.MinVersion <= level && level <= f.MaxVersion
 			}), true)
@@ -204,7 +204,7 @@ func (t *T) validateUpgrade(feature string, level int16) int16 {
 	req := newest(t, kmsg.NewPtrUpdateFeaturesRequest(), -1)
 	req.ValidateOnly = true
 	req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: feature, MaxVersionLevel: level, UpgradeType: 1}}
-	resp := rpc[*kmsg.UpdateFeaturesResponse](t, t.any(), req)
+	resp := admin[*kmsg.UpdateFeaturesResponse](t, req)
 	if resp.ErrorCode == codeNone && len(resp.Results) > 0 {
 		return resp.Results[0].ErrorCode
 	}

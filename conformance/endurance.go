@@ -31,7 +31,7 @@ var destructiveEnduranceCases = []Case{{
 	Run: func(t *T) {
 		log, old := t.openAtLastEpoch(1)
 		old.endSettled(true, log)
-		t.setup.over = true
+		t.deliversCount("records committed with the last epoch", log, 1)
 		p := t.producerWith(old.resumeCall(), 1)
 		t.equal("epoch", p.epoch, 0)
 		retry := t.producerWith(old.resumeCall(), 1)

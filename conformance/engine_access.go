@@ -123,7 +123,7 @@ const scramNumber = 1 // of SCRAM-SHA-256 (KIP-554)
 
 func (t *T) alterUser(req *kmsg.AlterUserSCRAMCredentialsRequest) int16 {
 	req.Version = t.newest(req, -1)
-	resp := rpc[*kmsg.AlterUserSCRAMCredentialsResponse](t, t.any(), req)
+	resp := admin[*kmsg.AlterUserSCRAMCredentialsResponse](t, req)
 	if code := single(t, resp.Results).ErrorCode; code != codeClusterAuthorization {
 		return code
 	}

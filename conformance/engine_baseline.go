@@ -20,6 +20,10 @@ func (r *Result) compareWithBaseline(baseline *Report) {
 		}
 		return
 	}
+	if r.skippedForNoData() && baseline.Results[i].sawItsRule() {
+		r.Verdict = Fail
+		r.Checks = append(r.Checks, Check{What: dataCheck, Want: "the suite's topics and offsets", Got: "none", WrongRecords: true})
+	}
 	earlier := baseline.Results[i].Checks
 	markKnown(r.Checks, earlier)
 	switch fresh := slices.IndexFunc(r.Checks, Check.newlyDiffers); {
@@ -30,6 +34,31 @@ func (r *Result) compareWithBaseline(baseline *Report) {
 	case r.Verdict == Pass && slices.ContainsFunc(earlier, func(c Check) bool { return !c.OK }):
 		r.Reason = "differed in the earlier report; replace that report, or it allows the difference to return"
 	}
+}
+
+// dataCheck is the name of the check that fails if the broker returns from a crash without data, although it did not
+// in the earlier report.
+const dataCheck = "data after the crash"
+
+func (r Result) skippedForNoData() bool { return r.Verdict == Skip && r.Reason == keepsNoData }
+
+func (r Result) lostAllData() bool {
+	return r.skippedForNoData() || slices.ContainsFunc(r.Checks, func(c Check) bool { return c.What == dataCheck })
+}
+
+// sawItsRule reports whether the case got as far as the checks of its rule.
+func (r Result) sawItsRule() bool {
+	return r.Verdict != "" && r.Verdict != Skip && r.Verdict != Planned && !r.SetupFailed() && !r.targetDied()
+}
+
+// LostRecordsSince reports whether r shows a harm that an earlier result of the same case does not: the broker returned
+// from a crash without any data, or the case failed with wrong records after it had only been noted.
+func (r Result) LostRecordsSince(earlier Result) bool {
+	if r.lostAllData() {
+		return earlier.sawItsRule() && !earlier.lostAllData()
+	}
+	failed := r.Verdict == Fail || r.Verdict == ExpectedFail
+	return failed && hasWrongRecords(r.Checks) && earlier.Verdict == Note && earlier.sawItsRule()
 }
 
 func (c Check) newlyDiffers() bool { return !c.OK && !c.Known }

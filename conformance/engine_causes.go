@@ -14,7 +14,8 @@ import (
 type failureKind int
 
 const (
-	kindDied failureKind = iota
+	kindWrongRecords failureKind = iota
+	kindDied
 	kindAccepted
 	kindRecords
 	kindRejected
@@ -25,14 +26,15 @@ const (
 )
 
 var failureHeadings = [...]string{
-	kindDied:       "The broker died",
-	kindAccepted:   "The broker accepted what Kafka rejects",
-	kindRecords:    "The broker returned other records or offsets",
-	kindRejected:   "The broker rejected what Kafka accepts",
-	kindNoResponse: "A response or an awaited state did not come",
-	kindValue:      "Another value differs",
-	kindErrorCode:  "Only the error code differs",
-	kindSetup:      "The setup failed, so the rule was not checked",
+	kindWrongRecords: "Records are missing, duplicated or wrongly visible",
+	kindDied:         "The broker died",
+	kindAccepted:     "The broker accepted what Kafka rejects",
+	kindRecords:      "The broker returned other records or offsets",
+	kindRejected:     "The broker rejected what Kafka accepts",
+	kindNoResponse:   "A response or an awaited state did not come",
+	kindValue:        "Another value differs",
+	kindErrorCode:    "Only the error code differs",
+	kindSetup:        "The setup failed, so the rule was not checked",
 }
 
 // deliveryFirst selects the cases whose failures the summary explains: if a broker breaks one of these rules, records
@@ -52,6 +54,8 @@ var (
 	// errorCodeText matches a result of codeName, or several alternatives, and the broker's quoted message if there is one.
 	errorCodeText = lazy.Regexp(`^((?:(?:NONE|[A-Z_]+ \(-?\d+\)|error -?\d+)(?: or )?)+)(?:: ".*")?$`)
 	recordsText   = lazy.Regexp(`\b(records?|values?|batches|offsets?|watermark|aborted|(un|read_|read_un)?committed|visible|markers?)\b`)
+	// deliveredText matches the names of the checks of all records that a consumer gets from a partition.
+	deliveredText = lazy.Regexp(`(^|: )(records (shown|committed|stored|that the retries added)|committed record \d)`)
 )
 
 // kind classifies the failed check c by its name and values.
@@ -62,6 +66,8 @@ func (c Check) kind() failureKind {
 		return kindDied
 	case c.Setup:
 		return kindSetup
+	case c.WrongRecords && c.Want != "an answer", deliveredText().MatchString(c.What):
+		return kindWrongRecords
 	case (codes || c.Want == "an error") && c.Got == "NONE", c.Want == "connection closed" && c.Got == "an answer":
 		return kindAccepted
 	case codes && slices.Contains(strings.Split(c.Want, " or "), "NONE"):
@@ -78,10 +84,15 @@ func (c Check) kind() failureKind {
 }
 
 // worstCheck returns the first of the most harmful checks of r that newly differ, and reports whether there is one.
-// Records that differ after a wrongly rejected request count as its consequence.
+// Records that differ after a wrongly rejected request count as its consequence, unless the check has allowed for that.
 func (r Result) worstCheck() (worst Check, found bool) {
+	if i := slices.IndexFunc(r.Checks, Check.isDeath); i >= 0 { // it explains whatever else the case saw
+		return r.Checks[i], true
+	}
 	for _, c := range r.Checks {
-		if !c.newlyDiffers() || found && worst.kind() == kindRejected && c.kind() == kindRecords {
+		ofRecords := c.kind() == kindRecords || c.kind() == kindWrongRecords
+		consequence := found && worst.kind() == kindRejected && ofRecords && !c.WrongRecords
+		if !c.newlyDiffers() || consequence {
 			continue
 		}
 		if !found || c.kind() < worst.kind() {
@@ -145,12 +156,12 @@ func failureGroups(failed []Result, kind failureKind) (groups []failureGroup, ca
 }
 
 // splitFailures returns the failed cases that the summary explains, and those that it only counts. It explains the
-// rules of delivery and the broker's deaths or, if there are none, all failures.
+// rules of delivery, wrong records and the broker's deaths or, if there are none, all failures.
 func (r Report) splitFailures() (explained, counted []Result) {
 	for _, one := range r.Results {
 		switch {
 		case one.Verdict != Fail:
-		case one.targetDied(), slices.ContainsFunc(deliveryFirst, Case{ID: one.ID}.matches):
+		case one.targetDied(), hasWrongRecords(one.Checks), slices.ContainsFunc(deliveryFirst, Case{ID: one.ID}.matches):
 			explained = append(explained, one)
 		default:
 			counted = append(counted, one)

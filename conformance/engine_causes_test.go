@@ -56,3 +56,28 @@ Other failures, by area (3 cases):
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }
+
+func TestCausesBeginWithWrongRecords(t *testing.T) {
+	marker := Check{What: "record batches", Want: "batches that read back", Got: "no value"}
+	accepted := Check{What: "zombie", Want: "A (1)", Got: "NONE"}
+	refused := Check{What: "write", Want: "NONE", Got: "A (1)"}
+	shown := Check{What: "oldest versions: records shown", Want: "2", Got: "1"}
+	lost := Check{What: "values", Want: "[a]", Got: "[]", WrongRecords: true}
+	r := Report{Target: Target{Speaks: oracle()[0].Speaks}, Results: []Result{
+		{ID: "txn/a/1", Verdict: Fail, Checks: []Check{accepted}},
+		{ID: "txn/a/2", Verdict: Fail, Checks: []Check{marker, accepted, shown}},
+		{ID: "txn/a/3", Verdict: Fail, Checks: []Check{refused, shown}},
+		{ID: "produce/batch/6", Verdict: Fail, Checks: []Check{refused, lost}},
+	}}
+	want := `Records are missing, duplicated or wrongly visible (2 cases):
+  txn/a/2                oldest versions: records shown: expected 2, actual 1
+  produce/batch/6        values: expected [a], actual []
+The broker accepted what Kafka rejects (1 case):
+  txn/a/1                zombie: expected A (1), actual NONE
+The broker rejected what Kafka accepts (1 case):
+  txn/a/3                write: expected NONE, actual A (1)
+`
+	if got := r.Causes(); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}

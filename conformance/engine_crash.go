@@ -15,7 +15,8 @@ import (
 const (
 	crashArea    = "crash"
 	needsRestart = "needs a command that kills and restarts the broker (--restart)"
-	keepsNoData  = "needs a broker that stores its data; after the restart, it had none of the suite's topics and offsets"
+	// keepsNoData is also how reports of earlier releases show that skip, so its wording must stay.
+	keepsNoData = "needs a broker that stores its data; after the restart, it had none of the suite's topics and offsets"
 
 	offsetsByName = 9 // the last version of OffsetCommit and OffsetFetch with topic names
 )

@@ -26,7 +26,7 @@ type stateRule struct {
 	protocols   func(*T) []int // the transaction protocols; nil for a rule without transactions
 	needs       []Need
 	configs     []string // of the topic, as name, value pairs
-	coordinator bool     // the state is not in the partition, so one placement is enough
+	coordinator bool     // the state is not in the partition's log, so one placement is enough
 	// prepare creates the state, and returns the function that checks it after the disruption.
 	prepare func(*state) (check func())
 }
@@ -58,7 +58,9 @@ var crashDisruption = disruption{
 
 var leaderDisruption = disruption{
 	area: leaderArea, name: "a change of the partition's leader", placements: allPlacements, replicas: 3,
-	needs: []Need{{Brokers: 3}, api(keyElectLeaders, 1), api(keyAlterReassignments, 0), api(keyListReassignments, 0)},
+	needs: []Need{
+		{Brokers: 3}, api(keyElectLeaders, 1), api(keyAlterReassignments, 0), api(keyListReassignments, 0), api(keyCreateTopics, 0),
+	},
 	run: func(t *T, states []*state) {
 		t.quietly(func() { t.changeLeaders(states[0].log.topic) })
 		t.checkStates(states)
@@ -67,6 +69,7 @@ var leaderDisruption = disruption{
 
 var compactionDisruption = disruption{
 	area: compactionArea, name: "compaction", placements: []placement{olderSegment},
+	needs:   []Need{api(keyCreateTopics, 0)},
 	configs: []string{"cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0"},
 	run: func(t *T, states []*state) {
 		for states[0].check != nil {
@@ -87,7 +90,7 @@ func (d disruption) cases() (cases []Case) {
 		}
 		cases = append(cases, Case{
 			ID: d.area + "/" + rule.id, Title: "after " + d.name + ", " + rule.title, Requirement: rule.requirement, Level: rule.level,
-			Needs: slices.Concat(d.needs, rule.needs, []Need{api(keyCreateTopics, 0), api(keyInitProducerID, 0)}),
+			Needs: slices.Concat(d.needs, rule.needs, []Need{api(keyInitProducerID, 0)}),
 			Run:   func(t *T) { d.run(t, d.prepare(t, rule)) },
 		})
 	}
@@ -106,10 +109,10 @@ func (d disruption) prepare(t *T, rule stateRule) (states []*state) {
 	if rule.protocols != nil {
 		protocols = rule.protocols(t)
 	}
-	tp := d.newTopic(t, len(placements)*len(protocols), configs)
+	logs := d.newLogs(t, len(placements)*len(protocols), configs)
 	for _, tv := range protocols {
 		for _, where := range placements {
-			s := &state{t: t, log: tp.at(int32(len(states))), placement: where, tv: tv}
+			s := &state{t: t, log: logs[len(states)], placement: where, tv: tv}
 			states = append(states, s)
 			t.quietly(func() { s.labeled(func() { s.prepare(rule) }) })
 		}
@@ -137,6 +140,10 @@ func (d disruption) supported(t *T) (placements []placement, configs []string) {
 	if !t.cluster.offers(keyDeleteRecords) {
 		leaveOut(afterDeletion, "DeleteRecords is not offered")
 	}
+	if !t.cluster.offers(keyCreateTopics) { // a disruption with configs needs it
+		leaveOut(olderSegment, "CreateTopics is not offered")
+		return placements, nil
+	}
 	configs = append([]string{"segment.ms", fmt.Sprint(segmentTime.Milliseconds())}, d.configs...)
 	if t.acceptsConfigs(configs) {
 		return placements, configs
@@ -158,6 +165,21 @@ func (t *T) acceptsConfigs(configs []string) bool {
 	return code != codeInvalidConfig && code != kerr.PolicyViolation.Code
 }
 
+// newLogs returns n new partitions. They share a topic, unless the broker chooses the number of a topic's partitions.
+func (d disruption) newLogs(t *T, n int, configs []string) (logs []partition) {
+	if !t.cluster.offers(keyCreateTopics) {
+		for range n {
+			logs = append(logs, t.oneLog())
+		}
+		return logs
+	}
+	tp := d.newTopic(t, n, configs)
+	for i := range int32(n) {
+		logs = append(logs, tp.at(i))
+	}
+	return logs
+}
+
 func (d disruption) newTopic(t *T, partitions int, configs []string) *topic {
 	if d.replicas == 0 {
 		return t.newTopic(int32(partitions), configs...)
@@ -168,15 +190,17 @@ func (d disruption) newTopic(t *T, partitions int, configs []string) *topic {
 	return tp
 }
 
-// checkStates runs the checks of the states, which share a topic. From here on, each failure breaks the case's rule.
+// checkStates runs the checks of the states. From here on, each failure breaks the case's rule.
 func (t *T) checkStates(states []*state) {
 	t.setup.over = true
-	t.awaitLeaders(states[0].log.topic)
+	for i, s := range states { // first, because a check may end the case
+		if i == 0 || s.log.topic != states[i-1].log.topic {
+			t.readBack(func() { t.awaitLeaders(s.log.topic) })
+		}
+		s.labeled(func() { t.readBack(s.awaitRecords) })
+	}
 	for _, s := range states {
-		s.labeled(func() {
-			s.awaitRecords()
-			s.check()
-		})
+		s.labeled(s.check)
 	}
 }
 

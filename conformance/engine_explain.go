@@ -29,7 +29,7 @@ func (n Need) String() string {
 // meanings describes what each level requires of a broker.
 var meanings = map[Level]string{
 	Must:     "a broker that differs fails",
-	Should:   "a client can live without it: a difference is noted, and fails a strict run",
+	Should:   "a client can live without it: a difference is noted, and fails a strict run; wrong records fail every run",
 	Observed: "what Apache Kafka was seen to do: a difference is noted",
 }
 

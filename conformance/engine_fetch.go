@@ -70,7 +70,6 @@ func (t *T) readFetch(resp *kmsg.FetchResponse) fetched {
 	f := fetched{FetchResponseTopicPartition: single(t, topic.Partitions)}
 	batches, err := readBatches(f.RecordBatches)
 	t.must("record batches", "batches that read back", err)
-	t.checkMarkers(batches)
 	f.batches = batches
 	return f
 }
@@ -114,8 +113,11 @@ func (t *T) values(p partition) []string {
 
 // committed returns the values of all records in p that a read_committed consumer sees. Like Kafka's consumer, it drops
 // the batches of each transaction in the aborted list up to its marker.
-func (t *T) committed(p partition) (all []string) {
-	t.readAll(p, readCommitted, func(f fetched) { all = append(all, visible(f)...) })
+func (t *T) committed(p partition) []string { return t.committedFrom(p, 0) }
+
+// committedFrom is like committed, but begins at the given offset.
+func (t *T) committedFrom(p partition, offset int64) (all []string) {
+	t.readFrom(p, offset, readCommitted, func(f fetched) { all = append(all, visible(f)...) })
 	return all
 }
 

@@ -165,8 +165,9 @@ func (s *suite) cleanUp(ctx context.Context, t *T) {
 			undo(w)
 		}
 		for _, tp := range t.topics {
-			code := w.deleteTopic(tp)
-			w.code("clean up topic "+tp.name, code, codeNone, codeUnknownTopicOrPartition)
+			if w.cluster.offers(keyDeleteTopics) {
+				w.code("clean up topic "+tp.name, w.deleteTopic(tp), codeNone, codeUnknownTopicOrPartition)
+			}
 		}
 		if t.failed() {
 			w.release(t.members)
@@ -212,6 +213,8 @@ func (s *suite) verdict(c Case, t *T) (v Verdict, reason string) {
 		return Pass, ""
 	case expected:
 		return ExpectedFail, "was expected to fail: " + why
+	case c.Level == Should && hasWrongRecords(t.checks):
+		return Fail, "SHOULD allows a refusal, but no wrong records after an acknowledgement"
 	case c.Level == Observed, c.Level == Should && !s.config.Strict:
 		return Note, "differs, and " + string(c.Level) + " allows it"
 	default:

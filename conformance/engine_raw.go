@@ -11,9 +11,10 @@ import (
 	"github.com/oncelog/oncelog/protocol/oserr"
 )
 
-// apiVersions sends ApiVersions on c and returns the response. Every broker accepts this request at any time.
+// apiVersions sends ApiVersions on c, in the nearest version that is offered, and returns the response. Every broker
+// accepts this request at any time.
 func (t *T) apiVersions(c *conn, version int16) *kmsg.ApiVersionsResponse {
-	return rpcOn[*kmsg.ApiVersionsResponse](t, c, versionsRequest(version))
+	return rpcOn[*kmsg.ApiVersionsResponse](t, c, versionsRequest(t.cluster.nearest(keyApiVersions, version)))
 }
 
 // versionsRequest builds an ApiVersions request with the suite's software name and version.

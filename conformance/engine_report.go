@@ -167,13 +167,13 @@ func (r Report) Summary() string {
 // tail returns the end of a run's output: the causes of its failures, if any, what it left out, and the summary.
 func (r Report) tail() string {
 	if causes := r.Causes(); causes != "" {
-		return "\n" + causes + "\n" + r.leftOut() + r.Summary() + "\n"
+		return "\n" + causes + "\n" + r.LeftOut() + r.Summary() + "\n"
 	}
-	return r.leftOut() + r.Summary() + "\n"
+	return r.LeftOut() + r.Summary() + "\n"
 }
 
-// leftOut returns a line for each disruption whose cases were all skipped, and one if no case of a crash was selected.
-func (r Report) leftOut() (lines string) {
+// LeftOut returns a line for each disruption whose cases were all skipped, and one if no case of a crash was selected.
+func (r Report) LeftOut() (lines string) {
 	if r.Target.Speaks == "" { // a schema registry
 		return ""
 	}
@@ -184,7 +184,7 @@ func (r Report) leftOut() (lines string) {
 		case len(results) > 0 && !ran:
 			lines += fmt.Sprintf("left out: %s; %s\n", d.name, results[0].Reason)
 		case len(results) == 0 && d.area == crashArea:
-			lines += "left out: a crash; to try one, select the cases crash/* and pass --restart COMMAND\n"
+			lines += "left out: a crash; to try one, select the area crash and pass --restart COMMAND\n"
 		}
 	}
 	return lines

@@ -249,3 +249,14 @@ func TestCasesThatWantToBeAloneAre(t *testing.T) {
 		}
 	}
 }
+
+func TestWrongRecordsFailEachLevelButObserved(t *testing.T) {
+	for level, want := range map[Level]Verdict{Must: Fail, Should: Fail, Observed: Note} {
+		r := judgeOffline(t, Config{}, Case{Level: level, Run: func(t *T) {
+			t.readBack(func() { t.equal("records", 1, 2) })
+		}})
+		if r.Verdict != want {
+			t.Errorf("%s: %s, want %s", level, r.Verdict, want)
+		}
+	}
+}

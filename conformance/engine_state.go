@@ -165,7 +165,8 @@ func nameTombstones(batches []stored) {
 
 // shows checks that a read_committed consumer gets exactly these values.
 func (s *state) shows(what string, want ...string) {
-	s.t.equal(what, slices.DeleteFunc(s.read(readCommitted), func(v string) bool { return strings.HasPrefix(v, filler) }), want)
+	isFiller := func(v string) bool { return strings.HasPrefix(v, filler) }
+	s.t.readBack(func() { s.t.equal(what, slices.DeleteFunc(s.read(readCommitted), isFiller), want) })
 }
 
 // showsFinally is like shows, but first waits until no transaction is open.
@@ -199,4 +200,33 @@ func (s *state) tryCommit(p *producer) bool {
 		s.t.producerOf(p.txid, p.tv)
 	}
 	return code == codeNone
+}
+
+// fenced checks that a producer that has a successor can neither write nor commit.
+func (s *state) fenced(zombie *producer) {
+	if s.tv == 1 {
+		s.rejected("zombie AddPartitionsToTxn", s.addPartition(zombie))
+	}
+	s.rejected("zombie Produce", s.send(zombie, zombie.next[s.log], "zombie").ErrorCode)
+	s.rejected("zombie EndTxn commit", zombie.endFinally(true).ErrorCode)
+}
+
+// addPartition adds the state's partition to the transaction of p with protocol 1, and returns the final error code.
+func (s *state) addPartition(p *producer) int16 {
+	return s.t.settle("AddPartitionsToTxn", isRetriable, func() int16 { return p.addPartitions(3, s.log) })
+}
+
+// commitsMore checks that p can write value and commit, and that consumers then get the records before and those added.
+// A refusal fails its check, but the case goes on: after a successor's abort, consumers must get only the records before.
+func (s *state) commitsMore(p *producer, value string, before, added []string) {
+	accepted := (s.tv != 1 || s.t.code("AddPartitionsToTxn", s.addPartition(p), codeNone)) &&
+		s.t.code("Produce of "+value, s.send(p, p.next[s.log], value).ErrorCode, codeNone) &&
+		s.t.code("EndTxn commit=true", p.endFinally(true).ErrorCode, codeNone)
+	if !accepted {
+		s.t.producerOf(p.txid, p.tv)
+		s.shows("records after the refusal", before...)
+		return
+	}
+	s.t.quietly(func() { s.t.awaitCommit(s.log) })
+	s.shows("records committed", slices.Concat(before, added)...)
 }

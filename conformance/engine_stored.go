@@ -91,7 +91,8 @@ func readBatch(b []byte) (s stored, err error) {
 	return s, nil
 }
 
-// checkMarkers fails the case if the value of a marker is malformed. The case continues, because the key suffices to read the log.
+// checkMarkers fails the case if the value of a marker is malformed. Only read/control/1 calls it, because the key
+// suffices to read the log.
 func (t *T) checkMarkers(batches []stored) {
 	for _, b := range batches {
 		if b.badValue != nil {

@@ -30,6 +30,9 @@ type Check struct {
 	Known bool `json:"known,omitempty"`
 	// Setup reports whether the check failed, and ended the case, while the case was being set up.
 	Setup bool `json:"setup,omitempty"`
+	// WrongRecords reports whether the check failed while it read back what the broker had acknowledged: records were
+	// missing, duplicated, or visible without a commit. The level Should does not excuse that.
+	WrongRecords bool `json:"wrong_records,omitempty"`
 
 	retried bool // made in an attempt that was retried
 }
@@ -264,6 +267,7 @@ func rpc[R kmsg.Response](t *T, node int32, req kmsg.Request) R {
 
 // rpcOn sends req on c and returns the response. A connection error ends the case.
 func rpcOn[R kmsg.Response](t *T, c *conn, req kmsg.Request) R {
+	t.needsOffered(req)
 	resp, err := c.request(req)
 	t.must(requestName(req), "an answer", err)
 	return resp.(R)
@@ -271,6 +275,7 @@ func rpcOn[R kmsg.Response](t *T, c *conn, req kmsg.Request) R {
 
 // post sends req on c without waiting for a response, and returns its correlation id.
 func (t *T) post(c *conn, req kmsg.Request) (correlation int32) {
+	t.needsOffered(req)
 	correlation, err := c.send(req)
 	t.must(requestName(req), "sent", err)
 	return correlation

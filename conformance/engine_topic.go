@@ -70,6 +70,7 @@ func (t *T) mustBeCreated(tp *topic, result kmsg.CreateTopicsResponseTopic) {
 // it is served with at least the given number of partitions. The broker chooses the actual number.
 func (t *T) autoTopic(tp *topic, partitions int) {
 	tp.wide = true
+	t.topics = append(t.topics, tp)
 	req := newest(t, kmsg.NewPtrMetadataRequest(), -1)
 	req.AllowAutoTopicCreation = true
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &tp.name}}
@@ -98,7 +99,7 @@ func (t *T) createTopics(validateOnly bool, all ...kmsg.CreateTopicsRequestTopic
 	req.TimeoutMillis = 10000
 	req.ValidateOnly = validateOnly
 	req.Topics = all
-	results := rpc[*kmsg.CreateTopicsResponse](t, t.any(), req).Topics
+	results := admin[*kmsg.CreateTopicsResponse](t, req).Topics
 	for _, one := range results {
 		if one.ErrorCode == codeNone && !validateOnly {
 			t.topics = append(t.topics, &topic{name: one.Topic})
@@ -174,6 +175,7 @@ func (t *T) metadata(node int32, name string) kmsg.MetadataResponseTopic {
 
 // getMetadata sends req to a broker and returns the response, tolerating trailing bytes in it. A connection error ends the case.
 func (t *T) getMetadata(node int32, req *kmsg.MetadataRequest) *kmsg.MetadataResponse {
+	t.needsOffered(req)
 	resp, err := t.node(node).metadata(req)
 	t.must(requestName(req), "an answer", err)
 	return resp
@@ -189,7 +191,7 @@ func (t *T) deleteTopic(tp *topic) int16 {
 	} else {
 		req.TopicNames = []string{tp.name}
 	}
-	resp := rpc[*kmsg.DeleteTopicsResponse](t, t.any(), req)
+	resp := admin[*kmsg.DeleteTopicsResponse](t, req)
 	return single(t, resp.Topics).ErrorCode
 }
 

@@ -183,6 +183,11 @@ func (p *producer) end(commit bool) {
 	defer p.t.step()()
 	resp := p.endFinally(commit)
 	p.t.mustCode(fmt.Sprintf("EndTxn commit=%t", commit), resp.ErrorCode, codeNone)
+	p.advance(resp)
+}
+
+// advance prepares p for its next transaction, after a successful EndTxn.
+func (p *producer) advance(resp *kmsg.EndTxnResponse) {
 	if p.tv == 2 {
 		p.id, p.epoch = resp.ProducerID, resp.ProducerEpoch
 		clear(p.next)
@@ -193,7 +198,11 @@ func (p *producer) end(commit bool) {
 func (p *producer) endSettled(commit bool, parts ...partition) {
 	p.end(commit)
 	for _, part := range parts {
-		p.t.stable(part)
+		if commit {
+			p.t.awaitCommit(part)
+		} else {
+			p.t.stable(part)
+		}
 	}
 }
 

@@ -105,7 +105,8 @@ var followerReadCases = []Case{{
 		listed := single(t, rpcOn[*kmsg.ListOffsetsResponse](t, on, t.listRequest(-1, offsetLatest, log.topic, log.index)).Topics)
 		t.code("ListOffsets", single(t, listed.Partitions).ErrorCode, codeNotLeaderOrFollower)
 		epoch := log.topic.epochs[0]
-		t.code("OffsetForLeaderEpoch", t.epochEndAt(followers[0], 3, log, epoch, epoch).ErrorCode, codeNotLeaderOrFollower)
+		version := t.cluster.nearest(keyOffsetForLeaderEpoch, 3)
+		t.code("OffsetForLeaderEpoch", t.epochEndAt(followers[0], version, log, epoch, epoch).ErrorCode, codeNotLeaderOrFollower)
 	},
 }}
 

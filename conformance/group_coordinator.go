@@ -19,7 +19,7 @@ var groupCoordinatorCases = []Case{{
 		}
 		t.coordinate(groupCoordinator, a, func(int32) int16 { return codeNone })
 		for _, version := range []int16{0, 3} {
-			old := find(version, groupCoordinator, a)
+			old := find(min(t.cluster.nearest(keyFindCoordinator, version), 3), groupCoordinator, a)
 			t.code("one key by the old shape", old.ErrorCode, codeNone)
 			t.equal("a broker of the cluster", t.cluster.brokers[old.NodeID] != "", true)
 		}

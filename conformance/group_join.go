@@ -36,7 +36,7 @@ var groupJoinCases = []Case{{
 	Run: func(t *T) {
 		for _, version := range []int16{2, 3} {
 			m := t.newMember(t.newGroup(), "")
-			resp := m.firstJoin(version)
+			resp := m.firstJoin(min(t.cluster.nearest(keyJoinGroup, version), 3))
 			t.mustCode("JoinGroup without a member id", resp.ErrorCode, codeNone)
 			m.id, m.generation = resp.MemberID, resp.Generation
 			t.code("SyncGroup", m.sync(map[string]string{m.id: "mine"}).ErrorCode, codeNone)

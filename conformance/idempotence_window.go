@@ -54,7 +54,7 @@ var idempotenceWindowCases = []Case{{
 		t.fill(log, 2)
 		p.append(log, 2)
 		for _, version := range []int16{3, 7, 9, 12} {
-			again := t.produce(log, call{version: at(version), on: t.dialNode(log.leader())}, p.batch(0, 2))
+			again := t.produce(log, call{version: at(t.cluster.nearest(keyProduce, version)), on: t.dialNode(log.leader())}, p.batch(0, 2))
 			t.accepted("retry on a new connection", again, 2)
 		}
 		t.equal("high watermark", t.highWatermark(log), 4)

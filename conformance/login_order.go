@@ -13,10 +13,10 @@ var loginOrderCases = []Case{{
 	Requirement: "KIP-152; SaslServerAuthenticator.handleKafkaRequest",
 	Needs:       []Need{{Access: anyLogin}},
 	Run: func(t *T) {
-		versions := versionsRequest(3)
+		versions := versionsRequest(t.cluster.nearest(keyApiVersions, 3))
 		metadata := newest(t, kmsg.NewPtrMetadataRequest(), -1)
 		early := kmsg.NewPtrSASLAuthenticateRequest()
-		early.Version = 1
+		early.Version = t.cluster.nearest(early.Key(), 1)
 		for _, req := range []kmsg.Request{metadata, early} {
 			c := t.dialWithoutLogin(t.any())
 			t.code("ApiVersions", rpcOn[*kmsg.ApiVersionsResponse](t, c, versions).ErrorCode, codeNone)

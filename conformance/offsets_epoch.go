@@ -15,7 +15,8 @@ var offsetsEpochCases = []Case{{
 		log := t.oneLog()
 		t.fill(log, 3)
 		current := log.topic.epochs[0]
-		for version := int16(2); version <= min(4, t.cluster.apis[keyOffsetForLeaderEpoch].max); version++ {
+		first, last := t.cluster.nearest(keyOffsetForLeaderEpoch, 2), t.cluster.nearest(keyOffsetForLeaderEpoch, 4)
+		for version := first; version <= last; version++ {
 			now := t.epochEnd(version, log, -1, current)
 			t.equal("current epoch", fmt.Sprint(codeName(now.ErrorCode), now.LeaderEpoch, now.EndOffset), fmt.Sprint("NONE", current, 3))
 			next := t.epochEnd(version, log, -1, current+1)

@@ -90,9 +90,10 @@ var produceBatchCases = []Case{{
 			}
 			return b
 		}
-		t.code("LogAppendTime", t.produce(log, call{}, copied(attributeAppendTime)).ErrorCode, codeNone)
-		t.code("delete horizon", t.produce(log, call{}, copied(attributeDeleteHorizon)).ErrorCode, codeNone)
-		if all := t.log(log); t.equal("batches", len(all), 2) {
+		var acked acknowledged
+		acked.add(t.code("LogAppendTime", t.produce(log, call{}, copied(attributeAppendTime)).ErrorCode, codeNone), "a")
+		acked.add(t.code("delete horizon", t.produce(log, call{}, copied(attributeDeleteHorizon)).ErrorCode, codeNone), "a")
+		if all := t.stores(log, len(acked)); t.equal("batches", len(all), 2) {
 			kept := fmt.Sprint(all[0].appendTime(), all[0].MaxTimestamp == hourAgo)
 			t.equal("LogAppendTime is now CreateTime, of the same time", kept, "false true")
 			t.equal("the largest timestamp is that of the records again", all[1].MaxTimestamp > hourAgo, true)
@@ -107,24 +108,27 @@ var produceBatchCases = []Case{{
 	Level:       Should,
 	Run: func(t *T) {
 		log := t.oneLog()
-		t.code("11 bytes after it", t.produceRaw(log, call{}, append(plain("a").encode(), "eleven more"...)).ErrorCode, codeNone)
+		var acked acknowledged
+		acked.add(t.code("11 bytes after it", t.produceRaw(log, call{}, append(plain("a").encode(), "eleven more"...)).ErrorCode, codeNone), "a")
 		half := plain("b").encode()
-		t.code("half a batch after it", t.produceRaw(log, call{}, append(plain("b").encode(), half[:len(half)-1]...)).ErrorCode, codeNone)
+		result := t.produceRaw(log, call{}, append(plain("b").encode(), half[:len(half)-1]...))
+		acked.add(t.code("half a batch after it", result.ErrorCode, codeNone), "b")
 		uneven := plain("c", "d", "e")
 		for range 3 {
 			uneven.packed += string(appendRecord(nil, 0, "", "c"))
 		}
-		result := t.produce(log, call{}, uneven)
-		t.code("offset deltas 0, 0, 0", result.ErrorCode, codeNone)
+		result = t.produce(log, call{}, uneven)
+		acked.add(t.code("offset deltas 0, 0, 0", result.ErrorCode, codeNone), "c", "c", "c")
 		t.equal("its offset", result.BaseOffset, 2)
 		old := plain("f")
 		old.producerID, old.baseSequence = t.idempotent().id, 7
-		t.code("a producer id with epoch -1", t.produce(log, call{}, old).ErrorCode, codeNone)
+		acked.add(t.code("a producer id with epoch -1", t.produce(log, call{}, old).ErrorCode, codeNone), "f")
 		nobody := plain("g")
 		nobody.transactional = true
-		t.code("a transactional batch without a producer id", t.produce(log, call{txid: t.name("txid")}, nobody).ErrorCode, codeNone)
+		result = t.produce(log, call{txid: t.name("txid")}, nobody)
+		acked.add(t.code("a transactional batch without a producer id", result.ErrorCode, codeNone), "g")
+		t.readBack(func() { t.equal("values", t.values(log), acked) })
 		t.equal("last stable offset", t.stable(log), 7)
-		t.equal("values", fmt.Sprint(t.values(log)), "[a b c c c f g]")
 		zeros := append(plain("h").encode(), make([]byte, 12)...)
 		t.code("a batch of no length after it", t.produceRaw(log, call{}, zeros).ErrorCode, codeCorruptMessage)
 		binary.BigEndian.PutUint64(half, 1)

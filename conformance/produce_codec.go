@@ -116,15 +116,16 @@ var produceCodecCases = []Case{{
 			{"snappy in one bare block", 2, "/4\\\x00\x00\x00\x01Poncelog ~\b\x00\x00\x00", codeNone},
 			{"snappy-java's format in two streams", 2, "\x82SNAPPY\x00\x00\x00\x00\x01\x00\x00\x00\x01\x00\x00\x00\x19\x17X\\\x00\x00\x00\x01Poncelog oncelog o\x82SNAPPY\x00\x00\x00\x00\x01\x00\x00\x00\x01\x00\x00\x00\x1a\x18\\ncelog oncelog oncelog \x00", codeNone},
 		}
+		var acked acknowledged
 		for i, p := range all {
 			b := plain("")
 			b.codec, b.packed = p.codec, p.bytes
 			result := t.produce(log, call{}, b)
-			t.code(p.what, result.ErrorCode, p.code)
+			acked.add(t.code(p.what, result.ErrorCode, codeNone), p.what)
 			t.equal("its offset", result.BaseOffset, i)
 		}
 		codecs := ""
-		for _, b := range t.log(log) {
+		for _, b := range t.stores(log, len(acked)) {
 			codecs += fmt.Sprint(b.codec(), " ")
 		}
 		t.equal("codecs stored", codecs, "3 3 1 1 2 2 ")
@@ -140,20 +141,23 @@ var produceCodecCases = []Case{{
 		for _, c := range []struct {
 			topic string
 			code  int16
-			shown string
-		}{{"producer", codeUnknownServer, "[]"}, {"snappy", codeUnknownServer, "[]"}, {"uncompressed", codeNone, "[0 1 2]"}, {"gzip", codeNone, "[0 1 2]"}} {
+		}{{"producer", codeUnknownServer}, {"snappy", codeUnknownServer}, {"uncompressed", codeNone}, {"gzip", codeNone}} {
 			log := t.oneLog("compression.type", c.topic)
 			b := plain("a", "b", "c")
 			b.codec, b.packed = 2, uneven
-			t.code("compression.type="+c.topic, t.produce(log, call{}, b).ErrorCode, c.code)
-			offsets := []int64{}
-			if c.code == codeNone {
+			code := t.produce(log, call{}, b).ErrorCode
+			t.code("compression.type="+c.topic, code, c.code)
+			if code != codeNone {
+				continue
+			}
+			t.readBack(func() { // a consumer skips a record whose offset it has passed
+				var offsets []int64
 				start := map[string]map[int32]kgo.Offset{log.topic.name: {0: kgo.NewOffset().AtStart()}}
 				for _, r := range t.consume(3, kgo.ConsumePartitions(start)) {
 					offsets = append(offsets, r.Offset)
 				}
-			}
-			t.equal("offsets, "+c.topic, fmt.Sprint(offsets), c.shown)
+				t.equal("offsets, "+c.topic, offsets, []int64{0, 1, 2})
+			})
 		}
 	},
 }}

@@ -31,7 +31,7 @@ var protocolOrderCases = []Case{{
 		log := t.oneLog()
 		c := t.dialNode(log.leader())
 		parked := send[*kmsg.FetchResponse](t, c, t.fetchRequest(log, fetchCall{wait: 20000}))
-		behind := send[*kmsg.ApiVersionsResponse](t, c, versionsRequest(3))
+		behind := send[*kmsg.ApiVersionsResponse](t, c, versionsRequest(t.cluster.nearest(keyApiVersions, 3)))
 		t.fill(log, 1) // on another connection
 		t.equal("batches of the parked fetch", len(t.readFetch(parked()).batches), 1)
 		t.code("the request behind it", behind().ErrorCode, codeNone)

@@ -12,7 +12,7 @@ var protocolSaslCases = []Case{{
 		c := t.dialNode(t.any())
 		for version := int16(0); version <= 1; version++ {
 			req := kmsg.NewPtrSASLHandshakeRequest()
-			req.Version, req.Mechanism = version, "PLAIN"
+			req.Version, req.Mechanism = t.cluster.nearest(req.Key(), version), "PLAIN"
 			t.code("SaslHandshake", rpcOn[*kmsg.SASLHandshakeResponse](t, c, req).ErrorCode, codeIllegalSaslState)
 		}
 		t.code("ApiVersions behind it", t.apiVersions(c, 3).ErrorCode, codeNone)

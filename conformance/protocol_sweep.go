@@ -14,6 +14,7 @@ var protocolSweepCases = []Case{{
 		for _, kind := range []int8{groupCoordinator, transactionCoordinator} { // a new broker has to create their topics first
 			t.coordinate(kind, t.name("key"), func(int32) int16 { return codeNone })
 		}
+		controller := t.controller() // it serves the admin requests, and all others too
 		for _, key := range clientKeys() {
 			own, ok := t.cluster.apis[key]
 			if !ok {
@@ -25,7 +26,7 @@ var protocolSweepCases = []Case{{
 			case keyAddPartitionsToTxn:
 				own.max = min(own.max, 3) // from 4 on it is for brokers; Kafka never responds to an empty one
 			}
-			c := t.dialNode(t.any())
+			c := t.dialNode(controller)
 			for version := own.min; version <= min(own.max, kmsg.RequestForKey(key).MaxVersion()); version++ {
 				req := emptyRequest(key)
 				req.SetVersion(version)
@@ -35,7 +36,7 @@ var protocolSweepCases = []Case{{
 				}
 				if _, err := c.request(req); err != nil {
 					t.record(requestName(req), false, "an answer that decodes", err.Error())
-					c = t.dialNode(t.any())
+					c = t.dialNode(controller)
 				}
 			}
 			t.observe(kmsg.NameForKey(key), fmt.Sprintf("%d-%d", own.min, own.max))
@@ -54,7 +55,8 @@ var protocolSweepCases = []Case{{
 			}
 			req.SetVersion(own.max + 1)
 			c := t.dialNode(t.any())
-			t.post(c, req)
+			_, err := c.send(req) // on purpose in a version that is not offered
+			t.must(requestName(req), "sent", err)
 			t.closed(requestName(req), c)
 		}
 	},

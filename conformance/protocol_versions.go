@@ -40,7 +40,7 @@ var protocolVersionsCases = []Case{{
 	Run: func(t *T) {
 		own := t.cluster.apis[keyApiVersions]
 		t.equal("lowest version", own.min, 0)
-		for version := range min(own.max, 4) + 1 {
+		for version := own.min; version <= min(own.max, 4); version++ {
 			resp := t.apiVersions(t.dialNode(t.any()), version)
 			t.code(fmt.Sprintf("ApiVersions %d", version), resp.ErrorCode, codeNone)
 			t.equal("keys told", len(resp.ApiKeys), len(t.cluster.apis))

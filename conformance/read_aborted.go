@@ -75,6 +75,8 @@ var readAbortedCases = []Case{{
 		t.equal("listed from offset 2, behind the first marker", len(middle.AbortedTransactions), 2)
 		tail := t.fetch(log, fetchCall{offset: 6, isolation: readCommitted})
 		t.equal("listed from offset 6, behind all markers", len(tail.AbortedTransactions), 0)
+		t.delivers("records shown", log, []string{"plain-0"})
+		t.readBack(func() { t.equal("records shown from offset 2", t.committedFrom(log, 2), []string{"plain-0"}) })
 	}),
 }, {
 	ID:          "read/aborted/4",

@@ -19,6 +19,7 @@ var readControlCases = []Case{{
 			if !t.equal("control batches", len(markers), round+1) {
 				return
 			}
+			t.checkMarkers(markers)
 			m := markers[round]
 			t.equal("offset", fmt.Sprint(m.FirstOffset, m.lastOffset()), fmt.Sprint(end-1, end-1))
 			t.equal("transactional", m.transactional(), true)
@@ -40,8 +41,12 @@ var readControlCases = []Case{{
 		tp := t.newTopic(3)
 		p := t.transactional(tv)
 		all := []partition{tp.at(0), tp.at(1), tp.at(2)}
+		var committed []string // the same in each partition
 		for _, commit := range []bool{true, false, true} {
 			p.begin(all...)
+			if commit {
+				committed = append(committed, p.batch(p.next[all[0]], 1).values...)
+			}
 			for _, log := range all {
 				p.append(log, 1)
 			}
@@ -53,7 +58,7 @@ var readControlCases = []Case{{
 				ends = append(ends, m.commit)
 			}
 			t.equal("markers commit", fmt.Sprint(ends), "[true false true]")
-			t.equal("records shown", len(t.committed(log)), 2)
+			t.delivers("records shown", log, committed)
 		}
 	}),
 }, {

@@ -15,9 +15,9 @@ var recoveryCases = []Case{{
 	Run: func(t *T) {
 		log, old := t.openTransaction(2, 1)
 		old.clone().endSettled(false, log)
-		t.equal("records committed after the abort", len(t.committed(log)), 0)
+		t.deliversCount("records committed after the abort", log, 0)
 		t.producerWith(old.resumeCall(), 2).transact(log, 1, true)
-		t.equal("records committed after the next transaction", len(t.committed(log)), 1)
+		t.deliversCount("records committed after the next transaction", log, 1)
 	},
 }, {
 	ID:          "recovery/abort/1",
@@ -35,7 +35,7 @@ var recoveryCases = []Case{{
 		t.equal("last stable offset after it", t.lastStable(log), 0)
 		t.requireCode("WriteTxnMarkers", p.abortAsAdmin(log), codeNone)
 		t.stable(log)
-		t.equal("records committed", len(t.committed(log)), 0)
+		t.deliversCount("records committed", log, 0)
 		t.producerOf(p.txid, 1) // ends the transaction at its coordinator too
 	},
 }}

@@ -16,7 +16,7 @@ var (
 )
 
 // stateRules gives the cases of the areas crash, leader and compaction. They are prepared for a crash in this order.
-var stateRules = slices.Concat(producerStateRules, txnStateRules, offsetStateRules, lastStateRules)
+var stateRules = slices.Concat(topicStateRules, producerStateRules, txnStateRules, offsetStateRules, lastStateRules)
 
 // After a restart, Kafka forgets a producer whose records were all deleted, so each producer keeps some.
 var producerStateRules = []stateRule{{
@@ -89,18 +89,13 @@ var producerStateRules = []stateRule{{
 		s.t.producerOf(zombie.txid, s.tv)
 		s.t.stable(s.log)
 		return func() {
-			if s.tv == 1 {
-				code := s.t.settle("AddPartitionsToTxn", isRetriable, func() int16 { return zombie.addPartitions(3, s.log) })
-				s.rejected("zombie AddPartitionsToTxn", code)
-			}
-			s.rejected("zombie Produce", s.send(zombie, zombie.next[s.log], "zombie").ErrorCode)
-			s.rejected("zombie EndTxn commit", zombie.endFinally(true).ErrorCode)
+			s.fenced(zombie)
 			s.showsFinally("records committed", "committed")
 		}
 	},
 }, {
 	id:          "fencing/3",
-	title:       "InitProducerId returns a higher epoch or another producer id for a known transactional id",
+	title:       "InitProducerId for a known transactional id returns a higher epoch or another producer id, and fences the idle producer",
 	requirement: "KIP-98; TransactionStateManager.loadTransactionsForTxnTopicPartition",
 	areas:       onlyCrash,
 	protocols:   (*T).protocols,
@@ -113,6 +108,7 @@ var producerStateRules = []stateRule{{
 			p := s.t.producerOf(old.txid, s.tv)
 			s.t.record("epoch", p.id != old.id || p.epoch > old.epoch, fmt.Sprint("above ", old.epoch), fmt.Sprint(p.epoch))
 			s.transact(p, true, "successor")
+			s.fenced(old)
 			s.showsFinally("records committed", "committed", "successor")
 		}
 	},

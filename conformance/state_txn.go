@@ -45,7 +45,7 @@ var txnStateRules = []stateRule{{
 	},
 }, {
 	id:          "txn/3",
-	title:       "read_committed hides an open transaction that InitProducerId aborts, and returns the successor's commit",
+	title:       "InitProducerId aborts an open transaction and fences its producer; read_committed returns the successor's commit",
 	requirement: "KIP-98; ProducerStateManager.completeTxn",
 	areas:       crashOrLeader,
 	protocols:   (*T).protocols,
@@ -53,6 +53,7 @@ var txnStateRules = []stateRule{{
 		p := s.openAfterCommit()
 		return func() {
 			s.transact(s.t.producerOf(p.txid, s.tv), true, "successor")
+			s.fenced(p)
 			s.showsFinally("records committed", "committed", "successor")
 		}
 	},
@@ -60,14 +61,14 @@ var txnStateRules = []stateRule{{
 	id:          "txn/4",
 	title:       "the producer of an open transaction can write more records to it, and commit it",
 	requirement: "KIP-98; UnifiedLog.rebuildProducerState",
-	level:       Should, // a broker that aborts it loses nothing
+	level:       Should, // a broker that aborts it and rejects its commit loses nothing
 	areas:       crashOrLeader,
 	protocols:   (*T).protocols,
 	prepare: func(s *state) func() {
 		p := s.openAfterCommit()
 		return func() {
-			s.transact(p, true, "more")
-			s.showsFinally("records committed", "committed", "open", "more")
+			s.shows("records before the write", "committed")
+			s.commitsMore(p, "more", []string{"committed"}, []string{"open", "more"})
 		}
 	},
 }, {
@@ -83,9 +84,15 @@ var txnStateRules = []stateRule{{
 		s.write(p, "committed")
 		p.clone().end(true)
 		return func() {
-			p.end(true)
-			s.transact(p, true, "next")
-			s.showsFinally("records committed", "committed", "next")
+			s.t.quietly(func() { s.t.awaitCommit(s.log) })
+			s.shows("records before the retry", "committed")
+			retry := p.endFinally(true)
+			if s.t.code("EndTxn commit=true", retry.ErrorCode, codeNone) {
+				p.advance(retry)
+			} else {
+				p = s.t.producerOf(p.txid, s.tv)
+			}
+			s.commitsMore(p, "next", []string{"committed"}, []string{"next"})
 		}
 	},
 }, {
@@ -110,9 +117,11 @@ var txnStateRules = []stateRule{{
 		s.closeForCompaction()
 		s.write(p, "c=open")
 		check := func(what string) {
-			table := s.newestValues()
-			maps.DeleteFunc(table, func(_, value string) bool { return value == tombstone })
-			s.t.equal(what, table, map[string]string{"a": "new", "b": "new", "c": "new", "e": "new"})
+			s.t.readBack(func() {
+				table := s.newestValues()
+				maps.DeleteFunc(table, func(_, value string) bool { return value == tombstone })
+				s.t.equal(what, table, map[string]string{"a": "new", "b": "new", "c": "new", "e": "new"})
+			})
 		}
 		s.recheck = func() { check("newest values after its abort and another compaction") }
 		return func() {
@@ -132,7 +141,9 @@ var txnStateRules = []stateRule{{
 		s.transact(p, true, "a=old", "b=old")
 		s.transact(p, true, "a="+tombstone)
 		s.transact(p, false, "b="+tombstone)
-		return func() { s.t.equal("newest values", s.newestValues(), map[string]string{"a": tombstone, "b": "old"}) }
+		return func() {
+			s.t.readBack(func() { s.t.equal("newest values", s.newestValues(), map[string]string{"a": tombstone, "b": "old"}) })
+		}
 	},
 }}
 

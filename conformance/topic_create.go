@@ -129,6 +129,6 @@ func (t *T) createPartitions(name string, count int32) int16 {
 	req := newest(t, kmsg.NewPtrCreatePartitionsRequest(), -1)
 	req.TimeoutMillis = 10000
 	req.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: name, Count: count}}
-	resp := rpc[*kmsg.CreatePartitionsResponse](t, t.any(), req)
+	resp := admin[*kmsg.CreatePartitionsResponse](t, req)
 	return single(t, resp.Topics).ErrorCode
 }

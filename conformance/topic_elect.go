@@ -59,7 +59,7 @@ func (t *T) electLeader(kind int8, p partition) int16 {
 	req := newest(t, kmsg.NewPtrElectLeadersRequest(), -1)
 	req.ElectionType, req.TimeoutMillis = kind, 10000
 	req.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: p.topic.name, Partitions: []int32{p.index}}}
-	resp := rpc[*kmsg.ElectLeadersResponse](t, t.any(), req)
+	resp := admin[*kmsg.ElectLeadersResponse](t, req)
 	t.mustCode("ElectLeaders", resp.ErrorCode, codeNone)
 	topic := single(t, resp.Topics)
 	return single(t, topic.Partitions).ErrorCode

@@ -73,7 +73,7 @@ func (t *T) alterReassignments(tp *topic, first int32, replicas [][]int32, other
 		one.Partitions = append(one.Partitions, p)
 	}
 	req.Topics = append(req.Topics, one)
-	resp := rpc[*kmsg.AlterPartitionAssignmentsResponse](t, t.any(), req)
+	resp := admin[*kmsg.AlterPartitionAssignmentsResponse](t, req)
 	t.mustCode("AlterPartitionReassignments", resp.ErrorCode, codeNone)
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != len(replicas) {
 		t.fatalf("AlterPartitionReassignments", fmt.Sprintf("%d partitions answered", len(replicas)), "%d topics", len(resp.Topics))
@@ -97,7 +97,7 @@ func (t *T) reassigning(tp *topic, partitions int32) []kmsg.ListPartitionReassig
 		one.Partitions = append(one.Partitions, i)
 	}
 	req.Topics = append(req.Topics, one)
-	resp := rpc[*kmsg.ListPartitionReassignmentsResponse](t, t.any(), req)
+	resp := admin[*kmsg.ListPartitionReassignmentsResponse](t, req)
 	t.mustCode("ListPartitionReassignments", resp.ErrorCode, codeNone)
 	var moving []kmsg.ListPartitionReassignmentsResponseTopicPartition
 	for _, of := range resp.Topics {

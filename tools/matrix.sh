@@ -102,8 +102,8 @@ oncelog conformance run -b HOST:9092 --yes-this-cluster --md result.md   # a bro
 `make matrix` writes this page. It tests the brokers on one machine, one after the other, and runs four cases at the same time. Clusters of three brokers have three racks and the rack-aware replica selector.
 kfake and librdkafka's mock cluster get one case at a time, because some cases make them stop.
 The mock cluster supports only a few requests, and accepts any sequence number.
-The rules `txn/overflow/*` and `endurance/*` are also marked – if a broker needed more than five minutes, and `compaction/*` if it did not compact in time.
-For `crash/*`, all brokers of a target get SIGKILL. kfake has a data directory. The mock cluster and the targets with a login are not crashed.
+The rules `txn/overflow` and `endurance` are also marked – if a broker needed more than five minutes, and `compaction` if it did not compact in time.
+For `crash`, all brokers of a target get SIGKILL. kfake has a data directory. The mock cluster and the targets with a login are not crashed.
 The column "oncelog" stands for its three targets. If only some of them offer what a rule needs, the cell names them.
 
 HEAD

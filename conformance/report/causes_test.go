@@ -44,3 +44,20 @@ func TestAFailedSetupIsNoBrokenRule(t *testing.T) {
 		}
 	}
 }
+
+func TestReportsNameWhatWasLeftOut(t *testing.T) {
+	r := conformance.Report{Target: conformance.Target{Speaks: "v4.4"}, Results: []conformance.Result{
+		{ID: "leader/txn/1", Verdict: conformance.Skip, Reason: "needs <3> brokers"},
+	}}
+	for _, form := range []string{"html", "markdown"} {
+		var b strings.Builder
+		if err := Forms[form](&b, r); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range []string{"left out: a crash; to try one", "leader; needs &lt;3&gt; brokers"} {
+			if !strings.Contains(b.String(), want) {
+				t.Errorf("%s lacks %q", form, want)
+			}
+		}
+	}
+}

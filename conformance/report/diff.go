@@ -17,12 +17,16 @@ type Change struct {
 	Before conformance.Verdict `json:"before,omitempty"` // "" if the case was absent or not run
 	After  conformance.Verdict `json:"after,omitempty"`
 	Why    string              `json:"why,omitempty"` // the first failed check, in the later report if it has one
+	// LostRecords is the result of conformance.Result.LostRecordsSince.
+	LostRecords bool `json:"lost_records,omitempty"`
 }
 
-// Worse reports whether the case passed in the earlier report, and was run but neither passed nor was skipped in the later one.
+// Worse reports whether the case passed in the earlier report, and was run but neither passed nor was skipped in the
+// later one, or whether LostRecords is set.
 func (c Change) Worse() bool {
 	kept := c.Before == conformance.Pass || c.Before == conformance.UnexpectedPass
-	return kept && c.After != conformance.Pass && c.After != conformance.UnexpectedPass && c.After != conformance.Skip && c.After != ""
+	differs := c.After != conformance.Pass && c.After != conformance.UnexpectedPass && c.After != conformance.Skip && c.After != ""
+	return kept && differs || c.LostRecords
 }
 
 // Diff lists the cases whose verdicts differ, in the order of the second
@@ -37,12 +41,12 @@ func Diff(before, after conformance.Report) []Change {
 		was := old[now.ID]
 		delete(old, now.ID)
 		if reached(was) != reached(now) {
-			changes = append(changes, Change{now.ID, now.Title, now.Level, reached(was), reached(now), why(was, now)})
+			changes = append(changes, Change{now.ID, now.Title, now.Level, reached(was), reached(now), why(was, now), now.LostRecordsSince(was)})
 		}
 	}
 	for _, was := range before.Results {
 		if _, gone := old[was.ID]; gone && !was.NotRun {
-			changes = append(changes, Change{was.ID, was.Title, was.Level, was.Verdict, "", why(was, conformance.Result{})})
+			changes = append(changes, Change{was.ID, was.Title, was.Level, was.Verdict, "", why(was, conformance.Result{}), false})
 		}
 	}
 	return changes

@@ -21,6 +21,9 @@ func HTML(w io.Writer, r conformance.Report) error {
 	p.Put("<p>%s<br>"+`<span class="soft">suite %s · run %s · %s · %s s</span></p>`+"\n",
 		targetLine(r), r.Suite, r.Run, r.Started.Format("2006-01-02 15:04 MST"), fmt.Sprintf("%.1f", r.Seconds))
 	htmlCounts(p, r)
+	for line := range strings.Lines(r.LeftOut()) {
+		p.Put("<p>%s</p>\n", strings.TrimSpace(line))
+	}
 	if causes := r.Causes(); causes != "" {
 		p.Put("<h2>Causes</h2>\n<pre class=\"causes\">%s</pre>\n", causes)
 	}
@@ -41,7 +44,7 @@ func HTML(w io.Writer, r conformance.Report) error {
 		p.Put("<p>None.</p>\n")
 	}
 	p.Put("<h2>All cases</h2>\n")
-	p.Put(`<p class="soft">Each case tests one rule: it sends requests and compares the responses with those of Apache Kafka. MUST: a difference is a failure. SHOULD: clients can cope with a difference. OBSERVED: Kafka does this, but does not promise it. Recorded: Apache Kafka was tested and keeps the rule. Argued: the rule comes from Kafka's documents or code only.</p>` + "\n")
+	p.Put(`<p class="soft">Each case tests one rule: it sends requests and compares the responses with those of Apache Kafka. MUST: a difference is a failure. SHOULD: clients can cope with a difference, but wrong records are a failure. OBSERVED: Kafka does this, but does not promise it. Recorded: Apache Kafka was tested and keeps the rule. Argued: the rule comes from Kafka's documents or code only.</p>` + "\n")
 	for _, a := range all {
 		htmlArea(p, a)
 	}

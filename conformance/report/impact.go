@@ -47,6 +47,7 @@ var impacts = map[string]impact{
 	"idempotence/wrap":     {"a producer fails after 2147483648 records to one partition", idempotent},
 	"idempotence/acks":     {"a producer with these settings cannot write", "idempotent producers that set acks=1 themselves"},
 
+	"crash/topic":         {"after a crash, the records of a new topic or partition are lost", producers},
 	"crash/sequence":      {"after a crash, a retry stores records twice, or records are lost without an error", idempotent},
 	"crash/fencing":       {"after a crash, a replaced producer can write again, or its successor cannot", idempotent},
 	"crash/txn":           {"after a crash, a consumer misses committed records, processes aborted ones, or stops", committed},

@@ -14,6 +14,9 @@ func Markdown(w io.Writer, r conformance.Report) error {
 	fmt.Fprintf(&b, "# Conformance of %s\n\n%s. Suite %s, run %s, %s.\n\n**%s**\n",
 		escapeMarkdown(strings.Join(r.Target.Addresses, ",")), escapeMarkdown(targetLine(r)), r.Suite, r.Run,
 		r.Started.Format("2006-01-02 15:04 MST"), escapeMarkdown(r.Summary()))
+	for line := range strings.Lines(r.LeftOut()) {
+		fmt.Fprintf(&b, "\n%s\n", escapeMarkdown(strings.TrimSpace(line)))
+	}
 	all := areas(r.Results)
 	markdownAreas(&b, all)
 	markdownCauses(&b, r.Causes())

@@ -27,10 +27,13 @@ import (
 type disruptedRun struct {
 	brokers    int
 	properties map[string]string
+	features   map[string]int16
+	baseline   *conformance.Report
 	timeout    time.Duration
 	repeat     int
 	restart    func(context.Context, *brokertest.Cluster) error
 	bug        plantedBug // begins with the restart, the first election or the first Fetch, so after the state was prepared
+	always     plantedBug // acts from the start
 }
 
 // crashing returns a restart that kills all brokers, calls down for each of them, and starts them again.
@@ -49,14 +52,14 @@ func crashing(down ...func(*brokertest.Cluster, int32)) func(context.Context, *b
 func (d disruptedRun) run(t *testing.T, ids ...string) (report conformance.Report, err error) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		options := brokertest.Options{Logger: slog.New(slog.DiscardHandler), Properties: d.properties}
+		options := brokertest.Options{Logger: slog.New(slog.DiscardHandler), Properties: d.properties, Features: d.features}
 		c := brokertest.StartCluster(t, max(1, d.brokers), options)
 		var active atomic.Bool
 		config := conformance.Config{Brokers: c.Addresses(), Filter: ids, Parallel: 4, Destructive: true, Timeout: d.timeout}
-		config.Repeat = d.repeat
+		config.Repeat, config.Baseline = d.repeat, d.baseline
 		config.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := c.Network.Dial(ctx, network, address)
-			return &buggyConn{Conn: conn, bug: d.bug.afterDisruption(&active), dead: new(atomic.Bool)}, err
+			return &buggyConn{Conn: conn, bug: d.bug.afterDisruption(&active).and(d.always), dead: new(atomic.Bool)}, err
 		}
 		if d.restart != nil {
 			config.Restart = func(ctx context.Context) error {
@@ -131,7 +134,15 @@ var lostStates = map[string]struct {
 		requestBug(func(req *kmsg.FetchRequest) { req.IsolationLevel = 0 })},
 	"commits": {"crash/txn/2 crash/txn/4 crash/txn/5 crash/offset/3 leader/txn/4",
 		requestBug(func(req *kmsg.EndTxnRequest) { req.Commit = false })},
-	"fencing":                {"crash/fencing/2 crash/timeout", responseBug(func(resp *kmsg.EndTxnResponse) { resp.ErrorCode = 0 })},
+	"records of new partitions": {"crash/topic", delivering("first", 0)},
+	"fencing of writes": {"crash/fencing/2 crash/fencing/3 crash/txn/3 leader/txn/3", responseBug(func(resp *kmsg.ProduceResponse) {
+		p := &resp.Topics[0].Partitions[0]
+		if !kerr.IsRetriable(kerr.ErrorForCode(p.ErrorCode)) && p.ErrorCode != kerr.ConcurrentTransactions.Code {
+			p.ErrorCode = 0
+		}
+	})},
+	"fencing": {"crash/fencing/2 crash/fencing/3 crash/txn/3 leader/txn/3 crash/timeout",
+		responseBug(func(resp *kmsg.EndTxnResponse) { resp.ErrorCode = 0 })},
 	"epochs":                 {"crash/fencing/3", responseBug(func(resp *kmsg.InitProducerIDResponse) { resp.ProducerEpoch = 0 })},
 	"blocks of producer ids": {"crash/id", responseBug(func(resp *kmsg.InitProducerIDResponse) { resp.ProducerID %= 1000 })},
 	"pending offsets":        {"crash/offset/3", requestBug(func(req *kmsg.OffsetFetchRequest) { req.RequireStable = false })},
@@ -160,11 +171,7 @@ func TestLostStateFailsItsCases(t *testing.T) {
 				if strings.HasPrefix(c.ID, "leader/") {
 					d.brokers = 3
 				}
-				verdict := conformance.Fail
-				if c.Level == conformance.Should {
-					verdict = conformance.Note
-				}
-				d.want(t, verdict, c.ID)
+				d.want(t, conformance.Fail, c.ID)
 			})
 		}
 	}
@@ -214,9 +221,12 @@ func TestWhatWasNotObservedIsSkipped(t *testing.T) {
 	}{
 		{disruptedRun{}, "crash", "a crash; needs a command"},
 		{disruptedRun{}, "leader", "a change of the partition's leader; needs 3 brokers"},
-		{disruptedRun{}, "acl", "a crash; to try one, select the cases crash/* and pass --restart"},
+		{disruptedRun{}, "acl", "a crash; to try one, select the area crash and pass --restart"},
 		{disruptedRun{restart: crashing((*brokertest.Cluster).Wipe)}, "crash/offset", "a crash; needs a broker that stores its data"},
 		{disruptedRun{restart: crashing(), timeout: 5 * time.Second}, "crash/timeout", "a crash; needs a longer --timeout"},
+		{disruptedRun{restart: crashing(), properties: map[string]string{"auto.create.topics.enable": "false"}}, "crash/topic/1",
+			"a crash; needs auto.create.topics.enable"},
+		{disruptedRun{restart: crashing(), always: without(kmsg.CreatePartitions)}, "crash/topic/2", "a crash; needs CreatePartitions"},
 		{disruptedRun{restart: late}, "crash/timeout", "a crash; needs a crash within"},
 		{disruptedRun{properties: map[string]string{"log.cleaner.backoff.ms": "3600000"}}, "compaction", "compaction; needs compaction"},
 	} {

@@ -176,7 +176,7 @@ func TestPlantedRegressionInACaseThatAlreadyFails(t *testing.T) {
 	wantText(t, plantedBug{}.run(t, cli.ExitOK, earlier, id).Results[0].Reason, "replace that report")
 }
 
-func TestPlantedMarkersWithoutValueAreOneCause(t *testing.T) {
+func TestPlantedMarkersWithoutValueFailOneCase(t *testing.T) {
 	r := fetchBug(func(p *kmsg.FetchResponseTopicPartition) {
 		for rest := p.RecordBatches; len(rest) > 0; {
 			size := 12 + binary.BigEndian.Uint32(rest[8:])
@@ -186,9 +186,9 @@ func TestPlantedMarkersWithoutValueAreOneCause(t *testing.T) {
 			}
 			rest = rest[size:]
 		}
-	}).run(t, cli.ExitFailed, "", "read/aborted/1", "read/control/1")
-	wantText(t, r.Causes(), "; also read/")
-	wantText(t, reportJSON(t, r), "records shown") // the case went on
+	}).run(t, cli.ExitFailed, "", "read/aborted/1", "read/control", "txn/init/3")
+	wantText(t, r.Summary(), "4 passed · 1 failed")
+	wantText(t, r.Causes(), "read/control/1 ")
 }
 
 func TestPlantedMinimumOfReplicas(t *testing.T) {

@@ -46,7 +46,8 @@ func conformanceDiff(a *cli.App) *cobra.Command {
 		Long: `List the cases in which two reports of conformance run --json differ: those of two
 brokers, or of one broker before and after a change.
 
-Exit code 1: the second broker breaks a rule that the first one keeps.`,
+Exit code 1: the second broker breaks a rule that the first one keeps,
+has wrong records in a case that was only noted, or lost all data in the crash.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			var both [2]conformance.Report
 			for i := range both {
@@ -82,7 +83,7 @@ func diff(a *cli.App, changes []report.Change, markdown bool) error {
 		}
 	}
 	if len(worse) > 0 {
-		return cli.Failed(cli.ExitFailed, "kept before and not after: %s", strings.Join(worse, " "))
+		return cli.Failed(cli.ExitFailed, "worse than before: %s", strings.Join(worse, " "))
 	}
 	return nil
 }

@@ -1,0 +1,228 @@
+package check
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/conformance"
+	"github.com/oncelog/oncelog/conformance/report"
+	"github.com/oncelog/oncelog/internal/sweep"
+)
+
+const wrongRecordsHeading = "Records are missing, duplicated or wrongly visible"
+
+// batchBug returns a bug that calls edit for each fetched batch with data. It drops a batch without records.
+func batchBug(edit func(*kmsg.RecordBatch)) plantedBug {
+	return fetchBug(func(p *kmsg.FetchResponseTopicPartition) {
+		var edited []byte
+		for rest := p.RecordBatches; len(rest) > 0; {
+			var b kmsg.RecordBatch
+			if err := b.ReadFrom(rest); err != nil {
+				panic(err)
+			}
+			rest = rest[12+b.Length:]
+			if b.Attributes&0x20 == 0 {
+				edit(&b)
+			}
+			if b.NumRecords > 0 {
+				b.Length = int32(49 + len(b.Records))
+				raw := b.AppendTo(nil)
+				binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
+				edited = append(edited, raw...)
+			}
+		}
+		p.RecordBatches = edited
+	})
+}
+
+// delivering returns a bug that delivers each batch that contains the text so many times.
+func delivering(text string, times int) plantedBug {
+	return batchBug(func(b *kmsg.RecordBatch) {
+		if strings.Contains(string(b.Records), text) {
+			b.Records, b.NumRecords = slices.Repeat(b.Records, times), b.NumRecords*int32(times)
+		}
+	})
+}
+
+// and returns a bug with the effects of both.
+func (bug plantedBug) and(other plantedBug) plantedBug {
+	return plantedBug{request: func(req kmsg.Request) bool {
+		return bug.request != nil && bug.request(req) || other.request != nil && other.request(req)
+	}, response: func(resp kmsg.Response) {
+		for _, edit := range []func(kmsg.Response){bug.response, other.response} {
+			if edit != nil {
+				edit(resp)
+			}
+		}
+	}}
+}
+
+var (
+	refusesCommits = requestBug(func(req *kmsg.EndTxnRequest) { req.ProducerID += 1000 })
+	hidesNoAbort   = fetchBug(func(p *kmsg.FetchResponseTopicPartition) { p.AbortedTransactions = nil })
+)
+
+// harms has bugs that give consumers wrong records, also in the SHOULD case txn/4 of a disruption.
+var harms = map[string]plantedBug{
+	"lost":               delivering("committed", 0),
+	"lost and refused":   delivering("committed", 0).and(refusesCommits),
+	"truncated":          responseBug(func(resp *kmsg.ListOffsetsResponse) { resp.Topics[0].Partitions[0].Offset = 0 }),
+	"twice":              delivering("committed", 2),
+	"aborted":            hidesNoAbort.and(refusesCommits),
+	"half a transaction": delivering("open", 0),
+}
+
+func exitCode(t *testing.T, err error) int {
+	if err == nil {
+		return cli.ExitOK
+	}
+	return cli.ExitCode(t.Context(), err)
+}
+
+// wantExit checks the exit code of a run, and returns its report as it is read from JSON.
+func (d disruptedRun) wantExit(t *testing.T, want int, ids ...string) conformance.Report {
+	t.Helper()
+	r, err := d.run(t, ids...)
+	if got := exitCode(t, reportError(r, false)); err != nil || got != want {
+		t.Fatalf("exit code %d, want %d: %v\n%s%s", got, want, err, r.Causes(), r.Summary())
+	}
+	if r, err = report.Read(strings.NewReader(reportJSON(t, r))); err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+func wantDiffExit(t *testing.T, want int, before, after conformance.Report) {
+	t.Helper()
+	if got := exitCode(t, diff(&cli.App{Out: io.Discard}, report.Diff(before, after), false)); got != want {
+		t.Errorf("diff has the exit code %d, want %d: %+v", got, want, report.Diff(before, after))
+	}
+}
+
+func TestWrongRecordAlwaysFailsTheRun(t *testing.T) {
+	for _, id := range sweep.Slice(0, []string{"crash/txn/4", "leader/txn/4", "crash/txn"}) {
+		for _, protocol := range []int16{1, 2} {
+			sound := disruptedRun{restart: crashing(), features: map[string]int16{"transaction.version": protocol}}
+			if strings.HasPrefix(id, "leader") {
+				sound.brokers = 3
+			}
+			passed := sound.wantExit(t, cli.ExitOK, id)
+			for name, bug := range sweep.Map("half a transaction", harms) {
+				t.Run(fmt.Sprintf("%s/protocol %d/%s", id, protocol, name), func(t *testing.T) {
+					d := sound
+					d.bug = bug
+					harmed := d.wantExit(t, cli.ExitFailed, id)
+					if causes := harmed.Causes(); !strings.HasPrefix(causes, wrongRecordsHeading) {
+						t.Errorf("the causes begin with something else:\n%s", causes)
+					}
+					wantDiffExit(t, cli.ExitFailed, passed, harmed)
+					d.baseline = &passed
+					d.wantExit(t, cli.ExitFailed, id)
+				})
+			}
+		}
+	}
+}
+
+func TestRefusalIsNotedUntilRecordsAreWrong(t *testing.T) {
+	for _, id := range sweep.Slice(0, []string{"crash/txn/4", "crash/txn/5"}) {
+		noted := disruptedRun{restart: crashing(), bug: refusesCommits}.wantExit(t, cli.ExitOK, id)
+		wantText(t, noted.Summary(), "1 noted")
+		harmful := disruptedRun{restart: crashing(), bug: harms["lost and refused"]}
+		wantDiffExit(t, cli.ExitFailed, noted, harmful.wantExit(t, cli.ExitFailed, id))
+		harmful.baseline = &noted
+		harmful.wantExit(t, cli.ExitFailed, id)
+	}
+}
+
+func TestShouldExcusesNoWrongRecords(t *testing.T) {
+	losesAll := delivering("", 0)
+	for _, tt := range sweep.Slice(0, []struct {
+		ids string
+		bug plantedBug
+	}{
+		{"read/aborted/3 read/control/2 recovery", hidesNoAbort},
+		{"produce/batch/5 produce/batch/6 produce/codec/5 read/aborted/3 read/control/2 recovery/epoch/1", losesAll},
+		{"produce/batch/5 produce/batch/6 produce/codec/5 read/control/2 recovery/epoch/1", delivering("", 2)},
+	}) {
+		for _, c := range selectCases(t, tt.ids) {
+			wantText(t, tt.bug.run(t, cli.ExitFailed, "", c.ID).Causes(), wrongRecordsHeading)
+		}
+	}
+}
+
+func TestShouldExcusesARefusedBatch(t *testing.T) {
+	spoils := requestBug(func(req *kmsg.ProduceRequest) { req.Topics[0].Partitions[0].Records[17]++ }) // the CRC
+	r := spoils.run(t, cli.ExitOK, "", "produce/batch/5", "produce/batch/6", "produce/codec/5", "produce/codec/6")
+	wantText(t, r.Summary(), "4 noted")
+}
+
+func TestLossOfAllDataIsWorseThanAnEarlierResult(t *testing.T) {
+	ids := []string{"crash/txn/4", "crash/offset/1"}
+	empty := disruptedRun{restart: crashing((*brokertest.Cluster).Wipe)}
+	skipped := empty.wantExit(t, cli.ExitOK, ids...)
+	for _, bug := range sweep.Slice(0, []plantedBug{{}, refusesCommits}) {
+		earlier := disruptedRun{restart: crashing(), bug: bug}.wantExit(t, cli.ExitOK, ids...)
+		wantDiffExit(t, cli.ExitFailed, earlier, skipped)
+		wantDiffExit(t, cli.ExitOK, skipped, earlier)
+		empty.baseline = &earlier
+		failed := empty.wantExit(t, cli.ExitFailed, ids...)
+		wantText(t, failed.Causes(), wrongRecordsHeading+" (2 cases)")
+		wantDiffExit(t, cli.ExitOK, failed, skipped)
+	}
+	empty.baseline = &skipped
+	empty.wantExit(t, cli.ExitOK, ids...)
+}
+
+func TestSkipForALateCrashIsNotWorse(t *testing.T) {
+	passed := disruptedRun{restart: crashing()}.wantExit(t, cli.ExitOK, "crash/timeout")
+	late := disruptedRun{baseline: &passed, restart: func(ctx context.Context, c *brokertest.Cluster) error {
+		time.Sleep(11 * time.Second) // in virtual time
+		return crashing()(ctx, c)
+	}}
+	skipped := late.wantExit(t, cli.ExitOK, "crash/timeout")
+	wantText(t, skipped.Summary(), "1 skipped")
+	wantDiffExit(t, cli.ExitOK, passed, skipped)
+}
+
+// without returns a bug that removes API keys from ApiVersions.
+func without(keys ...kmsg.Key) plantedBug {
+	return responseBug(func(resp *kmsg.ApiVersionsResponse) {
+		resp.ApiKeys = slices.DeleteFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+			return slices.Contains(keys, kmsg.Key(k.ApiKey))
+		})
+	})
+}
+
+func TestCrashNeedsNoCreateTopics(t *testing.T) {
+	ids := sweep.Slice(0, []string{"crash/txn/1", "crash"})
+	d := disruptedRun{restart: crashing(), always: without(kmsg.CreateTopics, kmsg.DeleteTopics)}
+	d.want(t, conformance.Pass, ids...)
+	d.bug = hidesNoAbort
+	d.want(t, conformance.Fail, "crash/txn/1")
+	d.restart = crashing((*brokertest.Cluster).Wipe)
+	d.want(t, conformance.Skip, "crash/txn/1")
+}
+
+func TestLostAutoCreatedTopicIsNoSkip(t *testing.T) {
+	bug := responseBug(func(resp *kmsg.MetadataResponse) {
+		for i, topic := range resp.Topics {
+			if strings.Contains(*topic.Topic, "-auto") {
+				resp.Topics[i].ErrorCode = kerr.UnknownTopicOrPartition.Code
+			}
+		}
+	})
+	wantText(t, disruptedRun{restart: crashing(), bug: bug}.want(t, conformance.Fail, "crash/topic/1"), wrongRecordsHeading)
+}
