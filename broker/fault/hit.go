@@ -145,6 +145,13 @@ func (h *Hit) emitEvent(outcome string, lasting bool) {
 // count as a hit. digests is as in a Hit.
 func (s *Set) Discarded(id string, request Event, digests string) {
 	h := Hit{At: time.Now(), RuleID: id, Rule: Rule{Act: Drop}, Act: Drop, Event: request, Digests: digests, set: s}
+	s.mu.Lock()
+	for _, r := range slices.Concat(s.rules, s.removed) {
+		if r.ID == id {
+			h.Act, h.Rule.Act = r.Rule.Act, r.Rule.Act
+		}
+	}
+	s.mu.Unlock()
 	h.Forwarded, h.Delivered = event.Dropped, event.Dropped
 	h.emitEvent("dropped, because the fault had ended its connection", false)
 }

@@ -141,7 +141,8 @@ func (f *facts) faultOf(client string, from, until int64) *history.Event {
 	for _, hit := range history.During(f.hits, from, until) {
 		isOwn := hit.Client == client || hit.Group == f.name || f.transactionalIDs[hit.TransactionalID]
 		fences := hit.State == string(fault.BumpEpoch) || hit.State == string(fault.Expire)
-		dropsCommit := hit.State == string(fault.Drop) && slices.Contains(commitRequests, kmsg.Key(hit.API))
+		isDropped := hit.State == string(fault.Drop) || hit.Forwarded == event.Dropped && hit.Delivered == event.Dropped
+		dropsCommit := isDropped && slices.Contains(commitRequests, kmsg.Key(hit.API))
 		if isFinal := hit.Code != 0 && !hit.Err().Retriable; isOwn && (fences || dropsCommit || isFinal) {
 			return hit.Event
 		}

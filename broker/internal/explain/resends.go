@@ -12,16 +12,18 @@ import (
 // This file finds the records that an application may have sent again after its own timeout. To the library they are new records,
 // so idempotence does not remove them, and the broker can only call them equal.
 //
-// A record waits from its creation, which its timestamp shows, until its producer has the response. If a stall falls into that time,
-// the equal records of its client id are listed that were created during the wait. So is the first one after it, because
-// an application can pause before it sends again.
+// A record waits from its creation until its producer has the response. Its timestamp shows the beginning, or else waits.go estimates it.
+// If a stall falls into that time, the equal records of its client id are listed that were created during the wait. So is the first
+// one after it, because an application can pause before it sends again.
 //
 // A program can also send many equal records at once. So in the same batch, or after a short wait, a resend must be younger than
 // its original by shortestTimeout.
 
 const (
 	shortestTimeout = int64(50 * time.Millisecond) // after which an application is assumed to send again
-	longWait        = history.ResponseWindow
+	// shortestTimeoutInDelay replaces it if a rule has delayed the client, because a test can choose a delay to match any timeout.
+	shortestTimeoutInDelay = int64(10 * time.Millisecond)
+	longWait               = history.ResponseWindow
 	// recoveryTime is how long a client can remain stuck after a fault, as on a connection that hangs: librdkafka's socket.timeout.ms.
 	recoveryTime = int64(time.Minute)
 )
@@ -36,6 +38,7 @@ const (
 // A timedRecord is a record with the time in which its producer waited for it, in nanoseconds since 1970.
 type timedRecord struct {
 	*write
+	wait
 	offset           int64
 	created, settled int64
 }
@@ -74,14 +77,14 @@ func (w *write) mayFollowStall(h *history.History) bool {
 // stallOf returns the stall during which c has waited, or nil. Without a fault, a slow or failed request counts as one. A long wait
 // can also be due to an earlier stall, from which the client had not recovered.
 func (m *matcher) stallOf(c timedRecord) *history.Stall {
-	if stall := m.history.StallDuring(c.Client, c.created, c.settled); stall != nil {
+	if stall := m.history.StallDuring(c.Client, c.since, c.settled); stall != nil {
 		return stall
 	}
 	if o := c.Outcome(); o.Evidence.EndsDelay() || o.Failure != history.NoFailure && o.Failure != history.Repeated {
 		return &history.Stall{Evidence: o.Evidence, From: o.Evidence.Began(), Until: o.Evidence.At}
 	}
-	if c.settled-c.created >= longWait {
-		return m.history.StallDuring(c.Client, c.created-recoveryTime, c.created)
+	if c.settled-c.since >= longWait {
+		return m.history.StallDuring(c.Client, c.since-recoveryTime, c.since)
 	}
 	return nil
 }
@@ -96,14 +99,20 @@ func (m *matcher) faultBehind(e *history.Event) *history.Event {
 
 // mayBeResentAs reports whether the application may have sent the equal record r because c had no result during stall.
 func (c timedRecord) mayBeResentAs(r timedRecord, stall *history.Stall) bool {
-	switch wait := c.settled - c.created; {
-	case wait < shortestTimeout, r.created-c.settled > history.RetryTime:
+	timeout := shortestTimeout
+	if e := stall.Evidence; e.Kind == event.Fault && e.Client == c.Client && e.EndsDelay() {
+		timeout = shortestTimeoutInDelay
+	}
+	switch waited := c.settled - c.since; {
+	case waited < timeout, r.created-c.settled > history.RetryTime:
 		return false
-	case wait >= longWait && c.write != r.write:
+	case c.write == r.write:
+		c.since, timeout = c.created, shortestTimeout
+	case waited >= longWait:
 		return true
 	}
 	const precision = int64(time.Millisecond) // of timestamps
-	return r.created-c.created >= shortestTimeout && stall.From <= r.created+precision
+	return r.created-c.since >= timeout && stall.From <= r.created+precision
 }
 
 func (r timedRecord) place() recordPlace { return recordPlace{r.Partition, r.offset} }
@@ -121,7 +130,7 @@ func (m *matcher) followResends(writes []*write, attempts []*attempt) {
 		}
 	}
 	var found []Copy
-	for _, equal := range equalRecords(writes, attempts) {
+	for _, equal := range m.equalRecords(writes, attempts) {
 		found = append(found, m.resendsAmong(equal, listed)...)
 	}
 	slices.SortFunc(found, func(a, b Copy) int { return cmp.Or(a.later.Compare(b.later), cmp.Compare(a.Second, b.Second)) })
@@ -139,6 +148,8 @@ func (m *matcher) resendsAmong(equal []timedRecord, listed map[recordPlace]bool)
 		switch {
 		case listed[r.place()]:
 		case original.write == nil || stall == nil || !waiting.mayBeResentAs(r, stall):
+			original = r
+		case waiting.queued && !r.queued && waiting == original: // it may just as well have been sent after the stall
 			original = r
 		case r.isStoredBefore(original): // it has overtaken the record that it repeats
 			found, original = append(found, resend(r, original, stall)), r
@@ -165,7 +176,7 @@ func resend(first, second timedRecord, stall *history.Stall) Copy {
 }
 
 // equalRecords groups the records that were read by their sender and content, each group in the order of creation.
-func equalRecords(writes []*write, attempts []*attempt) (groups [][]timedRecord) {
+func (m *matcher) equalRecords(writes []*write, attempts []*attempt) (groups [][]timedRecord) {
 	type identity struct {
 		content
 		principal   string
@@ -178,23 +189,26 @@ func equalRecords(writes []*write, attempts []*attempt) (groups [][]timedRecord)
 			retried[a.write] = max(retried[a.write], a.At)
 		}
 	}
+	settled := func(w *write) int64 { return max(w.respondedAt(), retried[w.Event]) }
+	failed := failedAttempts(writes, attempts)
+	hidden := m.hiddenWaits(writes, settled, failed)
 	all := map[identity][]timedRecord{}
 	for _, w := range writes {
 		if w.Transaction != nil && w.Transaction.Aborted {
 			continue
 		}
-		settled := max(w.respondedAt(), retried[w.Event])
 		for _, r := range w.records {
 			id := identity{content{w.Client, r.digest}, w.Principal, -1, w.Transaction}
 			if r.keyed {
 				id.partition = w.Partition
 			}
-			all[id] = append(all[id], timedRecord{w, r.offset, w.createdAt(r), settled})
+			all[id] = append(all[id], timedRecord{w, hidden[w].orSince(w.createdAt(r)), r.offset, w.createdAt(r), settled(w)})
 		}
 	}
-	for _, equal := range all {
+	for id, equal := range all {
 		if len(equal) > 1 {
 			slices.SortStableFunc(equal, func(a, b timedRecord) int { return cmp.Compare(a.created, b.created) })
+			waitSinceAttempts(equal, failed[id.content])
 			groups = append(groups, equal)
 		}
 	}

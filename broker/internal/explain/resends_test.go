@@ -64,6 +64,7 @@ type shop struct {
 	timeout    time.Duration // after which it sends a record again, at most twice; 0 if it waits for the library
 	backoff    time.Duration // between that timeout and the next attempt
 	isQueued   bool          // the fault hits an earlier record, behind which the payment waits
+	restamps   bool          // its library is a restamper
 }
 
 // A socket reports a closed connection with an error that franz-go retries.
@@ -94,8 +95,15 @@ func (s *shop) newProducer() *kgo.Client {
 	return s.client(options...)
 }
 
+func (s *shop) newSender() sender {
+	if s.restamps {
+		return s.newRestamper()
+	}
+	return s.newProducer()
+}
+
 // pay returns how often it has sent the record, when the library has a result for each.
-func (s *shop) pay(producer *kgo.Client, value string) (sent int) {
+func (s *shop) pay(producer sender, value string) (sent int) {
 	for sent < 3 {
 		result := make(chan error, 1)
 		producer.Produce(s.Context(), kgo.StringRecord(value), func(_ *kgo.Record, err error) { result <- err })
@@ -150,18 +158,21 @@ func listedRepeats(s *explain.Summary) (offsets []int64, advice string) {
 
 func TestNoAllClearBesideADuplicate(t *testing.T) {
 	applications := []shop{{idempotent: true, timeout: 2 * time.Second, isQueued: true}}
+	applications = append(applications, shop{idempotent: true, timeout: 300 * time.Millisecond, isQueued: true, restamps: true})
 	for _, idempotent := range []bool{true, false} {
 		applications = append(applications,
 			shop{idempotent: idempotent},
 			shop{idempotent: idempotent, timeout: 2 * time.Second},
 			shop{idempotent: idempotent, timeout: 300 * time.Millisecond},
 			shop{idempotent: idempotent, timeout: 500 * time.Millisecond, backoff: 8 * time.Second},
+			shop{idempotent: idempotent, timeout: 300 * time.Millisecond, restamps: true},
+			shop{idempotent: idempotent, timeout: time.Second, restamps: true},
 		)
 	}
 	for _, rule := range sweep.Slice(0, stallingRules) {
 		for _, s := range applications {
-			const format = "%s, brokers=%d, idempotent=%t, timeout=%v, queued=%t"
-			t.Run(fmt.Sprintf(format, rule.text, rule.brokers, s.idempotent, s.timeout, s.isQueued), func(t *testing.T) {
+			const format = "%s, brokers=%d, idempotent=%t, timeout=%v, queued=%t, restamps=%t"
+			t.Run(fmt.Sprintf(format, rule.text, rule.brokers, s.idempotent, s.timeout, s.isQueued, s.restamps), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					s.devCluster = newDevCluster(t, rule.brokers)
 					s.payDuring(rule.text)
@@ -173,10 +184,12 @@ func TestNoAllClearBesideADuplicate(t *testing.T) {
 
 // payDuring sends a payment during a fault, and equal records before and after it. Only the payment's repeats may be listed.
 func (s *shop) payDuring(rule string) {
-	producer := s.newProducer()
+	producer := s.newSender()
 	sendTwice := func(value string) {
 		for range 2 {
-			s.must(producer.ProduceSync(s.Context(), kgo.StringRecord(value)).FirstErr())
+			result := make(chan error, 1)
+			producer.Produce(s.Context(), kgo.StringRecord(value), func(_ *kgo.Record, err error) { result <- err })
+			s.must(<-result)
 			<-time.After(2 * time.Second)
 		}
 	}
@@ -187,7 +200,7 @@ func (s *shop) payDuring(rule string) {
 	}
 	// Only a new producer waits for other requests than Produce. It also sends its second batch only after its first has succeeded.
 	if strings.Contains(rule, "client=shop") || s.isQueued {
-		producer = s.newProducer()
+		producer = s.newSender()
 	}
 	if s.isQueued {
 		producer.Produce(s.Context(), kgo.StringRecord("other"), nil)
@@ -233,6 +246,16 @@ func TestEqualRecordsThatDidNotWaitForAFaultAreNotListed(t *testing.T) {
 			<-time.After(100 * time.Millisecond)
 			sendTwice(s, producer)
 		},
+		"they follow a delayed record at once": func(s *shop, producer *kgo.Client) {
+			s.addRule("delay api=Produce for=3s")
+			s.pay(producer, "other")
+			sendTwice(s, producer)
+		},
+		"their client has started after an outage": func(s *shop, _ *kgo.Client) {
+			s.awaitHit(s.addRule("kill topic=orders for=3s"))
+			<-time.After(4 * time.Second)
+			sendTwice(s, s.client(append(s.proxied, kgo.ClientID("bank"), kgo.DefaultProduceTopic("orders"))...))
+		},
 		"another client is held": func(s *shop, producer *kgo.Client) {
 			id := s.addRule("hold api=Produce client=bank for=10s")
 			s.client(append(s.proxied, kgo.ClientID("bank"))...).Produce(s.Context(), &kgo.Record{Topic: "orders"}, nil)
@@ -266,6 +289,41 @@ func TestEqualRecordsThatDidNotWaitForAFaultAreNotListed(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAResendDuringAShortDelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &shop{devCluster: newDevCluster(t, 1), idempotent: true, timeout: 30 * time.Millisecond}
+		producer := s.newProducer()
+		s.pay(producer, "first")
+		s.addRule("delay api=Produce for=45ms")
+		if sent := s.pay(producer, "payment"); sent != 2 {
+			t.Fatalf("sent %d times, want 2", sent)
+		}
+		<-time.After(time.Second)
+		s.wantRepeats(s.offsetsOf("payment"), 2)
+	})
+}
+
+func TestARequestBehindALostResponseNamesTheFaultOfTheRule(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &shop{devCluster: newDevCluster(t, 1)}
+		producer := s.client(append(s.proxied, kgo.DefaultProduceTopic("orders"), kgo.ProducerLinger(0))...)
+		s.pay(producer, "first")
+		s.addRule("lose-response api=Produce then=hang")
+		for _, value := range []string{"stored", "dropped"} {
+			producer.Produce(t.Context(), kgo.StringRecord(value), nil)
+			<-time.After(time.Second)
+		}
+		const want = "Fault 1 (lose-response) hit the Produce request of kgo: dropped, because"
+		var out strings.Builder
+		for _, x := range slices.Concat(s.summary().Entries...) {
+			s.must(x.Write(&out))
+		}
+		if text := out.String(); !strings.Contains(text, want) || strings.Contains(text, "(drop)") {
+			t.Errorf("want %q in:\n%s", want, text)
+		}
+	})
 }
 
 // Each attempt has a producer of its own, so the second one overtakes the first.

@@ -29,10 +29,11 @@ var diskFaults = []string{"slow-disk", "fail-disk"}
 type stalls struct {
 	ofBrokers []*Stall
 	ofClients map[string][]*Stall
+	firstSeen map[string]int64 // the time of each client's first event
 }
 
 func (h *History) findStalls() {
-	s := stalls{ofClients: map[string][]*Stall{}}
+	s := stalls{ofClients: map[string][]*Stall{}, firstSeen: map[string]int64{}}
 	for _, hit := range h.Hits() {
 		switch {
 		case slices.Contains(diskFaults, hit.State):
@@ -42,20 +43,36 @@ func (h *History) findStalls() {
 		}
 	}
 	for _, o := range h.Outages() {
-		stall := &Stall{o.Event, o.At, math.MaxInt64}
-		if o.Cause != nil {
-			stall.Evidence = o.Cause.Event
+		s.ofBrokers = append(s.ofBrokers, o.Stall())
+	}
+	for e := range h.all {
+		if _, seen := s.firstSeen[e.Client]; !seen {
+			s.firstSeen[e.Client] = e.At
 		}
-		if o.End != nil {
-			stall.Until = o.End.At
-		}
-		s.ofBrokers = append(s.ofBrokers, stall)
 	}
 	s.ofBrokers = withoutNested(s.ofBrokers)
 	for client, own := range s.ofClients {
 		s.ofClients[client] = withoutNested(own)
 	}
 	h.stalls = s
+}
+
+// Stall returns the time of the outage.
+func (o *Outage) Stall() *Stall {
+	stall := &Stall{o.Event, o.At, math.MaxInt64}
+	if o.Cause != nil {
+		stall.Evidence = o.Cause.Event
+	}
+	if o.End != nil {
+		stall.Until = o.End.At
+	}
+	return stall
+}
+
+// KnewClientAt reports whether the client has an event up to the given time.
+func (h *History) KnewClientAt(client string, at int64) bool {
+	first, seen := h.stalls.firstSeen[client]
+	return seen && first <= at
 }
 
 func (hit *Hit) stall() *Stall {
