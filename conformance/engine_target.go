@@ -126,10 +126,7 @@ func awaitBrokers(ctx context.Context, c *cluster, snapshot func() (*cluster, er
 func (tg *target) restart(ctx context.Context, config Config) (*cluster, error) {
 	tg.end()
 	cmd := procgroup.Shell(tg.command)
-	var err error
-	if tg.output, err = printed.Capture(cmd); err != nil {
-		return nil, err
-	}
+	tg.output = printed.Capture(cmd)
 	alive, held, err := os.Pipe()
 	if err != nil {
 		return nil, err

@@ -235,3 +235,12 @@ func TestTargetThatDoesNotStartShowsItsOutput(t *testing.T) {
 		t.Errorf("the error must end with the end of the output: %v", err)
 	}
 }
+
+func TestTargetStartsWithoutATemporaryDirectory(t *testing.T) {
+	addr, command := mortal(t)
+	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "absent"))
+	report, err := Run(t.Context(), Config{Brokers: []string{addr}, Start: command, Filter: []string{"protocol/versions/2"}})
+	if err != nil || report.Count(Pass) != 1 {
+		t.Errorf("%v\n%s", err, report.Summary())
+	}
+}

@@ -125,6 +125,7 @@ func (t *T) assigned(replicas ...[]int32) *topic {
 }
 
 // makeAssigned creates the topic named tp.name with one partition for each list of replicas, and waits until it is served.
+// It skips the case if a partition has a leader outside its list, because the case would send requests to the wrong broker.
 func (t *T) makeAssigned(tp *topic, replicas ...[]int32) {
 	one := kmsg.CreateTopicsRequestTopic{Topic: tp.name, NumPartitions: -1, ReplicationFactor: -1}
 	for i, brokers := range replicas {
@@ -134,6 +135,11 @@ func (t *T) makeAssigned(tp *topic, replicas ...[]int32) {
 	}
 	t.mustBeCreated(tp, single(t, t.createTopics(false, one)))
 	t.until("metadata and leaders of "+tp.name, func() (string, bool) { return t.located(tp, len(replicas)) })
+	for i, brokers := range replicas {
+		if !slices.Contains(brokers, tp.leaders[i]) {
+			t.skipf("needs a broker that follows the replica assignment of CreateTopics: asked for %v, the leader is %d", brokers, tp.leaders[i])
+		}
+	}
 }
 
 // located reports whether every broker lists tp with the given number of partitions, all with leaders, and every leader

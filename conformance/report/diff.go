@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 )
 
-// A Change is one case whose verdict differs between two reports.
+// A Change is one case whose verdict differs between two reports, or that has lost records since the first.
 type Change struct {
 	ID     string              `json:"id"`
 	Title  string              `json:"title"`
@@ -17,20 +17,20 @@ type Change struct {
 	Before conformance.Verdict `json:"before,omitempty"` // "" if the case was absent or not run
 	After  conformance.Verdict `json:"after,omitempty"`
 	Why    string              `json:"why,omitempty"` // the first failed check, in the later report if it has one
-	// LostRecords is the result of conformance.Result.LostRecordsSince.
-	LostRecords bool `json:"lost_records,omitempty"`
+
+	lostRecords bool
 }
 
 // Worse reports whether the case passed in the earlier report, and was run but neither passed nor was skipped in the
-// later one, or whether LostRecords is set.
+// later one, or whether Diff found that it lost records; see conformance.Result.LostRecordsSince.
 func (c Change) Worse() bool {
 	kept := c.Before == conformance.Pass || c.Before == conformance.UnexpectedPass
 	differs := c.After != conformance.Pass && c.After != conformance.UnexpectedPass && c.After != conformance.Skip && c.After != ""
-	return kept && differs || c.LostRecords
+	return kept && differs || c.lostRecords
 }
 
-// Diff lists the cases whose verdicts differ, in the order of the second
-// report, and then those that only the first has.
+// Diff lists the cases whose verdicts differ or that have lost records, in the order of the second report, and then
+// those that only the first has.
 func Diff(before, after conformance.Report) []Change {
 	old := map[string]conformance.Result{}
 	for _, r := range before.Results {
@@ -40,8 +40,8 @@ func Diff(before, after conformance.Report) []Change {
 	for _, now := range after.Results {
 		was := old[now.ID]
 		delete(old, now.ID)
-		if reached(was) != reached(now) {
-			changes = append(changes, Change{now.ID, now.Title, now.Level, reached(was), reached(now), why(was, now), now.LostRecordsSince(was)})
+		if lost := now.LostRecordsSince(was); lost || reached(was) != reached(now) {
+			changes = append(changes, Change{now.ID, now.Title, now.Level, reached(was), reached(now), why(was, now), lost})
 		}
 	}
 	for _, was := range before.Results {

@@ -226,3 +226,29 @@ func TestLostAutoCreatedTopicIsNoSkip(t *testing.T) {
 	})
 	wantText(t, disruptedRun{restart: crashing(), bug: bug}.want(t, conformance.Fail, "crash/topic/1"), wrongRecordsHeading)
 }
+
+// Releases up to f8a6e590 only noted wrong records in a SHOULD case, and their reports do not mark such checks.
+func TestEarlierNoteExcusesNoWrongRecords(t *testing.T) {
+	d := disruptedRun{restart: crashing(), bug: harms["half a transaction"]}
+	failed, noted := d.wantExit(t, cli.ExitFailed, "crash/txn/4"), d.wantExit(t, cli.ExitFailed, "crash/txn/4")
+	noted.Results[0].Verdict = conformance.Note
+	for i := range noted.Results[0].Checks {
+		noted.Results[0].Checks[i].WrongRecords = false
+	}
+	d.baseline = &noted
+	again := d.wantExit(t, cli.ExitFailed, "crash/txn/4")
+	wantText(t, again.Causes(), wrongRecordsHeading)
+	wantDiffExit(t, cli.ExitFailed, noted, again)
+
+	d.baseline = &failed
+	wantDiffExit(t, cli.ExitOK, failed, d.wantExit(t, cli.ExitOK, "crash/txn/4"))
+}
+
+func TestLossOfAllDataIsWorseThanAnEarlierFailure(t *testing.T) {
+	earlier := disruptedRun{restart: crashing(), bug: hidesNoAbort}.wantExit(t, cli.ExitFailed, "crash/txn/1")
+	empty := disruptedRun{restart: crashing((*brokertest.Cluster).Wipe), baseline: &earlier}
+	failed := empty.wantExit(t, cli.ExitFailed, "crash/txn/1")
+	wantDiffExit(t, cli.ExitFailed, earlier, failed)
+	wantDiffExit(t, cli.ExitOK, failed, earlier)
+	wantDiffExit(t, cli.ExitOK, failed, failed)
+}

@@ -28,10 +28,7 @@ func restartFlag(cmd *cobra.Command, config *conformance.Config) {
 // runRestart runs a shell command. A broker that it starts in the background keeps running.
 func runRestart(ctx context.Context, command string) error {
 	cmd := procgroup.Shell(command)
-	output, err := printed.Capture(cmd)
-	if err != nil {
-		return err
-	}
+	output := printed.Capture(cmd)
 	defer output.Remove()
 	if err := procgroup.Run(ctx, cmd); err != nil {
 		return fmt.Errorf("the command ended with %w", output.AddTo(err))

@@ -247,3 +247,15 @@ func TestRequestsHaveOfferedVersions(t *testing.T) {
 		})
 	}
 }
+
+func TestIgnoredReplicaAssignmentIsNoFailure(t *testing.T) {
+	spreads := requestBug(func(req *kmsg.CreateTopicsRequest) {
+		for i := range req.Topics[0].ReplicaAssignment {
+			req.Topics[0].ReplicaAssignment[i].Replicas = []int32{int32(3 - i%3)}
+		}
+	})
+	for _, id := range sweep.Slice(0, []string{"txn/verify/6", "fetch/limit/1", "fetch/session/1"}) {
+		text := disruptedRun{brokers: 3, always: spreads}.want(t, conformance.Skip, id)
+		wantText(t, text, "needs a broker that follows the replica assignment")
+	}
+}
