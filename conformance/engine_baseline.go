@@ -27,13 +27,13 @@ func (r *Result) compareWithBaseline(baseline *Report) {
 	earlier := baseline.Results[i].Checks
 	markKnown(r.Checks, earlier)
 	switch fresh := slices.IndexFunc(r.Checks, Check.newlyDiffers); {
-	case fresh >= 0:
-		r.Verdict, r.Reason = Fail, "newly differs since the earlier report: "+r.Checks[fresh].What
-	case r.LostRecordsSince(baseline.Results[i]): // older releases only noted wrong records
-		r.Reason = "the earlier report only noted these wrong records"
+	case baseline.Results[i].Verdict == Note && r.LostRecordsSince(baseline.Results[i]): // older releases noted wrong records
+		r.Reason = "the earlier report has only a note, which excuses no wrong records"
 		for j, c := range r.Checks {
 			r.Checks[j].Known = c.Known && !c.WrongRecords
 		}
+	case fresh >= 0:
+		r.Verdict, r.Reason = Fail, "newly differs since the earlier report: "+r.Checks[fresh].What
 	case r.Verdict == Fail:
 		r.Verdict, r.Reason = ExpectedFail, "differs as in the earlier report"
 	case r.Verdict == Pass && slices.ContainsFunc(earlier, func(c Check) bool { return !c.OK }):

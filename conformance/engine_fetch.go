@@ -53,11 +53,18 @@ type fetched struct {
 // fetch sends one Fetch for p, to the leader unless c names a connection, and returns the partition's response with its
 // batches decoded.
 func (t *T) fetch(p partition, c fetchCall) fetched {
-	on := c.on
-	if on == nil {
-		on = t.node(p.leader())
+	var resp *kmsg.FetchResponse
+	if c.on != nil {
+		resp = rpcOn[*kmsg.FetchResponse](t, c.on, t.fetchRequest(p, c))
+	} else {
+		t.readLeader(p, func() int16 {
+			if resp = rpc[*kmsg.FetchResponse](t, p.leader(), t.fetchRequest(p, c)); resp.ErrorCode != codeNone {
+				return resp.ErrorCode
+			}
+			return single(t, single(t, resp.Topics).Partitions).ErrorCode
+		})
 	}
-	f := t.readFetch(rpcOn[*kmsg.FetchResponse](t, on, t.fetchRequest(p, c)))
+	f := t.readFetch(resp)
 	t.checkAbortedList(f, c.isolation)
 	return f
 }

@@ -52,16 +52,25 @@ func (t *T) listRequest(version int16, timestamp int64, of *topic, partitions ..
 	return req
 }
 
+// latest returns the response of the leader of p to ListOffsets for the latest offset.
+func (t *T) latest(p partition, isolation int8) (result kmsg.ListOffsetsResponseTopicPartition) {
+	t.readLeader(p, func() int16 {
+		result = t.listOffset(p, offsetLatest, isolation)
+		return result.ErrorCode
+	})
+	return result
+}
+
 // highWatermark returns the high watermark of p, from ListOffsets for the latest offset with read_uncommitted.
 func (t *T) highWatermark(p partition) int64 {
-	result := t.listOffset(p, offsetLatest, readUncommitted)
+	result := t.latest(p, readUncommitted)
 	t.mustRead("ListOffsets latest, read_uncommitted", result.ErrorCode)
 	return result.Offset
 }
 
 // lastStable returns the last stable offset of p, from ListOffsets for the latest offset with read_committed.
 func (t *T) lastStable(p partition) int64 {
-	result := t.listOffset(p, offsetLatest, readCommitted)
+	result := t.latest(p, readCommitted)
 	t.mustRead("ListOffsets latest, read_committed", result.ErrorCode)
 	return result.Offset
 }

@@ -33,9 +33,10 @@ type state struct {
 	t         *T
 	log       partition
 	placement placement
-	tv        int   // 0 if the rule has no transactions
-	start     int64 // the checks read from this offset
-	end       int64 // the offset after the last acknowledged record
+	tv        int      // 0 if the rule has no transactions
+	start     int64    // of the records after the cut
+	beforeCut []string // the values that consumers get before that offset
+	end       int64    // the offset after the last acknowledged record
 	rolls     int
 	obsolete  string // the value of a record that the next compaction removes, or ""
 	crash     crash  // set before check runs, if that was the disruption
@@ -128,9 +129,10 @@ func (s *state) roll() {
 	s.fill(time.Now().Add(time.Duration(2*s.rolls) * segmentTime))
 }
 
-// cut ends the part of the log that the checks do not read. Depending on the placement, that part stays in the same
-// segment, gets a segment of its own, or is deleted.
-func (s *state) cut() {
+// cut ends the first part of the log, from which consumers must get the given values at the checks. Depending on the
+// placement, that part stays in the same segment, gets a segment of its own, or is deleted.
+func (s *state) cut(values ...string) {
+	s.beforeCut = values
 	if s.placement == newestSegment {
 		s.start = s.end
 		return
@@ -143,9 +145,12 @@ func (s *state) cut() {
 }
 
 // read returns the values that a consumer gets from s.start on, with those of fillers.
-func (s *state) read(isolation int8) (values []string) {
+func (s *state) read(isolation int8) []string { return s.readFrom(s.start, isolation) }
+
+// readFrom is like read, but begins at the given offset.
+func (s *state) readFrom(offset int64, isolation int8) (values []string) {
 	s.t.quietly(func() {
-		s.t.readFrom(s.log, s.start, isolation, func(f fetched) {
+		s.t.readFrom(s.log, offset, isolation, func(f fetched) {
 			nameTombstones(f.batches)
 			values = append(values, visible(f)...)
 		})
@@ -163,10 +168,22 @@ func nameTombstones(batches []stored) {
 	}
 }
 
-// shows checks that a read_committed consumer gets exactly these values.
+// committedFrom returns the values that a read_committed consumer gets from offset on, without those of fillers.
+func (s *state) committedFrom(offset int64) []string {
+	return slices.DeleteFunc(s.readFrom(offset, readCommitted), func(v string) bool { return strings.HasPrefix(v, filler) })
+}
+
+// shows checks that a read_committed consumer gets exactly these values after the cut, where a transaction may have
+// begun earlier. Unless the records before the cut were deleted, a consumer of the whole log must get those too.
 func (s *state) shows(what string, want ...string) {
-	isFiller := func(v string) bool { return strings.HasPrefix(v, filler) }
-	s.t.readBack(func() { s.t.equal(what, slices.DeleteFunc(s.read(readCommitted), isFiller), want) })
+	s.t.readBack(func() { s.t.equal(what, s.committedFrom(s.start), want) })
+	if s.start == 0 || s.placement == afterDeletion {
+		return
+	}
+	defer s.t.wire.Retried(s.t.wire.Mark()) // a recording does not need the second read
+	s.t.quietly(func() {
+		s.t.readBack(func() { s.t.equal("from offset 0: "+what, s.committedFrom(0), slices.Concat(s.beforeCut, want)) })
+	})
 }
 
 // showsFinally is like shows, but first waits until no transaction is open.
@@ -218,15 +235,29 @@ func (s *state) addPartition(p *producer) int16 {
 
 // commitsMore checks that p can write value and commit, and that consumers then get the records before and those added.
 // A refusal fails its check, but the case goes on: after a successor's abort, consumers must get only the records before.
+// If the outcome of the commit is unknown, they may get all of the added ones, or none.
 func (s *state) commitsMore(p *producer, value string, before, added []string) {
-	accepted := (s.tv != 1 || s.t.code("AddPartitionsToTxn", s.addPartition(p), codeNone)) &&
-		s.t.code("Produce of "+value, s.send(p, p.next[s.log], value).ErrorCode, codeNone) &&
-		s.t.code("EndTxn commit=true", p.endFinally(true).ErrorCode, codeNone)
-	if !accepted {
-		s.t.producerOf(p.txid, p.tv)
+	written := (s.tv != 1 || s.t.code("AddPartitionsToTxn", s.addPartition(p), codeNone)) &&
+		s.t.code("Produce of "+value, s.send(p, p.next[s.log], value).ErrorCode, codeNone)
+	all, code := slices.Concat(before, added), int16(codeNone)
+	if written {
+		if code = p.endFinally(true).ErrorCode; s.t.code("EndTxn commit=true", code, codeNone) {
+			s.t.quietly(func() { s.t.awaitCommit(s.log) })
+			s.shows("records committed", all...)
+			return
+		}
+	}
+	s.t.producerOf(p.txid, p.tv)
+	if !isOutcomeUnknown(code) {
 		s.shows("records after the refusal", before...)
 		return
 	}
-	s.t.quietly(func() { s.t.awaitCommit(s.log) })
-	s.shows("records committed", slices.Concat(before, added)...)
+	s.t.quietly(func() { s.t.stable(s.log) })
+	want := before
+	s.t.readBack(func() {
+		if len(s.committedFrom(s.start)) > len(before) {
+			want = all
+		}
+	})
+	s.shows("records after a commit with an unknown outcome", want...)
 }

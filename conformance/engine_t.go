@@ -61,6 +61,7 @@ type T struct {
 	producerIDs *idSet        // of the whole run; nil during the cleanup
 	afterCrash  func(crash)   // the second part of a case of a crash
 	patience    time.Duration // replaces waitTime if it is longer
+	readingBack bool          // see readBack
 
 	// oldest holds the lowest usable version by API key while the case runs with the oldest versions, and is otherwise nil.
 	oldest map[int16]int16
@@ -262,7 +263,13 @@ func newest[R kmsg.Request](t *T, req R, limit int16) R {
 
 // rpc sends req to the broker with the given node id and returns the response. A connection error ends the case.
 func rpc[R kmsg.Response](t *T, node int32, req kmsg.Request) R {
-	return rpcOn[R](t, t.node(node), req)
+	t.needsOffered(req)
+	var resp kmsg.Response
+	t.must(requestName(req), "an answer", t.onNode(node, func(c *conn) (err error) {
+		resp, err = c.request(req)
+		return err
+	}))
+	return resp.(R)
 }
 
 // rpcOn sends req on c and returns the response. A connection error ends the case.

@@ -137,7 +137,8 @@ func (t *T) makeAssigned(tp *topic, replicas ...[]int32) {
 	t.until("metadata and leaders of "+tp.name, func() (string, bool) { return t.located(tp, len(replicas)) })
 	for i, brokers := range replicas {
 		if !slices.Contains(brokers, tp.leaders[i]) {
-			t.skipf("needs a broker that follows the replica assignment of CreateTopics: asked for %v, the leader is %d", brokers, tp.leaders[i])
+			t.skipf("needs a broker that follows the replica assignment of CreateTopics: asked for %v, the leader is %d",
+				brokers, tp.leaders[i])
 		}
 	}
 }
@@ -180,10 +181,12 @@ func (t *T) metadata(node int32, name string) kmsg.MetadataResponseTopic {
 }
 
 // getMetadata sends req to a broker and returns the response, tolerating trailing bytes in it. A connection error ends the case.
-func (t *T) getMetadata(node int32, req *kmsg.MetadataRequest) *kmsg.MetadataResponse {
+func (t *T) getMetadata(node int32, req *kmsg.MetadataRequest) (resp *kmsg.MetadataResponse) {
 	t.needsOffered(req)
-	resp, err := t.node(node).metadata(req)
-	t.must(requestName(req), "an answer", err)
+	t.must(requestName(req), "an answer", t.onNode(node, func(c *conn) (err error) {
+		resp, err = c.metadata(req)
+		return err
+	}))
 	return resp
 }
 

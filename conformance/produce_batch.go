@@ -91,9 +91,9 @@ var produceBatchCases = []Case{{
 			return b
 		}
 		var acked acknowledged
-		acked.add(t.code("LogAppendTime", t.produce(log, call{}, copied(attributeAppendTime)).ErrorCode, codeNone), "a")
-		acked.add(t.code("delete horizon", t.produce(log, call{}, copied(attributeDeleteHorizon)).ErrorCode, codeNone), "a")
-		if all := t.stores(log, len(acked)); t.equal("batches", len(all), 2) {
+		acked.add(t, "LogAppendTime", t.produce(log, call{}, copied(attributeAppendTime)).ErrorCode, "a")
+		acked.add(t, "delete horizon", t.produce(log, call{}, copied(attributeDeleteHorizon)).ErrorCode, "a")
+		if all := t.stores(log, acked); t.equal("batches", len(all), 2) {
 			kept := fmt.Sprint(all[0].appendTime(), all[0].MaxTimestamp == hourAgo)
 			t.equal("LogAppendTime is now CreateTime, of the same time", kept, "false true")
 			t.equal("the largest timestamp is that of the records again", all[1].MaxTimestamp > hourAgo, true)
@@ -109,25 +109,28 @@ var produceBatchCases = []Case{{
 	Run: func(t *T) {
 		log := t.oneLog()
 		var acked acknowledged
-		acked.add(t.code("11 bytes after it", t.produceRaw(log, call{}, append(plain("a").encode(), "eleven more"...)).ErrorCode, codeNone), "a")
+		acked.add(t, "11 bytes after it", t.produceRaw(log, call{}, append(plain("a").encode(), "eleven more"...)).ErrorCode, "a")
 		half := plain("b").encode()
 		result := t.produceRaw(log, call{}, append(plain("b").encode(), half[:len(half)-1]...))
-		acked.add(t.code("half a batch after it", result.ErrorCode, codeNone), "b")
+		acked.add(t, "half a batch after it", result.ErrorCode, "b")
 		uneven := plain("c", "d", "e")
 		for range 3 {
 			uneven.packed += string(appendRecord(nil, 0, "", "c"))
 		}
 		result = t.produce(log, call{}, uneven)
-		acked.add(t.code("offset deltas 0, 0, 0", result.ErrorCode, codeNone), "c", "c", "c")
+		acked.add(t, "offset deltas 0, 0, 0", result.ErrorCode, "c", "c", "c")
 		t.equal("its offset", result.BaseOffset, 2)
 		old := plain("f")
 		old.producerID, old.baseSequence = t.idempotent().id, 7
-		acked.add(t.code("a producer id with epoch -1", t.produce(log, call{}, old).ErrorCode, codeNone), "f")
+		acked.add(t, "a producer id with epoch -1", t.produce(log, call{}, old).ErrorCode, "f")
 		nobody := plain("g")
 		nobody.transactional = true
 		result = t.produce(log, call{txid: t.name("txid")}, nobody)
-		acked.add(t.code("a transactional batch without a producer id", result.ErrorCode, codeNone), "g")
-		t.readBack(func() { t.equal("values", t.values(log), acked) })
+		acked.add(t, "a transactional batch without a producer id", result.ErrorCode, "g")
+		t.readBack(func() {
+			values := t.values(log)
+			t.equal("values", values, acked.expected(values))
+		})
 		t.equal("last stable offset", t.stable(log), 7)
 		zeros := append(plain("h").encode(), make([]byte, 12)...)
 		t.code("a batch of no length after it", t.produceRaw(log, call{}, zeros).ErrorCode, codeCorruptMessage)

@@ -121,11 +121,11 @@ var produceCodecCases = []Case{{
 			b := plain("")
 			b.codec, b.packed = p.codec, p.bytes
 			result := t.produce(log, call{}, b)
-			acked.add(t.code(p.what, result.ErrorCode, codeNone), p.what)
+			acked.add(t, p.what, result.ErrorCode, p.what)
 			t.equal("its offset", result.BaseOffset, i)
 		}
 		codecs := ""
-		for _, b := range t.stores(log, len(acked)) {
+		for _, b := range t.stores(log, acked) {
 			codecs += fmt.Sprint(b.codec(), " ")
 		}
 		t.equal("codecs stored", codecs, "3 3 1 1 2 2 ")

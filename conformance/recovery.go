@@ -16,8 +16,7 @@ var recoveryCases = []Case{{
 		log, old := t.openTransaction(2, 1)
 		old.clone().endSettled(false, log)
 		t.deliversCount("records committed after the abort", log, 0)
-		t.producerWith(old.resumeCall(), 2).transact(log, 1, true)
-		t.deliversCount("records committed after the next transaction", log, 1)
+		t.commitsNext(t.producerWith(old.resumeCall(), 2), log, nil)
 	},
 }, {
 	ID:          "recovery/abort/1",

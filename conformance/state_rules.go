@@ -27,7 +27,7 @@ var producerStateRules = []stateRule{{
 	prepare: func(s *state) func() {
 		p := s.t.idempotent()
 		s.write(p, "first")
-		s.cut()
+		s.cut("first")
 		s.write(p, "older")
 		newest := s.write(p, filler, filler, filler) // compaction removes these records
 		return func() {
@@ -52,7 +52,7 @@ var producerStateRules = []stateRule{{
 	prepare: func(s *state) func() {
 		p := s.t.idempotent()
 		s.write(p, "first")
-		s.cut()
+		s.cut("first")
 		s.write(p, "a", "b")
 		return func() {
 			s.rejected("Produce with a gap", s.send(p, 4, "gap").ErrorCode)
@@ -70,7 +70,7 @@ var producerStateRules = []stateRule{{
 		p := old.clone()
 		p.epoch++
 		s.write(old, "first")
-		s.cut()
+		s.cut("first")
 		s.write(p, "bumped")
 		return func() {
 			s.rejected("Produce with the old epoch", s.send(old, 1, "late").ErrorCode)

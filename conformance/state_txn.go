@@ -151,7 +151,7 @@ var txnStateRules = []stateRule{{
 func (s *state) openAfterCommit() *producer {
 	p := s.transactional()
 	s.write(p, "first")
-	s.cut()
+	s.cut("first")
 	s.transact(p, true, "committed")
 	s.t.stable(s.log)
 	s.write(p, "open")

@@ -87,9 +87,8 @@ func (p *producer) bumpEpochs(node int32, req *kmsg.InitProducerIDRequest) int16
 // checkNewProducerID checks that p has replaced old, whose transaction committed n records: only p can write to log.
 func (t *T) checkNewProducerID(log partition, old, p *producer, n int) {
 	t.equal("the id is new", p.id != old.id, true)
-	t.deliversCount("records committed", log, n)
+	earlier := t.deliversCount("records committed", log, n)
 	late := t.settle("late Produce", isVerificationPending, func() int16 { return old.send(log, 1, 1).ErrorCode })
 	t.code("late Produce", late, codeInvalidProducerEpoch, codeInvalidPIDMapping)
-	p.transact(log, 1, true)
-	t.deliversCount("records committed after the next transaction", log, n+1)
+	t.commitsNext(p, log, earlier)
 }

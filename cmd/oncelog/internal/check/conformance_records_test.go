@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -251,4 +252,90 @@ func TestLossOfAllDataIsWorseThanAnEarlierFailure(t *testing.T) {
 	wantDiffExit(t, cli.ExitFailed, earlier, failed)
 	wantDiffExit(t, cli.ExitOK, failed, earlier)
 	wantDiffExit(t, cli.ExitOK, failed, failed)
+}
+
+func TestLossAtTheStartOfTheLogFails(t *testing.T) {
+	for _, c := range sweep.Slice(0, selectCases(t, "crash/txn/4 crash/txn/2 crash/txn/3 crash/sequence crash/fencing/1 crash/fencing/2 "+
+		"leader/txn/4 leader/sequence compaction/sequence")) {
+		d := disruptedRun{restart: crashing(), bug: delivering("first", 0)}
+		if strings.HasPrefix(c.ID, "leader/") {
+			d.brokers = 3
+		}
+		wantText(t, d.want(t, conformance.Fail, c.ID), "older segment: from offset 0: records")
+	}
+	dropsSegment := requestBug(func(req *kmsg.FetchRequest) {
+		if p := &req.Topics[0].Partitions[0]; p.FetchOffset == 0 {
+			p.FetchOffset = 1 << 40 // gets OFFSET_OUT_OF_RANGE
+		}
+	})
+	wantText(t, disruptedRun{restart: crashing(), bug: dropsSegment}.want(t, conformance.Fail, "crash/txn/1"), wrongRecordsHeading)
+}
+
+func TestUnknownOutcomeAllowsAllOrNothing(t *testing.T) {
+	answers := func(code *kerr.Error) plantedBug {
+		return responseBug(func(resp *kmsg.EndTxnResponse) { resp.ErrorCode = code.Code })
+	}
+	timesOut := answers(kerr.RequestTimedOut)
+	for name, tt := range sweep.Map("all", map[string]struct {
+		bug  plantedBug
+		want conformance.Verdict
+	}{
+		"all":               {timesOut, conformance.Note},
+		"nothing":           {timesOut.and(refusesCommits), conformance.Note},
+		"half":              {timesOut.and(harms["half a transaction"]), conformance.Fail},
+		"all after refusal": {answers(kerr.InvalidTxnState), conformance.Fail},
+	}) {
+		t.Run(name, func(t *testing.T) { disruptedRun{restart: crashing(), bug: tt.bug}.want(t, tt.want, "crash/txn/4") })
+	}
+}
+
+func TestBatchWithAnUnknownOutcomeMayBeStored(t *testing.T) {
+	answers := func(code *kerr.Error) plantedBug {
+		return responseBug(func(resp *kmsg.ProduceResponse) { resp.Topics[0].Partitions[0].ErrorCode = code.Code })
+	}
+	ids, timesOut := []string{"produce/batch/5", "produce/batch/6", "produce/codec/5"}, answers(kerr.RequestTimedOut)
+	disruptedRun{always: timesOut}.want(t, conformance.Note, ids...)
+	disruptedRun{always: timesOut.and(delivering("", 0))}.want(t, conformance.Note, ids...)
+	disruptedRun{always: timesOut.and(delivering("", 2))}.want(t, conformance.Fail, ids...)
+	disruptedRun{always: answers(kerr.InvalidRecord)}.want(t, conformance.Fail, ids...)
+}
+
+func TestReadingBackFailsOnlyIfAnErrorLasts(t *testing.T) {
+	var left atomic.Int64 // errors to return
+	var committed atomic.Bool
+	hits := func() bool { return left.Add(-1) >= 0 }
+	for name, tt := range sweep.Map("Fetch", map[string]struct {
+		id  string
+		bug plantedBug
+	}{
+		"Fetch": {"recovery/epoch/1", fetchBug(func(p *kmsg.FetchResponseTopicPartition) {
+			if hits() {
+				p.ErrorCode, p.RecordBatches = kerr.NotLeaderForPartition.Code, nil
+			}
+		})},
+		"ListOffsets": {"read/control/2", responseBug(func(resp *kmsg.ListOffsetsResponse) {
+			if committed.Load() && hits() {
+				resp.Topics[0].Partitions[0].ErrorCode = kerr.OffsetNotAvailable.Code
+			}
+		}).and(requestBug(func(*kmsg.EndTxnRequest) { committed.Store(true) }))},
+		"connection": {"recovery/abort/1", plantedBug{request: func(req kmsg.Request) bool {
+			return req.Key() == kmsg.Fetch.Int16() && hits()
+		}}},
+	}) {
+		t.Run(name, func(t *testing.T) {
+			for errors, want := range map[int64]conformance.Verdict{3: conformance.Pass, 1 << 40: conformance.Fail} {
+				left.Store(errors)
+				committed.Store(false)
+				disruptedRun{always: tt.bug}.want(t, want, tt.id)
+				if want == conformance.Pass && left.Load() > 0 {
+					t.Errorf("%d errors were not returned", left.Load())
+				}
+			}
+		})
+	}
+}
+
+func TestOtherRecordInPlaceOfTheCommittedOneFails(t *testing.T) {
+	swaps := batchBug(func(b *kmsg.RecordBatch) { b.Records[len(b.Records)-2] = 'x' }) // the end of the value
+	wantText(t, disruptedRun{always: swaps}.want(t, conformance.Fail, "recovery/epoch/1"), wrongRecordsHeading)
 }
