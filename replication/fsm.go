@@ -169,6 +169,7 @@ func (m *stateMachine) installSnapshot(s log.Snapshot) error {
 	if err := m.g.log.ResetTo(s); err != nil {
 		return fmt.Errorf("install the boundary at index %d: %w", s.Boundary.Index, err)
 	}
+	m.g.store.synced = min(m.g.store.synced, m.g.log.EndOffset())
 	m.g.store.setMembers(members)
 	m.g.partition.emitTruncateEvent(s.Boundary.NextOffset, before)
 	m.g.partition.logger.Info("installed the leader's boundary",

@@ -150,12 +150,20 @@ func (o *proposer) close(g *group) {
 
 // attachGroup makes g the proposer's current group; notifications from other groups are ignored. It raises the high
 // watermark to g's log start offset, because everything below that is committed, even if the leader later reports less.
+//
+// If the disk has lost committed entries, the high watermark falls to that offset. Otherwise the entries that take their
+// indexes would seem committed already, and a new leader would never become ready.
 func (o *proposer) attachGroup(g *group) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.group = g
 	v, start := *o.view.Load(), g.log.StartOffset()
-	if start > v.highWatermark {
+	isShorter := g.log.LastIndex() < o.watermark.index
+	if isShorter {
+		o.watermark, o.applied = watermark{}, 0
+		v.leadership = Leadership{Leader: -1, Epoch: v.leadership.Epoch}
+	}
+	if isShorter || start > v.highWatermark {
 		v.highWatermark, v.lastStable = start, start
 		o.publishViewLocked(v)
 	}

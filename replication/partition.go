@@ -176,7 +176,8 @@ func (p *Partition) Log() *log.Log {
 // Leadership returns the partition's leader and epoch, as far as this replica knows them.
 func (p *Partition) Leadership() Leadership { return p.proposer.view.Load().leadership }
 
-// HighWatermark returns the offset after the last committed record. It never decreases.
+// HighWatermark returns the offset after the last committed record. It decreases only if a disk error has cost this
+// replica committed records.
 func (p *Partition) HighWatermark() int64 { return p.proposer.view.Load().highWatermark }
 
 // LastStableOffset returns the offset up to which read_committed consumers may read. No transaction before it is open,

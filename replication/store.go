@@ -362,6 +362,7 @@ func (s *store) DeleteRange(first, last uint64) error {
 		s.markFailed(err)
 		return err
 	}
+	s.synced = min(s.synced, s.log.EndOffset())
 	if s.onTruncated != nil {
 		s.onTruncated(s.log.EndOffset(), before)
 	}

@@ -15,7 +15,6 @@ func (s *store) isSyncDue() bool {
 	}
 	end := s.log.EndOffset()
 	if end-s.synced < limit {
-		s.synced = min(s.synced, end)
 		return false
 	}
 	s.synced = end
