@@ -18,7 +18,7 @@ import (
 func TestOnlyPartitionsInUseCauseTheMemoryWarning(t *testing.T) {
 	before := *memory.Current()
 	t.Cleanup(func() { memory.Use(before) })
-	memory.Use(memory.For(16<<20, 1, 1)) // 64 partitions fit, or 32 on tmpfs
+	memory.Use(memory.For(16<<20, 1, 1)) // 128 partitions without Raft fit, or 42 on tmpfs
 	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +34,7 @@ func TestOnlyPartitionsInUseCauseTheMemoryWarning(t *testing.T) {
 		for _, step := range []struct {
 			topic          string
 			used, warnings int
-		}{{"a", 25, 0}, {"b", 25, 0}, {"c", 25, 0}, {"d", 70, 1}, {"e", 70, 1}} {
+		}{{"a", 25, 0}, {"b", 25, 0}, {"c", 25, 0}, {"d", 140, 1}, {"e", 140, 1}} {
 			useAndDelete(t, client, step.topic, step.used)
 			synctest.Wait()
 			lines, err := os.ReadFile(file.Name())
@@ -45,11 +45,11 @@ func TestOnlyPartitionsInUseCauseTheMemoryWarning(t *testing.T) {
 	})
 }
 
-// useAndDelete creates a topic with 100 partitions, writes to so many of them, and deletes it.
+// useAndDelete creates a topic with 150 partitions, writes to so many of them, and deletes it.
 func useAndDelete(t *testing.T, client *kgo.Client, topic string, used int) {
 	t.Helper()
 	admin := kadm.NewClient(client)
-	if _, err := admin.CreateTopic(t.Context(), 100, 1, nil, topic); err != nil {
+	if _, err := admin.CreateTopic(t.Context(), 150, 1, nil, topic); err != nil {
 		t.Fatal(err)
 	}
 	var records []*kgo.Record

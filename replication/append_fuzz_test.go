@@ -305,7 +305,7 @@ func (f *fuzz) describe() string {
 		}
 		g := p.group.Load()
 		p.proposer.mu.Lock()
-		fmt.Fprintf(&s, "node %d %+v raft %v term %d ", id, p.Leadership(), g.raft.State(), g.raft.CurrentTerm())
+		fmt.Fprintf(&s, "node %d %+v raft leads in %d term %d ", id, p.Leadership(), g.leadingTerm(), g.term())
 		fmt.Fprintf(&s, "last %d hw %d end %d ", g.log.LastIndex(), p.HighWatermark(), g.log.EndOffset())
 		fmt.Fprintf(&s, "failed %v unclean %v ", g.store.failed.Load(), g.transport.forgetful.Load() != nil)
 		fmt.Fprintf(&s, "requests %d turn %v ", len(g.transport.consumer), p.proposer.tokenHeld)

@@ -133,7 +133,16 @@ func (c *cluster) partition(id int32) *Partition {
 // campaign makes a replica start an election.
 func (c *cluster) campaign(id int32) {
 	if p := c.partition(id); p != nil {
-		p.group.Load().campaign()
+		p.reelect()
+	}
+}
+
+// reelect begins an election without waiting for it. An only member without Raft has one when its group starts.
+func (p *Partition) reelect() {
+	if g := p.group.Load(); g.raft == nil {
+		p.restartRaft(g, errNotLeader)
+	} else {
+		g.campaign()
 	}
 }
 

@@ -73,26 +73,3 @@ func raftMembers(b []byte) ([]byte, error) {
 	}
 	return raft.EncodeConfiguration(c), nil
 }
-
-// membersIn returns the newest Raft configuration in a log or at its snapshot boundary, or an empty one if there is
-// none. It is used before Raft runs on the log.
-func membersIn(l *log.Log) (raft.Configuration, error) {
-	for index := l.LastIndex(); index >= l.FirstIndex() && index > 0; index-- {
-		row, err := l.Row(index)
-		if err != nil {
-			return raft.Configuration{}, err
-		}
-		if row.Kind != log.KindConfiguration {
-			continue
-		}
-		data, err := l.Payload(row, nil)
-		if err != nil {
-			return raft.Configuration{}, err
-		}
-		return decodeMembers(data)
-	}
-	if c := l.Boundary().Configuration; len(c) > 0 {
-		return decodeMembers(c)
-	}
-	return raft.Configuration{}, nil
-}

@@ -56,6 +56,9 @@ func TestStopAfterAFullDisk(t *testing.T) {
 		n := openNode(t, disk)
 		p := openOne(t, n, 0)
 		mustAppend(t, p, Append{Batch: plainBatch(2), Acks: -1})
+		if err := p.keepRaft(t.Context(), true); err != nil {
+			t.Fatal(err)
+		}
 		disk.SetRules(vfs.Rule{Op: vfs.OpWrite, Pattern: "*", Error: vfs.ENOSPC}, vfs.Rule{Op: vfs.OpOpen, Pattern: "*.raft", Error: vfs.ENOSPC})
 		p.group.Load().transport.sendTimeoutNow() // the term cannot be stored
 		time.Sleep(5 * time.Second)
@@ -72,26 +75,31 @@ func TestStopAfterAFullDisk(t *testing.T) {
 // If a Raft term or vote cannot be stored, the partition rejects appends, and Raft does not panic. Once the disk works
 // again, it accepts them in a higher leader epoch.
 func TestSlotErrorTakesThePartitionOffline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		disk := vfs.NewErr(vfs.NewMem())
-		n := openNode(t, disk)
-		defer closeNode(t, n)
-		p := openOne(t, n, 0)
-		epoch := p.Leadership().Epoch
-		disk.SetRules(vfs.Rule{Op: vfs.OpSync, Pattern: slotFileName, Error: vfs.EIO})
-		p.group.Load().transport.sendTimeoutNow()
-		time.Sleep(10 * time.Second)
-		_, err := p.Append(t.Context(), Append{Batch: plainBatch(1), Acks: 1})
-		if !errors.Is(err, kerr.KafkaStorageError) && !errors.Is(err, kerr.NotLeaderForPartition) {
-			t.Errorf("append without a stored vote: %v", err)
-		}
-		disk.SetRules()
-		time.Sleep(time.Minute)
-		mustAppend(t, p, Append{Batch: plainBatch(1), Acks: -1})
-		if p.Leadership().Epoch <= epoch {
-			t.Errorf("epoch %d after %d", p.Leadership().Epoch, epoch)
-		}
-	})
+	for _, withRaft := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			disk := vfs.NewErr(vfs.NewMem())
+			n := openNode(t, disk)
+			defer closeNode(t, n)
+			p := openOne(t, n, 0)
+			if err := p.keepRaft(t.Context(), withRaft); err != nil {
+				t.Fatal(err)
+			}
+			epoch := p.Leadership().Epoch
+			disk.SetRules(vfs.Rule{Op: vfs.OpSync, Pattern: slotFileName, Error: vfs.EIO})
+			p.reelect()
+			time.Sleep(10 * time.Second)
+			_, err := p.Append(t.Context(), Append{Batch: plainBatch(1), Acks: 1})
+			if !errors.Is(err, kerr.KafkaStorageError) && !errors.Is(err, kerr.NotLeaderForPartition) {
+				t.Errorf("with Raft: %v; append without a stored vote: %v", withRaft, err)
+			}
+			disk.SetRules()
+			time.Sleep(time.Minute)
+			mustAppend(t, p, Append{Batch: plainBatch(1), Acks: -1})
+			if p.Leadership().Epoch <= epoch {
+				t.Errorf("with Raft: %v; epoch %d after %d", withRaft, p.Leadership().Epoch, epoch)
+			}
+		})
+	}
 }
 
 // With fsync=always, every acknowledged record survives a power failure at any change of the disk.

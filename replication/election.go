@@ -93,7 +93,7 @@ func (g *group) campaignIfIdle(term uint64) bool {
 	t := g.transport
 	t.elections.mu.Lock()
 	defer t.elections.mu.Unlock()
-	return len(t.consumer) == 0 && g.raft.CurrentTerm() == term && g.campaignLocked()
+	return g.raft != nil && len(t.consumer) == 0 && g.raft.CurrentTerm() == term && g.campaignLocked()
 }
 
 // campaign starts an election with this replica as the candidate, without a pre-vote. It returns false if this replica may not vote,

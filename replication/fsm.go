@@ -143,15 +143,19 @@ func (m *stateMachine) Restore(source io.ReadCloser) error {
 			return errors.Join(err, source.Close())
 		}
 	}
-	b := m.g.snapshots.newest()
-	m.lastNoted.Store(b.Index)
-	m.g.store.applied.Store(b.Index)
-	mark := watermarkAt(m.g.log, b.Index, b.Term, b.NextOffset)
-	m.g.partition.proposer.applyCommitted(mark, b.Index, false)
+	m.adoptSnapshot()
 	if behind {
 		m.g.partition.restartRaft(m.g, errRenewed)
 	}
 	return source.Close()
+}
+
+// adoptSnapshot sets the applied index and the high watermark to the last entry of the newest snapshot.
+func (m *stateMachine) adoptSnapshot() {
+	b := m.g.snapshots.newest()
+	m.lastNoted.Store(b.Index)
+	m.g.store.applied.Store(b.Index)
+	m.g.partition.proposer.applyCommitted(watermarkAt(m.g.log, b.Index, b.Term, b.NextOffset), b.Index, false)
 }
 
 // installSnapshot resets the log to the snapshot s and adopts its members. It returns errOffline after a disk error,

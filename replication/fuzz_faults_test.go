@@ -63,7 +63,7 @@ func (l *faultyTracker) finishStore(claimed []*proposal, err error, mark *waterm
 	if l.commitStored && err == nil && len(own) > 0 {
 		g := l.p.group.Load()
 		last := own[len(own)-1]
-		m := watermarkAt(g.log, last.index, g.raft.CurrentTerm(), last.last+1)
+		m := watermarkAt(g.log, last.index, g.term(), last.last+1)
 		mark = &m
 	}
 	l.proposer.finishStore(own, err, mark)

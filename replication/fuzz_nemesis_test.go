@@ -16,7 +16,7 @@ func (f *fuzz) temper(faulty func(*proposer) proposalTracker) {
 	f.cfg.faultyTracker = func(o *proposer) proposalTracker {
 		var l proposalTracker = o
 		if f.seed%viaRaftEvery == 0 {
-			o.p.changingMembers.Store(1)
+			o.p.keepsRaft.Store(true)
 		}
 		if faulty != nil {
 			l = faulty(o)

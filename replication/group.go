@@ -18,6 +18,7 @@ import (
 // partition then opens the log again and starts another.
 //
 // A leader costs four goroutines, all Raft's own: main, state machine, snapshots and metrics. A follower costs three.
+// An only member has no Raft instance, and costs none (only_member.go).
 type group struct {
 	partition          *Partition
 	log                *log.Log
@@ -26,7 +27,8 @@ type group struct {
 	state              *stateMachine
 	snapshots          *snapshots
 	transport          *groupTransport
-	raft               *raft.Raft
+	raft               *raft.Raft  // nil if this node is the only member
+	alone              *onlyMember // nil otherwise
 	stopped            atomic.Bool
 	sendingCommitIndex atomic.Bool             // sendCommitIndex is running
 	voteRequest        raft.RequestVoteRequest // the last one that Raft has begun to process; only its main goroutine uses it
@@ -80,9 +82,27 @@ func (n *Node) raftConfig(p *Partition) *raft.Config {
 	}
 }
 
-// startGroup creates the store, state machine and transport of p on the open log l, and starts Raft with them. v holds
-// the replica's term and vote.
+// startGroup starts a group of p on the open log l, with Raft unless this node is its only member. v holds the replica's term
+// and vote.
 func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
+	g := newGroup(p, l)
+	g.store.catchingUp.Store(v.value.catchingUp)
+	isAlone, err := g.startAlone(v)
+	if err == nil && !isAlone {
+		err = g.startRaft(v)
+	}
+	if err != nil {
+		return nil, err
+	}
+	g.releaseMemory = memory.CountPartition(p.node.cfg.Dir, !isAlone, p.node.cfg.Logger)
+	if g.store.failed.Load() {
+		return nil, errors.Join(errOffline, g.stop())
+	}
+	return g, nil
+}
+
+// newGroup creates the store, state machine and transport of p on the open log l.
+func newGroup(p *Partition, l *log.Log) *group {
 	n := p.node
 	g := &group{partition: p, log: l, joined: p.joins}
 	g.state = &stateMachine{g: g}
@@ -109,7 +129,6 @@ func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 	g.transport = newGroupTransport(p.id, p.recovery, n.cfg.NodeID, n.cfg.links, g.store, n.throttle,
 		p.proposer.recheckUncommitted, p.proposer.observeTerm)
 	g.transport.prompt, g.transport.catchUpEntries = p.prompt, n.cfg.catchUpEntries
-	g.store.onBehind = func() { p.restartRaft(g, errRaftBehind) }
 	g.transport.onInformant, g.transport.isHeld = n.detector.wake, g.isHeld
 	g.store.onTruncated = p.emitTruncateEvent
 	g.store.onStored = func() {
@@ -117,32 +136,60 @@ func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 		g.transport.readmitIfCaughtUp()
 	}
 	g.snapshots = &snapshots{store: g.store}
+	return g
+}
+
+// startRaft starts the Raft instance of g. v holds the replica's term and vote.
+func (g *group) startRaft(v *slot) error {
+	p, n := g.partition, g.partition.node
 	stable := newStable(n.slots, v, g)
-	g.store.catchingUp.Store(v.value.catchingUp)
 	g.transport.markComplete = stable.markComplete
 	if p.isForgetful(v.value) {
 		g.transport.forgetful.Store(new(readmission))
 	}
 	r, err := raft.NewRaft(n.raftConfig(p), g.state, g.store, stable, g.snapshots, g.transport)
 	if err != nil {
-		return nil, fmt.Errorf("start raft of %v: %w", p.id, err)
+		return fmt.Errorf("start raft of %v: %w", p.id, err)
 	}
 	g.raft = r
-	g.releaseMemory = memory.CountPartition(n.cfg.Dir, n.cfg.Logger)
 	g.transport.term, g.store.commitIndex = r.CurrentTerm, r.CommitIndex
-	g.transport.voters = func() []int32 { return votersOf(r.GetConfiguration().Configuration()) }
+	g.transport.voters = g.voters
 	g.transport.leads = g.leads
 	g.snapshots.started.Store(true)
-	if g.store.failed.Load() {
-		return nil, errors.Join(errOffline, g.stop())
-	}
-	g.store.setMembers(r.GetConfiguration().Configuration())
+	g.store.setMembers(g.members())
 	if g.store.isOnlyVoter.Load() { // no other voter has a more complete log
 		stable.clearUncleanShutdown()
 		g.transport.forgetful.Store(nil)
 	}
 	r.RegisterObserver(raft.NewObserver(nil, false, g.observe))
-	return g, nil
+	return nil
+}
+
+// term returns the replica's current term.
+func (g *group) term() uint64 {
+	if g.raft == nil {
+		return g.alone.term.Load()
+	}
+	return g.raft.CurrentTerm()
+}
+
+// members returns the newest configuration, committed or not.
+func (g *group) members() raft.Configuration {
+	if g.raft == nil {
+		return configurationOf([]int32{g.store.self})
+	}
+	return g.raft.GetConfiguration().Configuration()
+}
+
+func (g *group) voters() []int32 { return votersOf(g.members()) }
+
+// leadingTerm returns the term in which Raft is the leader, or 0.
+func (g *group) leadingTerm() uint64 {
+	term := g.term() // read before the state, so that this replica led in this term
+	if g.raft == nil || g.raft.State() != raft.Leader {
+		return 0
+	}
+	return term
 }
 
 // writeFirstConfiguration writes the group's first members into an empty log. All voters write the same entry. It needs
@@ -155,12 +202,13 @@ func appendVoters(l *log.Log, term uint64, voters []int32) error {
 }
 
 // encodeVoters returns the stored form of a configuration with these voters and no observers.
-func encodeVoters(voters []int32) []byte {
-	var c raft.Configuration
+func encodeVoters(voters []int32) []byte { return encodeMembers(configurationOf(voters)) }
+
+func configurationOf(voters []int32) (c raft.Configuration) {
 	for _, v := range voters {
 		c.Servers = append(c.Servers, raft.Server{Suffrage: raft.Voter, ID: serverID(v), Address: serverAddress(v)})
 	}
-	return encodeMembers(c)
+	return c
 }
 
 // observe is Raft's observer callback. It passes changes of state and of leader to the proposer, and records vote requests. Raft calls it
@@ -221,7 +269,7 @@ func (g *group) leads(node int32, term uint64) bool {
 // verifyLeadership asks the followers, in the background, to confirm immediately that this replica is still their
 // leader. Raft would otherwise ask within two seconds. Calls within verifyInterval of the last one do nothing.
 func (g *group) verifyLeadership() {
-	if g.transport.verifying.Swap(true) {
+	if g.raft == nil || g.transport.verifying.Swap(true) {
 		return
 	}
 	g.partition.startTask(func() {
@@ -247,9 +295,8 @@ func (g *group) propose(c command) {
 // partition asks for prompt commits (Spec.Prompt). Only one such send runs at a time; Raft sends later commits after
 // commitPrompt.
 func (g *group) sendCommitIndex(commit uint64) {
-	term := g.raft.CurrentTerm() // read before the state, so that this replica led in this term
-	if !g.partition.prompt || g.store.isOnlyMember.Load() || g.raft.State() != raft.Leader ||
-		!g.sendingCommitIndex.CompareAndSwap(false, true) {
+	term := g.leadingTerm()
+	if !g.partition.prompt || term == 0 || !g.sendingCommitIndex.CompareAndSwap(false, true) {
 		return
 	}
 	g.tasks.Go(func() {
@@ -258,11 +305,13 @@ func (g *group) sendCommitIndex(commit uint64) {
 	})
 }
 
-func (g *group) shutdown() error {
+func (g *group) shutdown() (err error) {
 	g.stopped.Store(true)
 	g.transport.background.end()
 	close(g.transport.stop)
-	err := g.raft.Shutdown().Error()
+	if g.raft != nil {
+		err = g.raft.Shutdown().Error()
+	}
 	g.transport.background.all.Wait()
 	g.tasks.Wait()
 	g.store.close()

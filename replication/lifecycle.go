@@ -45,7 +45,9 @@ func (p *Partition) useGroup(g *group) {
 	p.proposer.attachGroup(g)
 	p.group.Store(g)
 	g.log.SetConfig(*p.config.Load()) // it may have changed since the log was opened
-	if g.store.isOnlyVoter.Load() {
+	if g.raft == nil {
+		g.electAlone()
+	} else if g.store.isOnlyVoter.Load() {
 		g.transport.sendTimeoutNow()
 	}
 }
@@ -121,7 +123,7 @@ func (p *Partition) checkTerm(v *slot, l *log.Log) error {
 	if l.LastTerm() <= term {
 		return nil
 	}
-	members, err := membersIn(l)
+	members, _, err := readUnapplied(l)
 	if err != nil {
 		return fmt.Errorf("members of %v: %w", p.id, err)
 	}
@@ -151,7 +153,7 @@ func (p *Partition) takeOffline(g *group, cause error) {
 	p.startTask(func() { p.reopenLog(g, p.nextBackoff()) })
 }
 
-// restartRaft detaches g, then reopens the log and starts a new Raft instance in the background. Appends fail with
+// restartRaft detaches g, then reopens the log and starts a new group in the background. Appends fail with
 // cause in the meantime.
 func (p *Partition) restartRaft(g *group, cause error) {
 	if p.proposer.detachGroup(g, cause, false) {

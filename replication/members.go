@@ -33,7 +33,7 @@ func (p *Partition) Observers() []int32 {
 	if g == nil {
 		return nil
 	}
-	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
+	for _, s := range g.members().Servers {
 		if node, ok := nodeOf(s.ID); ok && s.Suffrage != raft.Voter {
 			observers = append(observers, node)
 		}
@@ -132,13 +132,14 @@ func (p *Partition) changeMembers(
 	if !p.Leadership().Ready {
 		return errNotLeader
 	}
-	p.changingMembers.Add(1)
-	defer p.changingMembers.Add(-1)
-	if err := p.catchUpRaft(ctx); err != nil {
+	if err := p.keepRaft(ctx, !p.group.Load().memberIs(node, done)); err != nil {
 		return fmt.Errorf("members of %v: %w", p.id, err)
 	}
 	g := p.group.Load()
 	if !g.memberIs(node, done) {
+		if g.raft == nil { // it is offline, and so was not replaced
+			return errNotLeader
+		}
 		propose(g, changeTimeout)
 	}
 	if err := p.propose(ctx, &proposal{kind: log.KindVoid, acks: -1, wake: make(chan struct{}, 1)}); err != nil {
@@ -147,13 +148,13 @@ func (p *Partition) changeMembers(
 	if !g.memberIs(node, done) {
 		return fmt.Errorf("members of %v: the change for node %d was not taken; another one was under way: %w", p.id, node, ErrMembers)
 	}
-	return nil
+	return p.keepRaft(ctx, false)
 }
 
 // memberIs calls is with whether node is a member of the newest configuration, committed or not, and with its suffrage,
 // and returns the result.
 func (g *group) memberIs(node int32, is func(member bool, s raft.ServerSuffrage) bool) bool {
-	servers := g.raft.GetConfiguration().Configuration().Servers
+	servers := g.members().Servers
 	at := slices.IndexFunc(servers, func(s raft.Server) bool { return s.ID == serverID(node) })
 	if at < 0 {
 		return is(false, raft.Nonvoter)

@@ -2,33 +2,73 @@ package replication
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
-	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/log"
+	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// Raft stores each entry in its main goroutine and applies it in another. If this node is the only member of a group,
-// no other node votes or follows, and these goroutine switches are most of the cost of an append. So the holder of the
-// append token then writes its round to the log itself, with the next indexes and the leader's term. The files are the
-// same as if Raft had stored the entries.
+// If this node is the only member of a group, no other node votes or follows, so the group runs no Raft instance. It takes
+// the steps of Raft itself, and writes the same files: it saves a new term with its vote, stores a no-op, and from then on
+// stores and applies each round in the goroutine of the caller that holds the append token.
 //
-// Raft does not learn of these entries, and believes that the log ends before them. So it is restarted before the
-// members change, and then reads the real log end. If it ever tries to store an entry of its own over them, the store
-// rejects the entry and restarts Raft.
+// A group never changes between the two ways. Before a change of members, and after one that leaves this node alone, the
+// partition starts a new group.
 
-// errRaftBehind ends a leadership whose next entry would have overwritten entries that were stored without Raft.
-var errRaftBehind = fmt.Errorf("raft starts again at the end of the log: %w", kerr.NotLeaderForPartition)
-
-// bypassesRaft reports whether appends may be written to the log directly, without Raft, because this node is the
-// group's only member and no change of members is in progress.
-func (g *group) bypassesRaft() bool {
-	return g.store.isOnlyMember.Load() && g.partition.changingMembers.Load() == 0
+// An onlyMember holds the state of a group that has no Raft instance.
+type onlyMember struct {
+	slot      *slot
+	term      atomic.Uint64
+	logStarts []*raft.Log // the entries that raise the log start and may not be applied yet; the election takes them
 }
 
-// storeRound writes the entries of r, a set of appends proposed together, directly to the log, bypassing Raft, and
-// thereby commits them. If the leadership has ended, it fails those appends.
+// startAlone prepares g to run without Raft, and reports whether it can. v holds the replica's term and vote.
+func (g *group) startAlone(v *slot) (bool, error) {
+	p := g.partition
+	if keepsFirstVoters := !p.joins && len(p.voters) > 1; keepsFirstVoters || p.keepsRaft.Load() {
+		return false, nil
+	}
+	members, logStarts, err := readUnapplied(g.log)
+	if err != nil {
+		return false, fmt.Errorf("members of %v: %w", p.id, err)
+	}
+	if g.store.setMembers(members); !g.store.isOnlyMember.Load() {
+		return false, nil
+	}
+	g.alone = &onlyMember{slot: v, logStarts: logStarts}
+	g.alone.term.Store(max(v.value.term, 1)) // the term of the first configuration
+	g.state.adoptSnapshot()
+	return true, nil
+}
+
+// electAlone makes this node the leader of a new term, in the background, so that partitions that start together share a sync.
+// An error takes the partition offline.
+func (g *group) electAlone() {
+	if !g.transport.background.begin() {
+		return
+	}
+	go func() {
+		defer g.transport.background.done()
+		node, vote := g.partition.node, g.alone.slot.value
+		term := g.term() + 1
+		vote.term, vote.voteTerm, vote.candidate = term, term, string(transport.CandidateName(node.cfg.NodeID))
+		vote.uncleanShutdown = false // no other voter has a more complete log
+		if err := node.slots.save(g.alone.slot, vote); err != nil {
+			g.store.markFailed(fmt.Errorf("store vote of term %d: %w", term, err))
+			return
+		}
+		g.alone.term.Store(term)
+		g.partition.proposer.becomeLeader(&leaderTerm{group: g, term: term})
+		logStarts := g.alone.logStarts
+		g.alone.logStarts = nil
+		g.commitAlone([]*raft.Log{{Term: term, Type: raft.LogNoop}}, logStarts)
+	}()
+}
+
+// storeRound stores and commits the entries of r, a set of appends proposed together.
 func (g *group) storeRound(r *round) {
 	entries := make([]raft.Log, len(r.entries))
 	logs := make([]*raft.Log, len(entries))
@@ -37,74 +77,63 @@ func (g *group) storeRound(r *round) {
 		entries[i] = raft.Log{Term: r.term, Type: raft.LogCommand, Data: q.data, Extensions: c.extensions()}
 		logs[i] = &entries[i]
 	}
-	if err := g.store.storeWithoutRaft(logs, g.state); errors.Is(err, errNotLeader) {
-		g.partition.proposer.refuseRound(r)
-	}
+	g.commitAlone(logs, nil)
 }
 
-// storeWithoutRaft assigns the next indexes to logs, then stores and applies them without Raft. It stores nothing if
-// the leadership has ended since they were checked.
-//
-// Errors: errNotLeader if nothing was stored and no proposal was completed. Other errors are also reported to the proposer.
-func (s *store) storeWithoutRaft(logs []*raft.Log, state *stateMachine) error {
+// commitAlone stores logs at the next indexes, which commits them. It then applies the stored entries in earlier, and logs.
+// The store reports each outcome to the proposer. A stopped group stores nothing; its proposals have failed by then.
+func (g *group) commitAlone(logs, earlier []*raft.Log) {
+	s := g.store
 	s.writer.Lock()
 	defer s.writer.Unlock()
-	if s.closed || s.log.LastTerm() != logs[0].Term {
-		return errNotLeader
+	if s.closed {
+		return
 	}
-	s.raftBehind.Store(true)
-	next := s.log.LastIndex() + 1
+	next := g.log.LastIndex() + 1
 	for i, l := range logs {
 		l.Index = next + uint64(i)
 	}
-	return s.storeEntries(logs, state)
+	if s.storeEntries(logs) != nil {
+		return
+	}
+	if len(earlier) > 0 {
+		logs = append(earlier, logs...)
+	}
+	g.state.ApplyBatch(logs)
 }
 
-// refuseRound fails with errNotLeader the remaining proposals of r, a set that was proposed together but not stored, if
-// r is still the set in progress.
-func (o *proposer) refuseRound(r *round) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.round == r {
-		o.abortRoundLocked(r, errNotLeader)
+// keepRaft sets whether the group needs Raft although this node is its only member, as it does to change its members. If the
+// running group does not fit that, keepRaft replaces it, and waits until this replica leads again. The setting outlasts a caller
+// that gives up, so that a slow disk cannot make each attempt start another group.
+func (p *Partition) keepRaft(ctx context.Context, keep bool) error {
+	p.keepsRaft.Store(keep)
+	g := p.group.Load()
+	if needed := keep || !g.store.isOnlyMember.Load(); needed == (g.raft != nil) {
+		return nil
 	}
-}
-
-// applyStored applies entries that were stored without Raft, as ApplyBatch would: it advances the applied index and
-// applies log start entries.
-func (m *stateMachine) applyStored(logs []*raft.Log) error {
-	last := logs[len(logs)-1].Index
-	raise(&m.g.store.applied, last)
-	started, err := m.applyLogStarts(logs, m.g.log.EndOffset())
-	if err != nil {
-		return err
-	}
-	if started {
-		m.g.partition.proposer.raiseApplied(last)
-	}
-	m.noteApplied(m.g.partition.node.cfg.noteAppliedEvery) // last, because the next start skips the recorded entries
-	return nil
-}
-
-// raiseApplied raises the proposer's applied index to index, so that log start proposals up to there can complete.
-func (o *proposer) raiseApplied(index uint64) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.applied = max(o.applied, index)
-}
-
-// catchUpRaft restarts Raft if entries were stored without it, so that it knows the whole log before the members
-// change, and waits until this replica is the ready leader. Later appends go through Raft, because the caller has
-// incremented changingMembers.
-func (p *Partition) catchUpRaft(ctx context.Context) error {
-	lead, err := p.proposer.acquireToken(ctx)
-	if err != nil {
-		return err
-	}
-	g := lead.group
-	if g.store.raftBehind.Load() {
-		p.restartRaft(g, errRaftBehind)
-	}
-	p.proposer.runRounds()
+	p.restartRaft(g, errNotLeader)
 	return p.WaitReady(ctx)
+}
+
+// readUnapplied returns the newest members in l, and those entries that raise the log start and are not recorded as applied.
+func readUnapplied(l *log.Log) (members raft.Configuration, logStarts []*raft.Log, err error) {
+	applied := l.Applied()
+	newest := applied.Configuration
+	for index, last := applied.Index+1, l.LastIndex(); index <= last; index++ {
+		row, err := l.Row(index)
+		if err == nil && row.Kind == log.KindConfiguration {
+			newest, err = l.Payload(row, nil)
+		} else if err == nil && row.Kind == log.KindLogStart {
+			entry := &raft.Log{Index: index, Extensions: marks[row.Kind]}
+			entry.Data, err = l.Payload(row, nil)
+			logStarts = append(logStarts, entry)
+		}
+		if err != nil {
+			return members, nil, err
+		}
+	}
+	if len(newest) > 0 {
+		members, err = decodeMembers(newest)
+	}
+	return members, logStarts, err
 }

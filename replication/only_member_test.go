@@ -1,44 +1,103 @@
 package replication
 
 import (
+	"context"
 	"errors"
+	"runtime"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// The records that a group's only member appended without Raft all survive an election, in which Raft stores an entry
-// of its own, and later appends follow them.
-func TestElectionAfterAppendsWithoutRaft(t *testing.T) {
-	onOne(t, func(t *testing.T, p *Partition) {
-		for range 10 {
-			mustAppend(t, p, Append{Batch: plainBatch(1), Acks: -1})
-		}
-		g := p.group.Load()
-		if raftEnd, end := g.raft.LastIndex(), g.log.LastIndex(); raftEnd >= end {
-			t.Fatalf("raft knows of index %d, the log ends at %d: the appends went through Raft", raftEnd, end)
-		}
-		epoch := p.Leadership().Epoch
-		g.campaign()
-		synctest.Wait()
-		if err := p.WaitReady(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		mustAppend(t, p, Append{Batch: plainBatch(1), Acks: -1})
-		if l := p.Leadership(); p.EndOffset() != 11 || p.HighWatermark() != 11 || l.Epoch <= epoch {
-			t.Errorf("log end %d, hw %d, %+v, want 11, 11 and an epoch above %d", p.EndOffset(), p.HighWatermark(), l, epoch)
-		}
-	})
+func runsRaft(p *Partition) bool { return p.group.Load().raft != nil }
+
+// liveBytes returns the size of the heap and the stacks after a collection.
+func liveBytes() int64 {
+	runtime.GC()
+	runtime.GC() // for the pools
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapInuse + stats.StackInuse)
 }
 
-// When appends to a group's only member run concurrently with elections, each acknowledged batch gets its own offset,
+// The files are on a real disk, so that they are not on the heap.
+func TestOnlyMembersHaveNoGoroutineAndLittleMemory(t *testing.T) {
+	partitions := int32(1000)
+	if testing.Short() {
+		partitions = 100
+	}
+	cfg := Config{NodeID: 1, Dir: t.TempDir(), FS: vfs.OS}
+	for _, stage := range []string{"first start", "restart"} {
+		n, err := Open(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		goroutines, bytes := runtime.NumGoroutine(), liveBytes()
+		var all sync.WaitGroup
+		for first := range int32(20) {
+			all.Go(func() {
+				for i := first; i < partitions; i += 20 {
+					p := openOne(t, n, i)
+					for range 10 {
+						mustAppend(t, p, Append{Batch: plainBatch(10), Acks: -1})
+					}
+				}
+			})
+		}
+		all.Wait()
+		each := (liveBytes() - bytes) / int64(partitions)
+		more := runtime.NumGoroutine() - goroutines
+		t.Logf("%s: %d bytes for each of %d partitions, and %d more goroutines", stage, each, partitions, more)
+		if more > int(partitions)/4 || !testing.Short() && each > 25_000 {
+			t.Errorf("%s: want no goroutine and at most 25 kB for each partition", stage)
+		}
+		closeNode(t, n)
+	}
+}
+
+// An only member writes the files that Raft would, so each of the two ways continues the other.
+func TestAnOnlyMemberStoresWhatRaftWould(t *testing.T) {
+	type stored struct {
+		vote        hardState
+		index, term uint64
+	}
+	play := func(withRaft bool) (after []stored) {
+		synctest.Test(t, func(t *testing.T) {
+			disk := vfs.NewMem()
+			for range 3 {
+				n := openNode(t, disk)
+				n.cfg.faultyTracker = func(o *proposer) proposalTracker {
+					o.p.keepsRaft.Store(withRaft)
+					return o
+				}
+				p := openOne(t, n, 0)
+				mustAppend(t, p, Append{Batch: plainBatch(2), Acks: -1})
+				if runsRaft(p) != withRaft {
+					t.Fatalf("runs Raft: %v", runsRaft(p))
+				}
+				after = append(after, stored{n.slots.stateOf(p.id), p.Log().LastIndex(), p.Log().LastTerm()})
+				closeNode(t, n)
+			}
+		})
+		return after
+	}
+	alone, viaRaft := play(false), play(true)
+	for i := range alone {
+		if alone[i] != viaRaft[i] || alone[i].term != uint64(firstLeaderEpoch+i) {
+			t.Errorf("start %d: %+v without Raft, and %+v with it", i+1, alone[i], viaRaft[i])
+		}
+	}
+}
+
+// When an only member's group is replaced again and again, with Raft and without, each acknowledged batch gets its own offset,
 // and the log holds no others.
-func TestElectionsAmongAppendsWithoutRaft(t *testing.T) {
+func TestAppendsWhileRaftComesAndGoes(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		var all sync.WaitGroup
 		var mu sync.Mutex
@@ -62,60 +121,112 @@ func TestElectionsAmongAppendsWithoutRaft(t *testing.T) {
 				}
 			})
 		}
-		for range 20 {
-			p.group.Load().campaign()
-			if err := p.WaitReady(t.Context()); err != nil {
-				t.Error(err)
+		for i := range 20 {
+			epoch := p.Leadership().Epoch
+			if err := p.keepRaft(t.Context(), i%2 == 0); err != nil || runsRaft(p) != (i%2 == 0) || p.Leadership().Epoch <= epoch {
+				t.Errorf("change %d: %v, runs Raft: %v, %+v after epoch %d", i, err, runsRaft(p), p.Leadership(), epoch)
 			}
 		}
 		all.Wait()
-		if end := p.EndOffset(); int64(len(acked)) != end {
-			t.Errorf("%d batches acknowledged, log end %d", len(acked), end)
+		if end := p.EndOffset(); int64(len(acked)) != end || p.HighWatermark() != end {
+			t.Errorf("%d batches acknowledged, log end %d, high watermark %d", len(acked), end, p.HighWatermark())
 		}
 	})
 }
 
-// DeleteRecords on a group's only member is safe right after a restart, while Raft is still reading the older entries,
-// and later appends succeed. Raft panics if an entry is missing.
-func TestDeleteRecordsWhileRaftAppliesOldEntries(t *testing.T) {
-	for range 20 { // the scheduler decides whether Raft is done first
-		if deleteWhileRaftApplies(t) {
-			return
-		}
-	}
-	t.Fatal("Raft had always applied the entries before the records were deleted, so the test shows nothing")
-}
-
-// deleteWhileRaftApplies makes one attempt, and reports whether Raft was still reading when the records were deleted.
-func deleteWhileRaftApplies(t *testing.T) (overlapped bool) {
+// A log start that was stored, but not applied before a kill, is applied at the next start. It also ends a transaction's hold on
+// the last stable offset.
+func TestAnOnlyMemberAppliesAStoredLogStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const records = 2000 // more than the log keeps in memory
-		mem := vfs.NewMem()
-		disk := vfs.NewErr(mem)
+		disk := vfs.NewMem()
 		n := openNode(t, disk)
 		p := openOne(t, n, 0)
-		for range records {
-			mustAppend(t, p, Append{Batch: plainBatch(1), Acks: -1})
+		mustAppend(t, p, Append{Batch: txnBatch(1, 0, 0), Acks: -1, Guard: p.Guard(1)})
+		mustAppend(t, p, Append{Batch: plainBatch(9), Acks: -1})
+		p.group.Load().store.onStored = func() { disk.CrashAfter(0, 1) }
+		if _, err := p.DeleteRecords(t.Context(), 7); err == nil {
+			t.Error("the log start was applied after the kill")
 		}
-		mem.Crash(vfs.Killed, 1)
 		if err := n.Close(t.Context()); err == nil {
 			t.Fatal("the node closed its files after it was killed")
 		}
-
-		disk.SetRules(vfs.Rule{Op: vfs.OpRead, Pattern: "*.raft", Delay: time.Millisecond})
+		disk.Crash(vfs.Killed, 1)
 		n = openNode(t, disk)
 		defer closeNode(t, n)
 		p = openOne(t, n, 0)
-		if _, err := p.DeleteRecords(t.Context(), records); err != nil {
-			t.Fatal(err)
-		}
-		g := p.group.Load()
-		overlapped = g.raft.AppliedIndex() < g.log.Boundary().Index-1
-		time.Sleep(time.Minute)
-		mustAppend(t, p, Append{Batch: plainBatch(1), Acks: -1})
-		if p.StartOffset() != records || p.HighWatermark() != records+1 {
-			t.Errorf("log start %d, high watermark %d, want %d and %d", p.StartOffset(), p.HighWatermark(), records, records+1)
+		synctest.Wait()
+		if runsRaft(p) || p.StartOffset() != 7 || p.LastStableOffset() < 7 || p.HighWatermark() != 10 {
+			t.Errorf("runs Raft: %v, log start %d, lso %d, hw %d", runsRaft(p), p.StartOffset(), p.LastStableOffset(), p.HighWatermark())
 		}
 	})
-	return overlapped
+}
+
+func TestRaftRunsOnlyWithOtherMembers(t *testing.T) {
+	ledBy1(t, false, []int32{1}, func(t *testing.T, c *cluster) {
+		p := c.partition(1)
+		step := func(name string, err error, wantRaft bool) {
+			t.Helper()
+			if err != nil || runsRaft(p) != wantRaft {
+				t.Fatalf("%s: %v, runs Raft: %v", name, err, runsRaft(p))
+			}
+			mustAppend(t, p, Append{Batch: plainBatch(1), Acks: -1})
+		}
+		epoch := p.Leadership().Epoch
+		step("no change", errors.Join(p.RemoveMember(t.Context(), 2), p.SetVoters(t.Context(), []int32{1})), false)
+		if p.Leadership().Epoch != epoch {
+			t.Errorf("without a change, the epoch went from %d to %d", epoch, p.Leadership().Epoch)
+		}
+		step("an observer", p.AddObserver(t.Context(), 2), true)
+		c.reboot(1, vfs.Killed, false)
+		p = c.partition(1)
+		step("a restart with the observer", p.WaitReady(t.Context()), true)
+		step("alone again", p.RemoveMember(t.Context(), 2), false)
+
+		epoch = p.Leadership().Epoch
+		vote := &raft.RequestVoteRequest{Term: 100, LastLogTerm: 100}
+		_, err := p.node.receiveRequest(p.id, 0, vote)(t.Context())
+		if g := p.group.Load(); err == nil || g.campaignIfIdle(g.term()) || g.isDeposedOnlyVoter() || p.Leadership().Epoch != epoch {
+			t.Errorf("the request of a former member: %v, %+v", err, p.Leadership())
+		}
+	})
+}
+
+// Callers that each give up before a new group is ready still get their change, and Raft goes with the end of the move.
+func TestAChangeOfMembersOutlastsASlowStart(t *testing.T) {
+	ledBy1(t, false, []int32{1}, func(t *testing.T, c *cluster) {
+		p := c.partition(1)
+		c.disk[1].SetRules(vfs.Rule{Op: vfs.OpSync, Delay: time.Second})
+		insist := func(change func(context.Context) error) {
+			t.Helper()
+			for range 100 {
+				ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+				err := change(ctx)
+				<-ctx.Done()
+				if cancel(); err == nil {
+					return
+				}
+			}
+			t.Fatal("the change has not succeeded")
+		}
+		insist(func(ctx context.Context) error { return p.AddObserver(ctx, 2) })
+		insist(func(ctx context.Context) error { return p.SetVoters(ctx, []int32{1}) })
+		if runsRaft(p) || len(p.Observers()) > 0 {
+			t.Errorf("runs Raft: %v, observers %v", runsRaft(p), p.Observers())
+		}
+	})
+}
+
+// An offline only member keeps its leadership for readers, but cannot change its members.
+func TestAnOfflineOnlyMemberRefusesAChange(t *testing.T) {
+	ledBy1(t, false, []int32{1}, func(t *testing.T, c *cluster) {
+		p := c.partition(1)
+		c.disk[1].SetRules(vfs.Rule{Op: vfs.OpWrite, Error: vfs.EIO})
+		if _, err := p.Append(t.Context(), Append{Batch: plainBatch(1), Acks: -1}); err == nil {
+			t.Fatal("the disk did not fail")
+		}
+		if err := p.AddObserver(t.Context(), 2); !errors.Is(err, errNotLeader) {
+			t.Error(err)
+		}
+		c.disk[1].SetRules()
+	})
 }

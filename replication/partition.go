@@ -115,9 +115,9 @@ type Partition struct {
 	piecesReadAt      instant // when a follower last read a piece of a compacted log
 	leaderConfirmedAt instant // when the leader last confirmed that it leads
 
-	changingVoters  atomic.Bool             // SetVoters is running
-	changingMembers atomic.Int32            // number of changes of members in progress; appends then go through Raft
-	preferred       atomic.Pointer[[]int32] // if nil, Raft's order applies
+	changingVoters atomic.Bool             // SetVoters is running
+	keepsRaft      atomic.Bool             // a change of members has begun, so even an only member runs Raft
+	preferred      atomic.Pointer[[]int32] // if nil, Raft's order applies
 
 	closing chan struct{} // closed when the partition closes
 	tasks   sync.WaitGroup
@@ -250,7 +250,7 @@ func (p *Partition) Voters() []int32 {
 	if g == nil {
 		return slices.Clone(p.voters)
 	}
-	return votersOf(g.raft.GetConfiguration().Configuration())
+	return g.voters()
 }
 
 // SetConfig applies the topic settings c to this replica and its log.

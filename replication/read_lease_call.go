@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
 
 // Sizes and timeout of the call with which followers renew their read leases; docs/internals/format/peer.md describes its
@@ -161,8 +159,7 @@ func (g *group) sendCommitsForReaders() {
 	if !g.transport.hasReaders.Load() {
 		return
 	}
-	term := g.raft.CurrentTerm() // read before the state, so that this replica led in this term
-	if g.raft.State() == raft.Leader {
+	if term := g.leadingTerm(); term > 0 {
 		g.transport.sendCommitsForReaders(term)
 	}
 }

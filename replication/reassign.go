@@ -142,7 +142,10 @@ func (p *Partition) SetVoters(ctx context.Context, want []int32) error {
 		step, node := nextMemberStep(members, want, p.node.cfg.NodeID, time.Now())
 		switch step {
 		case membersDone:
-			return p.awaitConfirmation(ctx, want, term, began)
+			if err := p.awaitConfirmation(ctx, want, term, began); err != nil {
+				return err
+			}
+			return p.keepRaft(ctx, false) // an earlier call may have given up before that
 		case membersRemove:
 			if voters := p.Voters(); slices.Contains(voters, node) {
 				if err := p.awaitConfirmation(ctx, without(voters, node), term, began); err != nil {

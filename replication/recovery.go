@@ -114,7 +114,7 @@ func (p *Partition) LogInfo() ReplicaLogInfo {
 		return ReplicaLogInfo{Term: uint64(l.Epoch), Led: l.Ready}
 	}
 	s := ReplicaLogInfo{
-		Generation: p.recovery.Generation, Term: g.raft.CurrentTerm(), LastTerm: g.log.LastTerm(), LastIndex: g.log.LastIndex(),
+		Generation: p.recovery.Generation, Term: g.term(), LastTerm: g.log.LastTerm(), LastIndex: g.log.LastIndex(),
 		Offline: g.store.failed.Load() || g.stopped.Load(), HighWatermark: p.HighWatermark(),
 	}
 	if l.Leader == p.node.cfg.NodeID {

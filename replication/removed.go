@@ -42,7 +42,7 @@ func (n *Node) RemoveReplica(ctx context.Context, id PartitionID) error {
 // isDeposedOnlyVoter reports whether this node is the only voter and has stepped down because an observer responded
 // with a newer term, left over from a campaign before its removal. No other node can lead then.
 func (g *group) isDeposedOnlyVoter() bool {
-	return g.store.isOnlyVoter.Load() && g.raft.State() == raft.Follower && g.transport.newestTerm.Load() > g.raft.CurrentTerm()
+	return g.raft != nil && g.store.isOnlyVoter.Load() && g.raft.State() == raft.Follower && g.transport.newestTerm.Load() > g.term()
 }
 
 // ForgetTerms frees the slots (saved term and vote) that RemoveReplica left behind, for the topics for which deleted

@@ -56,7 +56,7 @@ type groupStatus struct {
 // replicas' status. Their responses then do not apply to its new state.
 func (q *groupStatus) isOutdated() bool {
 	p := q.partition
-	return p.isElected() || p.Leadership().Leader != q.leader || p.group.Load().raft.CurrentTerm() != q.own.term
+	return p.isElected() || p.Leadership().Leader != q.leader || p.group.Load().term() != q.own.term
 }
 
 // statusTimeout bounds the wait for responses. All nodes are queried concurrently.
@@ -223,13 +223,13 @@ func (p *Partition) replicaStatus(g *group) replicaStatus {
 		offline:     offline,
 		busy:        busy,
 		campaigning: campaigning && !offline,
-		term:        g.raft.CurrentTerm(),
+		term:        g.term(),
 		generation:  p.recovery.Generation,
-		voters:      g.transport.voters(),
+		voters:      g.voters(),
 	}
 	// A partition whose voters have changed is opened with Spec.Joins. The voters of the metadata may change without that.
 	w.beganEmpty = g.store.catchingUp.Load()
-	w.settled = l.Ready && g.store.membersIndex.Load() <= g.raft.CommitIndex()
+	w.settled = l.Ready && (g.raft == nil || g.store.membersIndex.Load() <= g.raft.CommitIndex())
 	w.copying = w.beganEmpty && (g.joined || p.replicas() == nil && (at.term > 1 || len(w.voters) == 1))
 	switch {
 	case elected == w.term:

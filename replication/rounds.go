@@ -172,7 +172,7 @@ func (o *proposer) propose(lead *leaderTerm, proposals []*proposal) bool {
 	r.entries[0].startsNextRound = true
 	o.round = r
 	o.mu.Unlock()
-	if lead.group.bypassesRaft() {
+	if lead.group.raft == nil {
 		lead.group.storeRound(r)
 		return true
 	}

@@ -18,7 +18,9 @@ import (
 // void row, an entry that takes no offset.
 func TestStaleCommandBecomesAVoidRow(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
-		p.changingMembers.Add(1) // appends go through Raft
+		if err := p.keepRaft(t.Context(), true); err != nil {
+			t.Fatal(err)
+		}
 		mustAppend(t, p, Append{Batch: plainBatch(1), Acks: -1})
 		g := p.group.Load()
 		term := g.raft.CurrentTerm()

@@ -168,7 +168,7 @@ func (h *history) start() {
 	n := openNode(h.T, h.disk)
 	p, err := n.OpenPartition(h.Context(), Spec{ID: startID, Topic: "orders", Voters: []int32{1}})
 	h.must(err)
-	got := p.group.Load().raft.GetConfiguration().Configuration()
+	got := p.group.Load().members()
 	if diff := cmp.Diff(want, got); diff != "" {
 		h.Fatalf("members that raft starts with (-by the entries +got):\n%s", diff)
 	}
@@ -274,4 +274,27 @@ func TestNewTermSyncsWhatItCommits(t *testing.T) {
 			t.Errorf("after a power cut the high watermark is %d; it was 1", p.HighWatermark())
 		}
 	})
+}
+
+// membersIn returns the newest Raft configuration in a log or at its snapshot boundary, or an empty one if there is
+// none. It reads every entry, and so checks the shortcuts of a start.
+func membersIn(l *log.Log) (raft.Configuration, error) {
+	for index := l.LastIndex(); index >= l.FirstIndex() && index > 0; index-- {
+		row, err := l.Row(index)
+		if err != nil {
+			return raft.Configuration{}, err
+		}
+		if row.Kind != log.KindConfiguration {
+			continue
+		}
+		data, err := l.Payload(row, nil)
+		if err != nil {
+			return raft.Configuration{}, err
+		}
+		return decodeMembers(data)
+	}
+	if c := l.Boundary().Configuration; len(c) > 0 {
+		return decodeMembers(c)
+	}
+	return raft.Configuration{}, nil
 }

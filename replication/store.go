@@ -60,7 +60,7 @@ type proposalTracker interface {
 // store implements raft.LogStore on the partition's log. It returns entries without their record bytes; the transport
 // adds them when it sends.
 //
-// Writes come from Raft's main goroutine or from an append without Raft (only_member.go); Raft's other goroutines read.
+// Writes come from Raft's main goroutine or, without Raft, from the appends (only_member.go); Raft's other goroutines read.
 // After the first disk error, the store rejects every write. Raft then gets results that let its goroutines exit
 // instead of panicking, and none of their messages leave the node.
 type store struct {
@@ -82,12 +82,9 @@ type store struct {
 
 	membersIndex atomic.Uint64 // index of the newest change of members stored since Raft started
 
-	raftBehind atomic.Bool // entries were stored that Raft does not know of
-
-	writer   iomutex.Mutex // held while Raft's main goroutine or an append without Raft writes
-	closed   bool          // no more writes are accepted; guarded by writer
-	onBehind func()        // called when Raft does not know the end of the log
-	synced   int64         // log end offset at the last sync for flush.messages
+	writer iomutex.Mutex // held while Raft's main goroutine or an append without Raft writes
+	closed bool          // no more writes are accepted; guarded by writer
+	synced int64         // log end offset at the last sync for flush.messages
 
 	// unacknowledged is the first index of a write, truncation or installation that failed, or 0. The log may still show
 	// entries from there on, but this replica never acknowledged them, or their leader has replaced them.
@@ -125,12 +122,6 @@ func (s *store) GetLog(index uint64, out *raft.Log) error {
 	}
 	if b := s.log.Boundary(); b.Index == index && index > 0 {
 		*out = raft.Log{Index: b.Index, Term: b.Term, Type: raft.LogNoop, Extensions: boundaryMark}
-		return nil
-	}
-	if index < s.log.Boundary().Index && s.raftBehind.Load() {
-		// Appends without Raft have moved the boundary while Raft is still applying older entries, and it panics if one is
-		// missing. There is no follower to which this no-op could be sent.
-		*out = raft.Log{Index: index, Type: raft.LogNoop}
 		return nil
 	}
 	if errors.Is(err, log.ErrNotFound) {
@@ -184,21 +175,16 @@ func (s *store) markFailed(err error) {
 func (s *store) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
 // StoreLogs implements raft.LogStore. It writes either all entries or none, and reports the outcome of their proposals
-// to the proposer. It rejects entries that would overwrite existing ones, and then restarts Raft.
+// to the proposer.
 func (s *store) StoreLogs(logs []*raft.Log) error {
 	s.writer.Lock()
 	defer s.writer.Unlock()
-	if logs[0].Index <= s.log.LastIndex() {
-		s.onBehind()
-		return errRaftBehind
-	}
-	return s.storeEntries(logs, nil)
+	return s.storeEntries(logs)
 }
 
 // storeEntries appends logs to the partition's log, syncs if that is due, and reports the outcome to the proposer. A
-// write error takes the replica offline. state is not nil for entries that bypass Raft, and then applies them. The
-// caller must hold s.writer.
-func (s *store) storeEntries(logs []*raft.Log, state *stateMachine) error {
+// write error takes the replica offline. The caller must hold s.writer.
+func (s *store) storeEntries(logs []*raft.Log) error {
 	s.entries, s.claimed = s.entries[:0], s.claimed[:0]
 	defer func() { // so that an idle log does not retain the memory of requests
 		clear(s.entries)
@@ -218,11 +204,6 @@ func (s *store) storeEntries(logs []*raft.Log, state *stateMachine) error {
 		s.onStored()
 	}
 	s.noteStored(logs)
-	if state != nil {
-		if err := state.applyStored(logs); err != nil {
-			s.markFailed(err)
-		}
-	}
 	s.finishStored(logs[len(logs)-1])
 	return nil
 }

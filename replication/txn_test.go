@@ -100,7 +100,7 @@ func TestTransactionGuards(t *testing.T) {
 	t.Run("a change of leadership destroys it", func(t *testing.T) {
 		onOne(t, func(t *testing.T, p *Partition) {
 			g := p.Guard(1)
-			p.group.Load().transport.sendTimeoutNow()
+			p.reelect()
 			synctest.Wait()
 			if err := p.WaitReady(t.Context()); err != nil {
 				t.Fatal(err)

@@ -12,23 +12,26 @@ func TestOneWarningComesWithTheFirstPartitionThatDoesNotFit(t *testing.T) {
 	for _, c := range []struct {
 		budgets Budgets
 		onTmpfs bool
+		alone   bool
 		fit     int
 	}{
-		{For(64*mib, 1, 1), false, 512},
-		{For(64*mib, 1, 1), true, 256},
-		{For(64*mib, 1, 3), false, 512},
-		{For(256*mib, 1, 1), false, 2560},
-		{For(256*mib, 1, 1), true, 1280},
-		{For(256*mib, 4, 1), false, 512},
-		{For(16*mib, 1, 1), false, 64},
+		{For(64*mib, 1, 1), false, false, 512},
+		{For(64*mib, 1, 1), true, false, 256},
+		{For(64*mib, 1, 1), false, true, 1024},
+		{For(64*mib, 1, 1), true, true, 341},
+		{For(64*mib, 1, 3), false, false, 512},
+		{For(256*mib, 1, 1), false, false, 2560},
+		{For(256*mib, 1, 1), true, false, 1280},
+		{For(256*mib, 4, 1), false, false, 512},
+		{For(16*mib, 1, 1), false, false, 64},
 	} {
 		var use partitionUse
 		var lines strings.Builder
 		logger := slog.New(slog.NewTextHandler(&lines, nil))
 		for range 2 * c.fit {
-			release := use.add(&c.budgets, c.onTmpfs, logger)
+			release := use.add(&c.budgets, !c.alone, c.onTmpfs, logger)
 			release()
-			use.add(&c.budgets, c.onTmpfs, logger)
+			use.add(&c.budgets, !c.alone, c.onTmpfs, logger)
 		}
 		got := lines.String()
 		hasFacts := strings.Contains(got, c.budgets.Cause()) && strings.HasSuffix(got, fmt.Sprintf(" partitions=%d\n", c.fit+1))
@@ -45,7 +48,7 @@ func TestPartitionsCauseNoWarningWithAmpleMemory(t *testing.T) {
 		var lines strings.Builder
 		logger := slog.New(slog.NewTextHandler(&lines, nil))
 		for range 20_000 {
-			CountPartition(".", logger)
+			CountPartition(".", true, logger)
 		}
 		if lines.Len() > 0 {
 			t.Errorf("with a limit of %d: %s", limit, &lines)
