@@ -307,22 +307,15 @@ func (g *group) checkSync(req *kmsg.SyncGroupRequest) *kerr.Error {
 
 // checkDelete returns an error unless the group is empty and so may be deleted.
 func (g *group) checkDelete() *kerr.Error {
-	switch g.state {
-	case Dead:
-		return kerr.GroupIDNotFound
-	case Empty:
-		return nil
-	default:
+	if g.state != Empty {
 		return kerr.NonEmptyGroup
 	}
+	return nil
 }
 
 // checkOffsetDelete returns an error unless individual offsets may be deleted. In an active group, that requires the
 // consumer protocol type, whose subscriptions can be parsed.
 func (g *group) checkOffsetDelete() *kerr.Error {
-	if g.state == Dead {
-		return kerr.GroupIDNotFound
-	}
 	if g.state != Empty && g.protocolType != consumerProtocol {
 		return kerr.NonEmptyGroup
 	}
@@ -345,12 +338,6 @@ func (g *group) subscriptions() map[string]struct{} {
 		return nil
 	}
 	topics := map[string]struct{}{}
-	if len(g.members) == 0 {
-		return topics
-	}
-	if g.protocol == nil {
-		return nil
-	}
 	for _, m := range g.members {
 		if !readSubscription(m.metadata(*g.protocol), topics) {
 			return nil

@@ -20,8 +20,12 @@ func (t transition) join(req *kmsg.JoinGroupRequest, client ClientInfo, wait cha
 	t.clientReason = protocol.ValueOr(req.Reason, "")
 	switch {
 	case !t.accepts(req):
+		wasMember := t.members[req.MemberID] != nil
 		t.remove(req.MemberID)
 		wait <- joinRefused("", kerr.GroupMaxSizeReached)
+		if wasMember && t.state != PreparingRebalance {
+			return t.prepareRebalance("member " + req.MemberID + " has too much metadata")
+		}
 	case !t.supportsAny(req.ProtocolType, req.Protocols):
 		wait <- joinRefused(req.MemberID, kerr.InconsistentGroupProtocol)
 	case req.MemberID == "":
@@ -90,11 +94,7 @@ func (t transition) joinKnown(req *kmsg.JoinGroupRequest, client ClientInfo, wai
 		return nil
 	}
 	m := t.members[req.MemberID]
-	switch {
-	case t.state == Empty: // it has no members, so checkMember has already failed
-		wait <- joinRefused(req.MemberID, kerr.UnknownMemberID)
-		return nil
-	case m.matches(req.Protocols) && (t.state == CompletingRebalance || t.state == Stable && m.id != t.leader):
+	if m.matches(req.Protocols) && (t.state == CompletingRebalance || t.state == Stable && m.id != t.leader) {
 		wait <- t.joined(m) // the first response was lost, or nothing changed and the generation continues
 		return nil
 	}

@@ -50,7 +50,6 @@ func (s *servedPartition) startCoordinatingLocked(v *view, epoch int32) {
 // stopCoordinatingLocked is called under the view lock when this node stops being the coordinator. It stops the groups'
 // timers and wakes waiting requests.
 func (s *servedPartition) stopCoordinatingLocked(v *view, epoch int32) {
-	v.coordinating = false
 	close(v.stopped)
 	for _, g := range v.groups {
 		g.stop()

@@ -112,7 +112,6 @@ func (t transition) completeJoin() *pendingRecord {
 		return nil
 	}
 	t.generation++
-	clear(t.pendingSync)
 	if len(t.members) == 0 {
 		t.protocol = nil
 		t.enterState(Empty, t.nowMs())
@@ -292,7 +291,7 @@ func (t transition) dropPendingMember(id string) *pendingRecord {
 // rebalance (KAFKA-13337). It returns a record to append if the group has become empty.
 func (t transition) expireSync() *pendingRecord {
 	t.syncDeadline = time.Time{}
-	if len(t.pendingSync) == 0 || t.state != CompletingRebalance && t.state != Stable {
+	if len(t.pendingSync) == 0 {
 		return nil
 	}
 	for id := range t.pendingSync {

@@ -20,7 +20,7 @@ type view struct {
 	offsets      offsets
 	groups       map[string]*group         // classic groups, and those that only hold offsets
 	consumers    map[string]*consumerGroup // groups of the new protocol, and share groups; no id is in both maps
-	coordinating bool                      // this node is the coordinator, so the members have live sessions
+	coordinating bool                      // the load has ended, so the members have live sessions
 	config       *Config                   // set once live
 	wake         func(*consumerGroup)      // sets the timer of a group; set once live
 	stopped      chan struct{}             // closed when this node stops being the coordinator
@@ -123,7 +123,8 @@ func (v *view) find(id string) offsetGroup {
 
 // applyGroup applies a classic group's metadata record or tombstone. While this node is the coordinator, memory is
 // ahead of the log: a record then only marks an existing group as stored, and a tombstone deletes the group unless a
-// member has joined meanwhile. upgrade is true if a KIP-848 consumer group replaces it in the same batch.
+// member has joined meanwhile. During a load a tombstone always deletes it, because the record of the last member's
+// departure may never have been stored. upgrade is true if a KIP-848 consumer group replaces it in the same batch.
 func (v *view) applyGroup(r record.Record, upgrade bool) error {
 	id, stored, err := decodeGroup(r)
 	if err != nil {
@@ -134,7 +135,7 @@ func (v *view) applyGroup(r record.Record, upgrade bool) error {
 	case stored == nil && g == nil:
 	case stored == nil:
 		g.stored = false
-		if g.vacant() {
+		if g.vacant() || !v.coordinating {
 			v.discard(g)
 			if v.coordinating && !upgrade {
 				transition{group: g, config: v.config}.emitGroupEvent(g.previous, nil, "it was deleted, or not used for offsets.retention.minutes")
