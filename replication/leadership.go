@@ -152,7 +152,8 @@ func (o *proposer) close(g *group) {
 // watermark to g's log start offset, because everything below that is committed, even if the leader later reports less.
 //
 // If the disk has lost committed entries, the high watermark falls to that offset. Otherwise the entries that take their
-// indexes would seem committed already, and a new leader would never become ready.
+// indexes would seem committed already, and a new leader would never become ready. With Spec.Sync it does not fall,
+// because the metadata that was applied from such a log outlives each leadership.
 func (o *proposer) attachGroup(g *group) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -160,11 +161,19 @@ func (o *proposer) attachGroup(g *group) {
 	v, start := *o.view.Load(), g.log.StartOffset()
 	isShorter := g.log.LastIndex() < o.watermark.index
 	if isShorter {
-		o.watermark, o.applied = watermark{}, 0
 		v.leadership = Leadership{Leader: -1, Epoch: v.leadership.Epoch}
 	}
-	if isShorter || start > v.highWatermark {
+	if isShorter && o.p.sync && g.store.isOnlyVoter.Load() {
+		o.p.logger.Error("the log has lost committed entries, so it accepts no more; restart the broker", "dir", o.p.dir)
+	}
+	falls := isShorter && !o.p.sync
+	if falls {
+		o.watermark, o.applied = watermark{}, 0
+	}
+	if falls || start > v.highWatermark {
 		v.highWatermark, v.lastStable = start, start
+	}
+	if v != *o.view.Load() {
 		o.publishViewLocked(v)
 	}
 }

@@ -326,7 +326,7 @@ func (n *Node) receiveRequest(id PartitionID, generation uint32, request any) tr
 		return failedWait(fmt.Errorf("%v: request of generation %d, this replica is of generation %d", id, generation, own))
 	}
 	g := p.group.Load()
-	if g == nil || g.raft == nil { // it has no other members
+	if g == nil { // it has no other members
 		return failedWait(fmt.Errorf("%v: %w", id, transport.ErrNotOpen))
 	}
 	return g.receive(request)

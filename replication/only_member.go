@@ -102,6 +102,21 @@ func (g *group) commitAlone(logs, earlier []*raft.Log) {
 	g.state.ApplyBatch(logs)
 }
 
+// receiveAlone responds to another node's request. A former leader learns the newer term. Any other leader shows that the
+// members in this log are outdated, as in a restored copy, so Raft is started to follow it, or to find that the logs diverge.
+func (g *group) receiveAlone(req any) transport.Wait {
+	r, isFromLeader := req.(*raft.AppendEntriesRequest)
+	if !isFromLeader {
+		return failedWait(errNotServing)
+	}
+	if term := g.term(); r.Term < term {
+		return func(context.Context) (any, error) { return &raft.AppendEntriesResponse{Term: term}, nil }
+	}
+	g.partition.keepsRaft.Store(true)
+	g.partition.restartRaft(g, errNotLeader)
+	return failedWait(errBusy) // so that the leader tries again soon
+}
+
 // keepRaft sets whether the group needs Raft although this node is its only member, as it does to change its members. If the
 // running group does not fit that, keepRaft replaces it, and waits until this replica leads again. The setting outlasts a caller
 // that gives up, so that a slow disk cannot make each attempt start another group.

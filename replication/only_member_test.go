@@ -191,6 +191,41 @@ func TestRaftRunsOnlyWithOtherMembers(t *testing.T) {
 	})
 }
 
+// A copy from the time when a replica was the only member is restored. It must not go on leading beside the real leader.
+func TestAnOutdatedOnlyMemberIsDeposed(t *testing.T) {
+	for restarts := range 3 { // each raises its term
+		ledBy1(t, false, []int32{1}, func(t *testing.T, c *cluster) {
+			fill(t, c.partition(1), 0, 1, -1)
+			backup := c.mem[1].Clone()
+			c.grow(t, 2)
+			c.grow(t, 3)
+			defer c.stop(2)
+			defer c.stop(3)
+			c.move(t, []int32{1, 2, 3})
+			fill(t, c.partition(1), 1, 2, -1)
+			wantSame(t, c, 2, c.partition(1))
+			c.isolate(1)
+			c.elect(2)
+			c.crash(1, vfs.Killed, 1)
+			c.mem[1], c.disk[1] = backup, vfs.NewErr(backup)
+			if err := c.start(1); err != nil {
+				t.Fatal(err)
+			}
+			for range 2 * restarts {
+				synctest.Wait()
+				c.reboot(1, vfs.Killed, false)
+			}
+			c.heal()
+			<-time.After(time.Minute)
+			c.elect(2)
+			<-time.After(time.Minute)
+			if _, err := c.partition(1).Append(within(time.Second), Append{Batch: plainBatch(1), Acks: -1}); err == nil {
+				t.Errorf("after %d restarts, two leaders acknowledge records", restarts)
+			}
+		})
+	}
+}
+
 // Callers that each give up before a new group is ready still get their change, and Raft goes with the end of the move.
 func TestAChangeOfMembersOutlastsASlowStart(t *testing.T) {
 	ledBy1(t, false, []int32{1}, func(t *testing.T, c *cluster) {

@@ -116,7 +116,7 @@ type Partition struct {
 	leaderConfirmedAt instant // when the leader last confirmed that it leads
 
 	changingVoters atomic.Bool             // SetVoters is running
-	keepsRaft      atomic.Bool             // a change of members has begun, so even an only member runs Raft
+	keepsRaft      atomic.Bool             // even an only member runs Raft, as for a change of members
 	preferred      atomic.Pointer[[]int32] // if nil, Raft's order applies
 
 	closing chan struct{} // closed when the partition closes

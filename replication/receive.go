@@ -13,6 +13,9 @@ import (
 // receive passes another node's Raft request to the transport. The exception is TimeoutNow, which starts a campaign like
 // any other. Raft would ignore it in the loser of an election, which stays a candidate for minutes.
 func (g *group) receive(req any) transport.Wait {
+	if g.raft == nil {
+		return g.receiveAlone(req)
+	}
 	if _, transfer := req.(*raft.TimeoutNowRequest); !transfer {
 		return g.transport.receive(req)
 	}
