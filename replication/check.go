@@ -18,7 +18,6 @@ import (
 // request to the coordinator, and any marker or change of leadership removes it. So a batch whose transaction ended
 // during the verification does not open another one (KAFKA-14884).
 type Guard struct {
-	lead      *leaderTerm
 	verifying []verifyingBatch
 	created   time.Time
 }
@@ -52,7 +51,7 @@ func (p *Partition) GuardFrom(producerID int64, epoch int16, firstSequence int32
 		if o.guards == nil {
 			o.guards = make(map[int64]*Guard)
 		}
-		g = &Guard{lead: o.lead, created: time.Now()}
+		g = &Guard{created: time.Now()}
 		o.guards[producerID] = g
 	}
 	if firstSequence >= 0 {
@@ -198,12 +197,12 @@ func (c *roundCheck) checkBatch(q *proposal) {
 }
 
 // checkGuard returns ErrGuardGone if b would open a transaction and guard is not the producer's current verification
-// guard in this Raft term. The transaction may have ended since the coordinator verified it.
+// guard. The transaction may have ended since the coordinator verified it.
 func (c *roundCheck) checkGuard(b record.Batch, guard *Guard) error {
 	if !b.IsTransactional() || b.ProducerID() < 0 || c.isTransactionOpen(b) {
 		return nil
 	}
-	if standing, _ := c.proposer.guardOf(b.ProducerID(), b.ProducerEpoch()); guard == nil || standing != guard || guard.lead != c.lead {
+	if standing, _ := c.proposer.guardOf(b.ProducerID(), b.ProducerEpoch()); guard == nil || standing != guard {
 		return fmt.Errorf("producer %d epoch %d: %w", b.ProducerID(), b.ProducerEpoch(), ErrGuardGone)
 	}
 	return nil

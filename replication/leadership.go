@@ -26,7 +26,6 @@ func (o *proposer) becomeLeader(lead *leaderTerm) {
 		return
 	}
 	o.lead, o.refusal = lead, nil
-	o.guards = nil
 }
 
 // stepDown ends this replica's leadership of g, if any, and fails the pending proposals with err. The leader is then
@@ -35,7 +34,7 @@ func (o *proposer) becomeLeader(lead *leaderTerm) {
 func (o *proposer) stepDown(g *group, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.group != g || o.elected != nil {
+	if o.group != g {
 		return
 	}
 	stranded := o.isStrandedLocked()
@@ -73,7 +72,7 @@ func (o *proposer) observeTerm(term uint64) {
 func (o *proposer) followLeader(g *group, leader, epoch int32) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.group != g || o.lead != nil || o.elected != nil || leader == g.partition.node.cfg.NodeID {
+	if o.group != g || o.lead != nil || leader == g.partition.node.cfg.NodeID {
 		return
 	}
 	v := *o.view.Load()

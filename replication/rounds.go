@@ -113,17 +113,11 @@ func (o *proposer) runRounds() {
 }
 
 // takeQueue removes and returns all queued proposals, with the current leader term. If there are none, or a caller is
-// waiting in acquireToken, it releases the append token and returns nil. If this replica does not lead, it fails the
-// queued proposals first. The caller must hold the token.
+// waiting in acquireToken, it releases the append token and returns nil. The queue is empty while this replica does not
+// lead. The caller must hold the token.
 func (o *proposer) takeQueue() (*leaderTerm, []*proposal) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.lead == nil {
-		for _, q := range o.queue {
-			o.completeLocked(q, o.notLeaderErrorLocked())
-		}
-		o.queue = nil
-	}
 	if len(o.queue) == 0 || o.tokenWaiters > 0 {
 		o.tokenHeld = false
 		o.signalIdleLocked()
@@ -202,7 +196,7 @@ func (o *proposer) claimProposal(term, ticket, storeTerm uint64) *proposal {
 	if r == nil || r.broken || ticket < r.firstTicket || ticket >= r.firstTicket+uint64(len(r.entries)) {
 		return nil
 	}
-	if term != storeTerm || term != r.term || ticket != r.nextTicket {
+	if term != storeTerm || ticket != r.nextTicket {
 		o.abortRoundLocked(r, errNotLeader)
 		return nil
 	}
@@ -228,7 +222,8 @@ func (o *proposer) abortRoundLocked(r *round, err error) {
 
 // finishStore handles the result err of the store's write of the claimed proposals. It fails them, completes them or
 // lets them wait for their commit, and ends their round (the set proposed together) if none remain. If mark is not nil,
-// the entries are committed up to it immediately, because this node is the only voter.
+// the entries are committed up to it immediately, because this node is the only voter. After an error the store takes the
+// replica offline, which fails the rest of the round.
 func (o *proposer) finishStore(claimed []*proposal, err error, mark *watermark) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -251,9 +246,6 @@ func (o *proposer) finishStore(claimed []*proposal, err error, mark *watermark) 
 		}
 		r.end = max(r.end, q.last+1)
 		o.awaitCommitLocked(q)
-	}
-	if err != nil && r != nil {
-		o.abortRoundLocked(r, err)
 	}
 	if r != nil {
 		o.endRoundLocked(r)
@@ -286,10 +278,10 @@ func (o *proposer) awaitCommitLocked(q *proposal) {
 	}
 }
 
-// endRoundLocked ends r, a set of proposals that pass through Raft together, if it is the current round and all of them
-// are stored or rejected. It resolves the duplicates within the round, and wakes the caller that starts the next round.
+// endRoundLocked ends r, the current round, if all of its proposals are stored or rejected. It resolves the duplicates
+// within the round, and wakes the caller that starts the next round.
 func (o *proposer) endRoundLocked(r *round) {
-	if r.pending > 0 || o.round != r {
+	if r.pending > 0 {
 		return
 	}
 	for _, q := range r.duplicates {

@@ -143,15 +143,15 @@ func (s *stable) Set(key, val []byte) error {
 	return nil
 }
 
-// GetUint64 implements raft.StableStore. It returns the current term or the term of the last vote, and errNotFound for
-// a value that was never stored.
+// GetUint64 implements raft.StableStore. It returns the current term or the term of the last vote, which is 0 if there
+// was none, and errNotFound for any other key.
 func (s *stable) GetUint64(key []byte) (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch {
-	case string(key) == keyCurrentTerm:
+	switch string(key) {
+	case keyCurrentTerm:
 		return s.value.term, nil
-	case string(key) == keyLastVoteTerm && s.value.voteTerm > 0:
+	case keyLastVoteTerm:
 		return s.value.voteTerm, nil
 	default:
 		return 0, errNotFound

@@ -136,8 +136,5 @@ func timedOut(cause error) error {
 }
 
 func removeProposal(list []*proposal, q *proposal) []*proposal {
-	if i := slices.Index(list, q); i >= 0 {
-		return slices.Delete(list, i, i+1)
-	}
-	return list
+	return slices.DeleteFunc(list, func(other *proposal) bool { return other == q })
 }

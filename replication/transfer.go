@@ -30,7 +30,6 @@ const (
 // log, and sends it TimeoutNow. Raft's own transfer is not used, because it rejects some proposals and accepts later
 // ones of the same term, which would leave a gap in a producer's sequence.
 func (p *Partition) Transfer(ctx context.Context, to int32) error {
-	g := p.group.Load()
 	lead, err := p.proposer.acquireToken(ctx)
 	if err != nil {
 		return err
@@ -38,7 +37,8 @@ func (p *Partition) Transfer(ctx context.Context, to int32) error {
 	defer p.proposer.runRounds()
 	p.proposer.transferring.Store(true)
 	defer p.proposer.transferring.Store(false)
-	if lead.group != g || g.transport.progressOf(to).match+transferLag < g.log.LastIndex() {
+	g := lead.group
+	if g.transport.progressOf(to).match+transferLag < g.log.LastIndex() {
 		return fmt.Errorf("transfer of %v to node %d: it is not caught up", p.id, to)
 	}
 	catchUp := catchUpTime(ctx)

@@ -296,7 +296,7 @@ func TestCopyOfAMarkerDependsOnTheOriginal(t *testing.T) {
 			batch := record.NewMarker(1, 0, record.Control{Commit: true}, 1)
 			first := &proposal{kind: log.KindBatch, data: batch, marker: &m}
 			second := &proposal{kind: log.KindBatch, data: batch, marker: &m}
-			p.proposer.checkProposals(guard.lead, []*proposal{first, second})
+			p.proposer.checkProposals(p.proposer.lead, []*proposal{first, second})
 			if first.outcome != wantFirst || second.outcome != wantSecond || second.last != 1 {
 				t.Errorf("outcomes %d and %d, which waits for offset %d; want %d and %d, and offset 1",
 					first.outcome, second.outcome, second.last, wantFirst, wantSecond)
