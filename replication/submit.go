@@ -129,6 +129,7 @@ func (o *proposer) expireProposal(q *proposal, cause error) {
 		o.uncommitted = removeProposal(o.uncommitted, q)
 		o.completeLocked(q, timedOut(cause))
 	}
+	o.signalIdleLocked() // a closing partition may have waited only for q
 }
 
 func timedOut(cause error) error {
