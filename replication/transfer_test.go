@@ -1,0 +1,127 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// startTransferToALaggingReplica makes node 3 miss one record, and starts a transfer to it. That waits for up to 5 s.
+func startTransferToALaggingReplica(t *testing.T, c *cluster, lead *Partition) <-chan error {
+	c.letPass(func(_, to int32, _ any) bool { return to != 3 })
+	wantNextOffset(t, lead, 0)
+	return inBackground(func() error { return lead.Transfer(within(time.Minute), 3) })
+}
+
+// Appends wait for a transfer, but no longer than their timeout, and continue when it has failed.
+func TestAppendsContinueAfterAFailedTransfer(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
+		transfer := startTransferToALaggingReplica(t, c, lead)
+		patient := startAppend(t.Context(), lead, Append{Batch: plainBatch(1), Acks: -1})
+		hurried := startAppend(t.Context(), lead, Append{Batch: plainBatch(1), Acks: -1, Timeout: 100 * time.Millisecond})
+		if err := resultOf(t, hurried); !errors.Is(err, kerr.RequestTimedOut) || !errors.Is(err, ErrRefused) {
+			t.Errorf("an append with a timeout: %v, want REQUEST_TIMED_OUT with ErrRefused", err)
+		}
+		if err := <-transfer; !errors.Is(err, kerr.PreferredLeaderNotAvailable) {
+			t.Errorf("the transfer: %v, want PREFERRED_LEADER_NOT_AVAILABLE", err)
+		}
+		if err := resultOf(t, patient); err != nil {
+			t.Error(err)
+		}
+		wantNextOffset(t, lead, 2)
+	})
+}
+
+// A transfer fails as soon as another replica is elected, so that its target does not depose that one.
+func TestTransferEndsWithItsLeadership(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
+		transfer := startTransferToALaggingReplica(t, c, lead)
+		c.campaign(2)
+		if err := resultOf(t, transfer); !errors.Is(err, kerr.PreferredLeaderNotAvailable) {
+			t.Errorf("%v, want PREFERRED_LEADER_NOT_AVAILABLE", err)
+		}
+	})
+}
+
+// SetVoters returns if its caller gives up or its leadership ends, while it waits for a new replica or for a confirmation.
+// No second call runs meanwhile.
+func TestSetVotersEndsWhileItWaits(t *testing.T) {
+	for wait, want := range map[string][]int32{"for a new replica": {1, 2, 3, 4}, "for a confirmation": {1, 2}} {
+		for name, test := range map[string]struct {
+			end  func(lead *Partition, cancel func())
+			want error
+		}{
+			"the caller gives up": {func(_ *Partition, cancel func()) { cancel() }, context.Canceled},
+			"the leadership ends": {func(lead *Partition, _ func()) { lead.restartRaft(lead.group.Load(), errNotLeader) }, errNotLeader},
+		} {
+			t.Run(wait+"/"+name, func(t *testing.T) {
+				inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
+					c.letPass(func(_, to int32, _ any) bool { return to != 2 })
+					ctx, cancel := context.WithCancel(t.Context())
+					defer cancel()
+					change := inBackground(func() error { return lead.SetVoters(ctx, want) })
+					pass(time.Second)
+					if err := lead.SetVoters(within(time.Second), []int32{1, 2, 3}); !errors.Is(err, errChangingVoters) {
+						t.Errorf("a second call: %v, want errChangingVoters", err)
+					}
+					test.end(lead, cancel)
+					if err := resultOf(t, change); !errors.Is(err, test.want) || !slices.Equal(lead.Voters(), []int32{1, 2, 3}) {
+						t.Errorf("%v with voters %v, want %v and no change", err, lead.Voters(), test.want)
+					}
+				})
+			})
+		}
+	}
+}
+
+// The followers' confirmations of a later term do not confirm what the leader has read in an earlier one. Another leader
+// may have changed the voters in between.
+func TestConfirmationBelongsToItsTerm(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
+		term, began := lead.electedTerm(), time.Now()
+		c.elect(2)
+		c.elect(1)
+		if err := lead.awaitConfirmation(within(time.Second), c.members, term, began); !errors.Is(err, errNotLeader) {
+			t.Errorf("%v, want NOT_LEADER_OR_FOLLOWER", err)
+		}
+	})
+}
+
+// A change of members that Raft has dropped is not reported as done, although the entry after it is committed.
+func TestDroppedChangeOfMembersFails(t *testing.T) {
+	inCluster(t, func(t *testing.T, _ *cluster, lead *Partition) {
+		isMember := func(member bool, _ raft.ServerSuffrage) bool { return member }
+		if err := lead.changeMembers(t.Context(), 4, isMember, func(*group, time.Duration) {}); !errors.Is(err, ErrMembers) {
+			t.Errorf("%v, want ErrMembers", err)
+		}
+	})
+}
+
+// A transfer has succeeded if the leadership ends while the leader queries the target, even if that query fails.
+func TestLeadershipEndsDuringTheQueryOfATransfer(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
+		c.letPass(func(from, _ int32, _ any) bool { return from != 2 })
+		transfer := inBackground(func() error { return lead.Transfer(t.Context(), 2) })
+		c.isolate(2) // a query fails after 100 ms
+		pass(transferMove + 50*time.Millisecond)
+		lead.restartRaft(lead.group.Load(), errNotLeader)
+		if err := resultOf(t, transfer); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// If the request of a transfer gets no response, the target may still be elected.
+func TestTransferWithoutAResponseTimesOut(t *testing.T) {
+	inSettledFleet(t, 3, 1, func(t *testing.T, f *fleet) {
+		f.isolate(2, true, true)
+		if err := f.groupOn(1).partition.Transfer(t.Context(), 2); !errors.Is(err, kerr.RequestTimedOut) {
+			t.Errorf("%v, want REQUEST_TIMED_OUT", err)
+		}
+	})
+}
