@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/log/vfs"
 )
 
 // startTransferToALaggingReplica makes node 3 miss one record, and starts a transfer to it. That waits for up to 5 s.
@@ -46,6 +48,38 @@ func TestTransferEndsWithItsLeadership(t *testing.T) {
 			t.Errorf("%v, want PREFERRED_LEADER_NOT_AVAILABLE", err)
 		}
 	})
+}
+
+// If the target of a transfer is not elected, the leader continues. It reports a timeout only if the target may still win.
+func TestTransferWhoseElectionDoesNotEnd(t *testing.T) {
+	slowVote := func(c *cluster) {
+		c.disk[2].SetRules(vfs.Rule{Op: vfs.OpWrite, Pattern: slotFileName, Delay: time.Minute})
+	}
+	for name, test := range map[string]struct {
+		hinder   func(c *cluster)
+		timedOut bool
+		took     time.Duration
+	}{
+		"the caller gives up":        {slowVote, true, 3 * time.Second},
+		"the vote requests are lost": {func(*cluster) {}, false, transferMove},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
+				defer c.disk[2].SetRules()
+				c.letPass(func(from, to int32, request any) bool { // so that the leader does not see the candidate's term
+					_, isTransfer := request.(*raft.TimeoutNowRequest)
+					return from != 2 && to != 2 || isTransfer
+				})
+				test.hinder(c)
+				began := time.Now()
+				err := lead.Transfer(within(3*time.Second), 2)
+				if took := time.Since(began); err == nil || errors.Is(err, kerr.RequestTimedOut) != test.timedOut || took != test.took {
+					t.Errorf("%v after %v; want an error after %v, a timeout: %v", err, took, test.took, test.timedOut)
+				}
+				wantNextOffset(t, lead, 0)
+			})
+		})
+	}
 }
 
 // SetVoters returns if its caller gives up or its leadership ends, while it waits for a new replica or for a confirmation.
