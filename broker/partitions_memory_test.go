@@ -18,7 +18,7 @@ import (
 func TestOnlyPartitionsInUseCauseTheMemoryWarning(t *testing.T) {
 	before := *memory.Current()
 	t.Cleanup(func() { memory.Use(before) })
-	memory.Use(memory.For(16<<20, 1, 1)) // 128 partitions without Raft fit, or 42 on tmpfs
+	memory.Use(memory.For(16<<20, 1, 1)) // 128 partitions without Raft fit, or 38 on tmpfs
 	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)

@@ -6,10 +6,11 @@ import (
 )
 
 // The usable memory for each replica that is in use. It is more than one takes, so that the warning comes before the process stalls.
+// docs/results/performance.md has the measurement.
 const (
-	partitionCost = 48 << 10 // with its topic, producers and groups, and the kernel's memory for its files
-	raftCost      = 48 << 10 // in addition, if it has other members
-	tmpfsCost     = 96 << 10 // in addition, for its files on tmpfs, because a log preallocates 64 KiB
+	partitionCost = 48 << 10  // with its topic, producers and groups, and the kernel's memory for its files
+	raftCost      = 48 << 10  // in addition, if it has other members
+	tmpfsCost     = 112 << 10 // in addition, for its files on tmpfs, because a log preallocates 64 KiB
 )
 
 // PartitionsWarning begins the warning of CountPartition.

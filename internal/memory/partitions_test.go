@@ -16,12 +16,14 @@ func TestOneWarningComesWithTheFirstPartitionThatDoesNotFit(t *testing.T) {
 		fit     int
 	}{
 		{For(64*mib, 1, 1), false, false, 512},
-		{For(64*mib, 1, 1), true, false, 256},
+		{For(64*mib, 1, 1), true, false, 236},
 		{For(64*mib, 1, 1), false, true, 1024},
-		{For(64*mib, 1, 1), true, true, 341},
+		{For(64*mib, 1, 1), true, true, 307},
 		{For(64*mib, 1, 3), false, false, 512},
 		{For(256*mib, 1, 1), false, false, 2560},
-		{For(256*mib, 1, 1), true, false, 1280},
+		{For(256*mib, 1, 1), true, false, 1181},
+		{For(256*mib, 1, 1), false, true, 5120},
+		{For(256*mib, 1, 1), true, true, 1536},
 		{For(256*mib, 4, 1), false, false, 512},
 		{For(16*mib, 1, 1), false, false, 64},
 	} {
