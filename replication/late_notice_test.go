@@ -123,7 +123,7 @@ func TestLateVotesDoNotCount(t *testing.T) {
 func TestQueryIsOutdatedByAnElection(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, _ *Partition) {
 		p := c.partition(3)
-		q := p.node.queryVoters(t.Context(), []*Partition{p})[0]
+		q := &groupStatus{partition: p, group: p.group.Load(), own: p.replicaStatus(p.group.Load()), leader: 1}
 		if q.isOutdated() {
 			t.Error("a new query is outdated")
 		}
