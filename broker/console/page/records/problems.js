@@ -60,7 +60,8 @@ function headline({ problems: [worst], unknown, since }, at) {
   const isToday = new Date(since).toDateString() === new Date().toDateString()
   const time = isToday ? clock(since).slice(0, 8) : new Date(since).toLocaleString()
   const period = `between ${time} and ${clock(at).slice(0, 8)}`
-  return { tone: 'quiet', title: `Found no record that the broker has lost, or that was stored twice after a failed or delayed request, ${period}.` }
+  const title = `Found no record that the broker has lost, or that was stored twice after a failed or delayed request, ${period}.`
+  return { tone: 'quiet', title }
 }
 
 // titleOf links a duplicate to its record. The offset of a lost record may belong to another record by now.
