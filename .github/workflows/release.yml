@@ -76,6 +76,7 @@ jobs:
   npm:
     needs: build
     runs-on: ubuntu-24.04
+    timeout-minutes: 270 # publish.sh waits up to four hours for npm's scans
     permissions: {contents: read, id-token: write}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
@@ -84,7 +85,7 @@ jobs:
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with: {node-version: "24", registry-url: "https://registry.npmjs.org"}
       - run: tools/packages/npm/publish.sh dist/packages/npm
-  maven: # no release candidates: one jar with all programs uses up the free quota of Maven Central for a month
+  maven: # no release candidates: one jar uses most of Maven Central's free limit for a month
     if: ${{ !contains(github.ref_name, '-') }}
     needs: build
     runs-on: ubuntu-24.04

@@ -5,6 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")"
 here=$PWD
 npx eslint .
+node --test publish.test.mjs
 main=$(printf '%s\n' "$DIST"/*.tgz | grep -v -e -linux- -e -darwin- -e -win32-)
 own=$(ls "$DIST"/*"-$(node -p 'process.platform + "-" + process.arch')-"*.tgz)
 
