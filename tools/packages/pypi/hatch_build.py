@@ -1,6 +1,7 @@
 """Puts the program of one platform into the wheel, and names the platform in its tag."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -10,6 +11,15 @@ from pathlib import Path
 from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
+
+
+def _local_platform() -> str:
+    """Return the platform tag of this machine. From macOS 11 on, installers accept only the minor version 0."""
+    platform = sysconfig.get_platform()
+    macos = re.fullmatch(r"macosx-(\d+)[\d.]*-(.+)", platform)
+    if macos and int(macos[1]) >= 11:
+        platform = f"macosx-{macos[1]}.0-{macos[2]}"
+    return platform.replace("-", "_").replace(".", "_")
 
 
 class BinaryHook(BuildHookInterface[Any]):
@@ -24,7 +34,7 @@ class BinaryHook(BuildHookInterface[Any]):
         if "ONCELOG_BINARY" in os.environ:
             binary, platform = Path(os.environ["ONCELOG_BINARY"]), os.environ["ONCELOG_PLATFORM"]
         else:
-            binary, platform = self._build(build_data), sysconfig.get_platform().replace("-", "_").replace(".", "_")
+            binary, platform = self._build(build_data), _local_platform()
         build_data["pure_python"] = False
         build_data["tag"] = f"py3-none-{platform}"
         build_data["force_include"] |= {str(binary): f"oncelog/{binary.name}"}

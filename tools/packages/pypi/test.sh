@@ -10,6 +10,7 @@ tools=$CACHE/python
 "$tools/bin/ruff" check --no-cache --config pyproject.toml . "$examples" "$root/examples/shipping"
 "$tools/bin/ruff" format --no-cache --config pyproject.toml --check . "$examples" "$root/examples/shipping"
 "$tools/bin/mypy" --cache-dir "$scratch/mypy" oncelog hatch_build.py "$root/examples/shipping/shipping.py"
+"$tools/bin/python" -B -m pytest -q -p no:cacheprovider test_hatch_build.py
 
 grep '==' requirements.txt >"$scratch/constraints"
 export PIP_CONSTRAINT=$scratch/constraints
