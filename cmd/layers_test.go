@@ -292,7 +292,7 @@ func TestImportsPointDown(t *testing.T) {
 		if target == "internal/printed" && (under(dir, "conformance") || under(dir, "cmd")) { // it imports nothing
 			continue
 		}
-		if target == "internal/manual" { // any message may link to the manual
+		if target == "internal/manual" || target == "internal/shell" { // any message may link to the manual, or show a command
 			continue
 		}
 		if !allowed(layers[from], dir, target) && !(i.test && allowed(forTests[from], dir, target)) {

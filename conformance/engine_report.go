@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/oncelog/oncelog/internal/shell"
 )
 
 // SchemaVersion is the version of the JSON a report is written as.
@@ -256,7 +258,7 @@ func (r Result) Rerun(brokers []string) string {
 	if strings.HasPrefix(r.ID, "registry/") {
 		flag = "--registry-url"
 	}
-	command := fmt.Sprintf("oncelog conformance run %s %s %s", flag, strings.Join(brokers, ","), r.ID)
+	command := "oncelog conformance run " + shell.Quote(flag, strings.Join(brokers, ","), r.ID)
 	if r.Destructive {
 		command += " --destructive"
 	}

@@ -5,13 +5,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/internal/shell"
 )
 
 // transactions holds the open transactions that concern a group.
@@ -106,10 +106,7 @@ const YoungTransaction = 10 * time.Second
 // transactionText names an open transaction, its remaining time, and a command for it.
 func transactionText(t kadm.DescribedTransaction) string {
 	left := max(time.Until(time.UnixMilli(t.StartTimestamp+int64(t.TimeoutMillis))), 0)
-	argument := t.TxnID
-	if strings.Trim(strings.ToLower(argument), "abcdefghijklmnopqrstuvwxyz0123456789._-") != "" {
-		argument = "'" + strings.ReplaceAll(argument, "'", `'\''`) + "'" // for a POSIX shell
-	}
+	argument := shell.Quote(t.TxnID)
 	do := "see oncelog txn explain " + argument
 	if time.Since(time.UnixMilli(t.StartTimestamp)) > YoungTransaction {
 		do = "if its producer is gone, oncelog txn abort " + argument + " ends it now"

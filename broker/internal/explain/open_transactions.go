@@ -15,6 +15,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/diagnosis"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/internal/leaders"
+	"github.com/oncelog/oncelog/internal/shell"
 )
 
 // An OpenTransaction is a transaction that is open on one partition. It hangs if no coordinator will end it (KIP-664).
@@ -165,7 +166,7 @@ func (n *recordNarrator) blocker(article string) string {
 }
 
 func howToExplain(id string) string {
-	return "oncelog txn explain " + quote(id) + " shows when the transaction times out"
+	return "oncelog txn explain " + shell.Quote(id) + " shows when the transaction times out"
 }
 
 // OldestOpen returns a line on the oldest open transaction in a topic, or in all topics if topic is empty, and the advice.
@@ -186,7 +187,7 @@ func OldestOpen(ctx context.Context, admin *kadm.Client, topic string, active *h
 	if t.ID == "" {
 		which, do = "one that no coordinator knows", "run oncelog txn find-hanging"
 	} else if time.Since(t.Began) > diagnosis.YoungTransaction {
-		do += ". If its producer is gone, oncelog txn abort " + quote(t.ID) + " ends it now"
+		do += ". If its producer is gone, oncelog txn abort " + shell.Quote(t.ID) + " ends it now"
 	}
 	oldest := "The oldest open transaction"
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/internal/shell"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
@@ -254,16 +255,5 @@ func grant(e *event.Event) string {
 	case strings.HasSuffix(resource, "*"):
 		literal = " --literal"
 	}
-	return how + "oncelog acl add " + quote(strings.TrimPrefix(e.Principal, "User:")) + " " + e.Operation + " " + quote(resource) + literal
-}
-
-// quote quotes a word for a POSIX shell, if it has any special characters.
-func quote(word string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-:/@=,", r)
-	}
-	if word != "" && strings.IndexFunc(word, func(r rune) bool { return !plain(r) }) < 0 {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	return how + "oncelog acl add " + shell.Quote(strings.TrimPrefix(e.Principal, "User:"), e.Operation, resource) + literal
 }

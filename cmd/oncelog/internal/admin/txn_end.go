@@ -18,6 +18,7 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/shell"
 	"github.com/oncelog/oncelog/protocol/sleep"
 	"github.com/oncelog/oncelog/txn"
 )
@@ -72,7 +73,7 @@ func abortHanging(ctx context.Context, a *cli.App, admin *kadm.Client, where str
 			continue
 		case t.ID != "":
 			return cli.Failed(cli.ExitFailed, "the transaction at offset %d of %s does not hang: it belongs to %s; "+
-				"to abort it on all partitions: oncelog txn abort %s", first, where, t.ID, t.ID)
+				"to abort it on all partitions: oncelog txn abort %s", first, where, t.ID, shell.Quote(t.ID))
 		}
 		if err := t.Abort(ctx, admin); err != nil {
 			return cli.Failed(cli.ExitFailed, "abort on %s: %w", where, err)
@@ -114,7 +115,8 @@ func openTxn(ctx context.Context, admin *kadm.Client, id string) (kadm.Described
 	case t.Err != nil:
 		return t, cli.Failed(cli.ExitFailed, "%s: %w", id, t.Err)
 	case strings.HasPrefix(t.State, "Prepare"):
-		return t, cli.Failed(cli.ExitFailed, "%s is in state %s: its markers are being written; see oncelog txn explain %s", id, t.State, id)
+		return t, cli.Failed(cli.ExitFailed, "%s is in state %s: its markers are being written; see oncelog txn explain %s",
+			id, t.State, shell.Quote(id))
 	case t.State != txn.Ongoing.String():
 		return t, cli.Failed(cli.ExitFailed, "%s has no open transaction; its state is %s", id, t.State)
 	}
@@ -154,7 +156,7 @@ func awaitAborted(ctx context.Context, a *cli.App, admin *kadm.Client, before ka
 		}
 		if !sleep.For(ctx, 20*time.Millisecond) {
 			return cli.Failed(cli.ExitUnreachable, "%s is aborted, but its markers are not written yet; see oncelog txn explain %s: %w",
-				before.TxnID, before.TxnID, ctx.Err())
+				before.TxnID, shell.Quote(before.TxnID), ctx.Err())
 		}
 	}
 }

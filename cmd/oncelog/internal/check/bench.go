@@ -34,11 +34,12 @@ the figures up to then.`,
 		benchRun(a, bench.Produce, "Measure writing, from the time a record is due to its response",
 			"  oncelog bench produce --duration 30s --size 1024 --acks all\n  oncelog bench produce --rate 5000 --partitions 1 -o json > before.json"),
 		benchRun(a, bench.Consume, "Measure reading of records that the run writes first",
-			"  oncelog bench consume --records 1000000 --consumers 2\n  oncelog bench consume --duration 30s      # again and again\n  oncelog bench consume --topic orders --records 0   # what is there"),
+			"  oncelog bench consume --records 1000000 --consumers 2\n  oncelog bench consume --duration 30s\n"+
+				"  oncelog bench consume --topic orders --records 0"),
 		benchRun(a, bench.EndToEnd, "Measure from the time a record is due to its being read",
 			"  oncelog bench e2e --rate 1000 --duration 1m"),
 		benchRun(a, bench.Txn, "Measure transactions: commits, latency, time until visible",
-			"  oncelog bench txn --transaction-size 100 --abort-ratio 0.1\n  oncelog bench txn --rate 200 --producers 4    # transactions a second"),
+			"  oncelog bench txn --transaction-size 100 --abort-ratio 0.1\n  oncelog bench txn --rate 200 --producers 4"),
 		benchCompare(a))
 }
 

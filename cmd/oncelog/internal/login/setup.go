@@ -24,6 +24,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/internal/shell"
 )
 
 const (
@@ -60,7 +61,8 @@ func WithPasswords(earlier, now []User) error {
 	for i := range earlier {
 		at := slices.IndexFunc(now, func(u User) bool { return u.Name == earlier[i].Name })
 		if at < 0 {
-			return fmt.Errorf("user %[1]s has logged in, and passwords are not stored: add --user %[1]s:PASSWORD", earlier[i].Name)
+			return fmt.Errorf("user %s has logged in, and passwords are not stored: add --user %s",
+				earlier[i].Name, shell.Quote(earlier[i].Name+":PASSWORD"))
 		}
 		earlier[i].Password = now[at].Password
 	}

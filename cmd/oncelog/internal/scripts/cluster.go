@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/shell"
 )
 
 // versionsTimeout is the default of request.timeout.ms in kafka-broker-api-versions.
@@ -45,7 +47,7 @@ func (c *call) clusterID(ctx context.Context, args []string) error {
 		return err
 	}
 	if len(line.words) > 0 {
-		return usage("unrecognized arguments: %s", quoted(line.words...))
+		return usage("unrecognized arguments: %s", shell.Quote(line.words...))
 	}
 	cluster, err := c.targetOf(line, timeoutOf)
 	if err != nil {

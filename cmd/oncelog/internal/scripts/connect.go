@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/shell"
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
@@ -51,7 +52,7 @@ func (c *call) target(servers, file string, timeout timeoutRule) (t target, err 
 		return t, err
 	}
 	if needsJAASFile(properties) {
-		return t, &unsupportedError{"a login from the JAAS file in KAFKA_OPTS", "Set sasl.jaas.config in " + quoted(file) + " instead."}
+		return t, &unsupportedError{"a login from the JAAS file in KAFKA_OPTS", "Set sasl.jaas.config in " + shell.Quote(file) + " instead."}
 	}
 	if t.timeout, err = timeout(properties); err != nil {
 		return t, err

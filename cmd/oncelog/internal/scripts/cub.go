@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/oncelog/oncelog/internal/shell"
 )
 
 var kafkaReadySyntax = syntax{
@@ -46,7 +48,7 @@ func (c *call) cub(ctx context.Context, args []string) error {
 	case "zk-ready":
 		return &unsupportedError{args[0], "Remove the call: oncelog needs no ZooKeeper."}
 	}
-	return &unsupportedError{quoted(args[0]), "Remove the call, or run it in a container with Confluent's image."}
+	return &unsupportedError{shell.Quote(args[0]), "Remove the call, or run it in a container with Confluent's image."}
 }
 
 // kafkaReady runs cub kafka-ready, which waits until the cluster has a number of brokers. Like Confluent's

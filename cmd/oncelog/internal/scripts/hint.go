@@ -8,10 +8,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/oncelog/oncelog/internal/manual"
+	"github.com/oncelog/oncelog/internal/shell"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -74,19 +74,7 @@ func replacement(tool string, args []string) string {
 		}
 	}
 	return fmt.Sprintf("Use this line instead. It has only your topic and brokers; for other options, see oncelog %s --help.\n\n  %s",
-		command, quoted("oncelog", command, topic, "-b", brokers))
-}
-
-// quoted returns words as a command line for a shell.
-func quoted(words ...string) string {
-	plain := regexp.MustCompile(`^[\w.,:=/-]+$`)
-	texts := make([]string, len(words))
-	for i, word := range words {
-		if texts[i] = word; !plain.MatchString(word) {
-			texts[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(texts, " ")
+		command, shell.Quote("oncelog", command, topic, "-b", brokers))
 }
 
 // printHint prints the hint for an unsupported call on standard error, and once in the container's log: health checks

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/oncelog/oncelog/internal/shell"
 )
 
 // A usageError reports a command line that the original tool rejects too.
@@ -100,6 +102,6 @@ func parseNumber(name, value string) (int32, error) {
 // without a shell can end in "|| exit 1".
 func (c *call) warnOfWords(line commandLine) {
 	if len(line.words) > 0 {
-		c.warn("ignoring arguments that belong to no option, as Kafka's tool does: " + quoted(line.words...))
+		c.warn("ignoring arguments that belong to no option, as Kafka's tool does: " + shell.Quote(line.words...))
 	}
 }

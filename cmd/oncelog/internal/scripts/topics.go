@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/shell"
 )
 
 var topicsSyntax = syntax{options: map[string]arity{
@@ -149,7 +151,7 @@ func compileJava(expression string) (*regexp.Regexp, error) {
 		regexpsyntax.ErrInvalidRepeatSize, regexpsyntax.ErrInvalidNamedCapture, regexpsyntax.ErrInvalidCharRange}
 	switch {
 	case differs || errors.As(err, &invalid) && slices.Contains(onlyJava, invalid.Code):
-		return nil, &unsupportedError{"the regular expression " + quoted(expression),
+		return nil, &unsupportedError{"the regular expression " + shell.Quote(expression),
 			`Write --topic without lookaround, backreferences, possessive quantifiers, nested classes and escapes such as \p.`}
 	case err != nil:
 		return nil, reject("--topic must be a regular expression: %v", err)

@@ -11,6 +11,7 @@ import (
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
+	"github.com/oncelog/oncelog/internal/shell"
 )
 
 // devSecurity holds the security options of dev: --tls, --user and --acl.
@@ -101,7 +102,8 @@ func (s *devSecurity) write(w io.Writer, bootstrap string) {
 	if user != "" {
 		fmt.Fprintf(w, "  sasl: { mechanism: 'plain', username: %q, password: %q },\n", user, password)
 	}
-	fmt.Fprintf(w, "\nCommand-line tools:\n  kafka-topics --bootstrap-server %s --command-config %s --list\n  oncelog topic list --command-config %[2]s\n\n", bootstrap, file)
+	fmt.Fprintf(w, "\nCommand-line tools:\n  kafka-topics --bootstrap-server %s --command-config %s --list\n"+
+		"  oncelog topic list --command-config %[2]s\n\n", shell.Quote(bootstrap), shell.Quote(file))
 	s.writeACL(w, file)
 }
 
@@ -114,5 +116,6 @@ func (s *devSecurity) writeACL(w io.Writer, file string) {
 	if len(s.Users) > 1 {
 		other = s.Users[1].Name
 	}
-	fmt.Fprintf(w, "%s may do everything. Other users have no permissions until you grant them:\n  oncelog acl add %s read,write topic:orders --command-config %s\n\n", s.First().Name, other, file)
+	fmt.Fprintf(w, "%s may do everything. Other users have no permissions until you grant them:\n"+
+		"  oncelog acl add %s read,write topic:orders --command-config %s\n\n", s.First().Name, shell.Quote(other), shell.Quote(file))
 }

@@ -58,7 +58,7 @@ const RulesHelp = `A rule is a fault, then key=value in any order. Faults of req
   unknown-id    a schema registry does not have the schema of a record
   drop, lose-response, delay and hold can affect a registry: api=SchemaRegistry.
 
-Which requests, where * in a name stands for any text (put it in quotes):
+Which requests. A * in a name stands for any text; quote it, as in 'txid=pay*':
   api=Produce,EndTxn client= topic= partition= group= txid= pid= seq= node=
   idle=no             skip a Fetch without records, and an OffsetCommit that
                       changes no offset

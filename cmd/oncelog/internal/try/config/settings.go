@@ -21,6 +21,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/internal/address"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
+	"github.com/oncelog/oncelog/internal/shell"
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
@@ -288,7 +289,7 @@ func (s *Settings) Copies() int {
 func (s *Settings) AgainCommand(run int) string {
 	command := fmt.Sprintf("oncelog try again %d", run)
 	for _, user := range s.Users {
-		command += fmt.Sprintf(" --user %s:PASSWORD", user.Name)
+		command += " --user " + shell.Quote(user.Name+":PASSWORD")
 	}
 	return command
 }

@@ -1,0 +1,22 @@
+// Package shell quotes the words of a command that oncelog prints as advice, so that it can be pasted into bash or zsh.
+package shell
+
+import "strings"
+
+const plainCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.,:@/=-"
+
+// isPlain reports whether word needs no quotes. zsh replaces a word that begins with = by the path of a program.
+func isPlain(word string) bool {
+	return word != "" && word[0] != '=' && strings.Trim(word, plainCharacters) == ""
+}
+
+// Quote returns the words, separated by spaces, with single quotes around each one that a shell would split or expand.
+func Quote(words ...string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		if quoted[i] = word; !isPlain(word) {
+			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		}
+	}
+	return strings.Join(quoted, " ")
+}

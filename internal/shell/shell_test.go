@@ -1,0 +1,25 @@
+package shell
+
+import "testing"
+
+func TestQuote(t *testing.T) {
+	for word, want := range map[string]string{
+		"orders:0@6":    "orders:0@6",
+		"CN=a,O=b/c_.-": "CN=a,O=b/c_.-",
+		"":              "''",
+		"=a":            "'=a'",
+		"topic:a*":      "'topic:a*'",
+		"[::1]:9092":    "'[::1]:9092'",
+		"a b":           "'a b'",
+		"#a":            "'#a'",
+		"a!b":           "'a!b'",
+		"~a":            "'~a'",
+		"$a":            "'$a'",
+		"a\n":           "'a\n'",
+		"it's":          `'it'\''s'`,
+	} {
+		if got := Quote("echo", word); got != "echo "+want {
+			t.Errorf("%q: got %s, want echo %s", word, got, want)
+		}
+	}
+}
