@@ -43,9 +43,9 @@ var (
 	promptedCommand = regexp.MustCompile(`(?m)^ *\$ ((?:.*[\\|]\n)*(?:.*<<.*\n(?s:.*?)^ *(?:END|EOF)$|.*))`)
 	helpExamples    = regexp.MustCompile(`(?m)^Examples:\n((?:.+\n)+)`)
 	// Two spaces end a command in a table of the help.
-	indentedCommand = regexp.MustCompile(`(?m)^ +(oncelog(?: \S+)+(?: +#.*)?)`)
-	helpUsage       = regexp.MustCompile(`(?m)^Usage:\n(?:.+\n)+`)
-	quotedCommand   = regexp.MustCompile("['`](oncelog [^'`\n]*)['`]")
+	lineCommand   = regexp.MustCompile(`(?m)^(?: +|\$ )?(oncelog(?: \S+)+(?: +#.*)?)`)
+	helpUsage     = regexp.MustCompile(`(?m)^Usage:\n(?:.+\n)+`)
+	quotedCommand = regexp.MustCompile("['`](oncelog [^'`\n]*)['`]")
 )
 
 // markdownCommands returns the scripts of the sh blocks, the commands of the console blocks, the examples of help texts, and the
@@ -53,14 +53,14 @@ var (
 func markdownCommands(text string) (commands []string) {
 	for _, block := range fencedBlock.FindAllStringSubmatch(text, -1) {
 		switch language, body := block[1], block[2]; language {
-		case "sh", "bash", "shell", "zsh":
+		case "sh", "bash":
 			commands = append(commands, body)
 		case "console":
 			commands = append(commands, firstGroups(promptedCommand, body)...)
-		case "text":
+		case "text", "":
 			commands = append(commands, firstGroups(helpExamples, body)...)
 			prose := helpUsage.ReplaceAllString(helpExamples.ReplaceAllString(body, ""), "")
-			commands = append(commands, firstGroups(indentedCommand, prose)...)
+			commands = append(commands, firstGroups(lineCommand, prose)...)
 		}
 	}
 	for _, span := range inlineCode.FindAllString(fencedBlock.ReplaceAllString(text, ""), -1) {
@@ -186,9 +186,10 @@ func TestPasteProblems(t *testing.T) {
 
 func TestMarkdownCommands(t *testing.T) {
 	for text, want := range map[string][]string{
-		"```sh\na\nb\n```":       {"a\nb\n"},
-		"  ```sh\n  a\n  ```":    {"  a\n"},
-		"```python\nmake a\n```": nil,
+		"```sh\na\nb\n```":        {"a\nb\n"},
+		"  ```sh\n  a\n  ```":     {"  a\n"},
+		"```\noncelog a # b\n```": {"oncelog a # b"},
+		"```python\nmake a\n```":  nil,
 		"```console\n$ a \\\n b\noutput\n$ cat <<END\nc\nEND\n```":                   {"a \\\n b", "cat <<END\nc\nEND"},
 		"```text\nUsage:\n  oncelog a [flags]\n\nExamples:\n  a | b\n\nFlags:\n```":  {"  a | b\n"},
 		"```text\nTry:\n  oncelog a*   lists all?\n  oncelog b  # c\n```":            {"oncelog a*", "oncelog b  # c"},

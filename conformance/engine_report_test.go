@@ -101,3 +101,10 @@ func TestReportSummaryAndJSON(t *testing.T) {
 		t.Errorf("JSON reads back as %+v, %v", back, err)
 	}
 }
+
+// A shell would take the brackets of an IPv6 address for a pattern.
+func TestRerunQuotesItsAddresses(t *testing.T) {
+	if got, want := (Result{ID: "a/b/1"}).Rerun([]string{"[::1]:9092"}), "oncelog conformance run -b '[::1]:9092' a/b/1"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -86,16 +86,7 @@ fi
 
 Each row below is one of Kafka's delivery rules, and each column a broker. ✓: the broker keeps the rule. –: the broker does not offer what the rule needs (a version, a feature, a login, a number of brokers, or racks). "setup fails": the broker failed before the case reached its rule.
 
-**Another broker, such as Redpanda or a hosted service?** We have not tested one yet. To see whether yours keeps the rules, run the same cases against it. This takes a few minutes at most, and deletes the topics and groups that it creates:
-
-```
-oncelog conformance run -b localhost:9092
-oncelog conformance run -b HOST:9092 --yes-this-cluster --md result.md   # a broker on another machine; also writes a table
-```
-
-- **If the last line says `0 failed`, the broker keeps the rules of all cases that passed.** Skipped cases need something that it does not offer. Cases that were `not run` say nothing: the broker stopped before them.
-- Each line with `FAIL` is a rule that the broker breaks, unless the case says that [its setup failed](../reference/conformance.md#a-setup-that-fails). `oncelog conformance explain txn/zombie/3` shows what this case sends, and what Apache Kafka returns.
-- If clients must log in, add `--command-config FILE`, with the same settings as for Kafka's own commands. [`oncelog verify run`](../reference/verify.md) also tests what the broker does when clients are killed or disconnected.
+**Another broker, such as Redpanda or a hosted service?** We have not tested one yet. To see whether yours keeps the rules, [run the same cases against it](../guides/check-a-broker.md). This takes a few minutes at most, and deletes the topics and groups that it creates.
 
 ## Results
 
