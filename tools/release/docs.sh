@@ -60,10 +60,11 @@ packages_first() {
     { print }'
 }
 
-# changes names the release below the first heading, because the release notes link that page.
+# changes names the release below the first heading, because the release notes link that page. The first release has no changes of
+# its own: until then, each heading names a commit.
 changes() {
   awk -v version="$version" '
-    /^## / && ++section == 1 { print $0 "\n\nThe release v" version " has these changes."; next }
+    /^## / && ++section == 1 && /^## After v[0-9]/ { print $0 "\n\nThe release v" version " has these changes."; next }
     section == 1 && /^The release v[0-9.]+ has these changes\.$/ { getline; next }
     { print }'
 }

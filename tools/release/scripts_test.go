@@ -129,11 +129,60 @@ func TestReleasedDocsBeginWithThePackages(t *testing.T) {
 		"docs/guides/testing.md": `<version>1\.2\.3<`,
 		"docs/guides/spring.md":  `<version>1\.2\.3<`,
 
-		"docs/reference/changes.md":                `\n## After \S+\n\nThe release v1\.2\.3 has these changes\.\n`,
 		"examples/projects/spring-billing/pom.xml": `<oncelog.version>1\.2\.3<`,
 	} {
 		if text, err := os.ReadFile(filepath.Join(root, page)); err != nil || !regexp.MustCompile(want).Match(text) {
 			t.Errorf("%s does not match %s (error: %v)", page, want, err)
+		}
+	}
+}
+
+func TestOnlyALaterReleaseAnnouncesChanges(t *testing.T) {
+	for before, want := range map[string]string{
+		"## After f8a6e590\n\n- a\n": "## After f8a6e590\n\n- a\n",
+		"## After v0.1.0\n\n- b\n\n## After f8a6e590\n\n- a\n": "## After v0.1.0\n\nThe release v1.3.0 has these changes.\n\n- b\n\n" +
+			"## After f8a6e590\n\n- a\n",
+	} {
+		root := releasedDocs(t)
+		page := filepath.Join(root, "docs/reference/changes.md")
+		if err := os.WriteFile(page, []byte(before), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range []string{"v1.2.3", "v1.3.0"} {
+			run(t, "bash", filepath.Join(root, "tools/release/docs.sh"), name)
+		}
+		if got, err := os.ReadFile(page); err != nil || string(got) != want {
+			t.Errorf("got %q, %v; want %q", got, err, want)
+		}
+	}
+}
+
+func TestTheNotesOfTheFirstReleaseAreForNewUsers(t *testing.T) {
+	for _, variable := range []string{"GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"} { // a hook sets them to the real repository
+		t.Setenv(variable, "")
+		os.Unsetenv(variable)
+	}
+	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
+	root := t.TempDir()
+	copyFiles(t, root, "tools/release")
+	run(t, "chmod", "+x", filepath.Join(root, "tools/release/tag.sh"))
+	run(t, "git", "init", root)
+	for _, c := range []struct {
+		tag   string
+		first bool
+	}{{"v0.1.0-rc.1", true}, {"v0.1.0", true}, {"v0.2.0-rc.1", false}, {"v0.2.0", false}} {
+		run(t, "git", "-C", root, "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "--allow-empty", "-m", c.tag)
+		run(t, "git", "-C", root, "tag", c.tag)
+		notes, err := exec.Command("bash", filepath.Join(root, "tools/release/notes.sh")).CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s: %v:\n%s", c.tag, err, notes)
+		}
+		for page, want := range map[string]bool{
+			"install.md": true, "first-steps.md": c.first, "reference/changes.md": !c.first, "reference/upgrades.md": !c.first,
+		} {
+			if got := strings.Contains(string(notes), "/"+c.tag+"/docs/"+page); got != want {
+				t.Errorf("%s: the notes link %s: %t, want %t:\n%s", c.tag, page, got, want, notes)
+			}
 		}
 	}
 }
