@@ -31,6 +31,7 @@ var layers = map[string][]string{
 	"protocol/iomutex":         {"protocol/iomutex"},
 	"protocol":                 {"protocol"},
 	"internal/strictmode":      {"internal/strictmode"},
+	"internal/consolefile":     {"protocol/textfile"},
 	"internal/notes":           {"protocol"},
 	"internal/library":         {"protocol/lazy"},
 	"log":                      {"protocol/record", "protocol/event", "protocol/lazy", "protocol/iomutex", "log"},
@@ -59,7 +60,7 @@ var layers = map[string][]string{
 	},
 	"broker/proxy": {
 		"protocol", "broker/fault", "broker/internal/commits", "broker/internal/connfail", "broker/proxy", "conformance/wire",
-		"broker/internal/decision", "broker/internal/logfetch",
+		"broker/internal/decision", "broker/internal/logfetch", "broker/internal/certname", "broker/internal/hostport",
 	},
 	"broker/brokertest/sim": {"protocol", "log", "replication", "broker", "conformance/verify", "conformance/sharegroup"}, // tests only
 	"cmd":                   {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd", "internal"},
@@ -109,6 +110,7 @@ var layers = map[string][]string{
 	"broker/internal/deadletter": {"protocol/record", "log"},
 
 	// The parts of a broker. None imports package broker, or a part that is listed after it.
+	"broker/internal/certname": {"broker/internal/hostport", "broker/auth"}, // auth is for its tests
 	"broker/internal/connfail": {"protocol"},
 	"broker/internal/kafkaerr": {"protocol"},
 	"broker/internal/testutil": {"protocol"},
@@ -124,6 +126,7 @@ var layers = map[string][]string{
 // belowParts lists what all parts of a broker may import.
 var belowParts = []string{
 	"protocol", "log", "replication/cluster", "broker/auth", "broker/internal/kafkaerr", "broker/internal/hostport",
+	"broker/internal/certname",
 }
 
 // commandPackages lists the packages below cmd/oncelog/internal that make up the command line, each with those of them
@@ -280,7 +283,7 @@ func TestImportsPointDown(t *testing.T) {
 		if !keepsOrderOfCommands(dir, target) {
 			t.Errorf("%s imports %s, which commandPackages does not allow", i.file, target)
 		}
-		isShared := slices.Contains([]string{"internal/library", "internal/hangup", "internal/notes"}, target) ||
+		isShared := slices.Contains([]string{"internal/library", "internal/hangup", "internal/notes", "internal/consolefile"}, target) ||
 			under(target, "internal/strictmode")
 		isForTests := target == "protocol/testseed" || target == "internal/sweep"
 		if i.test && isForTests || isShared && (under(dir, "broker") || under(dir, "cmd")) {

@@ -2,7 +2,9 @@ package trycmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
@@ -20,6 +22,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
+	"github.com/oncelog/oncelog/internal/consolefile"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
@@ -53,6 +56,9 @@ func readData(s *config.Settings, mayBeFixture bool) (input []*kgo.Record, _ *fi
 	defer file.Close()
 	if strings.EqualFold(filepath.Ext(s.Data), ".csv") {
 		input, err = readCSVWithKey(textfile.NewReader(file, records.MaxInputLine), s.KeyField)
+		if errors.Is(err, csv.ErrBareQuote) || errors.Is(err, csv.ErrQuote) { // as in 1,{"item":"pen"}
+			err = consolefile.WithAdvice(err)
+		}
 	} else {
 		d := &jsonData{settings: s, mayBeFixture: mayBeFixture && s.KeyField == "", topics: map[string]bool{}}
 		if err = fixture.EachObject(io.TeeReader(file, &d.head), d.add); errors.Is(err, errEnough) {
@@ -62,7 +68,7 @@ func readData(s *config.Settings, mayBeFixture bool) (input []*kgo.Record, _ *fi
 			prepared, err := readTryFixture(s, io.MultiReader(&d.head.text, file))
 			return nil, prepared, err
 		}
-		input = d.records
+		input, err = d.records, cmp.Or(consolefile.Check(d.head.text.Bytes(), s.KeyField != ""), err)
 	}
 	switch {
 	case err != nil:

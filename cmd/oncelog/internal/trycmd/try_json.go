@@ -16,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
+	"github.com/oncelog/oncelog/internal/consolefile"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
@@ -100,7 +101,7 @@ func valueWithKey(text []byte, field string) (*kgo.Record, error) {
 	case !utf8.Valid(text):
 		return nil, textfile.ErrNotUTF8
 	case !found:
-		return nil, fmt.Errorf("--key-field: the line has no field %q", field)
+		return nil, consolefile.WithAdvice(fmt.Errorf("--key-field: the line has no field %q", field))
 	case !bytes.ContainsRune(text, '\n'):
 		return &kgo.Record{Key: []byte(key), Value: bytes.Clone(text)}, nil
 	}
