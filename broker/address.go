@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 
+	"github.com/oncelog/oncelog/broker/internal/certname"
 	"github.com/oncelog/oncelog/broker/internal/hostport"
 	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/protocol"
@@ -45,10 +46,25 @@ func (b *Broker) ownAddress(conn *protocol.Conn) (host string, port int32) {
 	}
 	host, port = hostport.SplitAddr(conn.Local)
 	port = cmp.Or(int32(advertised.Port), port)
-	if ip := net.ParseIP(host); ip != nil && ip.IsLoopback() && b.isWildcardListener(conn.Listener) || b.cfg.Forwarded != nil && b.cfg.Forwarded(conn.Local, conn.Remote) {
+	if b.cfg.Forwarded != nil && b.cfg.Forwarded(conn.Local, conn.Remote) {
+		return b.override(hostport.Localhost, port)
+	}
+	if net.ParseIP(host).IsLoopback() && b.isWildcardListener(conn.Listener) {
 		host = hostport.Localhost
 	}
+	if settings.UsesTLS(conn.Protocol) {
+		host = b.certifiedHost(conn.Listener, host)
+	}
 	return b.override(host, port)
+}
+
+// certifiedHost returns host, or the configured host of the named listener if its certificate is valid only for that.
+func (b *Broker) certifiedHost(listener, host string) string {
+	at := slices.IndexFunc(b.plan.Listen, func(l settings.Listener) bool { return l.Name == listener })
+	if at < 0 {
+		return host
+	}
+	return certname.Advertised(b.endpoints.At(at).Certificate(), b.plan.Listen[at].Host, host)
 }
 
 // override returns host and port, replaced by Config.AdvertisedHost and AdvertisedPort where those are set.
@@ -72,6 +88,8 @@ func (b *Broker) registeredAddress(on settings.Listener, bound net.Addr) (host s
 	port = cmp.Or(int32(advertised.Port), port)
 	if ip := net.ParseIP(host); on.Host == hostport.Localhost || ip == nil || ip.IsUnspecified() {
 		host = hostport.Localhost
+	} else {
+		host = b.certifiedHost(on.Name, host)
 	}
 	return b.override(host, port)
 }

@@ -34,7 +34,8 @@ type Config struct {
 	// Nodes, if not empty, lists known brokers, and replaces Upstream and Listen. The addresses that these brokers
 	// advertise are ignored.
 	Nodes []Node
-	// Advertise is the host that is advertised to clients. If empty, it is the address at which they reached the proxy.
+	// Advertise is the host that is advertised to clients. If empty, it is the address at which they reached the proxy,
+	// or the host of Listen if the certificate of TLS is valid only for that.
 	Advertise string
 	Faults    *fault.Set // nil for none
 	Inside    Inside     // if nil, rules that need a broker's internals are rejected

@@ -126,6 +126,7 @@ func (s *session) rewriteAddress(id int32, host *string, port *int32) error {
 		if advertised, _, err = net.SplitHostPort(s.client.LocalAddr().String()); err != nil {
 			return fmt.Errorf("where the client reached the proxy: %w", err)
 		}
+		advertised = s.p.certifiedHost(id, advertised)
 	}
 	*host, *port = advertised, at
 	return nil

@@ -4,8 +4,11 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"slices"
 
+	"github.com/oncelog/oncelog/broker/internal/certname"
 	"github.com/oncelog/oncelog/broker/internal/connfail"
+	"github.com/oncelog/oncelog/broker/internal/hostport"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -25,6 +28,22 @@ func (p *Proxy) serveClient(c, up net.Conn, id int32) {
 	if err := secure.Handshake(); err != nil { // the connection is closed, so this only returns the earlier result
 		p.reportTLS(s, raw.Explain(err, p.securityProtocol()))
 	}
+}
+
+// certifiedHost returns host, or the configured host of the listener for the broker id if the proxy's certificate is valid
+// only for that.
+func (p *Proxy) certifiedHost(id int32, host string) string {
+	if p.config.TLS == nil || len(p.config.TLS.Certificates) == 0 {
+		return host
+	}
+	address := p.config.Listen
+	if at := slices.IndexFunc(p.config.Nodes, func(n Node) bool { return n.ID == id }); at >= 0 {
+		address = p.config.Nodes[at].Listen
+	} else if len(p.config.Nodes) > 0 {
+		address = p.config.Nodes[0].Listen
+	}
+	listening, _ := hostport.Split(address)
+	return certname.Advertised(p.config.TLS.Certificates[0].Leaf, listening, host)
 }
 
 // reportTLS emits an event if err is a *connfail.Error, and the session s has ended before its first request.

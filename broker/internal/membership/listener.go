@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net"
 	"strings"
 
 	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/broker/internal/certname"
 	"github.com/oncelog/oncelog/broker/internal/hostport"
 	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/broker/internal/settings"
@@ -127,6 +129,20 @@ func (l nodeListener) Accept() (net.Conn, error) {
 	return nodeConn{tls.Server(c, config)}, nil
 }
 
+// checksHosts reports whether brokers that connect through e compare each other's hosts with their certificates.
+func checksHosts(e *server.Endpoint) bool {
+	return settings.UsesTLS(e.Protocol) && !e.TLS.Client().InsecureSkipVerify
+}
+
+// nodeAddress returns the address at which other nodes reach the node self, whose endpoint e is bound to bound.
+func (m *Member) nodeAddress(self int32, e *server.Endpoint, bound net.Addr) string {
+	var certificate *x509.Certificate
+	if checksHosts(e) {
+		certificate = e.Certificate()
+	}
+	return m.cfg.Plan.NodeAddress(self, bound, certificate)
+}
+
 // dialNode connects to another node at address, and performs the TLS handshake if e uses TLS.
 func (m *Member) dialNode(ctx context.Context, e *server.Endpoint, address string) (net.Conn, error) {
 	c, err := m.cfg.Dial(ctx, "tcp", address)
@@ -135,6 +151,10 @@ func (m *Member) dialNode(ctx context.Context, e *server.Endpoint, address strin
 	}
 	config := e.TLS.Client().Clone()
 	config.ServerName, _ = hostport.Split(address)
+	if checksHosts(e) {
+		config.InsecureSkipVerify = true // VerifyConnection verifies instead
+		config.VerifyConnection = certname.Verify(config.RootCAs, config.ServerName, hostport.Host(c.RemoteAddr()))
+	}
 	secure := nodeConn{tls.Client(c, config)}
 	if err := secure.HandshakeContext(ctx); err != nil {
 		_ = c.Close() // no data was sent on it

@@ -91,7 +91,7 @@ func (m *Member) OpenMesh(serve func(ctx context.Context, from int32, body []byt
 	}
 	e := gate.endpoint
 	m.cfg.Endpoints.Add(e)
-	m.address = m.cfg.Plan.NodeAddress(s.NodeID, listener.Addr())
+	m.address = m.nodeAddress(s.NodeID, e, listener.Addr())
 	gate.warnIfOpen(listener.Addr())
 	config := &transport.Config{
 		ClusterID: s.ClusterID, Secret: gate.login.secret, Second: gate.secondConfig(), Address: m.address, Call: serve,

@@ -2,6 +2,7 @@ package server
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -18,6 +19,14 @@ func (e *Endpoint) secure(c net.Conn) net.Conn {
 		return c
 	}
 	return tls.Server(&connfail.RawConn{Conn: c}, e.TLS.Server())
+}
+
+// Certificate returns the listener's current certificate, or nil if it does not use TLS.
+func (e *Endpoint) Certificate() *x509.Certificate {
+	if !settings.UsesTLS(e.Protocol) {
+		return nil
+	}
+	return e.TLS.Server().Certificates[0].Leaf
 }
 
 // identify performs the TLS handshake, if the listener uses TLS, and sets the connection's principal from the client's

@@ -1,12 +1,14 @@
 package settings
 
 import (
+	"crypto/x509"
 	"fmt"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/oncelog/oncelog/broker/internal/certname"
 	"github.com/oncelog/oncelog/broker/internal/hostport"
 )
 
@@ -109,8 +111,9 @@ func (p Plan) VoterAddresses() map[int32]string {
 }
 
 // NodeAddress returns the address that this node advertises to other nodes: its entry among the voters, else its
-// advertised controller listener, else the address bound.
-func (p Plan) NodeAddress(self int32, bound net.Addr) string {
+// advertised controller listener, else the address bound. If certificate is not nil and is valid only for the listener's
+// host, that host replaces the one of bound.
+func (p Plan) NodeAddress(self int32, bound net.Addr, certificate *x509.Certificate) string {
 	if at := slices.IndexFunc(p.Voters, func(v Voter) bool { return v.ID == self }); at >= 0 {
 		return p.Voters[at].Address
 	}
@@ -121,5 +124,5 @@ func (p Plan) NodeAddress(self int32, bound net.Addr) string {
 	if ip := net.ParseIP(host); ip == nil || ip.IsUnspecified() {
 		host = hostport.Localhost
 	}
-	return net.JoinHostPort(host, strconv.Itoa(int(port)))
+	return net.JoinHostPort(certname.Advertised(certificate, p.Controller.Host, host), strconv.Itoa(int(port)))
 }

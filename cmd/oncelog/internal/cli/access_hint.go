@@ -3,6 +3,7 @@ package cli
 import (
 	"crypto/x509"
 	"errors"
+	"net"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,6 +25,9 @@ func accessHint(err error) string {
 	switch {
 	case errors.As(err, &invalid):
 		return "the broker needs a valid certificate" + skipCheck
+	case errors.As(err, &host) && len(host.Certificate.DNSNames)+len(host.Certificate.IPAddresses) == 0:
+		return "oncelog's commands ignore a certificate's common name (CN): give the broker a certificate with " +
+			subjectAltName(host.Host) + skipCheck
 	case errors.As(err, &host):
 		return "connect to a host name in the certificate, or give the broker a certificate for this name" + skipCheck
 	case errors.As(err, &unknown):
@@ -46,4 +50,12 @@ func accessHint(err error) string {
 		return "use a mechanism in sasl.enabled.mechanisms of the broker, such as PLAIN or SCRAM-SHA-512"
 	}
 	return ""
+}
+
+// subjectAltName returns the extension that makes a certificate valid for host, as OpenSSL's -addext takes it.
+func subjectAltName(host string) string {
+	if net.ParseIP(host) != nil {
+		return "subjectAltName=IP:" + host
+	}
+	return "subjectAltName=DNS:" + host
 }

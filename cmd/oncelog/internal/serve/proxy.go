@@ -248,8 +248,7 @@ func ProxyConfig(a *cli.App, f *ProxyFlags) (config proxy.Config, err error) {
 		if err != nil {
 			return config, cli.Usage("--listen-cert and --listen-key: %w", err)
 		}
-		accept := &tls.Config{Certificates: []tls.Certificate{pair}}
-		config.Listener = func(network, address string) (net.Listener, error) { return tls.Listen(network, address, accept) }
+		config.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
 	}
 	if secure != nil {
 		config.Dial = (&tls.Dialer{NetDialer: &net.Dialer{Timeout: 10 * time.Second}, Config: secure}).DialContext
