@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/chromedp/chromedp"
 )
 
 // TestASuccessorHasItsOwnMarker checks that the console page attributes a commit marker, by name and color, to the
@@ -37,7 +39,63 @@ func TestTheLastGuessIsJudged(t *testing.T) {
 		tb.hit(t, fmt.Sprintf(`[data-do="guess"][data-arg=%q]`, guess))
 	}
 	tb.ended(t, "lost-answer")
-	tb.until(t, soon, "the last verdict", `document.querySelector('[data-scene="4"]').innerText.includes('You were right.')`)
+	tb.shows(t, `[data-scene="4"]`, "✓ You were right: order-2 was stored twice.")
+	tb.shows(t, `[data-scene="1"]`, "✓ You were right: order-2 was never stored.")
+}
+
+// A wrong guess gets its solution, also if the verdict is about another record.
+func TestAWrongGuessGetsItsSolution(t *testing.T) {
+	t.Parallel()
+	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", looks[2])
+	tb.run(t, "auto-commit", false)
+	tb.hurry(t)
+	for scene := range 2 {
+		tb.until(t, patience, "the question", fmt.Sprintf(`document.querySelector('[data-scene="%d"] .question')`, scene+1))
+		tb.press(t, "More than once")
+	}
+	tb.ended(t, "auto-commit")
+	tb.shows(t, `[data-scene="2"]`, "✕ order-5 was never packed.")
+	tb.showScene(t, 1)
+	tb.shows(t, ".said", "order-4 was packed more than once. ✕ order-5 was packed once.")
+}
+
+// The view Start shows six demos, some about transactions, and folds the others.
+func TestTheFirstDemos(t *testing.T) {
+	t.Parallel()
+	tb := open(t, browse(t), dev(t).HTTP+"#view=start", looks[2])
+	tb.until(t, patience, "the demos", `document.querySelector('[data-do="watch"]')`)
+	const shown = `[...document.querySelectorAll('[data-do="watch"]')].filter(e => e.checkVisibility()).map(e => e.dataset.arg).join(' ')`
+	if got, want := eval[string](t, tb, shown), "one-message lost-answer idempotence isolation zombie auto-commit"; got != want {
+		t.Errorf("the demos are %s, want %s", got, want)
+	}
+}
+
+// The focus stays on the stage when the button that had it disappears: at the start of a demo, after a guess, and at its end.
+func TestTheStageKeepsTheFocus(t *testing.T) {
+	t.Parallel()
+	browser, b := browse(t), dev(t)
+	for link, start := range map[string]string{"#demo=window": `[data-do="demo"]`, "#view=start": `[data-arg="isolation"]`} {
+		tb := open(t, browser, b.HTTP+link, looks[2])
+		enter := func(button string) {
+			t.Helper()
+			tb.until(t, patience, button, fmt.Sprintf(`document.querySelector(%q)?.checkVisibility()`, button))
+			eval[any](t, tb, fmt.Sprintf(`document.querySelector(%q).focus(), 0`, button))
+			tb.do(t, chromedp.KeyEvent("\r"))
+			tb.until(t, soon, "the focus on Next after "+button, `document.activeElement.matches('.toolbar [data-do="forward"]')`)
+		}
+		enter(start)
+		tb.hurry(t)
+		tb.until(t, patience, "the question", `document.querySelector('.question')`)
+		tb.press(t, "Pause")
+		enter(`[data-do="guess"]`)
+		tb.press(t, "Play")
+		if link == "#view=start" { // isolation has a second scene
+			tb.until(t, patience, "the second question", `document.querySelector('.question')`)
+			tb.press(t, "Ask no more")
+		}
+		tb.until(t, patience, "the focus on the ending", `document.activeElement.matches('[data-done] .ending')`)
+		tb.quiet(t)
+	}
 }
 
 // TestADemoThatFailsTeachesNothing checks that the console page shows an error instead of a demo's conclusion if the

@@ -28,6 +28,9 @@ import { View } from './view.js'
 /** @type {Promise<void> | null} settles when the server has stopped the previous demo */
 let closing = null
 
+/** @type {Run | null} the run that was drawn last */
+let drawn = null
+
 /** @param {string} id */
 const byId = id => /** @type {HTMLElement} */ (document.getElementById(id))
 
@@ -68,10 +71,21 @@ function drawRun(run, page, store) {
   const view = new View(store, '', page.chosen, run)
   const following = page.demos[page.demos.findIndex(demo => demo.name === run.name) + 1]
   const next = linked(location).demo ? following : undefined // a lesson's demo leads back to the lesson
+  const hadFocus = run !== drawn || byId('stage').contains(document.activeElement)
+  drawn = run
   drawFitting(byId('stage'), run, layout => show(byId('stage'), stage(view, layout, { rules: page.rules, next })))
+  if (hadFocus) keepFocus()
   if (run.seen === run.shown) return
   run.seen = run.shown
   document.getElementById('told')?.scrollTo(0, byId('told').scrollHeight)
+}
+
+// keepFocus moves the focus to the button Next, or else to the ending, if the focused button has been removed or hidden.
+function keepFocus() {
+  const focused = document.activeElement
+  if (focused !== document.body && focused?.checkVisibility()) return
+  const heir = /** @type {HTMLElement | null} */ (byId('stage').querySelector('.toolbar [data-do="forward"], .ending'))
+  heir?.focus({ preventScroll: true })
 }
 
 /**

@@ -2,7 +2,7 @@
 // Summarizes the ledgers of a demo's scenes. The server determines the outcome of each scene and record.
 import { h } from './dom.js'
 
-/** @import { Result, Scene } from './run.js' */
+/** @import { Result, Row, Scene } from './run.js' */
 
 /**
  * moodOf returns the CSS class of a scene's outcome.
@@ -27,12 +27,22 @@ export const guesses = [
 ]
 
 /**
- * guessed shows whether the user's guess about a scene was right, if there was one.
+ * guessed shows the solution to the question of a scene and whether the user's guess was right, if there was a guess.
  * @param {Scene} scene
  */
 export function guessed({ result, guess }) {
   const row = result?.rows.find(r => r.record === guess?.record)
-  if (!row) return null
+  if (!result || !row) return null
   const right = guesses[Math.min(row.often, 2)].name === guess?.guess
-  return h('span', { class: 'guessed soft' }, right ? '✓ You were right.' : '✕ Not as you expected.')
+  return h('span', { class: 'guessed soft' }, right ? '✓ You were right: ' : '✕ ', solution(row, result.effect || 'stored'))
+}
+
+/**
+ * solution states how often a record had its effect.
+ * @param {Row} row
+ * @param {string} effect
+ */
+function solution({ record, often }, effect) {
+  if (often === 0) return `${record} was never ${effect}.`
+  return `${record} was ${effect} ${['once', 'twice'][often - 1] ?? `${often} times`}.`
 }

@@ -6,7 +6,7 @@ import { plural } from '../words.js'
 import { invitation } from './course.js'
 import { runOptions } from './demos.js'
 
-const firstDemos = 6 // the others are folded
+const firstDemos = ['one-message', 'lost-answer', 'idempotence', 'isolation', 'zombie', 'auto-commit'] // the others are folded
 
 /**
  * start draws the view. It omits what the console cannot do with these brokers.
@@ -46,9 +46,9 @@ function questions(demos) {
   const item = demo => h('li', {},
     h('button', { type: 'button', class: 'plain', 'data-do': 'watch', 'data-arg': demo.name }, demo.question),
     h('span', { class: 'soft mono' }, demo.name))
-  const others = demos.slice(firstDemos)
+  const first = demos.filter(demo => firstDemos.includes(demo.name)), others = demos.filter(demo => !first.includes(demo))
   return [
-    h('ul', {}, demos.slice(0, firstDemos).map(item)),
+    h('ul', {}, first.map(item)),
     others.length > 0 && h('details', {}, h('summary', {}, plural(others.length, 'more demo')), h('ul', {}, others.map(item))),
     runOptions(),
   ]
