@@ -36,7 +36,7 @@ type Demo struct {
 	Name       string   `json:"name"`
 	Title      string   `json:"title"`
 	Question   string   `json:"question"`
-	Scenarios  []int    `json:"scenarios"` // numbers in the list in docs/guides/demos/README.md
+	Scenarios  []int    `json:"scenarios"` // a number for each fact that it shows; several demos can show one fact
 	Summary    string   `json:"summary"`   // what the scenes show, in one sentence
 	Moral      []string `json:"moral"`     // its details and limits, in three lines
 	Correction string   `json:"correction,omitempty"`
@@ -105,6 +105,8 @@ type Options struct {
 	Steps func(Step)
 	// Pace is called to pause after each explanation. If it is nil, the demo does not pause.
 	Pace func(context.Context) error
+	// PaceResults makes the demo also call Pace, which must then be set, after the result of each scene.
+	PaceResults bool
 }
 
 // runTime is the timeout of a demo that runs without Pace. On Kafka, share-group alone takes about one minute.

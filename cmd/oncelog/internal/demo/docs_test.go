@@ -3,7 +3,6 @@ package demo
 import (
 	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,30 +12,12 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the lists of docs/guides/demos/README.md")
 
-// listed returns the Markdown table that belongs between the two marks of docs/guides/demos/README.md: each demo with its
-// scenarios, and then the commands that show the others.
+// listed returns the Markdown table that belongs between the two marks of docs/guides/demos/README.md.
 func listed() string {
 	var b strings.Builder
-	b.WriteString("| demo | its question, and the scenarios that it shows |\n|---|---|\n")
-	seen := map[int]string{}
-	list := func(name string, numbers []int) {
-		for _, n := range numbers {
-			text := scenarios[n]
-			if first, ok := seen[n]; ok {
-				text = "See `" + first + "`."
-			} else {
-				seen[n] = name
-			}
-			fmt.Fprintf(&b, "| | %d. %s |\n", n, text)
-		}
-	}
+	b.WriteString("| demo | its question, and what it shows |\n|---|---|\n")
 	for _, d := range All() {
-		fmt.Fprintf(&b, "| `%s` | **%s**%s |\n", d.Name, d.Question, requirement(&d))
-		list(d.Name, d.Scenarios)
-	}
-	for _, n := range slices.Sorted(maps.Keys(elsewhere)) {
-		fmt.Fprintf(&b, "| `%s` | **This command runs a client that the demos do not have.** |\n", elsewhere[n])
-		list(elsewhere[n], []int{n})
+		fmt.Fprintf(&b, "| `%s` | **%s** %s%s |\n", d.Name, d.Question, d.Summary, requirement(&d))
 	}
 	return b.String()
 }
@@ -45,11 +26,11 @@ func listed() string {
 func requirement(d *Demo) string {
 	switch {
 	case len(d.Needs.Users) > 0:
-		return " It starts its own broker, with users."
+		return " The demo starts its own broker, with users."
 	case !d.Anywhere():
-		return fmt.Sprintf(" It breaks brokers, and needs %d.", d.Needs.Brokers)
+		return fmt.Sprintf(" The demo breaks brokers, and needs %d.", d.Needs.Brokers)
 	case d.Needs.Brokers > 1:
-		return fmt.Sprintf(" It needs %d brokers.", d.Needs.Brokers)
+		return fmt.Sprintf(" The demo needs %d brokers.", d.Needs.Brokers)
 	}
 	return ""
 }

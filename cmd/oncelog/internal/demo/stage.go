@@ -283,5 +283,8 @@ func (s *Stage) play(ctx context.Context, plan *Plan) error {
 	result.conclude(sc.conclusion, len(s.failed) == failedBefore)
 	s.scenes = append(s.scenes, result)
 	s.emit(Step{Scene: plan.Name, Kind: Counts, What: result.Verdict, Result: &result})
+	if s.options.PaceResults {
+		return s.options.Pace(ctx)
+	}
 	return nil
 }

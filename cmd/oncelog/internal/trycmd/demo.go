@@ -117,11 +117,17 @@ func showDemo(a *cli.App, name string) error {
 	return err
 }
 
-// paceOf returns the function that pauses a demo after each explanation, according to --pace. It returns nil for no
-// pause. The default is slow on a terminal.
+// narratesOnTerminal reports whether the steps of demos are printed as text on a terminal.
+func (f *demoFlags) narratesOnTerminal(a *cli.App) bool {
+	_, ok := a.Out.(*cli.Terminal)
+	return ok && !f.assertOnly && a.Format != "json"
+}
+
+// paceOf returns the function that pauses a demo, according to --pace. It returns nil for no pause. The default is slow
+// on a terminal.
 func paceOf(a *cli.App, f *demoFlags) (func(context.Context) error, error) {
 	pace := f.pace
-	if _, ok := a.Out.(*cli.Terminal); pace == "" && ok && !f.assertOnly && a.Format != "json" {
+	if pace == "" && f.narratesOnTerminal(a) {
 		pace = "slow"
 	}
 	switch pace {
@@ -130,14 +136,36 @@ func paceOf(a *cli.App, f *demoFlags) (func(context.Context) error, error) {
 	case "slow":
 		return demo.Slow, nil
 	case "step":
-		lines := bufio.NewReader(a.In)
-		return func(context.Context) error {
-			fmt.Fprint(a.Err, "  [Enter] ")
-			_, err := lines.ReadString('\n')
-			return err
-		}, nil
+		return waitForEnter(a), nil
 	}
 	return nil, cli.Usage("--pace must be slow, step or fast, not %q", pace)
+}
+
+// waitForEnter returns a function that waits for a line of input. After the end of the input, it no longer waits, so
+// that a script need not know the number of pauses.
+func waitForEnter(a *cli.App) func(context.Context) error {
+	lines, ended := bufio.NewReader(a.In), false
+	return func(ctx context.Context) error {
+		if ended {
+			return nil
+		}
+		fmt.Fprint(a.Err, "  [Enter] ")
+		read := make(chan error, 1)
+		go func() { // Ctrl-C does not interrupt the read; it ends with the process
+			_, err := lines.ReadString('\n')
+			read <- err
+		}()
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case err := <-read:
+			if ended = errors.Is(err, io.EOF); ended {
+				fmt.Fprintln(a.Err)
+				return nil
+			}
+			return err
+		}
+	}
 }
 
 // selected returns the demos with the given names. The name "all" selects every demo that can run on the chosen brokers.
@@ -171,6 +199,7 @@ func runDemos(ctx context.Context, a *cli.App, f *demoFlags, names []string) (er
 	if f.Pace, err = paceOf(a, f); err != nil {
 		return err
 	}
+	f.PaceResults = f.Pace != nil && f.narratesOnTerminal(a) // elsewhere, nothing scrolls away
 	if f.Against != "" {
 		a.UseBrokers(strings.Split(f.Against, ","))
 	}
@@ -179,6 +208,11 @@ func runDemos(ctx context.Context, a *cli.App, f *demoFlags, names []string) (er
 	}
 	wrong := 0
 	for i := range demos {
+		if i > 0 && f.PaceResults { // for the end of the previous demo
+			if err := f.Pace(ctx); err != nil {
+				return err
+			}
+		}
 		d := &demos[i]
 		stage := &narrator{app: a, demo: d, alone: f.Against == ""}
 		f.Steps = nil

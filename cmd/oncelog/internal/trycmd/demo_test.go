@@ -2,9 +2,13 @@ package trycmd
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"go/parser"
 	"go/token"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -50,6 +54,112 @@ func TestDemoOutputFitsATerminal(t *testing.T) {
 				t.Errorf("20 times in one scene: %s", line)
 			}
 		}
+	}
+}
+
+// A screen is a terminal of 80 by 24, and the keyboard of a user who presses Enter at each pause.
+type screen struct {
+	printed bytes.Buffer
+	pauses  []string // what it showed at each pause
+}
+
+func (s *screen) shown() string {
+	lines := strings.Split(s.printed.String(), "\n")
+	for _, line := range lines[max(0, len(lines)-24):] {
+		if utf8.RuneCountInString(line) > 80 {
+			return "a line wraps: " + line
+		}
+	}
+	return strings.Join(lines[max(0, len(lines)-24):], "\n")
+}
+
+func (s *screen) Read(p []byte) (int, error) {
+	s.pauses = append(s.pauses, s.shown())
+	s.printed.WriteString("\n") // the echo
+	return copy(p, "\n"), nil
+}
+
+// runInSteps runs the named demos with --pace step, in virtual time.
+func runInSteps(t *testing.T, app *cli.App, names ...string) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		flags := &demoFlags{Options: demo.Options{Network: memnet.New()}, pace: "step"}
+		if err := runDemos(t.Context(), app, flags, names); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+// resultText matches the result of a scene: its table, if it has one, and all lines of its verdict.
+var resultText = regexp.MustCompile(`(?m)^(  RECORD .*\n(  .*\n)*?)?  => .*\n(     \S.*\n)*`)
+
+// With --pace step on a terminal, the whole result of every scene of every demo is on the screen at a pause of its own.
+func TestEachResultIsOnTheScreenAtAPause(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes long; make test-all runs it")
+	}
+	for _, d := range demo.All() {
+		t.Run(d.Name, func(t *testing.T) {
+			s := new(screen)
+			runInSteps(t, &cli.App{In: s, Out: &cli.Terminal{Screen: &s.printed, Plain: true}, Err: &s.printed}, d.Name)
+			results := resultText.FindAllString(s.printed.String(), -1)
+			if len(results) != len(d.Scenes) {
+				t.Fatalf("%d results, want %d:\n%s", len(results), len(d.Scenes), &s.printed)
+			}
+			for i, result := range results {
+				at := slices.IndexFunc(s.pauses, func(shown string) bool { return strings.Contains(shown, result) })
+				if at < 0 {
+					t.Errorf("the result of scene %d is on the screen at no pause:\n%s", i+1, result)
+				}
+				s.pauses = s.pauses[at+1:]
+			}
+		})
+	}
+}
+
+// The end of a demo is on the screen before the next demo begins.
+func TestADemoWaitsForTheEndOfThePreviousOne(t *testing.T) {
+	s := new(screen)
+	runInSteps(t, &cli.App{In: s, Out: &cli.Terminal{Screen: &s.printed}, Err: &s.printed}, "payments", "window")
+	isEnd := func(shown string) bool {
+		return strings.Contains(shown, "  SCENE ") && strings.Contains(shown, "demo show payments")
+	}
+	if !slices.ContainsFunc(s.pauses, isEnd) {
+		t.Errorf("the end of payments is on the screen at no pause:\n%s", &s.printed)
+	}
+}
+
+// A script may have too few lines for the pauses. Without a terminal, or with JSON, only explanations pause.
+func TestScriptsCanStepThroughADemo(t *testing.T) {
+	var out bytes.Buffer
+	terminal, enough := &cli.Terminal{Screen: &out}, strings.Repeat("\n", 10)
+	for name, c := range map[string]struct {
+		in, format string
+		out        io.Writer
+		prompts    int
+	}{
+		"terminal":    {enough, "", terminal, 4},
+		"pipe":        {enough, "", &out, 3},
+		"JSON":        {enough, "json", terminal, 3},
+		"short input": {"\n", "", terminal, 2},
+		"no input":    {"", "", &out, 1},
+	} {
+		var prompts bytes.Buffer
+		out.Reset()
+		runInSteps(t, &cli.App{In: strings.NewReader(c.in), Out: c.out, Err: &prompts, Format: c.format}, "window")
+		if got := strings.Count(prompts.String(), "[Enter]"); got != c.prompts || !strings.Contains(out.String(), "no batch twice") {
+			t.Errorf("%s: %d prompts, want %d and the result:\n%s", name, got, c.prompts, &out)
+		}
+	}
+}
+
+func TestAnInterruptEndsAPause(t *testing.T) {
+	in, keyboard := io.Pipe()
+	defer keyboard.Close()
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	if err := waitForEnter(&cli.App{In: in, Err: io.Discard})(ctx); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want %v", err, context.Canceled)
 	}
 }
 
