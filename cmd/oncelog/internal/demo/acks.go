@@ -69,7 +69,8 @@ func replaceLeader(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	sc.storeFirstRecords(ctx, producer)
 	leader := sc.Leader(ctx, 0)
 	sc.reportReplicas("before the failure", leader)
-	sc.Ask("cut-off-1", "Broker %d is the leader. It loses contact with its followers, but does not notice yet. The producer sends it %d more records, from cut-off-1.", leader, cutOffRecords)
+	sc.Ask("cut-off-1", "Broker %d is the leader. It loses contact with its followers, but does not notice yet. The producer "+
+		"sends %d more records, from cut-off-1.", leader, cutOffRecords)
 	sc.Part(ctx, leader)
 	sc.stream(ctx, producer, "cut-off", cutOffRecords)
 	if producer.OptValue(kgo.RequiredAcks) != kgo.AllISRAcks() { // with acks=all, a flush would block until there is a new leader
@@ -114,7 +115,7 @@ func (sc *Scene) stream(ctx context.Context, producer *Client, when string, n in
 }
 
 func playTooLarge(ctx context.Context, sc *Scene) {
-	sc.Ask("photo-2", "The topic accepts at most 1,000 bytes per batch. The broker rejects photo-2, but with acks=0 it sends no response.")
+	sc.Ask("photo-2", "The topic accepts at most 1,000 bytes per batch. The producer sends photo-2, which has 2,000 bytes.")
 	producer := sc.Producer("producer", append(fireAndForget(), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
 	sc.Agreed(ctx)
 	for i, size := range []int{10, 2000} {
@@ -122,4 +123,5 @@ func playTooLarge(ctx context.Context, sc *Scene) {
 		producer.send(ctx, record)
 	}
 	sc.Reaches(ctx, 0, 1)
+	sc.Explain("The broker rejects photo-2, but with acks=0 it sends no response.")
 }

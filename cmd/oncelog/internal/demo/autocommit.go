@@ -78,7 +78,8 @@ func greedily() []kgo.Opt {
 // has processed order-4 and the group's committed offset has reached committed. A second consumer continues.
 func (sc *Scene) packed(ctx context.Context, committed int64, how []kgo.Opt) {
 	sc.Send(ctx, "order", 7)
-	sc.Ask("order-5", "The consumer polls three orders at a time, and its client commits every 100 ms. It is killed at order-5.")
+	sc.Ask("order-5", "The consumer polls three orders at a time, and its client commits every 100 ms. It is killed just "+
+		"before it packs order-5.")
 	sc.runInstances(ctx, func(name string, first bool) (*Client, func() error) {
 		c := sc.AutoConsumer(name, how...)
 		return c, func() error {

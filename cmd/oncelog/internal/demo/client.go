@@ -28,11 +28,12 @@ type Client struct {
 
 	carrying sync.WaitGroup // goroutines of the farConns
 
-	mu       sync.Mutex // guards conns, read, last and attempts
+	mu       sync.Mutex // guards conns, read, last, attempts and inFlight
 	conns    []net.Conn
 	read     map[string]map[int32]int64 // the newest offset that the application has received
 	last     string                     // key of the record that it received last
 	attempts map[string]int             // by key, the requests with a record since the application sent it
+	inFlight map[exchange][]string      // the keys in each Produce request that has no response yet
 
 	fetched  chan struct{} // closed when it has started to fetch
 	fetching sync.Once
@@ -50,7 +51,7 @@ func (sc *Scene) Client(name string, opts ...kgo.Opt) *Client {
 func (sc *Scene) newClient(name string, opts []kgo.Opt) (*Client, []kgo.Opt) {
 	alive, die := context.WithCancel(context.Background())
 	c := &Client{Name: name, scene: sc, die: die, read: map[string]map[int32]int64{}, fetched: make(chan struct{})}
-	c.attempts = map[string]int{}
+	c.attempts, c.inFlight = map[string]int{}, map[exchange][]string{}
 	all := append(fastOptions(), kgo.WithContext(alive), kgo.SeedBrokers(sc.Brokers()), kgo.ClientID(name), kgo.Dialer(c.dial), kgo.WithHooks(&hooks{c}))
 	if slices.Contains(sc.stage.demo.Needs.Users, name) {
 		all = append(all, kgo.SASL(logIn(name)))

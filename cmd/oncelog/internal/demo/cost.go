@@ -145,7 +145,7 @@ func playCommitInterval(ctx context.Context, sc *Scene) {
 		markers := sc.size(ctx) - before - n
 		ages = append(ages, age)
 		finding := timed("Age of a record when it is read", fmt.Sprint("transactions of ", size), age.Round(time.Millisecond))
-		sc.finds(reader.Name, finding, "with transactions of %d: gets records after %d ms; the log has %d records and %d markers",
+		sc.finds(reader.Name, finding, "with transactions of %d: gets records after %d ms; they added %d records and %d markers to the logs",
 			size, age.Round(time.Millisecond).Milliseconds(), n, markers)
 	}
 	// On average, half of the transaction follows a record. The ages for short transactions depend on the machine.

@@ -181,16 +181,17 @@ func (c *Client) ring(ctx context.Context, numbers ...int64) {
 	}
 }
 
-// orders announces the scene of the dedup demo and sends order-1 to order-5, with order-2 twice.
-func (sc *Scene) orders(ctx context.Context) {
-	sc.Ask("order-4", "A till sends five orders, and order-2 twice. The consumer is killed after it has booked order-4, before it commits.")
+// orders announces the scene of the dedup demo and sends order-1 to order-5, with order-2 twice. consumer tells the
+// learner what happens to the consumer.
+func (sc *Scene) orders(ctx context.Context, consumer string) {
+	sc.Ask("order-4", "A till sends five orders, and order-2 twice. %s", consumer)
 	sc.Producer("till-1").ring(ctx, 1, 2, 2, 3, 4, 5)
 }
 
 // till runs the demo scene in which a consumer books orders into a database with how, while two of them arrive twice:
 // one because it was sent twice, and one because the consumer crashes before its commit.
 func till(ctx context.Context, sc *Scene, how booking) {
-	sc.orders(ctx)
+	sc.orders(ctx, "The consumer is killed after its work on order-4, before it commits.")
 	sc.withBooks(func(b *books) {
 		sc.Restarted(ctx, func(c *Client, first bool) error {
 			return chargeThenCommit(ctx, c.Client, func(order *kgo.Record) error {
@@ -205,7 +206,8 @@ func till(ctx context.Context, sc *Scene, how booking) {
 // playMissing runs the demo scene in which an order is lost before it is stored. The consumer detects the gap from the
 // next order's number, and the producer resends.
 func playMissing(ctx context.Context, sc *Scene) {
-	sc.Ask("order-3", "order-3 is lost on its way to the broker, and the till ignores the error.")
+	sc.Ask("order-3", "The request with order-3 is lost, and the till ignores the error. The consumer checks the numbers of the "+
+		"orders, and can ask the till for an order.")
 	sc.Fault("drop api=Produce nth=3 topic=" + sc.Topic)
 	till := sc.Producer("till-1", tryOnce()...)
 	till.ring(ctx, 1, 2, 3, 4)
@@ -233,11 +235,15 @@ func playMissing(ctx context.Context, sc *Scene) {
 }
 
 func playByOffset(ctx context.Context, sc *Scene) {
-	sc.orders(ctx)
+	sc.orders(ctx, "The consumer keeps its offset in the database, and never commits to Kafka. It is killed after its work on order-4.")
 	sc.withBooks(func(b *books) {
 		sc.runInstances(ctx, func(name string, first bool) (*Client, func() error) {
 			next := b.number("known", "next offset")
-			sc.Does(name, "", "starts at offset %d, which it finds in the database", next)
+			if first {
+				sc.Does(name, "", "finds no offset in the database, and starts at 0")
+			} else {
+				sc.Does(name, "", "starts at offset %d, which it finds in the database", next)
+			}
 			c := sc.Client(name, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{sc.Topic: {0: kgo.NewOffset().At(next)}}))
 			return c, func() error {
 				fetches := c.PollRecords(ctx, 1)

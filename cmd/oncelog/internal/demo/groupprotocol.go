@@ -196,7 +196,8 @@ func (sc *Scene) thirdJoins(ctx context.Context, how []kgo.Opt, expected func(*t
 		t.addConsumer(working, name, how)
 	}
 	t.await(ctx, "each consumer has half of the partitions", func() bool { return len(t.clerks[0].owns) == 3 && len(t.clerks[1].owns) == 3 })
-	sc.Ask(longInvoice, "Two consumers have three partitions each. billing-1 works on a long invoice. Meanwhile, billing-3 joins the group, and new invoices arrive in all partitions.")
+	sc.Explain("Two consumers have three partitions each. billing-1 works on a long invoice. Meanwhile, billing-3 joins the " +
+		"group, and new invoices arrive in all partitions.")
 	producer := sc.Producer("shop", kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	t.begin(ctx, producer)
 	sending, enough := context.WithCancel(ctx)

@@ -29,8 +29,7 @@ var idempotence = Demo{
 		{Name: "the response is lost, and the library retries",
 			Code: []string{"idempotent"}, Play: func(ctx context.Context, sc *Scene) {
 				sc.lose(ctx, "lose-response", idempotent,
-					"The broker stores order-2, but its response is lost. This producer is idempotent: it has a producer id, and numbers "+
-						"its batches.")
+					"The response to order-2 is lost. This producer is idempotent: it has a producer id, and numbers its batches.")
 				sc.EndsWell("retry recognized, no duplicate", "The retry had the same sequence number, so order-2 was stored once")
 			}},
 		{Name: "the application sends the same order twice", Doubled: 1, Play: playSendTwice},
@@ -60,9 +59,10 @@ func sendTwice(ctx context.Context, client *kgo.Client, order string) error {
 }
 
 func playSendTwice(ctx context.Context, sc *Scene) {
-	sc.Ask("order-1", "Nothing is lost, but the application calls send twice. Each call gets its own sequence number, so the broker stores both records.")
+	sc.Ask("order-1", "Nothing is lost, but the application calls send twice for order-1.")
 	producer := sc.Producer("producer", idempotent()...)
 	sc.must(sendTwice(ctx, producer.Client, "order-1"))
+	sc.Explain("Each call got its own sequence number, so the broker stored both records.")
 }
 
 // requestID returns the client's producer id, and requests one if necessary.
@@ -73,7 +73,7 @@ func (c *Client) requestID(ctx context.Context) int64 {
 }
 
 func playNewSession(ctx context.Context, sc *Scene) {
-	sc.Ask("order-1", "order-1 is stored, but the producer is killed before it gets the response. The next producer sends the order again.")
+	sc.Ask("order-1", "The producer sends order-1, and is killed while the response is on its way. The next producer sends the order again.")
 	rule := sc.Fault("lose-response api=Produce then=hang topic=" + sc.Topic)
 	var ids [2]int64
 	for instance := range ids {
@@ -92,10 +92,11 @@ func playNewSession(ctx context.Context, sc *Scene) {
 }
 
 func playOtherPartition(ctx context.Context, sc *Scene) {
-	sc.Ask("order-1", "Each partition has its own sequence numbers. The application sends the order to partition 0, and again to partition 1.")
+	sc.Ask("order-1", "The application sends the order to partition 0, and again to partition 1.")
 	producer := sc.Producer("producer", append(idempotent(), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 	for partition := range int32(2) {
 		order := &kgo.Record{Key: []byte("order-1"), Value: []byte("a book"), Partition: partition}
 		producer.send(ctx, order)
 	}
+	sc.Explain("Each partition has its own sequence numbers, so the broker stored both records.")
 }

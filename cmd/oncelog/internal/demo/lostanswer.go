@@ -25,23 +25,22 @@ var lostAnswer = Demo{
 	Scenes: []Plan{
 		{Name: "the request is lost, and the producer gives up", Lost: 1,
 			Code: []string{"tryOnce"}, Play: func(ctx context.Context, sc *Scene) {
-				sc.lose(ctx, "drop", tryOnce, "order-2 does not reach the broker, and retries are disabled.")
+				sc.lose(ctx, "drop", tryOnce, "The request with order-2 is lost, and retries are disabled.")
 			}},
 		{Name: "the response is lost, and the producer gives up",
 			Code: []string{"tryOnce"}, Play: func(ctx context.Context, sc *Scene) {
-				sc.lose(ctx, "lose-response", tryOnce, "The broker stores order-2, but its response is lost. The producer gets the same "+
-					"error as before.")
+				sc.lose(ctx, "lose-response", tryOnce, "The response to order-2 is lost, and retries are disabled.")
+				sc.Explain("The producer got the same error as before. But this time, the broker had stored order-2.")
 			}},
 		{Name: "the request is lost, and the producer retries",
 			Code: []string{"tryAgain"}, Play: func(ctx context.Context, sc *Scene) {
-				sc.lose(ctx, "drop", tryAgain, "order-2 does not reach the broker, so the producer sends it again.")
+				sc.lose(ctx, "drop", tryAgain, "The request with order-2 is lost, so the producer sends the order again.")
 				sc.EndsBadly("no duplicate, by luck",
 					"Each record was stored once, but the producer could not know that its retry was safe")
 			}},
 		{Name: "the response is lost, and the producer retries", Doubled: 1,
 			Code: []string{"tryAgain"}, Play: func(ctx context.Context, sc *Scene) {
-				sc.lose(ctx, "lose-response", tryAgain,
-					"The broker stores order-2, but its response is lost. So the producer sends the order again.")
+				sc.lose(ctx, "lose-response", tryAgain, "The response to order-2 is lost, so the producer sends the order again.")
 			}},
 	},
 }

@@ -70,12 +70,12 @@ func playMinInSync(ctx context.Context, sc *Scene) {
 
 func playOneReplica(ctx context.Context, sc *Scene) {
 	h := sc.byHand(ctx)
-	sc.Explain("The topic has one replica, but min.insync.replicas=3. You might expect that every write is rejected.")
+	sc.Ask("batch-0", "The topic has one replica, but min.insync.replicas=3. A producer sends batch-0 with acks=all.")
 	_, err := h.send(ctx, 0)
 	sc.Check(err == nil, "with one replica: %v, want that it is taken", err)
 	only := h.topic.Partitions[0].Leader
 	sc.reportReplicas("before the failure", only)
-	sc.Ask("batch-0", "The write is accepted. Now the only broker that has the record is killed.")
+	sc.Explain("The write is accepted. Now the only broker that has the record is killed.")
 	sc.Kill(ctx, only)
 	sc.must(until(ctx, func() error {
 		leader, err := sc.reportedLeader(ctx, sc.others(only)[0], 0)

@@ -89,12 +89,14 @@ func forgotten(ctx context.Context, sc *Scene, reset kgo.Opt) {
 
 func overtaken(ctx context.Context, sc *Scene, tell bool) {
 	sc.mail(ctx, 1, 5)
-	sc.Ask("letter-2", "The reader has opened one letter. While it is away, retention deletes the three oldest letters. (To save time, the demo uses DeleteRecords.)")
+	sc.Ask("letter-2", "The reader has opened one of five letters. While it is away, the three oldest reach the end of their "+
+		"retention time.")
 	upTo := kadm.Offsets{}
 	upTo.Add(kadm.Offset{Topic: sc.Topic, Partition: 0, At: 3, LeaderEpoch: -1})
 	deleted, err := kadm.NewClient(sc.stage.plain).DeleteRecords(ctx, upTo)
 	sc.must(errors.Join(err, deleted.Error()))
 	sc.Breaks("retention", "deletes all records before offset 3")
+	sc.Explain("Retention does not wait for consumers. (To save time, the demo has used DeleteRecords.)")
 	if tell {
 		c := sc.Consumer("reader-back", none())
 		err = c.openLetter(ctx)

@@ -130,7 +130,8 @@ func workLater(
 
 func playNoGuarantee(ctx context.Context, sc *Scene) {
 	sc.Send(ctx, "message", 6)
-	sc.Ask(followed, "The consumer hands messages to worker threads. Its client commits them every 100 ms, even if the workers have not finished. The worker of %s is slow.", followed)
+	sc.Ask(followed, "The consumer hands messages to worker threads, and its client commits every 100 ms. The consumer is killed "+
+		"while %s waits for a slow worker.", followed)
 	for instance := 1; instance <= 2; instance++ {
 		c := sc.AutoConsumer(fmt.Sprint("consumer-", instance), kgo.AutoCommitInterval(100*time.Millisecond))
 		workers := make(chan *kgo.Record, 6)

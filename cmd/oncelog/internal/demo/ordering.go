@@ -104,7 +104,7 @@ func overtaking(depth int32, how []kgo.Opt) func(context.Context, *Scene) {
 // overtake runs the demo scene in which the second of six Produce requests fails once. The producer gets the error when
 // depth requests are in flight. It checks that the log is out of order exactly if the scene expects duplicates.
 func overtake(ctx context.Context, sc *Scene, depth int32, how []kgo.Opt) {
-	sc.Ask("step-3", "The broker rejects the second request once, as it does when the leader changes. It accepts the other requests that are in flight.")
+	sc.Ask("step-3", "The broker rejects the second request once, as it does when the leader changes.")
 	ordered := sc.plan.Doubled == 0
 	held, release := context.WithCancel(ctx)
 	defer release()
@@ -117,6 +117,10 @@ func overtake(ctx context.Context, sc *Scene, depth int32, how []kgo.Opt) {
 	sc.Struck(ctx, rule)
 	log := sc.Log(ctx)
 	sc.Check(slices.IsSorted(log[0]) == ordered, "the log holds %v", log[0])
+	if ordered && depth > 1 {
+		sc.Explain("The broker also rejected the requests after step-2, because their sequence numbers left a gap. So none could " +
+			"overtake step-2.")
+	}
 	if ordered {
 		sc.EndsWell("in order", "The records were stored in the order in which they were sent")
 		return

@@ -55,6 +55,9 @@ func commitThenCharge(
 // errCrash is the sentinel error by which a scene makes a client crash at that point.
 var errCrash = errors.New("the process is killed")
 
+// errLastCrash is like errCrash, but no new instance is started.
+var errLastCrash = fmt.Errorf("%w for the last time", errCrash)
+
 func playPayments(ctx context.Context, sc *Scene) {
 	sc.Send(ctx, "payment", 5)
 	sc.Ask("payment-3", "The consumer commits, then charges the customer. It is killed between the two, at payment-3.")
@@ -97,14 +100,11 @@ func (sc *Scene) Restarted(ctx context.Context, one func(c *Client, first bool) 
 }
 
 // runInstances runs consumer instances one after another: begin creates each, with a function that handles a record,
-// and a new one starts when that returns errCrash. It stops when an instance reaches the end of the topic or begin
-// returns nil.
+// and a new one starts when that returns errCrash. It stops when an instance reaches the end of the topic, or ends
+// with errLastCrash.
 func (sc *Scene) runInstances(ctx context.Context, begin func(name string, first bool) (*Client, func() error)) {
 	for n := 1; ; n++ {
 		c, one := begin(fmt.Sprintf("consumer-%d", n), n == 1)
-		if c == nil {
-			return
-		}
 		err := c.Each(ctx, one)
 		if !errors.Is(err, errCrash) {
 			c.Close()
@@ -112,10 +112,21 @@ func (sc *Scene) runInstances(ctx context.Context, begin func(name string, first
 			return
 		}
 		c.Crash(ctx)
-		where := ""
-		if c.OptValue(kgo.ConsumerGroup) != "" {
-			where = ", and continues at the offset that its group has committed"
+		if errors.Is(err, errLastCrash) {
+			return
 		}
-		sc.Explain("The consumer is started again%s.", where)
+		sc.Explain("The consumer is started again%s.", c.whereSuccessorStarts())
 	}
+}
+
+// whereSuccessorStarts returns a clause on where the next member of the client's group starts, or "" if it has no group.
+func (c *Client) whereSuccessorStarts() string {
+	const committed = ", and continues at the offset that its group has committed"
+	switch {
+	case c.OptValue(kgo.ConsumerGroup) == "":
+		return ""
+	case c.has(c.scene.Topic, map[int32]int64{0: 2}): // it has got past its first record
+		return committed
+	}
+	return committed + ", or at the first record if there is none"
 }

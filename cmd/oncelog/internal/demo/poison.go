@@ -73,22 +73,25 @@ func playPoison(ctx context.Context, sc *Scene, fail func(*kgo.Record, error) (*
 	for name, what := range topics {
 		topics[name] = sc.NewTopic(ctx, what)
 	}
-	sc.Ask("order-3", "Five orders arrive, and the amount of order-3 is \"ten\". The worker writes each result in one transaction with its offset.")
+	sc.Ask("order-3", "Five orders arrive, and the amount of order-3 is \"ten\". The worker writes each result in one transaction "+
+		"with its offset. It crashes at its first attempt at order-3.")
 	shop := sc.Producer("shop")
 	for i, amount := range []string{"10", "20", "ten", "40", "50"} {
 		shop.send(ctx, &kgo.Record{Key: fmt.Append(nil, "order-", i+1), Value: []byte(amount)})
 	}
 	instance := 0
 	sc.runInstances(ctx, func(name string, first bool) (*Client, func() error) {
-		if instance++; instance > tries {
-			return nil, nil
-		}
+		instance++
 		c, one := sc.newStageWorker(ctx, name, exactlyOnce)
 		return c, func() error {
-			return one(func(order *kgo.Record) error { return c.processOrder(ctx, order, fail, topics, first) })
+			err := one(func(order *kgo.Record) error { return c.processOrder(ctx, order, fail, topics, first) })
+			if errors.Is(err, errCrash) && instance == tries {
+				return errLastCrash
+			}
+			return err
 		}
 	})
-	if instance > tries {
+	if instance == tries {
 		sc.Explain("After %d attempts, the demo stops the worker. order-3 was not handled, and neither were the orders after it.", tries)
 		sc.Committed(ctx, 2)
 		sc.Mark(markBlocked, "order-3", "order-4", "order-5")

@@ -72,9 +72,10 @@ func uploads(ctx context.Context, sc *Scene, quota float64) {
 			defer cancel()
 			sc.limit(ctx, id, nil)
 		}()
-		sc.Ask(lastPhoto, "The same upload, but the client has a quota of 10 kB a second. The broker measures over ten seconds, so the first 100 kB are free.")
+		sc.Explain("The same upload, but the client has a quota of 10 kB a second. The broker measures over ten seconds, so the " +
+			"first 100 kB are free.")
 	} else {
-		sc.Ask(lastPhoto, "A camera uploads %d photos of %d kB each.", photos, photoSize/1000)
+		sc.Explain("A camera uploads %d photos of %d kB each.", photos, photoSize/1000)
 	}
 	hears := new(throttled)
 	camera := sc.Producer("camera", kgo.ClientID(id), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.WithHooks(hears))

@@ -33,11 +33,11 @@ var rebalance = Demo{
 			About: transactionState, Code: []string{"workInTransaction"}, Play: playDeadInTransaction},
 		{Name: "another consumer joins during the work", Effect: "charged", Doubled: 1,
 			Code: []string{"chargeThenCommit"}, Play: func(ctx context.Context, sc *Scene) {
-				sc.joined(ctx, chargeThenCommit)
+				sc.joined(ctx, "The rebalance does not wait for that work.", chargeThenCommit)
 			}},
 		{Name: "another consumer joins, and the rebalance waits", Effect: "charged",
 			Code: []string{"chargeInPeace", "chargeThenCommit"}, Play: func(ctx context.Context, sc *Scene) {
-				sc.joined(ctx, chargeInPeace, kgo.BlockRebalanceOnPoll())
+				sc.joined(ctx, "The first one allows the rebalance only after its commit.", chargeInPeace, kgo.BlockRebalanceOnPoll())
 			}},
 	},
 }
@@ -100,7 +100,7 @@ func (c *Client) finish(ctx context.Context) error {
 
 func playTakenForDead(ctx context.Context, sc *Scene) {
 	sc.Send(ctx, "invoice", 3)
-	sc.Ask("invoice-1", "The consumer is paused while it works on invoice-1. Another consumer takes over, and processes all invoices.")
+	sc.Ask("invoice-1", "The consumer is paused while it works on invoice-1. Another consumer takes over. Then the first one continues.")
 	c := sc.Consumer("consumer", pausable()...)
 	sc.meanwhile(func(pause func()) error {
 		return chargeThenCommit(ctx, c.Client, func(r *kgo.Record) error {
@@ -138,10 +138,12 @@ func playDeadInTransaction(ctx context.Context, sc *Scene) {
 
 // joined runs the demo scene in which a second consumer joins the group while the first, which polls and commits with
 // take and has the options how, works on invoice-1. The new consumer's name makes the range assignor give it the only
-// partition.
-func (sc *Scene) joined(ctx context.Context, take func(context.Context, *kgo.Client, func(*kgo.Record) error) error, how ...kgo.Opt) {
+// partition. timing tells the learner when the rebalance happens.
+func (sc *Scene) joined(
+	ctx context.Context, timing string, take func(context.Context, *kgo.Client, func(*kgo.Record) error) error, how ...kgo.Opt,
+) {
 	sc.Send(ctx, "invoice", 3)
-	sc.Ask("invoice-1", "No consumer is paused. But another one joins while the first one works on invoice-1, and gets its partition.")
+	sc.Ask("invoice-1", "No consumer is paused. But another one joins while the first one works on invoice-1. %s", timing)
 	c := sc.Consumer("consumer", append(how, classicProtocol()...)...)
 	joined := make(chan error, 1)
 	sc.meanwhile(func(pause func()) error {
@@ -162,7 +164,8 @@ func (sc *Scene) joined(ctx context.Context, take func(context.Context, *kgo.Cli
 	})
 	if len(how) == 0 {
 		sc.Committed(ctx, 1)
-		sc.Does("group", "", "is back at offset 1, because it accepted a late commit from a member. The next consumer will process invoice-2 and invoice-3 again")
+		sc.Does("group", "", "is back at offset 1, because it accepted a late commit from a member. "+
+			"A consumer that started now would process invoice-2 and invoice-3 again")
 	}
 	sc.must(<-joined)
 }

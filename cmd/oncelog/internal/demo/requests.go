@@ -3,10 +3,12 @@ package demo
 import (
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -24,9 +26,15 @@ func (s *Stage) observe(m proxy.Message) {
 		if m.Answer {
 			err = c.reportProducerID(&m)
 		}
-	case kmsg.Produce, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.EndTxn:
+	case kmsg.Produce:
+		if m.Answer {
+			err = c.reportRejections(&m)
+		} else {
+			err = c.reportRequest(&m)
+		}
+	case kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.EndTxn:
 		if !m.Answer {
-			err = c.reportRequest(m.Raw)
+			err = c.reportRequest(&m)
 		}
 	}
 	if err != nil {
@@ -34,14 +42,20 @@ func (s *Stage) observe(m proxy.Message) {
 	}
 }
 
-// reportProducerID adds a successful InitProducerId response to the demo's narration.
-func (c *Client) reportProducerID(m *proxy.Message) error {
+// decodeResponse decodes the message m into response.
+func decodeResponse(m *proxy.Message, response kmsg.Response) error {
 	_, body, err := protocol.ParseResponse(m.Event.Key, m.Event.Version, m.Raw)
 	if err != nil {
 		return err
 	}
-	response := &kmsg.InitProducerIDResponse{Version: m.Event.Version}
-	if err := protocol.Decode(response, body); err != nil {
+	response.SetVersion(m.Event.Version)
+	return protocol.Decode(response, body)
+}
+
+// reportProducerID adds a successful InitProducerId response to the demo's narration.
+func (c *Client) reportProducerID(m *proxy.Message) error {
+	response := new(kmsg.InitProducerIDResponse)
+	if err := decodeResponse(m, response); err != nil {
 		return err
 	}
 	if response.ErrorCode == 0 {
@@ -50,9 +64,46 @@ func (c *Client) reportProducerID(m *proxy.Message) error {
 	return nil
 }
 
+// An exchange identifies the part of a Produce request and of its response that is about one partition. The clients of
+// demos write to one topic at a time.
+type exchange struct {
+	conn                   int64
+	correlation, partition int32
+}
+
+// reportRejections adds a step for each record that a Produce response rejects. The application does not see an error
+// after which the client retries.
+func (c *Client) reportRejections(m *proxy.Message) error {
+	response := new(kmsg.ProduceResponse)
+	if err := decodeResponse(m, response); err != nil {
+		return err
+	}
+	for _, topic := range response.Topics {
+		for _, p := range topic.Partitions {
+			keys := c.takeInFlight(exchange{m.Conn, m.Event.Correlation, p.Partition})
+			if p.ErrorCode == 0 {
+				continue
+			}
+			name := event.TodaysNames(kerr.TypedErrorForCode(p.ErrorCode).Message)
+			for _, key := range keys {
+				c.scene.Does(hostName(m.Event.Node), key, "rejects %s: %s", key, name)
+			}
+		}
+	}
+	return nil
+}
+
+// takeInFlight returns the keys of the records in a request, and forgets them.
+func (c *Client) takeInFlight(x exchange) []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	defer delete(c.inFlight, x)
+	return c.inFlight[x]
+}
+
 // reportRequest adds a request that writes records, commits offsets or ends a transaction to the demo's narration.
-func (c *Client) reportRequest(frame []byte) error {
-	header, body, err := protocol.ParseRequest(frame)
+func (c *Client) reportRequest(m *proxy.Message) error {
+	header, body, err := protocol.ParseRequest(m.Raw)
 	if err != nil {
 		return err
 	}
@@ -65,7 +116,7 @@ func (c *Client) reportRequest(frame []byte) error {
 	case *kmsg.ProduceRequest:
 		for _, topic := range r.Topics {
 			for _, p := range topic.Partitions {
-				if err := c.reportBatch(p.Partition, p.Records); err != nil {
+				if err := c.reportBatch(exchange{m.Conn, m.Event.Correlation, p.Partition}, p.Records); err != nil {
 					return err
 				}
 			}
@@ -93,7 +144,7 @@ func (c *Client) reportRequest(frame []byte) error {
 }
 
 // reportBatch adds a step for each record of a batch that the client sends or retries.
-func (c *Client) reportBatch(partition int32, encoded []byte) error {
+func (c *Client) reportBatch(x exchange, encoded []byte) error {
 	batch, err := record.Peek(encoded)
 	if err != nil {
 		return err
@@ -105,12 +156,12 @@ func (c *Client) reportBatch(partition int32, encoded []byte) error {
 		}
 		key, to, numbers := string(r.Key), "", "no sequence number"
 		if c.scene.plan.Partitions > 1 {
-			to = fmt.Sprint(" to partition ", partition)
+			to = fmt.Sprint(" to partition ", x.partition)
 		}
 		if batch.ProducerID() >= 0 {
 			numbers = fmt.Sprintf("epoch %d, sequence %d", batch.ProducerEpoch(), sequence)
 		}
-		switch attempt := c.countAttempt(key); {
+		switch attempt := c.countAttempt(x, key); {
 		case attempt == 1:
 			c.does(key, "sends %s%s (%s)", key, to, numbers)
 		case attempt > 1:
@@ -121,13 +172,14 @@ func (c *Client) reportBatch(partition int32, encoded []byte) error {
 	return nil
 }
 
-// countAttempt counts a request with the given record, and returns its number since the application sent the record.
+// countAttempt counts the request x for the given record, and returns its number since the application sent the record.
 // It returns 0 for a record that is reported elsewhere: one with acks=0, or in a batch that was built by hand.
-func (c *Client) countAttempt(key string) int {
+func (c *Client) countAttempt(x exchange, key string) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, ok := c.attempts[key]; ok {
 		c.attempts[key]++
+		c.inFlight[x] = append(c.inFlight[x], key)
 	}
 	return c.attempts[key]
 }

@@ -168,7 +168,7 @@ func (sc *Scene) Fault(line string) (id string) {
 	sc.must(err)
 	id, err = sc.stage.faults.Add(rule)
 	sc.must(err)
-	sc.Breaks("network", "%s", strings.Replace(rule.String(), string(rule.Act), rule.Act.Name(), 1))
+	sc.Breaks("network", "%s", event.TodaysNames(strings.Replace(rule.String(), string(rule.Act), rule.Act.Name(), 1)))
 	sc.working.Go(func() { sc.reportHits(id) })
 	return id
 }

@@ -132,9 +132,10 @@ func (m *mailService) close() {
 var errCard = errors.New("the card was declined")
 
 // shop processes three orders in transactions, and calls mail for each attempt. The card of order-2 is declined, and at
-// order-3 the shop is killed before it commits, and repeats the order.
-func (sc *Scene) shop(ctx context.Context, mail func(c *Client, order string) error) {
-	sc.Ask("order-2", "A shop writes each order in a transaction, and sends the customer an e-mail. The card for order-2 is declined, so the shop aborts. At order-3 the shop is killed before it commits, and then repeats the order.")
+// order-3 the shop is killed before it commits, and repeats the order. mailing tells the learner what mail does.
+func (sc *Scene) shop(ctx context.Context, mailing string, mail func(c *Client, order string) error) {
+	sc.Ask("order-2", "A shop writes each order in a transaction, and %s. The card for order-2 is declined, so the shop aborts. "+
+		"At order-3 the shop is killed before it commits, and then repeats the order.", mailing)
 	shop := sc.Transactor("shop", "shop")
 	for i, outcome := range []error{nil, errCard, errCrash, nil} {
 		order := fmt.Sprint("order-", min(i+1, 3))
@@ -161,7 +162,8 @@ func (sc *Scene) shop(ctx context.Context, mail func(c *Client, order string) er
 func playMailNow(ctx context.Context, sc *Scene) {
 	service := sc.mailService(false)
 	defer service.close()
-	sc.shop(ctx, func(_ *Client, order string) error { return mailNow(ctx, service.client, service.address, order) })
+	mail := func(_ *Client, order string) error { return mailNow(ctx, service.client, service.address, order) }
+	sc.shop(ctx, "calls the mail service before the payment", mail)
 }
 
 // outbox runs the demo scene in which a mailer sends the e-mails that a shop has committed to an outbox topic. The
@@ -169,7 +171,8 @@ func playMailNow(ctx context.Context, sc *Scene) {
 // deduplicates by key.
 func outbox(ctx context.Context, sc *Scene, remembers bool) {
 	topic := sc.NewTopic(ctx, "outbox")
-	sc.shop(ctx, func(c *Client, order string) error { return mailLater(ctx, c.Client, topic, order) })
+	mail := func(c *Client, order string) error { return mailLater(ctx, c.Client, topic, order) }
+	sc.shop(ctx, "its e-mail to an outbox topic in the same transaction", mail)
 	sc.Explain("The mailer reads the committed records in the outbox. It is killed after it has sent the e-mail for order-1, before it commits its offset.")
 	service := sc.mailService(remembers)
 	defer service.close()

@@ -60,7 +60,8 @@ func loseNewest(ctx context.Context, sc *Scene, elect bool) {
 	send("early")
 	sc.awaitReplication(ctx, 3)
 	sc.reportReplicas("before the failure", sc.Leader(ctx, 0))
-	sc.Ask("late-1", "Brokers 1, 2 and 3 have the partition. Broker 3 is killed, and misses %d records, from late-1. Then brokers 1 and 2 are killed, and broker 3 comes back.", behindRecords)
+	sc.Ask("late-1", "Brokers 1, 2 and 3 have the partition. Broker 3 is killed, and misses %d records, from late-1. Then brokers "+
+		"1 and 2 are killed. Broker 3 comes back first, and the others later.", behindRecords)
 	sc.Kill(ctx, 3)
 	send("late")
 	sc.reportReplicas("while broker 3 is down", sc.Leader(ctx, 0))
@@ -73,6 +74,7 @@ func loseNewest(ctx context.Context, sc *Scene, elect bool) {
 		sc.must(until(ctx, func() error { // rejected until the cluster has noticed that the brokers are down
 			return electSurvivor(ctx, kadm.NewClient(sc.stage.plain), sc.Topic)
 		}))
+		sc.Does(hostName(3), "", "becomes the leader in an unclean election, which an administrator has requested")
 	}
 	sc.Heal(ctx, 1)
 	sc.Heal(ctx, 2)

@@ -31,10 +31,13 @@ var unsent = Demo{
 		{Name: "flushed before the end",
 			Code: []string{"sendAndForget"}, Play: with(buffered, true)},
 		{Name: "a record fails, and the program does not check", Lost: 1,
-			Code: []string{"sendAndForget"}, Play: with(refuse, sendAndForget)},
+			Code: []string{"sendAndForget"}, Play: func(ctx context.Context, sc *Scene) {
+				refuse(ctx, sc, "The program flushes after each send, but does not look at its result.", sendAndForget)
+			}},
 		{Name: "a record fails, and the program sends it again",
 			Code: []string{"sendAndLook"}, Play: func(ctx context.Context, sc *Scene) {
-				refuse(ctx, sc, func(ctx context.Context, c *kgo.Client, r *kgo.Record) { sc.must(sendAndLook(ctx, c, r, 3)) })
+				send := func(ctx context.Context, c *kgo.Client, r *kgo.Record) { sc.must(sendAndLook(ctx, c, r, 3)) }
+				refuse(ctx, sc, "The program checks the result of each send, and tries up to three times.", send)
 			}},
 	},
 }
@@ -65,7 +68,12 @@ func sendAndLook(
 // flushes them first if flush is set.
 func buffered(ctx context.Context, sc *Scene, flush bool) {
 	producer := sc.Producer("producer", kgo.ProducerLinger(time.Minute))
-	sc.Ask("order-1", "The producer waits for more records before it sends a batch (linger.ms). Five records are in its buffer when the program ends.")
+	end := "Then it is killed."
+	if flush {
+		end = "Then it flushes, and is killed after that."
+	}
+	sc.Ask("order-1", "The producer waits for more records before it sends a batch (linger.ms). The program calls send "+
+		"for five orders. %s", end)
 	for i := range 5 {
 		sendAndForget(ctx, producer.Client, &kgo.Record{Key: fmt.Append(nil, "order-", i+1)})
 	}
@@ -76,8 +84,9 @@ func buffered(ctx context.Context, sc *Scene, flush bool) {
 }
 
 // refuse runs the demo scene that sends three orders with send, and injects a non-retriable error for the second.
-func refuse(ctx context.Context, sc *Scene, send func(context.Context, *kgo.Client, *kgo.Record)) {
-	sc.Ask("order-2", "The broker rejects order-2 with an error that clients do not retry, as after a change of ACLs. A second attempt would succeed.")
+// reaction tells the learner what send does about errors.
+func refuse(ctx context.Context, sc *Scene, reaction string, send func(context.Context, *kgo.Client, *kgo.Record)) {
+	sc.Ask("order-2", "The second request gets an error that clients do not retry, as during a change of ACLs. %s", reaction)
 	rule := sc.Fault("error code=TOPIC_AUTHORIZATION_FAILED api=Produce nth=2 topic=" + sc.Topic)
 	producer := sc.Producer("producer")
 	for i := range 3 {
