@@ -2,6 +2,7 @@ package pages
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -94,19 +95,35 @@ func TestTheFrameOfThirtyTopics(t *testing.T) {
 	tb.quiet(t)
 }
 
-// A group is called up to date only while no partition of its topic has records after a commit, or without one.
-func TestTheListShowsHowFarAGroupIs(t *testing.T) {
+// The console has one lag for a group, which does not count the markers after its records. The view of logs links to it.
+func TestAGroupHasOneLag(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--topic", "labels:2")
-	client := producer(t, b, "shop", kgo.DefaultProduceTopic("labels"))
-	send(tb.ctx, t, client, "first")
-	printed(t, b, "consume", "labels", "-g", "mailer", "-n", "1")
-	const group = `#index [data-arg=mailer]`
-	tb.untilText(t, group, "up to date")
-	send(tb.ctx, t, client, "second")
-	tb.untilText(t, group, "1 behind")
-	tb.produce(t, client, &kgo.Record{Partition: 1, Value: []byte("third")})
-	tb.untilText(t, group, "partly committed")
+	shop := producer(t, b, "shop", kgo.DefaultProduceTopic("labels"), kgo.TransactionalID("shop"))
+	if err := shop.BeginTransaction(); err != nil {
+		t.Fatal(err)
+	}
+	tb.produce(t, shop, &kgo.Record{Partition: 0, Value: []byte("first")}, &kgo.Record{Partition: 1, Value: []byte("second")})
+	if err := shop.EndTransaction(t.Context(), kgo.TryCommit); err != nil {
+		t.Fatal(err)
+	}
+	mailer := producer(t, b, "mailer", kgo.ConsumerGroup("mailer"), kgo.ConsumeTopics("labels"), kgo.DisableAutoCommit())
+	for range 2 {
+		if err := mailer.CommitRecords(t.Context(), mailer.PollRecords(t.Context(), 1).Records()...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	tb.untilText(t, `#index [data-arg=mailer]`, "1 member")
+	tb.hit(t, `#index [data-arg=mailer]`)
+	tb.untilText(t, `[data-group=mailer]`, "labels-0\t1\t2\nlabels-1\t1\t2")
+	if text := eval[string](t, tb, `document.querySelector('#logs').innerText`); strings.Contains(text, "behind") {
+		t.Errorf("the view of logs has a lag of its own:\n%s", text)
+	}
+	tb.judge(t)
+	tb.keep(t, filepath.Join(pictures(t), "group-in-logs.png"))
+	tb.hit(t, `//a[.="Show its lag"]`)
+	tb.untilText(t, `#nav [aria-label=Groups]`, "up to date")
+	tb.untilText(t, "#middle", "Not counted: 1 offset with a transaction marker")
 }
 
 // The steps of a rebalance are one line until it is opened, in both protocols, and no line shows the id of a member.

@@ -83,11 +83,10 @@ const staleLogs = `(async () => {` + listModules + `
 		const read = { ...log, partition: 1, leader: 2, lso: 1, hw: 1, leo: 1, batches: [{ base: 0, last: 0, checked: true }] }
 		store.snapshot({
 			event: 1, live: true, nodes: [{ id: 1, state }, { id: 2, state: 'up' }], topics: [{ name: 't', partitions: [log, read] }],
-			groups: [{ id: 'g', offsets: [{ topic: 't', partition: 1, committed: 1 }] }],
 		})
 		const view = new View(store, '', null)
 		show(page, [counts(view), index(view), lanes(view, 800)].map(content => h('div', {}, content)))
-		const said = ['.verdict', '[data-partition=t-0] > p', '[data-arg=t] > :last-child', '[data-arg=g] > :last-child']
+		const said = ['.verdict', '[data-partition=t-0] > p', '[data-arg=t] > :last-child']
 		return said.map(selector => page.querySelector(selector).textContent).join('; ')
 	})
 })()`
@@ -113,8 +112,8 @@ func TestWhatThePageDerives(t *testing.T) {
 		{"before a kill, after it, and after a pause", pastStates, []string{"1,2,3 up", "1,-1,3 down", "1,-1,-1 down"}},
 		{"with all coordinators, a paused one, and a missing one", withoutGroups, []string{"No groups yet.", "Not known.", "Not known."}},
 		{"with and without a running leader", staleLogs, []string{
-			"Each acknowledged record is stored once; empty; 1; up to date",
-			"No duplicate among the 1 record checked; its records and offsets are not known; unknown; lag unknown",
+			"Each acknowledged record is stored once; empty; 1",
+			"No duplicate among the 1 record checked; its records and offsets are not known; unknown",
 		}},
 		{"a client id as long as a member id, and one with punctuation", memberNames, []string{
 			"Group g rebalanced: member inventory-consumer-001 joined", `Group g rebalanced: member host:1, "x" joined`,

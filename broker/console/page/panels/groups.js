@@ -1,6 +1,7 @@
-// Consumer groups: their members' assignments, their committed offsets and their lag.
+// Consumer groups: their members' assignments and their committed offsets. Their lag is in the view of records.
 import { h } from '../dom.js'
 import { command, reach } from '../reach.js'
+import { href } from '../records/address.js'
 import { as, partitionName, short, waits } from '../words.js'
 import { longestUser } from './lanes.js'
 import { table } from './shares.js'
@@ -19,10 +20,17 @@ export function groups(view, chosen) {
     waits(g).slice(0, maxWaits).map(sentence => h('p', { class: 'note waits' }, sentence)),
     g.offsets.length > 0 && g.type === 'share' && table(view, g),
     g.offsets.length > 0 && g.type !== 'share' && h('table', {},
-      h('thead', {}, h('tr', {}, ...['Partition', 'Committed', 'Lag'].map(t => h('th', { scope: 'col' }, t)))),
+      h('thead', {}, h('tr', {}, ...['Partition', 'Committed', 'End offset'].map(t => h('th', { scope: 'col' }, t)))),
       h('tbody', {}, g.offsets.map(o => h('tr', { 'data-key': partitionName(o) },
         h('td', {}, partitionName(o)), h('td', { class: 'number' }, o.committed),
-        h('td', { class: o.lag > 0 ? 'number note' : 'number' }, o.lag < 0 ? '–' : o.lag)))))))
+        h('td', { class: 'number' }, endOf(view, o)))))),
+    g.id && g.offsets.length > 0 && !view.store.live.saved && h('p', {}, h('a', { href: href({ group: g.id }) }, 'Show its lag'))))
+}
+
+// endOf returns the high watermark of an offset's partition, or a dash if that is not known.
+function endOf(view, { topic, partition }) {
+  const p = view.state.topics.find(t => t.name === topic)?.partitions.find(p => p.partition === partition)
+  return p?.hw >= 0 && view.isLed(p) ? p.hw : '–'
 }
 
 const kindOf = g => g.type === 'share' ? 'share group, ' : ''

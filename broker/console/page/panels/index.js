@@ -4,7 +4,7 @@ import { isInternal, makerOf } from '../demotopics.js'
 import { h } from '../dom.js'
 import { View } from '../view.js'
 import { storedIn } from '../totals.js'
-import { partitionName, plural } from '../words.js'
+import { plural } from '../words.js'
 /** @import { Group, State, Topic } from '../types.js' */
 
 /** @typedef {{ text: string, tone: 'soft' | 'note' | 'bad', title?: string }} Brief the state of a name, and its color */
@@ -79,7 +79,7 @@ function groups(view, wanted) {
   /** @type {Group[]} */
   const all = view.state.groups
   const shown = all.filter(g => g.id.toLowerCase().includes(wanted))
-  const item = (/** @type {Group} */ g) => row('group', g.id, g.id || '(no name)', false, briefOfGroup(view, g))
+  const item = (/** @type {Group} */ g) => row('group', g.id, g.id || '(no name)', false, briefOfGroup(g))
   const none = view.isUnread('__consumer_offsets') ? 'Not known.' : 'No groups yet.'
   return section('Groups', all.length, all.length ? h('ul', {}, shown.map(item)) : h('p', { class: 'soft' }, none))
 }
@@ -174,25 +174,11 @@ const mayBeCut = ({ warnings, topics }, { name, internal }) =>
   (internal || !topics.some(t => !t.internal && t.name > name && t.partitions.length > 0))
 
 /**
- * briefOfGroup says whether a group is rebalancing, or else how far its committed offsets are behind the ends of their logs.
- * @param {View} view
+ * briefOfGroup says whether a group is rebalancing, or else how many members it has. Only the view of records has its lag.
  * @param {Group} group
  * @returns {Brief}
  */
-function briefOfGroup(view, group) {
-  /** @type {State} */
-  const state = view.state
-  if (/Rebalance$|^Reconciling$|^Assigning$/.test(group.state)) return { text: 'rebalancing', tone: 'note' }
-  if (group.offsets.length === 0) return { text: 'no commits', tone: 'soft' }
-  const read = new Set([...group.offsets, ...group.members.flatMap(m => m.assignment ?? [])].map(o => o.topic))
-  const logs = new Map(state.topics.filter(t => read.has(t.name)).flatMap(t => t.partitions.map(p => [`${t.name}-${p.partition}`, p])))
-  const lags = group.offsets.map(o => (group.type === 'share' ? o.lag : (logs.get(partitionName(o))?.hw ?? -1) - o.committed))
-  if (lags.some(lag => lag < 0) || [...logs.values()].some(p => !view.isLed(p))) return { text: 'lag unknown', tone: 'note' }
-  for (const o of group.offsets) logs.delete(partitionName(o))
-  if ([...logs.values()].some(p => p.hw !== p.start)) {
-    return { text: 'partly committed', tone: 'note', title: 'A partition with records has no committed offset.' }
-  }
-  const lag = sum(lags, n => n)
-  if (lag === 0) return { text: 'up to date', tone: 'soft' }
-  return { text: `≤\u202f${lag.toLocaleString('en-US')} behind`, tone: 'note', title: 'Counted by offsets, which markers have too' }
+function briefOfGroup({ state, members }) {
+  if (/Rebalance$|^Reconciling$|^Assigning$/.test(state)) return { text: 'rebalancing', tone: 'note' }
+  return { text: members.length > 0 ? plural(members.length, 'member') : 'no members', tone: 'soft' }
 }
