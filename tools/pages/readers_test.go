@@ -61,6 +61,15 @@ func TestThePageShowsWhoWaitsForATransactionAndWhoGotItsAbortedRecord(t *testing
 	audit := producer(t, b, "audit-1", kgo.ConsumerGroup("audit"), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	tb := open(t, browser, b.Console+"/#view=records&group=audit", looks[2])
 	tb.untilText(t, "[data-key=status]", "transaction pay, which times out")
+	tb = open(t, browser, b.Console+"/#view=records&topic=orders&record=orders:0@1", looks[2])
+	tb.untilText(t, `[data-history=groups] [data-key=":audit"]`, "has not been sent it yet")
+	tb.untilText(t, "[data-history=groups]", "cannot read it yet: a transaction of pay is open")
+	tb.untilText(t, ".points", "wait for an open transaction")
+	if said := eval[[]string](t, tb, `document.body.innerText.match(/not (been )?sent.*|cannot read it yet/gi)`); len(said) != 2 {
+		t.Errorf("the record behind the transaction has %q, want the reason and the group once each", said)
+	}
+	tb.keep(t, filepath.Join(pictures(t), "readers-held.png"))
+	tb = open(t, browser, b.Console+"/#view=records&group=audit", looks[2])
 	must(shop.EndTransaction(t.Context(), kgo.TryAbort))
 	for _, c := range []*kgo.Client{mail, audit} {
 		must(c.CommitRecords(t.Context(), c.PollFetches(t.Context()).Records()...))

@@ -44,6 +44,7 @@ type recordOutcome struct {
 	State string `json:"state"` // "none", "open", "committed", "aborted", or "ended" if the outcome is not known
 	Text  string `json:"text"`
 	Do    string `json:"do,omitempty"`
+	Held  bool   `json:"held,omitempty"` // an open transaction keeps read_committed consumers from the record, which is not aborted
 }
 
 // RecordHistories returns the function for console.Config.History, which builds the RecordHistory of one record, or
@@ -137,7 +138,8 @@ func (h *historian) outcome() recordOutcome {
 	n := h.part()
 	n.readers()
 	answer := n.answer()
-	return recordOutcome{h.stateOf(h.b), answer.Text, answer.Do}
+	state := h.stateOf(h.b)
+	return recordOutcome{state, answer.Text, answer.Do, h.offset >= h.LastStable && h.offset < h.HighWatermark && state != "aborted"}
 }
 
 // stateOf returns the state of a batch's transaction, as in a recordOutcome: "none", "open", "committed", "aborted", or

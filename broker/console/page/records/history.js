@@ -110,11 +110,16 @@ function describe(record, { history, error, copies, overview, sameKey }) {
       section('groups', 'Who has read it', describeReaders(history, overview)),
       !repeated && copies && duplicates(record, copies),
       writer(history.writer),
-      section('transaction', 'Transaction', h('p', {}, history.transaction.state === 'none' && 'It is not part of a transaction. ',
-        history.transaction.text), advice(history.transaction.do)),
+      transaction(history.transaction),
     ],
     section('key', 'The same key in all topics', sameKeys(record, sameKey)),
   ]
+}
+
+// transaction returns the section about the record's transaction. If readers wait for one, their section has that text.
+function transaction({ state, held, text, do: remedy }) {
+  const own = state === 'none' ? 'It is not part of a transaction. ' : held && `Its transaction is ${state}.`
+  return section('transaction', 'Transaction', h('p', {}, own, !held && text), !held && advice(remedy))
 }
 
 function duplicates(record, copies) {

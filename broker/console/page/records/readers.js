@@ -84,22 +84,24 @@ function deliveryOf(group, sent) {
  * @returns {{key: string, text: Array}[]}
  */
 export function readerPoints(history) {
-  const all = readersOf(history)
+  const { held } = history.transaction, all = readersOf(history).filter(r => !held || r.sent?.state !== 'not-yet')
   const points = all.slice(0, maxPoints).map(r => {
     const [style, words] = verdictOf(r)
     const idle = r.group && waits(r.group) && r.sent?.state !== 'never' && h('span', { class: 'soft' }, ': no consumer runs')
     return { key: r.key, text: [h('u', {}, r.name), ' ', h('span', { class: style }, words), idle] }
   })
+  if (held) points.unshift({ key: 'held', text: [h('u', { class: 'note' }, 'read_committed consumers wait for an open transaction')] })
   return all.length > maxPoints ? [...points, { key: 'more', text: [h('u', {}, counted(all.length - maxPoints, 'more reader'))] }] : points
 }
 
 /** @param {{key: string, name: string, group?: object, sent?: object, transaction: string}} reader */
 function line(reader) {
-  const { key, name, group, sent } = reader, [style, words] = verdictOf(reader)
+  const { key, name, group, sent } = reader, [style, words] = verdictOf(reader), repeatsVerdict = sent?.state === 'not-yet'
   return h('li', { 'data-key': key },
     h('p', {}, group ? h('a', { class: 'verdict-word', href: href({ group: name }) }, name) : h('b', {}, name), ' ',
       h('span', { class: `${style} verdict-word` }, words)),
-    sent && h('p', {}, sent.text), group && h('p', { class: 'soft' }, group.text), advice(sent?.aborted ? sent.do : group?.do ?? sent?.do))
+    sent && !repeatsVerdict && h('p', {}, sent.text), group && h('p', { class: 'soft' }, group.text),
+    advice(sent?.aborted ? sent.do : group?.do ?? sent?.do))
 }
 
 /**
@@ -112,6 +114,7 @@ export function describeReaders(history, overview) {
   const all = readersOf(history), listed = new Set(all.map(r => r.key))
   const others = overview?.groups.filter(g => !listed.has(`:${g.name}`)).map(g => g.name) ?? []
   return [
+    history.transaction.held && [h('p', { class: 'note' }, history.transaction.text), advice(history.transaction.do)],
     all.length > 0 && h('ul', {}, all.slice(0, maxReaders).map(line)),
     all.length > maxReaders && h('p', { class: 'note' }, `${counted(all.length - maxReaders, 'more reader')} not shown.`),
     history.sent?.text && h('p', { class: history.sent.complete ? '' : 'note' }, history.sent.text),
