@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // choose sets the form field with the given element id to value and fires an input event, as a user's edit does.
@@ -85,7 +86,7 @@ var lessons = []struct {
 		l.shows(l.T, "#lanes", "lesson-partitions-2")
 		before := eval[string](l.T, l.tab, place)
 		l.press("Send")
-		l.hint("Your record has no key")
+		l.hint("Your last record has no key")
 		if after := eval[string](l.T, l.tab, place); after != before {
 			l.Errorf("the response has moved the button Send from %s to %s", before, after)
 		}
@@ -117,19 +118,21 @@ var lessons = []struct {
 	}},
 	{"acks", func(l learner) {
 		l.press("Send")
-		l.hint("Nothing was lost")
+		l.hint("Your last request was not lost")
 		l.lose("Lose it")
 		l.press("Send")
-		l.hint("Choose acks 0")
+		l.hint("choose acks 0")
 		l.choose("send-idempotent", false)
 		l.until(l.T, soon, "acks=0", `document.querySelector('#send-acks').options.length === 3`)
 		l.choose("send-acks", "0")
 		l.lose("Lose it")
 		l.press("Send")
 		l.steps(1)
+		l.until(l.T, lessonTime, "the name of the lost record",
+			`/^Produce order-\d+/.test([...document.querySelectorAll('#wire .exchange')].at(-1).querySelector('text').textContent)`)
 		l.choose("send-acks", "all")
 		l.press("Send")
-		l.hint("This request was not lost")
+		l.hint("Your last request was not lost")
 		l.lose("Lose it")
 		l.press("Send")
 	}},
@@ -165,13 +168,13 @@ var lessons = []struct {
 		await[int](l.T, l.tab, `(async () => { `+inServer+` await ask('POST', 'api/faults', { rule: 'delay for=1s api=EndTxn' }); return 0 })()`)
 		l.choose("send-transaction", "commit")
 		l.press("Send")
-		l.hint("This transaction has ended already")
+		l.hint("Your transaction has ended")
 		l.choose("send-transaction", "open")
 		l.choose("send-partition", "0")
 		l.press("Send")
 		l.steps(1)
 		l.press("Send")
-		l.hint("Choose the other one")
+		l.hint("Choose Partition 1")
 		l.choose("send-partition", "1")
 		l.press("Send")
 		l.steps(2)
@@ -179,13 +182,13 @@ var lessons = []struct {
 	}},
 	{"read_committed", func(l learner) {
 		l.press("Send")
-		l.hint("No transaction is open")
+		l.hint("is in no transaction")
 		l.choose("send-transaction", "open")
 		l.press("Send")
 		l.steps(1)
 		l.choose("read-isolation", "read_uncommitted")
 		l.press("Read")
-		l.hint("Choose read_committed")
+		l.hint("choose read_committed")
 		l.press("Stop")
 		l.choose("read-isolation", "read_committed")
 		l.press("Read")
@@ -194,10 +197,13 @@ var lessons = []struct {
 		l.press("Stop")
 		l.choose("read-isolation", "read_uncommitted")
 		l.press("Read", "Commit")
-		l.hint("no read_committed consumer is running")
+		l.hint("Your consumer uses read_uncommitted")
 		l.press("Stop")
 		l.choose("read-isolation", "read_committed")
 		l.press("Read")
+		l.steps(3)
+		l.press("Start a consumer")
+		l.shows(l.T, "#lanes", "committed offset 2", "end offset 3: lag 3 − 2 = 1")
 	}},
 	{"guarantees", func(l learner) {
 		l.press("Send", "Start", "Crash")
@@ -262,6 +268,7 @@ func TestEachLessonTurnsGreen(t *testing.T) {
 			tb := open(t, browser, b.HTTP+"/#lesson="+lesson.id, looks[2])
 			tb.do(t, chromedp.EmulateViewport(1366, 768))
 			l := learner{t, tb}
+			tb.until(t, patience, "its form", `document.querySelector('[data-do="send"]').checkVisibility()`)
 			tb.until(t, patience, "the lesson and its log", fmt.Sprintf(`document.querySelector('[data-lesson=%q]:not([data-done])') && document.querySelector('#lanes [data-partition^="lesson-"]')`, lesson.id))
 			l.steps(0)
 			tb.judge(t)
@@ -282,9 +289,12 @@ func TestEachLessonTurnsGreen(t *testing.T) {
 			tb.quiet(t)
 			if slices.Contains(marked, lesson.id) {
 				tb.agrees(t)
-				tb.do(t, chromedp.Reload())
-				tb.until(t, patience, "the numbers after a reload", drawn+`.length > 0`)
-				tb.agrees(t)
+			}
+			if lesson.id == "read_committed" {
+				described := printed(t, b, "group", "describe", "lesson-read_committed")
+				if !regexp.MustCompile(`lesson-read_committed +0 +2 +3 +1 `).MatchString(described) {
+					t.Errorf("the lesson shows a lag of 1, and group describe has:\n%s", described)
+				}
 			}
 		})
 	}
@@ -365,6 +375,7 @@ func TestANewVisitorIsInvited(t *testing.T) {
 	tb.untilView(t, "start") // the topics of demos and lessons are not the user's
 	tb.do(t, chromedp.Navigate(eval[string](t, tb, `location.origin + '/#lesson=failures'`)), chromedp.Reload())
 	tb.until(t, lessonTime, "what the lesson needs", `document.querySelector('.lacks')?.innerText.includes('oncelog dev --brokers 3 --faults')`)
+	tb.untilText(t, ".lacks", "Stop this broker first")
 	tb.judge(t)
 }
 
@@ -392,6 +403,29 @@ func TestLessonsLeaveNoTopics(t *testing.T) {
 	tb.click(t, `[data-do="clean"]`)
 	tb.until(t, lessonTime, "people's own topic alone", topics+` === 'orders-0' && !document.querySelector('[data-do="clean"]')`)
 	tb.quiet(t)
+}
+
+// A lesson begins with empty logs each time, and leaves a topic of the user's alone that has its name.
+func TestALessonTakesAFreeTopic(t *testing.T) {
+	t.Parallel()
+	const own = "lesson-guarantees"
+	b := dev(t, "--topic", own+":1", "--topic", own+"-run2-results:1")
+	store(t, b, &kgo.Record{Topic: own, Value: []byte("mine")})
+	l := learner{t, open(t, browse(t), b.HTTP+"/#lesson=guarantees", looks[2])}
+	for _, run := range []string{"-run3", "-run4"} {
+		l.shows(t, `[data-partition="`+own+run+`-0"]`, "empty")
+		l.press("Send")
+		l.crashAfter("Start", "Commit")
+		l.steps(1)
+		l.keep(t, filepath.Join(pictures(t), "lesson-again.png"))
+		l.do(t, chromedp.Reload())
+	}
+	for topic, want := range map[string]string{own: own + "-0 0  mine", own + "-run2-results": ""} {
+		if got := strings.TrimSpace(printed(t, b, "consume", topic, "--exit-at-end")); got != want {
+			t.Errorf("%s has %q, want %q", topic, got, want)
+		}
+	}
+	l.quiet(t)
 }
 
 // All lessons of the course can be completed in the playground (three brokers that run inside the browser tab), and the

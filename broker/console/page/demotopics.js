@@ -9,18 +9,24 @@ export function demoOf(name) {
   return demo ? { run: `${demo} ${run}`, scene: Number(scene), part: part ?? '' } : null
 }
 
-// topicOf returns the name of a lesson's topic, which is also the group of its consumers.
-export const topicOf = lesson => `lesson-${lesson.id}`
+// topicOf returns the name of the topic of a lesson's nth run, which is also the group of its consumers.
+export const topicOf = (lesson, n = 1) => `lesson-${lesson.id}${n > 1 ? `-run${n}` : ''}`
 
 // resultsOf returns the name of the topic to which a lesson's consumer writes its results.
 export const resultsOf = topic => `${topic}-results`
 
-export const lessonOf = name => lessons.find(l => topicOf(l) === name || l.processor && resultsOf(topicOf(l)) === name) ?? null
+const taught = /^(lesson-([a-z_]+)(?:-run\d+)?)(-results)?$/
 
-// makerOf returns the demo run or the lesson that created a name, or '' for a name that the user chose.
+// lessonOf returns the lesson whose topics have such a name, or null.
+export function lessonOf(name) {
+  const [, , id, results] = taught.exec(name ?? '') ?? []
+  return lessons.find(l => l.id === id && (l.processor || !results)) ?? null
+}
+
+// makerOf returns the run of the demo or lesson that created a name, or '' for a name that the user chose.
 export function makerOf(name) {
   if (makers.size > 5000) makers.clear()
-  if (!makers.has(name)) makers.set(name, demoOf(name)?.run ?? (lessonOf(name) ? topicOf(lessonOf(name)) : ''))
+  if (!makers.has(name)) makers.set(name, demoOf(name)?.run ?? (lessonOf(name) ? taught.exec(name)[1] : ''))
   return makers.get(name)
 }
 

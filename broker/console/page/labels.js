@@ -41,11 +41,12 @@ function subjectOf(view, x) {
   return words.filter(Boolean).map(word => ` ${word}`).join('')
 }
 
-// recordOf returns the name of a request's batch. If the batch never reached a log, the name comes from the demo that sent it.
+// recordOf returns the name of a request's batch. If the batch never reached a log, the name comes from the demo or the
+// lesson that sent it.
 function recordOf(view, x) {
   if (apiName(x.api) !== 'Produce') return ''
   const { offset, leader_epoch, pid, epoch, seq } = x.batch
   const same = b => pid >= 0 ? b.pid === pid && b.epoch === epoch && b.seq === seq : b.base === offset && b.leader_epoch === leader_epoch
   const batch = view.partitions().find(p => p.name === partitionName(x.batch))?.batches.find(same)
-  return batch?.records ? nameOf(batch) : view.run?.sentBy(x.client, x.at) ?? ''
+  return batch?.records ? nameOf(batch) : view.run?.sentBy(x.client, x.at) ?? view.scene?.sentIn?.(x) ?? ''
 }

@@ -55,7 +55,7 @@ function draw() {
   if (run) store.seekTime(run.moment)
   const view = new View(store, page.topic, page.chosen)
   if (!run) view.scene = course.sceneOf(view)
-  course.arrange(document.body, page)
+  course.arrange(document.body, page, store)
   const covered = player.drawStage(page, store)
   if (showsStart()) show(byId('start'), start(store, page.demos))
   else if (!covered) drawPanels(view)

@@ -14,9 +14,11 @@ export const start = (name, asked, store) =>
 
 export const actions = {
   consume(topic, _, store) { start('consumer', { topic, group: topic }, store) },
+  consumeCommitted(topic, _, store) { start('consumer', { topic, group: topic, isolation: 'read_committed' }, store) },
   stopConsumer(name) {
     const [one] = running.splice(running.findIndex(c => c.client === name), 1)
     one.source.close()
+    for (const other of running) other.outlived = true
   },
 }
 
@@ -32,13 +34,15 @@ document.addEventListener('visibilitychange', () => { if (document.hidden) stopA
 export const button = (act, arg, text, more) =>
   h('button', { type: 'button', 'data-do': act, 'data-arg': arg, 'data-key': text, ...more }, text)
 
-export function consumers(view, topic) {
+// consumers draws the members of the topic's group, and the button that starts one with the given isolation level.
+export function consumers(view, topic, isolation) {
+  const act = isolation === 'read_committed' ? 'consumeCommitted' : 'consume'
   const members = view.state.groups.find(g => g.id === topic)?.members ?? []
   return h('div', { class: 'consumers', role: 'group', 'aria-label': 'Consumers' },
     running.map(c => h('div', { 'data-key': c.client, 'data-consumer': c.client },
       h('b', {}, c.client), ' ', has(members.find(m => m.client === c.client), c), h('button', { type: 'button', 'data-do': 'stopConsumer', 'data-arg': c.client }, 'Stop'),
       c.count > 0 && h('p', { class: 'soft' }, `got ${plural(c.count, 'record')}, the last one: `, h('b', {}, c.records.at(-1).value)))),
-    h('button', { type: 'button', class: 'main', 'data-key': 'start', 'data-do': 'consume', 'data-arg': topic, 'aria-disabled': running.length >= most }, running.length ? 'Start another consumer' : 'Start a consumer'))
+    h('button', { type: 'button', class: 'main', 'data-key': 'start', 'data-do': act, 'data-arg': topic, 'aria-disabled': running.length >= most }, running.length ? 'Start another consumer' : 'Start a consumer'))
 }
 
 function has(member, c) {

@@ -1,25 +1,30 @@
-// The course: short lessons, each with a task on this page's brokers. Each lesson has its own topic, and the page shows that topic's
-// logs and the panels that the lesson needs.
-import { lessonOf, resultsOf, topicOf } from '../demotopics.js'
+// The course: short lessons, each with a task on this page's brokers. Each run of a lesson has a new topic, and the page shows that
+// topic's logs and the panels that the lesson needs.
+import { lessonOf, makerOf } from '../demotopics.js'
 import { h } from '../dom.js'
 import { commandOf, exercises, setup } from '../exercises.js'
-import { factsOf, fateOf } from '../facts.js'
+import { factsOf, failedOf, fateOf, senderOf } from '../facts.js'
+import { beforeLesson } from '../hints.js'
 import { keep, kept } from '../kept.js'
 import { lessons } from '../lessons.js'
+import { createTopics, freeTopic } from '../lessontopics.js'
 import { remember } from '../link.js'
 import { inTab, program, reach } from '../reach.js'
 import { ask } from '../server.js'
-import { plural } from '../words.js'
-import { actions as consuming, consumers, stopAll } from './consumers.js'
-import { actions as processing, crashes, processor } from './processor.js'
-import { answers, forget, reading } from './sending.js'
-import { actions as working, workers } from './workers.js'
+import { plural, short } from '../words.js'
+import { actions as consuming, consumers, running, stopAll } from './consumers.js'
+import { actions as processing, crashes, holding, processor } from './processor.js'
+import { answers, choices, forget, reading } from './sending.js'
+import { actions as working, activities, workers } from './workers.js'
 
 const ending = { id: 'repair', name: 'Repair three programs', shows: [] } // follows the lessons, and needs no broker
 const pages = [...lessons, ending]
 
+const longestName = 18 // characters of a record on an arrow
+
 const progress = kept()
-let current = null // the open lesson, its number of completed steps, and the feedback for the last one
+// current has the open lesson, its topic once that exists, its number of completed steps, and the feedback for the last one.
+let current = null
 let unread = null // true until the title of a new lesson has the focus; null before the first lesson
 
 export const actions = {
@@ -28,31 +33,49 @@ export const actions = {
   ...processing,
   // clean deletes the topics of demos and lessons, except that of the open lesson.
   clean(_, page, store) {
-    const left = store.live.topics.filter(t => lessonOf(t.name) && lessonOf(t.name) !== current?.lesson)
+    const left = store.live.topics.filter(t => lessonOf(t.name) && makerOf(t.name) !== current?.topic)
     return ask('DELETE', `api/demos/topics?${new URLSearchParams(left.map(t => ['lesson', t.name.replace('lesson-', '')]))}`)
   },
 }
 
 // open starts the lesson that the page's address names, or closes the open one.
-export async function open(page, store) {
+export function open(page, store) {
   stopAll()
   const lesson = page.lesson && (pages.find(l => l.id === page.lesson) ?? next())
-  if (unread === null) store.onChange(() => { if (unread) unread = !focused() })
+  if (unread === null) store.onChange(() => {
+    if (unread) unread = !focused()
+    prepare(page, store)
+  })
   unread = Boolean(lesson)
-  current = lesson ? { lesson, since: store.live.event, step: 0, said: '' } : null
+  current = lesson ? { lesson, topic: '', isCreating: false, error: '', step: 0, said: '' } : null
   if (!lesson) return
   forget()
   crashes.length = 0
   if (page.lesson !== lesson.id) remember('lesson', lesson.id) // #lesson=next depends on the user's progress
-  page.topic = topicOf(lesson)
+  page.topic = freeTopic(lesson, store)
   page.chosen = null
   store.seek(null)
   scrollTo(0, 0)
   document.querySelector('#sending form')?.reset()
-  if (lesson === ending || lack(lesson, store.live)) return
-  if (lesson.processor) await ask('POST', 'api/topics', { topic: resultsOf(topicOf(lesson)), partitions: 1 })
-  await ask('POST', 'api/topics', { topic: topicOf(lesson), partitions: lesson.partitions })
 }
+
+// prepare creates the topics of the open lesson, as soon as the page knows that all brokers are up.
+async function prepare(page, store) {
+  const run = current
+  if (!run || run.isCreating || run.lesson === ending || !store.fresh) return
+  if (lack(run.lesson, store.live) || failedOf(store.live).length > 0) return
+  run.isCreating = true
+  try {
+    run.topic = await createTopics(run.lesson, store)
+    if (run === current) page.topic = run.topic
+  } catch (error) {
+    run.error = `The lesson cannot begin: ${error.message}. Reload the page to try again.`
+  }
+  store.changed()
+}
+
+// reached returns the open lesson, with the properties that its steps have added so far.
+const reached = ({ lesson, step } = current) => Object.assign({}, lesson, ...lesson.steps?.slice(0, step + 1).map(s => s.adds) ?? [])
 
 // focused moves the focus to the lesson's title, for keyboards and screen readers. It returns false if that is not drawn yet.
 function focused() {
@@ -64,17 +87,29 @@ function focused() {
 const next = () => lessons.find(l => !progress.done.includes(l.id)) ?? lessons[0]
 
 // arrange sets the classes and attributes of body that select the panels of a lesson.
-export function arrange(body, page) {
+export function arrange(body, page, store) {
   body.classList.toggle('taught', Boolean(current) && !page.running)
   body.classList.toggle('alone', Boolean(current) && page.only)
-  body.dataset.shows = current?.lesson.shows.join(' ') ?? ''
+  body.dataset.shows = current ? panelsOf(current, store).join(' ') : ''
+}
+
+// panelsOf returns the panels of a run. Nothing can be sent before its topic exists. The card of a broker can end its failure.
+function panelsOf({ lesson, topic }, store) {
+  if (lesson === ending) return []
+  return [...topic ? lesson.shows : ['nothing'], ...failedOf(store.live).length > 0 ? ['cluster'] : []]
 }
 
 // sceneOf returns what the logs and requests of the open lesson show, or null without a lesson.
 export function sceneOf(view) {
-  if (!current || view.topic !== topicOf(current.lesson)) return null
-  const { about = {} } = current.lesson, { topic } = view
-  return { topic, about: { ...about, group: about.group && topic }, crashes, noteOn: (p, b) => p.topic === topic ? noteOn(view, b) : null }
+  if (!current?.topic || view.topic !== current.topic) return null
+  const { about = {} } = reached(), { topic } = view
+  return {
+    topic, about: { ...about, group: about.group && topic }, crashes, noteOn: (p, b) => p.topic === topic ? noteOn(view, b) : null,
+    sentIn(x) {
+      const send = senderOf(answers, x)
+      return short(send?.key || send?.sent?.records[0]?.value || '', longestName)
+    },
+  }
 }
 
 // noteOn returns the note above a record that a crash has lost or repeated, or null.
@@ -88,9 +123,8 @@ export function draw(view, page) {
   if (!current) return null
   if (current.lesson === ending) return repairs(view, page)
   const { lesson } = current, lacks = lack(lesson, view.store.live), number = lessons.indexOf(lesson) + 1
-  const facts = !lacks && view.topic === topicOf(lesson) && view.partitions().length > 0
-    ? factsOf(view, current.since, answers, reading(), crashes) : null
-  if (facts) current = advance(current, facts)
+  const facts = sceneOf(view) && view.partitions().some(p => p.topic === view.topic) ? factsOf(view, knownTo(page, view)) : null
+  if (facts) advance(facts, view.store)
   const done = current.step === lesson.steps.length
   if (done) note(lesson)
   return h('div', { class: 'lesson', 'data-key': lesson.id, 'data-lesson': lesson.id, 'data-done': done },
@@ -99,7 +133,7 @@ export function draw(view, page) {
     h('p', { class: 'text' }, marked(lesson.text)),
     lacks ? h('div', { class: 'lacks' }, lacks) : [
       h('ol', { class: 'todo' }, lesson.steps.map((s, i) => step(s, i))),
-      h('div', { class: 'feedback', role: 'status' }, feedback(lesson, facts, done)),
+      h('div', { class: 'feedback', role: 'status' }, feedback(lesson, !done && hintOf(facts, view, page), done)),
       done && lesson.limits && h('details', { class: 'limits' }, h('summary', {}, 'Versions and limits'), marked(lesson.limits)),
     ],
     h('div', { class: 'onward' }, onward(lesson, page, done)))
@@ -107,9 +141,9 @@ export function draw(view, page) {
 
 // clients draws the consumers that the user controls in the open lesson, if it has any.
 export function clients(view) {
-  if (!current || lack(current.lesson, view.store.live)) return null
-  const { lesson } = current, topic = topicOf(lesson)
-  if (lesson.consumers) return [h('h2', {}, 'Consumers'), consumers(view, topic)]
+  if (!current?.topic) return null
+  const lesson = reached(), { topic } = current
+  if (lesson.consumers) return [h('h2', {}, 'Consumers'), consumers(view, topic, lesson.consumers)]
   if (lesson.workers) return [h('h2', {}, 'Workers'), workers(view, topic)]
   return lesson.processor && [h('h2', {}, 'Consumer'), processor(topic)]
 }
@@ -130,12 +164,19 @@ function repairs(view, page) {
     h('div', { class: 'onward' }, onward(ending, page, false)))
 }
 
-// advance returns the lesson's state after all steps that the facts show as done.
-function advance(from, facts) {
-  const { steps } = from.lesson
-  let { step, said } = from
-  while (step < steps.length && steps[step].done(facts)) said = steps[step++].then(facts)
-  return { ...from, step, said }
+// knownTo returns what only the page knows about the open lesson, for factsOf.
+const knownTo = (page, view) => ({
+  form: choices(), rules: page.rules, answers, reader: reading(), consumers: running, held: holding(), crashes,
+  workers: current.lesson.workers ? activities(view, view.topic) : [],
+})
+
+// advance completes all steps that the facts show as done.
+function advance(facts, store) {
+  const { steps } = current.lesson
+  while (current.step < steps.length && steps[current.step].done(facts)) {
+    current.said = steps[current.step++].then(facts)
+    store.changed() // the next step may add to the panels that are already drawn
+  }
 }
 
 function note(lesson) {
@@ -150,8 +191,14 @@ function step(s, i) {
     h('span', { class: 'tick', 'aria-hidden': 'true' }, state === 'done' ? '✓' : i + 1), h('span', {}, marked(s.do), state === 'done' && h('span', { class: 'unseen' }, ' Done.')))
 }
 
-function feedback(lesson, facts, done) {
-  const hint = !done && facts && lesson.steps[current.step].hint?.(facts)
+// hintOf returns the hint for the present step, if there is one. A step is not judged while an action is under way.
+function hintOf(facts, view, page) {
+  const { lesson, step, error } = current
+  if (!facts) return error || !current.topic && beforeLesson(failedOf(view.store.live, page.rules))
+  return lesson.hint?.(facts) || !facts.isBusy && lesson.steps[step].hint?.(facts)
+}
+
+function feedback(lesson, hint, done) {
   return [
     current.said && !hint && h('p', { class: 'good', 'data-key': 'said' }, '✓ ', marked(current.said)),
     hint && h('p', { class: 'hint', 'data-key': 'hint' }, marked(hint)),
@@ -190,7 +237,7 @@ function lack(lesson, state) {
   if (state.records && (!faults || state.faults) && state.nodes.length >= brokers) return null
   const what = state.nodes.length < brokers ? plural(brokers, 'broker') : faults ? 'faults' : 'a broker that the console can write to'
   if (reach({ live: state }) === 'tab') return h('p', {}, `This lesson needs ${what}. `, inTab(brokers))
-  return [h('p', {}, `This lesson needs ${what}. Run this in a terminal, and open the console again:`),
+  return [h('p', {}, `This lesson needs ${what}. Stop this broker first, with Ctrl-C. Then run this, and reload the page:`),
     h('p', {}, h('code', {}, `${program({ live: state })} dev --brokers 3 --faults`))]
 }
 

@@ -36,7 +36,7 @@ export function faults(view, page) {
     h('p', { class: 'soft' }, 'To inject faults here, start the broker with ', h('code', {}, `${program(store)} dev --faults`), '.'),
   ]
   const step = rules.find(isStep)
-  const due = rules.filter(r => !isStep(r) && (r.lasting > 0 ? !ofBroker.test(r.rule) : !spent(r)))
+  const due = rules.filter(r => !isStep(r) && !isOfOtherLesson(view, r) && (r.lasting > 0 ? !ofBroker.test(r.rule) : !spent(r)))
   return [
     h('div', { class: 'split', 'data-key': 'title' }, h('h2', {}, 'Faults'), more(page, 'faults')),
     buttons(view.topic).map((group, i) => h('fieldset', { 'data-key': group.title, class: i > 0 ? rare : 'common' },
@@ -65,6 +65,9 @@ function sentence(r) {
   const does = r.does[0].toUpperCase() + r.does.slice(1)
   return `${does}${r.lasting ? ' (active)' : r.hits ? ` (${plural(r.hits, 'time')} so far)` : ''}`
 }
+
+// isOfOtherLesson reports whether a lesson is open, and a rule is for the topic of an earlier one.
+const isOfOtherLesson = (view, r) => Boolean(view.scene) && view.isOld(/ topic=(\S+)/.exec(r.rule)?.[1])
 
 const isStep = r => r.rule.startsWith('hold ')
 

@@ -16,7 +16,15 @@ export function marksOf(view, p, scene) {
       title: 'a majority of the replicas has all records before it',
     },
     ...scene?.about.group ? commitsOf(view, p, scene) : [],
+    scene?.about.lag && endOf(view, p, scene),
   ].filter(Boolean)
+}
+
+// endOf returns the mark of a partition's end, with the lag of the scene's group as Kafka's tools compute it.
+function endOf(view, p, scene) {
+  const committed = view.store.state.groups.find(g => g.id === scene.about.group)?.offsets.find(o => partitionName(o) === p.name)?.committed
+  const lag = committed >= 0 ? `: lag ${p.hw} − ${committed} = ${p.hw - committed}` : ''
+  return { name: 'end', offset: p.hw, text: `end offset ${p.hw}${lag}`, title: 'Kafka’s tools count offsets, which markers have too' }
 }
 
 // commitsOf returns the marks of the group that reads a partition: its committed offset now, and at the newest crash of a member.

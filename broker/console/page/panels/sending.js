@@ -1,11 +1,11 @@
 // Sends and reads records from the page, through real clients that the server runs.
 import { makerOf } from '../demotopics.js'
 import { h } from '../dom.js'
+import { isOpenOnPage } from '../facts.js'
 import { ask, read } from '../server.js'
 import { partitionName, plural, range } from '../words.js'
 
 const maxAnswers = 3, maxWaiting = 3
-const transaction = 'page' // the page's transactional id
 
 export const answers = [] // the results of sends, newest first
 let reader = null
@@ -15,19 +15,26 @@ export const reading = () => reader
 
 const field = name => document.getElementById(`send-${name}`)
 
+// choices returns the values in the forms that send and read records.
+export const choices = () => ({
+  partition: Number(field('partition')?.value), key: field('key')?.value || null, idempotent: field('idempotent')?.checked,
+  acks: field('acks')?.value, transaction: field('transaction')?.value,
+  isolation: document.getElementById('read-isolation')?.value, from: document.getElementById('read-from')?.value,
+})
+
 export const actions = {
   async send(_, page, store) {
     const value = field('value').value, count = field('count').valueAsNumber, topic = field('topic').value
     if (history.state?.sentTo !== topic) history.replaceState({ sentTo: topic }, '') // for firstTopic after a reload
+    const { partition, key, idempotent, acks, transaction } = choices()
     await post(store, 'api/records', count > 1 ? plural(count, 'record') : 'Record', {
-      topic, partition: Number(field('partition').value), key: field('key').value || null, value, count: Number.isNaN(count) ? 1 : count,
-      idempotent: field('idempotent').checked, acks: field('acks').value, transaction: field('transaction').value,
+      topic, partition, key, value, count: Number.isNaN(count) ? 1 : count, idempotent, acks, transaction,
     })
   },
   async endTransaction(end, page, store) { await post(store, `api/records/${end}`, 'Transaction', {}) },
   read(_, page, store) {
     stop()
-    const asked = { topic: field('topic').value, isolation: document.getElementById('read-isolation').value, from: document.getElementById('read-from').value }
+    const { isolation, from } = choices(), asked = { topic: field('topic').value, isolation, from }
     reader = read(asked, store, 'The server has closed the connection. Press Read to start again.')
   },
   stopReading: stop,
@@ -51,7 +58,7 @@ export function forget() {
 }
 
 async function post(store, path, what, order) {
-  const one = { what, acks: order.acks, topic: order.topic, transaction: order.transaction, after: store.live.event }
+  const one = { what, ...order, after: store.live.event }
   answers.unshift(one)
   answers.length = Math.min(answers.length, maxAnswers + maxWaiting)
   store.changed()
@@ -134,7 +141,7 @@ function firstTopic(view, topics) {
 
 // open draws the buttons that end the page's open transaction.
 function open(state) {
-  const t = state.transactions.find(t => t.id === transaction && t.state === 'Ongoing')
+  const t = state.transactions.find(isOpenOnPage)
   return t && h('p', { class: 'note', 'data-key': 'open' }, 'Your transaction is open: read_committed consumers wait for it. ',
     h('button', { type: 'button', 'data-do': 'endTransaction', 'data-arg': 'commit' }, 'Commit'), ' ',
     h('button', { type: 'button', 'data-do': 'endTransaction', 'data-arg': 'abort' }, 'Abort'))

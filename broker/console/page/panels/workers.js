@@ -42,6 +42,12 @@ export const workers = (view, topic) => h('div', { class: 'consumers', role: 'gr
 // has returns the record that a worker has taken and not yet acknowledged, or null.
 const has = w => w.count > (w.answered ?? 0) ? w.records.at(-1) : null
 
+// activities returns, for each worker that runs, whether it holds a record whose lock lasts, waits for one, or rests.
+export const activities = (view, topic) => running.filter(w => !w.ended).map(w => {
+  if (has(w)) return secondsLeft(view, topic, has(w)) === 0 ? 'rests' : 'holds'
+  return w.waits ? 'waits' : 'rests'
+})
+
 // says describes the state of a worker.
 function says(view, topic, w) {
   const r = has(w), left = r && secondsLeft(view, topic, r)
