@@ -18,6 +18,7 @@ export default [
     rules: { 'max-len': ['error', 140], eqeqeq: 'error', 'no-var': 'error', 'prefer-const': ['error', { destructuring: 'all' }] },
   },
   { files: ['**/site/worker.js'], languageOptions: { globals: { ...globals.worker, Go: 'readonly' } } },
+  { files: ['**/headless.mjs'], languageOptions: { globals: globals.nodeBuiltin } },
   { files: ['**/records/text.js'], rules: { 'no-control-regex': 'off' } }, // it makes control characters visible
   { files: withLongLines.map(name => `broker/console/page/${name}`), rules: { 'max-len': 'off' } },
 ]
