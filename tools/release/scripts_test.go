@@ -207,7 +207,7 @@ func TestReleasedDocsNeedNoClone(t *testing.T) {
 
 // mockNpm keeps the published packages in the file $DIR/published. It refuses to publish one twice, or the one named $REFUSED.
 const mockNpm = `#!/bin/sh
-test "$1" != view || exec grep "^$2 " "$DIR/published"
+test "$1" != cache || exec grep "^$3 " "$DIR/published"
 package=$(basename "$2" .tgz | sed 's/-1/@1/; s|^oncelog-|@oncelog/|')
 test "${package%@*}" != "$REFUSED" && ! grep "^$package " "$DIR/published" && echo "$package $6" >>"$DIR/published"
 `
