@@ -1,11 +1,16 @@
 #!/bin/bash
 # build.sh [VERSION]: builds the container image for amd64 and arm64, from nothing but the static binary, Debian's
-# bash-static and busybox-static, and the folder root. Needs go, docker, and apt-get, which fetches the packages without installing them.
-# On Ubuntu it also needs the package debian-archive-keyring.
+# bash-static and busybox-static, and the folder root. Needs go, docker, and Debian or Ubuntu, whose apt-get fetches the packages without
+# installing them. On Ubuntu it also needs the package debian-archive-keyring.
 # Tags: VERSION-amd64 and VERSION-arm64, which publish.sh joins into one. For this machine's architecture also VERSION, latest, and 8.0.0 for Testcontainers:
 # they take the tag for the version of Confluent's image, and start older ones with ZooKeeper.
 # Environment: BINARIES is a folder with programs that are already built, such as linux-amd64/oncelog.
 set -euo pipefail
+# This comes first, because macOS has bash 3.2, which fails at the next command.
+if ! command -v apt-get >/dev/null || ! command -v dpkg-deb >/dev/null; then
+  echo 'The image can be built only on Debian or Ubuntu, because that needs apt-get and dpkg-deb. Run make image on such a system.' >&2
+  exit 1
+fi
 shopt -s inherit_errexit
 cd "$(dirname "$0")/../.."
 . tools/release/names

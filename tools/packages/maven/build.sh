@@ -5,6 +5,16 @@ set -euo pipefail
 cd "$(dirname "$0")"
 . ./common.sh
 
+# Maven Central's free limit for a month, in bytes. tools/release/README.md has its source.
+limit=80000000
+
+# A build from a clone has one program, and keeps it. A release has six, which would exceed the limit.
+cp -R "$BINARIES/" "$scratch/programs"
+programs=("$scratch"/programs/*/oncelog*)
+test "${#programs[@]}" = 1 || rm -rf "$scratch"/programs/{darwin-amd64,windows-arm64}
+echo "$VERSION" >"$scratch/programs/version" # a program from PATH must have it
+export BINARIES=$scratch/programs
+
 mkdir "$scratch/build"
 cp -r pom.xml junit spring "$scratch/build"
 cd "$scratch/build"
@@ -22,6 +32,11 @@ Copyright 2008 Google Inc.
 Licensed under the Apache License, Version 2.0. The file LICENSE in this directory has its text.
 END
 mvn deploy -DskipTests -Dmaven.install.skip=true -DaltDeploymentRepository="dist::default::file://$DIST"
+size=$(($(find "$DIST" -type f -exec cat {} + | wc -c)))
+if test "$size" -gt "$limit"; then
+  echo "the files for Maven Central have $size bytes, but its free limit is $limit; leave out another program in tools/packages/maven/build.sh" >&2
+  exit 1
+fi
 
 # install ARTIFACT: prints the command that copies an artifact into the user's local repository.
 install() {

@@ -87,6 +87,16 @@ sed -i.old '/kafka.fault/d' boot/src/test/java/unnoticed/BillingTest.java
 
 run plain
 killed mvn surefire:test -f plain -Dtest=Waits
+
+# The jar has no program for this processor, so the documented test needs the one in PATH.
+from_path() { PATH=$1:$PATH mvn surefire:test -f plain -Dtest=orders.BillingTest -DargLine="$quick -Dos.arch=riscv64"; }
+own=$BINARIES/$(go env GOOS)-$(go env GOARCH)
+if [[ $("$own/oncelog" version) == *-snapshot.* ]]; then # make release without a tag gives the programs another version than the packages
+  fails "$own/oncelog has version" from_path "$own"
+else
+  from_path "$own"
+fi
+
 run boot
 run embedded -Dboot.version=$usual
 if test -n "${ALL-}"; then

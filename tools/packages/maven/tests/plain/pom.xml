@@ -50,9 +50,10 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.5.4</version>
         <configuration>
-          <!-- The tests in other packages must fail. Those in this one run them, and check why they fail. -->
+          <!-- The tests in other packages must fail. Those in orders run them, and check why they fail. -->
           <includes>
             <include>orders/*Test.java</include>
+            <include>io/github/oncelog/internal/*Test.java</include>
           </includes>
         </configuration>
       </plugin>

@@ -4,48 +4,60 @@ import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Locale;
+import java.time.Duration;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** The copy of the program {@code oncelog} that all brokers of this JVM start from. */
+/** The program {@code oncelog} that all brokers of this JVM start from. */
 final class Program {
     private static final Pattern COPY = Pattern.compile("oncelog-jvm-(\\d{1,18})-\\d+(\\.exe)?");
-    private static Path copy;
+    private static final String RESOURCES = "/io/github/oncelog/";
+    private static final Duration VERSION_TIMEOUT = Duration.ofSeconds(30); // A virus scanner can delay the first start.
+    private static Path program;
 
     private Program() {}
 
-    /** Returns the path of the program for this platform. The first call copies it out of the jar. */
+    /** Returns the path of the program for this platform. The first call copies it out of the jar, or else finds it in PATH. */
     static synchronized Path path() throws IOException {
-        if (copy == null || !Files.exists(copy)) {
-            copy = unpack();
-            removeOldCopies(copy.getParent().toFile());
+        if (program == null || !Files.exists(program)) {
+            program = locate(Platform.of(System.getProperty("os.name"), System.getProperty("os.arch")));
         }
-        return copy;
+        return program;
     }
 
-    private static Path unpack() throws IOException {
-        String system = System.getProperty("os.name").toLowerCase(Locale.ROOT);
-        String os = system.startsWith("windows") ? "windows" : system.startsWith("mac") ? "darwin" : system;
-        String arch = System.getProperty("os.arch").equals("aarch64") ? "arm64" : "amd64";
-        String suffix = os.equals("windows") ? ".exe" : "";
-        String name = os + "-" + arch + "/oncelog" + suffix;
-        try (InputStream packed = Program.class.getResourceAsStream("/io/github/oncelog/" + name)) {
+    private static Path locate(Platform platform) throws IOException {
+        try (InputStream packed = Program.class.getResourceAsStream(RESOURCES + platform + "/oncelog" + platform.suffix())) {
             if (packed == null) {
-                throw new IOException("oncelog-junit contains no program for this platform: " + name);
+                return new InstalledProgram(platform, jarVersion(), VERSION_TIMEOUT).find(System.getenv("PATH"));
             }
-            Path file = Files.createTempFile("oncelog-jvm-" + ProcessHandle.current().pid() + "-", suffix);
-            file.toFile().deleteOnExit();
-            try (OutputStream out = Files.newOutputStream(file)) {
-                packed.transferTo(out);
-            }
-            if (!file.toFile().setExecutable(true)) {
-                throw new IOException("cannot make " + file + " executable");
-            }
-            return file;
+            Path copy = unpack(packed, platform.suffix());
+            removeOldCopies(copy.getParent().toFile());
+            return copy;
         }
+    }
+
+    private static String jarVersion() throws IOException {
+        try (InputStream version = Program.class.getResourceAsStream(RESOURCES + "version")) {
+            if (version == null) {
+                throw new IOException("the resources of oncelog-junit in " + RESOURCES + " are missing from the class path");
+            }
+            return new String(version.readAllBytes(), StandardCharsets.UTF_8).strip();
+        }
+    }
+
+    private static Path unpack(InputStream packed, String suffix) throws IOException {
+        Path file = Files.createTempFile("oncelog-jvm-" + ProcessHandle.current().pid() + "-", suffix);
+        file.toFile().deleteOnExit();
+        try (OutputStream out = Files.newOutputStream(file)) {
+            packed.transferTo(out);
+        }
+        if (!file.toFile().setExecutable(true)) {
+            throw new IOException("cannot make " + file + " executable");
+        }
+        return file;
     }
 
     /**
