@@ -121,6 +121,20 @@ func TestAFailedStepEndsItsScene(t *testing.T) {
 	}
 }
 
+// A new Kafka rejects InitProducerId until it has created its transaction coordinator.
+func TestASceneWaitsForTheTransactionCoordinator(t *testing.T) {
+	denied := kerr.TransactionalIDAuthorizationFailed
+	for code, want := range map[string]error{"NOT_COORDINATOR": nil, denied.Message: denied} {
+		err := openStage(t).Play(t.Context(), Plan{Name: "a new broker", Play: func(ctx context.Context, sc *Scene) {
+			sc.Fault("error api=InitProducerId times=30 code=" + code)
+			sc.Producer("producer", append(idempotent(), kgo.TransactionalID(sc.Group))...).requestID(ctx)
+		}})
+		if !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", code, err, want)
+		}
+	}
+}
+
 // afterMetadata is a franz-go hook that is called after each Metadata response.
 type afterMetadata func()
 

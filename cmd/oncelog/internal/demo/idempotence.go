@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -65,9 +66,16 @@ func playSendTwice(ctx context.Context, sc *Scene) {
 	sc.Explain("Each call got its own sequence number, so the broker stored both records.")
 }
 
-// requestID returns the client's producer id, and requests one if necessary.
-func (c *Client) requestID(ctx context.Context) int64 {
-	id, _, err := c.ProducerID(ctx)
+// requestID returns the client's producer id, and requests one if necessary. A new Kafka can need longer to create its
+// transaction coordinator than the client's quick retries take.
+func (c *Client) requestID(ctx context.Context) (id int64) {
+	var err error
+	c.scene.must(until(ctx, func() error {
+		if id, _, err = c.ProducerID(ctx); kerr.IsRetriable(err) {
+			return err
+		}
+		return nil
+	}))
 	c.scene.must(err)
 	return id
 }
