@@ -1,12 +1,18 @@
 // Package shell quotes the words of a command that oncelog prints as advice, so that it can be pasted into bash or zsh.
 package shell
 
-import "strings"
+import (
+	"runtime"
+	"strings"
+)
 
 const plainCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.,:@/=-"
 
 // isPlain reports whether word needs no quotes. zsh replaces a word that begins with = by the path of a program.
 func isPlain(word string) bool {
+	if runtime.GOOS == "windows" { // paths stay as they are, because cmd.exe has no single quotes
+		word = strings.NewReplacer(`\`, "/", "~", "-").Replace(word)
+	}
 	return word != "" && word[0] != '=' && strings.Trim(word, plainCharacters) == ""
 }
 
