@@ -20,7 +20,7 @@ var billing = Demo{
 		"So it must be safe to do the work twice: store which records are done, in the same database transaction as the results.",
 	},
 	Correction: "\"If I do not commit a failed record, it comes again.\" A running consumer goes on from its position, and its " +
-		"next commit covers the record. Seek back to the record, or exit without a commit.",
+		"next commit covers the record. Seek back to the record, or turn auto-commit off and exit without a commit.",
 	Needs: Needs{Brokers: 1, Faults: true},
 	Code:  []string{"chargeThenCommit", "chargeOnce", "commitIfCharged"},
 	About: committedOffset,
