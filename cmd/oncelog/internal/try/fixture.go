@@ -62,7 +62,7 @@ func (o *Options) unpack(ctx context.Context) (err error) {
 func (o *Options) selectInput() error {
 	inputs := o.Settings.Inputs
 	for _, topic := range inputs {
-		if !slices.Contains(topicsOf(o.Input), topic) {
+		if len(o.Input) > 0 && !slices.Contains(topicsOf(o.Input), topic) {
 			return fmt.Errorf("--data %s has no records of %s, only of %s", o.Settings.Data, topic, strings.Join(topicsOf(o.Input), ", "))
 		}
 	}

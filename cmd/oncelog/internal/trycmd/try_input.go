@@ -33,22 +33,23 @@ const maxFixture = 16 << 20
 func tryOptions(s *config.Settings) (try.Options, error) { return optionsWithInput(s, true) }
 
 // againOptions returns the options that repeat a run of a stored try. It reads --data in the form that the try did, because
-// earlier releases took fewer files for fixtures.
-func againOptions(s *config.Settings) (try.Options, error) { return optionsWithInput(s, s.Fixture) }
+// earlier releases took fewer files for fixtures, and refused fewer.
+func againOptions(s *config.Settings) (try.Options, error) { return optionsWithInput(s, false) }
 
-func optionsWithInput(s *config.Settings, mayBeFixture bool) (o try.Options, err error) {
+func optionsWithInput(s *config.Settings, isNew bool) (o try.Options, err error) {
 	o = try.Options{Settings: *s, Store: tries()}
 	o.Encoder = func(ctx context.Context, registry *serde.Client, topic string) (func([]byte) ([]byte, error), error) {
 		return records.EncoderOf(ctx, registry, topic, s.Schema, s.SchemaMessage)
 	}
 	if s.Data != "" {
-		o.Input, o.Fixture, err = readData(s, mayBeFixture)
+		o.Input, o.Fixture, err = readData(s, isNew)
 	}
 	return o, err
 }
 
-// readData reads the --data file. It returns either the records for each input topic, or a fixture.
-func readData(s *config.Settings, mayBeFixture bool) (input []*kgo.Record, _ *fixture.Prepared, err error) {
+// readData reads the --data file. It returns either the records for each input topic, or a fixture. isNew is false
+// for the settings of a stored try.
+func readData(s *config.Settings, isNew bool) (input []*kgo.Record, _ *fixture.Prepared, err error) {
 	file, err := os.Open(s.Data)
 	if err != nil {
 		return nil, nil, cli.Usage("--data: %w", err)
@@ -60,7 +61,7 @@ func readData(s *config.Settings, mayBeFixture bool) (input []*kgo.Record, _ *fi
 			err = consolefile.WithAdvice(err)
 		}
 	} else {
-		d := &jsonData{settings: s, mayBeFixture: mayBeFixture && s.KeyField == "", topics: map[string]bool{}}
+		d := &jsonData{settings: s, mayBeFixture: (isNew || s.Fixture) && s.KeyField == "", topics: map[string]bool{}}
 		if err = fixture.EachObject(io.TeeReader(file, &d.head), d.add); errors.Is(err, errEnough) {
 			err = nil
 		}
@@ -68,9 +69,13 @@ func readData(s *config.Settings, mayBeFixture bool) (input []*kgo.Record, _ *fi
 			prepared, err := readTryFixture(s, io.MultiReader(&d.head.text, file))
 			return nil, prepared, err
 		}
-		input, err = d.records, cmp.Or(consolefile.Check(d.head.text.Bytes(), s.KeyField != ""), err)
+		if input = d.records; isNew {
+			err = cmp.Or(consolefile.Check(d.head.text.Bytes(), s.KeyField != ""), err)
+		}
 	}
 	switch {
+	case errors.Is(err, consolefile.ErrAdvice) && s.KeyField != "":
+		return nil, nil, cli.Usage("--data %s: %w, without --key-field", s.Data, err)
 	case err != nil:
 		return nil, nil, cli.Usage("--data %s: %w", s.Data, err)
 	case len(input) == 0:
