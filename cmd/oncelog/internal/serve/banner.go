@@ -13,6 +13,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
+	"github.com/oncelog/oncelog/internal/shell"
 	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/protocol"
 )
@@ -105,7 +106,7 @@ func (s *localBrokers) writeBanner(title string, took time.Duration, security *d
 	if control := s.faultControl(); control != "" {
 		where := ""
 		if control != cli.DefaultConsole {
-			where = " --control " + control
+			where = " --control " + shell.Quote(control)
 		}
 		fmt.Fprintf(out, "  Faults     in the console, or: %s fault add lose-response api=Produce topic=orders%s\n",
 			commandName(os.Args[0]), where)
@@ -125,10 +126,10 @@ func (s *localBrokers) writeBanner(title string, took time.Duration, security *d
 // connectionFlags returns the flags that a command needs to reach the brokers, with a space before them.
 func (s *localBrokers) connectionFlags(security *devSecurity) string {
 	if security.On() {
-		return " --command-config " + filepath.Join(s.cluster.Dir, login.ClientFile)
+		return " --command-config " + shell.Quote(filepath.Join(s.cluster.Dir, login.ClientFile))
 	}
 	if first := s.cluster.Nodes[0].Bootstrap(); first != "localhost:9092" {
-		return " -b " + first
+		return " -b " + shell.Quote(first)
 	}
 	return ""
 }
@@ -173,5 +174,5 @@ func commandName(started string) string {
 	if filepath.IsAbs(started) {
 		return "oncelog"
 	}
-	return started
+	return shell.Quote(started)
 }

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
@@ -14,11 +15,21 @@ func TestCommandsAreNamedAsTheyWereTyped(t *testing.T) {
 		"oncelog":     "oncelog",
 		"bin/oncelog": "bin/oncelog",
 		"./oncelog":   "./oncelog",
+		"a b/oncelog": "'a b/oncelog'",
 		filepath.Join(t.TempDir(), "site-packages", "bin", "oncelog"): "oncelog",
 	} {
 		if got := commandName(started); got != want {
 			t.Errorf("commandName(%q) = %q, want %q", started, got, want)
 		}
+	}
+}
+
+func TestBannerQuotesTheFileOfItsCommand(t *testing.T) {
+	s := &localBrokers{cluster: &local.Cluster{Dir: "my data [1]"}}
+	security := new(devSecurity)
+	security.TLS = true
+	if got := s.connectionFlags(security); !strings.HasPrefix(got, " --command-config 'my data [1]") {
+		t.Errorf("the flags are %q", got)
 	}
 }
 
