@@ -13,6 +13,9 @@ trap 'rm -rf "$scratch"' EXIT
 field() { tar -xzOf "$1" package/package.json | sed -n "s/^  \"$2\": \"\(.*\)\".*/\1/p"; }
 spec() { echo "$(field "$1" name)@$(field "$1" version)"; }
 
+# programs_of FILE: prints NAME@VERSION of each optional dependency.
+programs_of() { tar -xzOf "$1" package/package.json | sed -n '/^  "optionalDependencies"/,/}/s/^    "\(.*\)": "\(.*\)".*/\1@\2/p'; }
+
 # is_served FILE: downloads this package as an installation does. The usual cache would have the file from npm publish.
 is_served() { npm cache add "$(spec "$1")" --prefer-online --cache "$scratch/cache" >"$scratch/download.log" 2>&1; }
 
@@ -47,6 +50,10 @@ for file in *.tgz; do
     *-linux-* | *-darwin-* | *-win32-*) programs+=("$file") ;;
     *) main=$file ;;
   esac
+done
+specs=$(for file in "${programs[@]}"; do spec "$file"; done)
+for needed in $(programs_of "$main"); do
+  grep -qFx "$needed" <<<"$specs" || { echo "publish.sh: the directory lacks the package $needed" >&2; exit 1; }
 done
 for file in "${programs[@]}"; do publish "$file"; done
 # npm would install the main package even if its program is missing.

@@ -13,7 +13,7 @@ const programs = ['@oncelog/darwin-arm64', '@oncelog/linux-x64']
 const [, late] = programs
 
 /** Starts a registry. A test sets in `delays` how many requests for a package, or for `NAME file`, fail after its upload. */
-async function startRegistry (t) {
+async function startRegistry (t, needed = programs) {
   const registry = { stored: new Map(), delays: {}, conflicts: {}, events: [] }
   const upload = async (name, request) => {
     const document = await json(request)
@@ -37,16 +37,17 @@ async function startRegistry (t) {
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   t.after(() => server.close())
-  return Object.assign(registry, { publish: publisher(t, `//127.0.0.1:${server.address().port}/`) })
+  return Object.assign(registry, { publish: publisher(t, `//127.0.0.1:${server.address().port}/`, needed) })
 }
 
 /** Packs the packages, and returns a function that runs publish.sh with a time limit. npm gets none of the user's settings. */
-function publisher (t, address) {
+function publisher (t, address, needed) {
   const cwd = mkdtempSync(`${tmpdir()}/oncelog-publish-`)
   t.after(() => rmSync(cwd, { recursive: true }))
   mkdirSync(`${cwd}/package`)
   for (const name of [...programs, 'oncelog']) {
-    writeFileSync(`${cwd}/package/package.json`, JSON.stringify({ name, version: '1.2.3' }, null, 2))
+    const optionalDependencies = name === 'oncelog' ? Object.fromEntries(needed.map(program => [program, '1.2.3'])) : undefined
+    writeFileSync(`${cwd}/package/package.json`, JSON.stringify({ name, version: '1.2.3', optionalDependencies }, null, 2))
     execFileSync('tar', ['-czf', `${name.replace('@', '').replace('/', '-')}-1.2.3.tgz`, 'package'], { cwd })
   }
   writeFileSync(`${cwd}/npmrc`, `${address}:_authToken=none\ncache=${cwd}/cache\nupdate-notifier=false\n`)
@@ -79,6 +80,14 @@ test('fails if the main package is never served', async t => {
   const { failed, output } = await registry.publish(0)
   assert.ok(failed, output)
   assert.match(output, /does not serve oncelog@1.2.3/)
+})
+
+test('sends nothing if the directory lacks a program', async t => {
+  const registry = await startRegistry(t, [...programs, '@oncelog/win32-x64'])
+  const { failed, output } = await registry.publish(0)
+  assert.ok(failed, output)
+  assert.match(output, /lacks the package @oncelog\/win32-x64@1.2.3/)
+  assert.equal(registry.stored.size, 0)
 })
 
 test('stops at another conflict', async t => {
