@@ -69,9 +69,16 @@ changes() {
     { print }'
 }
 
+# newest_changes_are_released succeeds if the first section of changes.md names a release that has a tag.
+newest_changes_are_released() {
+  local named
+  named=$(awk '/^## / { section++ } section == 1 && /^The release v[0-9.]+ has these changes\.$/ { print $3 }' docs/reference/changes.md)
+  test -n "$named" && git rev-parse -q --verify "refs/tags/$named" >/dev/null 2>&1
+}
+
 for page in docs/guides/{testing,spring,go}.md; do rewrite "$page" guide; done
 rewrite README.md readme
-rewrite docs/reference/changes.md changes
+newest_changes_are_released || rewrite docs/reference/changes.md changes
 grep -q '^| npm |' docs/install.md || rewrite docs/install.md packages_first
 rewrite docs/first-steps.md sed -e 's/^\[Build the program\].* of the clone\./[Install oncelog](install.md)./' \
   -e 's/^`make dev` starts/In a clone, &/'

@@ -122,7 +122,7 @@ func TestASecondReleaseChangesOnlyTheVersion(t *testing.T) {
 func TestReleasedDocsBeginWithThePackages(t *testing.T) {
 	root := releasedDocs(t, "v1.2.3")
 	for page, want := range map[string]string{
-		"README.md":              `(?s)\npip install [\w-]+\n.*\nmake dev\n.*\nmake test\n.*\nSave .*\npip install [\w-]+ pytest \S+\npytest\n`,
+		"README.md":              `(?s)\npip install [\w-]+\n.*\nmake dev\n.*\nmake test\n.*\nSave .*\npip install [\w-]+ pytest \S+\npython -m pytest\n`,
 		"docs/install.md":        `(?s)^# Install\n\n## From a release\n\n[^#]*\| pip.*\| npm.*\n## From a clone\n.*\n## GitHub Actions\n`,
 		"docs/first-steps.md":    `\[Install oncelog\]`,
 		"docs/guides/go.md":      "sh\ngo mod tidy\n",
@@ -134,6 +134,22 @@ func TestReleasedDocsBeginWithThePackages(t *testing.T) {
 		if text, err := os.ReadFile(filepath.Join(root, page)); err != nil || !regexp.MustCompile(want).Match(text) {
 			t.Errorf("%s does not match %s (error: %v)", page, want, err)
 		}
+	}
+}
+
+func TestAReleaseWithoutChangesLeavesThoseOfTheLastOne(t *testing.T) {
+	const want = "## After v1.1.0\n\nThe release v1.2.3 has these changes.\n\n- a\n"
+	root := releasedDocs(t)
+	page := filepath.Join(root, "docs/reference/changes.md")
+	if err := os.WriteFile(page, []byte(want), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	run(t, "git", "-C", root, "init", "-q")
+	run(t, "git", "-C", root, "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-q", "--allow-empty", "-m", "Release")
+	run(t, "git", "-C", root, "update-ref", "refs/tags/v1.2.3", "HEAD")
+	run(t, "bash", filepath.Join(root, "tools/release/docs.sh"), "v1.2.4")
+	if got, err := os.ReadFile(page); err != nil || string(got) != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }
 
