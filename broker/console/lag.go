@@ -82,7 +82,7 @@ func (n *node) queryEnds(ctx context.Context, wanted map[*led]int64) error {
 		if len(behind) == 0 {
 			break
 		}
-		if err := n.fetch(ctx, behind); err != nil {
+		if _, err := n.fetch(ctx, behind); err != nil {
 			return err
 		}
 	}

@@ -302,3 +302,29 @@ func TestTheEndOfALongLogIsShown(t *testing.T) {
 		})
 	}
 }
+
+// A new leader can reject the first fetches. The console must not conclude that the log is too long to read.
+func TestRejectedFetchesHideNoBatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		client, err := kgo.NewClient(r.client(kgo.DefaultProduceTopic("orders"))...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+		for range 3 {
+			if err := client.ProduceSync(t.Context(), kgo.KeyStringRecord("k", "v")).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		r.broker.Fault(t, "error api=Fetch topic=orders code=NOT_LEADER_OR_FOLLOWER times=3 client="+console.ClientID)
+		for range 3 {
+			r.state()
+		}
+		s := r.state()
+		p := s.Topics[slices.IndexFunc(s.Topics, func(t console.Topic) bool { return t.Name == "orders" })].Partitions[0]
+		if got, want := formatPartition(p), "lso=3 hw=3 leo=3 0-0:plain k=v 1-1:plain k=v 2-2:plain k=v"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	})
+}

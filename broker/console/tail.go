@@ -55,20 +55,16 @@ func (t *tail) remember(p *Partition, limit int) {
 
 // queryBatches extends the cached newest batches of each partition that the broker leads up to the high watermark. Each
 // attempt fetches a bounded range; if that does not reach the end, the next starts nearer to it and drops the batches
-// read so far.
+// read so far. A partition that the leader does not serve yet keeps its range for the next query.
 func (n *node) queryBatches(ctx context.Context) error {
-	stretch := int64(firstStretch)
+	stretch, behind := int64(firstStretch), slices.Clone(n.led)
 	for range fetchRounds {
-		var behind []*led
-		for _, l := range n.led {
-			if l.tail.begin(l.Partition, stretch) {
-				behind = append(behind, l)
-			}
-		}
+		behind = slices.DeleteFunc(behind, func(l *led) bool { return !l.tail.begin(l.Partition, stretch) })
 		if len(behind) == 0 {
 			break
 		}
-		if err := n.fetch(ctx, behind); err != nil {
+		var err error
+		if behind, err = n.fetch(ctx, behind); err != nil {
 			return err
 		}
 		stretch = max(stretch/8, 1)
@@ -90,8 +86,8 @@ func (t *tail) begin(p *Partition, stretch int64) bool {
 }
 
 // fetch sends one Fetch for the partitions in of, each from the end of its cached batches, and appends the returned
-// batches to those caches.
-func (n *node) fetch(ctx context.Context, of []*led) error {
+// batches to those caches. It returns the partitions that the leader has served.
+func (n *node) fetch(ctx context.Context, of []*led) (served []*led, err error) {
 	request := kmsg.NewPtrFetchRequest()
 	request.MaxWaitMillis, request.MinBytes, request.MaxBytes, request.SessionEpoch, request.IsolationLevel = 0, 0, fetchAll, -1, readUncommitted
 	fetching.MarkInspection(request)
@@ -105,20 +101,23 @@ func (n *node) fetch(ctx context.Context, of []*led) error {
 	})
 	response, err := request.RequestWith(ctx, n)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
-		return err
+		return nil, err
 	}
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
 			if l := n.find(cmp.Or(t.Topic, n.names[t.TopicID]), p.Partition); l != nil && p.ErrorCode == 0 {
+				if p.HighWatermark > l.tail.next {
+					served = append(served, l)
+				}
 				l.tail.take(p.RecordBatches, n.cfg.Text.formatter(l.topic, l.id, l.internal))
 				l.HighWatermark, l.LastStableOffset = max(l.HighWatermark, p.HighWatermark), max(l.LastStableOffset, p.LastStableOffset)
 			}
 		}
 	}
-	return nil
+	return served, nil
 }
 
 // take appends the complete batches in raw, from a Fetch response, to the cache t, and keeps only the newest
