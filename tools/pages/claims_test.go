@@ -38,6 +38,12 @@ var claims = map[string]claim{
 		return final(w.last().stored).Partition == number(p[1]) && w.log(number(p[2])).HW == 0
 	},
 
+	`So far, (consumer \d+) has got no record`: func(w *world, p []string) bool {
+		_, card, found := strings.Cut(w.Clients, "*"+p[1]+"*")
+		card, _, _ = strings.Cut(card, "*consumer ")
+		return found && !strings.Contains(card, "got ")
+	},
+
 	`The next request would get another fault`: func(w *world, _ []string) bool {
 		return len(w.armed()) > 0 && w.armed()[0] != faultRules[stepFault(w)]
 	},
@@ -78,8 +84,9 @@ var claims = map[string]claim{
 	`A transaction is open again`:                     func(w *world, _ []string) bool { return len(w.open()) > 0 },
 	`The log does not end with a commit marker`:       func(w *world, _ []string) bool { return final(w.log(0).Batches).Control != "commit" },
 
-	`You have processed and committed the last record`: func(w *world, _ []string) bool {
-		return w.processing().finished && final(w.pressed("command", "crash")).Action == "command" && !w.processing().processed
+	`You have processed and committed the record at offset (\d+)`: func(w *world, p []string) bool {
+		now := w.processing()
+		return now.finished && now.offset == number(p[1])+1 && final(w.pressed("command", "crash")).Action == "command" && !now.processed
 	},
 	`You committed before the crash`: func(w *world, _ []string) bool { return w.running() == 0 && w.lastCrash().committed },
 	`This crash did no harm`: func(w *world, _ []string) bool {
@@ -162,7 +169,7 @@ var ticks = map[string][]func(w *world) bool{
 		func(w *world) bool { return len(w.group().Members) == 1 },
 		func(w *world) bool { return len(w.group().Members) > 1 },
 		func(w *world) bool {
-			return len(w.group().Members) > 1 && min(w.committed(0), w.committed(1), w.committed(2)) > 0
+			return len(w.group().Members) > 1 && min(w.committed(0), w.committed(1), w.committed(2)) > 0 && strings.Count(w.Clients, "got ") > 1
 		},
 		func(w *world) bool { return len(w.group().Members) == 1 && final(w.acts).Name == "Stop" },
 	},

@@ -428,6 +428,28 @@ func TestALessonTakesAFreeTopic(t *testing.T) {
 	l.quiet(t)
 }
 
+func TestALessonShowsOnlyItsOwnRequests(t *testing.T) {
+	t.Parallel()
+	const skip = `//a[normalize-space()="Skip"]`
+	l := learner{t, open(t, browse(t), dev(t).HTTP+"/#lesson=transactions", looks[2])}
+	l.shows(t, `[data-partition="lesson-transactions-0"]`, "empty")
+	l.choose("send-transaction", "commit")
+	l.press("Send")
+	l.until(t, lessonTime, "the commit", `document.querySelector('#wire').textContent.includes('EndTxn')`)
+	l.hit(t, skip)
+	l.shows(t, `[data-partition="lesson-read_committed-0"]`, "empty")
+	l.choose("send-transaction", "commit")
+	l.press("Send")
+	l.hit(t, skip)
+	l.shows(t, `[data-partition="lesson-guarantees-0"]`, "empty")
+	l.press("Send", "Start", "Process")
+	l.until(t, lessonTime, "the consumer's request", `document.querySelector('#wire').textContent.includes('consumer 1')`)
+	if wire := eval[string](t, l.tab, `document.querySelector('#wire').textContent`); strings.Contains(wire, "EndTxn") {
+		t.Errorf("the diagram has a request of an earlier lesson: %s", wire)
+	}
+	l.quiet(t)
+}
+
 // All lessons of the course can be completed in the playground (three brokers that run inside the browser tab), and the
 // session can be saved and reopened, without a server.
 func TestTheCourseInThePlayground(t *testing.T) {

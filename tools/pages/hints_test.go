@@ -245,6 +245,8 @@ var mistakes = []struct{ lesson, moves, hint string }{
 	{"duplicates", "*Idempotent* off *Send it twice* *Send*", "The response arrived"},
 	{"acks", "*Idempotent* off acks *0* *Lose it* *Send* acks *1* *Lose it* *Send*", ""},
 	{"guarantees", "*Send* *Start* *Commit* *Crash* *Send* *Start* *Process* *reload* *Send* *Start* *Commit* *Crash*", ""},
+	{"guarantees", "*Send* *Start* *Process* *Commit* *Send*", "the record at offset 0."},
+	{"groups", "*Start a consumer* Partition *0* *Send* Partition *1* *Send* Partition *2* *Send* *Start another consumer*", "no record"},
 	{"failures", "*Send* *Kill* on broker follower *Kill* on broker crown", "The majority is gone"},
 	{"failures", "*Send* *Kill* on broker 1 *Kill* on broker 2 *Kill* on broker 3", "3 of 3 brokers have failed"},
 	{"failures", "*Send* *Kill* on broker crown *reload*", "a lesson begins with all brokers"},
@@ -287,6 +289,17 @@ func TestTheHintsLeadToTheEnd(t *testing.T) {
 	for i, m := range mistakes {
 		run(fmt.Sprint(m.lesson, "-mistake", i), func(t *testing.T) { newCourseRun(t, m.lesson, seed, modules).replay(m.moves, m.hint) })
 	}
+	run("share-success", func(t *testing.T) {
+		r := newCourseRun(t, "share", seed, modules)
+		const moves = "*Start a worker* *Take a record* *Send* *Accept* *Send* *Take a record* *wait* *Take a record* " +
+			"*Reject* *Take a record* *Send*"
+		for _, m := range movesIn(moves) {
+			r.do(m)
+		}
+		if r.Done != 2 || r.Said != "" {
+			r.fail("want two ticks, and no sentence about the rejected record")
+		}
+	})
 	for n := range uint64(*hintRuns) {
 		for i, lesson := range lessons {
 			run(fmt.Sprint(lesson.id, "-", n), func(t *testing.T) { newCourseRun(t, lesson.id, seed<<32|n<<8|uint64(i), modules).wander() })

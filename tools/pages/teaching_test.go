@@ -54,9 +54,9 @@ func TestAWrongGuessGetsItsSolution(t *testing.T) {
 		tb.press(t, "More than once")
 	}
 	tb.ended(t, "auto-commit")
-	tb.shows(t, `[data-scene="2"]`, "✕ order-5 was never packed.")
+	tb.shows(t, `[data-scene="2"]`, "✕ You guessed “More than once”, but order-5 was never packed.")
 	tb.showScene(t, 1)
-	tb.shows(t, ".said", "order-4 was packed more than once. ✕ order-5 was packed once.")
+	tb.shows(t, ".said", "order-4 was packed more than once. ✕ You guessed “More than once”, but order-5 was packed once.")
 }
 
 // The view Start shows six demos, some about transactions, and folds the others.

@@ -2,6 +2,7 @@ package pages
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -312,7 +313,7 @@ func (w *world) unsettled() string {
 	case w.last().acks == "0" && !w.last().lost && len(w.last().stored) == 0:
 		return "the record with acks=0 is on its way"
 	case slices.ContainsFunc(w.logsOf(w.Topic), isUnread), slices.ContainsFunc(w.logsOf(w.Topic+"-results"), isUnread):
-		return "the state lacks records"
+		return fmt.Sprintf("the state lacks records: %+v", w.state.Topics)
 	}
 	for _, t := range w.state.Transactions {
 		if strings.HasPrefix(t.State, "Prepare") {

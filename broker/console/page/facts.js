@@ -44,7 +44,8 @@ import { partitionName } from './words.js'
  * @property {string} [outcome] of the last transaction that has ended: commit or abort
  * @property {?{ isolation: string, from: string }} reader the consumer of the button Read, while it runs
  * @property {{ ended: string, outlived?: boolean }[]} consumers
- * @property {?{ transactional: boolean, failed: boolean, finished: boolean }} processor
+ * @property {{ client: string, partition: number }} [idle] a consumer that has a partition and no record, once all records are committed
+ * @property {?{ transactional: boolean, failed: boolean, finished?: { offset: number } }} processor
  * @property {?Crashed} next the record that the processor holds or will get
  * @property {Crashed[]} crashes null for a consumer that had no record
  * @property {string[]} workers what each one does: holds, waits or rests
@@ -70,7 +71,7 @@ export function factsOf(view, page) {
     armed: page.rules.filter(r => r.hits === 0).map(r => produceFaultOf(r.rule, view.topic)).filter(Boolean),
     fired: own.filter(e => e.kind === 'fault').map(e => usualName(e.state)),
     available: stored.filter(r => (deliveries.findLast(e => covers(e, r.offset))?.state ?? 'available') === 'available').length,
-    shares: sharesOf(view),
+    shares: sharesOf(view), idle: idleOf(view, page.consumers),
     consumed: partitions.filter(p => committedIn(view, p) > 0),
     lag: partitions[0].hw - committedIn(view, partitions[0]),
     keys: () => keysOf(stored),
@@ -133,7 +134,7 @@ export const isOpenOnPage = t => t.id === 'page' && t.state === 'Ongoing'
 
 // processorOf returns the facts about the consumer that the user controls.
 function processorOf(view, { consumers: [c], held, crashes }) {
-  const [input] = view.partitions(), last = c?.records.at(-1), finished = c?.records.some(r => r.process && r.commit)
+  const [input] = view.partitions(), last = c?.records.at(-1), finished = c?.records.findLast(r => r.process && r.commit)
   const offset = Math.max(0, committedIn(view, input), last ? last.offset + 1 : 0)
   const next = held ?? (offset < input.hw ? { offset } : null)
   return {
@@ -194,6 +195,14 @@ const openOf = partitions => partitions.flatMap(p => {
 // committedIn returns the offset that the topic's group has committed for a partition, or -1.
 const committedIn = (view, p) =>
   view.state.groups.find(g => g.id === view.topic)?.offsets.find(o => partitionName(o) === p.name)?.committed ?? -1
+
+// idleOf returns a consumer that has got no record, with one of its partitions. It returns none while the group has records to read.
+function idleOf(view, consumers) {
+  if (view.partitions().some(p => committedIn(view, p) < p.leo)) return undefined
+  const members = view.state.groups.find(g => g.id === view.topic)?.members ?? []
+  const idle = members.find(m => m.assignment?.length > 0 && consumers.some(c => c.client === m.client && !c.count))
+  return idle && { client: idle.client, partition: idle.assignment[0].partition }
+}
 
 // sharesOf returns the number of partitions assigned to each member of the topic's group.
 function sharesOf(view) {

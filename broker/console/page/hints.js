@@ -75,8 +75,12 @@ export function eachPartition(f) {
   const empty = f.partitions.find(p => p.leo === 0)
   const repeats = last && empty && last.offset > 0
   const verdict = repeats && `Your last record went to partition ${last.partition}, but partition ${empty.partition} is still empty.`
-  return twoConsumers(f) || (verdict && advise(verdict, choosePartition(f, empty.partition), press('Send')))
+  return twoConsumers(f) || (verdict && advise(verdict, choosePartition(f, empty.partition), press('Send'))) || (!empty && idleConsumer(f))
 }
+
+/** @type {Hint} */
+const idleConsumer = f =>
+  f.idle && advise(`So far, ${f.idle.client} has got no record.`, choosePartition(f, f.idle.partition), press('Send'))
 
 /** @type {(f: Facts, partition: number) => Maybe} */
 const choosePartition = (f, partition) => f.form.partition !== partition && `choose Partition *${partition}*`
@@ -218,7 +222,11 @@ const finish = f => resume(f, f.processor?.transactional ?? false, ['Process', '
 const failed = f => f.processor?.failed && 'The consumer has failed.'
 
 /** @type {(f: Facts) => Maybe} */
-const finished = f => f.processor?.finished && !f.next?.process && !f.next?.commit && 'You have processed and committed the last record.'
+const finished = ({ processor, next }) =>
+  processor?.finished &&
+  !next?.process &&
+  !next?.commit &&
+  `You have processed and committed the record at offset ${processor.finished.offset}.`
 
 /**
  * crashVerdict judges the last crash, as long as no consumer has followed it. It returns false for one between Process and Commit.

@@ -40,7 +40,7 @@ export const lessons = [{
     hint: hints.secondConsumer,
   }, {
     do: 'Send a record to each *Partition*: 0, 1 and 2.',
-    done: f => f.consumed.length === f.partitions.length && f.consumers.length > 1 && f.shares.length > 1,
+    done: f => f.consumed.length === f.partitions.length && f.consumers.filter(c => c.count > 0).length > 1 && f.shares.length > 1,
     then: () => 'Each record went to one consumer, which then committed the next offset.',
     hint: hints.eachPartition,
   }, {
@@ -189,7 +189,7 @@ export const lessons = [{
   }, {
     do: 'Send and take another record, but be too slow: when its lock has expired, take it again.',
     done: f => again(f, 'expire').length > 0,
-    then: f => `The record came again: this is delivery ${again(f, 'expire')[0].deliveries}. Another worker could have got it, too.`,
+    then: f => `The record came again, as delivery ${again(f, 'expire')[0].deliveries}. Another worker could have got it, too.`,
     hint: hints.beTooSlow,
   }, {
     do: 'Press *Release*, and take it again, until no worker gets it.',

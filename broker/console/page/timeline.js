@@ -5,8 +5,9 @@ import { apiName } from './words.js'
 
 // rowsOf returns the rows of a scene or a lesson, oldest first. A row is an exchange, or has the text of a client's action.
 // Rows with an action are already in this form, and are returned as they are.
-export function rowsOf(scene, exchanges) {
-  if (exchanges.some(row => row.action)) return exchanges
+export function rowsOf(scene, all) {
+  if (all.some(row => row.action)) return all
+  const exchanges = scene.after ? all.filter(x => x.n > scene.after) : all // the page's producer also serves other lessons
   const hit = new Set(exchanges.filter(x => x.fault).map(x => x.client))
   const rows = followed(scene, exchanges.filter(x => matters(scene, x) || x.batch && hit.has(x.client)))
   const effects = scene.steps?.filter(isWork) ?? []

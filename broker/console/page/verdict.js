@@ -33,8 +33,9 @@ export const guesses = [
 export function guessed({ result, guess }) {
   const row = result?.rows.find(r => r.record === guess?.record)
   if (!result || !row) return null
-  const right = guesses[Math.min(row.often, 2)].name === guess?.guess
-  return h('span', { class: 'guessed soft' }, right ? '✓ You were right: ' : '✕ ', solution(row, result.effect || 'stored'))
+  const chosen = guesses.find(one => one.name === guess?.guess)
+  const verdict = chosen === guesses[Math.min(row.often, 2)] ? '✓ You were right: ' : `✕ You guessed “${chosen?.text}”, but `
+  return h('span', { class: 'guessed soft' }, verdict, solution(row, result.effect || 'stored'))
 }
 
 /**

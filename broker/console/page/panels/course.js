@@ -23,7 +23,8 @@ const pages = [...lessons, ending]
 const longestName = 18 // characters of a record on an arrow
 
 const progress = kept()
-// current has the open lesson, its topic once that exists, its number of completed steps, and the feedback for the last one.
+// current has the open lesson, its topic once that exists, its number of completed steps, and the feedback for the last one, with
+// the changes until then. after is the number of the last event before the lesson.
 let current = null
 let unread = null // true until the title of a new lesson has the focus; null before the first lesson
 
@@ -47,7 +48,7 @@ export function open(page, store) {
     prepare(page, store)
   })
   unread = Boolean(lesson)
-  current = lesson ? { lesson, topic: '', isCreating: false, error: '', step: 0, said: '' } : null
+  current = lesson ? { lesson, topic: '', isCreating: false, error: '', step: 0, said: '', changes: 0, after: 0 } : null
   if (!lesson) return
   forget()
   crashes.length = 0
@@ -65,6 +66,7 @@ async function prepare(page, store) {
   if (!run || run.isCreating || run.lesson === ending || !store.fresh) return
   if (lack(run.lesson, store.live) || failedOf(store.live).length > 0) return
   run.isCreating = true
+  run.after = store.live.event
   try {
     run.topic = await createTopics(run.lesson, store)
     if (run === current) page.topic = run.topic
@@ -104,7 +106,8 @@ export function sceneOf(view) {
   if (!current?.topic || view.topic !== current.topic) return null
   const { about = {} } = reached(), { topic } = view
   return {
-    topic, about: { ...about, group: about.group && topic }, crashes, noteOn: (p, b) => p.topic === topic ? noteOn(view, b) : null,
+    topic, about: { ...about, group: about.group && topic }, crashes, after: current.after,
+    noteOn: (p, b) => p.topic === topic ? noteOn(view, b) : null,
     sentIn(x) {
       const send = senderOf(answers, x)
       return short(send?.key || send?.sent?.records[0]?.value || '', longestName)
@@ -127,13 +130,15 @@ export function draw(view, page) {
   if (facts) advance(facts, view.store)
   const done = current.step === lesson.steps.length
   if (done) note(lesson)
+  const hint = !done && hintOf(facts, view, page)
+  if (hint && facts && changesIn(facts) > current.changes) current.said = '' // it may no longer be true when the hint goes
   return h('div', { class: 'lesson', 'data-key': lesson.id, 'data-lesson': lesson.id, 'data-done': done },
     !page.only && contents(lesson),
     h('h2', { tabindex: -1 }, page.only ? lesson.name : `${number}. ${lesson.name}`),
     h('p', { class: 'text' }, marked(lesson.text)),
     lacks ? h('div', { class: 'lacks' }, lacks) : [
       h('ol', { class: 'todo' }, lesson.steps.map((s, i) => step(s, i))),
-      h('div', { class: 'feedback', role: 'status' }, feedback(lesson, !done && hintOf(facts, view, page), done)),
+      h('div', { class: 'feedback', role: 'status' }, feedback(lesson, hint, done)),
       done && lesson.limits && h('details', { class: 'limits' }, h('summary', {}, 'Versions and limits'), marked(lesson.limits)),
     ],
     h('div', { class: 'onward' }, onward(lesson, page, done)))
@@ -175,9 +180,13 @@ function advance(facts, store) {
   const { steps } = current.lesson
   while (current.step < steps.length && steps[current.step].done(facts)) {
     current.said = steps[current.step++].then(facts)
+    current.changes = changesIn(facts)
     store.changed() // the next step may add to the panels that are already drawn
   }
 }
+
+// changesIn counts what has happened to a lesson's records.
+const changesIn = facts => facts.stored.length + facts.deliveries.length + facts.crashes.length
 
 function note(lesson) {
   if (progress.done.includes(lesson.id)) return
