@@ -54,8 +54,8 @@ func TestAnIdleSessionGetsTheErrorOfItsPartitions(t *testing.T) {
 		}
 		s.want("before the rule", fmt.Sprint(poll()), context.DeadlineExceeded.Error())
 		id := s.rule("error api=ShareFetch code=TOPIC_AUTHORIZATION_FAILED")
-		if err := poll(); !errors.Is(err, kerr.TopicAuthorizationFailed) || len(s.faults.Hits(id)[0].Event.Parts) == 0 {
-			s.Errorf("the application has got %v, from %+v", err, s.faults.Hits(id))
+		if err := poll(); !errors.Is(err, kerr.TopicAuthorizationFailed) || len(s.hits(id)[0].Event.Parts) == 0 {
+			s.Errorf("the application has got %v, from %+v", err, s.hits(id))
 		}
 		s.wantNote(id, "")
 	})

@@ -62,7 +62,7 @@ func TestOtherListedRequestsAreNeverIdle(t *testing.T) {
 		conn.call(s.fetching(orders))
 		conn.call(&kmsg.MetadataRequest{Version: 9})
 		conn.call(s.producing(record.NoProducer(), orders))
-		hits := s.faults.Hits(id)
+		hits := s.hits(id)
 		if len(hits) != 2 || hits[0].API != "Metadata" || hits[1].API != "Produce" {
 			s.Errorf("%+v", hits)
 		}
@@ -156,7 +156,7 @@ func TestWhichCommitsAreIdle(t *testing.T) {
 			for _, step := range c.during {
 				step(s, conn)
 			}
-			s.want("hits", fmt.Sprint(len(s.faults.Hits(id))), fmt.Sprint(c.hits))
+			s.want("hits", fmt.Sprint(len(s.hits(id))), fmt.Sprint(c.hits))
 			s.wantNote(id, c.note)
 		})
 	}

@@ -89,7 +89,7 @@ func TestARuleThatHitsOnlyIdleCommitsHasANote(t *testing.T) {
 			for _, offset := range c.during {
 				s.connect(s.proxy.Address()).call(committing("billing", offset, orders))
 			}
-			s.want("hits", fmt.Sprint(len(s.faults.Hits(id))), fmt.Sprint(len(c.during)))
+			s.want("hits", fmt.Sprint(len(s.hits(id))), fmt.Sprint(len(c.during)))
 			s.wantNote(id, c.note)
 		})
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -21,6 +22,12 @@ func inShop(t *testing.T, name string, test func(*shop, *rawConn)) {
 			test(s, s.connect(s.proxy.AddressOf(1)))
 		})
 	})
+}
+
+// hits returns the hits of a rule once the proxy is idle, because it records a hit only after it has sent the response.
+func (s *shop) hits(id string) []fault.Hit {
+	synctest.Wait()
+	return s.faults.Hits(id)
 }
 
 func TestErrorsOfSeveralRulesShareARequest(t *testing.T) {
