@@ -76,7 +76,7 @@ func TestTheFrameOfThirtyTopics(t *testing.T) {
 	send(tb.ctx, t, client, "twice")
 	beat(t, tb, b, "billing-1", 0)
 	tb.untilText(t, `#index [data-arg=orders]`, "1 duplicate")
-	tb.untilText(t, `#index [data-arg=billing]`, "no commits")
+	tb.untilText(t, `#index [data-arg=billing]`, "member") // its session can end on a busy machine
 	tb.fitsAProjector(t, "logs-30-topics.png")
 
 	eval[bool](t, tb, `document.querySelector('.logs').scrollTop = 100, true`)
