@@ -54,10 +54,10 @@ const NothingHeld = "no transaction that matches it has ended"
 
 // Over records that the lasting fault started with Begin has ended. how describes the end.
 func (h *Hit) Over(how string) {
-	h.emitEvent(how, false)
 	s := h.set
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	h.emitEventLocked(how, false)
 	if how == NothingHeld {
 		h.rule.failed++
 		h.rule.reason = how
@@ -69,10 +69,10 @@ func (h *Hit) Over(how string) {
 }
 
 func (h *Hit) finish(outcome string) {
-	h.emitEvent(outcome, h.next != nil)
 	s := h.set
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	h.emitEventLocked(outcome, h.next != nil)
 	h.Outcome = outcome
 	if len(s.hits) == maxHits {
 		s.hits = slices.Delete(s.hits, 0, 1)
@@ -92,12 +92,11 @@ func (h *Hit) finish(outcome string) {
 	s.signalChangeLocked()
 }
 
-// emitEvent emits a Fault event with the outcome of h, one firing of a rule; lasting says that the fault is still in
-// effect. It must run before h is counted, because callers that wait for the count look for the event next.
-func (h *Hit) emitEvent(outcome string, lasting bool) {
-	h.set.mu.Lock()
+// emitEventLocked emits a Fault event with the outcome of h, one firing of a rule; lasting says that the fault is still in
+// effect. The caller holds the set's mutex until it has updated the rule, so that readers of the event find the new counts,
+// and readers of the counts find the event.
+func (h *Hit) emitEventLocked(outcome string, lasting bool) {
 	sink := h.set.events.Sink(h.Event.Node)
-	h.set.mu.Unlock()
 	if !sink.On() {
 		return
 	}
@@ -146,12 +145,12 @@ func (h *Hit) emitEvent(outcome string, lasting bool) {
 func (s *Set) Discarded(id string, request Event, digests string) {
 	h := Hit{At: time.Now(), RuleID: id, Rule: Rule{Act: Drop}, Act: Drop, Event: request, Digests: digests, set: s}
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, r := range slices.Concat(s.rules, s.removed) {
 		if r.ID == id {
 			h.Act, h.Rule.Act = r.Rule.Act, r.Rule.Act
 		}
 	}
-	s.mu.Unlock()
 	h.Forwarded, h.Delivered = event.Dropped, event.Dropped
-	h.emitEvent("dropped, because the fault had ended its connection", false)
+	h.emitEventLocked("dropped, because the fault had ended its connection", false)
 }

@@ -68,7 +68,7 @@ export function factsOf(view, page) {
     ...sends, ...transaction, ...processorOf(view, page), ...clusterOf(view, own, page.rules),
     isBusy: sends.isSending || transaction.isEnding,
     form: page.form, consumers: page.consumers, workers: page.workers, partitions, stored, reader, deliveries,
-    armed: page.rules.filter(r => isUnused(r, view.events)).map(r => produceFaultOf(r.rule, view.topic)).filter(Boolean),
+    armed: page.rules.filter(r => r.hits === 0).map(r => produceFaultOf(r.rule, view.topic)).filter(Boolean),
     fired: own.filter(e => e.kind === 'fault').map(e => usualName(e.state)),
     available: stored.filter(r => (deliveries.findLast(e => covers(e, r.offset))?.state ?? 'available') === 'available').length,
     shares: sharesOf(view), idle: idleOf(view, page.consumers),
@@ -78,9 +78,6 @@ export function factsOf(view, page) {
     reads: batch => Boolean(reader?.records.some(r => r.partition === batch.partition && r.offset === batch.base)),
   }
 }
-
-// isUnused reports whether a rule has hit no request. Its event comes before its count, so the page's copy of the count can be too low.
-const isUnused = (rule, events) => rule.hits === 0 && !events.some(e => e.kind === 'fault' && e.rule === rule.id)
 
 const covers = (e, offset) => e.offset <= offset && offset <= e.last_offset
 
