@@ -6,4 +6,5 @@
 //	try_runs.go   try again, show and list
 //	browser.go    opens a report in the browser
 //	demo.go       oncelog demo
+//	demo_narrator.go  prints the steps and results of a demo
 package trycmd
