@@ -128,5 +128,5 @@ func (c *Client) whereSuccessorStarts() string {
 	case c.has(c.scene.Topic, map[int32]int64{0: 2}): // it has got past its first record
 		return committed
 	}
-	return committed + ", or at the first record if there is none"
+	return committed + ", or else at the first record"
 }
