@@ -21,14 +21,15 @@ type Case struct {
 func Cases() []Case { panic(0) }
 
 type Check struct {
-	What  string
-	Want  string
-	Got   string
-	OK    bool
-	Kafka string
-	Known bool
-	Setup bool
-	_     struct{}
+	What         string
+	Want         string
+	Got          string
+	OK           bool
+	Kafka        string
+	Known        bool
+	Setup        bool
+	WrongRecords bool
+	_            struct{}
 }
 type Config struct {
 	Brokers     []string
@@ -156,6 +157,7 @@ func (Report) Count(v Verdict) int         { panic(0) }
 func (Report) NotRun() int                 { panic(0) }
 func (Report) OK() bool                    { panic(0) }
 func (Report) Summary() string             { panic(0) }
+func (Report) LeftOut() (lines string)     { panic(0) }
 func (Report) WriteText(w io.Writer) error { panic(0) }
 func (Report) WriteJSON(w io.Writer) error { panic(0) }
 
@@ -177,6 +179,7 @@ type Result struct {
 	_           [0]func()
 }
 
+func (Result) LostRecordsSince(earlier Result) bool          { panic(0) }
 func (Result) OnlyErrorCodesDiffer() bool                    { panic(0) }
 func (Result) OracleLine() string                            { panic(0) }
 func (Result) Label() string                                 { panic(0) }

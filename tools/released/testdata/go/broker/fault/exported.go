@@ -126,6 +126,7 @@ const Reorder Act = "reorder"
 type Rule struct {
 	Act    Act
 	Match  Match
+	Idle   string
 	Nth    int64
 	Times  int64
 	Per    string

@@ -10,6 +10,7 @@ type Change struct {
 	Before conformance.Verdict
 	After  conformance.Verdict
 	Why    string
+	_      struct{}
 }
 
 func (Change) Worse() bool                                              { panic(0) }

@@ -184,6 +184,7 @@ type recordOutcome struct {
 	State string
 	Text  string
 	Do    string
+	Held  bool
 }
 type groupReading struct {
 	Name      string
