@@ -32,7 +32,7 @@ type producePartition struct {
 	partition *replication.Partition
 	number    int32
 	batch     record.Batch
-	guard     *replication.Guard
+	verified  verification
 	err       error
 	fromLog   bool // in Kafka, the partition's log would return err
 	done      replication.Appended
@@ -209,7 +209,7 @@ func (b *Broker) checkProduce(ctx context.Context, set *topicSet, req *kmsg.Prod
 var errNoTransactionalID = fmt.Errorf("the request has transactional records, but no transactional id: %w", kerr.TransactionalIDAuthorizationFailed)
 
 // verifyProduce verifies the transactional batches with their transaction coordinator (KIP-890), and sets the err of
-// each and its guard, the proof of verification that the append checks. If there is a transactional batch but no
+// each and its verification, which the append checks. If there is a transactional batch but no
 // transactional id, all partitions of the request fail.
 func (b *Broker) verifyProduce(ctx context.Context, req *kmsg.ProduceRequest, all []producePartition) {
 	var batches []txnBatch
@@ -236,7 +236,7 @@ func (b *Broker) verifyProduce(ctx context.Context, req *kmsg.ProduceRequest, al
 	}
 	for i, err := range b.verifyTxns(ctx, batches) {
 		all[which[i]].err = err
-		all[which[i]].guard = batches[i].guard
+		all[which[i]].verified = batches[i].verification
 	}
 }
 
@@ -275,8 +275,8 @@ func (b *Broker) startAppendOne(
 	others.Start(func() { b.appendOne(ctx, req, deadline, p) })
 }
 
-// maxVerifyAttempts is the maximum number of append attempts for a batch whose transaction ends between its verification and the
-// append. The batch is verified again before each retry.
+// maxVerifyAttempts is the maximum number of attempts to append a batch. If its transaction ends between its verification and the
+// append, the batch is verified again before each retry.
 const maxVerifyAttempts = 3
 
 // appendOne appends the batch of p to its partition and stores the outcome in p. A non-zero deadline limits only the
@@ -284,14 +284,20 @@ const maxVerifyAttempts = 3
 func (b *Broker) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadline time.Time, p *producePartition) {
 	since := server.BeginWait(ctx)
 	defer server.EndWait(ctx, since)
-	awaitLeader(ctx, p.partition, time.Duration(req.TimeoutMillis)*time.Millisecond)
-	transactional := p.batch.IsTransactional()
+	isTV2 := p.batch.IsTransactional() && req.Version >= 12
 	for attempt := 1; ; attempt++ {
+		awaitLeader(ctx, p.partition, time.Duration(req.TimeoutMillis)*time.Millisecond)
 		p.done, p.err = p.partition.Append(ctx, replication.Append{
-			Batch: p.batch, Acks: req.Acks, Guard: p.guard, TV2: transactional && req.Version >= 12, MinInSync: p.topic.minInSync(p.number),
+			Batch: p.batch, Acks: req.Acks, Guard: p.verified.guard, TV2: isTV2, MinInSync: p.topic.minInSync(p.number),
 			Deadline: deadline, Event: p.event, Lease: protocol.LeaseFrom(ctx),
 		})
-		if !errors.Is(p.err, replication.ErrGuardGone) || req.Version < 12 || attempt == maxVerifyAttempts {
+		if p.err == nil || attempt == maxVerifyAttempts {
+			break
+		}
+		if p.isBetweenOwnTerms(b.nodeID()) {
+			continue
+		}
+		if mayVerify := isTV2 || p.verified.wasSkipped(); !mayVerify || !errors.Is(p.err, replication.ErrGuardGone) {
 			break
 		}
 		if p.err = b.verifyAgain(ctx, req, p); p.err != nil {
@@ -302,6 +308,8 @@ func (b *Broker) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadli
 	switch {
 	case p.err == nil:
 		p.topic.counters.produced(p.batch)
+	case errors.Is(p.err, replication.ErrGuardGone) && p.partition.Leadership() != p.verified.leadership:
+		p.err = fmt.Errorf("the leader changed while the transaction was verified: %w", kerr.NotLeaderForPartition)
 	case errors.Is(p.err, replication.ErrGuardGone) && req.Version == 11:
 		p.err = fmt.Errorf("the transaction has already ended: %w", kerr.TransactionAbortable)
 	case errors.Is(p.err, context.Canceled) && errors.Is(p.err, kerr.RequestTimedOut) && b.isClosing():
@@ -309,12 +317,20 @@ func (b *Broker) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadli
 	}
 }
 
-// verifyAgain repeats the transaction verification for a batch whose transaction ended before the append, and stores
-// the new proof of verification in p.guard.
+// isBetweenOwnTerms reports whether the append was refused only because the partition's only voter is electing itself again, as
+// it does when it gets its first follower or loses its last one. The batch must then wait. After an error, the client's next
+// batch could be stored first, because a partition accepts any sequence from a producer that it does not know.
+func (p *producePartition) isBetweenOwnTerms(self int32) bool {
+	isRefused := errors.Is(p.err, replication.ErrRefused) && errors.Is(p.err, kerr.NotLeaderForPartition)
+	return isRefused && slices.Equal(p.partition.Voters(), []int32{self})
+}
+
+// verifyAgain repeats the transaction verification for a batch whose append lacked a valid guard, and stores
+// the result in p.verified.
 func (b *Broker) verifyAgain(ctx context.Context, req *kmsg.ProduceRequest, p *producePartition) error {
 	again := []txnBatch{p.txnBatch(req)}
 	err := b.verifyTxns(ctx, again)[0]
-	p.guard = again[0].guard
+	p.verified = again[0].verification
 	return err
 }
 

@@ -15,12 +15,21 @@ import (
 )
 
 // If a transactional batch's verification guard is invalid by the time of its append, Produce v12 and later verify
-// again and store the batch. v11 fails with TRANSACTION_ABORTABLE and v10 with INVALID_TXN_STATE.
+// again and store the batch. v11 fails with TRANSACTION_ABORTABLE and v10 with INVALID_TXN_STATE, unless the leader has changed. If
+// the broker did not lead before, the batch gets its first verification, which it fails here.
 func TestGuardGoneBeforeTheAppend(t *testing.T) {
+	same := func(*replication.Leadership) {}
+	earlier := func(l *replication.Leadership) { l.Epoch-- }
+	follower := func(l *replication.Leadership) { l.Ready = false }
 	for _, c := range []struct {
 		version int16
+		then    func(*replication.Leadership) // changes the current leadership into that of the verification
 		want    int16
-	}{{10, kerr.InvalidTxnState.Code}, {11, kerr.TransactionAbortable.Code}, {12, 0}, {13, 0}} {
+	}{
+		{10, same, kerr.InvalidTxnState.Code}, {11, same, kerr.TransactionAbortable.Code}, {12, same, 0}, {13, same, 0},
+		{10, earlier, kerr.NotLeaderForPartition.Code}, {11, earlier, kerr.NotLeaderForPartition.Code}, {12, earlier, 0},
+		{10, follower, kerr.InvalidTxnState.Code}, {11, follower, kerr.TransactionAbortable.Code}, {12, follower, 0},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, _ := open(t, nil)
 			topic := withTopic(t, b, "t", 1)
@@ -37,7 +46,9 @@ func TestGuardGoneBeforeTheAppend(t *testing.T) {
 			req.Version, req.Acks, req.TimeoutMillis, req.TransactionID = c.version, -1, 5000, init.TransactionalID
 			batch := batchOf(record.BuilderOptions{ProducerID: got.ProducerID, ProducerEpoch: got.ProducerEpoch, Transactional: true}, "a")
 			p := producePartition{topic: topic, partition: topic.partitions[0], batch: batch}
-			p.guard = p.partition.Guard(got.ProducerID + 1) // another producer's guard acts like one that a marker invalidated
+			// Another producer's guard acts like one that was invalidated.
+			p.verified = verification{p.partition.Guard(got.ProducerID + 1), p.partition.Leadership()}
+			c.then(&p.verified.leadership)
 			b.appendOne(t.Context(), req, time.Time{}, &p)
 			if code := protocol.Code(p.err); code != c.want {
 				t.Errorf("v%d: %v, want code %d", c.version, p.err, c.want)

@@ -24,12 +24,22 @@ type txnBatch struct {
 	partition       int32
 	version         int16 // the version of the Produce request
 
-	guard *replication.Guard // set by verifyTxns; nil if none is needed
+	verification // set by verifyTxns
 }
+
+// A verification is what the append of a transactional batch needs of verifyTxns.
+type verification struct {
+	guard      *replication.Guard     // nil if none is needed
+	leadership replication.Leadership // of the partition, when the verification began
+}
+
+// wasSkipped reports whether nothing was verified, because this broker did not lead the partition.
+func (v verification) wasSkipped() bool { return !v.leadership.Ready }
 
 // verifyTxns verifies with the coordinator that the partition of each batch is in its producer's open transaction
 // (KIP-890), and returns one error per batch. A transaction that is already open in a partition's log needs no
-// verification. Each batch's guard is acquired before the coordinator is called.
+// verification, and neither does a batch for a partition that this broker does not lead, because its append will fail. Each
+// batch's guard is acquired before the coordinator is called.
 //
 // Errors: those of txn.Coordinator.AddOrVerify, translated for the request's version; INVALID_PRODUCER_ID_MAPPING for
 // all batches if they are from more than one producer.
@@ -41,9 +51,12 @@ func (b *Broker) verifyTxns(ctx context.Context, batches []txnBatch) []error {
 			return slices.Repeat([]error{err}, len(batches))
 		}
 	}
+	for i := range batches {
+		batches[i].noteLeadership(ctx)
+	}
 	if !b.settings().TxnVerification && batches[0].version < 12 {
 		for i := range batches {
-			batches[i].takeGuard(ctx)
+			batches[i].takeGuard()
 		}
 		return errs
 	}
@@ -52,14 +65,14 @@ func (b *Broker) verifyTxns(ctx context.Context, batches []txnBatch) []error {
 	for i := range batches {
 		one := &batches[i]
 		_, epoch, open := one.log().Log().OpenTransaction(one.producerID)
-		if open && epoch == one.producerEpoch {
+		if one.wasSkipped() || open && epoch == one.producerEpoch {
 			continue
 		}
 		if open && epoch > one.producerEpoch { // no guard for a fenced epoch: it would block the newer one
 			errs[i] = fmt.Errorf("producer %d: epoch is %d, but the current epoch is %d: %w", one.producerID, one.producerEpoch, epoch, kerr.InvalidProducerEpoch)
 			continue
 		}
-		one.takeGuard(ctx)
+		one.takeGuard()
 		request.TransactionalID, request.Version = one.transactionalID, one.version
 		request.ProducerID, request.ProducerEpoch = one.producerID, one.producerEpoch
 		request.Participants = append(request.Participants, txn.Participant{TopicID: one.topic.ID, Topic: one.topic.Name, Partition: one.partition})
@@ -79,12 +92,16 @@ func (b *Broker) verifyTxns(ctx context.Context, batches []txnBatch) []error {
 
 func (t *txnBatch) log() *replication.Partition { return t.topic.partitions[t.partition] }
 
-// takeGuard acquires the partition's verification guard for the batch and stores it in t.guard. Only a leader issues
-// guards, so it first waits briefly for a leader, as is needed after a start.
-func (t *txnBatch) takeGuard(ctx context.Context) {
-	p := t.log()
-	awaitLeader(ctx, p, awaitLeaderTime)
-	t.guard = p.GuardFrom(t.producerID, t.producerEpoch, t.firstSequence)
+// noteLeadership stores the partition's leadership in t.leadership. Only a leader has a current log and issues guards, so it
+// first waits briefly for a leader, as is needed after a start.
+func (t *txnBatch) noteLeadership(ctx context.Context) {
+	awaitLeader(ctx, t.log(), awaitLeaderTime)
+	t.leadership = t.log().Leadership()
+}
+
+// takeGuard acquires the partition's verification guard for the batch and stores it in t.guard.
+func (t *txnBatch) takeGuard() {
+	t.guard = t.log().GuardFrom(t.producerID, t.producerEpoch, t.firstSequence)
 }
 
 // verifyOffsets verifies with the transaction coordinator that a partition of __consumer_offsets is in the open

@@ -15,8 +15,8 @@ var (
 	// append that failed without ErrRefused may still be in the log.
 	ErrRefused = errors.New("refused before it was stored")
 	// ErrGuardGone is returned when the guard of a transactional batch is no longer valid. The transaction may have ended,
-	// so it must be verified with the coordinator again. The client sees INVALID_TXN_STATE or TRANSACTION_ABORTABLE,
-	// depending on its request's version.
+	// so it must be verified with the coordinator again. If the leadership has not changed since the verification began, a
+	// marker is the cause, and the client sees INVALID_TXN_STATE or TRANSACTION_ABORTABLE, depending on its request's version.
 	ErrGuardGone = fmt.Errorf("no verified transaction is open: %w", kerr.InvalidTxnState)
 
 	// ErrMembers is returned when a change of a group's members failed. The caller may retry.

@@ -126,7 +126,13 @@ func (p *Partition) keepRaft(ctx context.Context, keep bool) error {
 	if needed := keep || !g.store.isOnlyMember.Load(); needed == (g.raft != nil) {
 		return nil
 	}
+	lead, err := p.proposer.acquireToken(ctx) // a round that is aborted would have used up the guards of its batches
+	if err != nil {
+		return err
+	}
+	p.proposer.keepGuards(lead.term + 1)
 	p.restartRaft(g, errNotLeader)
+	p.proposer.runRounds()
 	return p.WaitReady(ctx)
 }
 

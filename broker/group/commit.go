@@ -242,10 +242,16 @@ func (c *Coordinator) txnCommit(ctx context.Context, req *kmsg.TxnOffsetCommitRe
 		return err
 	}
 	for attempt := 1; ; attempt++ {
+		if err := s.shard.Answer(ctx, func(*view) {}); err != nil { // only a leader can issue a guard
+			return err
+		}
+		epoch := s.shard.Epoch()
 		err := c.verifiedCommit(ctx, req, b, s)
 		switch {
 		case !errors.Is(err, replication.ErrGuardGone):
 			return err
+		case epoch < 0 || s.shard.Epoch() != epoch:
+			return fmt.Errorf("the coordinator changed while the transaction was verified: %w", kerr.NotCoordinator)
 		case req.Version == 4:
 			return fmt.Errorf("the transaction has already ended: %w", kerr.TransactionAbortable)
 		case req.Version < 4 || attempt == maxVerifications:
@@ -261,9 +267,6 @@ const maxVerifications = 3
 // verifiedCommit makes one attempt at a TxnOffsetCommit: it verifies the transaction with its coordinator, validates
 // the member, and appends the offsets as a transactional batch.
 func (c *Coordinator) verifiedCommit(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, b *commit, s *servedPartition) error {
-	if err := s.shard.Answer(ctx, func(*view) {}); err != nil { // only a leader can issue a guard
-		return err
-	}
 	guard, err := c.config.Verify(ctx, req, s.index, s.shard.Guard)
 	if err != nil {
 		return err

@@ -31,20 +31,25 @@ func (g *guarded) Append(ctx context.Context, b record.Batch, o shard.AppendOpti
 }
 
 // If a transaction marker arrives between the verification of a TxnOffsetCommit and its append, the commit of a KIP-890
-// client (v5) is verified again, a limited number of times. An older client gets an error.
+// client (v5) is verified again, a limited number of times. An older client gets an error. If an election has ended
+// the verification, each client gets an error that it retries.
 func TestGuardGoneBeforeTheAppend(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		version  int16
-		markers  int // number of verifications that a marker follows
+		markers  int  // number of verifications that a marker follows
+		elects   bool // the guard ends with a change of leadership instead
 		verified int
 		want     *kerr.Error
 	}{
-		{"no marker", 5, 0, 1, nil},
-		{"v5 verifies again", 5, 1, 2, nil},
-		{"v5 gives up", 5, 9, maxVerifications, kerr.InvalidTxnState},
-		{"v4", 4, 1, 1, kerr.TransactionAbortable},
-		{"v3", 3, 1, 1, kerr.InvalidTxnState},
+		{"no marker", 5, 0, false, 1, nil},
+		{"v5 verifies again", 5, 1, false, 2, nil},
+		{"v5 gives up", 5, 9, false, maxVerifications, kerr.InvalidTxnState},
+		{"v4", 4, 1, false, 1, kerr.TransactionAbortable},
+		{"v3", 3, 1, false, 1, kerr.InvalidTxnState},
+		{"v3 after an election", 3, 1, true, 1, kerr.NotCoordinator},
+		{"v4 after an election", 4, 1, true, 1, kerr.NotCoordinator},
+		{"v5 after an election", 5, 1, true, 1, kerr.NotCoordinator},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var p *guarded
@@ -53,6 +58,9 @@ func TestGuardGoneBeforeTheAppend(t *testing.T) {
 				held := guard(7)
 				if verified++; verified <= c.markers {
 					p.newest++
+				}
+				if c.elects {
+					p.Lead(p.Leadership().Epoch + 1)
 				}
 				return held, nil
 			}
