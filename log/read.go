@@ -159,9 +159,18 @@ func readMore(dst *[]byte, file io.ReaderAt, position int64, n int) error {
 	*dst = slices.Grow(*dst, n)[:begin+n]
 	got, err := file.ReadAt((*dst)[begin:], position)
 	if got < n {
-		return fmt.Errorf("%d bytes of %d: %w", got, n, errors.Join(io.ErrUnexpectedEOF, err))
+		return fmt.Errorf("%d bytes of %d: %w", got, n, shortReadError(err))
 	}
 	return nil
+}
+
+// shortReadError returns io.ErrUnexpectedEOF if a read was short because the file ended, and otherwise the read's error. A disk
+// error must not pass for the end of the file, because recovery cuts the log off there.
+func shortReadError(err error) error {
+	if err == nil || errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
 }
 
 // wholeBatches returns the length of the prefix of b that consists of complete batches below the offset upTo, and the

@@ -1,7 +1,6 @@
 package log
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -173,7 +172,7 @@ func (s *scanner) bytes(position int64, n int) ([]byte, error) {
 		}
 		got, err := s.file.ReadAt(s.buf[:want], position)
 		if got < n {
-			return nil, errors.Join(io.ErrUnexpectedEOF, err)
+			return nil, shortReadError(err)
 		}
 		s.at, s.held = position, s.buf[:got]
 	}
