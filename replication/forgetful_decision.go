@@ -108,6 +108,15 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 	return d
 }
 
+// letsVote reports whether the decision lets the replica vote before it has caught up, because there is neither a majority
+// without losses nor a leader.
+func (d readmissionDecision) letsVote() bool {
+	return d.quorum != noQuorum && d.quorum != intactMajority && d.end == 0
+}
+
+// isUnclean reports whether the decision lets the replica vote although it may have lost entries of an earlier leader.
+func (d readmissionDecision) isUnclean() bool { return d.letsVote() && !d.isNewGroup }
+
 // showsEarlierElection reports whether a replica's status shows an election from before its start. The term of a forgetful replica
 // that may vote again shows none, because the group's first election can have raised it. That replica has reported any loss itself.
 func (w replicaStatus) showsEarlierElection() bool {
@@ -194,7 +203,7 @@ func (r readmission) apply(d readmissionDecision) readmission {
 	if r.end == 0 && d.term == r.term {
 		r.end = d.end
 	}
-	if d.quorum != intactMajority && d.end == 0 {
+	if d.letsVote() {
 		r.voteAbove, r.voteFloor = max(r.voteAbove, r.term), d.best
 	}
 	return r

@@ -105,11 +105,11 @@ func TestOnlyAnOlderGroupHasLostRecords(t *testing.T) {
 	}
 }
 
-// readmissionWait.isOver lets a replica that may have lost entries rejoin immediately with a quorum, and never without
-// one. Only a majority of empty logs, as at the first start of a cluster, suffices after a timeout.
+// readmissionWait.isOver lets a replica that may have lost entries rejoin with a quorum, and never without
+// one. An unclean vote waits for a second query. Only a majority of empty logs, as at the first start of a cluster, suffices after a timeout.
 func TestOnlyEmptyFoundersStopWaiting(t *testing.T) {
 	for quorum, want := range map[quorumKind][]bool{
-		noQuorum: {false, false, false}, intactMajority: {true, true, true}, allVoters: {true, true, true}, emptyMajority: {false, false, true},
+		noQuorum: {false, false, false}, intactMajority: {true, true, true}, allVoters: {false, true, true}, emptyMajority: {false, false, true},
 	} {
 		var w readmissionWait
 		began := time.Now()

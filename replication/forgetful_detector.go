@@ -23,6 +23,8 @@ type readmissionWait struct {
 	since      time.Time // time of the first responses that did not suffice
 	emptySince time.Time // since when a majority has responded without entries
 	warned     bool
+	// wasUnclean is true if the previous responses would have allowed an unclean vote.
+	wasUnclean bool
 	// announce requests another query after the replica has begun to accept appends. The leader waits for a query before
 	// it retries a rejected append.
 	announce bool
@@ -88,19 +90,24 @@ func (d *detector) readmit(q *groupStatus) {
 
 // isOver reports whether a replica that may have lost entries can stop waiting for the others and apply the decision d.
 // That requires a quorum of responses and, if it is a majority with empty logs, that this has lasted for
-// lateFounderDelay. It updates the start times in w.
+// lateFounderDelay. It updates w.
+//
+// An unclean vote requires two such decisions in a row. The responses to one query are from different moments, so a follower
+// can show the result of an election that its leader's response does not show yet. The next query finds that leader.
 func (w *readmissionWait) isOver(d readmissionDecision, now time.Time) bool {
 	if w.since.IsZero() {
 		w.since = now
 	}
+	isUnconfirmed := d.isUnclean() && !w.wasUnclean
+	w.wasUnclean = d.isUnclean()
 	if d.quorum != emptyMajority {
 		w.emptySince = time.Time{}
-		return d.quorum != noQuorum
+		return d.quorum != noQuorum && !isUnconfirmed
 	}
 	if w.emptySince.IsZero() {
 		w.emptySince = now
 	}
-	return now.Sub(w.emptySince) >= lateFounderDelay
+	return now.Sub(w.emptySince) >= lateFounderDelay && !isUnconfirmed
 }
 
 // warnOfWait logs a warning that a replica that may have lost entries is waiting for the nodes in missing to respond,
