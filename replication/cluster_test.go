@@ -140,7 +140,7 @@ func (c *cluster) campaign(id int32) {
 // reelect begins an election without waiting for it. An only member without Raft has one when its group starts.
 func (p *Partition) reelect() {
 	if g := p.group.Load(); g.raft == nil {
-		p.restartRaft(g, errNotLeader)
+		p.restartGroup(g, errNotLeader)
 	} else {
 		g.campaign()
 	}

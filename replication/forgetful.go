@@ -198,7 +198,7 @@ func (g *group) dropConfirmations(node int32) {
 	voters := g.partition.Voters()
 	if len(voters) > 3 && slices.Contains(voters, node) && confirmed > g.raft.CommitIndex() {
 		g.partition.logger.Info("stepping down: a follower may have lost uncommitted entries that it confirmed", "follower", node)
-		g.partition.restartRaft(g, errNotLeader)
+		g.partition.restartGroup(g, errNotLeader)
 	}
 }
 

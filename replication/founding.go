@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/log"
 )
 
-// A partition whose only replica is on this node needs no log and no Raft group before it is used (Spec.OnDemand).
+// A partition whose only replica is on this node needs no log and no group before it is used (Spec.OnDemand).
 // Until then it has no files, and this node leads it with an empty log. The first append founds it: its
 // directory, its files and its group are created, and the group elects this node.
 //
@@ -60,13 +60,13 @@ func (p *Partition) replaceLostTerm() error {
 	return p.node.slots.save(v, hardState{term: p.lostTerm})
 }
 
-// canDeferFounding reports whether the creation of the partition's log and Raft group can wait until its first use.
+// canDeferFounding reports whether the creation of the partition's log and group can wait until its first use.
 // That requires an on-demand partition whose only voter is this node, and which has neither a vote nor files here.
 func (p *Partition) canDeferFounding(spec Spec) bool {
 	return spec.OnDemand && p.foundsAlone() && p.recovery.Generation == 0 && p.node.slots.stateOf(p.id).voteTerm == 0 && p.lacksDirectory()
 }
 
-// awaitFirstUse marks the partition as unfounded (without a log or Raft group yet), and publishes this node as its
+// awaitFirstUse marks the partition as unfounded (without a log or group yet), and publishes this node as its
 // ready leader. It does not block.
 func (p *Partition) awaitFirstUse() {
 	p.unfounded.Store(true)
@@ -89,7 +89,7 @@ func (p *Partition) emptyLog() *log.Log {
 	return p.empty.Load()
 }
 
-// found creates the log and the Raft group of a partition that was never used, and blocks until its leader is ready or
+// found creates the log and the group of a partition that was never used, and blocks until its leader is ready or
 // ctx is done. It does nothing if they already exist.
 //
 // Errors: KAFKA_STORAGE_ERROR, REQUEST_TIMED_OUT, ErrClosed.
@@ -109,7 +109,7 @@ func (p *Partition) found(ctx context.Context) error {
 	}
 }
 
-// startFounding starts to create the partition's log and Raft group in the background, unless that is already in
+// startFounding starts to create the partition's log and group in the background, unless that is already in
 // progress, and returns a handle to wait for the result. It returns nil if they already exist.
 func (p *Partition) startFounding() *founding {
 	p.mu.Lock()
@@ -141,7 +141,7 @@ func (p *Partition) startFounding() *founding {
 	return f
 }
 
-// createGroup creates the partition's log, starts its Raft group, and blocks until the group has elected this node.
+// createGroup creates the partition's log, starts its group, and blocks until the group has elected this node.
 // After a failure that follows the start, the partition is offline, as after any other failure.
 func (p *Partition) createGroup() error {
 	p.node.foundings <- struct{}{}
@@ -161,7 +161,7 @@ func (p *Partition) createGroup() error {
 	}
 }
 
-// startFirstElection marks that a new Raft group is electing this node, during which readers continue to see this node
+// startFirstElection marks that a new group is electing this node, during which readers continue to see this node
 // as the leader. The returned channel receives nil when the leader is ready, or an error.
 func (o *proposer) startFirstElection() <-chan error {
 	o.mu.Lock()
@@ -177,7 +177,7 @@ func (o *proposer) endFirstElectionLocked(err error) {
 	}
 }
 
-// closeUnfounded cleans up a partition whose Raft group was never created. If remove is true, it deletes the
+// closeUnfounded cleans up a partition whose group was never created. If remove is true, it deletes the
 // partition's directory, part of which a failed attempt to create the log may have left. Otherwise there is nothing to
 // do.
 func (p *Partition) closeUnfounded(remove bool) error {
@@ -190,7 +190,7 @@ func (p *Partition) closeUnfounded(remove bool) error {
 // IsUnfounded reports whether the partition has never been used (Spec.OnDemand), and so has no files.
 func (p *Partition) IsUnfounded() bool { return p.unfounded.Load() }
 
-// hasFailed reports whether a disk error has stopped the partition's current Raft group.
+// hasFailed reports whether a disk error has stopped the partition's current group.
 func hasFailed(p *Partition) bool {
 	g := p.group.Load()
 	return g != nil && g.store.failed.Load()

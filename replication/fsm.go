@@ -145,7 +145,7 @@ func (m *stateMachine) Restore(source io.ReadCloser) error {
 	}
 	m.adoptSnapshot()
 	if behind {
-		m.g.partition.restartRaft(m.g, errRenewed)
+		m.g.partition.restartGroup(m.g, errRenewed)
 	}
 	return source.Close()
 }

@@ -14,11 +14,12 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// A group is one Raft instance of a partition on an open log. A disk error ends it; the
-// partition then opens the log again and starts another.
+// A group is this node's part in the replication of a partition, on an open log. It runs a Raft instance, or as the only
+// member none (only_member.go). A disk error ends it, and so does a change between the two ways; the partition then opens
+// the log again and starts another.
 //
-// A leader costs four goroutines, all Raft's own: main, state machine, snapshots and metrics. A follower costs three.
-// An only member has no Raft instance, and costs none (only_member.go).
+// A leader costs four goroutines, all Raft's own: main, state machine, snapshots and metrics. A follower costs three, and
+// a group without Raft none.
 type group struct {
 	partition          *Partition
 	log                *log.Log
@@ -27,15 +28,15 @@ type group struct {
 	state              *stateMachine
 	snapshots          *snapshots
 	transport          *groupTransport
-	raft               *raft.Raft  // nil if this node is the only member
-	alone              *onlyMember // nil otherwise
+	raft               *raft.Raft  // nil if startAlone has found that the group needs no Raft
+	alone              *onlyMember // not nil exactly if raft is nil
 	stopped            atomic.Bool
 	sendingCommitIndex atomic.Bool             // sendCommitIndex is running
 	voteRequest        raft.RequestVoteRequest // the last one that Raft has begun to process; only its main goroutine uses it
 	wait               readmissionWait
 	lease              readLease
 	tasks              sync.WaitGroup
-	stop               func() error // stops Raft and waits for its goroutines; the log stays open
+	stop               func() error // stops the group and waits for its goroutines; the log stays open
 	closeLog           func() error
 
 	releaseMemory func() // from memory.CountPartition
@@ -82,8 +83,7 @@ func (n *Node) raftConfig(p *Partition) *raft.Config {
 	}
 }
 
-// startGroup starts a group of p on the open log l, with Raft unless this node is its only member. v holds the replica's term
-// and vote.
+// startGroup starts a group of p on the open log l, with Raft unless it needs none. v holds the replica's term and vote.
 func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 	g := newGroup(p, l)
 	g.store.catchingUp.Store(v.value.catchingUp)
@@ -107,7 +107,7 @@ func newGroup(p *Partition, l *log.Log) *group {
 	g := &group{partition: p, log: l, joined: p.joins}
 	g.state = &stateMachine{g: g}
 	g.closeLog = sync.OnceValue(func() error {
-		g.state.noteApplied(min(noteAppliedAtStop, n.cfg.noteAppliedEvery)) // Raft has stopped
+		g.state.noteApplied(min(noteAppliedAtStop, n.cfg.noteAppliedEvery)) // the group has stopped
 		return l.Close()
 	})
 	g.stop = sync.OnceValue(g.shutdown)

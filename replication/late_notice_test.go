@@ -17,7 +17,7 @@ import (
 func replaceGroup(t *testing.T, p *Partition) (old *group) {
 	t.Helper()
 	old = p.group.Load()
-	p.restartRaft(old, errNotLeader)
+	p.restartGroup(old, errNotLeader)
 	pass(time.Second)
 	if p.group.Load() == old {
 		t.Fatal("Raft has not restarted")
@@ -39,7 +39,7 @@ func TestLeaderIgnoresLateNotices(t *testing.T) {
 			{"the old instance is elected", func() { o.becomeLeader(&leaderTerm{group: old, term: 2}) }},
 			{"the old instance steps down", func() { o.stepDown(old, errNotLeader) }},
 			{"the old instance fails", func() { lead.takeOffline(old, vfs.EIO) }},
-			{"the old instance asks for a restart", func() { lead.restartRaft(old, errNotLeader) }},
+			{"the old instance asks for a restart", func() { lead.restartGroup(old, errNotLeader) }},
 			{"Raft reports that it has no leader", func() { o.followLeader(lead.group.Load(), -1, want.Epoch) }},
 			{"another node responds that it leads", func() { o.acceptLeader(2, want.Epoch) }},
 			{"the known leader is dropped", func() { o.dropLeader(1) }},

@@ -140,7 +140,7 @@ func (o *proposer) detachGroup(g *group, err error, stillLeads bool) bool {
 	return true
 }
 
-// close detaches the Raft group g, fails all pending and future proposals with ErrClosed, and wakes the callers that
+// close detaches the group g, fails all pending and future proposals with ErrClosed, and wakes the callers that
 // wait for a change of offsets or leadership (see Moved).
 func (o *proposer) close(g *group) {
 	o.detachGroup(g, ErrClosed, false)

@@ -53,7 +53,7 @@ func TestDuplicateOfAnEarlierLeadershipIsNotAcknowledged(t *testing.T) {
 func TestLeadershipEndsDuringTheWrite(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		c.isolate(1)
-		afterNextWrite(lead, func() { lead.restartRaft(lead.group.Load(), errNotLeader) })
+		afterNextWrite(lead, func() { lead.restartGroup(lead.group.Load(), errNotLeader) })
 		written := startAppend(t.Context(), lead, Append{Batch: plainBatch(1), Acks: -1})
 		c.elect(2)
 		fill(t, c.partition(2), 0, 3, -1)
@@ -73,7 +73,7 @@ func TestLeadershipEndsWhileRaftHasTheBatch(t *testing.T) {
 		g.raft.Barrier(0) // keeps Raft's main goroutine busy
 		pass(time.Millisecond)
 		proposed := startAppend(t.Context(), lead, Append{Batch: plainBatch(1), Acks: -1})
-		lead.restartRaft(g, errNotLeader)
+		lead.restartGroup(g, errNotLeader)
 		pass(time.Millisecond)
 		if len(proposed) == 0 {
 			t.Error("the append waits for a Raft instance that is stopping")

@@ -21,7 +21,7 @@ const (
 // partitionDir returns the path of the directory that holds a partition's files.
 func (n *Node) partitionDir(id PartitionID) string { return filepath.Join(n.cfg.Dir, id.String()) }
 
-// start opens the log and starts its Raft group. The only voter of a group is elected immediately; with several voters,
+// start opens the log and starts its group. The only voter of a group is elected immediately; with several voters,
 // the node's failure detector starts an election once a majority can vote. A partition that was never used may defer
 // all this (see founding.go).
 func (p *Partition) start(spec Spec) error {
@@ -146,16 +146,16 @@ func (p *Partition) takeOffline(g *group, cause error) {
 		p.logger.Error("partition offline: the leader lacks records that this replica knows to be committed. "+
 			"The replica keeps its log; to follow the leader, stop the broker and move the directory away",
 			"dir", p.dir, "high_watermark", p.HighWatermark(), "error", cause)
-		p.startTask(func() { p.stopRaft(g) })
+		p.startTask(func() { p.stopGroup(g) })
 		return
 	}
 	p.logger.Error("partition offline", "error", cause)
 	p.startTask(func() { p.reopenLog(g, p.nextBackoff()) })
 }
 
-// restartRaft detaches g, then reopens the log and starts a new group in the background. Appends fail with
-// cause in the meantime.
-func (p *Partition) restartRaft(g *group, cause error) {
+// restartGroup detaches g, then reopens the log and starts a new group in the background, with Raft if it needs that.
+// Appends fail with cause in the meantime.
+func (p *Partition) restartGroup(g *group, cause error) {
 	if p.proposer.detachGroup(g, cause, false) {
 		p.startTask(func() { p.reopenLog(g, 0) })
 	}
@@ -174,7 +174,7 @@ func (p *Partition) startTask(f func()) {
 // succeeds or the partition closes. The old log serves reads until it is closed; readers get log.ErrClosed during the
 // switch.
 func (p *Partition) reopenLog(g *group, wait time.Duration) {
-	p.stopRaft(g)
+	p.stopGroup(g)
 	p.lastIndexBefore = g.store.lastAcknowledged()
 	p.joins = p.joins || !slices.Equal(p.Voters(), p.voters) // if the log is gone, the first voters must not found the group again
 	for logged := ""; ; {
@@ -205,10 +205,10 @@ func (p *Partition) reopenLog(g *group, wait time.Duration) {
 	}
 }
 
-// stopRaft stops a group that the partition no longer uses. Its log stays open.
-func (p *Partition) stopRaft(g *group) {
+// stopGroup stops a group that the partition no longer uses. Its log stays open.
+func (p *Partition) stopGroup(g *group) {
 	if err := g.stop(); err != nil {
-		p.logger.Error("raft did not stop", "error", err)
+		p.logger.Error("the group did not stop", "error", err)
 	}
 }
 
@@ -227,7 +227,7 @@ func (p *Partition) nextBackoff() time.Duration {
 	return p.backoff
 }
 
-// close stops the partition. It waits for pending appends, stops Raft, and closes the log or, if remove is true,
+// close stops the partition. It waits for pending appends, stops the group, and closes the log or, if remove is true,
 // deletes it. Appends that have not completed when ctx is done are rejected.
 func (p *Partition) close(ctx context.Context, remove bool) error {
 	p.proposer.drain(ctx)

@@ -35,7 +35,7 @@ func (n *Node) SetCleanerBackoff(d time.Duration) {
 	}
 }
 
-// runMaintenance calls work for each open partition that has a Raft group, in sequence, every interval, until ctx is
+// runMaintenance calls work for each open partition that has a group, in sequence, every interval, until ctx is
 // done. A value on changed replaces the interval.
 func (n *Node) runMaintenance(
 	ctx context.Context, interval time.Duration, changed <-chan time.Duration, work func(*Partition, context.Context),

@@ -137,7 +137,7 @@ func (p *Partition) changeMembers(
 	}
 	g := p.group.Load()
 	if !g.memberIs(node, done) {
-		if g.raft == nil { // it is offline, and so was not replaced
+		if g.raft == nil { // a disk error or another change has intervened
 			return errNotLeader
 		}
 		propose(g, changeTimeout)

@@ -1,5 +1,6 @@
-// Package replication keeps each partition's log identical on its replicas. Each partition is one hashicorp/raft group,
-// and the group's Raft log is the partition's own log.
+// Package replication keeps each partition's log identical on its replicas. The replicas of a partition are one group,
+// and the group's Raft log is the partition's own log. A group with several members runs hashicorp/raft. An only member
+// writes the same files without it.
 //
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 //
@@ -11,8 +12,9 @@
 //
 //	partition.go          Append checks the request and waits for the result
 //	submit.go             the proposer queues it; the caller may have to run the next round
-//	rounds.go             the proposer hands a round of checked batches to Raft
+//	rounds.go             the proposer passes a round of checked batches to the group
 //	check.go              decides for each batch: accepted, duplicate or rejected
+//	only_member.go        without other members, the caller stores and applies the round itself, and nothing is sent
 //	store.go              Raft's LogStore writes the batches to the partition's log
 //	transport.go          Raft's Transport sends them to the followers, through pipeline.go; request.go sends one request
 //	receive.go            a follower's Raft receives them
@@ -34,6 +36,7 @@
 // The rest:
 //
 //	node.go               all partitions of a broker; lifecycle.go opens and closes one
+//	group.go              starts and stops the group of a replica, with Raft or without
 //	founding.go           a partition without other replicas has no group before its first use
 //	slots.go              Raft's term and vote on disk; stable.go is Raft's StableStore
 //	disk_origin.go        since when the node has had its disk
@@ -202,7 +205,7 @@ func Open(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// OpenPartition creates or recovers a partition and starts its Raft group. It does not wait for a leader; a group with
+// OpenPartition creates or recovers a partition and starts its group. It does not wait for a leader; a group with
 // one voter elects one within milliseconds. A partition that is already open is returned unchanged. Calls for different
 // partitions may run concurrently, and then share syncs.
 func (n *Node) OpenPartition(ctx context.Context, spec Spec) (*Partition, error) {
@@ -339,7 +342,7 @@ func (n *Node) Partition(id PartitionID) *Partition {
 	return n.partitions[id]
 }
 
-// foundedPartitions returns the open partitions that have a Raft group.
+// foundedPartitions returns the open partitions that have a group.
 func (n *Node) foundedPartitions() []*Partition {
 	return slices.DeleteFunc(n.openPartitions(), func(p *Partition) bool { return p.group.Load() == nil })
 }

@@ -25,7 +25,8 @@ type onlyMember struct {
 	logStarts []*raft.Log // the entries that raise the log start and may not be applied yet; the election takes them
 }
 
-// startAlone prepares g to run without Raft, and reports whether it can. v holds the replica's term and vote.
+// startAlone prepares g to run without Raft, and reports whether it can. That requires that this node is the only member, that
+// no change of members keeps Raft, and that the partition was not opened with other first voters. v holds the replica's term and vote.
 func (g *group) startAlone(v *slot) (bool, error) {
 	p := g.partition
 	if keepsFirstVoters := !p.joins && len(p.voters) > 1; keepsFirstVoters || p.keepsRaft.Load() {
@@ -113,7 +114,7 @@ func (g *group) receiveAlone(req any) transport.Wait {
 		return func(context.Context) (any, error) { return &raft.AppendEntriesResponse{Term: term}, nil }
 	}
 	g.partition.keepsRaft.Store(true)
-	g.partition.restartRaft(g, errNotLeader)
+	g.partition.restartGroup(g, errNotLeader)
 	return failedWait(errBusy) // so that the leader tries again soon
 }
 
@@ -131,7 +132,7 @@ func (p *Partition) keepRaft(ctx context.Context, keep bool) error {
 		return err
 	}
 	p.proposer.keepGuards(lead.term + 1)
-	p.restartRaft(g, errNotLeader)
+	p.restartGroup(g, errNotLeader)
 	p.proposer.runRounds()
 	return p.WaitReady(ctx)
 }

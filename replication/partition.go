@@ -84,7 +84,7 @@ func (l Leadership) Serving() int32 {
 // A Partition is one replica of one topic partition.
 //
 // Appends go through proposer, which also publishes the view. Readers load the view without locking. A disk error ends
-// the Raft group; reopenLog then starts another.
+// the group; reopenLog then starts another.
 type Partition struct {
 	node     *Node
 	id       PartitionID

@@ -97,7 +97,7 @@ func watermarkAt(l *log.Log, index, term uint64, highWatermark int64) watermark 
 	return watermark{index: index, term: term, highWatermark: highWatermark, lastStable: min(lastStable, highWatermark)}
 }
 
-// runRounds checks the queued proposals and passes the accepted ones to Raft together, as one round. The caller must
+// runRounds checks the queued proposals and proposes the accepted ones together, as one round. The caller must
 // hold the append token. It returns either with a round in progress, which keeps the token, or with the token released
 // because the queue is empty or another caller is waiting for it.
 func (o *proposer) runRounds() {

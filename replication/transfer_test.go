@@ -91,7 +91,7 @@ func TestSetVotersEndsWhileItWaits(t *testing.T) {
 			want error
 		}{
 			"the caller gives up": {func(_ *Partition, cancel func()) { cancel() }, context.Canceled},
-			"the leadership ends": {func(lead *Partition, _ func()) { lead.restartRaft(lead.group.Load(), errNotLeader) }, errNotLeader},
+			"the leadership ends": {func(lead *Partition, _ func()) { lead.restartGroup(lead.group.Load(), errNotLeader) }, errNotLeader},
 		} {
 			t.Run(wait+"/"+name, func(t *testing.T) {
 				inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
@@ -143,7 +143,7 @@ func TestLeadershipEndsDuringTheQueryOfATransfer(t *testing.T) {
 		transfer := inBackground(func() error { return lead.Transfer(t.Context(), 2) })
 		c.isolate(2) // a query fails after 100 ms
 		pass(transferMove + 50*time.Millisecond)
-		lead.restartRaft(lead.group.Load(), errNotLeader)
+		lead.restartGroup(lead.group.Load(), errNotLeader)
 		if err := resultOf(t, transfer); err != nil {
 			t.Error(err)
 		}
