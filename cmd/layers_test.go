@@ -31,7 +31,7 @@ var layers = map[string][]string{
 	"protocol/iomutex":         {"protocol/iomutex"},
 	"protocol":                 {"protocol"},
 	"internal/strictmode":      {"internal/strictmode"},
-	"internal/consolefile":     {"protocol/textfile"},
+	"internal/consolefile":     {"internal/consolefile"},
 	"internal/notes":           {"protocol"},
 	"internal/library":         {"protocol/lazy"},
 	"log":                      {"protocol/record", "protocol/event", "protocol/lazy", "protocol/iomutex", "log"},

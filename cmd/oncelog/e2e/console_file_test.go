@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The refusal of a file for Kafka's console producer names two commands. Their output has the file's records.
+// The manual converts a file for Kafka's console producer with two commands. Their output has the file's records.
 func TestAdviceForAFileOfTheConsoleProducerWorks(t *testing.T) {
 	t.Parallel()
 	said, _ := serveHere(t, "dev", "--headless", "--port", "0")

@@ -12,71 +12,109 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 )
 
-// consoleLines returns records as Kafka's console producers read them. None is just one JSON object.
-func consoleLines() (lines []string) {
-	values := []string{`{"order":1,"item":"pen"}`, `[{"order":1},{"order":2}]`, `[1]`, `pen`, `"pen"`, `7`, `null`}
-	lines = append(lines, values[1:]...)
-	lines = append(lines, "{\"order\":1}\t{\"order\":2}\t{\"order\":3}", "[{\"order\":1}]\n{\"order\":2}")
-	for _, key := range []string{`{"order":1}`, `{"id":1}`, `[{"order":1}]`, `1`, `"a"`, `order-1`, "h:1,i:2\ta"} {
-		for _, separator := range []string{"\t", " ", "  ", ":", "|", ",", ";", "#", " - "} {
-			for _, value := range values {
-				lines = append(lines, key+separator+value)
+// dataFile writes a new file with the given name, and returns its path.
+func dataFile(t *testing.T, name string, text []byte) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+// links counts the links to the manual's section on Kafka's console producer in err.
+func links(err error) int {
+	return strings.Count(fmt.Sprint(err), "fixtures.md#files-for-kafkas-console-producer")
+}
+
+// Objects and arrays of objects are read however they are separated, unless a line is just two of them with a tab between.
+func TestOnlyAKeyAndAValueAreRefused(t *testing.T) {
+	const object = `{"key":"a"}`
+	values := map[string]int{object: 1, "[]": 0, "[" + object + "]": 1, "[" + object + ",\t" + object + "]": 2}
+	check := func(text string, records int, isRefused bool) {
+		for form, saved := range savedForms(object + "\n" + text + "\n") {
+			file := dataFile(t, "records.json", saved)
+			for _, keyField := range []string{"", "key"} {
+				got, _, err := readData(&config.Settings{Data: file, KeyField: keyField}, true)
+				if isRefused && (links(err) != 1 || !strings.Contains(err.Error(), "line 2:")) || !isRefused && len(got) != 1+records {
+					t.Errorf("%q in %s, with the key field %q: %d records and %v", text, form, keyField, len(got), err)
+				}
 			}
 		}
 	}
-	return lines
+	for first, n := range values {
+		for second, m := range values {
+			for _, gap := range []string{"", " ", "\t", " \t ", "\n", "\t\n\t"} {
+				hasTab := strings.Contains(gap, "\t") && !strings.Contains(gap, "\n")
+				check(first+gap+second, n+m, hasTab)
+				check(first+gap+second+gap+object, n+m+1, false)
+			}
+		}
+	}
+	check("{\"key\":\"a\"}\t{\n\"key\":\"b\"}", 2, false)
+	check("{\"key\":\n\"a\"}\t{\"key\":\"b\"}", 2, false)
 }
 
-func TestFilesOfTheConsoleProducerAreRefusedWithAdvice(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "records.txt")
-	for _, line := range consoleLines() {
-		for form, text := range savedForms(line + "\n\n" + line + "\n") {
-			if err := os.WriteFile(file, text, 0o600); err != nil {
-				t.Fatal(err)
-			}
-			_, _, asRecords := readData(&config.Settings{Data: file}, true)
-			_, _, asValues := readData(&config.Settings{Data: file, KeyField: "order"}, true)
-			_, asFixture := fixture.Read(bytes.NewReader(text))
-			if !strings.HasSuffix(fmt.Sprint(asValues), "without --key-field") {
-				t.Errorf("%q in %s: the advice keeps --key-field: %v", line, form, asValues)
-			}
-			for reader, err := range map[string]error{"try": asRecords, "--key-field": asValues, "fixture": asFixture} {
-				if strings.Count(fmt.Sprint(err), "oncelog produce TOPIC -K SEPARATOR") != 1 {
-					t.Errorf("%q in %s, with %s: %v", line, form, reader, err)
+func TestAKeyAndAValueGetOneLinkFromEachReader(t *testing.T) {
+	for _, key := range []string{`{"order":1}`, `[{"order":1}]`, `1`, `"a"`} {
+		for _, value := range []string{`{"order":1,"item":"pen"}`, `[1]`, `"pen"`, `null`} {
+			for form, text := range savedForms(key + "\t" + value + "\n") {
+				file := dataFile(t, "records.txt", text)
+				_, _, asRecords := readData(&config.Settings{Data: file}, true)
+				_, _, asValues := readData(&config.Settings{Data: file, KeyField: "order"}, true)
+				_, asFixture := fixture.Read(bytes.NewReader(text))
+				for reader, err := range map[string]error{"try": asRecords, "--key-field": asValues, "fixture": asFixture} {
+					if links(err) != 1 {
+						t.Errorf("%s and %s in %s, with %s: %v", key, value, form, reader, err)
+					}
 				}
 			}
 		}
 	}
 }
 
-func TestSeveralObjectsOnALineAreStillRead(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "records.json")
-	for _, c := range []struct {
-		text, keyField string
-		records        int
-	}{
-		{`{"key":"a"} {"key":"b"}`, "", 2},
-		{"[{\"key\":\"a\"}]\n[{\"key\":\"b\"}]", "", 2},
-		{`{"id":1}{"id":2}`, "id", 2},
-		{`{"id":1} {"id":2} {"id":3}`, "id", 3},
-		{"[{\"id\":1},\t{\"id\":2}]\n", "id", 2},
-		{"[\n\t{\"id\":1},\t{\"id\":2}\n]\n[\n{\"id\":3}\n]", "id", 3},
-		{"{\"id\":1,\"items\":[\n[1],\n[2]\n],\"more\":\n[3]\n}\t\n", "id", 1},
+func TestOtherMistakesGetNoAdviceOnTheConsoleProducer(t *testing.T) {
+	for _, c := range []struct{ name, text, keyField, cause string }{
+		{"fixture", `{"topc":"orders","value":"a"}`, "", `field "topc" is not known`},
+		{"fixture", `{"value":"a"}`, "", "topic is missing"},
+		{"fixture", "{\"topic\":\"orders\"}\t{\"topc\":\"receipts\"}", "", `field "topc" is not known`},
+		{"fixture", "# orders", "", "must be a JSON object"},
+		{"fixture", "topics:\n  - orders", "", "must be a JSON object"},
+		{"fixture", "topic,value\norders,a", "", "must be a JSON object"},
+		{"orders.json", `{"id":"o1"}`, "idd", `no field "idd"`},
+		{"orders.json", "// orders", "id", "must be a JSON object"},
+		{"orders.json", "id\titem\no1\tpen", "id", "must be a JSON object"},
+		{"orders.csv", "id,item\no1,5\" disk", "", `bare "`},
 	} {
-		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
-			t.Fatal(err)
+		_, err := fixture.Read(strings.NewReader(c.text))
+		if c.name != "fixture" {
+			_, _, err = readData(&config.Settings{Data: dataFile(t, c.name, []byte(c.text)), KeyField: c.keyField}, true)
 		}
-		if records, _, err := readData(&config.Settings{Data: file, KeyField: c.keyField}, true); len(records) != c.records {
-			t.Errorf("%q: %d records and %v, want %d", c.text, len(records), err, c.records)
+		if message := fmt.Sprint(err); !strings.Contains(message, c.cause) || strings.Contains(message, "console producer") {
+			t.Errorf("%q as %s: %v, want only %s", c.text, c.name, err, c.cause)
 		}
 	}
 }
 
-func TestAStoredTryKeepsTheRecordsThatItHad(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "records.json")
-	if err := os.WriteFile(file, []byte("[{\"id\":1}]\n[{\"id\":2}]\n"), 0o600); err != nil {
-		t.Fatal(err)
+func TestAFixtureCanHaveTwoObjectsWithATabBetween(t *testing.T) {
+	for _, first := range []string{`{"topic":"orders"}`, `{"topic":"orders","value":"a"}`} {
+		file := dataFile(t, "shop.jsonl", []byte(first+"\t"+`{"topic":"orders","value":"b"}`))
+		if _, prepared, err := readData(&config.Settings{Data: file}, true); prepared == nil {
+			t.Errorf("%s: %v", first, err)
+		}
 	}
+}
+
+func TestACutLineIsNoKeyAndValue(t *testing.T) {
+	var head fileHead
+	head.text.WriteString("{}" + strings.Repeat(" ", maxFixture) + "\n{}\t{}")
+	if err := head.checkLines(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAStoredTryKeepsTheRecordsThatItHad(t *testing.T) {
+	file := dataFile(t, "records.json", []byte("{\"id\":1}\t{\"id\":2}\n"))
 	if o, err := againOptions(&config.Settings{Data: file, KeyField: "id"}); len(o.Input) != 2 {
 		t.Errorf("%d records and %v, want 2", len(o.Input), err)
 	}

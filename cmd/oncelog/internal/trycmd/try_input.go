@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
@@ -22,7 +21,6 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
-	"github.com/oncelog/oncelog/internal/consolefile"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
@@ -33,7 +31,7 @@ const maxFixture = 16 << 20
 func tryOptions(s *config.Settings) (try.Options, error) { return optionsWithInput(s, true) }
 
 // againOptions returns the options that repeat a run of a stored try. It reads --data in the form that the try did, because
-// earlier releases took fewer files for fixtures, and refused fewer.
+// earlier releases took fewer files for fixtures, and read a line with a key and a value as two records.
 func againOptions(s *config.Settings) (try.Options, error) { return optionsWithInput(s, false) }
 
 func optionsWithInput(s *config.Settings, isNew bool) (o try.Options, err error) {
@@ -57,9 +55,6 @@ func readData(s *config.Settings, isNew bool) (input []*kgo.Record, _ *fixture.P
 	defer file.Close()
 	if strings.EqualFold(filepath.Ext(s.Data), ".csv") {
 		input, err = readCSVWithKey(textfile.NewReader(file, records.MaxInputLine), s.KeyField)
-		if errors.Is(err, csv.ErrBareQuote) || errors.Is(err, csv.ErrQuote) { // as in 1,{"item":"pen"}
-			err = consolefile.WithAdvice(err)
-		}
 	} else {
 		d := &jsonData{settings: s, mayBeFixture: (isNew || s.Fixture) && s.KeyField == "", topics: map[string]bool{}}
 		if err = fixture.EachObject(io.TeeReader(file, &d.head), d.add); errors.Is(err, errEnough) {
@@ -70,12 +65,10 @@ func readData(s *config.Settings, isNew bool) (input []*kgo.Record, _ *fixture.P
 			return nil, prepared, err
 		}
 		if input = d.records; isNew {
-			err = cmp.Or(consolefile.Check(d.head.text.Bytes(), s.KeyField != ""), err)
+			err = cmp.Or(d.head.checkLines(), err)
 		}
 	}
 	switch {
-	case errors.Is(err, consolefile.ErrAdvice) && s.KeyField != "":
-		return nil, nil, cli.Usage("--data %s: %w, without --key-field", s.Data, err)
 	case err != nil:
 		return nil, nil, cli.Usage("--data %s: %w", s.Data, err)
 	case len(input) == 0:

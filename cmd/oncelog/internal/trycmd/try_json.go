@@ -46,6 +46,24 @@ func (h *fileHead) Write(p []byte) (int, error) {
 
 func (h *fileHead) isFull() bool { return h.text.Len() > maxFixture }
 
+var errKeyAndValue = errors.New("the line has two JSON values with a tab between them. If they are two records, give each a line")
+
+// checkLines returns a *textfile.LineError for the first line of which Kafka's console producer would make one record with a key.
+func (h *fileHead) checkLines() error {
+	text := h.text.Bytes()
+	if h.isFull() {
+		text = text[:bytes.LastIndexByte(text, '\n')+1] // the last line may continue with a third value
+	}
+	lines := textfile.NewScanner(bytes.NewReader(text), len(text)+1)
+	lines.TakeBytes()
+	for lines.Scan() { // it can fail at the cut end of text, and the reader of the objects reports all other errors
+		if consolefile.IsKeyAndValue(lines.Bytes()) {
+			return &textfile.LineError{Line: lines.Line(), Err: consolefile.WithAdvice(errKeyAndValue)}
+		}
+	}
+	return nil
+}
+
 // add reads one object: a record as of produce --input json or, with --key-field, a value.
 func (d *jsonData) add(text []byte) error {
 	var fields map[string]json.RawMessage
@@ -101,7 +119,7 @@ func valueWithKey(text []byte, field string) (*kgo.Record, error) {
 	case !utf8.Valid(text):
 		return nil, textfile.ErrNotUTF8
 	case !found:
-		return nil, consolefile.WithAdvice(fmt.Errorf("--key-field: the line has no field %q", field))
+		return nil, fmt.Errorf("--key-field: the line has no field %q", field)
 	case !bytes.ContainsRune(text, '\n'):
 		return &kgo.Record{Key: []byte(key), Value: bytes.Clone(text)}, nil
 	}
