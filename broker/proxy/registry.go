@@ -57,6 +57,9 @@ func applyToRegistry(w http.ResponseWriter, r *http.Request, hit *fault.Hit, reg
 		hit.Done("the request is lost")
 	}
 	if hit.Rule.Then == "hang" {
+		if r.Body != nil {
+			_, _ = io.Copy(io.Discard, r.Body) // net/http notices a disconnect only after the end of the body
+		}
 		<-r.Context().Done() // the client gives up, or the registry closes
 	}
 	panic(http.ErrAbortHandler) // closes the connection without a response
