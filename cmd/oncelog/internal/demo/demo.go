@@ -101,7 +101,7 @@ type Options struct {
 
 	// Events receives the events of injected faults, in addition to those of the brokers of Against.
 	Events *event.Ring
-	// Steps is called for each step of the demo, never concurrently.
+	// Steps is called for each step of the demo, never concurrently, and never after Run has returned.
 	Steps func(Step)
 	// Pace is called to pause after each explanation. If it is nil, the demo does not pause.
 	Pace func(context.Context) error

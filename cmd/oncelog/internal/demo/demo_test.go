@@ -121,6 +121,28 @@ func TestAFailedStepEndsItsScene(t *testing.T) {
 	}
 }
 
+// franz-go can call the hooks of a client that is closed.
+func TestNoStepIsReportedAfterTheEnd(t *testing.T) {
+	var steps atomic.Int32
+	s, err := open(t.Context(), &Demo{Name: "test", Needs: Needs{Brokers: 1}}, &Options{Steps: func(Step) { steps.Add(1) }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var late hooks
+	err = s.Play(t.Context(), Plan{Name: "a late hook", Play: func(_ context.Context, sc *Scene) { late.c = sc.Producer("producer") }})
+	fail := func() (reported int32) {
+		before := steps.Load()
+		late.OnBrokerE2E(kgo.BrokerMetadata{}, kmsg.Produce.Int16(), kgo.BrokerE2E{ReadErr: kgo.ErrClientClosed})
+		return steps.Load() - before
+	}
+	if err != nil || fail() != 1 {
+		t.Errorf("the hook reports no step while the demo plays: %v", err)
+	}
+	if err := s.close(); err != nil || fail() != 0 {
+		t.Errorf("the hook reports a step after the demo has ended: %v", err)
+	}
+}
+
 // A new Kafka rejects InitProducerId until it has created its transaction coordinator.
 func TestASceneWaitsForTheTransactionCoordinator(t *testing.T) {
 	denied := kerr.TransactionalIDAuthorizationFailed

@@ -41,8 +41,9 @@ type Stage struct {
 	listen func(network, address string) (net.Listener, error)
 	dial   func(ctx context.Context, network, address string) (net.Conn, error)
 
-	stepsMu sync.Mutex // guards steps, and serializes the calls of Options.Steps
+	stepsMu sync.Mutex // guards steps and closed, and serializes the calls of Options.Steps
 	steps   int
+	closed  bool // no more steps are reported
 
 	broken   error        // the error that ended the current scene
 	clients  []*Client    // of this scene
@@ -151,8 +152,9 @@ func fastOptions() []kgo.Opt {
 const closeTime = 10 * time.Second
 
 // close stops the proxy and the demo's own brokers. On external brokers, it deletes the demo's topics and groups,
-// unless Options.Keep is set.
+// unless Options.Keep is set. No step is reported after it.
 func (s *Stage) close() error {
+	defer s.endSteps()
 	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
 	defer cancel()
 	var errs []error

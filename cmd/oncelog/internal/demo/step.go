@@ -94,6 +94,9 @@ func (s Subjects) about(group string) *About {
 func (s *Stage) emit(step Step) {
 	s.stepsMu.Lock()
 	defer s.stepsMu.Unlock()
+	if s.closed {
+		return
+	}
 	s.steps++
 	step.N, step.Time, step.Demo = s.steps, time.Now(), s.demo.Name
 	if s.options.Events != nil {
@@ -102,6 +105,14 @@ func (s *Stage) emit(step Step) {
 	if s.options.Steps != nil {
 		s.options.Steps(step)
 	}
+}
+
+// endSteps waits for a running call of Options.Steps, and prevents all later ones. franz-go calls a client's hooks from its own
+// goroutines, also after the client is closed.
+func (s *Stage) endSteps() {
+	s.stepsMu.Lock()
+	defer s.stepsMu.Unlock()
+	s.closed = true
 }
 
 // Does adds the formatted text to the demo's narration as an action of who. record is the key of the record concerned,
