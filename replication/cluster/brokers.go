@@ -68,7 +68,9 @@ const (
 func (m *Metadata) awaitGone(ctx context.Context, id int32) {
 	ctx, cancel := context.WithTimeout(ctx, goneTimeout)
 	defer cancel()
-	for slices.Contains(m.group.Voters(), id) || slices.Contains(m.group.Observers(), id) {
+	// The others disconnect from an observer at once, so it never learns that it has left. It has no vote that they could miss.
+	isOther := id != m.cfg.NodeID
+	for slices.Contains(m.group.Voters(), id) || isOther && slices.Contains(m.group.Observers(), id) {
 		select {
 		case <-time.After(gonePollInterval):
 		case <-ctx.Done():

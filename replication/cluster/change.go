@@ -99,10 +99,13 @@ func (m *Metadata) change(ctx context.Context, c change) (outcome, error) {
 //
 // Errors: those of the change, NOT_CONTROLLER, and REQUEST_TIMED_OUT if the change may still take effect.
 func (m *Metadata) submit(ctx context.Context, c change) (outcome, error) {
-	began := time.Now()
+	began, wasRegistered := time.Now(), false
+	if c.Unregister != nil {
+		_, wasRegistered = m.Image().Broker(c.Unregister.Broker)
+	}
 	for again := false; ; again = true {
 		out, err := m.changeOnce(ctx, c)
-		if again && c.Unregister != nil && errors.Is(err, kerr.BrokerIDNotRegistered) {
+		if again && wasRegistered && errors.Is(err, kerr.BrokerIDNotRegistered) {
 			return out, nil // an earlier attempt succeeded, and the leader stepped down because it was that broker
 		}
 		if !errors.Is(err, kerr.NotController) || m.cfg.Forward == nil || time.Since(began) >= leaderWait {

@@ -1,0 +1,73 @@
+package brokertest_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/protocol/sleep"
+)
+
+// A lineCounter counts the log lines that contain text.
+type lineCounter struct {
+	text  string
+	count atomic.Int32
+}
+
+func (c *lineCounter) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), c.text) {
+		c.count.Add(1)
+	}
+	return len(line), nil
+}
+
+// A broker that is asked to unregister itself responds quickly and does not warn, whether it leads the metadata, votes on
+// it or observes it.
+func TestABrokerUnregistersItself(t *testing.T) {
+	for node := int32(1); node <= 4; node++ {
+		synctest.Test(t, func(t *testing.T) {
+			warnings := &lineCounter{text: "do not stop it"}
+			c := brokertest.StartCluster(t, 3, brokertest.Options{Logger: slog.New(slog.NewTextHandler(warnings, nil))})
+			c.Add(t)
+			time.Sleep(5 * time.Second) // until the fourth is an observer
+			began := time.Now()
+			err := c.Servers[node-1].Broker.Unregister(t.Context(), node)
+			if took := time.Since(began); err != nil || took > 3*time.Second || warnings.count.Load() > 0 {
+				t.Errorf("broker %d: %v after %v, with %d warnings", node, err, took, warnings.count.Load())
+			}
+		})
+	}
+}
+
+// A broker repeats a change while the metadata has no leader. That does not turn an unknown id into a success.
+func TestAnUnknownBrokerIsNotUnregisteredDuringAnElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := brokertest.StartCluster(t, 3, brokertest.Options{})
+		if err := errors.Join(c.Kill(2), c.Kill(3)); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second) // until broker 1 knows of no leader
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		first, started := c.Servers[0].Broker, make(chan error)
+		go func() { started <- c.Start(ctx, 2) }()
+		err := first.Unregister(ctx, 99)
+		for kerr.IsRetriable(err) && sleep.For(ctx, time.Millisecond) {
+			err = first.Unregister(ctx, 99)
+		}
+		if err := <-started; err != nil {
+			t.Fatal(err)
+		}
+		if !errors.Is(err, kerr.BrokerIDNotRegistered) {
+			t.Errorf("got %v, want BROKER_ID_NOT_REGISTERED", err)
+		}
+	})
+}
