@@ -3,6 +3,7 @@ package shell
 
 import (
 	"runtime"
+	"slices"
 	"strings"
 )
 
@@ -25,4 +26,18 @@ func Quote(words ...string) string {
 		}
 	}
 	return strings.Join(quoted, " ")
+}
+
+// Arguments returns the quoted arguments of an oncelog command, followed by its flags. If an argument begins with a dash,
+// the command would read it as a flag. So the flags then come first, and "--" ends them.
+func Arguments(arguments []string, flags ...string) string {
+	if slices.ContainsFunc(arguments, func(word string) bool { return strings.HasPrefix(word, "-") }) {
+		return Quote(slices.Concat(flags, []string{"--"}, arguments)...)
+	}
+	return Quote(slices.Concat(arguments, flags)...)
+}
+
+// Argument is like Arguments for a command with one argument, such as a transactional id.
+func Argument(argument string, flags ...string) string {
+	return Arguments([]string{argument}, flags...)
 }

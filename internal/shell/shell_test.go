@@ -23,3 +23,17 @@ func TestQuote(t *testing.T) {
 		}
 	}
 }
+
+func TestArgumentsWithALeadingDash(t *testing.T) {
+	for got, want := range map[string]string{
+		Argument("pay-1"):                                "pay-1",
+		Argument("a b", "-b", "host:1"):                  "'a b' -b host:1",
+		Argument("-x"):                                   "-- -x",
+		Argument("-a b", "-b", "host:1"):                 "-b host:1 -- '-a b'",
+		Arguments([]string{"-bob", "read"}, "--literal"): "--literal -- -bob read",
+	} {
+		if got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

@@ -106,7 +106,7 @@ const YoungTransaction = 10 * time.Second
 // transactionText names an open transaction, its remaining time, and a command for it.
 func transactionText(t kadm.DescribedTransaction) string {
 	left := max(time.Until(time.UnixMilli(t.StartTimestamp+int64(t.TimeoutMillis))), 0)
-	argument := shell.Quote(t.TxnID)
+	argument := shell.Argument(t.TxnID)
 	do := "see oncelog txn explain " + argument
 	if time.Since(time.UnixMilli(t.StartTimestamp)) > YoungTransaction {
 		do = "if its producer is gone, oncelog txn abort " + argument + " ends it now"

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/internal/shell"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -36,8 +37,8 @@ func explainEvent(h *history.History, e *history.Event) Answer {
 			n.refusal(e)
 		}
 	case event.Duplicate:
-		n.addf("The batch with these sequence numbers is at %s. The broker does not compare the records; oncelog why %s:%d@%d does.",
-			event.Offsets(e.Offset, e.LastOffset), e.Topic, e.Partition, e.Offset)
+		n.addf("The batch with these sequence numbers is at %s. The broker does not compare the records; oncelog why %s does.",
+			event.Offsets(e.Offset, e.LastOffset), shell.Argument(fmt.Sprintf("%s:%d@%d", e.Topic, e.Partition, e.Offset)))
 	case event.Fence:
 		n.advise(ownID)
 	case event.Marker:

@@ -166,7 +166,7 @@ func (n *recordNarrator) blocker(article string) string {
 }
 
 func howToExplain(id string) string {
-	return "oncelog txn explain " + shell.Quote(id) + " shows when the transaction times out"
+	return "oncelog txn explain " + shell.Argument(id) + " shows when the transaction times out"
 }
 
 // OldestOpen returns a line on the oldest open transaction in a topic, or in all topics if topic is empty, and the advice.
@@ -187,7 +187,7 @@ func OldestOpen(ctx context.Context, admin *kadm.Client, topic string, active *h
 	if t.ID == "" {
 		which, do = "one that no coordinator knows", "run oncelog txn find-hanging"
 	} else if time.Since(t.Began) > diagnosis.YoungTransaction {
-		do += ". If its producer is gone, oncelog txn abort " + shell.Quote(t.ID) + " ends it now"
+		do += ". If its producer is gone, oncelog txn abort " + shell.Argument(t.ID) + " ends it now"
 	}
 	oldest := "The oldest open transaction"
 	if err != nil {

@@ -245,7 +245,8 @@ func permission(e *event.Event) (Cause, string) {
 // grant returns advice with the oncelog acl add command that grants the permission missing in e. Clients first need
 // describe to locate a topic or a coordinator, so their real operation often needs another permission.
 func grant(e *event.Event) string {
-	resource, literal, how := e.Resource, "", "grant the permission: "
+	resource, how := e.Resource, "grant the permission: "
+	var flags []string
 	if e.Operation == "describe" && !strings.HasPrefix(resource, "cluster:") {
 		how = "grant the permission (read and write include it): "
 	}
@@ -253,7 +254,7 @@ func grant(e *event.Event) string {
 	case strings.HasPrefix(resource, "cluster:"):
 		resource = "cluster"
 	case strings.HasSuffix(resource, "*"):
-		literal = " --literal"
+		flags = []string{"--literal"}
 	}
-	return how + "oncelog acl add " + shell.Quote(strings.TrimPrefix(e.Principal, "User:"), e.Operation, resource) + literal
+	return how + "oncelog acl add " + shell.Arguments([]string{strings.TrimPrefix(e.Principal, "User:"), e.Operation, resource}, flags...)
 }

@@ -83,3 +83,16 @@ func TestExpireIsATimeoutWhereFaultsAreTaken(t *testing.T) {
 		t.Errorf("no timeout in %+v", s.History)
 	}
 }
+
+// The advice for a transactional id with a leading dash can be pasted.
+func TestAdviceForAnIDWithALeadingDash(t *testing.T) {
+	t.Parallel()
+	dev := newChanger(t, "--topic", "orders:1")
+	dev.run("a\n", "produce", "orders", "--txn=-x", "--hang")
+	_, _, errOut := execute(t, "", "txn", "abort", "orders:0", "--start-offset", "0", "-b", dev.Bootstrap)
+	_, advice, _ := strings.Cut(errOut, "oncelog txn abort ")
+	code, out, errOut := execute(t, "", append([]string{"txn", "abort", "-b", dev.Bootstrap}, strings.Fields(advice)...)...)
+	if code != cli.ExitOK || !strings.Contains(out, "CompleteAbort") {
+		t.Errorf("txn abort %s: exit %d, %s%s", advice, code, out, errOut)
+	}
+}

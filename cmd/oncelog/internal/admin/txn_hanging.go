@@ -12,6 +12,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/shell"
 )
 
 // A hangingRow is a transaction that will not end by itself.
@@ -73,7 +74,8 @@ func printHanging(a *cli.App, open []why.OpenTransaction, longest time.Duration)
 	fmt.Fprintf(a.Err, "%d of %d open transactions hang\n", len(found), len(open))
 	if len(found) > 0 {
 		t := found[0]
-		fmt.Fprintf(a.Err, "  end one with: oncelog txn abort %s:%d --start-offset %d\n", t.Topic, t.Partition, t.FirstOffset)
+		fmt.Fprintf(a.Err, "  end one with: oncelog txn abort %s\n",
+			shell.Argument(fmt.Sprintf("%s:%d", t.Topic, t.Partition), "--start-offset", fmt.Sprint(t.FirstOffset)))
 	}
 	return nil
 }

@@ -184,7 +184,7 @@ func endTransaction(ctx context.Context, a *cli.App, client *kgo.Client, f *prod
 		how, verb = kgo.TryAbort, "abort"
 	}
 	if err := clients.EndTransaction(ending, client, how); errors.Is(err, clients.ErrUnknown) {
-		return fmt.Errorf("%s transaction %s (see oncelog txn describe %s): %w", verb, f.txn, shell.Quote(f.txn), err)
+		return fmt.Errorf("%s transaction %s (see oncelog txn describe %s): %w", verb, f.txn, shell.Argument(f.txn), err)
 	} else if err != nil {
 		return fmt.Errorf("%s transaction %s: %w", verb, f.txn, err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/shell"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -112,8 +113,8 @@ func (s *sender) checkNewTopic(ctx context.Context, admin *kadm.Client, r *kgo.R
 	if s.partitions = int32(count); r.Partition < s.partitions {
 		return nil
 	}
-	return fmt.Errorf("topic %s does not exist, and a new one has no partition %d (it has %s); create it: oncelog topic create %s --partitions %d",
-		r.Topic, r.Partition, upTo(s.partitions), r.Topic, r.Partition+1)
+	return fmt.Errorf("topic %s does not exist, and a new one has no partition %d (it has %s); create it: oncelog topic create %s",
+		r.Topic, r.Partition, upTo(s.partitions), shell.Argument(r.Topic, "--partitions", fmt.Sprint(r.Partition+1)))
 }
 
 // upTo formats the range of partition numbers for a partition count, such as "0-2" or "only 0".

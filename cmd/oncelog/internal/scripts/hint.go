@@ -74,7 +74,7 @@ func replacement(tool string, args []string) string {
 		}
 	}
 	return fmt.Sprintf("Use this line instead. It has only your topic and brokers; for other options, see oncelog %s --help.\n\n  %s",
-		command, shell.Quote("oncelog", command, topic, "-b", brokers))
+		command, "oncelog "+command+" "+shell.Argument(topic, "-b", brokers))
 }
 
 // printHint prints the hint for an unsupported call on standard error, and once in the container's log: health checks

@@ -117,5 +117,5 @@ func (s *devSecurity) writeACL(w io.Writer, file string) {
 		other = s.Users[1].Name
 	}
 	fmt.Fprintf(w, "%s may do everything. Other users have no permissions until you grant them:\n"+
-		"  oncelog acl add %s read,write topic:orders --command-config %s\n\n", s.First().Name, shell.Quote(other), shell.Quote(file))
+		"  oncelog acl add %s\n\n", s.First().Name, shell.Arguments([]string{other, "read,write", "topic:orders"}, "--command-config", file))
 }
