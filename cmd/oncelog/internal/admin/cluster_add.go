@@ -123,7 +123,7 @@ func listenHost(own string, others []string) string {
 
 // describeQuorum sends DescribeQuorum for the metadata partition. Without an error, the response has exactly one topic
 // with one partition.
-func describeQuorum(ctx context.Context, client *kgo.Client) (*kmsg.DescribeQuorumResponse, error) {
+func describeQuorum(ctx context.Context, client kmsg.Requestor) (*kmsg.DescribeQuorumResponse, error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
 	resp, err := req.RequestWith(ctx, client)

@@ -86,19 +86,7 @@ func (r removal) Unregister(ctx context.Context, drain bool) (held int, err erro
 			return held, err
 		}
 	}
-	req := kmsg.NewPtrUnregisterBrokerRequest()
-	req.BrokerID = r.id
-	resp, err := req.RequestWith(ctx, r.client)
-	if err != nil {
-		return held, err
-	}
-	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-		if resp.ErrorMessage != nil {
-			err = fmt.Errorf("%s: %w", *resp.ErrorMessage, err)
-		}
-		return held, fmt.Errorf("remove broker %d: %w", r.id, err)
-	}
-	return held, nil
+	return held, r.leave(ctx)
 }
 
 // missingBrokerTimeout is how long a drain with too few target brokers waits for registered brokers to appear in the
@@ -153,21 +141,25 @@ func (r removal) Reassignments(ctx context.Context) (kadm.ListPartitionReassignm
 	return under, nil
 }
 
-// metadata returns the brokers and replica assignments from the controller, and waits for one to be elected if
-// necessary. Another broker may not yet know of replicas that have just moved.
-func (r removal) metadata(ctx context.Context) (meta kadm.Metadata, err error) {
-	controller := int32(-1)
+// controller returns the id of the controller, and waits for one to be elected if necessary.
+func (r removal) controller(ctx context.Context) (int32, error) {
 	for {
-		any, err := r.admin.BrokerMetadata(ctx)
-		if err != nil {
-			return meta, err
-		}
-		if controller = any.Controller; controller >= 0 {
-			break
+		meta, err := r.admin.BrokerMetadata(ctx)
+		if err != nil || meta.Controller >= 0 {
+			return meta.Controller, err
 		}
 		if !sleep.For(ctx, movePollInterval) { // an election is in progress
-			return meta, fmt.Errorf("the cluster has no controller: %w", ctx.Err())
+			return -1, fmt.Errorf("the cluster has no controller: %w", ctx.Err())
 		}
+	}
+}
+
+// metadata returns the brokers and replica assignments from the controller. Another broker may not yet know of replicas
+// that have just moved.
+func (r removal) metadata(ctx context.Context) (meta kadm.Metadata, err error) {
+	controller, err := r.controller(ctx)
+	if err != nil {
+		return meta, err
 	}
 	response, err := r.client.Broker(int(controller)).RetriableRequest(ctx, kmsg.NewPtrMetadataRequest())
 	if err != nil {

@@ -20,8 +20,10 @@
 //	cluster_leaders.go     checks the status against what each broker reports
 //	cluster_add.go         cluster add
 //	cluster_remove.go      cluster remove
+//	cluster_unregister.go  its last step, after the replicas have moved
 //	cluster_fault.go       kills, pauses and isolates the brokers of oncelog dev
 //	majority.go            warns of two replicas, and names partitions without a majority
 //	missing.go             marks what a missing leader or coordinator hides
+//	repeats.go             recognizes the error of a repeated request whose first attempt has succeeded
 //	why.go                 oncelog why
 package admin

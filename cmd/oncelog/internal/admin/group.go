@@ -218,14 +218,18 @@ func refusedAs(err, refusal error) error {
 func groupDelete(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "delete GROUP...", Short: "Delete empty groups and their offsets",
-		RunE: a.RunWithAdmin(func(ctx context.Context, admin *kadm.Client, groups []string) error {
-			results, err := admin.DeleteGroups(ctx, groups...)
+		RunE: a.RunWithClient(func(ctx context.Context, client *kgo.Client, groups []string) error {
+			results, err := deleteGroups(ctx, a, client, groups)
 			if err != nil {
 				return err
 			}
 			return deleteEach(a, groups, func(group string) error {
-				if err := results[group].Err; err != nil {
-					return cli.Failed(cli.ExitFailed, "delete %s: %w", group, err)
+				result, ok := results[group]
+				if !ok {
+					result.Err = errNoResult
+				}
+				if result.Err != nil {
+					return cli.Failed(cli.ExitFailed, "delete %s: %w", group, result.Err)
 				}
 				return nil
 			})

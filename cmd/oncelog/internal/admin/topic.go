@@ -82,7 +82,7 @@ func topicCreate(a *cli.App) *cobra.Command {
 				return err
 			}
 			return a.Connected(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-				results, err := a.AdminOf(client).CreateTopics(ctx, partitions, replicas, configs, topics...)
+				results, err := createTopics(ctx, a, client, partitions, replicas, configs, topics)
 				if err != nil {
 					return err
 				}
@@ -112,13 +112,16 @@ func topicCreate(a *cli.App) *cobra.Command {
 func topicDelete(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "delete TOPIC...", Short: "Delete topics and their records",
-		RunE: a.RunWithAdmin(func(ctx context.Context, admin *kadm.Client, topics []string) error {
-			results, err := admin.DeleteTopics(ctx, topics...)
+		RunE: a.RunWithClient(func(ctx context.Context, client *kgo.Client, topics []string) error {
+			results, err := deleteTopics(ctx, a, client, topics)
 			if err != nil {
 				return err
 			}
 			return deleteEach(a, topics, func(topic string) error {
-				t := results[topic]
+				t, ok := results[topic]
+				if !ok {
+					t.Err = errNoResult
+				}
 				return cli.TopicError("delete", topic, t.Err, t.ErrMessage)
 			})
 		}),
@@ -223,15 +226,9 @@ func topicAddPartitions(a *cli.App) *cobra.Command {
 	var to int
 	cmd := &cobra.Command{
 		Use: "add-partitions TOPIC", Short: "Raise the number of partitions",
-		RunE: a.RunWithAdmin(func(ctx context.Context, admin *kadm.Client, args []string) error {
-			results, err := admin.UpdatePartitions(ctx, to, args[0])
-			if err != nil {
+		RunE: a.RunWithClient(func(ctx context.Context, client *kgo.Client, args []string) error {
+			if err := addPartitions(ctx, a, client, args[0], to); err != nil {
 				return err
-			}
-			for _, t := range results {
-				if err := cli.TopicError("add partitions to", t.Topic, t.Err, t.ErrMessage); err != nil {
-					return err
-				}
 			}
 			return a.Print(map[string]any{"topic": args[0], "partitions": to}, []string{"TOPIC", "PARTITIONS"}, [][]string{cli.Cells(args[0], to)})
 		}),
@@ -255,7 +252,10 @@ func topicTrim(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			result, _ := results.Lookup(args[0], partition)
+			result, ok := results.Lookup(args[0], partition)
+			if !ok {
+				result.Err = errNoResult
+			}
 			if result.Err != nil {
 				return cli.Failed(cli.ExitFailed, "trim %s-%d: %w", args[0], partition, result.Err)
 			}

@@ -73,7 +73,7 @@ func abortHanging(ctx context.Context, a *cli.App, admin *kadm.Client, where str
 			continue
 		case t.ID != "":
 			return cli.Failed(cli.ExitFailed, "the transaction at offset %d of %s does not hang: it belongs to %s; "+
-				"to abort it on all partitions: oncelog txn abort %s", first, where, t.ID, shell.Quote(t.ID))
+				"to abort it on all partitions: oncelog txn abort %s", first, where, t.ID, shell.Argument(t.ID))
 		}
 		if err := t.Abort(ctx, admin); err != nil {
 			return cli.Failed(cli.ExitFailed, "abort on %s: %w", where, err)
@@ -98,7 +98,7 @@ func abortOpen(ctx context.Context, a *cli.App, client *kgo.Client, id string) e
 	}
 	fmt.Fprintf(a.Err, "%s: InitProducerId bumps epoch %d of producer id %d, which aborts the transaction on %s and fences its producer\n",
 		id, before.ProducerEpoch, before.ProducerID, strings.Join(detailOf(before).Partitions, " "))
-	if err := fence(ctx, client, before); err != nil {
+	if err := fence(ctx, a, client, before); err != nil {
 		return err
 	}
 	return awaitAborted(ctx, a, a.AdminOf(client), before)
@@ -116,7 +116,7 @@ func openTxn(ctx context.Context, admin *kadm.Client, id string) (kadm.Described
 		return t, cli.Failed(cli.ExitFailed, "%s: %w", id, t.Err)
 	case strings.HasPrefix(t.State, "Prepare"):
 		return t, cli.Failed(cli.ExitFailed, "%s is in state %s: its markers are being written; see oncelog txn explain %s",
-			id, t.State, shell.Quote(id))
+			id, t.State, shell.Argument(id))
 	case t.State != txn.Ongoing.String():
 		return t, cli.Failed(cli.ExitFailed, "%s has no open transaction; its state is %s", id, t.State)
 	}
@@ -126,15 +126,21 @@ func openTxn(ctx context.Context, admin *kadm.Client, id string) (kadm.Described
 // fence sends InitProducerId for the transactional id, as a new producer instance would, which aborts its open
 // transaction. It accepts the response CONCURRENT_TRANSACTIONS and does not retry, because no producer would use the
 // next epoch.
-func fence(ctx context.Context, client *kgo.Client, t kadm.DescribedTransaction) error {
+func fence(ctx context.Context, a *cli.App, client *kgo.Client, t kadm.DescribedTransaction) error {
 	request := kmsg.NewPtrInitProducerIDRequest()
 	request.TransactionalID, request.TransactionTimeoutMillis = &t.TxnID, t.TimeoutMillis
+	sent := a.Requests.Watch(kmsg.InitProducerID)
 	response, err := request.RequestWith(ctx, client)
 	if err != nil {
 		return err
 	}
 	if err := kerr.ErrorForCode(response.ErrorCode); err != nil && !errors.Is(err, kerr.ConcurrentTransactions) {
 		return cli.Failed(cli.ExitFailed, "InitProducerId of %s: %w", t.TxnID, err)
+	}
+	// Some other brokers respond without an error also if they have aborted a transaction.
+	if response.ErrorCode == 0 && sent() == 1 && isOncelog(ctx, client) {
+		return cli.Failed(cli.ExitFailed, "the transaction of %s ended before this command could abort it, so it may be committed; "+
+			"its producer is fenced now", t.TxnID)
 	}
 	return nil
 }
@@ -150,13 +156,15 @@ func awaitAborted(ctx context.Context, a *cli.App, admin *kadm.Client, before ka
 		switch t := all[before.TxnID]; {
 		case t.Err != nil:
 			return cli.Failed(cli.ExitFailed, "%s: %w", t.TxnID, t.Err)
+		case strings.HasSuffix(t.State, "Commit") && t.StartTimestamp == before.StartTimestamp:
+			return cli.Failed(cli.ExitFailed, "the transaction of %s was committed before this command could abort it", t.TxnID)
 		case !strings.HasPrefix(t.State, "Prepare") && (t.ProducerID != before.ProducerID || t.ProducerEpoch != before.ProducerEpoch):
 			return a.Print(detailOf(t), []string{"TRANSACTIONAL ID", "STATE", "PRODUCER ID", "EPOCH"},
 				[][]string{cli.Cells(t.TxnID, t.State, t.ProducerID, t.ProducerEpoch)})
 		}
 		if !sleep.For(ctx, 20*time.Millisecond) {
 			return cli.Failed(cli.ExitUnreachable, "%s is aborted, but its markers are not written yet; see oncelog txn explain %s: %w",
-				before.TxnID, shell.Quote(before.TxnID), ctx.Err())
+				before.TxnID, shell.Argument(before.TxnID), ctx.Err())
 		}
 	}
 }
@@ -190,7 +198,7 @@ func expire(ctx context.Context, a *cli.App, client *kgo.Client, events *cli.Eve
 	if !expired {
 		fmt.Fprintln(a.Err, "this broker has no fault rules (see oncelog dev --faults); InitProducerId aborts the transaction instead, "+
 			"as a new instance would")
-		if err := fence(ctx, client, before); err != nil {
+		if err := fence(ctx, a, client, before); err != nil {
 			return err
 		}
 	}

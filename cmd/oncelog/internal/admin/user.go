@@ -155,7 +155,7 @@ func userDelete(a *cli.App) *cobra.Command {
 					return cli.Failed(cli.ExitFailed, "user %s does not exist; see oncelog user list", name)
 				}
 				for _, c := range slices.Clone(user.CredInfos) {
-					if err := alterUser(ctx, admin, []kadm.DeleteSCRAM{{User: name, Mechanism: c.Mechanism}}, nil); err != nil {
+					if err := deleteCredential(ctx, a, admin, kadm.DeleteSCRAM{User: name, Mechanism: c.Mechanism}); err != nil {
 						return cli.Failed(cli.ExitFailed, "delete user %s: %w", name, err)
 					}
 				}

@@ -205,10 +205,11 @@ func (r *run) createTopic(ctx context.Context) error {
 	bounded, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	_, err := r.admin.CreateTopic(bounded, r.s.Partitions, r.s.Replicas, nil, r.s.Topic)
-	if err == nil {
+	exists := errors.Is(err, kerr.TopicAlreadyExists)
+	if err == nil || r.own && exists { // only a repeated request can find a topic with the random name
 		return nil
 	}
-	if r.own || !errors.Is(err, kerr.TopicAlreadyExists) {
+	if !exists {
 		return fmt.Errorf("create topic %s: %w", r.s.Topic, err)
 	}
 	meta, err := r.admin.Metadata(bounded, r.s.Topic)
@@ -234,7 +235,7 @@ func (r *run) removeTopic(ctx context.Context) error {
 	if err == nil {
 		err = results[r.s.Topic].Err
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) { // a repeated request finds it gone
 		return fmt.Errorf("topic %s could not be removed; remove it with oncelog topic delete %s: %w", r.s.Topic, r.s.Topic, err)
 	}
 	return nil

@@ -9,8 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/registry/store"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
 )
 
 // userTopic returns the metadata of a topic. It rejects the topics in which the brokers and the schema registry keep their state.
@@ -30,7 +33,8 @@ func userTopic(ctx context.Context, admin *kadm.Client, name string) (kadm.Topic
 }
 
 func (s *server) deleteTopic(ctx context.Context, r *http.Request) (any, error) {
-	client, err := s.newClient()
+	var requests clients.Requests
+	client, err := s.newClient(kgo.AlwaysRetryEOF(), kgo.WithHooks(&requests))
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +43,11 @@ func (s *server) deleteTopic(ctx context.Context, r *http.Request) (any, error) 
 	if _, err := userTopic(ctx, admin, name); err != nil {
 		return nil, err
 	}
+	sent := requests.Watch(kmsg.DeleteTopics)
 	deleted, err := admin.DeleteTopic(ctx, name)
+	if sent() > 1 && errors.Is(err, kerr.UnknownTopicOrPartition) { // the response to the first request was lost
+		return nil, nil
+	}
 	return nil, topicError("delete", name, err, deleted.ErrMessage)
 }
 

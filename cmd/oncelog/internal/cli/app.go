@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
 )
 
 // An App holds the state that all commands share: the standard streams, the output format and the client flags.
@@ -14,6 +16,7 @@ type App struct {
 	Args     []string // the command line
 	Format   string
 	Client   ClientFlags
+	Requests clients.Requests // of the clients that Dial has returned
 
 	reached atomic.Pointer[[]kgo.Opt] // the options with which Dial has reached a broker
 	dials   dialWatcher

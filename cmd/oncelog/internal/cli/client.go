@@ -285,7 +285,9 @@ func (a *App) Dial(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, error) {
 		return nil, err
 	}
 	a.triedBrokers.Store(true)
-	client, err := kgo.NewClient(slices.Concat(opts, extra, []kgo.Opt{kgo.WithHooks(&a.dials)})...)
+	// The ping detects a missing login. After it, a connection that ends at its first request has only lost a response.
+	own := []kgo.Opt{kgo.AlwaysRetryEOF(), kgo.WithHooks(&a.dials, &a.Requests)}
+	client, err := kgo.NewClient(slices.Concat(opts, extra, own)...)
 	if err != nil {
 		return nil, Usage("%w", err)
 	}
