@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,24 @@ func imageDefaults(properties map[string]string, clusterID string) {
 	if voters := properties["controller.quorum.voters"]; strings.Contains(voters, "@localhost:") || strings.Contains(voters, "@127.0.0.1:") {
 		setDefault(properties, foundingWait, "0") // no broker of another container can connect
 	}
+}
+
+// imageClusterID is the default CLUSTER_ID of the image apache/kafka.
+const imageClusterID = "5L6g3nShT-eMCtK--X86sw"
+
+// setImageClusterID sets cluster.id for a broker with several voters, unless it has a value: to the id in the data
+// directory of dirs, or else to imageClusterID. A single broker needs no id, and would wait for other brokers if it had one.
+func setImageClusterID(properties map[string]string, dirs string) error {
+	if properties["cluster.id"] != "" {
+		return nil
+	}
+	dir, _, _ := strings.Cut(dirs, ",") // the broker uses only the first
+	owner, _, err := broker.ReadFolder(strings.TrimSpace(dir))
+	if err != nil {
+		return withVolumeAdvice(startError(fmt.Errorf("log.dirs: %w", err)), dirs)
+	}
+	properties["cluster.id"] = cmp.Or(owner.ClusterID, imageClusterID)
+	return nil
 }
 
 // imageListeners derives the listeners setting from advertised.listeners: as in Kafka's images, each advertised port on
