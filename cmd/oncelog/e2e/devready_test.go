@@ -2,13 +2,18 @@ package e2e
 
 import (
 	"context"
+	"fmt"
 	"os"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
@@ -66,6 +71,59 @@ func producesAtOnce(t *testing.T, args []string) bool {
 		t.Errorf("the first produce after the banner: %v", err)
 	}
 	return true
+}
+
+// Once a cluster has printed its banner, each broker lists all brokers at their current addresses, and the topic. That
+// includes a second start, on other ports.
+func TestBannerMeansThatBrokersKnowEachOther(t *testing.T) {
+	t.Parallel()
+	for _, flags := range []string{"--brokers 3", "--brokers 3 --processes"} {
+		dir := t.TempDir()
+		for _, topic := range []string{"first", "second"} {
+			p := start(t, append(strings.Fields("dev "+flags), "--port", "0", "--headless", "--log-dirs", dir, "--topic", topic)...)
+			var asking sync.WaitGroup
+			for _, b := range p.Brokers {
+				asking.Go(func() {
+					if err := checkKnowsCluster(t.Context(), b.Bootstrap, p.Bootstrap, topic); err != nil {
+						t.Errorf("%s, %s start: broker %s: %v", flags, topic, b.NodeID, err)
+					}
+				})
+			}
+			asking.Wait()
+			p.end()
+		}
+	}
+}
+
+// checkKnowsCluster returns an error unless the broker at address knows the topic and the ports of all in bootstrap.
+// It also counts the brokers that are fenced, because a stall of the machine fences them.
+func checkKnowsCluster(ctx context.Context, address, bootstrap, topic string) error {
+	client, err := kgo.NewClient(kgo.SeedBrokers(address))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	describe := kmsg.NewPtrDescribeClusterRequest()
+	describe.IncludeFencedBrokers = true
+	cluster, err := describe.RequestWith(ctx, client.SeedBrokers()[0])
+	if err != nil {
+		return err
+	}
+	for one := range strings.SplitSeq(bootstrap, ",") {
+		hasPort := func(b kmsg.DescribeClusterResponseBroker) bool {
+			return strings.HasSuffix(one, fmt.Sprint(":", b.Port))
+		}
+		if !slices.ContainsFunc(cluster.Brokers, hasPort) {
+			return fmt.Errorf("%s is not among %+v", one, cluster.Brokers)
+		}
+	}
+	request := kmsg.NewPtrMetadataRequest()
+	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	meta, err := request.RequestWith(ctx, client.SeedBrokers()[0])
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(meta.Topics[0].ErrorCode)
 }
 
 // With --until-eof, dev shuts down as after a signal when its standard input ends.

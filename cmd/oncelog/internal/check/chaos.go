@@ -237,6 +237,9 @@ func withBrokers(ctx context.Context, a *cli.App, dir string, settings map[strin
 		if err := c.StartAll(ctx, nodes); err != nil {
 			return errors.Join(err, c.Close())
 		}
+		if err := c.WaitReady(ctx); err != nil {
+			return errors.Join(err, c.Close())
+		}
 		return nil
 	})
 	if err != nil {

@@ -33,9 +33,10 @@ type process struct {
 // A running is one start of a process, which may have exited.
 type running struct {
 	cmd     *exec.Cmd
-	alive   io.Closer     // standard input; when it ends, also with this process, the broker shuts down
-	serving chan struct{} // closed when it has printed its banner
-	done    chan struct{} // closed when it has exited
+	alive   io.WriteCloser // standard input; when it ends, also with this process, the broker shuts down
+	serving chan struct{}  // closed when it has printed its banner
+	ready   chan int64     // receives its responses to waitReady
+	done    chan struct{}  // closed when it has exited
 	paused  bool
 }
 
@@ -63,7 +64,7 @@ func (p *process) start() error {
 	if err != nil {
 		return err
 	}
-	r := &running{cmd: exec.Command(self, args...), serving: make(chan struct{}), done: make(chan struct{})}
+	r := &running{cmd: exec.Command(self, args...), serving: make(chan struct{}), ready: make(chan int64, 1), done: make(chan struct{})}
 	r.cmd.Args[0] = os.Args[0] // the command name that the broker's page suggests
 	r.cmd.Stderr = p.logs
 	// The settings already include the environment, which would otherwise override the file.
@@ -113,8 +114,8 @@ func (p *process) watch(r *running, out io.Reader) {
 		close(r.serving)
 		p.changed()
 	}
-	_, _ = io.Copy(io.Discard, stdout) // it prints nothing more of interest
-	_ = r.cmd.Wait()                   // the exit status is in ProcessState
+	scanOffsets(stdout, readyResponse, r.ready)
+	_ = r.cmd.Wait() // the exit status is in ProcessState
 	p.ended()
 	close(r.done)
 	p.changed()

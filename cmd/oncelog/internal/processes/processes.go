@@ -4,6 +4,7 @@
 //
 //	processes.go  all brokers, and the operations on them
 //	process.go    one of them
+//	ready.go      waits until they know each other, from both sides
 //	faults.go     the effects of fault rules on them
 //	relay.go      the events of all, for the console page
 package processes

@@ -137,7 +137,7 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 				f.warnings = f.inherited.warnings()
 			}
 			if f.tethered {
-				ctx = cancelAtEOF(ctx, a)
+				ctx, _ = cancelAtEOF(ctx, a)
 			}
 			return dev(ctx, a, &f, portGiven)
 		},
@@ -256,8 +256,8 @@ func runInProcess(ctx context.Context, a *cli.App, f *devFlags, properties map[s
 	})
 }
 
-// ready creates the initial topics, waits until all brokers serve, registers the initial schemas, stores the users of
-// security and writes its client configuration files, and prints the startup banner.
+// ready creates the initial topics and the users of security, waits until all brokers know them, registers the initial
+// schemas, writes the client configuration files, and prints the startup banner.
 func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, initial initialData, security *devSecurity) error {
 	first := r.Brokers()[0]
 	for _, t := range initial.topics {
@@ -265,7 +265,10 @@ func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, initial initialDat
 			return fmt.Errorf("create topic %s: %w", t.Name, err)
 		}
 	}
-	if err := s.awaitLeaders(ctx, r); err != nil {
+	if err := security.StoreUsers(ctx, first); err != nil {
+		return err
+	}
+	if err := s.awaitLeaders(ctx, r.WaitReady); err != nil {
 		return err
 	}
 	if err := s.registerSchemas(ctx, initial.schemas); err != nil {
@@ -274,9 +277,6 @@ func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, initial initialDat
 	kind := "development broker"
 	if len(s.cluster.Nodes) > 1 {
 		kind = "development cluster"
-	}
-	if err := security.StoreUsers(ctx, first); err != nil {
-		return err
 	}
 	if err := security.WriteFiles(strings.Join(s.cluster.Bootstrap(), ",")); err != nil {
 		return err
@@ -288,12 +288,12 @@ func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, initial initialDat
 // maxLeaderWait is how long dev delays its banner for partitions without a leader.
 const maxLeaderWait = 15 * time.Second
 
-// awaitLeaders waits until the brokers are ready. After maxLeaderWait it only warns: a partition that has lost its data may
-// need an unclean election, and the user needs the addresses in the banner to request one.
-func (s *localBrokers) awaitLeaders(ctx context.Context, r *rig.Rig) error {
+// awaitLeaders waits with waitReady until the brokers are ready. After maxLeaderWait it only warns: a partition that has lost
+// its data may need an unclean election, and the user needs the addresses in the banner to request one.
+func (s *localBrokers) awaitLeaders(ctx context.Context, waitReady func(context.Context) error) error {
 	wait, cancel := context.WithTimeout(ctx, maxLeaderWait)
 	defer cancel()
-	err := r.WaitReady(wait)
+	err := waitReady(wait)
 	if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
 		return err
 	}

@@ -36,7 +36,8 @@ import (
 const clusterPageFlag = "cluster-page"
 
 // runProcesses runs a development cluster in which each broker is a child process, until ctx is done. It loads the
-// fixture data, creates the topics and registers the schemas before it prints the banner.
+// fixture data, creates the topics, waits until all brokers know them and each other, and registers the schemas before it
+// prints the banner.
 func runProcesses(ctx context.Context, a *cli.App, f *devFlags, properties map[string]string, initial initialData, dir string) (err error) {
 	s := &localBrokers{app: a, began: time.Now(), logger: newLogger(a, f.verbose), warnings: slices.Clone(f.warnings)}
 	if err := f.setCommon(properties, dir); err != nil {
@@ -95,6 +96,9 @@ func runProcesses(ctx context.Context, a *cli.App, f *devFlags, properties map[s
 		return err
 	}
 	if err := prepare(ctx, brokers, initial.topics, f.security.Users); err != nil {
+		return err
+	}
+	if err := s.awaitLeaders(ctx, brokers.WaitReady); err != nil {
 		return err
 	}
 	if err := s.openProcesses(f, brokers); err != nil {

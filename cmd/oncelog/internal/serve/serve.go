@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"os"
@@ -20,6 +19,7 @@ import (
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/processes"
 	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/protocol/pages"
 )
@@ -219,8 +219,14 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 	if dirs == "" {
 		return cli.Usage("serve needs log.dirs, the directory for the data; for a temporary broker use: oncelog dev")
 	}
+	if f.inImage && hasSeveralVoters(properties) {
+		if err := setImageClusterID(properties, dirs); err != nil {
+			return err
+		}
+	}
+	var parent processes.Parent
 	if f.tethered {
-		ctx = cancelAtEOF(ctx, a)
+		ctx, parent = cancelAtEOF(ctx, a)
 	}
 	setMemoryDefaults(properties)
 	reapOrphans()
@@ -251,9 +257,11 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 		}
 		s.banner(fmt.Sprintf("%s · broker %s", cli.Title(), dirs), new(devSecurity))
 		if f.inImage {
-			_, err = fmt.Fprintf(a.Out, startedLine, one.NodeID())
+			if _, err := fmt.Fprintf(a.Out, startedLine, one.NodeID()); err != nil {
+				return err
+			}
 		}
-		return err
+		return parent.Respond(ctx, one, a.Out)
 	})
 	if f.inImage {
 		return withVolumeAdvice(err, dirs)
@@ -265,17 +273,12 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 // --processes uses it too.
 const untilEOF = "until-eof"
 
-// cancelAtEOF returns a context that is canceled when standard input ends. Its goroutine may read until the process exits,
-// because a read of standard input cannot be canceled.
-func cancelAtEOF(ctx context.Context, a *cli.App) context.Context {
+// cancelAtEOF returns a context that is canceled when standard input ends, and the program that writes to it.
+func cancelAtEOF(ctx context.Context, a *cli.App) (context.Context, processes.Parent) {
 	// A parent that has died no longer reads the log either. SIGPIPE would end this process before it has deleted its data.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	ctx, cancel := context.WithCancel(ctx)
-	go func() {
-		defer cancel()
-		_, _ = io.Copy(io.Discard, a.In) // an error also ends the input
-	}()
-	return ctx
+	return ctx, processes.WatchParent(a.In, cancel)
 }
 
 func hasSeveralVoters(properties map[string]string) bool {
