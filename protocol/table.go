@@ -65,7 +65,7 @@ func (t *Table) row(key int16) *API {
 	return t.rows[key]
 }
 
-// Cap lowers the highest served version of an API key, for demos (--api-max). It fails if the key or that version is not served.
+// Cap lowers the highest served version of an API key, for broker.Config.APIMax. It fails if the key or that version is not served.
 func (t *Table) Cap(key, highest int16) error {
 	a := t.row(key)
 	if a == nil {
