@@ -68,13 +68,17 @@ const (
 func (m *Metadata) awaitGone(ctx context.Context, id int32) {
 	ctx, cancel := context.WithTimeout(ctx, goneTimeout)
 	defer cancel()
-	// The others disconnect from an observer at once, so it never learns that it has left. It has no vote that they could miss.
+	// The others disconnect from a broker that has left, so it may never learn that, and has no evidence for a warning.
+	// As an observer it need not wait at all, because it has no vote that they could miss.
 	isOther := id != m.cfg.NodeID
 	for slices.Contains(m.group.Voters(), id) || isOther && slices.Contains(m.group.Observers(), id) {
 		select {
 		case <-time.After(gonePollInterval):
 		case <-ctx.Done():
-			m.logger.Warn("a broker was unregistered and has a part in the metadata still; do not stop it before the others are well", "broker", id)
+			if isOther {
+				m.logger.Warn("a broker was unregistered and has a part in the metadata still; do not stop it before the others are well",
+					"broker", id)
+			}
 			return
 		}
 	}

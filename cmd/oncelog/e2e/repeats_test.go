@@ -29,7 +29,7 @@ const aclsWithoutLogin = "--set authorizer.class.name=org.apache.kafka.metadata.
 	"--set super.users=User:ANONYMOUS"
 
 var changingCommands = []changingCommand{
-	{line: "topic create a b -p 2 -c retention.ms=5000", api: "CreateTopics", prints: `a +2 +1 +\S{22}\nb +2 +1 `,
+	{line: "topic create a b -p 2 -c retention.ms=5000", api: "CreateTopics", prints: `(\n[ab] +2 +1 +\S{22}){2}`,
 		again: "TOPIC_ALREADY_EXISTS"},
 	{line: "topic delete orders", api: "DeleteTopics", prints: `DELETED\norders`, again: "topic orders does not exist"},
 	{line: "topic add-partitions orders --to 3", api: "CreatePartitions", prints: `orders +3`, again: "INVALID_PARTITIONS"},

@@ -30,7 +30,7 @@ func clusterRemove(a *cli.App) *cobra.Command {
 			if err != nil || id < 0 {
 				return cli.Usage("%q is not a node id; oncelog cluster status lists them", args[0])
 			}
-			client, err := a.Dial(cmd.Context())
+			client, err := a.Dial(cmd.Context(), cli.ForChanges())
 			if err != nil {
 				return err
 			}

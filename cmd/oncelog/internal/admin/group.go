@@ -233,6 +233,6 @@ func groupDelete(a *cli.App) *cobra.Command {
 				}
 				return nil
 			})
-		}),
+		}, cli.ForChanges()),
 	}
 }

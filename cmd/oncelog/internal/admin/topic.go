@@ -99,7 +99,7 @@ func topicCreate(a *cli.App) *cobra.Command {
 						t.Topic, t.NumPartitions, t.ReplicationFactor, cli.TopicIDText(t.ID))
 				}
 				return a.PrintListing(found)
-			})
+			}, cli.ForChanges())
 		},
 	}
 	cmd.Flags().Int32VarP(&partitions, "partitions", "p", -1, "number of partitions, -1 for the broker's default")
@@ -124,7 +124,7 @@ func topicDelete(a *cli.App) *cobra.Command {
 				}
 				return cli.TopicError("delete", topic, t.Err, t.ErrMessage)
 			})
-		}),
+		}, cli.ForChanges()),
 	}
 }
 
@@ -231,7 +231,7 @@ func topicAddPartitions(a *cli.App) *cobra.Command {
 				return err
 			}
 			return a.Print(map[string]any{"topic": args[0], "partitions": to}, []string{"TOPIC", "PARTITIONS"}, [][]string{cli.Cells(args[0], to)})
-		}),
+		}, cli.ForChanges()),
 	}
 	cmd.Flags().IntVar(&to, "to", 0, "the new number of partitions")
 	if err := cmd.MarkFlagRequired("to"); err != nil {

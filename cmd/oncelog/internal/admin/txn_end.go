@@ -45,7 +45,7 @@ coordinator has the transaction.`,
 					return abortHanging(ctx, a, a.AdminOf(client), args[0], first)
 				}
 				return abortOpen(ctx, a, client, args[0])
-			})
+			}, cli.ForChanges())
 		},
 	}
 	cmd.Flags().Int64Var(&first, "start-offset", 0, "first offset of the hanging transaction")
@@ -180,7 +180,7 @@ which also aborts the transaction and fences the producer, and says so.`,
 		Example: "  oncelog txn expire pay-1",
 		RunE: a.RunWithClient(func(ctx context.Context, client *kgo.Client, args []string) error {
 			return expire(ctx, a, client, &events, args[0])
-		}),
+		}, cli.ForChanges()),
 	}
 	events.On(cmd)
 	return cmd

@@ -51,7 +51,7 @@ func userCreate(a *cli.App) *cobra.Command {
 					return err
 				}
 				return a.Print(args, []string{"CREATED"}, column(args))
-			})
+			}, cli.ForChanges())
 		},
 	}
 	f := cmd.Flags()

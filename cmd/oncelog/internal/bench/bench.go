@@ -71,7 +71,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 			return Report{}, err
 		}
 	}
-	client, err := o.Dial(ctx)
+	client, err := o.Dial(ctx, kgo.AlwaysRetryEOF()) // also repeats a connection's first request, such as CreateTopics
 	if err != nil {
 		return Report{}, err
 	}

@@ -285,9 +285,7 @@ func (a *App) Dial(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, error) {
 		return nil, err
 	}
 	a.triedBrokers.Store(true)
-	// The ping detects a missing login. After it, a connection that ends at its first request has only lost a response.
-	own := []kgo.Opt{kgo.AlwaysRetryEOF(), kgo.WithHooks(&a.dials, &a.Requests)}
-	client, err := kgo.NewClient(slices.Concat(opts, extra, own)...)
+	client, err := kgo.NewClient(slices.Concat(opts, extra, []kgo.Opt{kgo.WithHooks(&a.dials, &a.Requests)})...)
 	if err != nil {
 		return nil, Usage("%w", err)
 	}
@@ -301,6 +299,10 @@ func (a *App) Dial(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, error) {
 	return client, nil
 }
 
+// ForChanges returns the client option of a command that changes something. Without it, the client takes a connection that
+// ends at its first request for a missing login, and gives up, although the change may be made. Dial has checked the login.
+func ForChanges() kgo.Opt { return kgo.AlwaysRetryEOF() }
+
 // connectionError returns the error of a command whose first request has failed with err.
 func (a *App) connectionError(err error) error {
 	if errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnsupportedSaslMechanism) {
@@ -310,10 +312,10 @@ func (a *App) connectionError(err error) error {
 }
 
 // RunWithAdmin returns a cobra RunE function that connects to the cluster and calls do with an admin client and the
-// command's arguments.
+// command's arguments. It is for commands that change something.
 func (a *App) RunWithAdmin(do func(context.Context, *kadm.Client, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		return a.Admin(cmd.Context(), func(ctx context.Context, admin *kadm.Client) error { return do(ctx, admin, args) })
+		return a.Admin(cmd.Context(), func(ctx context.Context, admin *kadm.Client) error { return do(ctx, admin, args) }, ForChanges())
 	}
 }
 
@@ -325,8 +327,8 @@ func (a *App) RunWithClient(do func(context.Context, *kgo.Client, []string) erro
 }
 
 // Admin connects to the cluster and calls do with an admin client, bounded by --timeout.
-func (a *App) Admin(ctx context.Context, do func(context.Context, *kadm.Client) error) error {
-	return a.Connected(ctx, func(ctx context.Context, client *kgo.Client) error { return do(ctx, a.AdminOf(client)) })
+func (a *App) Admin(ctx context.Context, do func(context.Context, *kadm.Client) error, extra ...kgo.Opt) error {
+	return a.Connected(ctx, func(ctx context.Context, client *kgo.Client) error { return do(ctx, a.AdminOf(client)) }, extra...)
 }
 
 // AdminOf returns an admin client whose requests end on the broker shortly before --timeout.
