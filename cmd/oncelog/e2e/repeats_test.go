@@ -44,7 +44,7 @@ var changingCommands = []changingCommand{
 	{line: "user create bob", api: "AlterUserScramCredentials", prints: `CREATED\nbob`},
 	{line: "user delete bob", api: "AlterUserScramCredentials", before: []string{"user create bob"}, prints: `DELETED\nbob`,
 		again: "user bob does not exist"},
-	{line: "txn abort pay", api: "InitProducerId", before: []string{"produce orders --txn pay --hang"}, prints: `pay +(Empty|CompleteAbort)`,
+	{line: "txn abort pay", api: "InitProducerId", before: []string{"produce orders --txn pay --hang"}, prints: `pay +CompleteAbort`,
 		again: "has no open transaction"},
 	{line: "produce orders --txn pay", api: "EndTxn", prints: `transaction pay committed`},
 	{line: "bench produce --records 10", api: "CreateTopics", prints: `records`},
@@ -188,10 +188,11 @@ func TestARepeatFindsAnotherClientsTopic(t *testing.T) {
 	}
 }
 
-// txn abort fails if the producer commits the transaction first, whether or not its markers are written by then.
+// txn abort fails if the producer commits the transaction first, whether or not its markers are written by then, and also if
+// the command's first request was lost.
 func TestAbortOfATransactionThatIsCommittedMeanwhile(t *testing.T) {
 	t.Parallel()
-	for _, isComplete := range []bool{true, false} {
+	for _, c := range []struct{ isComplete, isLost bool }{{true, false}, {false, false}, {true, true}} {
 		dev := changingCommand{line: "orders"}.startFor(t)
 		client, err := kgo.NewClient(kgo.SeedBrokers(dev.Bootstrap), kgo.TransactionalID("pay"), kgo.DefaultProduceTopic("orders"))
 		if err != nil {
@@ -206,18 +207,23 @@ func TestAbortOfATransactionThatIsCommittedMeanwhile(t *testing.T) {
 		if err := client.ProduceSync(ctx, kgo.StringRecord("a")).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
-		if !isComplete {
+		if !c.isComplete {
 			dev.fault("add hold-markers txid=pay")
 		}
-		code, errOut := dev.whileHeld("txn abort pay", "InitProducerId", 1, func() {
+		held, nth := "InitProducerId", int64(1)
+		if c.isLost {
+			dev.fault("add drop client=oncelog api=InitProducerId")
+			held, nth = "DescribeTransactions", 2
+		}
+		code, errOut := dev.whileHeld("txn abort pay", held, nth, func() {
 			if err := client.EndTransaction(ctx, kgo.TryCommit); err != nil {
 				t.Error(err)
-			} else if isComplete {
+			} else if c.isComplete {
 				awaitMarkers(t, dev.process, "pay")
 			}
 		})
 		if code != cli.ExitFailed || !strings.Contains(errOut, "before this command could abort it") {
-			t.Errorf("markers written %t: exit %d, %s", isComplete, code, errOut)
+			t.Errorf("%+v: exit %d, %s", c, code, errOut)
 		}
 	}
 }

@@ -269,8 +269,9 @@ const movePollInterval = 500 * time.Millisecond
 // is the initial number of replicas, including those that are already moving. Replicas that arrive meanwhile, such as
 // those of a new topic, are moved too.
 func (r removal) move(ctx context.Context, moves kadm.AlterPartitionAssignmentsReq, held int) error {
+	submitted := kadm.AlterPartitionAssignmentsReq{}
 	for left, reported := held, -1; ; {
-		if len(moves) > 0 {
+		if moves = withoutOutdated(moves, submitted); len(moves) > 0 {
 			results, err := r.admin.AlterPartitionAssignments(ctx, moves)
 			if err := errors.Join(err, results.Error()); err != nil {
 				return fmt.Errorf("move the replicas of broker %d: %w", r.id, err)
@@ -291,4 +292,18 @@ func (r removal) move(ctx context.Context, moves kadm.AlterPartitionAssignmentsR
 			return fmt.Errorf("moving the replicas of broker %d: %w", r.id, err)
 		}
 	}
+}
+
+// withoutOutdated returns the moves that would not give a partition more replicas than its last move in submitted, and adds
+// them to submitted. Just after a move, Kafka's metadata can still list both the old and the new replicas.
+func withoutOutdated(moves, submitted kadm.AlterPartitionAssignmentsReq) (current kadm.AlterPartitionAssignmentsReq) {
+	for topic, partitions := range moves {
+		for partition, replicas := range partitions {
+			if last, found := submitted[topic][partition]; !found || len(replicas) <= len(last) {
+				current.Assign(topic, partition, replicas)
+				submitted.Assign(topic, partition, replicas)
+			}
+		}
+	}
+	return current
 }

@@ -87,3 +87,32 @@ func TestDrain(t *testing.T) {
 		t.Errorf("a broker without replicas: %d held, %v", held, err)
 	}
 }
+
+// Metadata that still lists the old and the new replica of a finished move does not make a drain add a replica.
+func TestADrainKeepsTheReplicationFactor(t *testing.T) {
+	submitted := kadm.AlterPartitionAssignmentsReq{}
+	for _, c := range []struct {
+		replicas []int32
+		moves    int
+	}{{[]int32{3}, 1}, {[]int32{2, 3}, 0}, {[]int32{3}, 1}} {
+		meta := kadm.Metadata{
+			Brokers: kadm.BrokerDetails{{NodeID: 1}, {NodeID: 2}, {NodeID: 3}},
+			Topics:  kadm.TopicDetails{"orders": {Partitions: kadm.PartitionDetails{0: {Topic: "orders", Replicas: c.replicas}}}},
+		}
+		planned, held, err := drainOf(meta, nil, 3)
+		if moves := withoutOutdated(planned, submitted); err != nil || held != 1 || len(moves) != c.moves {
+			t.Errorf("with the replicas %v: %v, %d held, %v; want %d moves", c.replicas, moves, held, err, c.moves)
+		}
+	}
+}
+
+func TestIsSameValue(t *testing.T) {
+	for pair, want := range map[[2]string]bool{
+		{"0.5", "0.50"}: true, {"1.0", "1"}: true, {"true", "TRUE"}: true, {"compact,delete", "compact, delete"}: true,
+		{"5000", "500"}: false, {"compact", "delete"}: false, {"0", ""}: false,
+	} {
+		if got := isSameValue(pair[0], pair[1]); got != want {
+			t.Errorf("%q: %t, want %t", pair, got, want)
+		}
+	}
+}

@@ -12,6 +12,7 @@
 //	group_dead_letters.go  the dead letters of a share group
 //	txn.go                 oncelog txn, with list, describe and producers
 //	txn_end.go             txn abort and expire
+//	txn_fence.go           their InitProducerId, and what became of the transaction
 //	txn_explain.go         txn explain
 //	txn_hanging.go         txn find-hanging
 //	acl.go                 oncelog acl

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -58,11 +60,18 @@ func hasConfigs(ctx context.Context, admin *kadm.Client, topic string, configs m
 		return false
 	}
 	for name, value := range configs {
-		if !slices.ContainsFunc(described[0].Configs, func(c kadm.Config) bool { return c.Key == name && c.MaybeValue() == *value }) {
+		if !slices.ContainsFunc(described[0].Configs, func(c kadm.Config) bool { return c.Key == name && isSameValue(c.MaybeValue(), *value) }) {
 			return false
 		}
 	}
 	return true
+}
+
+// isSameValue reports whether two texts are the same value of a config. Kafka reports numbers, booleans and lists in its own form.
+func isSameValue(a, b string) bool {
+	x, errX := strconv.ParseFloat(a, 64)
+	y, errY := strconv.ParseFloat(b, 64)
+	return errX == nil && errY == nil && x == y || strings.EqualFold(strings.ReplaceAll(a, " ", ""), strings.ReplaceAll(b, " ", ""))
 }
 
 // deleteTopics is like kadm's DeleteTopics, but returns no error for a topic that its own first request has deleted.

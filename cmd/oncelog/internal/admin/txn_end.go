@@ -2,24 +2,19 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/internal/shell"
-	"github.com/oncelog/oncelog/protocol/sleep"
 	"github.com/oncelog/oncelog/txn"
 )
 
@@ -98,22 +93,15 @@ func abortOpen(ctx context.Context, a *cli.App, client *kgo.Client, id string) e
 	}
 	fmt.Fprintf(a.Err, "%s: InitProducerId bumps epoch %d of producer id %d, which aborts the transaction on %s and fences its producer\n",
 		id, before.ProducerEpoch, before.ProducerID, strings.Join(detailOf(before).Partitions, " "))
-	if err := fence(ctx, a, client, before); err != nil {
-		return err
-	}
-	return awaitAborted(ctx, a, a.AdminOf(client), before)
+	return abortByFence(ctx, a, client, before)
 }
 
 // openTxn describes a transactional id, and returns an error unless it has an open (Ongoing) transaction.
 func openTxn(ctx context.Context, admin *kadm.Client, id string) (kadm.DescribedTransaction, error) {
-	all, err := admin.DescribeTransactions(ctx, id)
-	if err != nil {
-		return kadm.DescribedTransaction{}, err
-	}
-	t := all[id]
+	t, err := describeTxn(ctx, admin, id)
 	switch {
-	case t.Err != nil:
-		return t, cli.Failed(cli.ExitFailed, "%s: %w", id, t.Err)
+	case err != nil:
+		return t, err
 	case strings.HasPrefix(t.State, "Prepare"):
 		return t, cli.Failed(cli.ExitFailed, "%s is in state %s: its markers are being written; see oncelog txn explain %s",
 			id, t.State, shell.Argument(id))
@@ -121,52 +109,6 @@ func openTxn(ctx context.Context, admin *kadm.Client, id string) (kadm.Described
 		return t, cli.Failed(cli.ExitFailed, "%s has no open transaction; its state is %s", id, t.State)
 	}
 	return t, nil
-}
-
-// fence sends InitProducerId for the transactional id, as a new producer instance would, which aborts its open
-// transaction. It accepts the response CONCURRENT_TRANSACTIONS and does not retry, because no producer would use the
-// next epoch.
-func fence(ctx context.Context, a *cli.App, client *kgo.Client, t kadm.DescribedTransaction) error {
-	request := kmsg.NewPtrInitProducerIDRequest()
-	request.TransactionalID, request.TransactionTimeoutMillis = &t.TxnID, t.TimeoutMillis
-	sent := a.Requests.Watch(kmsg.InitProducerID)
-	response, err := request.RequestWith(ctx, client)
-	if err != nil {
-		return err
-	}
-	if err := kerr.ErrorForCode(response.ErrorCode); err != nil && !errors.Is(err, kerr.ConcurrentTransactions) {
-		return cli.Failed(cli.ExitFailed, "InitProducerId of %s: %w", t.TxnID, err)
-	}
-	// Some other brokers respond without an error also if they have aborted a transaction.
-	if response.ErrorCode == 0 && sent() == 1 && isOncelog(ctx, client) {
-		return cli.Failed(cli.ExitFailed, "the transaction of %s ended before this command could abort it, so it may be committed; "+
-			"its producer is fenced now", t.TxnID)
-	}
-	return nil
-}
-
-// awaitAborted polls until the transaction described by before is aborted and its markers are written, and then prints
-// the new state of the transactional id.
-func awaitAborted(ctx context.Context, a *cli.App, admin *kadm.Client, before kadm.DescribedTransaction) error {
-	for {
-		all, err := admin.DescribeTransactions(ctx, before.TxnID)
-		if err != nil {
-			return err
-		}
-		switch t := all[before.TxnID]; {
-		case t.Err != nil:
-			return cli.Failed(cli.ExitFailed, "%s: %w", t.TxnID, t.Err)
-		case strings.HasSuffix(t.State, "Commit") && t.StartTimestamp == before.StartTimestamp:
-			return cli.Failed(cli.ExitFailed, "the transaction of %s was committed before this command could abort it", t.TxnID)
-		case !strings.HasPrefix(t.State, "Prepare") && (t.ProducerID != before.ProducerID || t.ProducerEpoch != before.ProducerEpoch):
-			return a.Print(detailOf(t), []string{"TRANSACTIONAL ID", "STATE", "PRODUCER ID", "EPOCH"},
-				[][]string{cli.Cells(t.TxnID, t.State, t.ProducerID, t.ProducerEpoch)})
-		}
-		if !sleep.For(ctx, 20*time.Millisecond) {
-			return cli.Failed(cli.ExitUnreachable, "%s is aborted, but its markers are not written yet; see oncelog txn explain %s: %w",
-				before.TxnID, shell.Argument(before.TxnID), ctx.Err())
-		}
-	}
 }
 
 func txnExpire(a *cli.App) *cobra.Command {
@@ -198,11 +140,16 @@ func expire(ctx context.Context, a *cli.App, client *kgo.Client, events *cli.Eve
 	if !expired {
 		fmt.Fprintln(a.Err, "this broker has no fault rules (see oncelog dev --faults); InitProducerId aborts the transaction instead, "+
 			"as a new instance would")
-		if err := fence(ctx, a, client, before); err != nil {
-			return err
-		}
+		return abortByFence(ctx, a, client, before)
 	}
-	return awaitAborted(ctx, a, a.AdminOf(client), before)
+	after, err := awaitEnd(ctx, a, client, before)
+	if err != nil {
+		return err
+	}
+	if isCommitted(after) && after.StartTimestamp == before.StartTimestamp {
+		return errCommitted(id)
+	}
+	return printEnded(a, after)
 }
 
 // expireInside makes the open transaction of id time out, by adding an expire rule to a broker that accepts fault
