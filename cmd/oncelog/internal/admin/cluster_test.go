@@ -2,6 +2,7 @@ package admin
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -113,6 +114,23 @@ func TestIsSameValue(t *testing.T) {
 	} {
 		if got := isSameValue(pair[0], pair[1]); got != want {
 			t.Errorf("%q: %t, want %t", pair, got, want)
+		}
+	}
+}
+
+func TestARemovalMustLeaveAMajorityOfRunningVoters(t *testing.T) {
+	for _, c := range []struct{ voters, running, want []int32 }{
+		{[]int32{1, 2, 3}, []int32{1, 2, 3}, nil},
+		{[]int32{1, 2, 3}, []int32{1, 3}, []int32{2}},
+		{[]int32{1, 2, 3}, []int32{1, 2}, nil},    // broker 3 itself is down
+		{[]int32{1, 2, 3}, []int32{1, 3, 4}, nil}, // broker 4 takes its vote
+		{[]int32{1, 2, 4}, []int32{1, 3, 4}, nil}, // it has no vote
+		{[]int32{1, 2, 3, 4, 5}, []int32{1, 2, 3, 4}, nil},
+		{[]int32{1, 2, 3, 4, 5}, []int32{1, 2, 3, 6}, []int32{4, 5}},
+		{[]int32{3}, []int32{3}, nil}, // the broker rejects that with its own reason
+	} {
+		if got := blockingVoters(c.voters, c.running, 3); !slices.Equal(got, c.want) {
+			t.Errorf("voters %v, running %v: %v, want %v", c.voters, c.running, got, c.want)
 		}
 	}
 }

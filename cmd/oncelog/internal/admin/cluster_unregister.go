@@ -22,11 +22,65 @@ func (r removal) leave(ctx context.Context) error {
 		return err
 	}
 	losesVote := isOncelog(ctx, r.client) // a controller of Kafka keeps its vote
+	if losesVote {
+		if err := r.awaitMajorityWithout(ctx); err != nil {
+			return err
+		}
+	}
 	responder, err := r.unregister(ctx, cluster)
 	if err != nil || !losesVote {
 		return err
 	}
 	return r.awaitNoVote(ctx, responder)
+}
+
+// awaitMajorityWithout waits for at most --timeout until the metadata would keep a majority of running voters without the broker.
+func (r removal) awaitMajorityWithout(ctx context.Context) error {
+	var down []int32
+	for began := time.Now(); ; {
+		err := r.app.Retry(ctx, func() (err error) { down, err = r.neededVotersDown(ctx); return err })
+		if err != nil || len(down) == 0 {
+			return err
+		}
+		if time.Since(began) >= r.app.Client.Timeout || !sleep.For(ctx, votePollInterval) {
+			return cli.Failed(cli.ExitFailed, "without broker %d, too few voters would be running to change the metadata: "+
+				"start or remove broker %d first", r.id, down[0])
+		}
+	}
+}
+
+// neededVotersDown returns the result of blockingVoters for the cluster's current state.
+func (r removal) neededVotersDown(ctx context.Context) ([]int32, error) {
+	quorum, err := describeQuorum(ctx, r.client)
+	if err != nil {
+		return nil, err
+	}
+	meta, err := r.metadata(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var voters []int32
+	for _, v := range quorum.Topics[0].Partitions[0].CurrentVoters {
+		voters = append(voters, v.ReplicaID)
+	}
+	return blockingVoters(voters, meta.Brokers.NodeIDs(), r.id), nil
+}
+
+// blockingVoters returns the voters that are down, if the removal of a running voter would leave the metadata without a
+// majority. Up to three voters, a running broker without a vote takes its place.
+func blockingVoters(voters, running []int32, leaving int32) (down []int32) {
+	isRunning := func(id int32) bool { return slices.Contains(running, id) }
+	if !slices.Contains(voters, leaving) || !isRunning(leaving) {
+		return nil
+	}
+	remaining := len(voters) - 1
+	if len(voters) <= 3 && slices.ContainsFunc(running, func(id int32) bool { return !slices.Contains(voters, id) }) {
+		remaining++
+	}
+	if down = slices.DeleteFunc(slices.Clone(voters), isRunning); remaining-len(down) > remaining/2 {
+		return nil
+	}
+	return down
 }
 
 // describeCluster returns the registered brokers as the controller knows them, including those that are down.
