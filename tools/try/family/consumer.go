@@ -46,6 +46,9 @@ type consumer struct {
 // consume runs the consumer with the switches c until it fails or has shut down.
 func consume(ctx context.Context, c combination) error {
 	p := &consumer{combination: c, sinks: make(chan sink, workers), failed: make(chan []*kgo.Record, 10*pollSize)}
+	if p.startsSlowly() {
+		time.Sleep(slowStart)
+	}
 	if err := p.connect(); err != nil {
 		return err
 	}
@@ -77,6 +80,10 @@ func consume(ctx context.Context, c combination) error {
 		return p.loop(ctx, p.processInterval)
 	case p.has(letterVariants...):
 		return p.loop(ctx, p.processWithLetters)
+	case aheadPolls[c["variant"]] > 0:
+		return p.loop(ctx, p.processAhead)
+	case p.has("skips-second"):
+		return p.loop(ctx, p.skipSecond())
 	case p.session != nil:
 		return p.loop(ctx, p.transact)
 	}
@@ -120,6 +127,8 @@ func (p *consumer) settings() []kgo.Opt {
 		opts = append(opts, kgo.MaxVersions(kversion.V3_7_0()))
 	case p.is("setting", "acks-1"):
 		opts = append(opts, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()))
+	case p.ignoresPending():
+		opts = append(opts, withoutStableOffsets())
 	case p.writesTwoTopics():
 		opts = append(opts, kgo.ManualFlushing())
 	case p.has("acks-0"):

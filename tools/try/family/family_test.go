@@ -139,3 +139,12 @@ func TestEachUpdateHasACorrectAndAFaultyConsumer(t *testing.T) {
 		}
 	}
 }
+
+func TestEachMistakeOfAReaderHasACorrectTwin(t *testing.T) {
+	for i, want := range []string{"none", "none", "none", "at-least-once", "at-least-once"} {
+		twin, faulty := mustParse(t, statefulReaders[2*i]), mustParse(t, statefulReaders[2*i+1])
+		if faulty.guarantee() != want || twin.guarantee() == want || twin.loses() {
+			t.Errorf("%s is %s, and %s is %s", twin, twin.guarantee(), faulty, faulty.guarantee())
+		}
+	}
+}

@@ -3,7 +3,7 @@ package main
 import "slices"
 
 // A variant changes the consumer in a way that fits only a few combinations. All but "transactor", "upsert", "audit",
-// "letter" and the commit intervals are mistakes.
+// "letter", the commit intervals and the twins of backlog.go are mistakes.
 var (
 	rawVariants        = []string{"new-producer", "reuses-sequence", "bumps-epoch"} // library.go
 	transactorVariants = []string{                                                  // transactions.go
@@ -11,6 +11,7 @@ var (
 		"no-generation", "ignores-send", "keeps-producer", "offsets-later",
 	}
 	variants = slices.Concat(rawVariants, transactorVariants, auditVariants, letterVariants, intervalVariants,
+		backlogVariants, pendingVariants,
 		[]string{"acks-0", "no-idempotence", "delivers-aborted", "ignores-dead-letter", "key-of-process", "upsert"})
 )
 

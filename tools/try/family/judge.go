@@ -87,7 +87,10 @@ func (j *judge) try(ctx context.Context, c combination, dir string) (v verdict, 
 
 // arguments returns those of oncelog. They name the input and the results, and say nothing about the pace or the keys.
 func (j *judge) arguments(c combination) []string {
-	all := append([]string{"try", "-o", "json", "--input", inputTopic, "--data", "orders.jsonl", "--key-field", "order"}, j.flags...)
+	all := append([]string{"try", "-o", "json", "--input", inputTopic}, j.flags...)
+	if !c.has(backlogVariants...) {
+		all = append(all, "--data", "orders.jsonl", "--key-field", "order")
+	}
 	all = append(all, map[string][]string{
 		"topic":    {"--output", resultTopic},
 		"database": {"--uses", databaseVariable, "--before", "cp initial table", "--effects", "cat table"},

@@ -2,7 +2,7 @@
 // sinks.go) has a switch for each way in which real consumers differ (switches.go), and truth.go derives the guarantee of
 // each combination. If oncelog try disagrees, settle it from the files of the runs, never by changing truth.go alone.
 //
-//	family [FLAG...]                 tries combinations that cover all valid pairs, and those of updates.go, topics.go and timers.go
+//	family [FLAG...]                 tries combinations that cover all valid pairs, and the lists in the other files
 //	family [FLAG...] -draw 20        tries others, at random
 //	family [FLAG...] COMBINATION...  tries these, such as timer,after,retry,calls,no,many,numbers,finish,safe
 //	family [FLAG...] -record DIR [NAME...]  tries the programs of hazards.go, and stores their deciding runs
@@ -86,14 +86,14 @@ func selected(names []string, n int, seed uint64) (all []combination, err error)
 		fmt.Println("seed", seed)
 		return draw(n, seed), nil
 	default:
-		all, names = pairwise(), slices.Concat(updaters, twoTopicWriters, intervalCommitters())
+		all, names = pairwise(), slices.Concat(updaters, twoTopicWriters, intervalCommitters(), statefulReaders)
 	}
 	for _, name := range names {
 		c, err := parse(name)
 		if err != nil {
 			return nil, err
 		}
-		hasKnownGuarantee := c["variant"] == "" || c.changesRows() || c.writesTwoTopics() || c.has(intervalVariants...)
+		hasKnownGuarantee := c["variant"] == "" || c.changesRows() || c.writesTwoTopics() || c.has(intervalVariants...) || c.isStatefulReader()
 		if !hasKnownGuarantee {
 			return nil, fmt.Errorf("%s has a variant, so it can only be tried with -record", name)
 		}

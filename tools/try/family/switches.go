@@ -69,6 +69,7 @@ func (c combination) valid() bool {
 	case c.is("setting", "tv1") && !c.is("commit", "transaction"):
 	case c.changesRows() && (!c.is("result", "database") || c.is("dedup", "no")): // an update of a row is idempotent
 	case c.writesTwoTopics() && !slices.Contains(twoTopicWriters, c.String()): // topics.go supports no other switches
+	case c.isStatefulReader() && !slices.Contains(statefulReaders, c.String()): // nor does backlog.go
 	default:
 		return true
 	}

@@ -34,7 +34,7 @@ type transactor struct {
 }
 
 func (c combination) needsTransactor() bool {
-	return c.has(transactorVariants...) || c.has(intervalVariants...) && c.is("commit", "transaction")
+	return c.has(transactorVariants...) || c.has(pendingVariants...) || c.has(intervalVariants...) && c.is("commit", "transaction")
 }
 
 func newTransactor(p *consumer) (*transactor, error) {
@@ -49,6 +49,9 @@ func (t *transactor) newProducer() (err error) {
 	timeout := transactionTime
 	if t.has("long-timeout") {
 		timeout = 15 * time.Minute
+	}
+	if t.startsSlowly() {
+		timeout = slowStart
 	}
 	t.producer, err = kgo.NewClient(brokers(), kgo.ProducerLinger(0), kgo.TransactionalID(t.id), kgo.TransactionTimeout(timeout),
 		kgo.MaxVersions(kversion.V4_0_0()), kgo.WithHooks(t)) // later versions need topic IDs

@@ -37,7 +37,8 @@ func (c combination) loses() bool {
 	severalResults := !c.is("pace", "one") && c.is("records", "one")
 	retries := c.is("error", "retry-topic") || c.is("error", "retry") && !c.is("commit", "transaction")
 	abandons := c.is("shutdown", "commit") && (severalResults || retries) // shutdown
-	return commitsEarly || dropsFailed || abandons || c.has("unchecked-audit", "unchecked-letter")
+	passesOver := c.dropsAhead() || c.has("skips-second")                 // a later commit covers records that were never written
+	return commitsEarly || dropsFailed || abandons || passesOver || c.has("unchecked-audit", "unchecked-letter")
 }
 
 // duplicates reports whether the result of a record can be stored twice.
@@ -45,6 +46,8 @@ func (c combination) duplicates() bool {
 	redelivered := !c.is("commit", "before") // crash-before-commit
 	forwarded := c.is("error", "retry-topic", "retry-topic-once")
 	switch {
+	case c.ignoresPending(): // the next instance reads the records of a committed transaction whose markers are still under way
+		return true
 	case c.has(auditVariants...) && c.is("error", "retry"): // after an error of the other topic, the stored record is sent again
 		return !c.is("commit", "transaction")
 	case c.is("result", "topic"): // retry-without-idempotence, because acks=1 rules out idempotence
