@@ -45,8 +45,11 @@ func Again(ctx context.Context, o Options, earlier *verdict.Result, n int) (verd
 		return verdict.Run{}, errors.Join(err, end())
 	}
 	was := earlier.Tried[n-1]
-	s.earlier = traceOf(story, usual)
-	failure := atSameRequest(was.Failure, story, usual)
+	failure := was.Failure
+	if !failure.Kind().Closing { // These depend on the program's progress, and not on a request.
+		s.earlier = traceOf(story, usual)
+		failure = atSameRequest(failure, story, usual)
+	}
 	r, err := s.repetition(ctx, dir, &was).repeat(ctx, failure, atCommit(failure, was.Effects, &s.earlier, usual))
 	return r, errors.Join(err, context.Cause(ctx), end())
 }

@@ -206,7 +206,7 @@ func (t *traffic) recordsLocked(part *story.Part, batches []byte, inputOf inputF
 		}
 		part.Records += int(b.Count())
 		for r, err := range b.Records(&t.decoding) {
-			if err != nil || len(part.Keys) == maxKeys {
+			if err != nil || len(part.Keys) == t.maxKeys {
 				break
 			}
 			if r.Offset > part.Offset+int64(len(part.Keys)) {
@@ -253,7 +253,7 @@ func (t *traffic) findInputsWith(m *match.Matcher, places map[string]match.Place
 	}
 }
 
-// maxKeys limits the keys that are listed for one partition in one request.
+// maxKeys limits the keys that are listed for one partition in one request, except in a run with a backlog.
 const maxKeys = 100
 
 // responseLocked decodes the Kafka response m, adds its records and error codes to l, the log entry of its request, and

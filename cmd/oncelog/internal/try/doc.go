@@ -29,6 +29,8 @@
 //	trial.go      supervises one run; perform.go, outage.go, rebalance.go and pause.go inject its failure
 //	handlers.go   repeats a failure, and lets the write of the error handler fail too
 //	state.go      gives a program with state its input in parts, and restarts it in between
+//	restart.go    restarts it after a quiet spell, while the markers of its last transaction are late
+//	backlog.go    gives one run a larger input, with its own baseline; rejector.go chooses the writes that fail in it
 //	finish.go     lets the program work to its end; progress.go and stops.go detect that it is stuck
 //	commits.go    waits for a commit by a timer before the program is stopped
 //	effects.go    reads the results of a run; deadletters.go the dead letters of a share group

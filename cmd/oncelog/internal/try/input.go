@@ -84,10 +84,14 @@ func (t *trial) arrange(ctx context.Context, f plan.Failure) error {
 		}
 	case f.Act == plan.Restart:
 		t.withheld = laterPart(t.input)
+	case f.Act == plan.QuietRestart:
+		t.withheld = lastTwo(t.input)
+	case f.Act == plan.Backlog && t.learned.Stays:
+		t.withheld = lastOfEachPartition(t.input, t.partitionOf, backlogParts)
 	case k.Arriving:
 		t.withheld = t.input[len(t.input)-len(t.input)*2/3:]
 	case k.Survived && atWork && t.learned.Stays, k.Second && atWork && f.Step.Service != "":
-		t.withheld = lastOfEachPartition(t.input, t.partitionOf)
+		t.withheld = lastOfEachPartition(t.input, t.partitionOf, 4)
 	}
 	if t.learned.StartsAtEnd && f.Act != plan.KillNewGroup {
 		return t.cluster.commitBeginning(ctx, t.learned.Groups, t.settings.Inputs)
@@ -106,15 +110,15 @@ func (t *trial) partitionOf(r *kgo.Record) story.TopicPartition {
 	return story.At("", int32(kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(r, int(t.settings.Partitions))))
 }
 
-// lastOfEachPartition returns the last quarter of the records of each partition that has several, in their order.
-func lastOfEachPartition(input []*kgo.Record, partitionOf func(*kgo.Record) story.TopicPartition) (last []*kgo.Record) {
+// lastOfEachPartition divides the records of each partition that has several into parts, and returns the last parts in their order.
+func lastOfEachPartition(input []*kgo.Record, partitionOf func(*kgo.Record) story.TopicPartition, parts int) (last []*kgo.Record) {
 	total, seen := map[story.TopicPartition]int{}, map[story.TopicPartition]int{}
 	for _, r := range input {
 		total[partitionOf(r)]++
 	}
 	for _, r := range input {
 		at := partitionOf(r)
-		if seen[at]++; seen[at] > max(total[at]*3/4, 1) {
+		if seen[at]++; seen[at] > max(total[at]*(parts-1)/parts, 1) {
 			last = append(last, r)
 		}
 	}

@@ -39,6 +39,7 @@ func (t *trial) evidence() *judge.Observation {
 		DeadLetterTopic:   s.DeadLetterTopic,
 		KilledInOutage:    t.failure.killedInOutage,
 		KilledAfterCommit: t.failure.killedAfterCommit,
+		UnblockedMs:       t.failure.unblockedMs,
 	}
 	for i, source := range s.Effects {
 		e.Sources[s.EffectName(i)] = source
@@ -115,6 +116,7 @@ func (t *trial) judgeRun(ctx context.Context, r *verdict.Run, yields []judge.Yie
 	}
 	r.Outcome = verdict.Kept
 	r.Apply(e)
+	r.RequireSituation(e)
 	t.withholdLoss(r, e.Story)
 	report.AddSteps(r, e.Story)
 	return errors.Join(t.saveSnapshot(ctx, r, yields), verdict.SaveObservation(t.dir, e))

@@ -54,6 +54,7 @@ var performs = map[plan.Act]func(*trial, context.Context, *program, *injection) 
 	"reject-stopped":       (*trial).interruptInOutage,
 	"kill-amid-input":      (*trial).killAmidInput,
 	plan.Restart:           (*trial).restartAfterCommit,
+	plan.QuietRestart:      (*trial).restartAfterQuiet,
 	"move":                 (*trial).rejectUntilLookup,
 	"rebalance":            (*trial).rebalance,
 	"rebalance-amid-input": (*trial).rebalanceAmidInput,
@@ -69,6 +70,9 @@ func (t *trial) perform(ctx context.Context, f plan.Failure) (came bool, err err
 			return true, err
 		}
 		return true, t.feedInParts(ctx)
+	}
+	if f.Act == plan.Backlog {
+		return t.rejectAmidBacklog(ctx, f)
 	}
 	k, err := plan.KindOf(f.Act)
 	if err != nil {

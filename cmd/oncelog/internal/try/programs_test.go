@@ -52,6 +52,8 @@ var programs = map[string]func(context.Context) error{
 	"chatty": chatty, "chatty printer": chattyPrinter, "strict": strict, "refused": refused, "forgetful": forgetful, "blind": blind,
 	"own topic": ownTopic, "deserter": deserter, "standby": standby, "without group": withoutGroup, "two groups": twoGroups,
 	"backs off": backsOff, "unlucky": unlucky, "keeps totals": keepsTotals,
+	"exits at errors": exitsAtErrors, "retries once": retriesOnce, "samples large": samplesLarge, "stamps large": stampsLarge,
+	"ignores pending": ownTransactions(6), "awaits pending": ownTransactions(7),
 }
 
 func client(opts ...kgo.Opt) (*kgo.Client, error) { return kgo.NewClient(withBrokers(opts)...) }
@@ -245,8 +247,11 @@ func commitBeforeWork(ctx context.Context) error {
 }
 
 func transaction(ctx context.Context) error {
-	s, err := kgo.NewGroupTransactSession(withBrokers([]kgo.Opt{kgo.TransactionalID("payments-1"),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted())})...)
+	return transactWith(ctx, kgo.TransactionalID("payments-1"))
+}
+
+func transactWith(ctx context.Context, opts ...kgo.Opt) error {
+	s, err := kgo.NewGroupTransactSession(withBrokers(append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted())))...)
 	if err != nil {
 		return err
 	}

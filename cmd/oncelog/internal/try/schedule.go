@@ -58,15 +58,15 @@ func (q *schedule) isSettled(try *verdict.Result) bool {
 	})
 }
 
-// order returns the indexes of the failures in the order of their start. A long outage or pause takes as long as many other
-// runs, so it starts right after the control run if enough of them can go on beside it, and it uses up no budget.
+// order returns the indexes of the failures in the order of their start. A long outage, a long pause or a closing failure takes
+// as long as many other runs, so it starts right after the control run if enough of them can go on beside it, and it uses up no budget.
 func (q *schedule) order(concurrency int) []int {
 	var pauses, outages, others []int
 	for i, f := range q.failures {
 		switch {
 		case f.Act == plan.LongPause && concurrency > 1 && (q.until.IsZero() || time.Until(q.until) > plan.MaxPause):
 			pauses = append(pauses, i)
-		case f.Kind().Long && concurrency > 2 && q.until.IsZero():
+		case (f.Kind().Long || f.Kind().Closing) && concurrency > 2 && q.until.IsZero():
 			outages = append(outages, i)
 		default:
 			others = append(others, i)
@@ -87,11 +87,16 @@ func (q *schedule) spareSlots(concurrency, slots int) (n int) {
 }
 
 // tryAll runs the program under test once for each of the chosen failures, and stores the verdict in s.result. The default plan
-// comes first, then the failures of the error handlers that it has shown, and then the rest.
+// comes first, then the failures of the error handlers that it has shown, and then the rest. If --runs or --budget may cut the
+// try short, the closing failures of the default plan follow those of the handlers.
 func (s *session) tryAll(ctx context.Context, chosen []plan.Failure) error {
 	planned := plan.Planned(&s.result.Learned, &s.result.Settings)
 	first := chosen[:min(len(chosen), 1+len(planned))]
 	rest := chosen[len(first):]
+	var closing []plan.Failure
+	if s.Settings.Runs > 0 || !s.Settings.BudgetIsLeast {
+		first, closing = splitClosing(first)
+	}
 	s.reportProgress(Progress{Total: len(s.counted(first))})
 	s.controlDone = make(chan struct{})
 	q := &schedule{endsEarly: s.Settings.Runs == 0 && len(rest) == 0}
@@ -102,7 +107,7 @@ func (s *session) tryAll(ctx context.Context, chosen []plan.Failure) error {
 	handlers := handlerFailures(q.runs)
 	planned = append(planned, handlers...)
 	if err == nil {
-		err = s.runAll(ctx, q, s.thatFit(handlers[:min(len(handlers), plan.MaxTargets)], q.failures))
+		err = s.runAll(ctx, q, s.thatFit(slices.Concat(handlers[:min(len(handlers), plan.MaxTargets)], closing), q.failures))
 	}
 	if required := len(q.runs); err == nil && len(rest) > 0 {
 		err = s.runRest(ctx, q, rest)
@@ -129,9 +134,24 @@ func (s *session) tryAll(ctx context.Context, chosen []plan.Failure) error {
 	s.result.CutShort = slices.Contains(runs, nil) && !settled
 	s.result.OutOfTime = s.result.CutShort && err == nil
 	s.result.Single = s.single.Load()
+	if slices.ContainsFunc(s.result.Tried, func(r verdict.Run) bool { return r.Unrepeatable }) { // No further run could make up for it.
+		planned = slices.DeleteFunc(planned, func(f plan.Failure) bool { return f.Act == plan.Backlog })
+	}
 	s.result.SetPlan(s.counted(planned))
 	s.result.SetTransactions(planned)
 	return errors.Join(s.conclude(), context.Cause(ctx))
+}
+
+// splitClosing returns the closing failures of all separately from the others.
+func splitClosing(all []plan.Failure) (others, closing []plan.Failure) {
+	for _, f := range all {
+		if f.Kind().Closing {
+			closing = append(closing, f)
+		} else {
+			others = append(others, f)
+		}
+	}
+	return others, closing
 }
 
 // counted returns those of the failures that count in the verdict.
@@ -176,7 +196,7 @@ func (s *session) runAll(ctx context.Context, q *schedule, failures []plan.Failu
 		return err
 	}
 	for i, r := range q.runs {
-		suspect := r != nil && (r.Stops != nil || r.Unfinished) // another run may have caused that
+		suspect := r != nil && (r.Stops != nil || r.Unfinished || r.Unrepeatable) // another run may have caused that
 		if suspect || q.runs[0] == nil {
 			q.runs[i] = nil
 		}
@@ -194,7 +214,8 @@ func (s *session) repeatPairsAlone(ctx context.Context, q *schedule, n int) erro
 		return nil
 	}
 	for i := len(q.runs) - n; i < len(q.runs); i++ {
-		if r := q.runs[i]; r != nil && r.Failure.Kind().Second && (r.Outcome == verdict.Untried || r.Outcome == verdict.Missed) {
+		r := q.runs[i]
+		if r != nil && r.Failure.Kind().Second && (r.Outcome == verdict.Untried || r.Outcome == verdict.Missed && !r.LacksSituation()) {
 			if err := os.RemoveAll(s.Store.RunFolder(s.result.Try, r.N)); err != nil {
 				return err
 			}
@@ -296,7 +317,7 @@ func (s *session) runIfPossible(ctx context.Context, n int, f plan.Failure) verd
 	}
 	dir := s.Store.RunFolder(s.result.Try, n)
 	r := s.noteSecond(s.runOne(ctx, dir, n, f))
-	if r.Outcome == verdict.Missed && s.result.Learned.IsFirst(f.Step) {
+	if r.Outcome == verdict.Missed && !r.LacksSituation() && s.result.Learned.IsFirst(f.Step) {
 		if err := os.RemoveAll(dir); err != nil {
 			r.Problem += "; " + err.Error()
 			return r

@@ -12,6 +12,7 @@ import (
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 )
@@ -36,6 +37,9 @@ func (t *trial) saveSnapshot(ctx context.Context, r *verdict.Run, yields []judge
 			}
 		}
 	}
+	if t.hasBacklog {
+		s.Usual = usualCounts(t.learned, r.Effects)
+	}
 	if r.Outcome != verdict.Broken {
 		return nil
 	}
@@ -46,6 +50,18 @@ func (t *trial) saveSnapshot(ctx context.Context, r *verdict.Run, yields []judge
 	}
 	s.Hide(t.settings.Secrets)
 	return s.Write(filepath.Join(t.dir, verdict.SnapshotFile))
+}
+
+// usualCounts returns the number of results that each duplicated record in wrong has without a failure, by output and key.
+func usualCounts(l *plan.Learned, wrong []judge.Wrong) map[string]map[string]int {
+	counts := map[string]map[string]int{}
+	for _, w := range wrong {
+		counts[w.Effect] = map[string]int{}
+		for _, key := range w.Doubled {
+			counts[w.Effect][key] = l.Count(w.Effect, key)
+		}
+	}
+	return counts
 }
 
 // collect fills the snapshot with the cluster's console state, and with the explanations of its newest batches.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 )
 
@@ -144,6 +145,17 @@ func (t *trial) holdBack() (caughtUp <-chan struct{}, err error) {
 		t.held.rules = append(t.held.rules, id)
 	}
 	return t.cluster.traffic.watchCaughtUp(t.earlier.untilFailure), nil
+}
+
+// holdCommits makes holdBack keep the program from committing before f, if f is a signal that follows a fetch. A fast program
+// may otherwise be done when it comes.
+func (t *trial) holdCommits(f plan.Failure) {
+	isSignal := slices.Contains([]plan.Act{"stop", plan.TxnInputStop, plan.KillNewGroup}, f.Act)
+	if isSignal && story.IsFetch(f.Step.API) && len(t.earlier.inAll) == 0 {
+		for _, api := range []string{"OffsetCommit", "ShareAcknowledge", "EndTxn"} {
+			t.earlier.inAll = append(t.earlier.inAll, tally{Step: story.Step{API: api}})
+		}
+	}
 }
 
 // waiting reports whether one of the fault rules in h is currently holding a request.

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	maxLines = 50_000 // per run; later lines are dropped
+	maxLines = 50_000 // per run; later requests are dropped
 	// retryTime is the longest time that clients take to resend a failed request. Some first refresh their metadata, every 5 s.
 	retryTime = 6 * time.Second
 )
@@ -25,6 +25,7 @@ const (
 type traffic struct {
 	began   time.Time
 	secrets config.Secrets
+	maxKeys int // that are listed for one partition in one request
 
 	mu          sync.Mutex // guards the fields below
 	lines       []*story.Line
@@ -92,7 +93,8 @@ type watch struct {
 func newTraffic() *traffic {
 	now := time.Now()
 	return &traffic{
-		began: now, busy: now, instances: map[int]*instance{}, topics: map[[16]byte]string{}, counts: map[story.Step]int{}, offsets: newOffsets(),
+		began: now, busy: now, maxKeys: maxKeys,
+		instances: map[int]*instance{}, topics: map[[16]byte]string{}, counts: map[story.Step]int{}, offsets: newOffsets(),
 		progress: progress{seen: map[string]bool{}}, produced: map[story.TopicPartition]int64{},
 		exchanges: map[*story.Line]bool{}, contacted: map[string]bool{}, writes: map[recordWrite]int{}, omitted: map[string]int{},
 	}
@@ -130,18 +132,18 @@ func (t *traffic) note(program int, change story.Change, detail string) {
 }
 
 func (t *traffic) addLocked(l *story.Line) {
-	if len(t.lines) < maxLines {
+	if len(t.lines) < maxLines || l.Change != "" {
 		t.lines = append(t.lines, l)
 	}
 }
 
 // story returns a copy of the run's log of requests and process events, without lookups and empty polls. Commits that
-// change nothing are included, because fault rules count them.
+// change nothing are included, because fault rules count them, and so are the lookups that wait for pending offsets.
 func (t *traffic) story() (all []story.Line) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, l := range t.lines {
-		if !l.EmptyPoll || !story.IsPoll(l.API) {
+		if !l.EmptyPoll || !story.IsPoll(l.API) || l.AwaitsOffsets() {
 			all = append(all, l.Split()...)
 		}
 	}

@@ -45,6 +45,7 @@ type trial struct {
 	dir         string                 // of the run's files
 	earlier     trace                  // of the run that this one repeats
 	concurrent  bool                   // other runs execute concurrently
+	hasBacklog  bool                   // its input is that of plan.Backlog
 	control     bool                   // it is the control run, without a failure
 	withheld    []*kgo.Record          // the part of the input that is not written yet
 	duplicates  []*kgo.Record          // copies of input records that are written directly after the input
@@ -87,6 +88,7 @@ type baselineState struct {
 	outputs      []output                // at the last count
 	omit         map[string][]string     // see guessPlaces
 	ignoresReads bool                    // Learned.IgnoresReads
+	quota        *quota                  // nil without a backlog
 }
 
 // A failureState records how the failure of a run went.
@@ -96,6 +98,9 @@ type failureState struct {
 	outlasted         time.Duration // Run.Outage
 	killedInOutage    bool
 	killedAfterCommit bool
+	rejected          int     // Run.Rejected
+	lateMarkers       bool    // Run.LateMarkers
+	unblockedMs       float64 // Observation.UnblockedMs
 }
 
 // A recoveryState tracks the program after the failure.
@@ -161,6 +166,9 @@ func (t *trial) prepareBrokers(ctx context.Context) (err error) {
 	}
 	if t.cluster, err = startCluster(ctx, t.settings); err != nil {
 		return err
+	}
+	if t.hasBacklog {
+		t.cluster.traffic.maxKeys = len(t.input)
 	}
 	return t.loadSchemas(ctx)
 }
@@ -234,6 +242,9 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 			if t.holdsTransaction() && t.mayAwaitTimer() { // The abort may make the program restart.
 				t.recovery.waitCutShort = true
 			}
+			if slices.ContainsFunc(t.programs, func(p *program) bool { return p.paused }) {
+				t.failure.unblockedMs = t.cluster.traffic.now()
+			}
 			err := errors.Join(t.cluster.abortOpen(ctx), t.cluster.removeMembers(ctx, t.cluster.traffic.staleMembers()))
 			if err != nil {
 				return false, err
@@ -263,7 +274,7 @@ func (t *trial) supervise(ctx context.Context, toCome bool) (over bool, err erro
 			return false, err
 		}
 	}
-	if err := errors.Join(t.checkRefusals(), t.printed.check(), t.checkPosts()); err != nil {
+	if err := errors.Join(t.checkRefusals(), t.printed.check(), t.checkPosts(), t.checkQuota()); err != nil {
 		return false, err
 	}
 	t.adviseOnAddress()

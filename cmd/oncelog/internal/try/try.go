@@ -67,6 +67,7 @@ type session struct {
 	forwarder  *forwarder // nil without --listen
 	earlier    trace      // of the run that is repeated
 	concurrent bool       // several runs execute concurrently
+	hasBacklog bool       // it performs only the runs of plan.Backlog, for another session
 	slots      int        // the number of runs that can each have their own services; 0 if they share them
 	freeSlots  slotPool
 	initial    map[string]*initialRows // by output
@@ -158,7 +159,7 @@ func (s *session) conclude() error {
 	r.Notes = verdict.Notes(r)
 	r.Qualify()
 	r.NoteCalls()
-	if r.Runs == 0 || r.HasTooFewRuns() {
+	if r.HasNoRun() || r.HasTooFewRuns() {
 		for i := range r.Effects {
 			r.Effects[i].Guarantee = ""
 		}
@@ -166,7 +167,7 @@ func (s *session) conclude() error {
 	switch {
 	case r.HasTooFewRuns() && r.Interrupted():
 		return fmt.Errorf("the try was interrupted after %s, which is too early for a verdict", protocol.Count(r.Runs, "run"))
-	case r.Runs == 0:
+	case r.HasNoRun():
 		return errors.New("no run could be judged; oncelog try show 1 has what the program said")
 	case r.HasTooFewRuns() && !r.CutShort:
 		return fmt.Errorf("no record was lost or duplicated, but %s tells too little. %s",
@@ -191,7 +192,7 @@ func (s *session) trial(n int, begins phase) *trial {
 	return &trial{
 		settings: &s.result.Settings, plain: s.Input, input: s.Input, encoder: s.Encoder, guard: s.guard, concurrent: s.concurrent,
 		dir: s.Store.RunFolder(s.result.Try, n), phase: begins, forwarder: s.forwarder, schemas: s.schemas,
-		baseline: baselineState{advise: s.Advise, initial: s.initial}, slot: firstSlot,
+		baseline: baselineState{advise: s.Advise, initial: s.initial}, slot: firstSlot, hasBacklog: s.hasBacklog,
 	}
 }
 
@@ -222,6 +223,10 @@ func (t *trial) extraTime(f plan.Failure) (extra time.Duration) {
 	switch {
 	case f.Act == plan.LongPause:
 		extra += t.learned.LongPause()
+	case f.Act == plan.Backlog: // The program may start again after each rejected write, and repeat its work.
+		extra += t.settings.Outage() + time.Duration(maxRejections*t.learned.Seconds*float64(time.Second))
+	case f.Act == plan.QuietRestart:
+		extra += 2 * slowestTimer
 	case f.Kind().Long && t.settings.TimeoutIsLeast:
 		extra += t.settings.Outage()
 	}
@@ -229,8 +234,28 @@ func (t *trial) extraTime(f plan.Failure) (extra time.Duration) {
 }
 
 // runOne runs the program with the failure f, as run n with its files in dir, and returns the judged run.
-func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure) (r verdict.Run) {
+func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure) verdict.Run {
+	if f.Act == plan.Backlog {
+		return s.runBacklog(ctx, dir, n, f)
+	}
+	return s.runWithSituation(ctx, dir, n, f)
+}
+
+// runWithSituation is like runOne with the input of s. It repeats a harmless run once if its situation has not occurred.
+func (s *session) runWithSituation(ctx context.Context, dir string, n int, f plan.Failure) verdict.Run {
+	r := s.runOnce(ctx, dir, n, f, false)
+	if r.LacksSituation() {
+		return s.runOnce(ctx, dir, n, f, true)
+	}
+	return r
+}
+
+// runOnce makes one attempt at a run. isSecond means that an earlier one has lacked its situation.
+func (s *session) runOnce(ctx context.Context, dir string, n int, f plan.Failure, isSecond bool) (r verdict.Run) {
 	t := s.laterTrial(dir)
+	if isSecond {
+		t.holdCommits(f)
+	}
 	r = verdict.Run{N: n, Failure: f, What: f.String()}
 	if err := t.awaitTurn(ctx, f); err != nil {
 		r.Outcome, r.Problem = verdict.Untried, err.Error()
@@ -287,10 +312,23 @@ func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure)
 	r.Outlasted, r.Outage = t.failure.outlasted > 0, t.failure.outlasted.Seconds()
 	r.Revived = t.recovery.revived && !f.Kind().Long // after a long outage, a back-off may pause for as long again
 	r.WaitCutShort = t.recovery.waitCutShort
-	if t.failure.noCommit {
-		r.What = fmt.Sprintf("killed while %s was under way, after %.0f s without a commit", f.Step, (autoCommit + t.usualPause()).Seconds())
-	}
+	t.describeFailure(&r)
 	r.Crowded = t.concurrent && !f.IsBeside(t.settings) && !t.failure.happened &&
 		(r.Outcome == verdict.Crashed || r.Outcome == verdict.Late || r.Outcome == verdict.Broken)
 	return r
+}
+
+// describeFailure stores in r how its failure went, where that is not known in advance.
+func (t *trial) describeFailure(r *verdict.Run) {
+	switch f := r.Failure; {
+	case t.failure.noCommit:
+		r.What = fmt.Sprintf("killed while %s was under way, after %.0f s without a commit", f.Step, (autoCommit + t.usualPause()).Seconds())
+	case t.failure.lateMarkers:
+		r.LateMarkers = true
+		r.What = "killed after a commit, and restarted before the markers of that transaction were written"
+	case f.Act == plan.Backlog && t.failure.happened:
+		r.Rejected = t.failure.rejected
+		r.What = fmt.Sprintf("the broker rejected %s to %s amid a backlog of %d records",
+			protocol.Count(r.Rejected, "write"), f.Step.Topic, f.Records)
+	}
 }

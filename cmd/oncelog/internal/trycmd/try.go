@@ -68,6 +68,9 @@ the name of the database, and let --before create that database. The name can be
 variable of --uses, or in an argument, as in "env DB_NAME=shop_{slot} ./app". {slot} becomes
 a number from 1 to 9 there, in --before and in --effects.
 
+If the program's only results are in topics, one run has a backlog of 1,500 records, and several
+rejected writes. --data, --records, --before, --uses and --calls leave that run out.
+
 Two runs get their input from committed and aborted transactions. Their result stands beside
 the verdict. With --transactional-input, it counts in the verdict.
 
@@ -89,6 +92,7 @@ records, and bad ones kept it from processing good ones.`,
 				f.Budget = 5 * time.Minute
 			}
 			f.TimeoutIsLeast, f.BudgetIsLeast = !cmd.Flags().Changed("timeout"), !cmd.Flags().Changed("budget")
+			f.RecordsIsDefault = !cmd.Flags().Changed("records")
 			return runTry(cmd.Context(), a, &f)
 		},
 	}
@@ -121,7 +125,7 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.StringVar(&f.KeyField, "key-field", "", "field with the key, if --data has a JSON value in each line; or the key's column in CSV")
 	flags.StringVar(&f.Match, "match", "",
 		"where an effect names its input record: a JSON field, or a regular expression with a group (default: learned)")
-	flags.IntVar(&f.Records, "records", 24, "how many records to generate")
+	flags.IntVar(&f.Records, "records", 24, "how many records to generate; without this flag, one run may have a backlog of 1500")
 	flags.StringVar(&f.Data, "data", "",
 		"file with the input: a fixture as of oncelog save, JSON lines as of produce --input json, or CSV whose first column is the key")
 	flags.Int32Var(&f.Partitions, "partitions", 2, "partitions of each topic")

@@ -87,6 +87,9 @@ type Settings struct {
 	Seed          uint64 `json:"seed"`
 	BadRecords    bool   `json:"bad_records,omitempty"` // adds a run with unreadable records
 
+	// RecordsIsDefault means that the user has not chosen Records, so one run may get more.
+	RecordsIsDefault bool `json:"records_is_default,omitempty"`
+
 	// TransactionalInput lets the runs whose input comes from transactions count in the verdict.
 	TransactionalInput bool `json:"transactional_input,omitempty"`
 

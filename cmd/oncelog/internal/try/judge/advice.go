@@ -27,6 +27,9 @@ var andAcksAll = lazy.Regexp(`(?: and|,) (?:\S*[aA]cks="?all"?|Acks = Acks\.All|
 const storeByHand = " Commit explicit offsets, or set enable.auto.offset.store=false and store each offset after its work: " +
 	"otherwise librdkafka can skip records at that moment if the input comes from transactions."
 
+// libraryCommits is added to the advice to check each send, because no request shows who has committed an offset.
+const libraryCommits = " If the program already does that, check whether its library commits by itself after an error."
+
 // Explain returns the Cause for a known programming mistake, such as "commit-before-work", found in the given run: its
 // description, and advice in the terms of the program's client library.
 func (e *Observation) Explain(name string, run int) Cause {
@@ -42,6 +45,8 @@ func (e *Observation) Explain(name string, run int) Cause {
 		advice = "This output is written outside the program's transactions. Write it with the transactional producer, along with the offsets."
 	case m.remedy == library.UseTransaction && traits&(Produces|Idempotent) == Produces && e.omitsIdempotence(advice):
 		advice += " A transaction needs idempotence. " + e.Explain("no-idempotence", run).Advice
+	case name == "gives-up" && e.inGroup() && !e.InShareGroup():
+		advice += libraryCommits
 	case librdkafka && !traits.Has(Transacts) && (m.remedy == library.FinishRevoked || name == CommittedAtShutdown):
 		advice += storeByHand
 	}

@@ -319,3 +319,11 @@ func (e *Observation) overwritten(key, effect string) string {
 	}
 	return ""
 }
+
+// LostOnlyUnsent reports whether a topic in wrong lacks records of which none was in any Produce request.
+func (e *Observation) LostOnlyUnsent(wrong []Wrong) bool {
+	return slices.ContainsFunc(wrong, func(w Wrong) bool {
+		wasSent := func(key string) bool { return len(e.workOn(key, w.Effect)) > 0 }
+		return len(w.Lost) > 0 && slices.Contains(e.Outputs, w.Effect) && !slices.ContainsFunc(w.Lost, wasSent)
+	})
+}

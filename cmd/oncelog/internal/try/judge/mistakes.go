@@ -42,7 +42,7 @@ var mistakes = map[string]mistake{
 		"Set acks=all.", library.WaitForAcks,
 	},
 	"gives-up": {
-		"The program got no response, or an error, for a record that it wrote, and treated the record as done.",
+		"The write of a record got an error or no response, and the program or its library went on without that record.",
 		"Check the result of each send. If it failed, stop or try again before you commit the offset.", library.CheckSends,
 	},
 	"skipped-in-rebalance": {

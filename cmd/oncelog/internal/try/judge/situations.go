@@ -205,13 +205,13 @@ func (x *exposure) inUnfinishedTransaction(l *story.Line) bool {
 }
 
 // lastDelivery returns the last request that gave records to the instance before event, or nil.
-func (x *exposure) lastDelivery(event *story.Line) *story.Line {
-	return x.last(func(l *story.Line) bool { return precedes(l, event) && (l.HasRecords() || l.API == story.APIPost) })
+func (e *Observation) lastDelivery(event *story.Line) *story.Line {
+	return e.last(func(l *story.Line) bool { return precedes(l, event) && (l.HasRecords() || l.API == story.APIPost) })
 }
 
 // hadInput reports whether the instance had records to work on before event. A producer brings its own.
-func (x *exposure) hadInput(event *story.Line) bool {
-	return x.Producer || x.lastDelivery(event) != nil
+func (e *Observation) hadInput(event *story.Line) bool {
+	return e.Producer || e.lastDelivery(event) != nil
 }
 
 // hasUncommittedWrite reports whether the instance had made a write that its successor may repeat. committedMs is the

@@ -120,7 +120,7 @@ func TestEachKindComesOnceBeforeAnyIsRepeated(t *testing.T) {
 	seen := map[Case]bool{}
 	for i, f := range Planned(consumerOf("INSERT:a UPDATE:a DELETE:a"), &config.Settings{Inputs: []string{"orders"}}) {
 		c := Case{Act: f.Act, Service: f.Step.Service}
-		if !seen[c] && i > len(seen) {
+		if !seen[c] && i > len(seen) && !f.Kind().Closing {
 			t.Errorf("%s comes as number %d, after a repeat", f, i)
 		}
 		seen[c] = true

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 )
 
@@ -14,6 +15,8 @@ type Failure struct {
 	Act   Act        `json:"act"`
 	Step  story.Step `json:"step"`
 	After int        `json:"after_ms,omitempty"` // for KillAnswered: the delay after the response
+
+	Records int `json:"records,omitempty"` // for Backlog: the size of the input; 0 until its run has chosen it
 
 	Handler story.Step `json:"handler,omitzero"` // a write that the program makes only after this failure, and that fails too
 }
@@ -74,6 +77,8 @@ const (
 	LongPause    Act = "zombie-long"
 	KillNewGroup Act = "kill-new-group"
 	Restart      Act = "restart"
+	QuietRestart Act = "restart-quiet"
+	Backlog      Act = "reject-backlog"
 	ServiceError Act = "service-error"
 	TxnInput     Act = "txn-input"
 	TxnInputStop Act = "txn-input-stop"
@@ -91,6 +96,8 @@ type Kind struct {
 	// priorities maps each API at which the failure is tried to its priority there. 0 is among the first.
 	// defaultPoints selects the steps of the default plan. Two rows may have the same priority.
 	priorities map[string]int
+	// Needs is what the requests of a harmless run must show, or else the failure counts as untried.
+	Needs []judge.Need
 	// slow failures wait for client timers, so each is tried only once per kind of request.
 	slow bool
 	// Second failures start a second instance of the program beside the first.
@@ -109,6 +116,8 @@ type Kind struct {
 	Transactional bool
 	// Signals failures pause the program or ask it to end, which Windows cannot do.
 	Signals bool
+	// Closing failures come after all others of the default plan, and after those of error handlers. They have several steps.
+	Closing bool
 	// Rank is above 0 if the failure is rare, or races with the program's own work. Among runs with the same harm, the
 	// verdict cites one with the lowest rank.
 	Rank    int

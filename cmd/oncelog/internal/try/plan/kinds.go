@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 )
 
 // kinds lists all failures. gaps_test.go has the reason for each API that a row lacks.
 //
-// To add one, add a row with a comment on what it tests. A rule that delays something must
+// To add one, add a row with a comment on what it tests, and with its Needs. A rule that delays something must
 // delay the request (at=request), not its response, and by less than retryTime: while a response is late, the program
 // looks idle, and the run would end.
 //
@@ -20,15 +21,17 @@ var kinds = []Kind{
 	{ // Work is done twice, or lost, if it is not committed together with its offset.
 		act:        KillBefore,
 		what:       "killed before %s reached the broker",
+		Needs:      needs(judge.NeedsEndAtHit),
 		rule:       "drop then=hang",
 		priorities: map[string]int{"OffsetCommit": 0, "ShareAcknowledge": 0, "EndTxn": 0, "Produce": 5, story.APIRequest: 2, story.APICall: 2},
 		outside:    "killed before %s reached the service",
 		applies:    Restartable,
 	},
 	{ // The same, when the broker has applied the request and the program does not know it.
-		act:  KillApplied,
-		what: "killed before it got the response to %s",
-		rule: "lose-answer then=hang",
+		act:   KillApplied,
+		what:  "killed before it got the response to %s",
+		Needs: needs(judge.NeedsApplied, judge.NeedsEndAtHit),
+		rule:  "lose-answer then=hang",
 		priorities: map[string]int{
 			"OffsetCommit": 1, "ShareAcknowledge": 1, "EndTxn": 1, "Produce": 0, "InitProducerID": 3, "JoinGroup": 6, story.APIRequest: 0,
 			story.APICall: 0,
@@ -39,6 +42,7 @@ var kinds = []Kind{
 	{ // Work that the program does between two requests may be lost or repeated.
 		act:        KillAnswered,
 		what:       "killed after the response to %s",
+		Needs:      needs(judge.NeedsKillWithInput),
 		Rank:       3,
 		priorities: map[string]int{"OffsetCommit": 6, "ShareAcknowledge": 6, "EndTxn": 6, "Produce": 10, "Fetch": 0, "ShareFetch": 0},
 		applies: func(_ *story.Step, l *Learned, s *config.Settings) bool { // the brokers' state changes only with requests
@@ -48,11 +52,13 @@ var kinds = []Kind{
 	{ // A record is stored before the program accepts it.
 		act:        "kill-accepted",
 		what:       "killed right after it had accepted %s",
+		Needs:      needs(judge.NeedsKillWithInput),
 		priorities: map[string]int{story.APIPost: 0},
 	},
 	{ // A kill before the commit, for a program whose commit timer fires later than its baseline run ends.
 		act:        "kill-uncommitted",
 		what:       "killed after its work on %s, before it had committed",
+		Needs:      needs(judge.NeedsKillAtWork),
 		priorities: map[string]int{"Fetch": -1},
 		applies: func(step *story.Step, l *Learned, s *config.Settings) bool {
 			commits := func(s story.Step) bool { return s.API == "OffsetCommit" || s.API == "TxnOffsetCommit" }
@@ -62,6 +68,7 @@ var kinds = []Kind{
 	{ // A group that has no offsets yet starts at the beginning. If it does not, all other runs begin with offsets.
 		act:        KillNewGroup,
 		what:       "killed after %s, before its new group had committed, while more input arrived",
+		Needs:      needs(judge.NeedsKillAtWork),
 		priorities: map[string]int{"Fetch": -2},
 		slow:       true,
 		Arriving:   true,
@@ -70,6 +77,7 @@ var kinds = []Kind{
 	{ // The next instance continues where this one was, although the member never left its group.
 		act:        "kill-expired",
 		what:       "killed before it got the response to %s, and restarted after its session had timed out",
+		Needs:      needs(judge.NeedsApplied, judge.NeedsEndAtHit),
 		rule:       "lose-answer then=hang",
 		priorities: map[string]int{"OffsetCommit": 8, "Produce": 12},
 		slow:       true,
@@ -78,6 +86,7 @@ var kinds = []Kind{
 	{ // A record is redelivered, perhaps to another instance, when its lock has expired.
 		act:        "expire-locks",
 		what:       "the locks of the records had expired when %s reached the broker",
+		Needs:      needs(judge.NeedsExpiredLocks),
 		Rank:       1,
 		rule:       "hold",
 		priorities: map[string]int{"ShareAcknowledge": 2},
@@ -85,6 +94,7 @@ var kinds = []Kind{
 	{ // No offset is committed while the work on its record is under way.
 		act:        "kill-overtaken",
 		what:       "killed while %s was under way, after a later commit",
+		Needs:      needs(judge.NeedsEndAtHit),
 		rule:       "drop then=hang",
 		priorities: map[string]int{"Produce": -1, story.APIRequest: 1, story.APICall: 1},
 		slow:       true,
@@ -96,6 +106,7 @@ var kinds = []Kind{
 	{ // The same for a program without offsets: it marks or accepts no record that the broker has not acknowledged.
 		act:        "kill-unconfirmed",
 		what:       "killed while it waited for %s, which never arrived",
+		Needs:      needs(judge.NeedsEndAtHit),
 		rule:       "drop then=hang",
 		priorities: map[string]int{"Produce": -1},
 		applies: func(step *story.Step, l *Learned, s *config.Settings) bool {
@@ -106,6 +117,7 @@ var kinds = []Kind{
 		// Java's client splits a batch after MESSAGE_TOO_LARGE and sends it again, and old clients do not know INVALID_RECORD.
 		act:        "reject",
 		what:       "the broker rejected %s with an error that clients do not retry",
+		Needs:      needs(judge.NeedsError),
 		Rank:       1,
 		rule:       "error code=RECORD_LIST_TOO_LARGE",
 		priorities: map[string]int{"Produce": 1},
@@ -116,6 +128,7 @@ var kinds = []Kind{
 	{ // The program does not give a record up when its retries are used up.
 		act:        "down",
 		what:       "the service was down for 5 s, beginning with %s",
+		Needs:      needs(judge.NeedsHit),
 		Rank:       1,
 		rule:       "drop then=hang",
 		priorities: map[string]int{story.APIRequest: 1, story.APICall: 3},
@@ -125,6 +138,7 @@ var kinds = []Kind{
 	{ // The same for a program that retries for longer, or tries again from a retry topic.
 		act:        "down-long",
 		what:       "the service was down for as long as the program retried, beginning with %s",
+		Needs:      needs(judge.NeedsHit),
 		Rank:       2,
 		rule:       "drop then=hang",
 		priorities: map[string]int{story.APIRequest: 9, story.APICall: 9},
@@ -135,6 +149,7 @@ var kinds = []Kind{
 	{ // The same at the broker.
 		act:        "reject-long",
 		what:       "the broker rejected each write for as long as the program retried, beginning with %s",
+		Needs:      needs(judge.NeedsError),
 		Rank:       2,
 		rule:       "error code=RECORD_LIST_TOO_LARGE times=all",
 		priorities: map[string]int{"Produce": 12},
@@ -146,6 +161,7 @@ var kinds = []Kind{
 	{ // A record whose work has failed does not wait in memory alone.
 		act:        "down-killed",
 		what:       "killed while the service was down, beginning with %s",
+		Needs:      needs(judge.NeedsEndAtHit),
 		Rank:       3,
 		rule:       "drop then=hang",
 		priorities: map[string]int{story.APIRequest: 6, story.APICall: 6},
@@ -155,6 +171,7 @@ var kinds = []Kind{
 	{ // The same at the broker.
 		act:        "reject-killed",
 		what:       "killed while the broker rejected each write, beginning with %s",
+		Needs:      needs(judge.NeedsError, judge.NeedsEndAtHit),
 		Rank:       3,
 		rule:       "error code=RECORD_LIST_TOO_LARGE times=all",
 		priorities: map[string]int{"Produce": 10},
@@ -165,6 +182,7 @@ var kinds = []Kind{
 		// Learned.FirstWrites has the steps.
 		act:      ServiceError,
 		what:     "%s failed with an error that a retry would cure",
+		Needs:    needs(judge.NeedsError),
 		Rank:     1,
 		rule:     "error code=UNKNOWN_SERVER_ERROR",
 		Survived: true,
@@ -172,6 +190,7 @@ var kinds = []Kind{
 	{ // The program checks the status of each response.
 		act:        "unavailable",
 		what:       "the service responded with 503 for 5 s, beginning with %s",
+		Needs:      needs(judge.NeedsError),
 		Rank:       1,
 		rule:       "hold",
 		priorities: map[string]int{story.APICall: 1},
@@ -181,6 +200,7 @@ var kinds = []Kind{
 	{ // The program does not take every 4xx status for a permanent error.
 		act:        "throttled",
 		what:       "the service responded with 429 (Too Many Requests) for 5 s, beginning with %s",
+		Needs:      needs(judge.NeedsError),
 		Rank:       3,
 		rule:       "hold",
 		priorities: map[string]int{story.APICall: 8},
@@ -188,10 +208,11 @@ var kinds = []Kind{
 		Survived:   true,
 	},
 	{ // A graceful shutdown, as for a deployment, does not cut work short.
-		act:  "stop",
-		what: "asked to end (SIGTERM) while %s was under way",
-		Rank: 1,
-		rule: "hold",
+		act:   "stop",
+		what:  "asked to end (SIGTERM) while %s was under way",
+		Needs: needs(judge.NeedsShutdownAtWork),
+		Rank:  1,
+		rule:  "hold",
 		priorities: map[string]int{
 			"OffsetCommit": 2, "ShareAcknowledge": 3, "Produce": 4, "EndTxn": 9, "Fetch": 5, "ShareFetch": 5, story.APIRequest: 4, story.APICall: 4,
 		},
@@ -202,6 +223,7 @@ var kinds = []Kind{
 	{ // A shutdown that ends the retries does not commit their record.
 		act:        "down-stopped",
 		what:       "asked to end (SIGTERM) while the service was down, beginning with %s",
+		Needs:      needs(judge.NeedsEndAtHit),
 		Rank:       3,
 		rule:       "drop then=hang",
 		priorities: map[string]int{story.APIRequest: 7, story.APICall: 7},
@@ -212,6 +234,7 @@ var kinds = []Kind{
 	{ // The same at the broker.
 		act:        "reject-stopped",
 		what:       "asked to end (SIGTERM) while the broker rejected each write, beginning with %s",
+		Needs:      needs(judge.NeedsError, judge.NeedsEndAtHit),
 		Rank:       3,
 		rule:       "error code=RECORD_LIST_TOO_LARGE times=all",
 		priorities: map[string]int{"Produce": 11},
@@ -224,6 +247,7 @@ var kinds = []Kind{
 	{ // Deduplication works although the next instance gets the same records in other batches.
 		act:        "kill-amid-input",
 		what:       "killed at %s, and more input arrived before the restart",
+		Needs:      needs(judge.NeedsEndAtHit),
 		Rank:       2,
 		rule:       "{uncommitted} then=hang",
 		priorities: map[string]int{"OffsetCommit": 9, "ShareAcknowledge": 9, "EndTxn": 9, "Produce": 12, story.APIRequest: 8, story.APICall: 8},
@@ -235,6 +259,7 @@ var kinds = []Kind{
 	{ // The next instance continues with the state that belongs to the committed offsets.
 		act:        Restart,
 		what:       "killed when its work was done, and then given more records for the same keys",
+		Needs:      needs(judge.NeedsRestart),
 		priorities: map[string]int{"Fetch": -1, "ShareFetch": -1},
 		slow:       true,
 		once:       true,
@@ -245,6 +270,7 @@ var kinds = []Kind{
 	{ // Aborted records and transaction markers have no results, and hide no other records.
 		act:           TxnInput,
 		what:          "the input came from committed and aborted transactions",
+		Needs:         needs(judge.NeedsInput),
 		Rank:          4,
 		priorities:    map[string]int{"Fetch": 13, "ShareFetch": 13},
 		slow:          true,
@@ -253,10 +279,11 @@ var kinds = []Kind{
 		applies:       reads,
 	},
 	{ // A shutdown does not commit the offsets of markers that follow unprocessed records.
-		act:  TxnInputStop,
-		what: "asked to end (SIGTERM) while %s was under way, with input from transactions",
-		Rank: 5,
-		rule: "hold",
+		act:   TxnInputStop,
+		what:  "asked to end (SIGTERM) while %s was under way, with input from transactions",
+		Needs: needs(judge.NeedsShutdownAtWork),
+		Rank:  5,
+		rule:  "hold",
 		priorities: map[string]int{
 			story.APICall: 14, story.APIRequest: 14, "Produce": 15, "OffsetCommit": 16, "ShareAcknowledge": 16, "Fetch": 20, "ShareFetch": 20,
 		},
@@ -269,15 +296,17 @@ var kinds = []Kind{
 	{ // The program resends a request that did not arrive.
 		act:        "lose-request",
 		what:       "%s was lost on its way to the broker",
+		Needs:      needs(judge.NeedsHit),
 		rule:       "drop",
 		priorities: map[string]int{"OffsetCommit": 5, "ShareAcknowledge": 5, "EndTxn": 5, "Produce": 8, story.APIRequest: 1, story.APICall: 2},
 		outside:    "the connection was cut before %s reached the service",
 		Survived:   true,
 	},
 	{ // A request that the program resends is not applied twice.
-		act:  "lose-answer",
-		what: "the response to %s was lost",
-		rule: "lose-answer",
+		act:   "lose-answer",
+		what:  "the response to %s was lost",
+		Needs: needs(judge.NeedsApplied),
+		rule:  "lose-answer",
 		priorities: map[string]int{
 			"OffsetCommit": 9, "ShareAcknowledge": 4, "EndTxn": 4, "Produce": 1, "InitProducerID": 7, "JoinGroup": 8,
 			"TxnOffsetCommit": 1, "AddPartitionsToTxn": 0, "AddOffsetsToTxn": 0, story.APIRequest: 0, story.APICall: 0, story.APIPost: 0,
@@ -287,15 +316,17 @@ var kinds = []Kind{
 		Survived: true,
 	},
 	{ // No plan has it, because a request reaches Kafka twice only if its client sends it twice. Stored runs can be repeated.
-		act:  Repeat,
-		what: "%s reached the broker twice",
-		Rank: 2,
-		rule: "duplicate",
+		act:   Repeat,
+		what:  "%s reached the broker twice",
+		Needs: needs(judge.NeedsHit),
+		Rank:  2,
+		rule:  "duplicate",
 	},
 	{ // The program finds the new leader or coordinator, and sends the request again.
-		act:  "move",
-		what: "the leader or coordinator had changed, so the broker refused %s",
-		rule: "error times=all code={moved}",
+		act:   "move",
+		what:  "the broker refused %s, as if it were no longer the leader or coordinator",
+		Needs: needs(judge.NeedsError),
+		rule:  "error times=all code={moved}",
 		priorities: map[string]int{
 			"OffsetCommit": 10, "ShareAcknowledge": 7, "EndTxn": 7, "Produce": 9, "InitProducerID": 9,
 			"TxnOffsetCommit": 2, "AddPartitionsToTxn": 1, "AddOffsetsToTxn": 1,
@@ -304,6 +335,7 @@ var kinds = []Kind{
 	{ // Acknowledged data survives on another broker.
 		act:        "kill-broker",
 		what:       "the broker was killed after it applied %s",
+		Needs:      needs(judge.NeedsApplied),
 		rule:       "kill at=answer for=2s",
 		priorities: map[string]int{"OffsetCommit": 3, "ShareAcknowledge": 3, "EndTxn": 2, "Produce": 2},
 		slow:       true,
@@ -312,6 +344,7 @@ var kinds = []Kind{
 	{ // The program gives up its partitions only when the work on their records is done.
 		act:        "rebalance",
 		what:       "a second instance joined while %s was under way",
+		Needs:      needs(judge.NeedsRebalance),
 		Rank:       1,
 		rule:       "hold",
 		priorities: map[string]int{"OffsetCommit": 4, "EndTxn": 8, "Produce": 7},
@@ -322,6 +355,7 @@ var kinds = []Kind{
 	{ // The same with input that keeps arriving, so that the program has uncommitted work when it gives them up.
 		act:        "rebalance-amid-input",
 		what:       "a second instance joined after %s, while more input arrived",
+		Needs:      needs(judge.NeedsRebalance),
 		Rank:       1,
 		priorities: map[string]int{"Fetch": 2, "ShareFetch": 6, "EndTxn": 3},
 		slow:       true,
@@ -330,10 +364,11 @@ var kinds = []Kind{
 		applies:    StaysInGroup,
 	},
 	{ // An instance that its group has replaced can no longer write. At a service, a check before the write is not enough.
-		act:  Pause,
-		what: "paused at %s until a second instance had taken over",
-		Rank: 1,
-		rule: "hold",
+		act:   Pause,
+		what:  "paused at %s until a second instance had taken over",
+		Needs: needs(judge.NeedsTakeover, judge.NeedsLiveTransaction),
+		Rank:  1,
+		rule:  "hold",
 		priorities: map[string]int{
 			"OffsetCommit": 1, "ShareAcknowledge": 2, "EndTxn": 3, "Produce": 6, "TxnOffsetCommit": 0, story.APIRequest: 2, story.APICall: 3,
 		},
@@ -345,9 +380,27 @@ var kinds = []Kind{
 	{ // The same when locks and marks in a database have had time to expire. longPauses chooses the steps.
 		act:     LongPause,
 		what:    "paused at %s for its session timeout, until a second instance had taken over",
+		Needs:   needs(judge.NeedsTakeover),
 		Rank:    2,
 		rule:    "hold",
 		Second:  true,
 		Signals: true,
 	},
+	{ // After a rejected write, the program keeps what it has fetched ahead. It also handles the next error as it did the first.
+		act:     Backlog,
+		what:    "the broker rejected single writes amid a backlog, beginning with %s",
+		Needs:   needs(judge.NeedsError),
+		Rank:    2,
+		rule:    "error code=RECORD_LIST_TOO_LARGE",
+		Closing: true,
+	},
+	{ // The next instance continues behind the last commit, even if the markers of its transaction are late.
+		act:     QuietRestart,
+		what:    "killed after a quiet spell and one more record",
+		Needs:   needs(judge.NeedsRestart),
+		Rank:    2,
+		Closing: true,
+	},
 }
+
+func needs(all ...judge.Need) []judge.Need { return all }

@@ -69,7 +69,7 @@ func TestAConditionStandsBelowTheVerdict(t *testing.T) {
 
 func TestLongOutagesAreInTheFirstLine(t *testing.T) {
 	for i, loses := range [][]plan.Act{{"reject-long"}, {"reject-long", "reject"}, {"reject-long", plan.KillApplied}, nil} {
-		_, text := qualified(nil, loses...)
+		_, text := qualified([]story.Line{{API: "Produce", Acks: -1, Parts: []story.Part{{Topic: "receipts", Keys: []string{"a"}}}}}, loses...)
 		if first, _, _ := strings.Cut(text, "\n"); strings.Contains(first, "only in long outages") != (i == 0) {
 			t.Errorf("losses in %v: %s", loses, first)
 		}

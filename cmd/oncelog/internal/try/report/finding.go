@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -144,7 +145,7 @@ func marks(r *verdict.Result, run *verdict.Run, snap *verdict.Snapshot, lines []
 			}
 			stored := func(at story.Location) int { return storedAt(events, f.Effect, at) }
 			slices.SortStableFunc(copies, func(a, b story.Location) int { return stored(a) - stored(b) })
-			usual := r.Learned.Count(f.Effect, key)
+			usual := cmp.Or(snap.Usual[f.Effect][key], r.Learned.Count(f.Effect, key))
 			for i, at := range copies {
 				if i < usual {
 					add(f.Effect, at, key, "", " This was the first.")

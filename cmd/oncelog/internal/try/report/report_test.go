@@ -73,6 +73,17 @@ func TestATimelineFollowsOneRecord(t *testing.T) {
 				"Writes order-12 to receipts; the request is lost", "The program is killed (SIGKILL)",
 			},
 		},
+		"dropped after the error of another record": {
+			lost: true,
+			story: []story.Line{readOrder(1, 1), {
+				Ms: 2, AnsweredMs: 2, Program: 1, API: "Produce", Acks: -1, Act: fault.Error, Codes: []string{"RECORD_LIST_TOO_LARGE"},
+				Parts: []story.Part{{Topic: "receipts", Keys: []string{"order-1"}, Records: 1}},
+			}, commits(1, 3, 2)},
+			want: []string{
+				"Reads order-12 from orders", "Writes order-1, but not order-12, to receipts; the broker responds with RECORD_LIST_TOO_LARGE",
+				"Commits the offset of order-12, which it never writes to receipts",
+			},
+		},
 		"two topics in a request": {
 			story: []story.Line{audited(paid(1, 1, "")), audited(paid(1, 2, ""))},
 			want:  []string{"Writes order-12 to receipts", "Writes order-12 to receipts again"},

@@ -42,6 +42,8 @@ type timeline struct {
 	writes    int             // to the effect
 	queried   bool            // a database has responded to a request with the record, which may have been its work
 	open      []openTxn       // open transactions with a result of the record
+
+	neverWritten bool // see isNeverWritten
 }
 
 type openTxn struct {
@@ -80,6 +82,7 @@ func follow(lines []story.Line, incidents []judge.Incident) (all []followed) {
 	}
 	for _, f := range incidents {
 		t := &timeline{Incident: f, key: f.Keys[0], ends: ends, at: map[story.TopicPartition]int64{}, committed: map[string]bool{}}
+		t.neverWritten = t.isNeverWritten(lines)
 		first := f
 		first.Keys = f.Keys[:1]
 		all = append(all, followed{Came: first.String(), Steps: t.moments(lines), more: f.Keys[1:]})
@@ -127,7 +130,7 @@ func (t *timeline) moments(lines []story.Line) (all []moment) {
 		l := &lines[i]
 		text, wrong := t.describe(l)
 		if text == "" && l.Act != "" {
-			text = "sends " + l.Name()
+			text = t.describeHit(l)
 		}
 		if text == "" {
 			continue
@@ -148,6 +151,38 @@ func (t *timeline) moments(lines []story.Line) (all []moment) {
 		}
 	}
 	return all[:about]
+}
+
+// describeHit returns a phrase on a request that the failure has hit, and that does not concern the followed record.
+func (t *timeline) describeHit(l *story.Line) string {
+	var names []string
+	records := 0
+	for _, p := range l.Parts {
+		names, records = append(names, p.Names()...), records+p.Records
+	}
+	switch {
+	case l.API != "Produce" || records == 0:
+		return "sends " + l.Name()
+	case records > len(names): // The followed record may be among those that are not listed.
+		return fmt.Sprintf("writes %s to %s", story.ListOf(names, records), strings.Join(l.Topics(), " and "))
+	}
+	return fmt.Sprintf("writes %s, but not %s, to %s", story.ListOf(names, records), t.key, strings.Join(l.Topics(), " and "))
+}
+
+// isNeverWritten reports whether the harmed output is a topic, and lines show that no write to it has the followed record.
+func (t *timeline) isNeverWritten(lines []story.Line) (never bool) {
+	for i := range lines {
+		for _, p := range lines[i].Parts {
+			if lines[i].API != "Produce" || p.Topic != t.Effect {
+				continue
+			}
+			if p.Records > len(p.Keys) || slices.ContainsFunc(p.Names(), t.is) {
+				return false
+			}
+			never = true
+		}
+	}
+	return never
 }
 
 // seconds formats a time in milliseconds as seconds, with two decimals below 10 s and one above.
@@ -316,6 +351,8 @@ func (t *timeline) commit(l *story.Line) (text string, wrong bool) {
 		switch {
 		case l.API == "TxnOffsetCommit":
 			return fmt.Sprintf("adds the offset of %s to the transaction", t.key), false
+		case t.Lost && t.neverWritten:
+			return fmt.Sprintf("commits the offset of %s, which it never writes to %s", t.key, t.Effect), true
 		case t.Lost && t.writes == 0 && !t.queried:
 			return fmt.Sprintf("commits the offset of %s, though its work is not done", t.key), true
 		}

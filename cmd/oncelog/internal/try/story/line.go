@@ -114,7 +114,7 @@ type Part struct {
 	Offset    int64    `json:"offset"`         // OffsetCommit: the next to read; Fetch and acknowledgements: the first record
 	Last      int64    `json:"last,omitempty"` // of the records that are acknowledged
 	Ack       Ack      `json:"ack,omitempty"`  // the acknowledgement type; "" if the part is not an acknowledgement
-	Keys      []string `json:"keys,omitempty"` // of the records that were written or read; the first 100
+	Keys      []string `json:"keys,omitempty"` // of the records that were written or read; the first 100, or all of a backlog
 	Records   int      `json:"records,omitempty"`
 
 	Offsets map[int]int64  `json:"offsets,omitempty"` // by index in Keys, of the records that follow a transaction marker
@@ -184,6 +184,11 @@ func (l *Line) StepAPI() string {
 // AsksForEnd reports whether the line is a ListOffsets request for the latest offset of a partition.
 func (l *Line) AsksForEnd() bool {
 	return l.API == "ListOffsets" && slices.ContainsFunc(l.Parts, func(p Part) bool { return p.Offset == -1 })
+}
+
+// AwaitsOffsets reports whether the line is an OffsetFetch that must be repeated, because a transaction has pending offsets.
+func (l *Line) AwaitsOffsets() bool {
+	return l.API == "OffsetFetch" && slices.Contains(l.Codes, "UNSTABLE_OFFSET_COMMIT")
 }
 
 // ExpectsResponse reports whether the request gets a response, which all do except Produce with acks=0.

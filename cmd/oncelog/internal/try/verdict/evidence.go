@@ -178,10 +178,10 @@ func (r *Run) wasCompared() bool { return (r.Outcome == Kept || r.Outcome == Bro
 // isEvidence reports whether the run had a failure, and its results were compared.
 func (r *Run) isEvidence() bool { return r.wasCompared() && r.Failure.Act != plan.Nothing }
 
-// situationsOf returns the situations that the runs of the verdict have put the output in.
+// situationsOf returns the situations that the runs of the verdict have put the output in, also in place of the planned ones.
 func (r *Result) situationsOf(effect string) (all judge.Situations) {
 	for i := range r.Tried {
-		if one := &r.Tried[i]; one.isEvidence() && !one.Beside {
+		if one := &r.Tried[i]; (one.isEvidence() || one.LacksSituation()) && !one.Beside {
 			all |= one.Situations[effect]
 		}
 	}

@@ -224,6 +224,8 @@ func (r *Result) losesOnlyInLongOutages(effect string) (long bool) {
 		endsOutage := slices.Contains([]plan.Act{"down-killed", "down-stopped", "reject-killed", "reject-stopped"}, one.Failure.Act)
 		switch {
 		case !one.Judged() || len(one.Wrong(effect).Lost) == 0:
+		case one.LostUnsent: // The program has not given these up, so the length of the outage may not matter.
+			return false
 		case one.Failure.Kind().Long:
 			long = true
 		case !endsOutage || slices.ContainsFunc(one.Causes, func(c judge.Cause) bool { return c.Name == judge.CommittedAtShutdown }):
@@ -234,7 +236,10 @@ func (r *Result) losesOnlyInLongOutages(effect string) (long bool) {
 		return one.shows(judge.FailedWrite) && one.Failure.Kind().Survived && !one.Failure.Kind().Long
 	})
 	_, survivesCrash := inRuns(judge.CrashBeforeWrite)(r)
-	return long && survivesError && survivesCrash
+	backlog := r.backlogRun()
+	lacksBacklog := backlog != nil && !backlog.isEvidence() ||
+		slices.ContainsFunc(r.UntriedKinds, func(c plan.Case) bool { return c.Act == plan.Backlog })
+	return long && survivesError && survivesCrash && !lacksBacklog
 }
 
 // abortedWithoutFailure returns a condition if the baseline run left results of the output only in aborted transactions.

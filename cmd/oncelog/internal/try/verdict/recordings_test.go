@@ -118,6 +118,7 @@ func rejudge(t *testing.T, name string) *Result {
 		if e := recording.Observations[run.N]; e != nil {
 			run.Outcome = Kept
 			run.Apply(e)
+			run.RequireSituation(e)
 		}
 	}
 	if err := r.RejectBaseline(r.Tried[0].BaselineCauses); err != nil {
@@ -144,6 +145,8 @@ func (w twin) check(r *Result) error {
 		return fmt.Errorf("the verdict is %+v, want %s", e, w.guarantee)
 	case len(r.UntriedKinds) > 0:
 		return fmt.Errorf("never tried: %v", r.UntriedKinds)
+	case r.runsWithoutSituation() > 0:
+		return fmt.Errorf("%d runs lack their situation: %q", r.runsWithoutSituation(), r.outcomeNote(Missed))
 	case r.Transactions.Outcome != withAborts:
 		return fmt.Errorf("with input from transactions: %s", r.Transactions.What)
 	}

@@ -1,5 +1,5 @@
 // Package verdict derives a program's delivery guarantee from the judged runs of oncelog try (tally.go), and requires
-// evidence for it (evidence.go). It applies --expect (verdict.go), lists what was tried (tried.go) and what was not
+// evidence for it (evidence.go, needs.go). It applies --expect (verdict.go), lists what was tried (tried.go) and what was not
 // (unchecked.go, hazards.go, notes.go), and keeps results on disk (store.go, snapshot.go).
 //
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
@@ -116,6 +116,12 @@ type Run struct {
 	Outage     float64       `json:"outage,omitempty"`     // the seconds that it had lasted then
 	Revived    bool          `json:"revived,omitempty"`    // the program kept running, but went on only after oncelog had restarted it
 
+	// Lacks describes what the failure needs, but the requests do not show. Without harm, the outcome is then Missed.
+	Lacks        string `json:"lacks,omitempty"`
+	Rejected     int    `json:"rejected_writes,omitempty"` // amid a backlog
+	Unrepeatable bool   `json:"unrepeatable,omitempty"`    // Untried: a backlog gives no repeatable result without a failure
+	LateMarkers  bool   `json:"late_markers,omitempty"`    // the next instance started before the last transaction had its markers
+
 	// Results were missing, and oncelog restarted the program or aborted its transaction although it might still have committed.
 	WaitCutShort bool `json:"wait_cut_short,omitempty"` // so the run is no evidence against a loss
 
@@ -132,6 +138,7 @@ type Run struct {
 	Situations  map[string]judge.Situations `json:"-"` // by output
 	Changes     []story.Change              `json:"-"` // that the program's processes went through
 	Hidden      map[string]string           `json:"-"` // see Observation.HiddenLosses
+	LostUnsent  bool                        `json:"-"` // see Observation.LostOnlyUnsent
 	UnsentBatch bool                        `json:"-"` // see Observation.MissesUnsentBatch
 
 	Traits         judge.Traits  `json:"-"`
@@ -146,7 +153,7 @@ type Outcome string
 const (
 	Kept    Outcome = "kept"    // every record had its results exactly once
 	Broken  Outcome = "broken"  // records were lost or duplicated, a value differs, or the program stops
-	Missed  Outcome = "missed"  // the program did not reach the step, so nothing failed
+	Missed  Outcome = "missed"  // the program did not reach the step, or the situation of the failure did not occur
 	Crashed Outcome = "crashed" // the program failed for a reason of its own
 	Late    Outcome = "late"    // it did not finish in time
 	Untried Outcome = "untried" // the budget was used up, or the failure cannot be tried with this program

@@ -25,6 +25,9 @@ type Snapshot struct {
 	Why     []why.Answer                           `json:"why,omitempty"`     // about batches
 	Doubled map[string]map[string][]story.Location `json:"doubled,omitempty"` // by output topic and key: where the results of a record are
 	Problem string                                 `json:"problem,omitempty"` // why the snapshot is incomplete
+
+	// Usual has the number of results that each key of Doubled has without a failure, if the run has its own input.
+	Usual map[string]map[string]int `json:"usual,omitempty"`
 }
 
 // A Batch identifies a record batch in a snapshot.

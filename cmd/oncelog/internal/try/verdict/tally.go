@@ -6,6 +6,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 )
 
 // Judged reports whether the run had an injected failure and ended with a verdict on the program's delivery guarantee,
@@ -95,8 +96,13 @@ func (e *Effect) add(runs []Run, r *Run) {
 // HasNewGroup reports whether the run's failure needs a group that has never committed. That happens once in a service's life.
 func (r *Run) HasNewGroup() bool { return r.Failure.Act == plan.KillNewGroup }
 
-// clearer is like simpler, but first prefers a failure that can happen on any day, then a loss that needs only a short error,
-// and then a run that shows a cause of the harm in the output e.
+// isPlainRebalance reports whether the run's failure is the rebalance act, and no instance has ended. Each deployment has one.
+func (r *Run) isPlainRebalance(act plan.Act) bool {
+	return r.Failure.Act == act && !slices.ContainsFunc(r.Changes, func(c story.Change) bool { return c != story.Started })
+}
+
+// clearer is like simpler, but first prefers a failure that can happen on any day, then a duplicate that needs only a rebalance,
+// or a loss that needs only a short error, and then a run that shows a cause of the harm in the output e.
 // An empty harm stands for a value that differs. A difference that may be a loss then comes before all of these.
 func (e *Effect) clearer(runs []Run, a, b int, harm judge.Harm, size func(judge.Wrong) int) int {
 	if a == 0 {
@@ -105,6 +111,8 @@ func (e *Effect) clearer(runs []Run, a, b int, harm judge.Harm, size func(judge.
 	for _, isPreferred := range []func(n int) bool{
 		func(n int) bool { return harm == "" && runs[n-1].Wrong(e.Name).MayHideLoss() },
 		func(n int) bool { return !runs[n-1].HasNewGroup() },
+		func(n int) bool { return harm == judge.Doubled && runs[n-1].isPlainRebalance("rebalance-amid-input") },
+		func(n int) bool { return harm == judge.Doubled && runs[n-1].isPlainRebalance("rebalance") }, // which delays a request too
 		func(n int) bool {
 			k := runs[n-1].Failure.Kind()
 			return k.Survived && !k.Long && slices.ContainsFunc(e.causesOf(runs, n, harm), judge.Cause.IgnoresError)
@@ -218,7 +226,7 @@ func (r *Result) LeaveOpen() {
 // reached the request to be failed counts if another run had the same failure at a request of that kind, because
 // clients batch records into varying numbers of requests.
 func (r *Result) counts(one *Run) bool {
-	if one.Outcome != Missed {
+	if one.Outcome != Missed || one.LacksSituation() {
 		return one.Judged() && !one.Unfinished
 	}
 	return slices.ContainsFunc(r.Tried, func(other Run) bool {
@@ -234,7 +242,8 @@ const minRuns = 5
 func (r *Result) HasTooFewRuns() bool {
 	harmless := !slices.ContainsFunc(r.Effects, func(e Effect) bool { return e.Lost+e.Doubled+e.Aborted+e.Stops+e.Differs > 0 })
 	failed := slices.ContainsFunc(r.Tried, func(one Run) bool { return one.Outcome == Crashed || one.Outcome == Late })
-	return harmless && r.Runs < minRuns && r.Untried > 0 && (r.Settings.Runs == 0 || r.CutShort || failed)
+	lacking := r.runsWithoutSituation()
+	return harmless && r.Runs+lacking < minRuns && r.Untried > lacking && (r.Settings.Runs == 0 || r.CutShort || failed)
 }
 
 // Apply stores in r what went wrong according to e. A loss, a duplicate, a changed value or a stop makes r Broken.
@@ -245,6 +254,7 @@ func (r *Run) Apply(e *judge.Observation) {
 		r.BaselineCauses = e.HarmWithoutFailure(r.N)
 	}
 	r.Effects, r.Causes = e.Judge(r.N)
+	r.LostUnsent = e.LostOnlyUnsent(r.Effects)
 	if r.Stops != nil || slices.ContainsFunc(r.Effects, func(w judge.Wrong) bool { return w.Broken() || len(w.Differs) > 0 }) {
 		r.Outcome = Broken
 	}

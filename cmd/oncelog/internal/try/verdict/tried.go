@@ -19,8 +19,8 @@ type family struct {
 // families names the failures of the program and the brokers, and those of a connection.
 var families = []family{
 	{"crashes", []plan.Act{
-		plan.KillBefore, plan.KillApplied, plan.KillAnswered, plan.KillNewGroup, plan.Restart, "kill-accepted", "kill-uncommitted",
-		"kill-expired", "kill-overtaken", "kill-unconfirmed", "kill-amid-input", "down-killed", "reject-killed",
+		plan.KillBefore, plan.KillApplied, plan.KillAnswered, plan.KillNewGroup, plan.Restart, plan.QuietRestart, "kill-accepted",
+		"kill-uncommitted", "kill-expired", "kill-overtaken", "kill-unconfirmed", "kill-amid-input", "down-killed", "reject-killed",
 	}, story.Killed},
 	{"shutdowns", []plan.Act{"stop", "down-stopped", "reject-stopped", plan.TxnInputStop}, story.Interrupted},
 	{"pauses", []plan.Act{plan.Pause, plan.LongPause}, story.Paused},
@@ -29,7 +29,8 @@ var families = []family{
 	{"lost responses", []plan.Act{"lose-answer"}, ""},
 	{"repeated requests", []plan.Act{plan.Repeat}, ""},
 	{"rejected writes", []plan.Act{"reject", "reject-long"}, ""},
-	{"leader changes", []plan.Act{"move"}, ""},
+	{"rejected writes amid a backlog", []plan.Act{plan.Backlog}, ""},
+	{"retriable errors", []plan.Act{"move"}, ""},
 	{"broker crashes", []plan.Act{"kill-broker"}, ""},
 	{"expired record locks", []plan.Act{"expire-locks"}, ""},
 }
@@ -46,6 +47,9 @@ func (r *Result) TriedInBrief() []string {
 	all := r.happened(families, "")
 	if at := slices.Index(all, "pauses"); at >= 0 && r.longPauses() > 0 {
 		all[at] = fmt.Sprintf("pauses of up to %.0fs", r.Learned.LongPause().Seconds())
+	}
+	if slices.ContainsFunc(r.Tried, func(one Run) bool { return one.LateMarkers && one.isEvidence() }) {
+		all = append(all, "late transaction markers")
 	}
 	for _, service := range [][2]string{{story.APIRequest, "a database"}, {story.APICall, "an HTTP service"}} {
 		if how := r.happened(serviceFamilies, service[0]); len(how) > 0 {
@@ -79,7 +83,7 @@ func (r *Result) happened(families []family, api string) (all []string) {
 	for _, f := range families {
 		shows := func(one Run) bool {
 			fits := slices.Contains(f.acts, one.Failure.Act) && (api == "" || one.Failure.Step.API == api)
-			return fits && one.isEvidence() && !one.Beside && (f.needs == "" || slices.Contains(one.Changes, f.needs))
+			return fits && one.isEvidence() && one.Lacks == "" && !one.Beside && (f.needs == "" || slices.Contains(one.Changes, f.needs))
 		}
 		if slices.ContainsFunc(r.Tried, shows) {
 			all = append(all, f.words)

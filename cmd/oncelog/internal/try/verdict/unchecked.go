@@ -141,7 +141,7 @@ func (r *Result) setupGaps() (all []gap) {
 			"No run made two transactions commit in another order than that of their ids. " +
 				"An outbox relay that reads only the rows above the last id that it has sent skips the later one."})
 	}
-	return slices.Concat(all, r.timerGaps(), r.serviceErrorGaps(), r.pauseGaps(), r.callGaps())
+	return slices.Concat(all, r.timerGaps(), r.backlogGaps(), r.serviceErrorGaps(), r.pauseGaps(), r.callGaps())
 }
 
 // cutWaits returns the runs of the verdict in which oncelog did not wait for a commit that could have lost records.

@@ -39,7 +39,7 @@ func (r *Result) Fails(expected Guarantee) string {
 	if at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.Unfinished && !one.Beside }); at >= 0 {
 		return fmt.Sprintf("run %d could not be judged after its failure, so --expect %s is not shown: %s", at+1, expected, r.Tried[at].Problem)
 	}
-	if t := r.Transactions; t != nil && t.Outcome == Untried && r.Settings.TransactionalInput {
+	if t := r.Transactions; t != nil && t.Outcome == Untried && !t.lacksSituation && r.Settings.TransactionalInput {
 		return fmt.Sprintf("--expect %s is not shown with input from transactions: %s", expected, t.What)
 	}
 	if bad := r.BadRecords; bad != nil && bad.Breaks(expected) {

@@ -1,0 +1,33 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+)
+
+// BacklogRecords is the size of the input of a Backlog failure, unless the program is slow. With two partitions, each has more
+// than the 500 records that many clients return from a poll.
+const BacklogRecords = 1500
+
+// closingFailures returns the failures that end the default plan. They draw no random number, so each seed keeps its other failures.
+func closingFailures(l *Learned, s *config.Settings) (all []Failure) {
+	write := slices.IndexFunc(l.Steps, func(step story.Step) bool {
+		return step.API == "Produce" && slices.Contains(s.Outputs, step.Topic) && getsResponse(&step, l, s)
+	})
+	if write >= 0 && takesAnyInput(s) {
+		all = append(all, Failure{Act: Backlog, Step: l.Steps[write]})
+	}
+	fetch := slices.IndexFunc(l.Steps, func(step story.Step) bool { return story.IsFetch(step.API) && slices.Contains(s.Inputs, step.Topic) })
+	if fetch >= 0 && l.Stays {
+		all = append(all, Failure{Act: QuietRestart, Step: l.Steps[fetch]})
+	}
+	return all
+}
+
+// takesAnyInput reports whether the user has left the input to oncelog, and has named nothing outside Kafka that more keys could upset.
+func takesAnyInput(s *config.Settings) bool {
+	isGenerated := len(s.Inputs) > 0 && s.Data == "" && s.RecordsIsDefault
+	return isGenerated && !s.HasOtherEffects() && s.Before == "" && len(s.Uses) == 0
+}

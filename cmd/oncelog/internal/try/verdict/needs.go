@@ -1,0 +1,66 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// RequireSituation checks that e, to which Apply has been applied, shows what the run's kind of failure needs. Otherwise a
+// harmless run becomes Missed. A harm counts in any case.
+func (r *Run) RequireSituation(e *judge.Observation) {
+	if r.Lacks = e.Lacks(r.Failure.Kind().Needs...); r.Lacks != "" && r.Outcome == Kept {
+		r.Outcome, r.Problem = Missed, r.Lacks
+	}
+}
+
+// LacksSituation reports whether the run was harmless, but is no evidence because its situation did not occur.
+func (r *Run) LacksSituation() bool { return r.Outcome == Missed && r.Lacks != "" }
+
+// runsWithoutSituation returns the number of runs of the verdict that lack their situation. They make it "so far", but never an error.
+func (r *Result) runsWithoutSituation() (n int) {
+	for i := range r.Tried {
+		if one := &r.Tried[i]; one.LacksSituation() && !one.Beside {
+			n++
+		}
+	}
+	return n
+}
+
+// HasNoRun reports whether the results of no run with a failure were compared.
+func (r *Result) HasNoRun() bool { return r.Runs+r.runsWithoutSituation() == 0 }
+
+// backlogRun returns the run with a backlog, or nil if r has none.
+func (r *Result) backlogRun() *Run {
+	if at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.Failure.Act == plan.Backlog }); at >= 0 {
+		return &r.Tried[at]
+	}
+	return nil
+}
+
+// backlogGaps returns what the run with a backlog has left out.
+func (r *Result) backlogGaps() (all []gap) {
+	run := r.backlogRun()
+	switch {
+	case run == nil:
+		return nil
+	case run.Unrepeatable:
+		return []gap{{fmt.Sprintf("a backlog (%d records give no repeatable result)", run.Failure.Records),
+			"No write was rejected amid a backlog, because " + protocol.Printable(run.Problem) + "."}}
+	case !run.isEvidence():
+		return nil
+	}
+	if n := run.Failure.Records; n < plan.BacklogRecords {
+		all = append(all, gap{fmt.Sprintf("a backlog of more than %d records (the program is slow)", n),
+			fmt.Sprintf("The backlog had %d records, because the program did not finish %d in time. They may fit into one poll.",
+				n, plan.BacklogRecords)})
+	}
+	if run.Rejected == 1 && !run.HasLoss() {
+		all = append(all, gap{"a second rejected write amid a backlog",
+			"Only one write was rejected amid the backlog, because the program did not show in time that it had got over it."})
+	}
+	return all
+}

@@ -1,0 +1,116 @@
+package verdict
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+)
+
+// withoutSituation returns a run with the failure act, in which the program only started.
+func withoutSituation(n int, act plan.Act, lost int) Run {
+	r := judged(n, map[bool]Outcome{false: Kept, true: Broken}[lost > 0], lost, 0)
+	r.Failure.Act = act
+	r.RequireSituation(&judge.Observation{Story: []story.Line{{Program: 1, Change: story.Started}}})
+	return r
+}
+
+func TestNoKindOfFailureCountsWithoutItsSituation(t *testing.T) {
+	for _, act := range plan.Acts() {
+		if r := withoutSituation(1, act, 0); !r.LacksSituation() || r.Judged() || r.Problem == "" {
+			t.Errorf("%s is %s; give its row Needs", act, r.Outcome)
+		}
+		harmed := &Result{Tried: []Run{withoutSituation(1, act, 1)}}
+		if effects, _ := Tally(oneReceipt, harmed.Tried); effects[0].Lost != 1 || len(harmed.TriedInBrief()) > 0 {
+			t.Errorf("%s: the loss must count, but not as that kind: %+v, %q", act, effects[0], harmed.TriedInBrief())
+		}
+	}
+}
+
+func TestARunWithoutItsSituationKeepsTheExitCode(t *testing.T) {
+	crash := map[string]judge.Situations{"receipts": judge.CrashBeforeWrite | judge.CrashAfterWrite}
+	for _, acts := range [][]plan.Act{{plan.Pause}, {plan.KillBefore, plan.KillBefore}, {plan.TxnInput, plan.TxnInputStop}} {
+		r := new(Result)
+		r.Settings.Inputs, r.Settings.TransactionalInput = []string{"orders"}, acts[0] == plan.TxnInput
+		var planned []plan.Failure
+		for i, act := range acts {
+			planned = append(planned, plan.Failure{Act: act})
+			r.Tried = append(r.Tried, Run{N: i + 1, Outcome: Kept, Failure: planned[i]})
+		}
+		last := &r.Tried[len(acts)-1]
+		*last = withoutSituation(last.N, last.Failure.Act, 0)
+		last.Situations = crash
+		r.SetPlan(planned)
+		r.SetTransactions(planned)
+		r.Effects, r.Runs = Tally(oneReceipt, r.Tried)
+		r.LeaveOpen()
+		r.RequireEvidence()
+		if got := r.Effects[0].Verdict(); got != "effectively-once so far" || r.Unproven(EffectivelyOnce) == "" {
+			t.Errorf("%s: the verdict is %s", acts, got)
+		}
+		if why := r.Fails(EffectivelyOnce); why != "" || r.HasNoRun() || r.HasTooFewRuns() {
+			t.Errorf("%s: the try fails: %s", acts, why)
+		}
+	}
+}
+
+func TestADuplicateOfARebalanceIsCitedFirst(t *testing.T) {
+	for _, c := range []struct {
+		acts  []plan.Act
+		exits bool
+		lost  int
+		want  int
+	}{
+		{[]plan.Act{plan.KillBefore, "rebalance-amid-input"}, false, 0, 2},
+		{[]plan.Act{plan.KillBefore, "rebalance"}, false, 0, 2},
+		{[]plan.Act{"rebalance", "rebalance-amid-input", plan.KillBefore}, false, 0, 2},
+		{[]plan.Act{plan.KillBefore, "rebalance-amid-input"}, true, 0, 1},
+		{[]plan.Act{plan.KillBefore, "rebalance-amid-input"}, false, 1, 1},
+	} {
+		var runs []Run
+		for i, act := range c.acts {
+			runs = append(runs, judged(i+1, Broken, c.lost, 1-c.lost))
+			runs[i].Failure.Act, runs[i].Changes = act, []story.Change{story.Started}
+			if c.exits {
+				runs[i].Changes = append(runs[i].Changes, story.Exited)
+			}
+		}
+		if effects, _ := Tally(oneReceipt, runs); effects[0].DoubledRun+effects[0].LostRun != c.want {
+			t.Errorf("%+v: %+v", c, effects[0])
+		}
+	}
+}
+
+func TestTheGapsOfABacklog(t *testing.T) {
+	for want, run := range map[string]Run{
+		"":                           {Outcome: Kept, Rejected: 4, Failure: plan.Failure{Records: plan.BacklogRecords}},
+		"more than 300 records":      {Outcome: Kept, Rejected: 4, Failure: plan.Failure{Records: 300}},
+		"a second rejected write":    {Outcome: Kept, Rejected: 1, Failure: plan.Failure{Records: plan.BacklogRecords}},
+		"give no repeatable result)": {Outcome: Untried, Unrepeatable: true},
+	} {
+		run.Failure.Act = plan.Backlog
+		own, _ := (&Result{Tried: []Run{run}}).UncheckedInBrief()
+		own = slices.DeleteFunc(own, func(gap string) bool { return !strings.Contains(gap, "backlog") })
+		if len(own) != min(len(want), 1) || !strings.Contains(strings.Join(own, ""), want) {
+			t.Errorf("the gaps are %q, want %q", own, want)
+		}
+	}
+}
+
+func TestOnlyLongOutagesNeedsItsEvidence(t *testing.T) {
+	for name, change := range map[string]func(*Result){
+		"":                        func(*Result) {},
+		"no lost record was sent": func(r *Result) { r.Tried[0].LostUnsent = true },
+		"no run with a backlog":   func(r *Result) { r.UntriedKinds = []plan.Case{{Act: plan.Backlog}} },
+	} {
+		r := &Result{Tried: []Run{judged(1, Broken, 1, 0), judged(2, Kept, 0, 0)}}
+		r.Tried[0].Failure.Act, r.Tried[1].Failure.Act = "reject-long", "reject"
+		r.Tried[1].Situations = map[string]judge.Situations{"receipts": judge.FailedWrite | judge.CrashBeforeWrite}
+		if change(r); r.losesOnlyInLongOutages("receipts") != (name == "") {
+			t.Errorf("%q: %t", name, name != "")
+		}
+	}
+}
