@@ -131,17 +131,18 @@ func (s *session) checkRepeatable(ctx context.Context, dir string, n int) (varie
 	return variesMore || len(l.Aggregates) > aggregates, nil
 }
 
-// busyFactor multiplies the time for a backlog if the machine is busy, and the program can finish in that time.
-const busyFactor = 3
+// maxExtensions limits how often the time for a backlog begins again because the machine was busy, perhaps only with the other
+// runs of the try. A program that has not done a tenth of its work by then gets no extension.
+const maxExtensions = 2
 
 // A quota is the work that a program must do on a backlog, and the time that it has for that.
 type quota struct {
 	writes int           // records, to any topic
 	limit  time.Duration // from the first delivery; 0 for none
 
-	began    load // at the first delivery
-	extended bool // the limit has been multiplied by busyFactor
-	wrote    int  // when the run ended
+	began      load // at the first delivery, or the last extension
+	extensions int
+	wrote      int // when the run ended
 }
 
 // newQuota returns a quota without a limit for an input of n records. It expects nearly as many writes for each record as small has.
@@ -159,8 +160,8 @@ func (t *trial) checkQuota() error {
 			q.began = readLoad()
 		}
 	case time.Since(q.began.at) < q.limit, traffic.wrote() >= q.writes:
-	case !q.extended && busyFactor*traffic.wrote() >= q.writes && readLoad().busySince(q.began):
-		q.limit, q.extended = busyFactor*q.limit, true
+	case q.extensions < maxExtensions && 10*traffic.wrote() >= q.writes && readLoad().busySince(q.began):
+		q.began, q.extensions = readLoad(), q.extensions+1
 	case !traffic.committed(t.cluster.ends) || traffic.idle() < t.settings.Quiet: // It may commit before its work.
 		return errSlow
 	}

@@ -54,7 +54,7 @@ func (r *Result) backlogGaps() (all []gap) {
 		return nil
 	}
 	if n := run.Failure.Records; n < plan.BacklogRecords {
-		all = append(all, gap{fmt.Sprintf("a backlog of more than %d records (the program is slow)", n),
+		all = append(all, gap{fmt.Sprintf("a backlog of more than %d records (the program or the machine is slow)", n),
 			fmt.Sprintf("The backlog had %d records, because the program did not finish %d in time. They may fit into one poll.",
 				n, plan.BacklogRecords)})
 	}
