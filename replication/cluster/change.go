@@ -99,7 +99,8 @@ func (m *Metadata) change(ctx context.Context, c change) (outcome, error) {
 //
 // Errors: those of the change, NOT_CONTROLLER, and REQUEST_TIMED_OUT if the change may still take effect.
 func (m *Metadata) submit(ctx context.Context, c change) (outcome, error) {
-	began, wasRegistered := time.Now(), false
+	began := time.Now()
+	wasRegistered := false
 	if c.Unregister != nil {
 		_, wasRegistered = m.Image().Broker(c.Unregister.Broker)
 	}
