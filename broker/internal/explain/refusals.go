@@ -38,6 +38,13 @@ const probeTopic = "any-topic.oncelog-find"
 // commandClientID is the client id of oncelog's commands, such as consume.
 const commandClientID = "oncelog"
 
+// isCommandLookup reports whether r is the broker's error for a Metadata request of oncelog's commands, which tell their user
+// themselves. If a rule has hit the request, the error may be an effect of the rule, unless the topic is unknown.
+func isCommandLookup(r *history.Rejection) bool {
+	isHit := r.Request != nil && len(r.Request.Faults) > 0
+	return r.Client == commandClientID && r.API == kmsg.Metadata.Int16() && (!isHit || r.Err() == kerr.UnknownTopicOrPartition)
+}
+
 // precedesCreation reports whether a stream processor has looked up a topic in r that it creates itself. Each first start does that.
 // Kafka Streams looks up its changelogs with its admin client.
 func precedesCreation(r *history.Rejection) bool {
@@ -54,8 +61,8 @@ func routine(r *history.Rejection) bool {
 	if r.Topic == probeTopic || r.Client == await.ClientID || r.EndedByDeletion || precedesCreation(r) {
 		return true
 	}
-	if r.Client == commandClientID && r.API == kmsg.Metadata.Int16() && r.Err() == kerr.UnknownTopicOrPartition {
-		return true // the command has told its user
+	if isCommandLookup(r) {
+		return true
 	}
 	switch r.Err() {
 	case kerr.MemberIDRequired, kerr.RebalanceInProgress, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress,
