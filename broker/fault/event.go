@@ -1,6 +1,7 @@
 package fault
 
 import (
+	"cmp"
 	"encoding/binary"
 	"reflect"
 
@@ -26,8 +27,9 @@ type Event struct {
 	Parts           []Part   `json:"parts,omitempty"`
 	Acknowledges    bool     `json:"acknowledges,omitempty"` // it acknowledges records of a share group, which ShareFetch can do, too
 
-	byID      bool // it requests a schema by its ID from a schema registry
-	forgotten int  // the number of parts, at the end, that a Fetch only removes from its session
+	member    string // the ID of the group member that sends it; "" for none
+	byID      bool   // it requests a schema by its ID from a schema registry
+	forgotten int    // the number of parts, at the end, that a Fetch only removes from its session
 
 	//lint:ignore U1000 package decision calls its promoted method
 	decisionHolder
@@ -152,6 +154,8 @@ func (d *description) readFields(v reflect.Value, at *Part) (named bool) {
 					e.Groups = append(e.Groups, f.Index(j).String())
 				}
 			}
+		case "MemberID":
+			e.member = cmp.Or(e.member, text(f)) // a SyncGroup request goes on to list the other members
 		case "TransactionID", "TransactionalID":
 			if id := text(f); id != "" {
 				e.TransactionalID = id

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -120,6 +122,9 @@ func (h *Hit) emitEventLocked(outcome string, lasting bool) {
 	if h.Act == Error {
 		e.Code = h.Rule.Code
 		e.Rejected, e.Served = strings.Join(h.Rejected, " "), strings.Join(h.Served, " ")
+		if e.Code == kerr.UnknownMemberID.Code { // the group keeps this member, although its client may give it up
+			e.Member = h.Event.member
+		}
 	}
 	e.State = string(h.Act)
 	e.Rule = h.RuleID

@@ -169,7 +169,7 @@ func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
 	}
 	hit := f.faultOf(r.Client, r.SentAt(r.First).From, until)
 	if failure.Cause == tooSlow {
-		hit = GroupBlocker(f.history, failure.Evidence)
+		hit = cmp.Or(GroupBlocker(f.history, failure.Evidence), f.dismissalBefore(failure.Evidence))
 	}
 	if hit == nil {
 		return failure

@@ -89,7 +89,12 @@ func absentMember(f *facts) finding {
 	case f.Type == progress.Classic:
 		do += ", at most down to group.min.session.timeout.ms of the broker, with heartbeat.interval.ms below a third of it"
 	}
-	effect := "keeps its partitions"
+	return finding{fmt.Sprintf("%s %s, and %s", f.memberText(m), sign, f.absenceText(m)), do, f.isAbsenceHarmless()}
+}
+
+// absenceText returns a clause on the effect of an absent member, and on when that ends.
+func (f *facts) absenceText(m *progress.Member) string {
+	s, effect := f.sessions[m.ID], "keeps its partitions"
 	isWaiting := func(other progress.Member) bool { return other.ID != m.ID && !f.sessions[other.ID].Closed }
 	if s.RebalanceLeft > 0 && slices.ContainsFunc(f.Members, isWaiting) {
 		effect = "the other members wait for it"
@@ -100,9 +105,18 @@ func absentMember(f *facts) finding {
 	if s.RebalanceLeft > 0 && s.RebalanceLeft < s.Left {
 		end = "the rebalance times out in " + Seconds(s.RebalanceLeft)
 	}
-	// In a share group, other members can have the same partitions.
-	harmless := f.Type == progress.Share || !f.isBehind() && f.State == progress.Stable
-	return finding{fmt.Sprintf("%s %s, and %s until %s", f.memberText(m), sign, effect, end), do, harmless}
+	return effect + " until " + end
+}
+
+// isAbsenceHarmless reports whether an absent member keeps no record from the group. In a share group, other members can have the
+// same partitions.
+func (f *facts) isAbsenceHarmless() bool {
+	return f.Type == progress.Share || !f.isBehind() && f.State == progress.Stable
+}
+
+// matters reports whether m has partitions, or a rebalance waits for it.
+func (f *facts) matters(m *progress.Member) bool {
+	return len(m.Assigned) > 0 || f.sessions[m.ID].RebalanceLeft > 0
 }
 
 // haveAllEnded reports whether records are left, and all members have closed their connections. Nobody waits for their sessions
@@ -131,8 +145,7 @@ func (f *facts) absent() (absent *progress.Member) {
 	for i, m := range f.Members {
 		s := f.sessions[m.ID]
 		isAbsent := s.Closed || s.Silent > max(s.Timeout/2, patience) // clients are advised to send three heartbeats in a session
-		matters := len(m.Assigned) > 0 || s.RebalanceLeft > 0
-		if !isAbsent || !matters || f.closingOf(&m) != nil {
+		if !isAbsent || !f.matters(&m) || f.closingOf(&m) != nil || f.dismissalOf(&m) != nil {
 			continue
 		}
 		if absent == nil || s.Left > f.sessions[absent.ID].Left {
@@ -144,7 +157,7 @@ func (f *facts) absent() (absent *progress.Member) {
 
 // rebalancing names the member that a rebalance waits for. A short rebalance is normal.
 func rebalancing(f *facts) finding {
-	if len(f.Members) == 0 || f.State == progress.Stable || f.absent() != nil {
+	if len(f.Members) == 0 || f.State == progress.Stable || f.absent() != nil || dismissedMember(f).text != "" {
 		return finding{}
 	}
 	found := finding{text: fmt.Sprintf("its partitions are still being assigned (state %s)", f.State), remark: !f.isBehind()}

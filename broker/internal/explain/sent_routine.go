@@ -216,7 +216,7 @@ func (p *readership) rejectedCommit(f readers.Finding) *history.Rejection {
 	before := f.Before
 	rejections := between(p.history.Group(before.Group).Rejections, before.SentAt(f.First).From, f)
 	rejected := history.Last(rejections, func(r *history.Rejection) bool {
-		sameMember := r.Member == "" || r.Member == before.Member
+		sameMember := r.Member == "" || r.Injected || r.Member == before.Member
 		return r.API == kmsg.OffsetCommit.Int16() && r.Client == before.Client && sameMember && r.StoredLate() == nil
 	})
 	if rejected == nil || p.isCommittedAfter(rejected.Event, f) {
