@@ -167,6 +167,38 @@ func TestAnOutageWithoutProgressHasANote(t *testing.T) {
 	}
 }
 
+func TestTheNoteOfAnOutageThatEndsEarlyWaitsForTheEndOfTheTest(t *testing.T) {
+	for _, c := range []struct {
+		before, after bool // whether a client writes before the outage, and after it
+		want          string
+	}{{true, true, ""}, {false, true, ""}, {true, false, "no client has written"}, {false, false, "no client has ever connected"}} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStand(t)
+			s.proxy.config.Inside = harmless{}
+			if c.before {
+				s.produce(s.client(), "before")
+			}
+			time.Sleep(time.Second) // virtual
+			id := s.rule("kill")
+			end := func(query string, status int, want string) {
+				response := httptest.NewRecorder()
+				s.proxy.Handler().ServeHTTP(response, httptest.NewRequest(http.MethodPost, "/api/faults/"+id+"/end"+query, nil))
+				note := response.Header().Get("Oncelog-Note")
+				if response.Code != status || (note == "") != (want == "") || !strings.Contains(note, want) {
+					t.Errorf("%+v, end%s: status %d, note %q", c, query, response.Code, note)
+				}
+			}
+			end("?early=soon", http.StatusBadRequest, "")
+			end("?early=true", http.StatusOK, "")
+			s.faults.Clear() // as a reset does
+			if c.after {
+				s.produce(s.client(), "after")
+			}
+			end("", http.StatusOK, c.want)
+		})
+	}
+}
+
 func TestARuleThatHitsOnlyALookupHasANote(t *testing.T) {
 	for rule, noted := range map[string]bool{"delay for=1ms": true, "delay for=1ms times=all": false} {
 		synctest.Test(t, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,7 +22,7 @@ import (
 //	DELETE /api/faults            removes all
 //	DELETE /api/faults/ID         removes one
 //	POST   /api/faults/ID/next    ends its oldest lasting fault, or releases its oldest held request
-//	POST   /api/faults/ID/end     ends it with its test; fails if its fault never happened
+//	POST   /api/faults/ID/end     ends it with its test; fails if its fault never happened. With ?early=true, the test goes on
 //	GET    /api/faults/ID/hits    its hits; ?wait=N&timeout=10s waits until there are N
 //	GET    /api/hits              the hits of all rules
 //	GET    /api/monitor           messages that match ?match=, one JSON object a line
@@ -137,11 +138,18 @@ func (h handler) next(w http.ResponseWriter, r *http.Request) {
 // endTime bounds how long the faults of a rule may take to end, for example until a killed broker runs again.
 const endTime = 30 * time.Second
 
+// end can be repeated. A test that goes on sends early=true, and repeats the request at its end for the note about an outage,
+// because no client can write to a broker while that is down.
 func (h handler) end(w http.ResponseWriter, r *http.Request) {
+	early, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("early"), "false"))
+	if err != nil {
+		http.Error(w, "early= must be true or false", http.StatusBadRequest)
+		return
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), endTime)
 	defer cancel()
 	id := r.PathValue("id")
-	err := h.faults.Finish(ctx, id)
+	err = h.faults.Finish(ctx, id)
 	if note := commits.Of(h.faults).Targets.End(id); note != "" {
 		w.Header().Add("Oncelog-Note", note)
 	}
@@ -154,7 +162,7 @@ func (h handler) end(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusConflict)
 	default:
-		if hits := h.faults.Hits(id); len(hits) > 0 && slices.Contains(outages, hits[0].Act) {
+		if hits := h.faults.Hits(id); !early && len(hits) > 0 && slices.Contains(outages, hits[0].Act) {
 			if _, last := commits.Of(h.faults).Progress.Steps(); unused {
 				w.Header().Add("Oncelog-Note", fmt.Sprintf("rule %s (%s) has tested nothing: %s", id, hits[0].Act.Name(), noClient))
 			} else if last.Before(hits[0].At) {

@@ -5,6 +5,8 @@ import { atEndOfTest } from './runners'
 /** The active rules of the broker whose page is at an address. */
 export class Faults {
   private readonly active = new Set<string>()
+  /** These rules are over, but the note about an outage that no client has met waits for the end of their test. */
+  private readonly endedEarly = new Set<string>()
 
   constructor(private readonly console: string) {}
 
@@ -22,10 +24,33 @@ export class Faults {
   }
 
   /** Ends those of the rules that are still active, by default all. It fails if the fault of one has not happened. */
-  async end(rules = [...this.active]): Promise<void> {
-    const ending = rules.filter(id => this.active.delete(id))
-      .map(id => ask(this.console, 'POST', `/api/faults/${id}/end`, {}, undefined, cleanUpTimeout(this.console)))
-    const problems = (await Promise.allSettled(ending)).filter(result => result.status === 'rejected')
-    if (problems.length > 0) throw new Error(problems.map(({ reason }) => (reason as Error).message).join('\n'))
+  async end(rules = [...this.active, ...this.endedEarly]): Promise<void> {
+    await settle(rules.map(async id => {
+      if (this.active.delete(id)) await this.askToEnd(id, {})
+      else if (this.endedEarly.delete(id)) {
+        await this.askToEnd(id, {}).catch((error: unknown) => {
+          process.emitWarning(`could not check whether a client has met fault rule ${id}: ${String(error)}`, 'OncelogWarning')
+        })
+      }
+    }))
   }
+
+  /** Ends all rules although their test goes on. It fails if the fault of one has not happened. */
+  async endEarly(): Promise<void> {
+    await settle([...this.active].map(async id => {
+      this.active.delete(id)
+      await this.askToEnd(id, { early: 'true' })
+      this.endedEarly.add(id)
+    }))
+  }
+
+  private async askToEnd(id: string, query: Record<string, string>): Promise<void> {
+    await ask(this.console, 'POST', `/api/faults/${id}/end`, query, undefined, cleanUpTimeout(this.console))
+  }
+}
+
+/** Waits for all requests, and fails with the messages of those that have failed. */
+async function settle(requests: Promise<void>[]): Promise<void> {
+  const problems = (await Promise.allSettled(requests)).filter(result => result.status === 'rejected')
+  if (problems.length > 0) throw new Error(problems.map(({ reason }) => (reason as Error).message).join('\n'))
 }

@@ -136,7 +136,7 @@ export async function start(...flags: string[]): Promise<Broker> {
     log: () => log,
     problems: ({ since }: { since?: number } = {}) => problems.list(since),
     fault: (rule: string) => faults.add(rule),
-    endFaults: () => faults.end(),
+    endFaults: () => faults.endEarly(),
     async stop() {
       try {
         await problems.end()

@@ -104,7 +104,7 @@ var operations = []operation{
 	{"POST /api/faults", "Adds a fault rule.", "", proxy.NewRule{}, proxy.NewRule{}, "/api/faults", `{"rule": "lose-answer api=Produce"}`},
 	{"GET /api/faults/{id}/hits", "Lists the requests that a rule has hit.", "wait timeout", nil, proxy.Hits{}, "", ""},
 	{"POST /api/faults/{id}/next", "Releases a held request, or ends a lasting fault.", "", nil, proxy.Rules{}, "", ""},
-	{"POST /api/faults/{id}/end", "Ends a rule with its test, and fails if its fault never happened.", "", nil, proxy.Rules{}, "", ""},
+	{"POST /api/faults/{id}/end", "Ends a rule with its test, and fails if its fault never happened.", "early", nil, proxy.Rules{}, "", ""},
 	{"DELETE /api/faults/{id}", "Removes a rule.", "", nil, proxy.Rules{}, "", ""},
 	{"DELETE /api/faults", "Removes all rules.", "", nil, proxy.Rules{}, "/api/faults", ""},
 	{"GET /api/hits", "Lists the requests that rules have hit.", "", nil, proxy.Hits{}, "/api/hits", ""},

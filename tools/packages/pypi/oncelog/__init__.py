@@ -88,7 +88,7 @@ class Broker:
 
     def end_faults(self) -> None:
         """End this broker's faults now, so that a killed broker runs again. Fail if one has not happened."""
-        _faults.check([rule for rule in _faults.active() if rule.console == self.console])
+        _faults.check([rule for rule in _faults.active() if rule.console == self.console], early=True)
 
     def wait_for(
         self, group: str, *, topic: str | None = None, members: int | None = None, timeout: float = 30

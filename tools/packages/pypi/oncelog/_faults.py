@@ -5,15 +5,17 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from oncelog.api import _cleanup_timeout, ask
+from oncelog.api import _cleanup_timeout, _warn, ask
 
 
-@dataclass(frozen=True, eq=False)
+@dataclass(eq=False)
 class Rule:
     """A rule of the broker whose page is at ``console``."""
 
     console: str
     id: str
+    ended_early: bool = False
+    """The rule is over, but is kept until its test ends, for the note about an outage that no client has met."""
 
 
 _active: list[Rule] = []
@@ -30,23 +32,35 @@ def active() -> list[Rule]:
     return list(_active)
 
 
-def end(rules: Iterable[Rule]) -> list[str]:
-    """End those of the rules that are still active. Return a message for each whose fault has not happened."""
+def end(rules: Iterable[Rule], *, early: bool = False) -> list[str]:
+    """End those of the rules that are still active. Return a message for each whose fault has not happened.
+
+    With ``early``, their test goes on, and must end them again.
+    """
     problems = []
     for rule in rules:
-        if rule in _active:
-            _active.remove(rule)
-            try:
-                ask(rule.console, "POST", f"/api/faults/{rule.id}/end", socket_timeout=_cleanup_timeout(rule.console))
-            except (RuntimeError, OSError) as error:
+        if rule not in _active or (early and rule.ended_early):
+            continue
+        _active.remove(rule)
+        path, timeout = f"/api/faults/{rule.id}/end", _cleanup_timeout(rule.console)
+        try:
+            ask(rule.console, "POST", path, socket_timeout=timeout, early="true" if early else None)
+        except (RuntimeError, OSError) as error:
+            if rule.ended_early:
+                _warn(f"could not check whether a client has met fault rule {rule.id}: {error}", may_fail=False)
+            else:
                 problems.append(str(error))
+            continue
+        if early:
+            rule.ended_early = True
+            _active.append(rule)
     return problems
 
 
-def check(rules: Iterable[Rule]) -> None:
+def check(rules: Iterable[Rule], *, early: bool = False) -> None:
     """End the rules, and raise an AssertionError if the fault of one has not happened."""
     __tracebackhide__ = True  # pytest then shows only the message
-    if problems := end(rules):
+    if problems := end(rules, early=early):
         raise AssertionError("\n".join(problems))
 
 

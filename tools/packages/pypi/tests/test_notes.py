@@ -46,6 +46,27 @@ def test_pauses(paused):
     )
 
 
+def test_the_note_of_an_outage_waits_for_the_end_of_the_test(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(
+        test_outage="""
+import subprocess, oncelog
+
+def test_recovers(kafka):
+    kafka.fault("kill node=1")
+    kafka.end_faults()
+    kafka.end_faults()
+    subprocess.run([oncelog.BINARY, "produce", "orders", "-b", kafka.bootstrap], input=b"late", check=True)
+
+def test_checks_nothing(kafka):
+    kafka.fault("kill node=1")
+    kafka.end_faults()
+"""
+    )
+    result = pytester.runpytest_subprocess()
+    result.assert_outcomes(passed=2, warnings=1)
+    result.stdout.fnmatch_lines(["test_outage.py::test_checks_nothing", "*no client has ever connected*"])
+
+
 def test_a_program_shows_a_note_although_warnings_are_errors(pytester: pytest.Pytester) -> None:
     program = "import oncelog\nwith oncelog.start() as kafka: assert kafka.records('orders') == []"
     result = pytester.run(sys.executable, "-W", "error", "-c", program)

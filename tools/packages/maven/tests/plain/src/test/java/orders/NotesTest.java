@@ -37,6 +37,33 @@ class NotesTest {
                 Run.standardErrorOf(Clears.class).lines().filter(line -> line.startsWith("oncelog: note: ")));
     }
 
+    @Test
+    void printsTheNoteOfAnOutageAtTheEndOfTheTest() {
+        assertEquals(List.of(), Run.standardErrorOf(Recovers.class).lines().filter(line -> line.contains("tested nothing")).toList());
+        assertLinesMatch(
+                Stream.of(".*tested nothing.*"),
+                Run.standardErrorOf(EndsAnOutage.class).lines().filter(line -> line.startsWith("oncelog: note: ")));
+    }
+
+    static class EndsAnOutage {
+        @Test
+        void passes(@Oncelog(flags = "--topic=outage") Broker kafka) throws Exception {
+            kafka.fault("kill node=1");
+            kafka.endFaults();
+        }
+    }
+
+    static class Recovers {
+        @Test
+        void passes(@Oncelog(flags = "--topic=outage") Broker kafka) throws Exception {
+            new EndsAnOutage().passes(kafka);
+            Map<String, Object> config = Map.of("bootstrap.servers", kafka.bootstrap());
+            try (var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer())) {
+                producer.send(new ProducerRecord<>("outage", "order")).get();
+            }
+        }
+    }
+
     static class Clears {
         @Test
         void passes(@Oncelog(flags = "--topic=late:1") Broker kafka) throws Exception {

@@ -50,9 +50,14 @@ final class Api {
         return JsonParser.parseString(body(send(request("/api/faults").POST(json)))).getAsJsonObject().get("id").getAsString();
     }
 
-    /** Removes a rule, and waits until its faults are over. If the fault never happened, it returns the broker's explanation. */
-    Optional<String> endFault(String id) throws IOException, InterruptedException {
-        HttpResponse<String> response = send(cleanUpRequest("/api/faults/" + id + "/end").POST(HttpRequest.BodyPublishers.noBody()));
+    /**
+     * Removes a rule, and waits until its faults are over. If the fault never happened, it returns the broker's explanation.
+     *
+     * @param early whether the test goes on, and repeats this call at its end
+     */
+    Optional<String> endFault(String id, boolean early) throws IOException, InterruptedException {
+        String target = target("/api/faults/" + id + "/end", "early", String.valueOf(early));
+        HttpResponse<String> response = send(cleanUpRequest(target).POST(HttpRequest.BodyPublishers.noBody()));
         if (response.statusCode() == CONFLICT) {
             return Optional.of(reason(response));
         }

@@ -8,6 +8,8 @@ final class FaultRule {
     private final Api api;
     private final String id;
     private boolean ended;
+    /** The rule has ended early, and the note about an outage that no client has met waits for the end of the test. */
+    private boolean awaitsNote;
     private Optional<String> neverHappened = Optional.empty();
     private Optional<String> error = Optional.empty();
 
@@ -23,16 +25,32 @@ final class FaultRule {
 
     /** Ends the rule, and keeps the result for {@link #failure}. Later calls do nothing. */
     synchronized void end() {
-        if (ended) {
-            return;
+        if (!ended || awaitsNote) {
+            askToEnd(false);
         }
+        awaitsNote = false;
+    }
+
+    /** Is like {@link #end} for a test that goes on, and calls that at its end. */
+    synchronized void endEarly() {
+        if (!ended) {
+            askToEnd(true);
+            awaitsNote = failure(true).isEmpty();
+        }
+    }
+
+    private void askToEnd(boolean early) {
         ended = true;
         boolean interrupted = Thread.interrupted(); // A test that was interrupted must not leave its rules behind.
         try {
-            neverHappened = api.endFault(id);
+            neverHappened = api.endFault(id, early);
         } catch (IOException | InterruptedException e) {
             interrupted |= e instanceof InterruptedException;
-            error = Optional.of("cannot end fault rule " + id + ": " + e);
+            if (awaitsNote) {
+                System.err.println("oncelog: note: could not check whether a client has met fault rule " + id + ": " + e);
+            } else {
+                error = Optional.of("cannot end fault rule " + id + ": " + e);
+            }
         }
         if (interrupted) {
             Thread.currentThread().interrupt();

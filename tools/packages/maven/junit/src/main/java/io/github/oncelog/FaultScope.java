@@ -15,6 +15,7 @@ final class FaultScope {
     private final String id;
     private final Thread thread = Thread.currentThread();
     private final List<FaultRule> rules = new ArrayList<>();
+    private final List<FaultRule> endedEarly = new ArrayList<>();
     private final List<TopicRead> reads = new ArrayList<>();
     private boolean ended;
 
@@ -87,7 +88,10 @@ final class FaultScope {
             scopes = OPEN.stream().filter(scope -> scope == current || scope.contains(current)).toList();
         }
         List<FaultRule> rules = scopes.stream().flatMap(scope -> scope.takeRules(api).stream()).toList();
-        rules.forEach(FaultRule::end);
+        rules.forEach(FaultRule::endEarly);
+        synchronized (current) {
+            current.endedEarly.addAll(rules);
+        }
         check(rules, true);
     }
 
@@ -125,6 +129,7 @@ final class FaultScope {
             OPEN.remove(this);
         }
         rules.forEach(FaultRule::end);
+        endedEarly.forEach(FaultRule::end);
         reads.forEach(TopicRead::end);
         check(rules, mustHappen);
     }
