@@ -72,8 +72,10 @@ func (r *activeRule) checkHappened(wasActive bool) error {
 	case !wasActive:
 		reason = "the rule was removed before the test ended. A reset removes all rules, so add the fault after it"
 	case r.Matched > 0:
-		reason = fmt.Sprintf("the rule matched %d of the requests, but nth= or chance= selected none, or an earlier rule took them. "+
-			"To affect the retry after another rule's fault, write nth=2", r.Matched)
+		reason = fmt.Sprintf("the rule matched %d of the requests, but nth= or chance= selected none, or an earlier rule took them", r.Matched)
+		if r.Rule.Nth <= 1 {
+			reason += ". To affect the retry after another rule's fault, write nth=2"
+		}
 	default:
 		reason = "no request matched the rule. " + r.missed.reason(&r.Rule)
 	}

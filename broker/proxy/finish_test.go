@@ -21,6 +21,21 @@ func (s *stand) end(id string) (int, string) {
 	return response.Code, response.Body.String()
 }
 
+func TestOnlyARuleWithoutNthIsAdvisedToAddIt(t *testing.T) {
+	for rule, advised := range map[string]bool{"drop api=Produce": true, "drop api=Produce nth=2": false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStand(t)
+			client := s.ready()
+			s.rule("delay api=Produce for=1ms")
+			id := s.rule(rule)
+			s.produce(client, "a")
+			if status, body := s.end(id); status != http.StatusConflict || strings.Contains(body, "write nth=2") != advised {
+				t.Errorf("%s: %d %s", rule, status, body)
+			}
+		})
+	}
+}
+
 func TestTheEndOfARuleFailsUnlessItsFaultHappened(t *testing.T) {
 	for _, c := range []struct {
 		rule    string
