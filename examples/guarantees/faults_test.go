@@ -16,7 +16,7 @@ import (
 
 const (
 	writeFails  = "error api=Produce topic=receipts code=TOPIC_AUTHORIZATION_FAILED"
-	commitFails = "error api=OffsetCommit,TxnOffsetCommit group=billing idle=no code=UNKNOWN_MEMBER_ID"
+	commitFails = "error api=OffsetCommit,TxnOffsetCommit group=billing idle=no code=ILLEGAL_GENERATION"
 )
 
 func TestAtMostOnce(t *testing.T) {
