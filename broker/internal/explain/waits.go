@@ -71,7 +71,8 @@ func (m *matcher) hiddenWaits(writes []*write, settled func(*write) int64, faile
 }
 
 // waitsForOutages returns the waits of the writes that can be retries after an outage of their leader. A backoff doubles, so those
-// come within twice the time for which their client could not write.
+// come within twice the time for which their client could not write, but at least longWait and at most longestBackoff after
+// the outage. A client that the brokers did not know before the outage has nothing to retry.
 func (m *matcher) waitsForOutages(writes []*write) map[*write]wait {
 	waits := map[*write]wait{}
 	for _, o := range m.history.Outages() {
