@@ -29,7 +29,7 @@ func put[K comparable](entries *map[K]int64, key K, value int64) {
 }
 
 // SeePosition records that f fetches from offset. Consumers can share a client ID, so a first commit is certain to be new only if it
-// is above the positions at which all their connections began.
+// is above the positions at which all their connections began. The proxy calls it only while a rule for OffsetCommit exists.
 func (o *Offsets) SeePosition(f Fetcher, offset int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
