@@ -32,18 +32,25 @@ type devCluster struct {
 	faults          *fault.Set
 	network         *memnet.Network
 	direct, proxied []kgo.Opt
+	upstream        map[string]string // the address of the broker behind each address of the proxy
 }
 
 func newDevCluster(t *testing.T, n int) *devCluster {
-	c := &devCluster{T: t, ring: event.NewRing(0), faults: new(fault.Set)}
+	return openDevCluster(t, n, nil, "orders", "invoices")
+}
+
+// openDevCluster is like newDevCluster, but takes the settings of the brokers, and the topics.
+func openDevCluster(t *testing.T, n int, properties map[string]string, topics ...string) *devCluster {
+	c := &devCluster{T: t, ring: event.NewRing(0), faults: new(fault.Set), upstream: map[string]string{}}
 	network, brokers := memnet.New(), new(rig.Rig)
-	c.must(brokers.OpenMemory(t.Context(), n, broker.Config{Events: c.ring, Listen: network.Listen}))
+	c.must(brokers.OpenMemory(t.Context(), n, broker.Config{Events: c.ring, Listen: network.Listen, Properties: properties}))
 	t.Cleanup(func() { c.must(brokers.Close(context.Background())) })
 	c.faults.Tell(c.ring)
 	config := proxy.Config{Faults: c.faults, Inside: brokers, Listener: network.Listen, Dial: network.Dial}
 	var direct, proxied []string
 	for i, b := range brokers.Brokers() {
 		direct, proxied = append(direct, b.Addr().String()), append(proxied, fmt.Sprint("127.0.0.1:", 901+i))
+		c.upstream[proxied[i]] = direct[i]
 		config.Nodes = append(config.Nodes, proxy.Node{ID: b.NodeID(), Upstream: direct[i], Listen: proxied[i]})
 	}
 	p, err := proxy.Open(config)
@@ -52,8 +59,8 @@ func newDevCluster(t *testing.T, n int) *devCluster {
 	c.network = network
 	c.direct = []kgo.Opt{kgo.SeedBrokers(direct...), kgo.Dialer(network.Dial)}
 	c.proxied = []kgo.Opt{kgo.SeedBrokers(proxied...), kgo.Dialer(network.Dial)}
-	for _, name := range []string{"orders", "invoices"} {
-		c.must(brokers.Broker(1).EnsureTopic(t.Context(), name, 1))
+	for _, name := range topics {
+		c.must(brokers.Brokers()[0].EnsureTopic(t.Context(), name, 1))
 	}
 	return c
 }
@@ -142,18 +149,18 @@ func (b *billing) exactlyOnce(ctx context.Context) error {
 		}
 		err := client.ProduceSync(ctx, kgo.SliceRecord(order.Value)).FirstErr()
 		if err == nil {
-			err = commitInTransaction(ctx, client, order.Offset+1)
+			err = commitInTransaction(ctx, client, "billing", order.Offset+1)
 		}
 		return errors.Join(err, client.EndTransaction(ctx, err == nil))
 	})
 }
 
-func commitInTransaction(ctx context.Context, client *kgo.Client, offset int64) error {
+func commitInTransaction(ctx context.Context, client *kgo.Client, txid string, offset int64) error {
 	id, epoch, err := client.ProducerID(ctx)
 	if err != nil {
 		return err
 	}
-	add := kmsg.AddOffsetsToTxnRequest{TransactionalID: "billing", Group: "billing", ProducerID: id, ProducerEpoch: epoch}
+	add := kmsg.AddOffsetsToTxnRequest{TransactionalID: txid, Group: "billing", ProducerID: id, ProducerEpoch: epoch}
 	added, err := add.RequestWith(ctx, client)
 	if err != nil {
 		return err
@@ -161,7 +168,7 @@ func commitInTransaction(ctx context.Context, client *kgo.Client, offset int64) 
 	if added.ErrorCode != 0 {
 		return kerr.ErrorForCode(added.ErrorCode)
 	}
-	commit := kmsg.TxnOffsetCommitRequest{TransactionalID: "billing", Group: "billing", ProducerID: id, ProducerEpoch: epoch}
+	commit := kmsg.TxnOffsetCommitRequest{TransactionalID: txid, Group: "billing", ProducerID: id, ProducerEpoch: epoch}
 	commit.MemberID, commit.Generation = client.GroupMetadata()
 	partitions := []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}
 	commit.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "orders", Partitions: partitions}}
@@ -186,15 +193,19 @@ func (b *billing) atLeastOnce(ctx context.Context) error {
 		if err := client.ProduceSync(ctx, kgo.SliceRecord(order.Value)).FirstErr(); err != nil {
 			return err
 		}
-		partitions := []kmsg.OffsetCommitRequestTopicPartition{{Offset: order.Offset + 1, LeaderEpoch: -1}}
-		commit := kmsg.OffsetCommitRequest{Group: "billing", Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "orders", Partitions: partitions}}}
-		commit.MemberID, commit.Generation = client.GroupMetadata()
-		response, err := commit.RequestWith(ctx, client)
-		if err != nil {
-			return err
-		}
-		return kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode)
+		return commitOffset(ctx, client, order.Offset+1)
 	})
+}
+
+func commitOffset(ctx context.Context, client *kgo.Client, offset int64) error {
+	partitions := []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}
+	commit := kmsg.OffsetCommitRequest{Group: "billing", Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "orders", Partitions: partitions}}}
+	commit.MemberID, commit.Generation = client.GroupMetadata()
+	response, err := commit.RequestWith(ctx, client)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode)
 }
 
 // forEachOrder polls until the first error. process commits the order.
