@@ -13,13 +13,28 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/report"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 )
 
-// errSlow ends a run without a failure that would take too long for its backlog.
-var errSlow = errors.New("the program does not finish them in time")
+var (
+	// errSlow ends a run without a failure that would take too long for its backlog.
+	errSlow = errors.New("the program does not finish them in time")
+	// errVaries means that the control run of a backlog has ended in another way than its baseline run.
+	errVaries = errors.New("in a second run")
+)
+
+// A provenLoss ends a run with a backlog, because the requests of a run without a failure prove that records are lost.
+type provenLoss struct {
+	dir    string // of that run
+	wrong  []judge.Wrong
+	causes []judge.Cause
+}
+
+func (*provenLoss) Error() string { return "the program loses records" }
 
 // runBacklog is runOne for the failure plan.Backlog. If f has no size yet, it chooses one.
 func (s *session) runBacklog(ctx context.Context, dir string, n int, f plan.Failure) (r verdict.Run) {
@@ -27,20 +42,71 @@ func (s *session) runBacklog(ctx context.Context, dir string, n int, f plan.Fail
 	defer func() { r.Seconds = time.Since(began).Seconds() }()
 	b, err := s.learnBacklog(ctx, dir, f)
 	f.Records = b.Settings.Records
-	if err == nil {
-		r = b.runWithSituation(ctx, dir, n, f)
-	}
-	if err == nil && r.Outcome != verdict.Kept && r.Outcome != verdict.Missed { // Equal results have already shown that they are repeatable.
-		var variesMore bool
-		if variesMore, err = b.checkRepeatable(ctx, filepath.Join(dir, "control"), n); variesMore {
-			r = b.runWithSituation(ctx, dir, n, f)
-		}
-	}
 	if err != nil {
-		problem := fmt.Sprintf("%d records give no repeatable result without a failure: %v", f.Records, err)
-		return verdict.Run{N: n, Failure: f, What: f.String(), Outcome: verdict.Untried, Problem: problem, Unrepeatable: true}
+		return withoutBaseline(dir, n, f, err)
+	}
+	r = b.runWithSituation(ctx, dir, n, f)
+	if r.Outcome != verdict.Broken { // Only a deviation needs a control run.
+		return r
+	}
+	observed := b.observed
+	variesMore, err := b.checkRepeatable(ctx, filepath.Join(dir, "control"), n)
+	switch {
+	case err != nil:
+		return withoutBaseline(dir, n, f, err)
+	case variesMore && r.Unfinished: // It has shown no loss.
+		return b.runWithSituation(ctx, dir, n, f)
+	case variesMore:
+		b.judgeAgain(&r, observed, dir)
 	}
 	return r
+}
+
+// withoutBaseline returns run n of the failure f, which is not judged because a run without a failure has ended with err.
+// A proven loss counts, and the files of its run move to dir.
+func withoutBaseline(dir string, n int, f plan.Failure, err error) verdict.Run {
+	r := verdict.Run{N: n, Failure: f, What: f.String(), Outcome: verdict.Untried}
+	var loss *provenLoss
+	var own *programError
+	switch {
+	case errors.As(err, &loss):
+		r.What = fmt.Sprintf("a backlog of %d records, without any failure", f.Records)
+		r.Outcome, r.Effects, r.Causes, r.Lacks = verdict.Broken, loss.wrong, loss.causes, "oncelog rejected no write"
+		for i := range r.Causes {
+			r.Causes[i].Run = n
+		}
+		if err := moveFiles(loss.dir, dir); err != nil {
+			r.Problem = err.Error()
+		}
+	case errors.Is(err, errVaries), errors.As(err, &own):
+		r.Problem, r.Unrepeatable = fmt.Sprintf("%d records give no repeatable result without a failure: %v", f.Records, err), true
+	default:
+		r.Problem = fmt.Sprintf("with %d records and no failure, %v", f.Records, err)
+	}
+	return r
+}
+
+// moveFiles moves the files of one run to the directory of another, and removes its own.
+func moveFiles(from, to string) error {
+	entries, err := os.ReadDir(from)
+	for _, e := range entries {
+		target := filepath.Join(to, e.Name())
+		err = errors.Join(err, os.RemoveAll(target), os.Rename(filepath.Join(from, e.Name()), target))
+	}
+	return errors.Join(err, os.Remove(from))
+}
+
+// judgeAgain judges the run r in dir anew from its observation e, and allows for what the control run has found to vary.
+func (s *session) judgeAgain(r *verdict.Run, e *judge.Observation, dir string) {
+	l := &s.result.Learned
+	e.Unstable, e.Unordered, e.Aggregates = l.Unstable, l.Unordered, l.Aggregates
+	r.Outcome = verdict.Kept
+	r.Apply(e)
+	r.RequireSituation(e)
+	report.AddSteps(r, e.Story)
+	if err := verdict.SaveObservation(dir, e); err != nil {
+		r.Problem = err.Error()
+	}
 }
 
 // learnBacklog returns a session for the input of f, which has performed its baseline run below dir. That session is never nil.
@@ -103,8 +169,14 @@ func (s *session) learnWithin(ctx context.Context, dir string, small *plan.Learn
 	if finished := q.wrote >= q.writes || t.cluster.traffic.committed(t.cluster.ends); !finished && (q.limit > 0 || !l.Stays) {
 		return errSlow
 	}
-	if causes := t.evidence().HarmWithoutFailure(0); len(causes) > 0 {
-		return errors.New("the program loses records")
+	e := t.evidence()
+	e.Client = l.Client.Name
+	if causes := e.HarmWithoutFailure(0); len(causes) > 0 {
+		hasPassed := t.cluster.traffic.committed(t.cluster.ends) || !small.Commits() // or else it may still repeat the write
+		if lost := e.LostWithoutFailure(l.Yields); len(lost) > 0 && hasPassed {
+			return &provenLoss{dir, lost, causes}
+		}
+		return errors.New("a write of the program failed, and was not made up for")
 	}
 	t.learnState(l)
 	l.StartsAtEnd = small.StartsAtEnd
@@ -113,13 +185,18 @@ func (s *session) learnWithin(ctx context.Context, dir string, small *plan.Learn
 }
 
 // checkRepeatable performs the control run of a backlog in dir, and returns an error unless it has the results of the baseline run.
-// variesMore reports that it has found fields or aggregates that vary only with this input; later runs then allow for them.
+// variesMore reports that it has found fields or aggregates that vary only with this input; the run must then allow for them.
 func (s *session) checkRepeatable(ctx context.Context, dir string, n int) (variesMore bool, err error) {
 	l := &s.result.Learned
 	aggregates := len(l.Aggregates)
 	r := s.runOnce(ctx, dir, n, plan.Failure{Act: plan.Nothing}, false)
-	if r.Outcome != verdict.Kept || len(r.BaselineCauses) > 0 {
-		return false, fmt.Errorf("in a second run, %s", r.Result())
+	switch {
+	case len(r.BaselineCauses) > 0 && r.HasLoss():
+		return false, &provenLoss{dir, r.Effects, r.BaselineCauses}
+	case r.Outcome == verdict.Broken, r.Outcome == verdict.Crashed:
+		return false, fmt.Errorf("%w, %s", errVaries, r.Result())
+	case r.Outcome != verdict.Kept, len(r.BaselineCauses) > 0:
+		return false, fmt.Errorf("a second run could not confirm the first: %s", r.Result())
 	}
 	unstable := map[string][]string{}
 	maps.Copy(unstable, l.Unstable)

@@ -5,11 +5,15 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
@@ -22,7 +26,7 @@ import (
 // relayPolls writes the receipts for each poll of 100 records together, and then commits. It exits if handle returns an error for the
 // result of that write. It makes each receipt with makeReceipt, and leaves it out if that returns nil.
 func relayPolls(ctx context.Context, makeReceipt func(*kgo.Record) *kgo.Record, handle func(kgo.ProduceResults, *kgo.Client) error) error {
-	c, err := client(kgo.DisableAutoCommit())
+	c, err := client(kgo.DisableAutoCommit(), kgo.ProducerBatchMaxBytes(8<<20), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for err == nil {
 		orders := c.PollRecords(ctx, 100).Records()
 		var receipts []*kgo.Record
@@ -68,14 +72,56 @@ func samplesLarge(ctx context.Context) error {
 }
 
 // stampsLarge is a test program whose receipts contain its process id from order 100 on.
-func stampsLarge(ctx context.Context) error {
+func stampsLarge(ctx context.Context) error { return relayPolls(ctx, stampedReceipt, exitAtError) }
+
+func stampedReceipt(order *kgo.Record) *kgo.Record {
+	r := receipt(order)
+	if len(order.Key) >= len("order-100") {
+		r.Value = fmt.Appendf(nil, `{"worker":"w%d"}`, os.Getpid())
+	}
+	return r
+}
+
+// isFirstTime reports true once in all runs of a program that tryOnly has started.
+func isFirstTime() bool { return os.Mkdir(os.Args[3], 0o700) == nil }
+
+// dropsOnce is like stampsLarge, but ignores the first error in all its runs.
+func dropsOnce(ctx context.Context) error {
+	return relayPolls(ctx, stampedReceipt, func(results kgo.ProduceResults, _ *kgo.Client) error {
+		if results.FirstErr() != nil && isFirstTime() {
+			return nil
+		}
+		return results.FirstErr()
+	})
+}
+
+// floods is a test program that prints more than maxPrinted bytes at order 100.
+func floods(ctx context.Context) error {
+	return relayPolls(ctx, func(order *kgo.Record) *kgo.Record {
+		if string(order.Key) == "order-100" {
+			if _, err := os.Stderr.Seek(maxPrinted, io.SeekCurrent); err != nil {
+				panic(err)
+			}
+			fmt.Fprintln(os.Stderr, "the end of a long text")
+		}
+		return receipt(order)
+	}, exitAtError)
+}
+
+// skipsLarge is a test program whose last receipt of a backlog is too large for the broker. It ignores only that error.
+func skipsLarge(ctx context.Context) error {
 	return relayPolls(ctx, func(order *kgo.Record) *kgo.Record {
 		r := receipt(order)
-		if len(order.Key) >= len("order-100") {
-			r.Value = fmt.Appendf(nil, `{"worker":"w%d"}`, os.Getpid())
+		if string(order.Key) == "order-1500" {
+			r.Value = make([]byte, 2<<20)
 		}
 		return r
-	}, exitAtError)
+	}, func(results kgo.ProduceResults, _ *kgo.Client) error {
+		if errors.Is(results.FirstErr(), kerr.MessageTooLarge) {
+			return nil
+		}
+		return results.FirstErr()
+	})
 }
 
 // tryOnly tries the program with the failure act of its default plan, and no other.
@@ -83,6 +129,7 @@ func tryOnly(t *testing.T, program string, act plan.Act) (*verdict.Result, Optio
 	t.Helper()
 	o := Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, program)}
 	o.Settings.RecordsIsDefault, o.Settings.Runs = true, 1
+	o.Settings.Program = append(o.Settings.Program, filepath.Join(t.TempDir(), "once"))
 	s := open(o, "try")
 	defer s.guard.close()
 	if err := s.learn(t.Context()); err != nil {
@@ -114,7 +161,7 @@ func TestABacklogShowsTheSecondError(t *testing.T) {
 
 func TestABacklogGivesNoFalseAlarm(t *testing.T) {
 	t.Parallel()
-	for _, program := range []string{"exits at errors", "stamps large"} {
+	for _, program := range []string{"exits at errors", "stamps large", "floods"} {
 		t.Run(program, func(t *testing.T) {
 			t.Parallel()
 			r, o := tryOnly(t, program, plan.Backlog)
@@ -156,24 +203,100 @@ func TestABacklogWithoutARepeatableResultIsLeftOut(t *testing.T) {
 	says(t, r, "give no repeatable result")
 }
 
+func TestALossAmidABacklogAlwaysCounts(t *testing.T) {
+	t.Parallel()
+	for _, program := range []string{"skips large", "drops once"} {
+		t.Run(program, func(t *testing.T) {
+			t.Parallel()
+			r, o := tryOnly(t, program, plan.Backlog)
+			run := &r.Tried[1]
+			if e := r.Effects[0]; e.Lost != 1 || e.Differs > 0 || len(run.Causes) == 0 || r.Fails(verdict.AtLeastOnce) == "" {
+				t.Fatalf("%s: %s", run.What, run.Result())
+			}
+			if isTried := len(r.TriedInBrief()) > 0; isTried != (run.Rejected > 0) {
+				t.Errorf("%s, but it has tried %q", run.What, r.TriedInBrief())
+			}
+			if lines, err := o.Store.Story(r.Try, 2); err != nil || len(lines) == 0 {
+				t.Errorf("the run has %d requests: %v", len(lines), err)
+			}
+		})
+	}
+}
+
+func TestATimeoutDoesNotLeaveTheBacklogOut(t *testing.T) {
+	for err, want := range map[error]bool{errLate: false, errSlow: false, errVaries: true, &programError{"it ended"}: true} {
+		if r := withoutBaseline("", 2, plan.Failure{Act: plan.Backlog}, err); r.Outcome != verdict.Untried || r.Unrepeatable != want {
+			t.Errorf("%v: %+v", err, r)
+		}
+	}
+}
+
 // ownTransactions returns a test program with a transactional id for each process. From OffsetFetch version 7 on, it waits for
 // pending offsets.
 func ownTransactions(offsetFetch int16) func(context.Context) error {
-	return func(ctx context.Context) error {
-		versions := kversion.V4_0_0()
-		versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), offsetFetch)
-		return transactWith(ctx, kgo.TransactionalID(rand.Text()), kgo.MaxVersions(versions))
+	return func(ctx context.Context) error { return transactWith(ctx, ownID(offsetFetch)...) }
+}
+
+func ownID(offsetFetch int16) []kgo.Opt {
+	versions := kversion.V4_0_0()
+	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), offsetFetch)
+	return []kgo.Opt{kgo.TransactionalID(rand.Text()), kgo.MaxVersions(versions)}
+}
+
+// filtersPending is a test program that ignores pending offsets, and the orders with an odd number.
+func filtersPending(ctx context.Context) error {
+	return transactSome(ctx, func(order *kgo.Record) bool { return order.Key[len(order.Key)-1]%2 == 0 }, ownID(6)...)
+}
+
+// failsToReturn is a test program with transactions. The first instance that finds receipts exits before it joins the group.
+func failsToReturn(ctx context.Context) error {
+	c, err := kgo.NewClient(withBrokers(nil)[0])
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	ends, err := kadm.NewClient(c).ListEndOffsets(ctx, "receipts")
+	if end, _ := ends.Lookup("receipts", 0); err == nil && end.Offset > 0 && isFirstTime() {
+		return errors.New("not now")
+	}
+	return transactWith(ctx, ownID(7)...)
+}
+
+func TestMarkersThatNobodyHasMetAreNotLate(t *testing.T) {
+	t.Parallel()
+	r, _ := tryOnly(t, "fails to return", plan.QuietRestart)
+	if run := &r.Tried[1]; run.LateMarkers || run.Outcome != verdict.Kept {
+		t.Errorf("%s: %s", run.What, run.Result())
+	}
+}
+
+func TestTheRecordAfterAQuietSpellHasAResult(t *testing.T) {
+	for results, want := range map[string]int{"xxxx": 2, "xx-x": 3, "-x--": 3, "x--x": 1, "x---": 0, "x": 0, "----": 2} {
+		hasResult := map[int]bool{}
+		for i, c := range results {
+			if c == 'x' {
+				hasResult[i] = true
+			}
+		}
+		if got := len(afterQuiet(make([]*kgo.Record, len(results)), hasResult)); got != want {
+			t.Errorf("%s: %d records are withheld, want %d", results, got, want)
+		}
 	}
 }
 
 func TestLateMarkersShowWhoIgnoresPendingOffsets(t *testing.T) {
 	t.Parallel()
-	for program, want := range map[string]verdict.Outcome{"ignores pending": verdict.Broken, "awaits pending": verdict.Kept} {
+	for program, want := range map[string]verdict.Outcome{
+		"ignores pending": verdict.Broken, "filters pending": verdict.Broken, "awaits pending": verdict.Kept,
+	} {
 		t.Run(program, func(t *testing.T) {
 			t.Parallel()
 			r, o := tryOnly(t, program, plan.QuietRestart)
 			if run := &r.Tried[1]; run.Outcome != want || !run.LateMarkers || run.HasLoss() {
 				t.Fatalf("%s: %s", run.What, run.Result())
+			}
+			if want == verdict.Broken {
+				says(t, r, "were still pending")
 			}
 			says(t, r, "late transaction markers")
 			if again, err := Again(t.Context(), o, r, 2); err != nil || again.Outcome != want || again.Attempts != 1 {

@@ -85,7 +85,7 @@ func (t *trial) arrange(ctx context.Context, f plan.Failure) error {
 	case f.Act == plan.Restart:
 		t.withheld = laterPart(t.input)
 	case f.Act == plan.QuietRestart:
-		t.withheld = lastTwo(t.input)
+		t.withheld = afterQuiet(t.input, t.evidence().WithResult(t.learned.Yields...))
 	case f.Act == plan.Backlog && t.learned.Stays:
 		t.withheld = lastOfEachPartition(t.input, t.partitionOf, backlogParts)
 	case k.Arriving:

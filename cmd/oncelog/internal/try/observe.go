@@ -39,6 +39,8 @@ func (t *trial) evidence() *judge.Observation {
 		DeadLetterTopic:   s.DeadLetterTopic,
 		KilledInOutage:    t.failure.killedInOutage,
 		KilledAfterCommit: t.failure.killedAfterCommit,
+		AfterQuiet:        t.failure.afterQuiet,
+		MarkersMs:         t.failure.markersMs,
 		UnblockedMs:       t.failure.unblockedMs,
 	}
 	for i, source := range s.Effects {
@@ -114,7 +116,7 @@ func (t *trial) judgeRun(ctx context.Context, r *verdict.Run, yields []judge.Yie
 			t.learned.Aggregates = e.Aggregates
 		}
 	}
-	r.Outcome = verdict.Kept
+	t.observed, r.Outcome = e, verdict.Kept
 	r.Apply(e)
 	r.RequireSituation(e)
 	t.withholdLoss(r, e.Story)

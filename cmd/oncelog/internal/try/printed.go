@@ -29,6 +29,7 @@ type printed struct {
 	secrets        config.Secrets
 	stdout, stderr *os.File
 	isResult       func(line string) bool // nil if printed lines are not results
+	discards       bool                   // output beyond maxPrinted makes room, and is no error
 	read           int64                  // how many bytes of stdout were searched for results
 	worked         time.Time              // when the last result was found
 }
@@ -74,7 +75,7 @@ func (p *printed) lastError() (line, rest string, err error) {
 	return line, rest, nil
 }
 
-// check returns an error if the program has printed more than maxPrinted bytes.
+// check returns an error if the program has printed more than maxPrinted bytes, unless p discards them.
 func (p *printed) check() error {
 	out, err := p.stdout.Stat()
 	if err != nil {
@@ -87,6 +88,12 @@ func (p *printed) check() error {
 	if out.Size()+errs.Size() <= maxPrinted {
 		return nil
 	}
+	if p.discards && errs.Size() > out.Size() {
+		return startOver(p.stderr)
+	}
+	if p.discards {
+		return startOver(p.stdout)
+	}
 	most, discard := "stdout", ">/dev/null"
 	if errs.Size() > out.Size() {
 		most, discard = "stderr", "2>/dev/null"
@@ -96,6 +103,18 @@ func (p *printed) check() error {
 		why += ", or start it with sh -c 'exec PROGRAM " + discard + "'"
 	}
 	return &programError{why}
+}
+
+// startOver empties a file to which the program writes. The program shares the file's offset, so it continues at the beginning.
+func startOver(file *os.File) error {
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	if err := file.Truncate(0); err != nil {
+		return err
+	}
+	_, err := file.WriteString("\n[oncelog left out the earlier output]\n")
+	return err
 }
 
 // newResult reports whether the program has printed a result line to stdout since the last call. Other lines are

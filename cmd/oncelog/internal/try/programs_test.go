@@ -54,6 +54,7 @@ var programs = map[string]func(context.Context) error{
 	"backs off": backsOff, "unlucky": unlucky, "keeps totals": keepsTotals,
 	"exits at errors": exitsAtErrors, "retries once": retriesOnce, "samples large": samplesLarge, "stamps large": stampsLarge,
 	"ignores pending": ownTransactions(6), "awaits pending": ownTransactions(7),
+	"filters pending": filtersPending, "fails to return": failsToReturn, "floods": floods, "skips large": skipsLarge, "drops once": dropsOnce,
 }
 
 func client(opts ...kgo.Opt) (*kgo.Client, error) { return kgo.NewClient(withBrokers(opts)...) }
@@ -251,6 +252,11 @@ func transaction(ctx context.Context) error {
 }
 
 func transactWith(ctx context.Context, opts ...kgo.Opt) error {
+	return transactSome(ctx, func(*kgo.Record) bool { return true }, opts...)
+}
+
+// transactSome is like transactWith, but writes receipts only for the orders that keeps accepts.
+func transactSome(ctx context.Context, keeps func(*kgo.Record) bool, opts ...kgo.Opt) error {
 	s, err := kgo.NewGroupTransactSession(withBrokers(append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted())))...)
 	if err != nil {
 		return err
@@ -265,7 +271,9 @@ func transactWith(ctx context.Context, opts ...kgo.Opt) error {
 		}
 		results := kgo.AbortingFirstErrPromise(s.Client())
 		for _, order := range orders {
-			s.Produce(ctx, receipt(order), results.Promise())
+			if keeps(order) {
+				s.Produce(ctx, receipt(order), results.Promise())
+			}
 		}
 		if _, err := s.End(ctx, results.Err() == nil); err != nil {
 			return err

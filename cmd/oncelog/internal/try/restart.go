@@ -14,8 +14,20 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 )
 
-// lastTwo returns the input that a restart after a quiet spell holds back: one record for each instance. It leaves at least one.
-func lastTwo(input []*kgo.Record) []*kgo.Record { return input[min(max(len(input)-2, 1), len(input)):] }
+// afterQuiet returns the end of the input that a restart after a quiet spell holds back. Its first record is one that has a result,
+// and it has a record for the next instance if that is possible. If only the first input record has a result, it returns nil.
+func afterQuiet(input []*kgo.Record, hasResult map[int]bool) []*kgo.Record {
+	last := len(input) - 1
+	for i := last - 1; i > 0; i-- {
+		if hasResult[i] || len(hasResult) == 0 { // If no result names its record, any may have one.
+			return input[i:]
+		}
+	}
+	if last > 0 && (hasResult[last] || len(hasResult) == 0) {
+		return input[last:]
+	}
+	return nil
+}
 
 // restartAfterQuiet gives an idle program one record, and kills it when it has committed that. If it does so in a transaction,
 // the markers are late, so the offsets are still pending when the next instance asks for them.
@@ -25,6 +37,9 @@ func (t *trial) restartAfterQuiet(ctx context.Context, _ *program, in *injection
 	}
 	markers := t.delayMarkers(ctx)
 	defer func() { err = errors.Join(err, markers.release(ctx)) }()
+	if len(t.withheld) > 0 {
+		t.failure.afterQuiet = story.Identity(t.withheld[0].Key, t.withheld[0].Value)
+	}
 	if err := t.feedWithheld(ctx, 1); err != nil {
 		return err
 	}
@@ -34,10 +49,9 @@ func (t *trial) restartAfterQuiet(ctx context.Context, _ *program, in *injection
 	if len(t.programs) == 0 {
 		return t.startIfExited()
 	}
-	t.failure.lateMarkers = isClosed(markers.committed)
-	old := t.starts
+	old, held := t.starts, isClosed(markers.committed)
 	decided := t.cluster.traffic.watch(func(l *story.Line) bool { return l.Program > old && t.waitsOrReads(l) })
-	if err := t.killAmidInput(ctx, t.programs[0], in); err != nil || !t.failure.lateMarkers {
+	if err := t.killAmidInput(ctx, t.programs[0], in); err != nil || !held {
 		return err
 	}
 	return t.awaitSuccessor(ctx, decided)
@@ -64,8 +78,13 @@ func (t *trial) waitsOrReads(l *story.Line) bool {
 }
 
 // awaitSuccessor waits until decided is closed, and then for the quiet period, in which an impatient client may stop waiting. It
-// returns earlier if the newest instance exits, or takes much longer than the baseline run.
+// returns earlier if the newest instance exits, or takes much longer than the baseline run. The markers then do not count as late.
 func (t *trial) awaitSuccessor(ctx context.Context, decided <-chan struct{}) error {
+	defer func() {
+		if isClosed(decided) {
+			t.failure.markersMs = t.cluster.traffic.now()
+		}
+	}()
 	exited := t.programs[len(t.programs)-1].process.done
 	patience := time.NewTimer(slowestTimer + time.Duration(t.learned.Seconds*float64(time.Second)))
 	defer patience.Stop()

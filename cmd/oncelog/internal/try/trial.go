@@ -76,6 +76,7 @@ type trial struct {
 	baseline baselineState
 	failure  failureState
 	recovery recoveryState
+	observed *judge.Observation // nil until the run is judged
 }
 
 // A baselineState holds what only the baseline run needs.
@@ -99,7 +100,8 @@ type failureState struct {
 	killedInOutage    bool
 	killedAfterCommit bool
 	rejected          int     // Run.Rejected
-	lateMarkers       bool    // Run.LateMarkers
+	afterQuiet        string  // Observation.AfterQuiet
+	markersMs         float64 // Observation.MarkersMs
 	unblockedMs       float64 // Observation.UnblockedMs
 }
 
@@ -169,6 +171,7 @@ func (t *trial) prepareBrokers(ctx context.Context) (err error) {
 	}
 	if t.hasBacklog {
 		t.cluster.traffic.maxKeys = len(t.input)
+		t.printed.discards = true // The user has not chosen this much input, and no result is printed.
 	}
 	return t.loadSchemas(ctx)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 	"github.com/oncelog/oncelog/protocol"
@@ -71,6 +72,8 @@ type session struct {
 	slots      int        // the number of runs that can each have their own services; 0 if they share them
 	freeSlots  slotPool
 	initial    map[string]*initialRows // by output
+
+	observed *judge.Observation // with hasBacklog: of its last run that was judged
 
 	controlDone chan struct{} // closed when run 1 has ended; nil if it is not part of the session
 	single      atomic.Bool   // a second instance has exited, and no run has had two
@@ -271,6 +274,9 @@ func (s *session) runOnce(ctx context.Context, dir string, n int, f plan.Failure
 	yields, came, err := t.play(within, f)
 	if came && err == nil {
 		err = t.judgeRun(within, &r, yields)
+		if s.hasBacklog {
+			s.observed = t.observed
+		}
 		r.HandlerWrites = t.learned.HandlerWrites(t.cluster.traffic.story())
 	}
 	if r.Outcome != verdict.Kept && ctx.Err() == nil {
@@ -323,7 +329,7 @@ func (t *trial) describeFailure(r *verdict.Run) {
 	switch f := r.Failure; {
 	case t.failure.noCommit:
 		r.What = fmt.Sprintf("killed while %s was under way, after %.0f s without a commit", f.Step, (autoCommit + t.usualPause()).Seconds())
-	case t.failure.lateMarkers:
+	case t.failure.markersMs > 0:
 		r.LateMarkers = true
 		r.What = "killed after a commit, and restarted before the markers of that transaction were written"
 	case f.Act == plan.Backlog && t.failure.happened:

@@ -13,36 +13,55 @@ func (e *Observation) HarmWithoutFailure(run int) (found []Cause) {
 	for _, topic := range story.Written(e.Story, nil) {
 		name, seen := ReusedSequence, FindReusedSequence(e.Story, topic)
 		if seen == "" && slices.Contains(e.Outputs, topic) {
-			name, seen = "gives-up", e.findAbandoned(topic)
+			name = "gives-up"
+			_, seen = e.findAbandoned(topic)
 		}
 		if seen != "" {
 			c := e.Explain(name, run)
-			c.Harm, c.What = Lost, c.What+" "+seen
+			c.Harm, c.What, c.Effects = Lost, c.What+" "+seen, []string{topic}
 			found = append(found, c)
 		}
 	}
 	return found
 }
 
-// findAbandoned returns a sentence on a record that the broker rejected for topic, and that the program did not write
-// again to any topic. It returns "" if there is none.
-func (e *Observation) findAbandoned(topic string) string {
+// LostWithoutFailure returns the records of each output topic whose loss HarmWithoutFailure has found. yields are the run's results.
+func (e *Observation) LostWithoutFailure(yields []Yield) (wrong []Wrong) {
+	for _, y := range yields {
+		lost, _ := e.findAbandoned(y.Effect)
+		if len(lost) == 0 && FindReusedSequence(e.Story, y.Effect) != "" {
+			lost = slices.DeleteFunc(e.WithoutResult(y), func(key string) bool { return len(e.workOn(key, y.Effect)) == 0 })
+		}
+		if len(lost) > 0 {
+			wrong = append(wrong, Wrong{Effect: y.Effect, Lost: lost})
+		}
+	}
+	return wrong
+}
+
+// findAbandoned returns the records that the broker rejected for topic, and that the program did not write again to any topic,
+// and a sentence on one of them. The sentence is "" if there is none.
+func (e *Observation) findAbandoned(topic string) (keys []string, seen string) {
 	later := map[string]bool{}
 	for _, l := range slices.Backward(e.Story) {
 		if l.API != "Produce" {
 			continue
 		}
 		for _, p := range l.Parts {
+			var abandoned []string
 			for _, key := range p.Names() {
 				if p.Topic == topic && p.Rejected != "" && !later[key] {
-					return fmt.Sprintf("The broker rejected %s for %s with %s.", story.InLine(key), topic, p.Rejected)
+					abandoned = append(abandoned, key)
 				}
 				later[key] = true
 			}
+			if keys = append(abandoned, keys...); seen == "" && len(keys) > 0 {
+				seen = fmt.Sprintf("The broker rejected %s for %s with %s.", story.InLine(keys[0]), topic, p.Rejected)
+			}
 			if p.Rejected == "" && p.Records > len(p.Keys) { // it may hold the retry of any earlier record
-				return ""
+				return keys, seen
 			}
 		}
 	}
-	return ""
+	return keys, seen
 }

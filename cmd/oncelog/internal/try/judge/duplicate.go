@@ -104,9 +104,18 @@ func (e *Observation) doubledInTransaction(key string, writes []*story.Line) str
 			return "offsets-in-later-transaction"
 		case replaced && offsets.NoGeneration:
 			return "offsets-without-generation"
+		case e.readWhilePending(key, end):
+			return "pending-offsets"
 		}
 	}
 	return ""
+}
+
+// readWhilePending reports whether a later instance got the record key after the commit end, and before its markers were written.
+func (e *Observation) readWhilePending(key string, end *story.Line) bool {
+	return end != nil && e.has(func(l *story.Line) bool {
+		return l.Program > end.Program && l.Delivers(key) && end.Ms < l.Ms && l.AnsweredMs < e.MarkersMs
+	})
 }
 
 // commitsOneBehind reports whether the program committed the offset of the record key itself, and ended each partition

@@ -102,6 +102,11 @@ var mistakes = map[string]mistake{
 		"Send the consumer's group metadata with the offsets. If the client cannot, use one fixed transactional id " +
 			"for each input partition. Initialize its producer when you get the partition, and exit when it is fenced.", 0,
 	},
+	"pending-offsets": {
+		"A new instance read the record again while the offsets of a committed transaction were still pending.",
+		"Use a client that waits for pending offsets; librdkafka does so only with isolation.level=read_committed. If the client cannot, " +
+			"use one fixed transactional id for each input partition, and initialize its producer before the consumer fetches the offsets.", 0,
+	},
 	"transaction-repeated": {
 		"A commit succeeded, but its response was lost, and the program repeated the transaction.",
 		"If the outcome of a commit is not known, retry the commit itself, or restart from the committed offsets.", 0,

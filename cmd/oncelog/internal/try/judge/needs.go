@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,7 +33,9 @@ var (
 	NeedsLiveTransaction = Need{
 		"the transaction timed out during the pause. Raise transaction.timeout.ms for the try", (*Observation).transactionOutlivedPause,
 	}
-	NeedsInput = Need{"the program got no input", func(e *Observation) bool { return e.has((*story.Line).HasRecords) }}
+	NeedsKnownTransaction = Need{"no response shows that the transaction outlasted the pause", (*Observation).transactionIsKnown}
+	NeedsResultAfterQuiet = Need{"no record with a result came between the quiet spell and the restart", (*Observation).endedAfterQuiet}
+	NeedsInput            = Need{"the program got no input", func(e *Observation) bool { return e.has((*story.Line).HasRecords) }}
 )
 
 // Lacks describes the first of the needs that the run's requests do not show, or returns "" if they show all.
@@ -83,6 +86,12 @@ func (e *Observation) killedWithInput() bool {
 func (e *Observation) restartedWithInput() bool {
 	return slices.ContainsFunc(e.lines(changed(story.Killed, story.Exited)), func(end *story.Line) bool {
 		return e.hadInput(end) && e.has(func(l *story.Line) bool { return l.Program > end.Program && l.Ms >= end.Ms })
+	})
+}
+
+func (e *Observation) endedAfterQuiet() bool {
+	return e.AfterQuiet != "" && slices.ContainsFunc(e.lines(changed(story.Killed, story.Exited)), func(end *story.Line) bool {
+		return e.has(func(l *story.Line) bool { return l.Program == end.Program && l.Delivers(e.AfterQuiet) })
 	})
 }
 
@@ -162,19 +171,36 @@ var endedTransaction = []string{
 }
 
 // transactionOutlivedPause reports whether the transaction of the hit request, if it has one, could still be committed after the
-// pause, or else the second instance had dealt with it: it fenced the transaction, or waited for its end.
+// pause, or else the second instance had dealt with it. It leaves a transaction without a response to transactionIsKnown.
 func (e *Observation) transactionOutlivedPause() bool {
-	hit := e.hit()
-	if hit == nil || hit.Txid == "" {
-		return true
-	}
-	answer := e.first(func(l *story.Line) bool { return precedes(hit, l) && l.Txid == hit.Txid && l.AnsweredMs > 0 })
+	answer := e.transactionResponse()
 	if answer == nil || !slices.ContainsFunc(answer.Codes, func(code string) bool { return slices.Contains(endedTransaction, code) }) {
 		return true
 	}
+	return e.metTransactionBefore(answer.AnsweredMs)
+}
+
+// transactionIsKnown reports whether the requests show what became of the transaction of the hit request, if it has one.
+func (e *Observation) transactionIsKnown() bool {
+	hit := e.hit()
+	return hit == nil || hit.Txid == "" || e.transactionResponse() != nil || e.metTransactionBefore(math.Inf(1))
+}
+
+// transactionResponse returns the first request with a response in the transaction of the hit request, from that one on, or nil.
+func (e *Observation) transactionResponse() *story.Line {
+	hit := e.hit()
+	if hit == nil || hit.Txid == "" {
+		return nil
+	}
+	return e.first(func(l *story.Line) bool { return precedes(hit, l) && l.Txid == hit.Txid && l.AnsweredMs > 0 })
+}
+
+// metTransactionBefore reports whether a later instance fenced the transaction of the hit request, or waited for its end, before ms.
+func (e *Observation) metTransactionBefore(ms float64) bool {
+	hit := e.hit()
 	return e.has(func(l *story.Line) bool {
 		fences := l.API == "InitProducerID" && l.Txid == hit.Txid
 		wasBlocked := e.UnblockedMs > 0 && l.Ms > e.UnblockedMs && l.IsWork()
-		return l.Program > hit.Program && l.Ms < answer.AnsweredMs && (fences || l.AwaitsOffsets() || wasBlocked)
+		return l.Program > hit.Program && l.Ms < ms && (fences || l.AwaitsOffsets() || wasBlocked)
 	})
 }

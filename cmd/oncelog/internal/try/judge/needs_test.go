@@ -15,9 +15,10 @@ func timeline(t *testing.T, script string) *Observation {
 	more := map[string]story.Line{
 		"join": {API: "JoinGroup", Joins: true}, "resume": {Change: story.Resumed}, "offsets": {API: "OffsetFetch"},
 		"init": {API: "InitProducerID", Txid: "t"}, "init-other": {API: "InitProducerID", Txid: "u"},
+		"late": {API: "Fetch", Parts: []story.Part{{Topic: "orders", Keys: []string{"late"}, Records: 1}}},
 	}
 	e := scripted(t, "fetch")
-	e.Story = nil
+	e.Story, e.AfterQuiet = nil, "late"
 	for i, word := range strings.Fields(script) {
 		ms := float64(10 * (i + 1))
 		word, code, fails := strings.Cut(word, "!")
@@ -81,6 +82,10 @@ func TestANeedIsMetOnlyIfTheRequestsShowIt(t *testing.T) {
 				paused + "2init-other 2join 2fetch2 2write" + fenced, paused + "2join 2write unblock" + fenced,
 				paused + "2join" + fenced + " 2init",
 			}},
+		{NeedsKnownTransaction,
+			[]string{"fetch commit:held pause resume", "fetch endtxn:held pause" + fenced, "fetch endtxn:held pause 2start 2init resume"},
+			[]string{"fetch endtxn:held pause 2start 2join 2fetch resume exit"}},
+		{NeedsResultAfterQuiet, []string{"fetch late kill 2start"}, []string{"fetch kill 2start 2late", "fetch late"}},
 		{NeedsInput, []string{"fetch"}, []string{"join"}},
 	} {
 		for want, scripts := range map[string][]string{"": c.met, c.need.missing: c.lacks} {

@@ -74,6 +74,11 @@ type Observation struct {
 	// UnblockedMs is the time at which oncelog aborted open transactions, because nothing went on while an instance was paused.
 	UnblockedMs float64 `json:"unblocked_ms,omitempty"`
 
+	// AfterQuiet is the key of the record that was written after a quiet spell. It has a result without a failure.
+	AfterQuiet string `json:"after_quiet,omitempty"`
+	// MarkersMs is the time until which the markers of a committed transaction were held, if a new instance has met them.
+	MarkersMs float64 `json:"markers_ms,omitempty"`
+
 	Aborted []string `json:"aborted,omitempty"` // keys of the input records of aborted transactions
 
 	OmittedWrites map[string]int `json:"omitted_writes,omitempty"` // by key: repeated writes to a database that Story lacks
@@ -157,9 +162,9 @@ func onlyDoubled(all []Wrong) (doubled []Wrong) {
 	return doubled
 }
 
-// WithoutResult returns a key for each input record that has a result in none of the yields. If a key has fewer results
-// than records, the last records count as those without one.
-func (e *Observation) WithoutResult(yields ...Yield) (keys []string) {
+// WithResult returns the indexes of the input records that have a result in one of the yields. If a key has fewer results
+// than records, the first records count as those with one.
+func (e *Observation) WithResult(yields ...Yield) map[int]bool {
 	has := map[int]bool{}
 	for i := range yields {
 		for key, n := range yields[i].Results() {
@@ -169,6 +174,12 @@ func (e *Observation) WithoutResult(yields ...Yield) (keys []string) {
 			}
 		}
 	}
+	return has
+}
+
+// WithoutResult returns a key for each input record that WithResult leaves out.
+func (e *Observation) WithoutResult(yields ...Yield) (keys []string) {
+	has := e.WithResult(yields...)
 	for i, r := range e.Input {
 		if !has[i] {
 			keys = append(keys, story.Identity(r.Key, r.Value))

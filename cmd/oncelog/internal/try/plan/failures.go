@@ -116,7 +116,7 @@ type Kind struct {
 	Transactional bool
 	// Signals failures pause the program or ask it to end, which Windows cannot do.
 	Signals bool
-	// Closing failures come after all others of the default plan, and after those of error handlers. They have several steps.
+	// Closing failures come after all others of the default plan. They have several steps.
 	Closing bool
 	// Rank is above 0 if the failure is rare, or races with the program's own work. Among runs with the same harm, the
 	// verdict cites one with the lowest rank.

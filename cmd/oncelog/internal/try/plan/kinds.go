@@ -366,7 +366,7 @@ var kinds = []Kind{
 	{ // An instance that its group has replaced can no longer write. At a service, a check before the write is not enough.
 		act:   Pause,
 		what:  "paused at %s until a second instance had taken over",
-		Needs: needs(judge.NeedsTakeover, judge.NeedsLiveTransaction),
+		Needs: needs(judge.NeedsTakeover, judge.NeedsKnownTransaction, judge.NeedsLiveTransaction),
 		Rank:  1,
 		rule:  "hold",
 		priorities: map[string]int{
@@ -397,7 +397,7 @@ var kinds = []Kind{
 	{ // The next instance continues behind the last commit, even if the markers of its transaction are late.
 		act:     QuietRestart,
 		what:    "killed after a quiet spell and one more record",
-		Needs:   needs(judge.NeedsRestart),
+		Needs:   needs(judge.NeedsRestart, judge.NeedsResultAfterQuiet),
 		Rank:    2,
 		Closing: true,
 	},

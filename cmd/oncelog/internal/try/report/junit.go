@@ -45,7 +45,7 @@ func junitSuite(r *verdict.Result, e *verdict.Effect, expected verdict.Guarantee
 		if run.Unfinished {
 			c.Output = run.Result()
 		}
-		if verdict.Breaks(&wrong, expected) || expected != "" && (run.Stops != nil || run.Unfinished) {
+		if verdict.Breaks(&wrong, expected) || expected != "" && (run.Stops != nil || run.FailsUnfinished()) {
 			c.Skipped = nil
 			c.Failure = &junit.Message{Message: c.Output, Text: advice(run, r.Settings.AgainCommand(run.N))}
 		}

@@ -33,6 +33,10 @@ func (r *Result) runsWithoutSituation() (n int) {
 // HasNoRun reports whether the results of no run with a failure were compared.
 func (r *Result) HasNoRun() bool { return r.Runs+r.runsWithoutSituation() == 0 }
 
+// FailsUnfinished reports whether the run fails each --expect because it did not end. The run with a backlog only makes the verdict
+// "so far", because the size of its input, which the user has not chosen, may be the reason.
+func (r *Run) FailsUnfinished() bool { return r.Unfinished && r.Failure.Act != plan.Backlog }
+
 // backlogRun returns the run with a backlog, or nil if r has none.
 func (r *Result) backlogRun() *Run {
 	if at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.Failure.Act == plan.Backlog }); at >= 0 {

@@ -114,3 +114,22 @@ func TestOnlyLongOutagesNeedsItsEvidence(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnfinishedBacklogKeepsTheExitCode(t *testing.T) {
+	for act, fails := range map[plan.Act]bool{plan.Backlog: false, "reject": true} {
+		r := &Result{Tried: []Run{{N: 1, Outcome: Late, Unfinished: true, Failure: plan.Failure{Act: act}}}}
+		if why := r.Fails(AtLeastOnce); (why != "") != fails {
+			t.Errorf("%s: %q", act, why)
+		}
+	}
+}
+
+func TestOnlyAProgramWithATimerIsToldToShortenIt(t *testing.T) {
+	for _, hasTimer := range []bool{false, true} {
+		r := &Result{Tried: []Run{{WaitCutShort: true, Failure: plan.Failure{Act: plan.Backlog}}}, Effects: []Effect{{}}}
+		r.Learned.CommitsLast, r.Learned.CommitsLate = true, hasTimer
+		if g := r.timerGaps()[0]; strings.Contains(g.brief+g.text, "interval") != hasTimer {
+			t.Errorf("%t: %+v", hasTimer, g)
+		}
+	}
+}

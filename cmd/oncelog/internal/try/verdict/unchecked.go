@@ -156,10 +156,13 @@ func (r *Result) timerGaps() []gap {
 		return nil
 	}
 	count := protocol.Count(len(runs), "run")
-	return []gap{{"losses in " + count + " in which no commit came in time (shorten the commit interval)",
+	hint, advice := " (shorten the commit interval)", " "+IntervalAdvice(r.Learned.Client)
+	if r.Learned.CommitsLast && !r.Learned.CommitsLate { // It has no interval to speak of.
+		hint, advice = "", ""
+	}
+	return []gap{{"losses in " + count + " in which no commit came in time" + hint,
 		fmt.Sprintf("In %s, such as run %d, results were missing, and no commit came while oncelog waited. "+
-			"A restart may have repaired a loss that a later commit would have made final. %s",
-			count, runs[0].N, IntervalAdvice(r.Learned.Client))}}
+			"A restart may have repaired a loss that a later commit would have made final.%s", count, runs[0].N, advice)}}
 }
 
 // pauseGaps returns the long pauses that were left out, or were shorter than the session timeout.

@@ -36,7 +36,7 @@ func (r *Result) Fails(expected Guarantee) string {
 			return why
 		}
 	}
-	if at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.Unfinished && !one.Beside }); at >= 0 {
+	if at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.FailsUnfinished() && !one.Beside }); at >= 0 {
 		return fmt.Sprintf("run %d could not be judged after its failure, so --expect %s is not shown: %s", at+1, expected, r.Tried[at].Problem)
 	}
 	if t := r.Transactions; t != nil && t.Outcome == Untried && !t.lacksSituation && r.Settings.TransactionalInput {
