@@ -31,7 +31,7 @@ type Diagnosis struct {
 	Group  string
 	Exists bool
 	Lags   bool  // an offset of the group differs from the end of its log, or is pending
-	Loop   *Loop // nil unless the group is stuck at a record
+	Loop   *Loop // nil unless the group is sent a record again and again
 
 	position string    // the words that follow the group's name, such as "has nothing left to read in orders"
 	findings []finding // the most important first
@@ -63,7 +63,7 @@ func diagnose(f *facts) *Diagnosis {
 		apply(noGroup, rejectedJoin, requestedTopic, createdTopic, missingRetry, otherGroups)
 		return d
 	}
-	if f.loop = findLoop(f); f.loop != nil && f.loop.isStuck {
+	if f.loop = findLoop(f); f.loop != nil {
 		d.Loop = new(*f.loop)
 		d.Loop.Do = f.libraries.OfClient(f.loop.Client).Reword(f.loop.Do)
 	}

@@ -27,9 +27,9 @@ type Loop struct {
 	First, Last time.Time        // of the deliveries
 	Places      []progress.Place // all partitions in which the group loops, including Place
 	Failure                      // how the attempts end
+	IsStuck     bool             // false if a healthy program can cause the same deliveries
 
 	isAssumed bool // another group has the same client id, so the deliveries are known only for that id
-	isStuck   bool // false if a healthy program can cause the same deliveries
 }
 
 // Sent returns a phrase such as "was sent 3 times" for the record.
@@ -82,7 +82,7 @@ func findLoop(f *facts) *Loop {
 	}
 	var stuck, others []*Loop
 	for _, p := range f.Unread {
-		if l := f.loopIn(p); l != nil && l.isStuck {
+		if l := f.loopIn(p); l != nil && l.IsStuck {
 			stuck = append(stuck, l)
 		} else if l != nil {
 			others = append(others, l)
@@ -138,8 +138,8 @@ func (f *facts) loopIn(p progress.Place) *Loop {
 	// One that reads a retry topic goes back until the record is due, and can discard the records of its other topics each time.
 	waitsUntilDue := l.Cause == seeksBack && (readers.IsRetryTopic(p.Topic) || f.discardsForRetry(d.repeats[len(d.repeats)-minFailures:]))
 	mayBeOtherGroup := l.isAssumed && l.Evidence == nil // no event of this group shows the failures
-	l.isStuck = sinceProgress >= minFailures && !waitsUntilDue && !mayBeOtherGroup
-	if !l.isStuck && l.Cause == restarts {
+	l.IsStuck = sinceProgress >= minFailures && !waitsUntilDue && !mayBeOtherGroup
+	if !l.IsStuck && l.Cause == restarts {
 		return nil
 	}
 	return l
@@ -225,15 +225,15 @@ func stuck(f *facts) finding {
 	}
 	text := fmt.Sprintf("it was sent offset %d of %s %d times, and has not committed past it", l.Offset, l.Place, l.Deliveries)
 	switch {
-	case l.isStuck && l.isAssumed:
+	case l.IsStuck && l.isAssumed:
 		text = fmt.Sprintf("it is stuck at offset %d of %s, which %s", l.Offset, l.Place, l.Sent())
-	case l.isStuck:
+	case l.IsStuck:
 		text = fmt.Sprintf("it is stuck at offset %d of %s, which it was sent %d times", l.Offset, l.Place, l.Deliveries)
 	case l.isAssumed:
 		const format = "offset %d of %s %s, and the other groups with that id have committed past it, but this one has not"
 		text = fmt.Sprintf(format, l.Offset, l.Place, l.Sent())
 	}
-	return finding{text: text + ": " + l.Text, do: l.Do, remark: !l.isStuck}
+	return finding{text: text + ": " + l.Text, do: l.Do, remark: !l.IsStuck}
 }
 
 // interruptedWork finds the first rounds of a slow consumer's loop: a test times out long before the third.

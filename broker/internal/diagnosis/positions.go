@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/internal/library"
@@ -149,15 +150,20 @@ func (f *facts) activityIn(p progress.Place) (found finding) {
 		if skipped := f.skippedAfterError(p, r, offset); skipped.text != "" {
 			return skipped
 		}
-		sent, verb := r.SentAt(offset).To, "committed past"
-		if f.Type == progress.Share {
-			verb = "acknowledged"
-		} else if f.timedOut || f.haveAllEnded() || f.since(sent) > patience { // a healthy consumer would have gone on
-			found.do = f.commitAdvice(hasCommitted && next == r.End-1)
+		sent, verb := r.SentAt(offset).To, "committed past it"
+		// A consumer that has processed the record fetches the next offset. Java's does not if it cannot deserialize the record.
+		standsStill := r == history.Newest(d.ranges) && r.Position <= offset && r.Ending.Kind == readers.Running && d.complete
+		switch isLate := f.timedOut || f.haveAllEnded() || f.since(sent) > patience; { // a healthy consumer would have gone on
+		case f.Type == progress.Share:
+			verb = "acknowledged it"
+		case isLate && standsStill:
+			verb += ", or fetched from that partition since"
+		case isLate:
+			found.do = f.commitAdvice(hasCommitted && next == r.End-1 && f.mayHaveCommittedSince(p, r.SentAt(offset).From))
 		}
 		found.text = fmt.Sprintf("%s was sent offset %d of %s %s", cmp.Or(r.Client, "a member"), offset, p, f.ago(sent))
 		if f.Type != progress.Share || offset == next { // a share group can be done with later records
-			found.text += ", and has not " + verb + " it"
+			found.text += ", and has not " + verb
 		}
 		return found
 	}
@@ -176,6 +182,12 @@ func (f *facts) activityIn(p progress.Place) (found finding) {
 	return found
 }
 
+// mayHaveCommittedSince reports false if the events show that the group's last commit in p came before the given time.
+func (f *facts) mayHaveCommittedSince(p progress.Place, at int64) bool {
+	last := history.Newest(f.history.Group(f.name).Commits[history.PartitionID(p)])
+	return last == nil || last.At >= at
+}
+
 // sharedActivityIn is activityIn for a group that shares its client id. It has advice only if that fits all fetches that may be
 // the group's.
 func (f *facts) sharedActivityIn(p progress.Place) finding {
@@ -184,7 +196,7 @@ func (f *facts) sharedActivityIn(p progress.Place) finding {
 	isOneShort, wasSent := hasCommitted, true
 	for _, r := range f.deliveries[p].possible {
 		if offset := max(next, r.First); r.Contains(offset) {
-			sent, isOneShort = max(sent, r.SentAt(offset).To), isOneShort && next == r.End-1
+			sent, isOneShort = max(sent, r.SentAt(offset).To), isOneShort && next == r.End-1 && r.Position > next
 		} else if !hasCommitted {
 			wasSent = false
 		}

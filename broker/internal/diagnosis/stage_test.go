@@ -153,7 +153,7 @@ func (s stage) wantIn(got string, phrases []string) {
 // wantHealthy is want for a group that nothing may be said to hinder.
 func (s stage) wantHealthy(phrases ...string) {
 	s.Helper()
-	if d := s.want(phrases...); d.IsHindered() || d.Loop != nil {
+	if d := s.want(phrases...); d.IsHindered() || d.Loop != nil && d.Loop.IsStuck {
 		s.Error("the group is said to be hindered")
 	}
 }

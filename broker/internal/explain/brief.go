@@ -58,6 +58,9 @@ func Brief(s *Summary, overlapped bool) string {
 
 // briefParts returns the lines of each proven entry, and a line for each rejected request and each other fact that the account lacks.
 func (s *Summary) briefParts() (blocks, rejected, facts [][]string) {
+	for _, line := range retryLines(s.retries) {
+		facts = append(facts, []string{"  " + line})
+	}
 	for _, entry := range s.Entries {
 		var proven, others []Explanation
 		for _, x := range entry {
@@ -86,10 +89,17 @@ func (s *Summary) briefParts() (blocks, rejected, facts [][]string) {
 	return blocks, rejected, facts
 }
 
-// moreLike counts the problems of an entry after the first.
+// moreLike counts the problems of an entry after the first. It names records that were passed, because any of them may be the lost one.
 func moreLike(entry []Explanation) string {
 	if len(entry) == 1 {
 		return ""
+	}
+	if entry[0].isPassed() {
+		var starts []string
+		for _, x := range entry[1:] {
+			starts = append(starts, x.Range.start())
+		}
+		return " (also at " + protocol.Printable(firstNames(starts)) + ")"
 	}
 	return fmt.Sprintf(" (and %d more like this)", len(entry)-1)
 }

@@ -9,6 +9,7 @@
 //	losses.go          finds records that a new leader does not have; majority.go partitions that cannot take records
 //	aborted.go         finds what became of the records of a rejected commit
 //	sent_routine.go    finds the repeated deliveries that healthy programs cause too
+//	retries.go         finds the records that a consumer was sent again and again
 //	pipelines.go       finds the transactions whose input a group reads
 //	coverage.go        compares them with what readers were sent; partial.go finds transactions that lack records
 //	groups.go          adds the diagnosis of each group, and an entry for one that is stuck

@@ -112,9 +112,10 @@ func (s *Summary) addGroup(d *diagnosis.Diagnosis, q Query) {
 		return
 	}
 	isNotable := d.Lags || d.IsHindered() && q.Topic == "" // the hindrance may concern another topic
-	if d.Loop != nil {
+	if d.Loop != nil && d.Loop.IsStuck {
 		if x := explainLoop(d.Group, d.Loop); q.selects(x.event()) {
 			s.replaceRedeliveries(x, d.Loop.Places)
+			s.retries = slices.DeleteFunc(s.retries, func(r retry) bool { return r.is(d) })
 			d, isNotable = d.WithoutAdvice(), false
 		}
 	}
@@ -125,6 +126,9 @@ func (s *Summary) addGroup(d *diagnosis.Diagnosis, q Query) {
 	}
 	if q.Group != "" || isNotable && q.Client == "" {
 		s.Present = append(s.Present, protocol.Printable(d.Text()))
+		for i, r := range s.retries {
+			s.retries[i].isDiagnosed = r.isDiagnosed || r.is(d)
+		}
 		if text := d.Hindrances(); text != "" {
 			s.facts = append(s.facts, text)
 		}

@@ -186,6 +186,7 @@ func (s sentRecord) to(reader *readers.Reader) SentTo {
 		to.Client = sends[len(sends)-1].Client
 		s.deliveries(n, reader, sends, certain)
 		s.mismatch(n, reader)
+		s.passed(n, reader)
 		s.isolation(n, &to, sends)
 		if len(sends) > 1 {
 			to.State = "again"
@@ -273,6 +274,17 @@ func (s sentRecord) mismatch(n *narrator, reader *readers.Reader) {
 		}
 		n.do = c.why.do
 		return
+	}
+}
+
+// passed adds a sentence about a record that the group has passed without a commit, and replaces the advice.
+func (s sentRecord) passed(n *narrator, reader *readers.Reader) {
+	for _, f := range s.passedBy(reader) {
+		if s.missing == "" && f.First <= s.offset && s.offset < f.End {
+			why := s.whySkipped(f)
+			n.addf("The group then passed it without a commit: %s.", why.text)
+			n.do = why.do
+		}
 	}
 }
 

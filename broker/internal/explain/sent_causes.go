@@ -253,7 +253,7 @@ func (p *readership) whyResumed(f readers.Finding) reason {
 	case removed != nil && removed.Action == event.Leave:
 		do := safeToRepeat
 		if p.neverCommits(f.After) {
-			do = "commit the offsets of the processed records: the next consumer has also left without a commit. Also " + do
+			do = "if the program has processed records, commit their offsets: the next consumer has also left without a commit. Also " + do
 		}
 		return reason{LeftUncommitted, who + " left the group before it committed", do, evidence{removed}}
 	case removed != nil && removed.Action == event.Expire:
@@ -315,7 +315,7 @@ func (p *readership) whySkipped(f readers.Finding) reason {
 		}
 		return reason{OffsetMoved, fmt.Sprintf("it went on at its committed offset %d", f.End), moveBack, nil}
 	case after.LookedUp && after.GroupOffset < 0:
-		text := fmt.Sprintf("it had no committed offset, and began at offset %d", f.End)
+		text := fmt.Sprintf("it had no committed offset, and began at offset %d", after.First)
 		return reason{BeganLater, text, beginEarliest, nil}
 	case f.Before == nil && after.Share:
 		return reason{BeganLater, fmt.Sprintf("it began at offset %d", f.End), beginBefore, nil}

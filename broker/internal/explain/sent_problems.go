@@ -47,7 +47,11 @@ type Range struct {
 	habit   habit          // of healthy programs, if one explains it
 	ending  readers.Ending // of the consumer that was sent the records before
 	subject event.Event    // its time and names, for sorting and filters
+	from    *candidate     // nil for a stuck group and a partial transaction
 }
+
+// start returns a phrase such as "offset 3 of orders-0".
+func (r *Range) start() string { return fmt.Sprintf("offset %d of %s", r.First, r.subject.Place()) }
 
 // A candidate is a finding whose offsets may turn out to hold no record, as those of a transaction's marker.
 type candidate struct {
@@ -57,6 +61,8 @@ type candidate struct {
 	in      *readership
 	subject event.Event
 	why     reason // of a mismatch; others are explained only if they are listed
+
+	isPassed bool // the group was sent the records that it has skipped
 }
 
 // ReadingProblems explains the newest ranges, at most limit, that readers were sent again or have skipped. q.Topic
@@ -188,8 +194,17 @@ func (p *readership) candidates(reader *readers.Reader) (found []*candidate) {
 				add(Skipped, f, f.After.Began.At)
 			}
 		}
+		for _, f := range p.passedBy(reader) {
+			add(Skipped, f, f.After.Began.At)
+			history.Newest(found).isPassed = true
+		}
 	}
 	return found
+}
+
+// passedBy returns the offsets that a group has passed without a commit. A group that was deleted also finds no offset.
+func (p *readership) passedBy(reader *readers.Reader) []readers.Finding {
+	return slices.DeleteFunc(reader.Passed(), p.wasCommitted)
 }
 
 // namesakeFor returns a range with the same client id that began to fetch the skipped offsets of f since f.Before, or nil.
@@ -258,7 +273,7 @@ func (c *candidate) explain() Explanation {
 	e.Offset, e.LastOffset = c.First, c.End-1
 	r := &Range{Topic: e.Topic, Partition: e.Partition, First: e.Offset, Last: e.LastOffset, Group: e.Group, Client: e.Client, subject: e}
 	why := c.why
-	r.reader = nameOf(c.reader)
+	r.reader, r.from = nameOf(c.reader), c
 	r.TransactionalID, r.Text = e.TransactionalID, why.text
 	switch subject := e.Place() + ": " + recordsAt(&e, "was", "were"); c.problem {
 	case AbortedSent:
@@ -270,6 +285,9 @@ func (c *candidate) explain() Explanation {
 	case Skipped:
 		why = c.in.whySkipped(c.Finding)
 		r.title = fmt.Sprintf("%s never sent to %s", subject, nameOf(c.reader))
+		if c.isPassed {
+			r.title = fmt.Sprintf("%s sent to %s, but passed without a commit", subject, nameOf(c.reader))
+		}
 		r.Text = why.text
 	default:
 		why, r.habit = c.in.judgeRepeat(c.Finding)

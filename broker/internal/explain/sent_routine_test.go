@@ -145,7 +145,7 @@ func TestAGroupThatNeverCommitsIsToldToCommit(t *testing.T) {
 				s.consume("g", "kgo").Close()
 				c.next(s)
 				s.wantRepeat(explain.LeftUncommitted)
-				if _, text := s.summary(s.ring.Kept(), 5); strings.Contains(text, "commit the offsets") != c.isTold {
+				if _, text := s.summary(s.ring.Kept(), 5); strings.Contains(text, "commit their offsets") != c.isTold {
 					t.Errorf("want the advice to commit: %v, got:\n%s", c.isTold, text)
 				}
 			})

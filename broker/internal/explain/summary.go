@@ -31,6 +31,7 @@ type Summary struct {
 	Since     time.Time       // from when on the writes are known; zero if no event shows one
 
 	habitual []Explanation   // the repeats that healthy programs cause too, which get no entry
+	retries  []retry         // the records that were sent again and again, unless an entry names them as stuck
 	facts    []string        // the part of Present that a failed test prints, without advice
 	account  account.Account // nil if an entry has the cause; see hasCause
 	keptDown []string        // set only by SummarizeEvents
@@ -74,6 +75,7 @@ func summarize(ctx context.Context, client *kgo.Client, q Query, a *Audit) *Summ
 // rank returns the Summary of the problems of a and those in reading.
 func rank(a *Audit, wanted func(*event.Event) bool, reading []Explanation, unknown []string) *Summary {
 	s := &Summary{Recovered: map[string]int{}, Unknown: slices.Compact(slices.Sorted(slices.Values(unknown)))}
+	s.retries, reading = findRetries(reading)
 	found := a.newest(wanted, s.listRejections(a, wanted), math.MaxInt)
 	found = reword(a.history, mostUrgent(withoutLateCommits(append(found, reading...)), math.MaxInt))
 	slices.SortStableFunc(found, func(x, y Explanation) int { return x.severity() - y.severity() })
@@ -84,6 +86,8 @@ func rank(a *Audit, wanted func(*event.Event) bool, reading []Explanation, unkno
 		case x.Range != nil && x.Range.habit != noHabit:
 			s.habitual = append(s.habitual, x)
 			continue
+		case x.isPassed():
+			key = "passed"
 		case x.Stopped != nil:
 			key = x.title()
 		case x.Cause == MissingPermission, x.Cause == AfterReset:
@@ -163,7 +167,8 @@ func (s *Summary) text(limit int) string {
 	for _, entry := range s.Entries[:min(max(limit, 0), len(s.Entries))] {
 		blocks = append(blocks, entryText(entry))
 	}
-	lines := slices.Clone(s.Present)
+	unsaid := slices.DeleteFunc(slices.Clone(s.retries), func(r retry) bool { return r.isDiagnosed })
+	lines := slices.Concat(s.Present, retryLines(unsaid))
 	if all := len(s.Entries); all > len(blocks) {
 		lines = append(lines, fmt.Sprintf("Not shown: %s. Use -n %d to see all.", protocol.Count(all-len(blocks), "more problem"), all))
 	}
@@ -214,6 +219,11 @@ func entryText(entry []Explanation) string {
 	return b.String()
 }
 
+// isPassed reports whether x is about records that a group was sent, and has passed without a commit.
+func (x *Explanation) isPassed() bool {
+	return x.Range != nil && x.Range.from != nil && x.Range.from.isPassed
+}
+
 // concerns returns what distinguishes x from the other problems of its entry.
 func (x *Explanation) concerns() string {
 	e := x.event()
@@ -221,7 +231,9 @@ func (x *Explanation) concerns() string {
 	if e.Group != "" {
 		text = "group " + e.Group
 	}
-	if e.Topic != "" {
+	if x.isPassed() {
+		text += " at " + x.Range.start()
+	} else if e.Topic != "" {
 		text += " in " + e.Topic
 	}
 	if x.severity() == redelivery {

@@ -207,6 +207,22 @@ func (r *Reader) Skips() (found []Finding) {
 	return found
 }
 
+// Passed returns the offsets that a group was sent, and was not sent again although its next consumer found no committed offset.
+func (r *Reader) Passed() (found []Finding) {
+	for i := 1; i < len(r.Ranges); i++ {
+		before, after := r.Ranges[i-1], r.Ranges[i]
+		beganAnew := after.LookedUp && after.GroupOffset < 0 && (after.Reassigned || after.owner != before.owner)
+		first, end := max(before.Origin().First, after.LogStart), min(before.End, after.First)
+		if !beganAnew || first >= end {
+			continue
+		}
+		if later := slices.Concat(r.Ranges[i:], r.Possible); len(Containing(later, first)) == 0 {
+			found = append(found, Finding{first, end, before.Origin(), after})
+		}
+	}
+	return found
+}
+
 // Position returns the offset at which the reader continues, or -1 if it has never fetched.
 func (r *Reader) Position() int64 {
 	switch {
