@@ -131,8 +131,9 @@ func (r *produceReply) emitRefused(ctx context.Context) {
 				e.State = "compacted"
 			}
 		}
-		if e.Digests = ""; e.Offset < 0 && (p.event != nil || errors.Is(p.err, kerr.NotLeaderForPartition)) && i < maxDigestedBatches {
-			e.Digests = p.batch.Digests()
+		e.Digests, e.DigestsWithoutHeaders = "", ""
+		if e.Offset < 0 && (p.event != nil || errors.Is(p.err, kerr.NotLeaderForPartition)) && i < maxDigestedBatches {
+			e.Digests, e.DigestsWithoutHeaders = p.batch.BothDigests()
 		}
 		r.b.emitRefused(e, p.err)
 	}

@@ -28,7 +28,7 @@ func (o *proposer) emitAppendEventLocked(q *proposal) {
 		b, e := q.batch(), q.event
 		if e.Kind = event.Append; known {
 			e.Kind = event.Duplicate
-			e.Digests = b.Digests()
+			e.Digests, e.DigestsWithoutHeaders = b.BothDigests()
 		}
 		e.Topic, e.Partition = o.p.topic, o.p.id.Partition
 		e.ProducerID = b.ProducerID()

@@ -27,6 +27,9 @@ type Event struct {
 	Parts           []Part   `json:"parts,omitempty"`
 	Acknowledges    bool     `json:"acknowledges,omitempty"` // it acknowledges records of a share group, which ShareFetch can do, too
 
+	// DigestsWithoutHeaders is for the field of this name in the event of a hit that has Digests. No rule matches it.
+	DigestsWithoutHeaders string `json:"-"`
+
 	member    string // the ID of the group member that sends it; "" for none
 	byID      bool   // it requests a schema by its ID from a schema registry
 	forgotten int    // the number of parts, at the end, that a Fetch only removes from its session

@@ -139,7 +139,7 @@ func (h *Hit) emitEventLocked(outcome string, lasting bool) {
 		e.Delivered = h.Delivered
 	}
 	if h.Forwarded != event.Delayed { // the broker gets a delayed request, and reports its records itself
-		e.Digests = h.Digests
+		e.Digests, e.DigestsWithoutHeaders = h.Digests, h.Event.DigestsWithoutHeaders
 	}
 	e.Reason = fmt.Sprintf("rule %s: %s: %s", h.RuleID, h.Rule, outcome)
 	sink.Add(&e)

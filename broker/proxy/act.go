@@ -33,7 +33,7 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 	}
 	switch rule.Act {
 	case fault.Drop:
-		e.hit.Forwarded, e.hit.Digests = event.Dropped, s.p.digestsOf(request)
+		s.p.withhold(e.hit, event.Dropped, request)
 		e.ends, e.silent = true, true
 		return s.enqueue(ctx, e)
 	case fault.LoseAnswer, fault.Close:
@@ -49,7 +49,7 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 		if rule.Act == fault.Delay && rule.At == "answer" && answered {
 			return s.forward(ctx, e, frame, true)
 		}
-		e.hit.Forwarded, e.hit.Digests = event.Delayed, s.p.digestsOf(request)
+		s.p.withhold(e.hit, event.Delayed, request)
 		return s.holdBack(ctx, e, frame, answered)
 	case fault.Duplicate:
 		return s.duplicate(ctx, e, frame, answered)
@@ -283,7 +283,7 @@ func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Req
 		e.hit.Rejected = s.p.namesOf(places)
 	}
 	if rule.At != "answer" {
-		e.hit.Forwarded, e.hit.Digests = event.Dropped, s.p.digestsOf(request)
+		s.p.withhold(e.hit, event.Dropped, request)
 	}
 	switch {
 	case !answered: // a broker can reject a Produce with acks=0 only by disconnecting
@@ -304,7 +304,7 @@ func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Req
 		e.local, err = protocol.AppendResponse(nil, e.request.CorrelationID, response)
 	}
 	if err != nil {
-		e.hit.Forwarded, e.hit.Digests = event.Passed, ""
+		e.hit.Forwarded, e.hit.Digests, e.hit.Event.DigestsWithoutHeaders = event.Passed, "", ""
 		e.takeHit().Fail(err)
 		return s.forward(ctx, e, frame, true)
 	}

@@ -9,28 +9,41 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
 // maxDigestsText is the length after which the digests of a request leave out further batches.
 const maxDigestsText = 4 << 10
 
-// digestsOf returns the field Digests of an event about a request, which is "" unless it is a Produce request.
-func (p *Proxy) digestsOf(request kmsg.Request) string {
+// withhold notes in hit that its request is dropped or delayed, and which records the request contains.
+func (p *Proxy) withhold(hit *fault.Hit, how event.Transit, request kmsg.Request) {
+	hit.Forwarded = how
+	hit.Digests, hit.Event.DigestsWithoutHeaders = p.digestsOf(request)
+}
+
+// digestsOf returns the fields Digests and DigestsWithoutHeaders of an event about a request. They are "" unless it is a Produce request.
+func (p *Proxy) digestsOf(request kmsg.Request) (digests, withoutHeaders string) {
 	produce, ok := request.(*kmsg.ProduceRequest)
 	if !ok {
-		return ""
+		return "", ""
 	}
-	var text strings.Builder
+	var text, bare strings.Builder
 	for _, t := range produce.Topics {
 		name := cmp.Or(t.Topic, p.topicName(t.TopicID))
 		for _, part := range t.Partitions {
-			if text.Len() < maxDigestsText {
-				fmt.Fprintf(&text, "%.249s:%d:%s ", name, part.Partition, record.Batch(part.Records).Digests())
+			if text.Len() >= maxDigestsText {
+				break
+			}
+			digests, withoutHeaders := record.Batch(part.Records).BothDigests()
+			fmt.Fprintf(&text, "%.249s:%d:%s ", name, part.Partition, digests)
+			if withoutHeaders != "" {
+				fmt.Fprintf(&bare, "%.249s:%d:%s ", name, part.Partition, withoutHeaders)
 			}
 		}
 	}
-	return strings.TrimSpace(text.String())
+	return strings.TrimSpace(text.String()), strings.TrimSpace(bare.String())
 }
 
 // discardRequests discards everything that the client sends after a fault has ended its connection, and reports the records in it.
@@ -54,7 +67,9 @@ func (s *session) discardRequest(ctx context.Context) error {
 	var e exchange
 	_, message, err := s.readRequest(&e, size)
 	if err == nil && e.event.Key == keyProduce {
-		s.p.faults.Discarded(*s.endedBy.Load(), *e.event, s.p.digestsOf(message))
+		hit := fault.Hit{Event: *e.event}
+		s.p.withhold(&hit, event.Dropped, message)
+		s.p.faults.Discarded(*s.endedBy.Load(), hit.Event, hit.Digests)
 	}
 	return err
 }

@@ -82,7 +82,7 @@ func (e *exchange) missRejections(outcome func(*fault.Hit) string) {
 func (s *session) forwardRemainder(ctx context.Context, e *exchange, request *kmsg.ProduceRequest, frame []byte, answered bool) (err error) {
 	for _, r := range e.rejections {
 		if r.hit.Rule.At != "answer" {
-			r.hit.Forwarded, r.hit.Digests = event.Dropped, s.p.digestsOf(extractBatches(request, r.places))
+			s.p.withhold(r.hit, event.Dropped, extractBatches(request, r.places))
 		}
 	}
 	if answered && len(request.Topics) > 0 {

@@ -231,6 +231,8 @@ type Event struct {
 	// Digests identifies records that were not appended, in Duplicate, Refused and Fault events: see record.Batch.Digests. A Fault
 	// has TOPIC:PARTITION:DIGESTS for each batch of the request, with spaces between them.
 	Digests string `json:"digests"`
+	// DigestsWithoutHeaders is like Digests, for only the keys and values. It leaves out the batches that have no headers.
+	DigestsWithoutHeaders string `json:"digests_without_headers"`
 
 	From   string `json:"from"` // previous state, by Kafka's name
 	State  string `json:"state"`

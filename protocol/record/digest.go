@@ -1,6 +1,7 @@
 package record
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
@@ -37,19 +38,35 @@ func (r *Record) Digest() uint64 {
 // Digests returns the Digest of each of the first 128 records, as 16 hexadecimal digits each. b need not be valid: the result is
 // "" if the records cannot be read, or need more than 2 MiB to decompress.
 func (b Batch) Digests() string {
+	digests, _ := b.BothDigests()
+	return digests
+}
+
+// BothDigests returns the result of Digests, and what it would be if the records had no headers. withoutHeaders is "" if the two
+// are equal.
+func (b Batch) BothDigests() (digests, withoutHeaders string) {
 	b, err := Peek(b)
 	if err != nil {
-		return ""
+		return "", ""
 	}
-	var all []byte
+	var all, bare []byte
 	for r, err := range b.Records(&Buffers{MaxBytes: maxDigested}) {
 		if err != nil {
-			return ""
+			return "", ""
 		}
-		all = binary.BigEndian.AppendUint64(all, r.Digest())
+		digest := r.Digest()
+		all = binary.BigEndian.AppendUint64(all, digest)
+		if len(r.Headers) > 0 {
+			r.Headers = nil
+			digest = r.Digest()
+		}
+		bare = binary.BigEndian.AppendUint64(bare, digest)
 		if len(all) == 8*maxDigests {
 			break
 		}
 	}
-	return hex.EncodeToString(all)
+	if bytes.Equal(all, bare) {
+		bare = nil
+	}
+	return hex.EncodeToString(all), hex.EncodeToString(bare)
 }

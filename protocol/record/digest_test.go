@@ -35,3 +35,19 @@ func TestDigests(t *testing.T) {
 		b[i] ^= 0xff
 	}
 }
+
+func TestDigestsWithoutHeaders(t *testing.T) {
+	build := func(headers ...Header) Batch {
+		builder := NewBuilder(BuilderOptions{})
+		builder.Append(Record{Value: []byte("a")})
+		builder.Append(Record{Key: []byte("k"), Value: []byte("b"), Headers: headers})
+		return builder.Build()
+	}
+	want, repeated := build().BothDigests()
+	if repeated != "" {
+		t.Errorf("a batch without headers has the second digests %s", repeated)
+	}
+	if digests, got := build(Header{Key: "id"}).BothDigests(); got != want || digests == want {
+		t.Errorf("%s and %s, want others and %s", digests, got, want)
+	}
+}

@@ -76,6 +76,7 @@
  * @property {string} [rejected]
  * @property {string} [served]
  * @property {string} [digests]
+ * @property {string} [digests_without_headers]
  * @property {string} [from]
  * @property {string} [state]
  * @property {string} [reason]

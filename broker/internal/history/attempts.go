@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"slices"
@@ -27,6 +28,9 @@ type Attempt struct {
 	*Event  // with the topic and the partition of this batch, although a fault has one event for the whole request
 	Result  Result
 	Records []uint64 // the digests of its first records; nil if they are not known
+
+	// WithoutHeaders is like Records, for only their keys and values. Older brokers do not report it, so it is then equal to Records.
+	WithoutHeaders []uint64
 }
 
 // BeginsIn reports whether b contains the first sequence number of a.
@@ -63,7 +67,7 @@ func attemptsOf(e *Event) (found []*Attempt) {
 		return nil
 	}
 	if !strings.Contains(e.Digests, ":") {
-		return []*Attempt{{e, result, parseDigests(e.Digests)}}
+		return []*Attempt{{e, result, parseDigests(e.Digests), parseDigests(cmp.Or(e.DigestsWithoutHeaders, e.Digests))}}
 	}
 	for batch := range strings.FieldsSeq(e.Digests) {
 		fields := strings.Split(batch, ":")
@@ -79,7 +83,9 @@ func attemptsOf(e *Event) (found []*Attempt) {
 		if own.PartitionID() != e.PartitionID() {
 			own.Sequence = -1
 		}
-		found = append(found, &Attempt{own, result, parseDigests(fields[2])})
+		_, bare, _ := strings.Cut(" "+e.DigestsWithoutHeaders, " "+fields[0]+":"+fields[1]+":")
+		bare, _, _ = strings.Cut(bare, " ")
+		found = append(found, &Attempt{own, result, parseDigests(fields[2]), parseDigests(cmp.Or(bare, fields[2]))})
 	}
 	return found
 }
