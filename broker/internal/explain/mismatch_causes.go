@@ -18,6 +18,7 @@ const (
 	LateEnd               Cause = "a late request to end an earlier transaction has ended this one"
 	MaybeLateEnd          Cause = "a late request to end an earlier transaction may have ended this one"
 	SendFailed            Cause = "a send failed, and the client committed the transaction without it"
+	MaybeSendFailed       Cause = "a send failed before the first record of the transaction, and may have belonged to it"
 	ReadUncommitted       Cause = "the consumer asked for read_uncommitted"
 	NoSeekBack            Cause = "the consumer did not fetch the records again after an abort"
 	CommittedOutside      Cause = "the offset was committed outside the transaction"
