@@ -51,18 +51,16 @@ func (a *Audit) fateOf(t *history.Transaction) fate {
 			fates[b.Topic] = fateIn(a.writes[b.Topic], t)
 		}
 	}
-	switch all := slices.Collect(maps.Values(fates)); {
-	case slices.Contains(all, fateMissing):
-		return fateMissing
-	case len(all) == 0, slices.Contains(all, fateUnknown), !a.history.CoversWritesSince(t.Begin):
-		return fateUnknown
+	all := slices.Collect(maps.Values(fates))
+	if len(all) == 0 || !a.history.CoversWritesSince(t.Begin) {
+		all = append(all, fateUnknown)
 	}
-	return fateStored
+	return slices.Max(all)
 }
 
 // fateIn is like fateOf for the writes of one topic.
 func fateIn(writes []*write, t *history.Transaction) fate {
-	missing := map[uint64]int{}
+	unequal, missing := map[uint64]int{}, map[uint64]int{} // by the digests with and without headers
 	for _, w := range writes {
 		count := -1
 		switch visible := w.Transaction == nil || w.Transaction.Committed; {
@@ -75,13 +73,15 @@ func fateIn(writes []*write, t *history.Transaction) fate {
 			return fateUnknown
 		}
 		for _, r := range w.records {
-			missing[r.digest] += count
+			unequal[r.digest] += count
+			missing[r.bare] += count
 		}
 	}
-	for _, count := range missing {
-		if count > 0 {
-			return fateMissing
-		}
+	switch isPositive := func(count int) bool { return count > 0 }; {
+	case slices.ContainsFunc(slices.Collect(maps.Values(missing)), isPositive):
+		return fateMissing
+	case slices.ContainsFunc(slices.Collect(maps.Values(unequal)), isPositive):
+		return fateOtherHeaders
 	}
 	return fateStored
 }
@@ -101,6 +101,8 @@ func (a *Audit) nameAborted(x *Explanation, t *history.Transaction) {
 	switch a.repeated[t] {
 	case fateStored:
 		text += "Equal records were committed later"
+	case fateOtherHeaders:
+		text += "Records with the same keys and values were committed later" + onlyHeadersDiffer
 	case fateMissing:
 		text += "Equal records have not been committed for all of them, so they are lost unless the program repeats the work"
 	default:

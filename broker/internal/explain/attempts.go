@@ -11,11 +11,44 @@ import (
 // A fate is what became of the records of a batch that was not appended.
 type fate int
 
+// The fates, the worst last. The zero value is fateUnknown.
 const (
-	fateUnknown fate = iota
-	fateStored       // another request has stored them
-	fateMissing      // at least one of them is not stored
+	fateStored       fate = iota - 2 // another request has stored them
+	fateOtherHeaders                 // it has stored their keys and values; only the program can tell whether these are the same records
+	fateUnknown
+	fateMissing // at least one of them is not stored
 )
+
+// onlyHeadersDiffer ends each text about fateOtherHeaders.
+const onlyHeadersDiffer = "; only the headers differ"
+
+// text returns f in words. write is the event that has stored the records, if there is one.
+func (f fate) text(write *history.Event) string {
+	switch f {
+	case fateStored:
+		return "stored by another request, at " + timeOf(write.Event)
+	case fateOtherHeaders:
+		return "with the same keys and values were stored at " + timeOf(write.Event) + onlyHeadersDiffer
+	case fateMissing:
+		return "not stored: no other request of this client has stored all of them so far"
+	}
+	return "it is not known whether another request has stored them"
+}
+
+// places has the writes of the records that attempts seek, by a digest of each record.
+type places map[uint64][]*write
+
+func (p places) seek(digests []uint64) {
+	for _, digest := range digests {
+		p[digest] = nil
+	}
+}
+
+func (p places) add(digest uint64, w *write) {
+	if list, sought := p[digest]; sought {
+		p[digest] = append(list, w)
+	}
+}
 
 // An attempt is a batch that was not appended, with what the logs show about its records.
 type attempt struct {
@@ -37,59 +70,70 @@ func (a *attempt) mayBeIn(w *write) bool {
 
 // compare sets the fate of a batch that was taken for a retry, by the batch that has its sequence numbers. The broker compares
 // only those numbers, so it drops other records that reuse them.
-func (a *attempt) compare(writes []*write, places map[uint64][]*write) {
+func (a *attempt) compare(writes []*write, p places) {
 	w := history.Last(writes, a.mayBeIn)
 	if w == nil {
 		return
 	}
 	isNew := func(digest uint64) bool {
-		return !slices.ContainsFunc(places[digest], func(w *write) bool { return w.Client == a.Client && w.retryReason != "" })
+		return !slices.ContainsFunc(p[digest], func(w *write) bool { return w.Client == a.Client && w.retryReason != "" })
 	}
-	equal := func(digest uint64, r fingerprint) bool { return digest == r.digest }
+	first := w.records[:min(len(a.Records), len(w.records))]
 	a.write = w.Event
 	switch {
 	case w.Client != a.Client:
 		a.fate = fateMissing
 	case a.Records == nil || !w.isRead():
-	case slices.EqualFunc(a.Records, w.records[:min(len(a.Records), len(w.records))], equal):
+	case slices.EqualFunc(a.Records, first, func(digest uint64, r fingerprint) bool { return digest == r.digest }):
 		a.fate = fateStored
-	case slices.ContainsFunc(a.Records, isNew):
-		a.fate = fateMissing
-	default: // it is the retry of another batch
+	case !slices.ContainsFunc(a.Records, isNew): // it is the retry of another batch
 		a.fate, a.write = fateStored, nil
 		return
+	case slices.EqualFunc(a.WithoutHeaders, first, func(digest uint64, r fingerprint) bool { return digest == r.bare }):
+		a.fate = fateOtherHeaders
+		return
+	default:
+		a.fate = fateMissing
 	}
 	if failure := a.Outcome().Failure; a.fate != fateMissing && (failure == history.NoFailure || failure == history.Repeated) {
 		w.recognized = true
 	}
 }
 
-// trace sets the fate of a dropped or rejected batch. places has the write of each record that was read, by its digest.
-func (a *attempt) trace(h *history.History, writes []*write, places map[uint64][]*write) {
+// trace sets the fate of a dropped or rejected batch. equal has the records by their digests, and similar by those without headers.
+func (a *attempt) trace(h *history.History, writes []*write, equal, similar places) {
 	unread := func(w *write) bool { return a.mayBeIn(w) && (a.Records == nil || !w.isRead()) }
-	bySequence := history.First(writes, func(w *write) bool { return a.BeginsIn(w.Batch) && unread(w) && !w.replaced })
-	oneLargeRecord := a.Err() == kerr.MessageTooLarge && a.Sequence == a.LastSequence
-	switch last := a.storedBy(places); {
-	case last != nil:
-		a.fate, a.write = fateStored, last
-	case oneLargeRecord && a.Records == nil:
+	isRetry := func(w *write) bool {
+		return a.BeginsIn(w.Batch) && unread(w) && !w.replaced && !a.precedes(w.Transaction)
+	}
+	if a.Err() == kerr.MessageTooLarge && a.Sequence == a.LastSequence && a.Records == nil {
 		a.fate = fateMissing // one record cannot be split, so a later batch with its sequence number has other contents
-	case bySequence != nil:
-		a.fate, a.write = fateStored, bySequence.Event
-	case !slices.ContainsFunc(writes, unread) && h.CoversWritesSince(a.Event):
+	} else if w := history.First(writes, isRetry); w != nil {
+		a.fate, a.write = fateStored, w.Event
+	} else if a.write = a.storedBy(a.Records, equal); a.write != nil {
+		a.fate = fateStored
+	} else if a.write = a.storedBy(a.WithoutHeaders, similar); a.write != nil {
+		a.fate = fateOtherHeaders
+	} else if !slices.ContainsFunc(writes, unread) && h.CoversWritesSince(a.Event) {
 		a.fate = fateMissing
 	}
 }
 
-// storedBy returns the write with which all records of a were stored, or nil if one of them was not found.
-func (a *attempt) storedBy(places map[uint64][]*write) (last *history.Event) {
+// precedes reports whether t, which may be nil, is another transaction than that of a, and not an earlier one.
+func (a *attempt) precedes(t *history.Transaction) bool {
+	return t != nil && a.Before(t.Begin) && (!a.SameEpoch(t.Begin) || t.Previous != nil && t.Previous.End.After(a.Event))
+}
+
+// storedBy returns the write with which all records of a were stored, or nil if one of their digests is not in p.
+// A later transaction that was aborted has not stored them. The abort of their own is no failure of the retry.
+func (a *attempt) storedBy(digests []uint64, p places) (last *history.Event) {
 	needed := map[uint64]int{}
-	for _, digest := range a.Records {
+	for _, digest := range digests {
 		needed[digest]++
 	}
 	for digest, n := range needed {
-		for _, w := range places[digest] {
-			if !a.mayBeIn(w) {
+		for _, w := range p[digest] {
+			if !a.mayBeIn(w) || a.precedes(w.Transaction) && w.Transaction.Aborted {
 				continue
 			}
 			if w.After(last) {

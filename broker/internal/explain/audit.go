@@ -43,8 +43,8 @@ type Audit struct {
 
 // A fingerprint is what the rule for copies needs of a record.
 type fingerprint struct {
-	offset, timestamp int64 // the timestamp is -1 unless the client has set it
-	digest            uint64
+	offset, timestamp int64  // the timestamp is -1 unless the client has set it
+	digest, bare      uint64 // with and without the headers
 	keyed             bool
 }
 
@@ -60,7 +60,13 @@ func fingerprintsOf(b record.Batch, buffers *record.Buffers) (all []fingerprint,
 			r.Timestamp = -1
 		}
 		size += len(r.Key) + len(r.Value) + overhead
-		all = append(all, fingerprint{r.Offset, r.Timestamp, r.Digest(), r.Key != nil})
+		digest := r.Digest()
+		f := fingerprint{r.Offset, r.Timestamp, digest, digest, r.Key != nil}
+		if len(r.Headers) > 0 {
+			r.Headers = nil
+			f.bare = r.Digest()
+		}
+		all = append(all, f)
 	}
 	return all, size, nil
 }
@@ -196,24 +202,22 @@ func audit(h *history.History, wanted func(topic string) bool, load loader) *Aud
 
 // settle finds the fates of the attempts of one topic, and adds them to a.
 func (a *Audit) settle(writes []*write, attempts []*attempt) {
-	places := map[uint64][]*write{}
+	equal, similar := places{}, places{}
 	for _, one := range attempts {
-		for _, digest := range one.Records {
-			places[digest] = nil
-		}
+		equal.seek(one.Records)
+		similar.seek(one.WithoutHeaders)
 	}
 	for _, w := range writes {
 		for _, r := range w.records {
-			if list, sought := places[r.digest]; sought {
-				places[r.digest] = append(list, w)
-			}
+			equal.add(r.digest, w)
+			similar.add(r.bare, w)
 		}
 	}
 	for _, one := range attempts {
 		if one.Result == history.TakenForRetry {
-			one.compare(writes, places)
+			one.compare(writes, equal)
 		} else {
-			one.trace(a.history, writes, places)
+			one.trace(a.history, writes, equal, similar)
 		}
 	}
 	a.attempts = append(a.attempts, attempts...)

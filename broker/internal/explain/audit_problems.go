@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
@@ -59,8 +60,16 @@ func (a *Audit) losses(wanted func(*event.Event) bool) (found []Explanation) {
 		case one.fate == fateStored || !wanted(one.Event.Event):
 		case one.isMistaken(): // the sentence of its own event repeats the broker's mistake
 			found = append(found, aboutBatch(Lost, ReusedID, one.Event, one.write))
-		case one.Result != history.Dropped: // the client got an error, which is explained as a rejection
+		case one.Result == history.Rejected: // the client got an error, which is explained as a rejection
 		case one.Records != nil && listed[records]:
+		case one.fate == fateOtherHeaders:
+			x := aboutBatch(Unknown, NeverArrived, one.Event, one.Event, one.write)
+			if one.Result == history.TakenForRetry {
+				x = aboutBatch(Unknown, ReusedID, one.Event, one.write)
+			}
+			x.Records, x.Do = one.fate.text(one.write), ifSameRecords
+			found = append(found, x)
+		case one.Result != history.Dropped:
 		case one.fate == fateMissing:
 			x := aboutBatch(Lost, NeverArrived, one.Event, one.Event)
 			if a.mayStillRetry(one.Attempt) {
@@ -121,20 +130,16 @@ func (a *Audit) fatesOf(r *history.Rejection) (fates map[fate]bool, write *histo
 
 // nameFate sets x.Records if the rejected request had records, and reports whether another request has stored them.
 func (a *Audit) nameFate(x *Explanation) (stored bool) {
-	switch fates, write := a.fatesOf(x.rejection); {
-	case fates[fateMissing]:
-		x.Records, x.mayBeLoss = "not stored: no other request of this client has stored all of them so far", true
-		if x.Cause == RepeatedLate {
-			x.Cause, x.Do = ReusedID, ReusedID.Do()
-		}
-	case fates[fateUnknown]:
-		x.Records = "it is not known whether another request has stored them"
-	case fates[fateStored]:
-		x.Records = "stored by another request, at " + timeOf(write.Event)
-		if x.Cause == Overtaken {
-			x.Do = "check whether the order of the records matters: later ones were stored first"
-		}
-		return true
+	fates, write := a.fatesOf(x.rejection)
+	if len(fates) == 0 {
+		return false
 	}
-	return false
+	worst := slices.Max(slices.Collect(maps.Keys(fates)))
+	x.Records, x.mayBeLoss = worst.text(write), fates[fateMissing] || fates[fateOtherHeaders]
+	if worst == fateMissing && x.Cause == RepeatedLate {
+		x.Cause, x.Do = ReusedID, ReusedID.Do()
+	} else if worst < fateUnknown && x.Cause == Overtaken {
+		x.Do = "check whether the order of the records matters: later ones were stored first"
+	}
+	return worst == fateStored
 }

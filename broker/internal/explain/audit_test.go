@@ -22,7 +22,7 @@ func (s *stage) overflowed() []event.Event {
 
 func TestRecordsOfAFailedRequest(t *testing.T) {
 	for script, lost := range map[string]bool{
-		"a": true, "a / b c": true, "ab / a": true, "aa / a": true, "a / # a": true, "a / @ a": true,
+		"a": true, "a / b c": true, "ab / a": true, "aa / a": true, "a / @ a": true,
 		"a / a": false, "ab / c b da": false, "a / > a": false,
 	} {
 		for _, rule := range []string{"drop", "error code=NOT_LEADER_OR_FOLLOWER"} {

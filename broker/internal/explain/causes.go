@@ -78,6 +78,13 @@ const ifRetries = "Most clients retry until their timeout: check that yours repo
 // ifRetried is the advice for equal records that may be copies.
 const ifRetried = "check whether the application sent both. If it did not, " + noID
 
+// ifSameRecords is the advice for a failed batch whose keys and values are stored with other headers.
+const ifSameRecords = "nothing, if the program sets new headers for each send, as tracing does. " +
+	"If the headers tell its records apart, send the first ones again"
+
+// checkSends is the advice for a commit after a failed send.
+const checkSends = "check the result of each send before you commit, and abort if one has failed"
+
 // noID is the advice for a retry that the broker cannot recognize.
 const noID = library.TurnOnIdempotence
 
@@ -216,11 +223,12 @@ var meanings = map[Cause]meaning{
 
 	UncleanElection: {do: "send the records again, and keep unclean.leader.election.enable=false: acks=all does not protect against this. " +
 		"If it was false, an operator forced the election, or a majority of the replicas lost their data"},
-	LogShortened:   {do: "send the records again. Keep three replicas, so that one disk is not the only copy, and " + library.UseAcksAll},
-	CommitRepeated: {do: repeatCommit + ". A new producer must first find out whether it succeeded, for example from the group's offsets"},
-	LateEnd:        {do: useTV2},
-	MaybeLateEnd:   {do: useTV2},
-	SendFailed:     {do: "check the result of each send before you commit, and abort if one has failed. Send the missing records again"},
+	LogShortened:    {do: "send the records again. Keep three replicas, so that one disk is not the only copy, and " + library.UseAcksAll},
+	CommitRepeated:  {do: repeatCommit + ". A new producer must first find out whether it succeeded, for example from the group's offsets"},
+	LateEnd:         {do: useTV2},
+	MaybeLateEnd:    {do: useTV2},
+	SendFailed:      {do: checkSends},
+	MaybeSendFailed: {do: "nothing, if the program gave up the transaction after that error. Otherwise " + checkSends},
 	LastNotNext: {
 		text: "the committed offset seems to be that of the last record, not the next one",
 		do:   "if the program had processed that record, commit its offset + 1: a commit names the next record to read",

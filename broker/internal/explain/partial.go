@@ -17,19 +17,23 @@ func (a *Audit) partials(wanted func(*event.Event) bool) (found []Explanation) {
 			continue
 		}
 		cause, evidence := lateEnd(t)
-		x, outcome := Explanation{Problem: Partial, Cause: cause}, map[bool]string{true: "committed", false: "aborted"}[t.Committed]
-		if cause != "" {
-			outcome += ", and may be incomplete"
-		} else if failed := history.First(a.attempts, func(one *attempt) bool { return a.lacks(t, one) }); failed != nil {
-			x.Cause, x.Batch, evidence = SendFailed, failed.Event.Event, []*history.Event{failed.Event}
-			outcome += " without records that were sent to " + failed.Place()
-		} else {
-			continue
+		x := Explanation{Problem: Partial, Cause: cause, Do: cause.Do()}
+		if cause == "" {
+			failed, cause := a.lackedBy(t)
+			if failed == nil {
+				continue
+			}
+			x.Cause, x.Batch, evidence = cause, failed.Event.Event, []*history.Event{failed.Event}
+			x.Records, x.Do = failed.fate.text(failed.write), cause.Do()+resendAdvice[failed.fate]
+		}
+		outcome := map[bool]string{true: "committed", false: "aborted"}[t.Committed] + ", and may be incomplete"
+		if x.Cause == SendFailed {
+			outcome = "committed without records that were sent to " + x.Batch.Place()
 		}
 		evidence = append(evidence, t.End)
 		wantsEvidence := slices.ContainsFunc(evidence, func(e *history.Event) bool { return wantsWith(wanted, e, t) })
 		if wantsEvidence || slices.ContainsFunc(t.Offsets, func(c *history.Commit) bool { return wanted(c.Event.Event) }) {
-			x.Range, x.Because, x.Do = contentsOf(t), factsOf(evidence...), x.Cause.Do()
+			x.Range, x.Because = contentsOf(t), factsOf(evidence...)
 			x.Range.title = fmt.Sprintf("a transaction of %s was %s", t.ID, outcome)
 			found = append(found, x)
 		}
@@ -48,21 +52,48 @@ func contentsOf(t *history.Transaction) *Range {
 	return r
 }
 
-// lacks reports whether t is committed without a batch that was sent for it.
-func (a *Audit) lacks(t *history.Transaction, one *attempt) bool {
+// resendAdvice ends the advice for a transaction that lacks records, unless they were stored later.
+var resendAdvice = map[fate]string{
+	fateMissing: ". Send the missing records again",
+	fateUnknown: ". Send the records again if they are missing",
+}
+
+// lackedBy returns the newest batch with the worst fate among those that t lacks, or nil. The cause is SendFailed if any of them has it.
+func (a *Audit) lackedBy(t *history.Transaction) (worst *attempt, cause Cause) {
+	for _, one := range a.attempts {
+		own := a.lacks(t, one)
+		if own != "" && (worst == nil || one.fate > worst.fate) {
+			worst = one
+		}
+		if own == SendFailed || cause == "" {
+			cause = own
+		}
+	}
+	return worst, cause
+}
+
+// lacks returns SendFailed if t is committed without a batch that was sent for it, also if a later transaction has its records.
+// Under TV2, a client can give up a transaction whose first send has failed, and send no EndTxn, so that its next one has the same
+// epoch. Unless its records are missing, such a batch gets MaybeSendFailed, and only if t has not reused its sequence number.
+func (a *Audit) lacks(t *history.Transaction, one *attempt) Cause {
 	if !t.Committed || one.Result == history.TakenForRetry || !one.SameEpoch(t.Begin) {
-		return false
+		return ""
 	}
 	// Under TV2, the coordinator does not know a transaction before its first valid batch, but each transaction has its own epoch.
 	hasOwnEpoch := t.End.ProducerEpoch != t.Begin.ProducerEpoch
 	if !one.Before(t.End) || one.Before(t.Begin) && !hasOwnEpoch {
-		return false
+		return ""
 	}
-	if one.fate == fateMissing {
-		return true
+	isInside := !hasOwnEpoch || len(t.Batches) > 0 && t.Batches[0].Before(one.Event) || len(t.Offsets) > 0 && t.Offsets[0].Before(one.Event)
+	isSkipped := one.Sequence >= 0 && !slices.ContainsFunc(t.Batches, one.BeginsIn)
+	isAbsent := (one.write.After(t.End) || one.fate == fateUnknown && isSkipped) && a.history.CoversWritesSince(t.Begin)
+	switch {
+	case one.fate == fateMissing, isAbsent && isInside:
+		return SendFailed
+	case isAbsent && isSkipped:
+		return MaybeSendFailed
 	}
-	untraced := one.Sequence >= 0 && (one.fate == fateUnknown || one.write.After(t.End))
-	return untraced && !slices.ContainsFunc(t.Batches, one.BeginsIn) && a.history.CoversWritesSince(t.Begin)
+	return ""
 }
 
 // lateEnd returns a cause and its evidence if the EndTxn that ended t seems to be that of an earlier transaction. Under TV1,
