@@ -37,7 +37,7 @@ type Explanation struct {
 	Batch   *event.Event `json:"batch,omitempty"`   // or the event of the duplicated or lost batch
 	Range   *Range       `json:"range,omitempty"`   // or the offsets that were sent again or skipped
 	Stopped *Stopped     `json:"stopped,omitempty"` // or the partitions without a majority
-	Records string       `json:"records,omitempty"` // what became of the records of a rejected batch, in words
+	Records string       `json:"records,omitempty"` // what became of the records of a failed batch, in words
 	Error   string       `json:"error"`             // name of the error code; empty without a rejection
 	Cause   Cause        `json:"cause"`
 	Because []Fact       `json:"because"` // the events that led to it, oldest first

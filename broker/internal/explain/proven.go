@@ -27,7 +27,7 @@ func (x *Explanation) isProven() bool {
 	case Lost, Duplicated, Unavailable, Stuck, AbortedSent, InputPassed:
 		return true
 	case Partial, InputRepeated:
-		return !slices.Contains([]Cause{MaybeLateEnd, MaybeLowOffset, MaybeInFlight, Unexplained}, x.Cause)
+		return !slices.Contains([]Cause{MaybeLateEnd, MaybeSendFailed, MaybeLowOffset, MaybeInFlight, Unexplained}, x.Cause)
 	case Equal:
 		return x.mayBeDuplicate()
 	case Skipped:

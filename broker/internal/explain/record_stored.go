@@ -263,12 +263,14 @@ func whyAgain(cause Cause, e *history.Event, it string) string {
 // recognized adds sentences on the batches that the broker took for retries of n.b, and did not store.
 func (n *recordNarrator) recognized() {
 	retries := 0
-	var mistaken *attempt
+	var mistaken, similar *attempt
 	for _, a := range n.audit.attempts {
 		switch {
 		case a.Result != history.TakenForRetry || a.write == nil || !a.write.Is(n.write):
 		case a.isMistaken():
 			mistaken = a
+		case a.fate == fateOtherHeaders:
+			similar = a
 		default:
 			retries++
 		}
@@ -280,6 +282,9 @@ func (n *recordNarrator) recognized() {
 			why += fmt.Sprintf(" %d times", retries)
 		}
 		n.addf("%s, and the broker recognized the retry by its producer id and sequence number.", why)
+	}
+	if similar != nil {
+		n.addf("The broker took records from %s with the same keys and values for a retry%s.", similar.Who(), onlyHeadersDiffer)
 	}
 	if mistaken != nil {
 		n.addf("Other records from %s had the same producer id and sequence numbers. The broker took them for a retry, so they are lost.",

@@ -38,7 +38,7 @@ func (a *Audit) recovered(r *history.Rejection) bool {
 		return a.survivedReset(r)
 	case r.API == kmsg.Produce.Int16():
 		// Any other error needs the same sequence numbers: with new ones, the order of the records may have changed.
-		if fates, _ := a.fatesOf(r); fates[fateMissing] || fates[fateStored] && code.Retriable {
+		if fates, _ := a.fatesOf(r); fates[fateMissing] || fates[fateOtherHeaders] || fates[fateStored] && code.Retriable {
 			return fates[fateStored]
 		}
 	case code == kerr.UnknownTopicOrPartition, code == kerr.UnknownTopicID:

@@ -22,8 +22,9 @@ var remnantAdvice = map[history.Remnant]string{
 // survivedReset reports whether the client has got past the rejection r, which a reset has caused.
 func (a *Audit) survivedReset(r *history.Rejection) bool {
 	fates, _ := a.fatesOf(r)
-	isLost := fates[fateMissing] && r.TransactionalID == "" // a transaction fails as a whole, and a new producer repeats it
-	return !isLost && a.history.WentOn(r)
+	// A transaction fails as a whole, and a new producer repeats it.
+	mayBeLost := (fates[fateMissing] || fates[fateOtherHeaders]) && r.TransactionalID == ""
+	return !mayBeLost && a.history.WentOn(r)
 }
 
 // These limit the memory of a Warner.

@@ -140,7 +140,7 @@ func (x *Explanation) severity() int {
 		return possibleHarm
 	case x.Problem == Equal, x.Cause == BeganLater:
 		return oftenIntended
-	case x.Problem == Unknown, x.Problem == Skipped, x.mayBeLoss:
+	case x.Problem == Unknown, x.Problem == Skipped, x.mayBeLoss, x.Cause == MaybeSendFailed:
 		return possibleHarm
 	case x.Problem == InputPassed, x.Problem == InputRepeated, x.Cause == ResultsWithoutOffsets:
 		return possibleHarm
