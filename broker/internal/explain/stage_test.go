@@ -1,6 +1,7 @@
 package explain_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -93,6 +94,9 @@ type sending struct {
 	damage bool
 	garble bool // gives the batch an impossible length
 	key    string
+
+	headers  []record.Header
+	injected bool // a fault rule rejects it, with an error that has no message
 }
 
 func (s *stage) send(b sending) error {
@@ -102,7 +106,7 @@ func (s *stage) send(b sending) error {
 		b.at = time.Now()
 	}
 	for range max(b.count, 1) {
-		builder.Append(record.Record{Timestamp: b.at.UnixMilli(), Key: []byte(b.key), Value: []byte(b.value)})
+		builder.Append(record.Record{Timestamp: b.at.UnixMilli(), Key: []byte(b.key), Value: []byte(b.value), Headers: b.headers})
 	}
 	r, t, p := kmsg.NewPtrProduceRequest(), kmsg.NewProduceRequestTopic(), kmsg.NewProduceRequestTopicPartition()
 	r.Acks, r.TimeoutMillis, t.Topic, p.Records = -1, 1000, topic, builder.Build()
@@ -124,7 +128,7 @@ func (s *stage) send(b sending) error {
 		b.client = "app"
 	}
 	got := ask[*kmsg.ProduceResponse](s, b.client, max(b.node, 1), r).Topics[0].Partitions[0]
-	if got.ErrorCode != 0 && (got.ErrorMessage == nil || *got.ErrorMessage == "") {
+	if got.ErrorCode != 0 && !b.injected && (got.ErrorMessage == nil || *got.ErrorMessage == "") {
 		s.t.Errorf("code %d has no message", got.ErrorCode)
 	}
 	return kerr.ErrorForCode(got.ErrorCode)
@@ -240,14 +244,14 @@ func (s *stage) leader() int {
 	return int(ask[*kmsg.MetadataResponse](s, "asks", 1, r).Topics[0].Partitions[0].Leader)
 }
 
-// add sends AddPartitionsToTxn for partition 0 of the test topic in the transaction of p, as clients before KIP-890 do.
+// add sends AddPartitionsToTxn for partition 0 of p's topic in the transaction of p, as clients before KIP-890 do.
 // It fails the test on an error.
 func (s *stage) add(p sending) {
 	s.t.Helper()
 	request := kmsg.NewPtrAddPartitionsToTxnRequest()
 	request.TransactionalID, request.ProducerID, request.ProducerEpoch = p.txid, p.id, p.epoch
 	one := kmsg.NewAddPartitionsToTxnRequestTopic()
-	one.Topic, one.Partitions = topic, []int32{0}
+	one.Topic, one.Partitions = cmp.Or(p.topic, topic), []int32{0}
 	request.Topics = append(request.Topics, one)
 	got := ask[*kmsg.AddPartitionsToTxnResponse](s, p.client, 1, request)
 	s.must(kerr.ErrorForCode(got.Topics[0].Partitions[0].ErrorCode))
