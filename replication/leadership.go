@@ -8,6 +8,8 @@ type leaderTerm struct {
 	group *group
 	term  uint64
 	ready bool // an entry of this term is committed; guarded by proposer.mu
+
+	yields int // calls of rejectAppends that are in effect; guarded by proposer.mu
 }
 
 // currentWatermark returns the point up to which the log is known to be committed.

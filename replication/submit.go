@@ -16,7 +16,7 @@ import (
 // the append token, this caller acquires it and passes the queued proposals to Raft.
 func (o *proposer) submit(q *proposal) {
 	o.mu.Lock()
-	if o.lead == nil || !o.lead.ready || o.draining {
+	if o.lead == nil || !o.lead.ready || o.lead.yields > 0 || o.draining {
 		o.completeLocked(q, o.notLeaderErrorLocked())
 		o.mu.Unlock()
 		return

@@ -25,6 +25,7 @@ const (
 // Transfer moves the leadership to the voter to, which must be nearly caught up. Appends wait in the meantime. It returns
 // nil once this replica no longer leads, and the appends are then rejected with NOT_LEADER_OR_FOLLOWER. Otherwise they
 // continue here. Transfer then returns REQUEST_TIMED_OUT if the target may still win its election, and another error if not.
+// If they could not be committed without the target, they are rejected until its election has ended; see yieldTo.
 //
 // Transfer holds the append token, so that nothing is proposed while it runs. It waits until the target has the whole
 // log, and sends it TimeoutNow. Raft's own transfer is not used, because it rejects some proposals and accepts later
@@ -56,6 +57,9 @@ func (p *Partition) Transfer(ctx context.Context, to int32) error {
 	case errors.Is(err, transport.ErrUnreachable): // the request may have arrived
 		err = timedOut(err)
 	}
+	if errors.Is(err, kerr.RequestTimedOut) && p.needsForMajority(g, to) {
+		p.yieldTo(lead, to)
+	}
 	if err != nil {
 		return fmt.Errorf("transfer of %v to node %d: %w", p.id, to, err)
 	}
@@ -83,21 +87,80 @@ func (p *Partition) awaitElection(ctx context.Context, lead *leaderTerm, to int3
 		if errors.Is(p.waitUntil(ctx, wait, lead, never), errLeadershipMoved) {
 			return nil
 		}
-		query, cancel := context.WithTimeout(ctx, statusTimeout)
-		statuses, err := p.node.queryReplicaStatus(query, to, []*groupStatus{{partition: p}})
-		cancel()
+		err := p.checkElection(ctx, to)
 		if p.proposer.hasEnded(lead) {
 			return nil
 		}
-		if err = cmp.Or(ctx.Err(), err); err != nil {
-			return timedOut(err)
+		if err != nil {
+			return err
 		}
-		switch w := statuses[0]; {
-		case w.short: // an earlier release does not report its campaign
-			return timedOut(context.DeadlineExceeded)
-		case w.offline || !w.busy && !w.campaigning && w.leader != to:
-			return errors.New("its election has failed")
+	}
+}
+
+// checkElection returns nil if the node to reports that it is storing its vote, is collecting others or has won. Its errors are
+// those of awaitElection.
+func (p *Partition) checkElection(ctx context.Context, to int32) error {
+	query, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	statuses, err := p.node.queryReplicaStatus(query, to, []*groupStatus{{partition: p}})
+	if err = cmp.Or(ctx.Err(), err); err != nil {
+		return timedOut(err)
+	}
+	switch w := statuses[0]; {
+	case w.short: // an earlier release does not report its campaign
+		return timedOut(context.DeadlineExceeded)
+	case w.offline || !w.busy && !w.campaigning && w.leader != to:
+		return errors.New("its election has failed")
+	}
+	return nil
+}
+
+// needsForMajority reports whether the voters that are connected and hold this leader's whole log are no majority without the
+// node to. The ISR is not suitable: after an election, it lists a replica whose disk has failed for replica.lag.time.max.ms.
+func (p *Partition) needsForMajority(g *group, to int32) bool {
+	last := g.log.LastIndex()
+	return !isMajority(g.voters(), func(node int32) bool {
+		return node == p.node.cfg.NodeID || node != to && p.node.canReplicateTo(node) && g.transport.progressOf(node).match >= last
+	})
+}
+
+// yieldTo rejects the appends of the term lead for as long as the election of the node to goes on, and no majority remains
+// without that node. It does not block. The caller must hold the append token.
+//
+// Such an append could not be committed, because the candidate accepts no more entries of this term. It would only make the
+// candidate lose, after its higher term has deposed this leader, and the next transfer would do the same again.
+func (p *Partition) yieldTo(lead *leaderTerm, to int32) {
+	resume := p.proposer.rejectAppends(lead)
+	p.startTask(func() {
+		defer resume()
+		for {
+			select {
+			case <-time.After(transferCheck):
+			case <-p.closing:
+				return
+			}
+			if p.proposer.hasEnded(lead) || !p.needsForMajority(lead.group, to) || p.checkElection(context.Background(), to) != nil {
+				return
+			}
 		}
+	})
+}
+
+// rejectAppends fails the queued and the future proposals of the term lead with NOT_LEADER_OR_FOLLOWER, until resume is called.
+func (o *proposer) rejectAppends(lead *leaderTerm) (resume func()) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	lead.yields++
+	if o.lead == lead {
+		for _, q := range o.queue {
+			o.completeLocked(q, errNotLeader)
+		}
+		o.queue = nil
+	}
+	return func() {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		lead.yields--
 	}
 }
 

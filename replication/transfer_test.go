@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -158,4 +160,74 @@ func TestTransferWithoutAResponseTimesOut(t *testing.T) {
 			t.Errorf("%v, want REQUEST_TIMED_OUT", err)
 		}
 	})
+}
+
+// A leader that has no majority without the target of a transfer does not make it lose, however long it takes to store its vote.
+func TestASlowTargetThatTheMajorityNeedsWinsItsElection(t *testing.T) {
+	for name, fail := range map[string]func(*fleet){
+		"stopped":   func(f *fleet) { f.stop(3) },
+		"isolated":  func(f *fleet) { f.isolate(3, true, true) },
+		"disk full": func(f *fleet) { f.faults[3].SetRules(vfs.Rule{Op: vfs.OpWrite, Error: vfs.ENOSPC}); f.write(0) },
+	} {
+		for _, c := range sweep.Slice(1, []struct{ delay, timeout time.Duration }{
+			{time.Second, 500 * time.Millisecond}, {3 * time.Second, 5 * time.Second}, {10 * time.Second, time.Minute},
+		}) {
+			t.Run(fmt.Sprintf("node 3 %s, delay %v, timeout %v", name, c.delay, c.timeout), func(t *testing.T) {
+				inSettledFleet(t, 3, 1, func(t *testing.T, f *fleet) {
+					fail(f)
+					time.Sleep(2 * time.Second)
+					lead, before := f.groupOn(1).partition, f.groupOn(1).term()
+					f.slowDisks(c.delay, 2)
+					one := func() error {
+						_, err := lead.Append(t.Context(), Append{Batch: plainBatch(1), Acks: -1})
+						return err
+					}
+					queued := inBackground(func() error { time.Sleep(100 * time.Millisecond); return one() })
+					began, pause := time.Now(), min(c.timeout, transferPause)
+					if err := lead.Transfer(within(c.timeout), 2); !errors.Is(err, kerr.RequestTimedOut) || time.Since(began) != pause {
+						t.Errorf("%v after %v, want REQUEST_TIMED_OUT after %v", err, time.Since(began), pause)
+					}
+					for when, err := range map[string]error{"during": <-queued, "after": one()} {
+						if !errors.Is(err, kerr.NotLeaderForPartition) || !errors.Is(err, ErrRefused) {
+							t.Errorf("an append %s the pause: %v, want NOT_LEADER_OR_FOLLOWER with ErrRefused", when, err)
+						}
+					}
+					bound := 3*time.Second + slowOperations*c.delay
+					if took := f.timeToWrite(2 * bound); took > bound {
+						t.Errorf("acknowledged after %v, want at most %v", took, bound)
+					}
+					if l := f.groupOn(2).partition.Leadership(); l.Leader != 2 || uint64(l.Epoch) != before+1 {
+						t.Errorf("the leadership is %+v, want node 2 in epoch %d", l, before+1)
+					}
+				})
+			})
+		}
+	}
+}
+
+// A leader rejects appends for the target of a transfer only while it needs the target, and while that may still win.
+func TestAppendsContinueBesideAHangingTarget(t *testing.T) {
+	for name, test := range map[string]struct {
+		before, after func(*fleet)
+		acks          int16
+	}{
+		"a majority remains": {func(*fleet) {}, func(*fleet) {}, -1},
+		"a majority returns": {func(f *fleet) { f.stop(3) }, func(f *fleet) { f.start(3); f.openAll(3); pass(3 * time.Second) }, -1},
+		"the election fails": {func(f *fleet) { f.stop(3) }, func(*fleet) { pass(time.Minute / 2) }, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSettledFleet(t, 3, 1, func(t *testing.T, f *fleet) {
+				test.before(f)
+				f.faults[2].SetRules(vfs.Rule{Op: vfs.OpWrite, Pattern: slotFileName, Delay: 20 * time.Second, Error: vfs.EIO})
+				lead := f.groupOn(1).partition
+				if err := lead.Transfer(within(5*time.Second), 2); !errors.Is(err, kerr.RequestTimedOut) {
+					t.Errorf("%v, want REQUEST_TIMED_OUT", err)
+				}
+				test.after(f)
+				if _, err := lead.Append(within(time.Second), Append{Batch: plainBatch(1), Acks: test.acks}); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
 }
